@@ -44,30 +44,6 @@ export function countsFrom(
   return claimedMs < absentAtMs - TOLERANCE_MS ? Math.trunc(nowMs) : claimedMs; // Records have whole milliseconds.
 }
 
-/** Limits the age that this cluster reports for its own exports to the age that other clusters accept (wall clock). */
-export class OwnExportAges {
-  #isComplete = false;
-  #joinedAtMs: number | undefined;
-
-  complete(): void {
-    this.#isComplete = true;
-  }
-
-  /** Records that this cluster joins an existing clusterset. @returns false if that is already recorded */
-  join(nowMs: number): boolean {
-    if (this.#joinedAtMs !== undefined) return false;
-    this.#joinedAtMs = nowMs;
-    return true;
-  }
-
-  ageOf(claimedMs: number, knownMs: number | undefined, nowMs: number): number {
-    const fromMs = countsFrom(claimedMs, knownMs, { nowMs, ...(this.#isComplete && { absentAtMs: nowMs }) });
-    const joinedAtMs = this.#joinedAtMs;
-    if (joinedAtMs === undefined) return fromMs;
-    return countsFrom(fromMs, undefined, { nowMs: joinedAtMs, absentAtMs: joinedAtMs });
-  }
-}
-
 /** Remembers when each origin's log was last complete here, for {@link countsFrom} (wall clock). */
 export class LogSightings {
   /** When each origin's log was last complete. Undefined: at an unknown time. No entry: the origin was never a member. */

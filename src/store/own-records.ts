@@ -88,6 +88,15 @@ export class OwnRecords {
     return { records, services };
   }
 
+  /** The services whose records differ from those in the log. */
+  unlogged(): readonly ServiceName[] {
+    return [...this.#dirty].filter((name): name is ServiceName => name !== "member");
+  }
+
+  loggedServiceRecord(service: ServiceName): BinaryText | undefined {
+    return this.#logged.get(service)?.get(serviceKey(service));
+  }
+
   isLogged(service: ServiceName): boolean {
     return this.#wanted.has(service) && !this.#dirty.has(service);
   }

@@ -4,15 +4,14 @@ import type { ClusterId, ServiceName } from "../model/names.ts";
 import type { ServiceExportState, Version } from "../model/record.ts";
 import { toBytes } from "../wire/binary.ts";
 import type { Head, VerifiedHead } from "../wire/heads.ts";
-import { hashKey, memberKey, serviceKey } from "../wire/keys.ts";
+import { hashKey, memberKey } from "../wire/keys.ts";
 import { decodeMember } from "../wire/member-record.ts";
-import { decodeService } from "../wire/service-record.ts";
 import { Backlog, type Step } from "./backlog.ts";
-import { type Evidence, OwnExportAges } from "./export-age.ts";
+import type { Evidence } from "./export-age.ts";
 import { HashTree, type RecordChange } from "./hash-tree.ts";
 import { forgetTombstones, type HeadOrder, type LogQuota, type LogState, orderOf } from "./log-state.ts";
 import type { IndexQuota } from "./origin-services.ts";
-import { OwnRecords } from "./own-records.ts";
+import { OwnExports } from "./own-exports.ts";
 import { type IndexListener, ServiceIndex } from "./service-index.ts";
 
 export interface StoreLimits extends LogQuota, IndexQuota {
@@ -44,8 +43,7 @@ export class Store {
   readonly self: ClusterId;
   readonly limits: StoreLimits;
   readonly #index: ServiceIndex;
-  readonly #own = new OwnRecords();
-  readonly #ownAges = new OwnExportAges();
+  readonly #own: OwnExports;
   readonly #logs = new Map<ClusterId, LogState>();
   /** Logs whose certificates were revoked. Their services are shown until the origin sends a new log. */
   readonly #distrusted = new Map<ClusterId, LogState>();
@@ -53,13 +51,13 @@ export class Store {
   readonly #backlog = new Backlog();
   readonly #tooLarge = new Map<ClusterId, string>();
   #totalBytes = 0;
-  #onPublished: () => void = () => {};
   #onBacklog: (() => void) | undefined;
 
   constructor(self: ClusterId, limits: StoreLimits = STORE_LIMITS) {
     this.self = self;
     this.limits = limits;
     this.#index = new ServiceIndex(limits);
+    this.#own = new OwnExports(self, this.#index);
   }
 
   // Services. Each call decodes records, so callers keep the result until the service changes.
@@ -93,32 +91,18 @@ export class Store {
     this.#index.onIndexed = listener;
   }
 
-  // Exports of this cluster. They are visible here immediately, and for other clusters after the next flush.
+  // Exports of this cluster, see `OwnExports`.
 
   /**
-   * @param nowMs wall clock, to limit the age that the export reports: see {@link OwnExportAges}
+   * @param nowMs wall clock, to limit the age that the export reports
    * @throws DaemonError RECORD_INVALID if peers would refuse the record
    */
   publish(state: ServiceExportState, nowMs?: number): void {
-    const aged = nowMs === undefined ? state : this.#withAcceptedAge(state, nowMs);
-    this.#publish(state.record.service, this.#own.publish(aged));
-  }
-
-  #withAcceptedAge(state: ServiceExportState, nowMs: number): ServiceExportState {
-    const { record } = state;
-    const knownMs = this.stateOf(this.self, record.service)?.record.exportedAtMs;
-    const beforeMs = knownMs ?? this.#loggedAgeMs(record.service);
-    const exportedAtMs = this.#ownAges.ageOf(record.exportedAtMs, beforeMs, nowMs);
-    return exportedAtMs === record.exportedAtMs ? state : { ...state, record: { ...record, exportedAtMs } };
-  }
-
-  #loggedAgeMs(service: ServiceName): number | undefined {
-    const payload = this.#logs.get(this.self)?.tree.get(hashKey(serviceKey(service)))?.payload;
-    return payload === undefined ? undefined : decodeService(toBytes(payload), service).exportedAtMs;
+    this.#own.publish(state, nowMs);
   }
 
   retract(service: ServiceName): void {
-    this.#publish(service, this.#own.retract(service));
+    this.#own.retract(service);
   }
 
   /** Shows the exports that were restored from the API, until the origin's first log is accepted. */
@@ -128,7 +112,7 @@ export class Store {
 
   /** The version of this cluster's log that first contained the current export. Undefined before the flush. */
   publishedVersion(service: ServiceName): Version | undefined {
-    if (!this.#own.isLogged(service)) return undefined;
+    if (!this.#own.records.isLogged(service)) return undefined;
     return this.#index.of(this.self)?.versionOf(service) ?? this.markOf(this.self);
   }
 
@@ -147,15 +131,15 @@ export class Store {
   }
 
   onPublished(listener: () => void): void {
-    this.#onPublished = listener;
+    this.#own.onPublished = listener;
   }
 
   get hasUnflushed(): boolean {
-    return this.#own.hasChanges;
+    return this.#own.records.hasChanges;
   }
 
   setMember(record: MemberRecord): void {
-    this.#own.setMember(record);
+    this.#own.records.setMember(record);
   }
 
   /**
@@ -163,23 +147,18 @@ export class Store {
    * published again.
    */
   ownComplete(): void {
-    this.#ownAges.complete();
-    this.#index.dropRestored(this.self);
+    this.#own.complete();
   }
 
   /** Records that this cluster joins an existing clusterset. The creation times of its exports are raised to this moment. */
   join(nowMs: number): void {
-    if (!this.#ownAges.join(nowMs)) return;
-    for (const service of this.servicesOf(this.self)) {
-      const state = this.stateOf(this.self, service);
-      if (state !== undefined && this.#own.has(service)) this.publish(state, nowMs);
-    }
+    this.#own.join(nowMs);
   }
 
   /** Adds all changes since the last flush to this cluster's log. */
   flushOwn(version: Version, headOf: (tree: HashTree) => VerifiedHead): readonly ServiceName[] {
     const before = this.#logs.get(this.self);
-    const { records, services } = this.#own.flush(version);
+    const { records, services } = this.#own.records.flush(version);
     const tree = (before?.tree ?? HashTree.empty).with(records);
     this.#setLog(this.self, { head: headOf(tree), tree, floor: before?.floor ?? version });
     for (const service of services) this.#index.of(this.self)?.setVersion(service, version);
@@ -265,8 +244,9 @@ export class Store {
     const { epoch, seq } = state.head.head.mark;
     if (origin === this.self) {
       const changes = state.tree.changesSince(before);
-      for (const service of this.#own.logged(changes))
+      for (const service of this.#own.records.logged(changes))
         this.#index.of(origin)?.setVersion(service, { epoch, seq });
+      this.#own.followLog();
       return false;
     }
     const step: Step = {
@@ -365,13 +345,6 @@ export class Store {
 
   #storedOf(origin: ClusterId): LogState | undefined {
     return this.#logs.get(origin) ?? this.#distrusted.get(origin);
-  }
-
-  #publish(service: ServiceName, changes: readonly RecordChange[]): void {
-    this.#index.dropRestored(this.self, service);
-    if (changes.length === 0) return;
-    this.#index.apply(this.self, changes);
-    this.#onPublished();
   }
 
   #indexChanges({ origin, version, evidence, refused }: Step, changes: readonly RecordChange[]): void {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseClusterId } from "../../src/model/names.ts";
 import { UNKNOWN_AGE_MS } from "../../src/model/record.ts";
-import { countsFrom, LogSightings, OwnExportAges } from "../../src/store/export-age.ts";
+import { countsFrom, LogSightings } from "../../src/store/export-age.ts";
 import * as fc from "../support/fast-check.ts";
 
 const WEST = parseClusterId("west");
@@ -104,17 +104,6 @@ test("LogSightings.isNewMember returns true only for clusters that join an exist
     [NOW_MS, NOW_MS + HOUR_MS].map((ms) => sightings.isJoining(ms)),
     [true, false],
   );
-});
-
-test("OwnExportAges.ageOf uses the time of the join for exports from before it", () => {
-  const ages = new OwnExportAges();
-  assert.equal(ages.ageOf(5, undefined, NOW_MS), 5);
-  assert.equal(ages.join(NOW_MS), true);
-  assert.equal(ages.join(NOW_MS + 1), false, "each peer reports it");
-  assert.equal(ages.ageOf(5, 5, NOW_MS + 2), NOW_MS);
-  assert.equal(ages.ageOf(NOW_MS - 1_000, undefined, NOW_MS + 2), NOW_MS - 1_000);
-  const restarted = new OwnExportAges();
-  assert.equal(restarted.ageOf(5, NOW_MS, NOW_MS + HOUR_MS), NOW_MS);
 });
 
 test("countsFrom returns whole milliseconds", () => {

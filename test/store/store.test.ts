@@ -403,30 +403,3 @@ test("Store.accept keeps the ages from before a restart and limits those of newe
   assert.equal(store.stateOf(WEST, ORDERS)?.countsFromMs, NOW_MS, "east had imported it without west");
   assert.equal(store.stateOf(WEST, elsewhere)?.countsFromMs, undefined, "nothing is known of it");
 });
-
-test("Store.join publishes exports again with the age that other clusters accept", () => {
-  const store = new Store(EAST);
-  store.restore(EAST, [exportedAt(5, ORDERS, EAST)]);
-  store.publish(exportedAt(5, CART, EAST), NOW_MS);
-  store.join(NOW_MS + 1);
-  store.publish(exportedAt(5, ORDERS, EAST), NOW_MS + 2);
-  const agesOf = () => [CART, ORDERS].map((name) => store.stateOf(EAST, name)?.record.exportedAtMs);
-  assert.deepEqual(agesOf(), [NOW_MS + 1, NOW_MS + 1]);
-  store.publish(exportedAt(5, CART, EAST), NOW_MS + 3);
-  assert.deepEqual(agesOf(), [NOW_MS + 1, NOW_MS + 1]);
-});
-
-test("Store.publish limits the age to what other clusters have seen", () => {
-  const store = new Store(EAST);
-  const ageOf = () => store.stateOf(EAST, CART)?.record.exportedAtMs;
-  store.publish(exportedAt(5, CART, EAST), NOW_MS);
-  assert.equal(ageOf(), 5, "it may have been exported before this process began");
-  store.ownComplete();
-  store.retract(CART);
-  store.publish(exportedAt(5, CART, EAST), NOW_MS);
-  assert.equal(ageOf(), NOW_MS, "others saw it go and come back");
-  store.publish(exportedAt(5, CART, EAST), NOW_MS + 1_000);
-  assert.equal(ageOf(), NOW_MS);
-  store.publish(exportedAt(NOW_MS - 2_000, ORDERS, EAST), NOW_MS);
-  assert.equal(store.stateOf(EAST, ORDERS)?.record.exportedAtMs, NOW_MS - 2_000);
-});
