@@ -78,17 +78,32 @@ export function omit<T extends JsonValue>(
 export function canonicalText(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(canonicalText).join(",")}]`;
   if (!isJsonObject(value)) return JSON.stringify(value) ?? "null";
-  const parts: string[] = [];
+  let parts = "";
   for (const key of Object.keys(value).sort()) {
-    const field: JsonValue | undefined = value[key];
-    if (field === null || field === undefined || (Array.isArray(field) && field.length === 0)) continue;
-    parts.push(`${JSON.stringify(key)}:${canonicalText(field)}`);
+    if (isAbsent(value[key])) continue;
+    parts += `${parts === "" ? "" : ","}${JSON.stringify(key)}:${canonicalText(value[key])}`;
   }
-  return `{${parts.join(",")}}`;
+  return `{${parts}}`;
 }
 
+/** Whether two values have the same {@link canonicalText}. It is several times faster than building both texts. */
 export function isSameJson(a: unknown, b: unknown): boolean {
-  return a === b || canonicalText(a) === canonicalText(b);
+  if (a === b) return true;
+  if (Array.isArray(a) && Array.isArray(b))
+    return a.length === b.length && a.every((item, at) => isSameJson(item, b[at]));
+  if (!isJsonObject(a) || !isJsonObject(b)) return (a ?? null) === (b ?? null);
+  let unmatchedCount = 0;
+  for (const key of Object.keys(a)) {
+    if (isAbsent(a[key])) continue;
+    if (!Object.hasOwn(b, key) || !isSameJson(a[key], b[key])) return false;
+    unmatchedCount -= 1;
+  }
+  for (const key of Object.keys(b)) if (!isAbsent(b[key])) unmatchedCount += 1;
+  return unmatchedCount === 0;
+}
+
+function isAbsent(field: JsonValue | undefined): boolean {
+  return field === null || field === undefined || (Array.isArray(field) && field.length === 0);
 }
 
 type Defined<T> = { [K in keyof T as undefined extends T[K] ? never : K]: T[K] } & {

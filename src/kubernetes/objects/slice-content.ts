@@ -2,7 +2,7 @@ import { hash } from "node:crypto";
 import { LRUCache } from "lru-cache";
 import type { EndpointPort } from "../../model/record.ts";
 import type { PlannedEndpoint, SlicePlan } from "../../resolve/slices/plan-slices.ts";
-import { canonicalText, fields } from "./json.ts";
+import { canonicalText, fields, isSameJson } from "./json.ts";
 
 /** An EndpointSlice (discovery.k8s.io/v1) without its metadata. */
 interface SliceContent {
@@ -50,8 +50,12 @@ function hintsJson({ forZones, forNodes }: PlannedEndpoint): { readonly hints?: 
  * write, so that manual edits are detected.
  */
 export function sliceDigest(slice: unknown): string {
+  return hash("sha256", canonicalText(withoutMetadata(slice)), "base64url");
+}
+
+function withoutMetadata(slice: unknown): unknown {
   const { addressType, ports, endpoints } = fields(slice);
-  return hash("sha256", canonicalText({ addressType, ports, endpoints }), "base64url");
+  return { addressType, ports, endpoints };
 }
 
 const MAX_ALTERED = 10_000;
@@ -65,9 +69,9 @@ export class AlteredContents {
 
   /** @param stored the object in the API server's response */
   record(sent: unknown, stored: unknown): void {
-    const [before, after] = [sliceDigest(sent), sliceDigest(stored)];
-    if (before === after) this.#stored.delete(before);
-    else this.#stored.set(before, after);
+    if (!isSameJson(withoutMetadata(sent), withoutMetadata(stored)))
+      this.#stored.set(sliceDigest(sent), sliceDigest(stored));
+    else if (this.#stored.size > 0) this.#stored.delete(sliceDigest(sent));
   }
 
   /** Digest of the content that the API server will store. */

@@ -3,7 +3,8 @@ import type { Clock } from "../../runtime/clock.ts";
 
 /** The last write of an object. Times are monotonic. */
 interface LastWrite {
-  readonly digest: string;
+  /** Undefined for the first write in a minute. Most objects get no second one, and a digest would slow down a failover. */
+  readonly digest: string | undefined;
   readonly atMs: number;
   /**
    * Each repeated write adds {@link REPEAT_INTERVAL_MS} to this time. While it is at least {@link FREE_REPEATS} intervals in the
@@ -49,11 +50,12 @@ export class EditWarThrottle {
 
   /** Must be called after each successful write. */
   recordWrite(id: string, body: unknown): void {
-    const digest = digestOf(body);
     const before = this.#lastWrites.get(id);
+    const digest = before && digestOf(body);
+    const isRepeat = before !== undefined && (before.digest ?? digest) === digest;
     const nowMs = this.#clock.now();
     const startMs = Math.max(nowMs, before?.repeatsEndMs ?? 0);
-    const repeatsEndMs = before?.digest === digest ? startMs + REPEAT_INTERVAL_MS : startMs;
+    const repeatsEndMs = isRepeat ? startMs + REPEAT_INTERVAL_MS : startMs;
     const isReported = before?.isReported === true && startMs > nowMs;
     this.#lastWrites.delete(id);
     this.#lastWrites.set(id, { digest, atMs: nowMs, repeatsEndMs, isReported });

@@ -6,8 +6,8 @@ import type { IpFamily } from "../../model/record.ts";
 const BASE32_HEX = "0123456789abcdefghijklmnopqrstuv";
 /** Number of characters of a hash in a name. They encode 50 bits. */
 const LENGTH = 10;
-/** One reconcile needs the same few names many times. */
-const recentDigests = new LRUCache<string, string>({ max: 256, memoMethod: digest });
+/** A failover needs about three names of each service, first to resolve it and then to write it. */
+const recentDigests = new LRUCache<string, string>({ max: 4_096, memoMethod: digest });
 
 /**
  * Name of the Service whose ClusterIPs are the ClusterSet IPs of an import. The reference controller gives it the same name

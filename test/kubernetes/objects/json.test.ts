@@ -37,3 +37,19 @@ test("parseJson returns undefined for invalid JSON", () => {
   assert.equal(parseJson("{"), undefined);
   assert.deepEqual(parseJson('{"a":1}'), { a: 1 });
 });
+
+test("isSameJson is true exactly if the canonical texts are equal", () => {
+  // Few different values, so that many pairs are equal.
+  const { json } = fc.letrec<{ json: unknown }>((tie) => ({
+    json: fc.oneof(
+      { maxDepth: 2 },
+      fc.constantFrom(null, undefined, 0, ""),
+      fc.array(tie("json"), { maxLength: 1 }),
+      fc.dictionary(fc.constantFrom("a", "constructor"), tie("json")),
+    ),
+  }));
+  fc.assert(
+    fc.property(json, json, (a, b) => isSameJson(a, b) === (canonicalText(a) === canonicalText(b))),
+    { numRuns: 5_000 },
+  );
+});
