@@ -76,6 +76,7 @@ export class Kubernetes implements AsyncDisposable {
   readonly clusterSetIps: ClusterSetIps;
   readonly events: ServiceEvents;
   readonly groupedLog: GroupedLog;
+  readonly limiter = new ConcurrencyLimiter();
   /** Undefined until {@link begin} is called. */
   controllers: ControllerManager | undefined;
   readonly #options: KubernetesOptions;
@@ -93,7 +94,7 @@ export class Kubernetes implements AsyncDisposable {
     this.#options = options;
     this.cluster = options.cluster;
     this.replicaService = options.replicaService;
-    const limiter = new ConcurrencyLimiter();
+    const { limiter } = this;
     const groupedLog = new GroupedLog({ log, clock, signal: this.#closed.signal });
     this.groupedLog = groupedLog;
     this.#recorder = new EventRecorder({ client, clock, random, log, limiter, mayRecord: isLeader });

@@ -1,3 +1,4 @@
+import type { ConcurrencyLimiter } from "../../kubernetes/reconcile/concurrency-limiter.ts";
 import type { GroupedLog } from "../../kubernetes/reconcile/grouped-log.ts";
 import type { ServiceEvents } from "../../kubernetes/reconcile/service-events.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
@@ -16,6 +17,7 @@ import type { Table } from "../../resolve/table/table.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import { Timers } from "../../runtime/timers.ts";
 import type { ResolvedChanges } from "../resolver.ts";
+import { AfterUrgentWrites } from "./after-urgent-writes.ts";
 
 /** Sharing of traffic between several tiers is reported after this time. During a rollout, the sharing usually ends earlier. */
 const SHARING_DELAY_MS = 30_000;
@@ -27,6 +29,7 @@ interface ResolutionLogOptions {
   /** Number of traffic shifts by direction, which this class counts. */
   readonly shifts: Map<string, number>;
   readonly events: Pick<ServiceEvents, "warn" | "trafficMoved">;
+  readonly limiter: Pick<ConcurrencyLimiter, "hasUrgentKeys">;
 }
 
 /** A period in which several tiers share the traffic of a service. */
@@ -42,27 +45,38 @@ export class ResolutionLog implements Disposable {
   readonly #options: ResolutionLogOptions;
   readonly #sharings = new Map<ServiceName, Sharing>();
   readonly #timers: Timers<ServiceName>;
+  readonly #reports: AfterUrgentWrites;
 
   constructor(options: ResolutionLogOptions) {
     this.#options = options;
     this.#timers = new Timers(options.clock, (due) => this.#reportSharings(due), "now");
+    this.#reports = new AfterUrgentWrites(options.limiter, options.clock);
   }
 
   [Symbol.dispose](): void {
+    this.#reports[Symbol.dispose]();
     this.#timers[Symbol.dispose]();
   }
 
   record(changes: ResolvedChanges, before: Table): void {
     for (const [service, after] of changes) {
       const old = before.get(service);
-      if (old !== undefined && after !== undefined) {
-        this.#reportConflictWinner(old, after);
-        this.#reportFamilyLoss(old, after);
-      }
-      this.#reportUnresponsive(service, old, after);
-      const shift = this.#findShift(service, old, after);
-      if (shift !== undefined) this.#reportShift(service, shift);
+      this.#reports.run(() => this.#report(service, old, after));
     }
+  }
+
+  #report(
+    service: ServiceName,
+    before: ImportedService | undefined,
+    after: ImportedService | undefined,
+  ): void {
+    if (before !== undefined && after !== undefined) {
+      this.#reportConflictWinner(before, after);
+      this.#reportFamilyLoss(before, after);
+    }
+    this.#reportUnresponsive(service, before, after);
+    const shift = this.#findShift(service, before, after);
+    if (shift !== undefined) this.#reportShift(service, shift);
   }
 
   /**

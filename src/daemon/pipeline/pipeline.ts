@@ -83,6 +83,7 @@ export class Pipeline {
       clock: systemClock,
       shifts,
       events: kubernetes.events,
+      limiter: kubernetes.limiter,
     });
     this.#restoredMembers = restoreFromApi(kubernetes, this.#store, self, log);
     this.#resolver = this.#createResolver();

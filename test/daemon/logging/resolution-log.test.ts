@@ -38,6 +38,7 @@ function open() {
     groupedLog: new GroupedLog({ log: pino({ level: "info" }, { write }), clock, signal }),
     clock,
     shifts,
+    limiter: { hasUrgentKeys: false },
     events: {
       warn: (_service, reason, message) => events.push(`Warning ${reason}: ${message}`),
       trafficMoved: (_service, type, message) => events.push(`${type} ${message}`),
