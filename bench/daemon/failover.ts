@@ -193,9 +193,9 @@ function emptyServices({ api }: RunningCluster): number {
 
 async function measure(demo: Demo, clusterCount: number, deaths: number): Promise<void> {
   console.log(`${clusterCount} clusters, ${SERVICES} services`);
-  await using _others = await addIdleClusters(demo, clusterCount - DEMO_CLUSTERS);
   const [west, north] = [clusterOf(demo, "west"), clusterOf(demo, "north")];
   await prepare(demo);
+  await using _others = await addIdleClusters(demo, clusterCount - DEMO_CLUSTERS);
   await pause(west, north);
   const times: number[] = [];
   for (let death = 0; death < deaths; death += 1) {

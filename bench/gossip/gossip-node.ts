@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import type { Authority } from "../../src/certificates/authority.ts";
-import { GOSSIP_LIMITS } from "../../src/gossip/context/limits.ts";
+import { GOSSIP_LIMITS, type GossipLimits } from "../../src/gossip/context/limits.ts";
 import type { DialTarget, Link, LinkListener } from "../../src/gossip/context/link.ts";
 import { Gossip } from "../../src/gossip/driver.ts";
 import type { MemberPolicy } from "../../src/model/member.ts";
@@ -9,6 +9,7 @@ import { parseClusterId } from "../../src/model/names.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
 import { systemRandom } from "../../src/runtime/random.ts";
 import { Store } from "../../src/store/store.ts";
+import type { KnownHeads } from "../../src/trust/head-signatures.ts";
 import { type Peer, startPeer } from "../../test/support/grpc-peer.ts";
 import { silentLog } from "../../test/support/silent-log.ts";
 
@@ -26,6 +27,9 @@ export interface NodeOptions {
   readonly isReachable: boolean;
   /** Publishes the first exports. */
   readonly publish: (store: Store) => void;
+  /** If nodes share this cache, only one of them verifies each head. */
+  readonly knownHeads?: KnownHeads;
+  readonly limits?: Partial<GossipLimits>;
   readonly policyOf?: (cluster: ClusterId) => MemberPolicy;
 }
 
@@ -83,9 +87,10 @@ export class GossipNode implements AsyncDisposable {
         return { epoch: claimed, nonce: randomBytes(16).toString("hex") };
       },
       policyOf: options.policyOf ?? (() => ({ pinned: false, revoked: false })),
+      ...(options.knownHeads && { knownHeads: options.knownHeads }),
       clock: systemClock,
       random: systemRandom,
-      limits: GOSSIP_LIMITS,
+      limits: { ...GOSSIP_LIMITS, ...options.limits },
       log: silentLog,
     });
     gossip.handle({ kind: "complete" });

@@ -1,17 +1,27 @@
 import { once } from "node:events";
 import { appendFileSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
+import { LRUCache } from "lru-cache";
 import { createAuthority } from "../../src/certificates/authority.ts";
 import type { Demo } from "../../src/demo/demo.ts";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
+import { GOSSIP_LIMITS } from "../../src/gossip/context/limits.ts";
 import type { Channel, Link, LinkListener, LinkPeer } from "../../src/gossip/context/link.ts";
+import type { VerifiedHead } from "../../src/wire/heads.ts";
 import type { Peer } from "../../test/support/grpc-peer.ts";
 import { GossipNode } from "./gossip-node.ts";
 import { NAMES } from "./simulated-clusters.ts";
 
 // Clusters without exports that run the daemon's own gossip, all in one thread. They connect to the daemons over gRPC, and to each
-// other in memory: 2,000 TLS connections would take the CPU from the daemon that is measured.
+// other in memory: 2,000 TLS connections would take the CPU from the daemon that is measured. For the same reason, they verify
+// each head once for all of them, and send their own heartbeats and beacons half as often. They watch the daemons as usual.
+
+const LIMITS = { heartbeatMs: 2 * GOSSIP_LIMITS.heartbeatMs, beaconMs: 2 * GOSSIP_LIMITS.beaconMs };
+
+/** The thread counts as quiet if its event loop is busy for less than this share of the time. */
+const QUIET_UTILIZATION = 0.6;
 
 interface Options {
   readonly count: number;
@@ -40,6 +50,7 @@ async function run({ count, caFiles, daemons }: Options): Promise<void> {
   const authority = await createAuthority("idle clusters");
   const otherCaPem = readFileSync(caFiles[0]!, "utf8");
   for (const file of caFiles) appendFileSync(file, authority.certificatePem);
+  const knownHeads = new LRUCache<string, VerifiedHead>({ max: 10_000 });
   const nodes = new Map<string, GossipNode>();
   for (let index = 0; index < count; index += 1) {
     const node = await GossipNode.start({
@@ -50,6 +61,8 @@ async function run({ count, caFiles, daemons }: Options): Promise<void> {
       seeds: [...daemons, ...nodes.keys()],
       isReachable: true,
       publish: () => {},
+      knownHeads,
+      limits: LIMITS,
       dial: (from, { address, channel }, listener) => {
         const to = nodes.get(address);
         return to && connectInMemory(from, to, channel, listener);
@@ -58,10 +71,21 @@ async function run({ count, caFiles, daemons }: Options): Promise<void> {
     nodes.set(node.peer.address, node);
     const connected = () => node.gossip.view.members().filter(({ verdict }) => verdict === "connected");
     await node.until(() => connected().length === nodes.size + daemons.length);
+    await untilQuiet(100);
   }
+  await untilQuiet(5_000);
   parentPort!.postMessage("ready");
   await once(parentPort!, "message");
-  await Promise.all(Array.from(nodes.values(), (node) => node[Symbol.asyncDispose]()));
+}
+
+/** In an overloaded thread, all heartbeats are late, and the probes for them keep the thread overloaded. */
+async function untilQuiet(forMs: number): Promise<void> {
+  for (let attempt = 0; attempt * forMs < 60_000; attempt += 1) {
+    const before = performance.eventLoopUtilization();
+    await sleep(forMs);
+    if (performance.eventLoopUtilization(before).utilization < QUIET_UTILIZATION) return;
+  }
+  throw new Error("The idle clusters overload their thread: use a faster machine or fewer clusters");
 }
 
 function connectInMemory(from: Peer, to: GossipNode, channel: Channel, dialer: LinkListener): Link {
