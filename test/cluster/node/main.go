@@ -14,23 +14,18 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"net/http"
 	"net/url"
 	"os"
 	"os/signal"
 	"strings"
 	"syscall"
 
-	"github.com/virtual-kubelet/virtual-kubelet/node"
-	"github.com/virtual-kubelet/virtual-kubelet/node/nodeutil"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/clientcmd"
 )
-
-const kubeletPort = 10250
 
 // list is a flag that can be given several times.
 type list []string
@@ -106,46 +101,13 @@ func run() error {
 		notify:       func(*corev1.Pod) {},
 	}
 	nodeObject := describeNode(*name, addresses, podCIDRs, labels)
-	mux := http.NewServeMux()
-	virtual, err := nodeutil.NewNode(
-		*name,
-		func(listers nodeutil.ProviderConfig) (nodeutil.Provider, node.NodeProvider, error) {
-			pods.listers = listers
-			return pods, nil, nil
-		},
-		nodeutil.WithClient(client),
-		nodeutil.WithTLSConfig(nodeutil.WithKeyPairFromPath(*certificate, *key)),
-		func(config *nodeutil.NodeConfig) error {
-			config.NodeSpec = nodeObject
-			config.Handler = withoutStderrOfTerminals(mux)
-			config.HTTPListenAddr = fmt.Sprintf(":%d", kubeletPort)
-			config.NumWorkers = 8
-			config.SkipDownwardAPIResolution = true
-			return nil
-		},
-		nodeutil.AttachProviderRoutes(mux),
-	)
-	if err != nil {
-		return err
-	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	defer pods.close()
-	if err := virtual.Run(ctx); err != nil && ctx.Err() == nil {
+	if err := runKubelet(ctx, &nodeObject, pods, *certificate, *key); err != nil && ctx.Err() == nil {
 		return err
 	}
 	return nil
-}
-
-// withoutStderrOfTerminals ignores that a client asks for standard error beside a terminal, as a kubelet does. Virtual Kubelet refuses it.
-func withoutStderrOfTerminals(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(response http.ResponseWriter, request *http.Request) {
-		if query := request.URL.Query(); query.Get("tty") == "1" && query.Get("error") == "1" {
-			query.Del("error")
-			request.URL.RawQuery = query.Encode()
-		}
-		next.ServeHTTP(response, request)
-	})
 }
 
 func describeNode(name string, addresses, podCIDRs, labels list) corev1.Node {
@@ -164,7 +126,7 @@ func describeNode(name string, addresses, podCIDRs, labels list) corev1.Node {
 			Capacity:        resources,
 			Allocatable:     resources,
 			Addresses:       []corev1.NodeAddress{{Type: corev1.NodeHostName, Address: name}},
-			Conditions:      []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionFalse}},
+			Conditions:      []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue, Reason: "KubeletReady", LastTransitionTime: metav1.Now()}},
 			DaemonEndpoints: corev1.NodeDaemonEndpoints{KubeletEndpoint: corev1.DaemonEndpoint{Port: kubeletPort}},
 			NodeInfo:        corev1.NodeSystemInfo{OperatingSystem: "linux", KubeletVersion: "v0.0.0"},
 		},

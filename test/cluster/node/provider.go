@@ -8,16 +8,13 @@ import (
 	"sync"
 	"time"
 
-	dto "github.com/prometheus/client_model/go"
 	"github.com/virtual-kubelet/virtual-kubelet/errdefs"
-	"github.com/virtual-kubelet/virtual-kubelet/node/nodeutil"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
-	statsv1alpha1 "k8s.io/kubelet/pkg/apis/stats/v1alpha1"
 )
 
-// provider runs the pods of the node; Virtual Kubelet tells it which.
+// provider runs the pods that Virtual Kubelet passes to it.
 type provider struct {
 	folder      string
 	hostIPs     []string
@@ -27,14 +24,14 @@ type provider struct {
 	// apiVariables are the environment variables with the API server's address.
 	apiVariables []string
 	client       kubernetes.Interface
-	listers      nodeutil.ProviderConfig
+	listers      listers
 
 	mutex  sync.Mutex
 	pods   map[string]*pod
 	notify func(*corev1.Pod)
 }
 
-// pod is one that runs, or has ended and is not deleted yet.
+// pod is a pod that runs, or that has ended and is not deleted yet.
 type pod struct {
 	mutex      sync.Mutex
 	object     *corev1.Pod
@@ -324,14 +321,4 @@ func (p *provider) NotifyPods(_ context.Context, notify func(*corev1.Pod)) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	p.notify = notify
-}
-
-// GetStatsSummary is not supported.
-func (p *provider) GetStatsSummary(context.Context) (*statsv1alpha1.Summary, error) {
-	return nil, errdefs.NotFound("this node measures nothing")
-}
-
-// GetMetricsResource is not supported.
-func (p *provider) GetMetricsResource(context.Context) ([]*dto.MetricFamily, error) {
-	return nil, errdefs.NotFound("this node measures nothing")
 }

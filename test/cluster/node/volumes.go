@@ -10,11 +10,11 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/virtual-kubelet/virtual-kubelet/node/nodeutil"
 	authenticationv1 "k8s.io/api/authentication/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
+	corelisters "k8s.io/client-go/listers/core/v1"
 	"k8s.io/utils/ptr"
 )
 
@@ -24,12 +24,18 @@ const tokenSeconds int64 = 24 * 60 * 60
 // contents maps the paths of a volume's files to their text.
 type contents map[string]string
 
+// listers has the cached objects from which volumes are built.
+type listers struct {
+	ConfigMaps corelisters.ConfigMapLister
+	Secrets    corelisters.SecretLister
+}
+
 // volumes keeps the volumes of one pod up to date, each in a sub-folder with its name.
 type volumes struct {
 	folder  string
 	pod     *corev1.Pod
 	client  kubernetes.Interface
-	listers nodeutil.ProviderConfig
+	listers listers
 
 	mutex   sync.Mutex
 	token   string
