@@ -7,7 +7,7 @@ import { basename } from "node:path";
  */
 const PROCESSES = [
   "sim/seeds-001",
-  "sim/seeds-101",
+  "sim/seeds-051",
   "sim",
   "dns",
   "kubernetes",

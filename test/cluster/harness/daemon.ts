@@ -232,6 +232,6 @@ function environment(site: Site): NodeJS.ProcessEnv {
   return {
     ...Object.fromEntries(kept),
     ...NODE_ENVIRONMENT,
-    NODE_COMPILE_CACHE: join(site.folder, "..", "compile-cache"),
+    NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE ?? join(site.folder, "..", "compile-cache"),
   };
 }
