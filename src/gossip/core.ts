@@ -199,7 +199,7 @@ export class Core {
     return outbox.take();
   }
 
-  /** Restarts the timeouts of all peers: while this process was paused, it could not receive their messages. */
+  /** Handles a late wake event. Restarts the timeouts of all peers, because a paused process cannot receive their messages. */
   #wokeLate(lateMs: number): void {
     const { context, health, hostChecks, links, membership } = this.#parts;
     health.recordProblem(context.nowMs);

@@ -10,7 +10,7 @@ import type { CoreOptions } from "./wiring.ts";
 
 export interface GossipOptions extends CoreOptions {
   readonly transport: Transport;
-  /** Claims an epoch for this cluster, by compare-and-swap on its ClusterSetMember. Called again later if it fails. */
+  /** Claims an epoch for this cluster, by compare-and-swap on its ClusterSetMember. The core retries after a failure. */
   readonly claimEpoch: (atLeast: bigint) => Promise<EpochClaim>;
   readonly clock: Clock;
   readonly log: GossipLog;
@@ -72,7 +72,7 @@ export class Gossip implements AsyncDisposable {
     this.#handleEvents();
   }
 
-  /** Sets the listener for changes of a member's state, record or refusals. A new round-trip time is no such change. */
+  /** Sets the listener for changes of a member's state, record or refusals. It is not called for a new round-trip time. */
   onMembersChanged(listener: () => void): void {
     this.#onMembersChanged = listener;
   }

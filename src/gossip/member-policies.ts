@@ -31,7 +31,7 @@ export class MemberPolicies {
     this.#parts = parts;
   }
 
-  /** Called every second, and after each change. */
+  /** Called every second, and after each change of a spec. */
   apply(): void {
     const { membership, policyOf, ownLog, store } = this.#parts;
     for (const peer of membership.all) {
@@ -42,8 +42,8 @@ export class MemberPolicies {
   }
 
   /**
-   * Applies `spec.certificatesNotBefore`. If the time was raised, the peer's key was compromised. The peer's newest head is then
-   * forgotten, because an attacker may have signed it.
+   * Applies `spec.certificatesNotBefore`. An administrator raises this time when the peer's key was compromised. The peer's
+   * newest head is then forgotten, because an attacker may have signed it.
    */
   #setTrustedFrom(peer: Peer, fromMs: number): void {
     const isRaised = fromMs > peer.trustedFromMs;

@@ -18,7 +18,7 @@ export interface Step {
 
 interface Entry {
   step: Step;
-  /** Set once indexing has begun. Yields all changes of a service together, so that no partial state is shown. */
+  /** Set once indexing has begun. Yields all changes of a service together, so that readers never see half of a change. */
   groups?: Iterator<readonly RecordChange[]>;
 }
 
@@ -28,14 +28,15 @@ interface StepPart {
   readonly isEnd: boolean;
 }
 
-/** Maximum number of logs that are indexed side by side. Each needs memory for its changes. */
+/** Maximum number of logs that are indexed in turns. Each of them needs memory for its changes. */
 const MAX_PARALLEL = 50;
-/** Number of changes that are grouped before the caller can pause. */
+/** `groupByService` yields an empty group after this many changes, so that the caller can pause. */
 const GROUPED_AT_ONCE = 500;
 
 /**
  * Steps that wait to be indexed, at most two for each origin. Several logs are indexed in turns, each in the order of its hashed
- * keys. The exports of one service therefore arrive together, and the service is resolved once instead of once per cluster.
+ * keys. The exports of one service from all clusters are therefore indexed together, and the service is resolved once instead of
+ * once per cluster.
  */
 export class Backlog {
   #entries: Entry[] = [];

@@ -2,8 +2,8 @@ import type { ClusterId } from "../model/names.ts";
 import { UNKNOWN_AGE_MS } from "../model/record.ts";
 
 /**
- * Allowed difference between the clocks of two clusters. Without it, clusters could disagree about a correct date, and choose
- * different winners of a conflict.
+ * Allowed difference between the clocks of two clusters. Without this tolerance, clusters could disagree about a correct date,
+ * and choose different winners of a conflict.
  */
 const TOLERANCE_MS = 60_000;
 /** Clusters that connect within this time after this cluster's first contact count as founders of the clusterset. */
@@ -17,7 +17,7 @@ const MAX_ORIGINS = 4_096;
 /** What this cluster knows when a new state of a log arrives, to check the creation times of the exports (wall clock). */
 export interface Evidence {
   readonly nowMs: number;
-  /** Last time at which the new exports of this state are known not to have existed. Absent: unknown. */
+  /** The latest time at which the new exports of this state did not exist yet. Absent if that time is unknown. */
   readonly absentAtMs?: number;
   /**
    * Whether this is the origin's first log since this process restarted. Then `absentAtMs` applies only to services that were
@@ -44,9 +44,9 @@ export function countsFrom(
   return claimedMs < absentAtMs - TOLERANCE_MS ? Math.trunc(nowMs) : claimedMs; // Records have whole milliseconds.
 }
 
-/** Remembers when each origin's log was last complete here, for {@link countsFrom} (wall clock). */
+/** Remembers when this cluster last had the newest state of each origin's log (wall clock), for {@link countsFrom}. */
 export class LogSightings {
-  /** When each origin's log was last complete. Undefined: at an unknown time. No entry: the origin was never a member. */
+  /** When each origin's log was last up to date. The value is undefined if the time is unknown. New members have no entry. */
   readonly #seenMs = new Map<ClusterId, number | undefined>();
   readonly #accepted = new Set<ClusterId>();
   #firstContactMs: number | undefined;

@@ -7,11 +7,11 @@ export interface LogRecord extends WireRecord {
   readonly keyHash: BinaryText;
   /** Empty for a tombstone. The hashes of the tree ignore tombstones. */
   readonly contentHash: BinaryText;
-  /** Version of the head that contained the last change, or of a later head. */
+  /** The log version in which the record last changed. It may be a later version if the record was received from a peer. */
   readonly version: Version;
 }
 
-/** A record that differs between two trees. `before` or `after` is absent if that tree has no record, or a tombstone. */
+/** A record that differs between two trees. `before` or `after` is absent if the record is missing or deleted in that tree. */
 export interface RecordChange<Of extends WireRecord = WireRecord> {
   readonly before?: Of;
   readonly after?: Of;
@@ -181,7 +181,7 @@ export class HashTree {
     return changed;
   }
 
-  /** @param changes records and tombstones that are added or replace others. If a key occurs twice, the last one is used */
+  /** Returns a tree with these records and tombstones added or replaced. If a key occurs twice, the last change is used. */
   with(changes: Iterable<LogRecord>): HashTree {
     const byBucket = Map.groupBy(changes, ({ keyHash }) => bucketOf(keyHash));
     const buckets = new Map<number, readonly LogRecord[]>();
@@ -189,7 +189,7 @@ export class HashTree {
     return this.withBuckets(buckets);
   }
 
-  /** @param buckets replace whole buckets. Each must be sorted by key hash */
+  /** Returns a tree in which these buckets are replaced. Each bucket must be sorted by key hash. */
   withBuckets(buckets: ReadonlyMap<number, readonly LogRecord[]>): HashTree {
     if (buckets.size === 0) return this;
     const inners = new Map<number, Bucket[]>();
@@ -264,11 +264,7 @@ function isForgotten({ payload, version }: LogRecord, upTo: Version): boolean {
   return payload === undefined && compareVersions(version, upTo) <= 0;
 }
 
-/**
- * Merges changes into a bucket.
- * @param records sorted by key hash, as the result is
- * @param changed is sorted in place
- */
+/** Merges changes into a bucket. `records` and the result are sorted by key hash. `changed` is sorted in place. */
 function overlay(records: readonly LogRecord[], changed: LogRecord[]): readonly LogRecord[] {
   const merged: LogRecord[] = [];
   let at = 0;

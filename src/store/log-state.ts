@@ -5,7 +5,7 @@ import { type Held, type LogId, PREFIX_BYTES } from "../wire/frames.ts";
 import type { Head, VerifiedHead } from "../wire/heads.ts";
 import { HashTree, type LogRecord } from "./hash-tree.ts";
 
-/** An accepted log: a signed head, and the records whose hash it contains. Immutable. */
+/** An accepted log: a signed head, and the records that match the root hash in that head. Immutable. */
 export interface LogState {
   readonly head: VerifiedHead;
   readonly tree: HashTree;
@@ -24,7 +24,7 @@ export interface LogQuota {
 
 export type Merge =
   | { readonly kind: "applied"; readonly state: LogState }
-  /** The changes do not follow the current state. */
+  /** The delta does not begin at a version that the stored state includes. */
   | { readonly kind: "gap" }
   | { readonly kind: "rootMismatch" }
   | { readonly kind: "overQuota"; readonly message: string };
@@ -38,7 +38,7 @@ export type HeadOrder =
   | "older"
   /** The same version with different content: the origin has signed both. */
   | "equivocation"
-  /** The same epoch with a different nonce: the origin has started this epoch twice. It will start a later one. */
+  /** The same epoch with a different nonce: the origin has started this epoch twice, and must claim a later epoch. */
   | "nonceConflict";
 
 export function compareMarks(a: HeadMark, b: HeadMark): number {
@@ -47,7 +47,7 @@ export function compareMarks(a: HeadMark, b: HeadMark): number {
   return a.beacon < b.beacon ? -1 : 1;
 }
 
-/** @param floor the newest mark before the last restart; used if there is no state yet */
+/** @param floor the mark of the newest head that was accepted before this process started; used if there is no state yet */
 export function orderOf(head: Head, state: LogState | undefined, floor: HeadMark | undefined): HeadOrder {
   const known = state?.head.head.mark ?? floor;
   if (known === undefined) return "newer";
@@ -62,9 +62,9 @@ export function orderOf(head: Head, state: LogState | undefined, floor: HeadMark
 }
 
 /**
- * Replaces the head of a log whose records are unchanged. This raises the floor to the new head, because records may have changed
- * and changed back in between. The floor stays if no version lies between the two heads, as after a beacon or a change of the
- * leader.
+ * Replaces the head of a log whose records are unchanged. Records may have changed and changed back between the two heads, so
+ * deltas from older versions would be incomplete, and `floor` rises to the new head. `floor` stays if no version lies between the
+ * two heads, as after a beacon or a change of the leader.
  */
 export function adoptHead(state: LogState, head: VerifiedHead): LogState {
   const { mark, continues } = head.head;
@@ -118,7 +118,7 @@ export function prefixOf(digest: BinaryText): BinaryText {
 }
 
 function verifyTree(tree: HashTree, head: VerifiedHead, floor: Version, quota: LogQuota): Merge {
-  // Check the hash before the quota: records that the origin did not sign must not count against it.
+  // Check the hash before the quota: the origin must not be blamed for records that it did not sign.
   if (tree.live !== head.head.count || tree.root() !== head.head.root) return { kind: "rootMismatch" };
   if (tree.live > quota.records || tree.sizeBytes > quota.sizeBytes) {
     const message = `${tree.live} records of ${tree.sizeBytes} bytes: at most ${quota.records} of ${quota.sizeBytes}`;
@@ -145,9 +145,10 @@ export function forgetTombstones(state: LogState, upTo: Version): LogState {
 }
 
 /**
- * Whether the delta from `from` to `to` can be applied to the state. If the state is later than `from` and has an earlier epoch
- * than `to`, then `to` must continue that epoch. Otherwise the later epoch may lack changes, because two replicas were leaders at
- * the same time.
+ * Whether the delta from `from` to `to` can be applied to the state. The state must be at `from` or later.
+ *
+ * If the state is later than `from` and in an earlier epoch than `to`, then `to` must continue the state's epoch. Otherwise two
+ * replicas were leaders at the same time, and the state may have changes that `to` lacks.
  */
 function isBetween(state: LogState, from: Version & { readonly nonce: string }, to: Head): boolean {
   if (!isAtLeast(state, from)) return false;

@@ -10,7 +10,7 @@ import { mergeShards, replaceShard, reuseEqual } from "./endpoint-lists.ts";
 import { countsFrom, type Evidence } from "./export-age.ts";
 import { type RecordRefusal, WithheldRecords } from "./withheld.ts";
 
-/** Limits for each origin. Records above a limit stay in the log, but are not shown. */
+/** Limits for each origin. Records above a limit stay in the log, but are not shown: the index does not return them. */
 export interface IndexQuota {
   readonly services: number;
   readonly endpointsPerService: number;
@@ -27,8 +27,8 @@ interface Shard {
 }
 
 /**
- * The valid records of one export. There is one object for each service of each cluster, so it has no maps, and all fields
- * exist from the start: V8 stores such objects in the least memory.
+ * The valid records of one export. There is one object for each service of each cluster, so it must be small. It has no maps, and
+ * all fields exist from the start, because V8 needs the least memory for such objects.
  */
 class Entry {
   service: WireRecord | undefined = undefined;
@@ -44,7 +44,7 @@ class Entry {
 /** The exports in one origin's log. Records stay encoded, which needs less memory, until an export is read. */
 export class OriginServices {
   readonly withheld = new WithheldRecords();
-  /** Exports that were restored from the API, shown instead of those in the log. */
+  /** Exports that were restored from the Kubernetes API after a restart. They take precedence over those in the log. */
   restored: Map<ServiceName, ServiceExportState> | undefined;
   isHidden = false;
   readonly #origin: ClusterId;

@@ -9,8 +9,8 @@ import { OwnRecords } from "./own-records.ts";
 import type { ServiceIndex } from "./service-index.ts";
 
 /**
- * The exports of this cluster. They are visible in the index immediately, and for other clusters after the next flush. Each is
- * published with a creation time that other clusters accept, see {@link countsFrom}. All times are from the wall clock.
+ * The exports of this cluster. They are visible in the index immediately, and for other clusters after the next flush. Each
+ * export is published with a creation time that other clusters accept, see {@link countsFrom}. All times are from the wall clock.
  */
 export class OwnExports {
   readonly records = new OwnRecords();
@@ -56,8 +56,8 @@ export class OwnExports {
   }
 
   /**
-   * Takes over the creation times from the log that another replica wrote. Otherwise the replicas could disagree about the
-   * winner of a conflict, and a change of the leader would change the winner.
+   * Adopts the creation times from the log that another replica wrote. Otherwise the replicas could disagree about the winner of
+   * a conflict, and a change of the leader would change the winner.
    */
   followLog(): void {
     this.#joinedAtMs = undefined;
@@ -94,7 +94,7 @@ export class OwnExports {
     }
   }
 
-  /** @returns undefined also for an export that is only restored */
+  /** @returns undefined if this process has not published the export, even if the export was restored */
   #published(service: ServiceName): ServiceExportState | undefined {
     return this.records.has(service) ? this.#index.of(this.#self)?.stateOf(service) : undefined;
   }

@@ -15,7 +15,7 @@ type GroupName = ServiceName | "member";
 
 const EMPTY: Group = new Map();
 
-/** The records that this cluster should publish, and those in its log. A flush adds the differences to the log. */
+/** Compares the records that this cluster should publish with the records in its log. A flush adds the differences to the log. */
 export class OwnRecords {
   readonly #wanted = new Map<GroupName, Group>();
   readonly #logged = new Map<GroupName, Group>();
@@ -65,7 +65,7 @@ export class OwnRecords {
   }
 
   /**
-   * Finds the differences to the log. The caller must add them to the log, because they count as logged from now on.
+   * Returns the records that differ from the log, and marks them as logged. The caller must add them to the log.
    * @param version of the next head
    * @returns records and tombstones, and the services that they belong to
    */

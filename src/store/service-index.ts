@@ -16,10 +16,10 @@ interface ChangeSource {
   readonly evidence?: Evidence;
 }
 
-/** Called for each changed record of a service. A change of this cluster has no version yet. */
+/** Called for each changed record of a service. `version` is undefined for a change that is not in this cluster's log yet. */
 export type IndexListener = (origin: ClusterId, service: ServiceName, version: Version | undefined) => void;
 
-/** When records are removed, withheld records may fit the quota. They are tried until this many attempts have failed. */
+/** After records are removed, records that exceeded the quota are indexed again, until this many of them have failed. */
 const MAX_FAILED_RETRIES = 16;
 
 /** Finds the exports of a service in the logs of all origins, and reports which services changed. */
@@ -135,7 +135,7 @@ export class ServiceIndex {
       const services = this.#originOf(origin);
       if (record.payload === undefined) services.remove(key);
       else {
-        // Without a listener, the change will not be read soon, so its decoded form is not kept.
+        // Without a listener, the record will not be read soon, so the decoded record is not kept.
         const keepDecoded = this.onChanged !== undefined;
         const refusal = services.put(key, record, this.#evidenceFor(key.service, source), keepDecoded);
         if (refusal !== undefined) return refusal;

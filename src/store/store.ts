@@ -15,7 +15,7 @@ import { OwnExports } from "./own-exports.ts";
 import { type IndexListener, ServiceIndex } from "./service-index.ts";
 
 export interface StoreLimits extends LogQuota, IndexQuota {
-  /** Maximum size of all logs together. Above it, only the logs of pinned clusters may grow. */
+  /** Maximum size of all logs together. Above this size, only the logs of pinned clusters may grow. */
   readonly totalBytes: number;
   /** Maximum number of changes of one log that are indexed immediately, see {@link Store.onBacklog}. */
   readonly changesAtOnce: number;
@@ -94,7 +94,7 @@ export class Store {
   // Exports of this cluster, see `OwnExports`.
 
   /**
-   * @param nowMs wall clock, to limit the age that the export reports
+   * @param nowMs wall clock, used to raise a creation time that peers would not accept, see `export-age.ts`
    * @throws DaemonError RECORD_INVALID if peers would refuse the record
    */
   publish(state: ServiceExportState, nowMs?: number): void {
@@ -105,7 +105,7 @@ export class Store {
     this.#own.retract(service);
   }
 
-  /** Shows the exports that were restored from the API, until the origin's first log is accepted. */
+  /** Shows the exports that were restored from the Kubernetes API, until the origin's first log is accepted. */
   restore(origin: ClusterId, states: readonly ServiceExportState[]): void {
     if (!this.#logs.has(origin)) this.#index.restore(origin, states);
   }
@@ -180,8 +180,8 @@ export class Store {
   }
 
   /**
-   * Refuses heads that are older than this one, which was accepted before the last restart.
-   * @param proof sent to the origin if it has lost the head
+   * Sets the newest head that was accepted before this process started. Older heads of the origin are refused.
+   * @param proof the signed head, which is sent to the origin if the origin has lost it
    */
   setFloor(origin: ClusterId, mark: HeadMark, proof?: HeadProof): void {
     this.#floors.set(origin, { mark, proof });
@@ -225,10 +225,10 @@ export class Store {
   }
 
   /**
-   * Stores a later state of an origin's log and indexes its services, immediately or in steps: see {@link onBacklog}. If
-   * another replica wrote this cluster's own log, the exports that this replica has published stay visible.
+   * Stores a later state of an origin's log and indexes its services, immediately or in steps: see {@link onBacklog}. If another
+   * replica wrote this cluster's own log, the exports that this replica has published stay visible.
    * @param refused called for each record that is not shown
-   * @param evidence to check the age of exports. Absent: the ages that the origin reports are used
+   * @param evidence used to check the creation times of exports. Without it, the times that the origin reports are used
    * @returns whether the member record of the origin changed
    */
   accept(
@@ -269,15 +269,19 @@ export class Store {
   }
 
   /**
-   * Enables indexing in steps, so that long logs do not block the event loop. Restored exports stay visible until their log is
-   * indexed completely.
+   * Enables indexing in steps by {@link indexMore}, so that long logs do not block the event loop. Restored exports stay visible
+   * until their log is indexed completely.
    * @param listener called when {@link indexMore} has work to do again
    */
   onBacklog(listener: () => void): void {
     this.#onBacklog = listener;
   }
 
-  /** @param isEnough called after each service; indexing stops when it returns true. @returns whether there is more to index */
+  /**
+   * Indexes changes that are waiting in the backlog.
+   * @param isEnough called after each service; indexing stops when it returns true
+   * @returns whether there is more to index
+   */
   indexMore(isEnough: () => boolean): boolean {
     for (let next = this.#backlog.take(); next !== undefined; next = this.#backlog.take()) {
       const { step, changes, isEnd } = next;

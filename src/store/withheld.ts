@@ -12,7 +12,7 @@ interface Entry {
   readonly refusal: RecordRefusal;
 }
 
-/** Records of one origin that are in its log and not shown, with the reason of each. */
+/** Records of one origin that stay in its log but are left out of the index, each with the reason. */
 export class WithheldRecords {
   #entries: Map<BinaryText, Entry> | undefined;
   #summary: readonly Withheld[] | undefined;

@@ -31,7 +31,7 @@ const PATH_LENGTH_MAX = 127;
 const NODES_MAX_COUNT = 256;
 
 /**
- * Reads what `node:crypto` does not provide: path lengths, critical extensions, and each URI as a separate text.
+ * Reads what `node:crypto` does not provide: path lengths, critical extensions, and the URIs as a list.
  * @param certificate DER that `X509Certificate` has accepted
  * @throws Error for an invalid encoding, and for an extension that occurs twice
  */

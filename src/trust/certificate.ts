@@ -24,7 +24,7 @@ const RSA_MIN_BITS = 2048;
 
 /**
  * @param der one certificate, without any other bytes
- * @returns the certificate, or what is wrong with it, as the end of a sentence
+ * @returns the certificate, or a problem text that follows the certificate's name, such as "has no readable dates"
  */
 export function parseCertificate(der: Uint8Array): Certificate | string {
   try {
@@ -50,7 +50,7 @@ export function isIssuedBy(child: Certificate, issuer: Certificate, below: numbe
   );
 }
 
-/** @returns why a certificate must not issue others, as the end of a sentence */
+/** @returns why a certificate must not issue others. The text follows the certificate's name in a message */
 export function issuerProblem({ publicKey, extensions }: Certificate): string | undefined {
   if (!extensions.ca) return "is not a CA certificate (basicConstraints CA:TRUE)";
   if (extensions.keyUsage?.keyCertSign === false) return "may not sign certificates (keyUsage keyCertSign)";
@@ -69,7 +69,7 @@ function criticalProblem({ unknownCritical }: Extensions): string | undefined {
   return `has a critical extension that is not supported: ${name}`;
 }
 
-/** @returns why a certificate cannot identify a cluster, as the end of a sentence */
+/** @returns why a certificate cannot identify a cluster. The text follows the certificate's name in a message */
 export function leafProblem({ publicKey, extensions }: Certificate): string | undefined {
   if (!isSupportedKey(publicKey)) return `must have an ECDSA P-256 or Ed25519 key, has ${keyName(publicKey)}`;
   if (extensions.ca) return "is a CA certificate: a cluster needs one that cannot issue others";

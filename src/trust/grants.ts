@@ -15,9 +15,9 @@ interface ImportGrantsOptions {
   readonly configured: readonly GrantEntry[];
   /** Grants of the ClusterSetMember. They take precedence over the configuration. */
   readonly memberGrantsOf: (cluster: ClusterId) => Grants | undefined;
-  /** Returns what the address belongs to in this cluster, such as `Services`; undefined if it is not in use here. */
+  /** Returns the kind of object that uses the address in this cluster, such as `Services`; undefined if there is none. */
   readonly localOwnerOf: (endpoint: Endpoint) => string | undefined;
-  /** Called once for each version of an export that is refused in whole or in part, and when a cluster reaches its limit. */
+  /** Called once for each version of an export that is fully or partly refused. Also called when a cluster reaches its limit. */
   readonly refused: (cluster: ClusterId, reason: GrantRefusal | "TooManyServices", message: string) => void;
   /** Limit for clusters without `maxServices` in their grants. */
   readonly defaultMaxServices: () => number;
@@ -40,7 +40,7 @@ interface Rules {
   readonly maxServices: number | undefined;
 }
 
-/** Granted by default. The wildcard does not match the namespaces of {@link isPlatformNamespace}. */
+/** The namespaces that are granted by default. The wildcard does not match the namespaces of {@link isPlatformNamespace}. */
 const ALL_NAMESPACES = ["*"];
 
 /**

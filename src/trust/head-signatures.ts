@@ -56,7 +56,7 @@ interface HeadVerifierOptions {
 }
 
 export interface VerifyOptions extends IdentifyOptions {
-  /** Called before a signature is checked that is not cached. `false` refuses the head. */
+  /** Called before the signature of an uncached head is checked. If it returns false, the head is refused. */
   readonly mayCheck?: (() => boolean) | undefined;
 }
 
@@ -105,7 +105,7 @@ function probeText({ asker, nonce }: ProbeQuestion): Uint8Array {
   return Buffer.concat([Buffer.from(`causeway/probe/v1\0${asker}\0`), nonce]);
 }
 
-/** Limits the cache by `maxSize`, because `max` allocates memory for all entries at once. */
+/** Creates a cache with `maxSize` instead of `max`, because with `max`, the library allocates memory for all entries at once. */
 function cacheOf<Value extends object>(maxCount: number): LRUCache<string, Value> {
   return new LRUCache({ maxSize: maxCount, sizeCalculation: () => 1 });
 }
@@ -126,9 +126,9 @@ export class HeadVerifier {
   }
 
   /**
-   * Adds a certificate. It may be expired.
-   * @param mayCheck called before a certificate is checked that is not cached; `false` refuses it
-   * @returns undefined if it was added
+   * Adds a certificate if it is trusted. It may be expired.
+   * @param mayCheck called before an uncached certificate is checked. If it returns false, the certificate is refused
+   * @returns undefined if the certificate was added
    */
   learn(
     certificate: CertificateChain,
@@ -180,7 +180,7 @@ export class HeadVerifier {
         `Head of "${head.cluster}" is not signed with the key of its certificate`,
       );
     }
-    // Copy the bytes. A part of a frame would keep the whole frame in memory, and a small Buffer its pool of 8 KiB.
+    // Copy the bytes: a slice of a frame would keep the whole frame in memory, and a small Buffer would keep its 8 KiB pool.
     const copy = { head: new Uint8Array(signed.head), signature: new Uint8Array(signed.signature) };
     const verified = { head, signed: copy, certificate };
     this.#known.set(key, verified);

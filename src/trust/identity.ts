@@ -148,8 +148,8 @@ export interface ProvenIdentity {
 }
 
 /**
- * Like {@link Verifier.identify}, for a chain of any length. Only the first issuers are used, because OpenSSL may append issuers
- * above the trusted CA.
+ * Like {@link Verifier.identify}, for a chain of any length. Only the first {@link MAX_INTERMEDIATES} issuers are used, because
+ * OpenSSL may append issuers above the trusted CA.
  * @param issuers DER, the leaf's issuer first, without the root
  */
 export function identifyChain(
@@ -182,8 +182,8 @@ function toAnchors({ caFile, certificates, clusters, isExclusive = false }: Trus
 }
 
 /**
- * Reads the CA certificates that a ClusterSetMember names for its cluster.
- * @returns what is wrong with the text, as the end of a sentence
+ * Reads the CA certificates that a ClusterSetMember specifies for its cluster.
+ * @returns the certificates, or a problem text that follows the bundle's name in a message
  */
 export function parseTrustBundle(text: string): readonly X509Certificate[] | string {
   const certificates = parseCertificates(text);
@@ -196,7 +196,7 @@ export function parseTrustBundle(text: string): readonly X509Certificate[] | str
   return certificates;
 }
 
-/** Checks everything except the dates, so that the result can be cached. */
+/** Finds the trusted chains of a certificate. Checks everything except the dates, so that the result can be cached. */
 function proveChain(
   scope: IdentityScope,
   anchors: readonly Anchor[],
@@ -222,7 +222,10 @@ function proveChain(
   return untrusted(cluster, anchors, leaf, intermediates);
 }
 
-/** Refuses several URIs, because one certificate could then identify several clusters (CVE-2022-40716, hashicorp/consul). */
+/**
+ * Reads the cluster id from the SPIFFE ID of a certificate. A certificate with several URIs is refused, because it could identify
+ * several clusters (CVE-2022-40716, hashicorp/consul).
+ */
 export function readClusterId(
   { extensions }: Certificate,
   scope: IdentityScope,
@@ -316,7 +319,7 @@ function chainKey(leaf: Uint8Array, intermediates: readonly Uint8Array[]): strin
   return [leaf, ...intermediates].map(sha256).join("");
 }
 
-/** Verifies a signature as {@link OwnIdentity.sign} creates it. */
+/** Verifies a signature in the format of {@link OwnIdentity.sign}. */
 export function verifySignature(publicKey: KeyObject, bytes: Uint8Array, signature: Uint8Array): boolean {
   if (signature.length !== SIGNATURE_BYTES || !isSupportedKey(publicKey)) return false;
   return verify(digestOf(publicKey), bytes, { key: publicKey, dsaEncoding: "ieee-p1363" }, signature);

@@ -39,7 +39,7 @@ interface OwnIdentityOptions extends IdentityScope, OwnFiles {
 }
 
 /**
- * Reads this cluster's certificate and key, with the same checks that its peers do, except for the dates.
+ * Reads this cluster's certificate and key, and checks them as its peers do. The dates are not checked.
  * @throws DaemonError IDENTITY_INVALID with the path of the invalid file
  */
 export function loadOwnIdentity(options: OwnIdentityOptions): LoadedIdentity {

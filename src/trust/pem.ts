@@ -19,7 +19,7 @@ const PRIVATE_KEY = /PRIVATE KEY$/;
 /** Blocks that are ignored. Any other unknown label is an error, because it may be misspelt. */
 const OTHER_LABEL = /(^| )(PUBLIC KEY|PARAMETERS|CRL|CERTIFICATE REQUEST)$/;
 
-/** @returns one or more certificates in the order of the file, or what is wrong with it, as the end of a sentence */
+/** @returns one or more certificates in the order of the file, or a problem text that follows the file's name in a message */
 export function parseCertificates(text: string): readonly X509Certificate[] | string {
   const blocks = parseBlocks(text);
   if (typeof blocks === "string") return blocks;
@@ -35,7 +35,7 @@ export function parseCertificates(text: string): readonly X509Certificate[] | st
     : without('certificate ("-----BEGIN CERTIFICATE-----")', text, blocks);
 }
 
-/** @returns the first private key of the file, or what is wrong with it, as the end of a sentence */
+/** @returns the first private key of the file, or a problem text that follows the file's name in a message */
 export function parsePrivateKey(text: string): KeyObject | string {
   const blocks = parseBlocks(text);
   if (typeof blocks === "string") return blocks;
@@ -47,7 +47,7 @@ export function parsePrivateKey(text: string): KeyObject | string {
   return typeof key === "string" ? `is damaged: the key in line ${block.line} ${damage(block, key)}` : key;
 }
 
-/** An incomplete block is an error for the whole file. Otherwise one of several CAs could be missing unnoticed. */
+/** Splits a file into blocks. One incomplete block makes the whole file invalid, so that no CA is dropped silently. */
 function parseBlocks(text: string): readonly PemBlock[] | string {
   if (text.length > MAX_CHARACTERS)
     return `must have at most ${MAX_CHARACTERS} characters: got ${text.length}`;
@@ -122,7 +122,7 @@ function without(wanted: string, text: string, blocks: readonly PemBlock[]): str
     : `has no PEM ${wanted}`;
 }
 
-/** Certificates in DER start with 0x30 and a length that is invalid in UTF-8. Keys can be shorter, but contain zero bytes. */
+/** Detects DER. A certificate starts with 0x30 and a length byte that is invalid in UTF-8. A short key contains zero bytes. */
 function isBinary(text: string): boolean {
   return text.startsWith("0\uFFFD") || text.includes("\0");
 }

@@ -7,7 +7,7 @@ interface ServiceLimitsOptions {
   readonly limitOf: (cluster: ClusterId) => number;
   /** Whether a ServiceImport or a derived Service exists for the service, used or not. */
   readonly isImported: (service: ServiceName) => boolean;
-  /** Whether the namespace of the service exists in this cluster. Otherwise the service is not created, and does not count. */
+  /** Whether the namespace of the service exists in this cluster. If not, the service is not imported and does not count. */
   readonly namespaceExists: (service: ServiceName) => boolean;
   readonly onReached: (cluster: ClusterId, message: string) => void;
 }
@@ -34,14 +34,14 @@ const WARNING_RATIO = 0.8;
  * Limits how many services each cluster can add to this one. Every import uses an address of this cluster's Service range.
  * Without free addresses, no Service can be created any more.
  *
- * A service counts for one of its exporters, from the first import until its derived Service is deleted. Existing imports are
- * never removed because of a limit, so a restart does not change which services are imported.
+ * A service counts towards the limit of one of its exporters, from the first import until its derived Service is deleted.
+ * Existing imports are never removed because of a limit, so a restart does not change which services are imported.
  */
 export class ServiceLimits {
   readonly #options: ServiceLimitsOptions;
   readonly #chargedTo = new Map<ServiceName, ClusterId>();
   readonly #counts = new Map<ClusterId, number>();
-  /** Services that still count although no cluster exports them. */
+  /** Services that no cluster exports any more, but that still count towards a limit. */
   readonly #unused = new Set<ServiceName>();
   /** Content of `#unused` at the last call of {@link takeFreed}. */
   #unusedBefore: ReadonlySet<ServiceName> = new Set();
@@ -113,7 +113,7 @@ export class ServiceLimits {
     return `the limit is ${limit} (spec.grants.maxServices of ClusterSetMember ${cluster})`;
   }
 
-  /** @returns the exporter for which the service counts, or undefined if all exporters have reached their limit */
+  /** @returns the exporter whose limit the service counts towards; undefined if all exporters have reached their limit */
   #accountFor(service: ServiceName, exporters: readonly ClusterId[]): ClusterId | undefined {
     const before = this.#chargedTo.get(service);
     if (before !== undefined && exporters.includes(before)) return before;

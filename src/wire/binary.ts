@@ -3,8 +3,8 @@ import { hash } from "node:crypto";
 declare const binaryBrand: unique symbol;
 
 /**
- * Bytes as a string of code units 0 to 255, for keys, hashes and payloads, of which there can be a million. A string needs
- * 16 bytes besides its content, a Uint8Array about 200, and strings can be compared with `===` and `<`.
+ * Bytes as a string of code units 0 to 255. Used for keys, hashes and payloads, because there can be a million of them. The
+ * overhead of a string is 16 bytes, and that of a Uint8Array about 200. Strings can also be compared with `===` and `<`.
  */
 export type BinaryText = string & { readonly [binaryBrand]: true };
 

@@ -39,7 +39,7 @@ import { inverse, PAYLOAD_MAX_BYTES, parseMessage, readMessage } from "./payload
 const BATCH_MAX_BYTES = 512 * 1024;
 /** Limit for unknown fields in a batch. They can be compressed to almost nothing, but take time to read. */
 const BATCH_UNKNOWN_MAX_BYTES = 4 * 1024;
-/** This limit is higher than the one for batches, because a frame of an unknown kind has only unknown fields. */
+/** Limit for unknown fields in a frame. It is higher than for a batch, because a frame of an unknown kind has no other fields. */
 const FRAME_UNKNOWN_MAX_BYTES = 64 * 1024;
 const HOPS_MAX = 15;
 const BASE_BYTES = 4;
@@ -53,7 +53,7 @@ const GO_AWAY_FROM_WIRE = inverse(GO_AWAY_TO_WIRE);
 
 /**
  * Decodes a frame from a peer. All fields of the result are valid and have a limited size.
- * @returns copies of the bytes; `unknown` for a frame of a later version
+ * @returns a frame that shares no memory with `bytes`. Its kind is `unknown` if only later versions define it
  * @throws DaemonError FRAME_INVALID with the first invalid field; RECORD_INVALID for the member record of a Hello
  */
 export function decodeFrame(bytes: Uint8Array): Frame {
@@ -199,7 +199,7 @@ function decodeDelta(invalid: FieldError, wire: Wire.Delta): Frame {
   };
 }
 
-/** Decompresses and parses a batch. The declared size has a limit, and a batch that expands to more is refused. */
+/** Decompresses and parses a batch. The declared size has a limit, and a batch that is larger than declared is refused. */
 function readBatch(invalid: FieldError, { batch, inflatedBytes }: Wire.Delta): Wire.RecordBatch {
   const size = inflatedBytes === 0 ? batch.length : inflatedBytes;
   if (size > BATCH_MAX_BYTES) throw invalid("inflated_bytes", `at most ${BATCH_MAX_BYTES}`, size);
@@ -212,7 +212,10 @@ function readBatch(invalid: FieldError, { batch, inflatedBytes }: Wire.Delta): W
   }
 }
 
-/** Decompresses a batch with a buffer of its size. By default zlib allocates 16 KiB, and most batches have a single record. */
+/**
+ * Decompresses a batch into a buffer of the declared size. By default zlib allocates 16 KiB, although most batches have a single
+ * record.
+ */
 function inflated(batch: Uint8Array, sizeBytes: number): Uint8Array {
   const chunkSize = Math.min(Math.max(sizeBytes, zlib.Z_MIN_CHUNK), zlib.Z_DEFAULT_CHUNK);
   return inflateRawSync(batch, { maxOutputLength: sizeBytes, chunkSize });

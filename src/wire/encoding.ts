@@ -4,7 +4,7 @@ import { LIST_LIMITS } from "./list-limits.ts";
 
 /**
  * A message may have this many unknown fields, plus {@link MAX_UNKNOWN_PER_KNOWN} for each known field. Later versions may add
- * fields, but without a limit, a frame of 1 MiB could contain half a million.
+ * fields, but without a limit, a frame of 1 MiB could contain half a million unknown fields.
  */
 const MAX_UNKNOWN_FIELDS = 64;
 const MAX_UNKNOWN_PER_KNOWN = 4;
@@ -45,7 +45,7 @@ for (const message of file_gossip.messages) {
  * Checks the size of a message, including nested ones, before the parser allocates memory. Protobuf allows singular fields to
  * occur several times, and the parser creates an object for each. Here a singular field may occur only once, and repeated fields
  * have limits.
- * @param unknownMaxBytes maximum size of all unknown fields, in addition to the size of the known ones
+ * @param unknownMaxBytes how many bytes the unknown fields may have more than the known fields
  * @throws Error with the invalid field
  */
 export function checkEncoding(

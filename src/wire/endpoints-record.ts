@@ -100,7 +100,10 @@ function readColumns(invalid: FieldError, wire: EndpointsPayload, interner: Inte
   });
 }
 
-/** Reads the endpoints that share their address with another one. @param endpoints the first endpoint of each address */
+/**
+ * Reads the endpoints that share their address with another endpoint.
+ * @param endpoints the first endpoint of each address
+ */
 function readSharing(
   invalid: FieldError,
   wire: readonly SharingEndpoint[],
@@ -245,7 +248,10 @@ class Dictionary {
     return [...this.#numbers.keys()];
   }
 
-  /** @returns one byte for each endpoint: the index of its text, from 1 (0: no text), plus `shift`. Empty if all bytes are 0 */
+  /**
+   * Returns one byte for each endpoint: the number of its text plus `shift`. Texts are numbered from 1, and 0 means no text. The
+   * result is empty if all bytes are 0.
+   */
   column(shift: number): Uint8Array {
     const shifted = this.#column.map((number) => number + shift);
     return shifted.every((number) => number === 0) ? new Uint8Array(0) : Uint8Array.from(shifted);

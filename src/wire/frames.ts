@@ -30,7 +30,7 @@ export interface CertificateChain {
   readonly intermediates: readonly Uint8Array[];
 }
 
-/** A later beacon for a head that the receiver has, with the new signature. It proves that the origin is alive. */
+/** A later beacon and a new signature for a head that the receiver already has. It proves that the origin is alive. */
 export interface Beacon {
   readonly log: LogId;
   readonly version: Version;
@@ -71,7 +71,9 @@ export interface Hello {
   /** The newest head of the receiver's own log that the sender has verified. */
   readonly yourHead?: SignedHead;
   readonly yourCertificate?: CertificateChain;
-  /** Whether the receiver joins an existing clusterset. The receiver then reports no export as older than this Hello. */
+  /**
+   * Whether the receiver joins an existing clusterset. If so, it raises the creation times of its exports to the current time.
+   */
   readonly isNewMember?: true;
 }
 
@@ -121,7 +123,10 @@ export type NackReason =
 
 export interface WantedBucket {
   readonly bucket: number;
-  /** Hashes of the sender's records: 8 bytes of the key hash, then 8 of the content hash. Absent: request the whole bucket. */
+  /**
+   * For each record that the requester has in the bucket: 8 bytes of the key hash, then 8 bytes of the content hash. If absent,
+   * the whole bucket is requested.
+   */
   readonly held?: BinaryText;
 }
 
@@ -215,7 +220,7 @@ export type Frame =
 export interface Heads {
   readonly kind: "heads";
   readonly heads: readonly SignedHead[];
-  /** Set by the origin: clusters that have not acknowledged these heads in time. */
+  /** Clusters that have not acknowledged the sender's newest head in time. The receiver forwards that head to them. */
   readonly forwardTo?: readonly ClusterId[];
 }
 
@@ -231,6 +236,7 @@ export interface Heartbeat {
   /** The highest number received from the peer, or 0. */
   readonly echo: bigint;
   readonly received: bigint;
+  /** Time since the sender received the last heartbeat. The receiver subtracts it from the measured round trip. */
   readonly echoAgeUs: number;
   /** Approximate time until the next heartbeat. */
   readonly intervalMs: number;
@@ -251,7 +257,7 @@ export interface ProbeReply {
   readonly target: ClusterId;
   /** Absent: the replying cluster never had a direct connection to the target. */
   readonly heardMsAgo?: number;
-  /** The target's signature over asker and nonce. Empty in replies of other clusters. */
+  /** The target's signature over asker and nonce. Empty if the relay got no answer from the target. */
   readonly signature: Uint8Array;
   readonly leafSha256: Uint8Array;
 }
@@ -273,7 +279,7 @@ export const PREFIX_BYTES = 8;
 
 export const FRAME_MAX_BYTES = 1024 * 1024;
 
-/** Maximum size of all {@link WantedBucket.held} in one Want. Above it, complete buckets are requested. */
+/** Maximum size of all {@link WantedBucket.held} in one Want. Further buckets are requested whole. */
 export const WANT_LISTS_MAX_BYTES = 64 * 1024;
 
 export function logKey({ origin, scope }: LogId): string {

@@ -3,10 +3,10 @@ import { InternTable } from "../runtime/intern-table.ts";
 
 /** Maximum number of entries in each table, which is more than the zones, nodes, port lists and labels of a cluster. */
 const MAX_ENTRIES = 16_384;
-/** Longer values are not stored: they are rarely equal, and a peer could send them to fill the memory. */
+/** Values with a longer key are not interned: they are rarely equal, and a peer could send them to fill the memory. */
 const MAX_KEY_LENGTH = 256;
 
-/** Stores equal strings and lists of records only once. */
+/** Returns one shared object for equal strings or lists in decoded records, to save memory. */
 export class Interner {
   readonly #texts = new InternTable<string>(MAX_ENTRIES);
   readonly #ports = new InternTable<readonly EndpointPort[]>(MAX_ENTRIES);

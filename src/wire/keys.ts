@@ -13,7 +13,7 @@ import { type BinaryText, sha256, toBytes } from "./binary.ts";
 /** Kinds of records that this version supports. Records of other kinds are stored and forwarded unchanged. */
 const KIND = { member: 1, service: 2, endpoints: 3 } as const;
 
-/** An encoded key: the kind in one byte, then namespace, name and shard, each after its length in two bytes. */
+/** An encoded key: the kind in one byte, then namespace, name and shard. Each has a length prefix of two bytes. */
 export type KeyBinary = BinaryText;
 
 export type RecordKey =
@@ -22,7 +22,7 @@ export type RecordKey =
   | { readonly kind: "endpoints"; readonly service: ServiceName; readonly shard: string }
   | { readonly kind: "unknown"; readonly number: number };
 
-/** Limits for all kinds, including those of later versions. */
+/** Size limits for keys of all kinds, including kinds that later versions add. */
 export const KEY_MIN_BYTES = 7;
 export const KEY_MAX_BYTES = 512;
 /** A path in the trie of `shards.ts`. A path of more than 64 bits would need a collision of 64 bits of SHA-256. */

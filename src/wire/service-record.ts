@@ -21,13 +21,13 @@ import { checkPorts, portsFromWire, portsToWire } from "./ports.ts";
 
 type Pairs = ServiceRecord["labels"];
 
-/** Any word, because later Kubernetes versions may add values. */
+/** Any printable text without spaces, because later Kubernetes versions may add values. */
 const TRAFFIC_DISTRIBUTION = /^[!-~]+$/;
 /** The highest time of a JavaScript Date (ECMA-262, Time Values). */
 const TIME_MAX_MS = 8_640_000_000_000_000;
 const AFFINITY_MAX_SECONDS = 86_400;
 
-/** Equal records have equal bytes. */
+/** Encodes a service record. The encoding is deterministic: equal records give equal bytes. */
 export function encodeService(record: ServiceRecord): Uint8Array {
   const invalid = errorFor(record.service);
   checkService(invalid, record);

@@ -10,7 +10,7 @@ import type { RefusalLog } from "../membership/refusals.ts";
 import { PROTOCOL, type Session } from "../session/session.ts";
 
 export interface Rejection {
-  /** Constant reason for metrics and conditions; absent if there is no problem, for example when a daemon dials itself. */
+  /** Constant reason for metrics and conditions. Absent if the rejection is harmless, as when a daemon dials itself. */
   readonly refusal?: string;
   readonly goAway: GoAwayReason;
   readonly message: string;
@@ -72,8 +72,9 @@ export class Admission {
   /**
    * Chooses which of two sessions with the same replica to close. Both sides choose the same one.
    *
-   * The older session is closed, unless it is alive and only it was dialed by the side with the smaller id. The id is the cluster
-   * id, or the replica id between replicas of one cluster.
+   * A session is preferred if the side with the smaller id dialed it. The id is the cluster id, or the replica id between
+   * replicas of one cluster. The new session is closed if the old one is alive and is the only preferred one. Otherwise the old
+   * session is closed.
    */
   duplicateOf(
     session: Session,

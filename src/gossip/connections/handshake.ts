@@ -32,8 +32,8 @@ interface HandshakeParts {
 const IDENTITIES_MAX_COUNT = 4;
 
 /**
- * Messages for the reasons with which a peer ends a session. The reason is not signed and proves nothing, so it is only recorded
- * as a refusal by that peer.
+ * Messages for the reasons that a peer gives when it ends a session. A peer can give any reason without proof, so the reason has
+ * no effect: it is only recorded as `RefusedByPeer`.
  */
 const REPORTS: Partial<Record<GoAwayReason, (peer: ClusterId, self: ClusterId) => string>> = {
   duplicateClusterId: (peer, self) => `${peer} reports that another cluster uses the id ${self}`,
@@ -60,7 +60,10 @@ export class Handshake {
     return this.#identities.at(-1)!;
   }
 
-  /** Reads the certificate again. @returns whether it changed: then the own log's head must be signed again */
+  /**
+   * Reads this cluster's certificate again.
+   * @returns whether the certificate changed. If so, the head of this cluster's log must be signed again
+   */
   renewIdentity(): boolean {
     const identity = this.#parts.identity();
     if (identity === this.identity || equalBytes(identity.leaf, this.identity.leaf)) return false;

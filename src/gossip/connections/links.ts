@@ -29,7 +29,7 @@ type LinkUse =
   | { readonly kind: "session"; readonly session: Session }
   | { readonly kind: "bulk"; readonly stream: BulkStream };
 
-/** All links of this process: dials them, accepts them, and passes their events to the session or bulk stream on them. */
+/** Dials and accepts all links of this process. Passes the events of each link to its session or bulk stream. */
 export class Links {
   readonly seeds: Seeds;
   readonly peerDialRules: DialRules<Peer>;
@@ -39,7 +39,7 @@ export class Links {
   readonly #uses = new Map<LinkId, LinkUse>();
   /** Whether this cluster is configured with local addresses, as in the demo. If so, local addresses of peers are dialed too. */
   readonly #usesLocalAddresses: boolean;
-  /** Set by {@link stop}, and sent to every peer that connects afterwards. */
+  /** The frame that announces the shutdown. Set by {@link stop}, and sent to every peer that connects afterwards. */
   #goAway: GoAway | undefined;
 
   constructor(context: Context, parts: LinksParts, seeds: readonly string[]) {
@@ -215,7 +215,10 @@ export class Links {
     if (dial.kind === "replica") this.#parts.replicas.checkCatchUp();
   }
 
-  /** Records that one side did not accept the other's certificate. @param cluster undefined if the peer is not known yet */
+  /**
+   * Records that one side did not accept the other's certificate.
+   * @param cluster undefined if the peer is not known yet
+   */
   #recordRefusal(address: string, cluster: ClusterId | undefined, { reason, message }: LinkRefusal): void {
     if (cluster === undefined) this.#parts.refusals.addUnidentified(address, reason, message);
     else this.#parts.refusals.add(cluster, reason, message);

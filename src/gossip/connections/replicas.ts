@@ -51,7 +51,7 @@ export class Replicas {
   readonly #heldBy = new Map<Session, readonly Held[]>();
   /** For each session: the connected clusters that this replica last reported on it. */
   readonly #reported = new Map<Session, string>();
-  /** Deleted members. Until this time, reports of other replicas about them are ignored. */
+  /** For each deleted member: the time until which reports of other replicas do not add it again. */
   readonly #forgottenUntilMs = new Map<ClusterId, number>();
   readonly #catchUpEnds: Timer;
   #links: Links | undefined;
@@ -122,7 +122,7 @@ export class Replicas {
     this.checkCatchUp();
   }
 
-  /** Adds the origins of the other replica's logs as members, and reports this replica's connections to it. */
+  /** Adds the origins of the other replica's logs as members. Sends that replica the list of connected clusters. */
   sessionOpened(session: Session): void {
     for (const { log } of this.#heldBy.get(session) ?? []) {
       if (log.origin !== this.#self.cluster && this.#membership.hasRoomFor(log.origin))
@@ -145,7 +145,7 @@ export class Replicas {
     this.checkCatchUp();
   }
 
-  /** Confirms every second that clusters connected to another replica are alive. */
+  /** Called every second. Records a sign of life for each cluster that is connected to another replica. */
   tick(): void {
     for (const [cluster, untilMs] of this.#forgottenUntilMs)
       if (untilMs <= this.#context.nowMs) this.#forgottenUntilMs.delete(cluster);
@@ -171,8 +171,8 @@ export class Replicas {
   }
 
   /**
-   * Forwards a head of this cluster with a later epoch to the other replicas. The leader needs the head, and the cluster that
-   * sent it may be connected to this replica only.
+   * Forwards a head of this cluster to the other replicas if its epoch is later than the stored one. The leader needs the head,
+   * and the peer that sent it may be connected to this replica only.
    */
   forwardOwnHead(verified: VerifiedHead): void {
     const { cluster, mark } = verified.head;

@@ -18,7 +18,7 @@ export class Seed {
   }
 }
 
-/** `host:port` of each cluster, as ClusterSetMembers name them. */
+/** `host:port` of each cluster, from its ClusterSetMember. */
 export type MemberAddresses = ReadonlyMap<ClusterId, readonly string[]>;
 
 /** An address from the configuration or a ClusterSetMember, as `/status` shows it. */

@@ -3,7 +3,7 @@ import type { Membership } from "../membership/membership.ts";
 import type { RefusalLog } from "../membership/refusals.ts";
 import type { Session, ViolationReason } from "../session/session.ts";
 
-/** Refusals that are attributed to the peer that sent a log. All others are attributed to the log's origin. */
+/** Refusal reasons for which the peer that sent the log is responsible. For all other reasons, the log's origin is. */
 const CAUSED_BY_SENDER: ReadonlySet<string> = new Set(["RootMismatch", "RepairFailed"]);
 
 /** Refusals of heads that count as violations, because a correct peer verifies heads before it relays them. */
@@ -24,7 +24,10 @@ export class Violations {
     this.#countAgainst(session, message);
   }
 
-  /** Records that data from a peer was refused. @param log undefined when the data does not prove its origin */
+  /**
+   * Records that data from a peer was refused.
+   * @param log undefined if no valid signature proves the origin of the data
+   */
   addRefusal(session: Session, log: LogId | undefined, reason: string, message: string): void {
     const isFaultOfOrigin = log !== undefined && !CAUSED_BY_SENDER.has(reason);
     this.#refusals.add(isFaultOfOrigin ? log.origin : session.cluster, reason, message);

@@ -10,7 +10,7 @@ import type { Sessions } from "../session/sessions.ts";
 const REVIEW_MS = 10_000;
 /** Maximum number of sessions closed per update, so that the change from a full mesh to an overlay is gradual. */
 const CLOSED_AT_ONCE = 4;
-/** Sessions younger than this stay open: some clusters connect only to learn which others exist. */
+/** Minimum age of a session before it is closed as unwanted. A new cluster needs this time to learn which clusters exist. */
 const KEPT_MS = 3_000;
 /** Number of sessions accepted above the limit, for clusters that know no other clusters yet. */
 const JOINING_SESSIONS = 8;

@@ -6,7 +6,7 @@ import type { Channel, Delivery, DialTarget, LinkEnd, LinkPeer } from "./link.ts
 /** Identifies a link in events and effects. */
 export type LinkId = number;
 
-/** The time of an event: monotonic for intervals, wall clock for what is stored or shown. */
+/** The time of an event: `nowMs` is monotonic, for intervals. `wallMs` is the wall clock, for stored or displayed times. */
 export interface Instant {
   readonly nowMs: number;
   readonly wallMs: number;
@@ -21,7 +21,7 @@ export interface EpochClaim {
 
 /** Input of the core. */
 export type GossipEvent =
-  /** The time {@link Core.nextWakeMs} has come. */
+  /** The clock has reached {@link Core.nextWakeMs}. */
   | { readonly kind: "wake" }
   /** A dialed link is open. */
   | { readonly kind: "opened"; readonly link: LinkId; readonly peer: LinkPeer }

@@ -10,13 +10,13 @@ export const GOSSIP_LIMITS = {
   probeMs: 1_500,
   /** Time that a relay waits for the target of an indirect probe before it answers without a signature. */
   relayTimeoutMs: 1_050,
-  /** Time that this cluster waits for a relay. It must exceed the `relayTimeoutMs` of every version by a round trip. */
+  /** Time that this cluster waits for a relay's answer. It must be a round trip longer than `relayTimeoutMs` of any version. */
   indirectProbeMs: 1_500,
   /** Whether a failed host is detected before the peer counts as silent, see `HostChecks`. */
   hasHostChecks: true,
   /** Minimum time for a peer to answer the probes of a host check. */
   earlyProbeMs: 500,
-  /** Time from `suspect` to `unreachable`; the minimum applies if other clusters confirm the suspicion. */
+  /** Time from `suspect` to `unreachable`. It shrinks to the minimum as other clusters confirm the suspicion. */
   suspicionTimeoutMs: 1_500,
   suspicionTimeoutMinMs: 500,
   /** Number of other clusters through which a suspected peer is probed. */
@@ -27,7 +27,7 @@ export const GOSSIP_LIMITS = {
   followRelays: 2,
   /** Time for which a relay collects changes before it forwards them. */
   relayMs: 10,
-  /** Time for which beacons are collected in an overlay. */
+  /** In an overlay (each cluster has sessions with only a few neighbours): time for which beacons are collected in a batch. */
   beaconBatchMs: 5_000,
   /** Delay before a log is requested from a peer that has a later state, because the log may arrive without a request. */
   meshFetchDelayMs: 2_000,
@@ -36,7 +36,7 @@ export const GOSSIP_LIMITS = {
   compareMs: 30_000,
   /** Maximum time from the opening of a link until both sides have sent hello. */
   handshakeMs: 5_000,
-  /** Time after which a peer without contact changes from `unknown` to `unreachable`. It may be longer in an overlay. */
+  /** Time after which a peer without contact changes from `unknown` to `unreachable`. `PeerTimeouts` raises it in an overlay. */
   unknownMs: 30_000,
   /** Maximum time of absence that a restarting peer can announce. */
   restartMaxMs: 60_000,
@@ -68,13 +68,13 @@ export const GOSSIP_LIMITS = {
   ownerHeardMs: 60_000,
   /** Time for which a log is not sent to a peer that has refused it. */
   pauseMs: 30_000,
-  /** If a tree sync (a log is received by comparing hash trees) makes no progress for this time, it is started again. */
+  /** A tree sync receives a log by comparing hash trees. It is started again after this time without progress. */
   treeSyncIdleMs: 30_000,
   /** Tombstones older than this are removed, even if a peer has not seen them. */
   tombstoneMs: 3_600_000,
 
   frameBytes: FRAME_MAX_BYTES,
-  /** Size of the records in one chunk of a delta. Only the last record may exceed it. */
+  /** Target size of the records in one chunk of a delta. The last record may make the chunk larger. */
   chunkBytes: 64 * 1024,
   /** Maximum size of the records of one delta or tree sync that are not verified yet. */
   stagingBytes: 8 * 1024 * 1024,
@@ -102,12 +102,12 @@ export const GOSSIP_LIMITS = {
   replicas: 16,
   /** Time that a new replica waits for a session with another replica, before it dials other clusters. */
   replicaConnectMs: 1_000,
-  /** Time that a new replica then waits for the logs of the other replica. */
+  /** Time that a new replica waits for the logs of another replica, after their session has opened. */
   replicaSyncMs: 10_000,
   /** Rate limit for the bytes of frames without records, on all sessions with one cluster together. */
   controlBytesPerSecond: 4 * 1024 * 1024,
   controlBytesBurst: 16 * 1024 * 1024,
-  /** Rate limit for verifying signatures and certificates from one cluster. Above it, they are dropped. */
+  /** Rate limit for verifying signatures and certificates from one cluster. Those above the limit are dropped. */
   checksPerSecond: 500,
   checksBurst: 4_000, // A certificate and a head of each of 2,000 clusters.
   /** Rate limit for reports of failed hosts from one cluster. Each report can cause probes. */
@@ -126,21 +126,21 @@ export const GOSSIP_LIMITS = {
   nearLinks: 4,
   farLinks: 3,
   /**
-   * New sessions are rejected above this number. The limit is higher if some clusters cannot be dialed, because then fewer
-   * clusters accept sessions.
+   * Number of open sessions at which new ones are rejected, in an overlay. `Topology` raises the limit if some clusters cannot be
+   * dialed, because then fewer clusters accept sessions.
    */
   linksMax: 24,
   /** Minimum time between two replacements of a near neighbour. */
   swapMs: 60_000,
   /** A near neighbour is replaced only by a cluster with less than this share of its round-trip time. */
   swapRatio: 0.8,
-  /** How long a cluster is not chosen after it rejected a session because it has too many. */
+  /** Time for which a cluster is not chosen as a neighbour after it reported that it has too many sessions. */
   busyMs: 60_000,
 
   /** Number of violations within the window that leads to a ban. */
   violationsMax: 3,
   violationWindowMs: 60_000,
-  /** Length of the first ban. If another ban follows within `banMaxMs`, it is twice as long as the one before. */
+  /** Length of the first ban. A ban that begins within `banMaxMs` after the previous one is twice as long, up to `banMaxMs`. */
   banMs: 60_000,
   banMaxMs: 1_800_000,
 };

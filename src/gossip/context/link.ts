@@ -7,9 +7,9 @@ export type Channel = "session" | "bulk";
 export interface Link {
   /** Queues a frame. Ignored after `close`. @returns false if the buffer is full: wait for `drained` */
   send(frame: Uint8Array): boolean;
-  /** Ends the stream. {@link LinkListener.closed} is called afterwards, if it has not been called before. */
+  /** Ends the stream. {@link LinkListener.closed} is called afterwards, unless it was already called. */
   close(reason: string): void;
-  /** Absent if the link has no TCP connection. Never rejects. */
+  /** Reads the state of the sent data from the kernel. Never rejects. Absent if the link has no TCP connection. */
   readDelivery?(): Promise<Delivery>;
 }
 
@@ -38,15 +38,15 @@ export interface LinkPeer {
 
 /** Receives the events of a link. Never called from within `dial`, `send` or `close`. */
 export interface LinkListener {
-  /** Called first for a dialed link. Not called for an accepted link, which is open from the start. */
+  /** The first call for a dialed link. Not called for an accepted link, which is open from the start. */
   opened(peer: LinkPeer): void;
   frame(bytes: Uint8Array): void;
   drained(): void;
-  /** Called last. */
+  /** The last call for every link. */
   closed(end: LinkEnd): void;
 }
 
-/** One side did not accept the other's identity, or its use of the connection. */
+/** One side refused the other's certificate, or the way in which the other side used the connection. */
 export interface LinkRefusal {
   readonly kind: "refused";
   readonly reason: string;

@@ -11,8 +11,8 @@ export type Changes =
 const CURSORS_MAX_COUNT = 8;
 
 /**
- * Computes what changed in a log after a peer's cursor, which is the version that the peer holds. Most peers have the same
- * cursor, so the result is cached: they are sent one frame object, which is encoded once.
+ * Computes what changed in a log after a peer's cursor, which is the version that the peer holds. The result is cached, because
+ * most peers have the same cursor. These peers share one frame object, which is encoded once.
  */
 export class Deltas {
   readonly #chunkBytes: number;
@@ -70,7 +70,9 @@ export function deltaChunk(
   };
 }
 
-/** The index after the last record of a chunk that begins at `start`. Only the last record may exceed the size. */
+/**
+ * Returns the index after the last record of a chunk that begins at `start`. That record may make the chunk exceed `chunkBytes`.
+ */
 export function endOfChunk(records: readonly LogRecord[], start: number, chunkBytes: number): number {
   let end = start;
   for (let left = chunkBytes; end < records.length && left > 0; end += 1) left -= recordBytes(records[end]!);

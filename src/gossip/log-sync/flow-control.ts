@@ -6,7 +6,7 @@ export class Credit {
     this.#leftBytes = initialBytes;
   }
 
-  /** Whether one more frame of any size may be sent. */
+  /** Whether one more frame may be sent. The frame may be larger than the remaining credit. */
   get hasLeft(): boolean {
     return this.#leftBytes > 0;
   }

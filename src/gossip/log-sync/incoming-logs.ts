@@ -58,7 +58,7 @@ export class IncomingLogs {
     this.#parts = parts;
   }
 
-  /** A head without records, which only proves that this cluster is alive. Undefined when its own log is complete. */
+  /** A head without records, which only proves that this cluster is alive. Undefined once this cluster's log is complete. */
   get signOfLife(): VerifiedHead | undefined {
     return this.#parts.ownLog.signOfLife;
   }
@@ -70,7 +70,7 @@ export class IncomingLogs {
       .flatMap((other) => (other === this.session ? [] : (other.logReceiver ?? [])));
   }
 
-  /** Whether this is this cluster's own log and the peer is another cluster. Such a log is only sent, never received. */
+  /** Whether this cluster publishes the log to the peer: the log is this cluster's own, and the peer is another cluster. */
   isPublished({ origin, scope }: LogId): boolean {
     return !this.session.isWithReplica && origin === this.logs.own.origin && scope === "";
   }
@@ -87,15 +87,16 @@ export class IncomingLogs {
   }
 
   /**
-   * Verifies the signature of a head, and whether its origin is a member.
-   * @param isRebuilt whether the head was rebuilt from the stored one: the peer sent only a later beacon and its signature
+   * Verifies the signature of a head, and checks that its origin is a member.
+   * @param isRebuilt whether the peer sent only a beacon and a signature, and the rest of the head is from the stored head
    */
   verify(signed: SignedHead, isRebuilt = false): VerifiedHead | NackReason {
     if (this.session.phase === "ended") return "other"; // An earlier head of the same frame ended the session.
     const mayCheck = (): boolean => this.session.mayCheck();
     const result = this.logs.heads.verify(signed, this.#context.wallMs, { mayCheck });
     if (result.kind === "verified") return this.#checkOrigin(result.head);
-    // With a wrong clock, valid certificates seem expired. Read this cluster's own heads anyway: peers send them only once.
+    // If the local clock is wrong, valid certificates seem expired. Process a head of this cluster's own log anyway, because
+    // peers send it only once.
     if (DATE_REFUSALS.has(result.reason)) this.logs.verifyOwnHead(signed, mayCheck);
     // Do not blame the peer for a wrong signature of a rebuilt head. The peer's head and the stored one are compared only by a
     // 4-byte hash (`baseOf`), which may be equal for two different heads.
@@ -140,14 +141,16 @@ export class IncomingLogs {
     else liveness.receiveRelayedHead(this.session, verified);
   }
 
-  /** Requests a log of which the peer reports a later state than is stored here. */
+  /** Handles the peer's report that it holds a later state of a log than the stored one. The log may then be requested. */
   receiveHeld(held: Held): void {
     if (this.session.isWithReplica && held.log.origin === this.session.cluster)
       this.session.withLogs((logs) => logs.receiver.request(held.log));
     else this.#parts.liveness.receiveHeld(this.session, held);
   }
 
-  /** Sends a head to its origin. The origin has begun one epoch twice, and must claim a later epoch. */
+  /**
+   * Sends a head to its origin. Used when two processes of the origin began the same epoch: the origin must claim a later one.
+   */
   forwardToOrigin(verified: VerifiedHead): void {
     const { membership, liveness } = this.#parts;
     const { cluster } = verified.head;
@@ -159,7 +162,7 @@ export class IncomingLogs {
     if (reason === "RootMismatch") this.#context.counters.event("rootMismatch");
     if (reason === "OverQuota") this.#parts.store.recordTooLarge(log.origin, message);
     // A wrong root is not recorded for a relay, because the origin may have signed two contents for one version. The tree sync
-    // that follows shows which cluster caused it.
+    // that follows shows which cluster caused the mismatch.
     if (reason !== "RootMismatch" || log.origin === this.session.cluster)
       this.#parts.violations.addRefusal(this.session, log, reason, message);
   }

@@ -35,7 +35,7 @@ export interface Violation {
   readonly message: string;
 }
 
-/** The log that received records belong to, and its version once they are applied. */
+/** The log of the received records, and the version of that log after the records are applied. */
 interface Target {
   readonly log: LogId;
   readonly to: Version;
@@ -129,7 +129,7 @@ export class LogReceiver {
     this.#staging.delete(channel);
   }
 
-  /** Requests postponed logs, and those whose tree sync made no progress. */
+  /** Requests postponed logs again, and logs whose tree sync made no progress. */
   tick(): void {
     for (const log of this.#postponed.values()) this.request(log);
     this.#postponed.clear();
@@ -153,7 +153,7 @@ export class LogReceiver {
     } else if (state?.tree.root() === head.root) {
       this.#adopt(log, state, verified);
     } else {
-      // Read the epoch of this cluster's own head now: the replica that sent the head may not have the records.
+      // Pass a head of this cluster to `OwnLog` without waiting for the records: the replica that sent it may not have them.
       if (logs.isOwn(head)) this.#incoming.receiveSignOfLife(verified);
       this.request(log);
     }
@@ -222,7 +222,7 @@ export class LogReceiver {
     this.#nack(staging, reason, message);
   }
 
-  /** Whether the records that are not stored yet, on all sessions with the peer's cluster together, exceed `pendingBytes`. */
+  /** Whether all sessions with the peer's cluster together have more than `limits.pendingBytes` of records not yet stored. */
   get #isOverLimit(): boolean {
     const { pendingBytes } = this;
     if (pendingBytes === 0) return false;

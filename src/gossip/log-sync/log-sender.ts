@@ -8,7 +8,7 @@ import { baseOf, type VerifiedHead } from "../../wire/heads.ts";
 import { type Deltas, deltaChunk, endOfChunk } from "./deltas.ts";
 import { TreeSyncSender } from "./tree-sync-sender.ts";
 
-/** What to send next of a log. Heads and beacons of several logs share a frame. */
+/** The next message for one log. Heads and beacons of several logs share a frame. */
 export type LogMessage =
   | { readonly kind: "head"; readonly head: VerifiedHead }
   /** The peer has this head with an earlier beacon. */
@@ -36,7 +36,7 @@ interface LogSenderLimits {
   readonly stagingBytes: number;
 }
 
-/** Assumed share of a log that is read to compare hash trees. It counts towards the peer's CPU quota. */
+/** Estimated share of a log that is read to compare hash trees. The peer's CPU quota is charged for this share. */
 const TREE_SYNC_SHARE = 1 / 8;
 
 /** A delta that is sent in chunks. It contains the state at its start: later changes of the log follow in another delta. */
@@ -55,7 +55,7 @@ interface Sent {
 }
 
 /**
- * Sends one log to one peer. There is no queue: each message is built from the newest state and from what the peer holds, so a
+ * Sends one log to one peer. There is no queue: each message is built from the newest state and from what the peer holds. A
  * record that changed a thousand times since the last message is sent once. Sent data counts as received until the peer reports
  * otherwise.
  */
@@ -75,7 +75,7 @@ export class LogSender {
   #needsTreeSync = false;
   /** Hash of the certificate of the last head that was sent. */
   #sentLeaf: BinaryText | undefined;
-  /** Hash of the certificate that the peer reported as unknown. It is sent again at once, and then after each pause. */
+  /** Hash of the certificate that the peer reported as unknown. The first such report causes a retry, later ones a pause. */
   #unknownLeaf: BinaryText | undefined;
   /** Set when the peer refused the log. Nothing is sent until `untilMs`, or until the epoch or the certificate changes. */
   #pause:

@@ -37,7 +37,7 @@ export class LogSync {
   readonly #incoming: IncomingLogs;
   readonly #peerLimits: ReceiveLimits;
   readonly #streams: { readonly session: SyncStream; bulk?: SyncStream };
-  /** When to compare all logs for the first time. The delay lets both sides receive most logs from their origins. */
+  /** When to send the first digest (a hash of all logs). The delay lets both sides first receive logs from their origins. */
   #firstDigestMs: number;
 
   constructor(context: Context, incoming: IncomingLogs, peerLimits: ReceiveLimits) {
@@ -69,7 +69,7 @@ export class LogSync {
     if (state !== undefined && this.heads.isNewer(state.head)) this.acks.acknowledge(heldOf(log, state));
   }
 
-  /** Sends the newest beacon of a log if the peer has the same records. If not, only announces the log. */
+  /** Sends the newest beacon of a log if the peer has the same records. Otherwise reports the newest version to the peer. */
   pushBeacon(log: LogId): void {
     const held = this.scheduler.heldOf(log)?.mark;
     const newest = this.#incoming.logs.get(log)?.head.head.mark;
@@ -189,7 +189,7 @@ export class LogSync {
     this.scheduler.receiveWant(want);
   }
 
-  /** Whether the peer has the newest records. If it still requests the log, it could not verify the head. */
+  /** Whether the peer has the newest records. A peer that still requests the log could not verify the head. */
   #hasNewestRecords(held: Held | undefined): boolean {
     const newest = held && this.#incoming.logs.get(held.log)?.head.head.mark;
     return newest !== undefined && compareVersions(newest, held!.mark) === 0;
@@ -200,7 +200,7 @@ export class LogSync {
     if (leaf !== undefined) for (const stream of Object.values(this.#streams)) stream.repeatCertificate(leaf);
   }
 
-  /** Queues heads of several logs, and records of one. */
+  /** Queues the heads and beacons of several logs, and the records of at most one log. */
   #fillQueue(stream: SyncStream, channel: Channel): void {
     const heads = channel === "session" ? this.heads.take() : [];
     const beacons: VerifiedHead[] = [];

@@ -3,7 +3,7 @@ import { type Ack, type Held, type LogId, logKey, type Nack, NO_WANT, type Want 
 import type { Context } from "../context/context.ts";
 import type { ReplicatedLogs } from "../logs/replicated-logs.ts";
 
-/** Share of the peer's frame limit that acks, nacks and requests may use. The rest is for frames that cannot wait. */
+/** Share of the peer's frame rate limit for acks, nacks and requests. The rest is for urgent frames, such as heartbeats. */
 const FRAMES_SHARE = 0.4;
 export const LOGS_PER_FRAME = 256;
 
@@ -49,7 +49,7 @@ export class PendingAcks {
     this.#isFullAckPending = true;
   }
 
-  /** When the next frame may be sent; undefined if none waits. */
+  /** When the next frame may be sent; undefined if no frame is waiting. */
   get nextMs(): number | undefined {
     return this.#count > 0 ? this.#rate.nextMs : undefined;
   }

@@ -25,13 +25,13 @@ export class RunningTreeSyncs {
     return sizeBytes;
   }
 
-  /** @param base the records of the log that are stored */
+  /** @param base the stored records of the log */
   begin(log: LogId, head: VerifiedHead, base: HashTree, limits: TreeSyncLimits, nowMs: number): void {
     const receiver = new TreeSyncReceiver(head, base, limits);
     this.#syncs.set(logKey(log), { log, receiver, progressAtMs: nowMs });
   }
 
-  /** The sync to which a frame for this version belongs, if it is still running. */
+  /** Returns the running sync for this version of the log, and records that the sync made progress. */
   get(log: LogId, to: Version, nowMs: number): TreeSyncReceiver | undefined {
     const sync = this.#syncs.get(logKey(log));
     if (sync === undefined || compareVersions(sync.receiver.head.head.mark, to) !== 0) return undefined;

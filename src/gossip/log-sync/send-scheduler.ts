@@ -42,7 +42,7 @@ export class SendScheduler {
   readonly #scheduled = new Map<string, ScheduledLog>();
   /** Scheduled logs that may have something to send, by stream. */
   readonly #pending: Record<Channel, Set<string>> = { session: new Set(), bulk: new Set() };
-  /** Logs of which the peer requested all changes. */
+  /** Logs that the peer follows: it has requested all their changes. */
   readonly #followed = new Set<string>();
   /** The states of other clusters' logs that the peer has reported. */
   readonly #peerHeld = new Map<string, Held>();
@@ -68,7 +68,10 @@ export class SendScheduler {
     return this.#followed.has(logKey(log));
   }
 
-  /** Sends the newest state of a log. @param held what the peer holds of it */
+  /**
+   * Schedules the newest state of a log for sending.
+   * @param held the state of the log that the peer holds
+   */
   push(log: LogId, held?: Held): void {
     const { sender } = this.#schedule(log);
     if (held !== undefined) sender.receiveAck(held);
@@ -161,7 +164,7 @@ export class SendScheduler {
     return message;
   }
 
-  /** Uses the session stream instead. Records that the peer has not acknowledged are sent again, because they may be lost. */
+  /** Moves all logs from the bulk stream to the session stream. Unacknowledged records may be lost, so they are sent again. */
   bulkClosed(): void {
     this.#moveToSession(true);
   }

@@ -103,7 +103,7 @@ export class SyncStream {
   }
 }
 
-/** The credit that a delta uses, on both sides. */
+/** The credit that a delta uses. Sender and receiver must compute the same number. */
 function chargedBytes({ records }: Delta, sizeBytes: number): number {
   return Math.max(sizeBytes, Math.ceil(sizeOf(records) / COMPRESSION_RATIO_MAX));
 }

@@ -60,7 +60,7 @@ export class TreeSyncReceiver {
   /** Hashes of the buckets whose records were requested. */
   readonly #bucketHashes = new Map<number, BinaryText>();
   readonly #differingBuckets: number[] = [];
-  /** Buckets requested without a list of the stored records: the peer sends all records of them. */
+  /** Buckets that were requested without a list of the stored records. The peer sends all records of these buckets. */
   readonly #requestedWhole = new Set<number>();
   readonly #staged = new Map<number, StagedBucket>();
   readonly #verified = new Map<number, readonly LogRecord[]>();
@@ -151,7 +151,10 @@ export class TreeSyncReceiver {
     this.#differingBuckets.push(bucket);
   }
 
-  /** Requests the records of the buckets that differ. Lists the stored records, as far as the lists fit into a frame. */
+  /**
+   * Requests the records of the buckets that differ. The request lists the stored records of each bucket while the frame has
+   * room, so that the peer sends only the differences.
+   */
   #requestBuckets(): TreeSyncStep {
     this.#hasRequestedBuckets = true;
     if (this.#bucketHashes.size === 0) return this.#complete();

@@ -33,7 +33,8 @@ export class EpochClaims {
   }
 
   /**
-   * Claims a later epoch than another replica has. These claims are rate-limited, because both replicas may act as the leader.
+   * Claims an epoch after that of another replica. These claims are rate-limited, because two replicas that both act as the
+   * leader would otherwise claim epochs without pause.
    */
   overtake(atLeast: bigint, cause: string): void {
     const { nowMs, limits } = this.#context;
@@ -50,7 +51,10 @@ export class EpochClaims {
     this.#nextClaim.clear();
   }
 
-  /** @returns why the epoch was claimed, or undefined if it cannot be used: then another claim follows */
+  /**
+   * Handles the result of a claim.
+   * @returns the cause of the claim, or undefined if the epoch must not be used. The claim is then repeated if it is still needed
+   */
   receive(claim: EpochClaim, isLeader: boolean): string | undefined {
     const isOutdated = this.#isOutdated;
     this.#isClaiming = false;

@@ -8,7 +8,7 @@ interface Flush {
   readonly atMs: number;
 }
 
-/** When the versions of this cluster's own log were signed, in ascending order. */
+/** Records when each version of this cluster's own log was signed, oldest first. */
 export class FlushHistory {
   readonly #minIntervalMs: number;
   #flushes: Flush[] = [];

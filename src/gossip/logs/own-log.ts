@@ -37,8 +37,8 @@ const PHASES: Readonly<Record<MemberRecord["state"], Phase>> = {
 };
 
 /**
- * Epochs count restarts, so only an attacker with this cluster's key signs an epoch this high. This cluster does not claim a
- * later one, because the numbers would soon run out.
+ * Epochs count restarts, so only an attacker with this cluster's key signs an epoch this high. This cluster does not claim an
+ * epoch after such a one, because too few epoch numbers would remain.
  */
 const EPOCH_STOLEN = VERSION_END / 2n;
 
@@ -67,7 +67,7 @@ export class OwnLog {
   readonly #tombstoneAges: FlushHistory;
   /** The epoch in which this replica signs. */
   #epoch: EpochClaim | undefined;
-  /** Whether the epoch was taken since this replica became the leader. */
+  /** Whether this replica may number changes: it has claimed an epoch since it became the leader. */
   #isNumbering = false;
   /** Whether all exports of this cluster are known. */
   #isComplete = false;
@@ -78,7 +78,7 @@ export class OwnLog {
   #signOfLife: VerifiedHead | undefined;
   /** The latest epoch of this cluster that peers held while another replica was the leader. */
   #seenEpoch = 0n;
-  /** When epochs were claimed because of another cluster with the same id. */
+  /** Times at which this cluster claimed an epoch because another cluster uses the same id. */
   #conflictsAtMs: number[] = [];
   #backOffMs: number;
 
@@ -219,7 +219,7 @@ export class OwnLog {
     this.published();
   }
 
-  /** Claims a later epoch than all known ones. The Kubernetes API may have lost the latest epoch. */
+  /** Claims an epoch after all epochs that this replica has seen, because the Kubernetes API may have lost the latest one. */
   #claimFirst(cause: string): void {
     const { store } = this.#parts;
     const logged = store.markOf(store.self)?.epoch ?? 0n;
@@ -240,7 +240,10 @@ export class OwnLog {
     return true;
   }
 
-  /** Stops signing for a while, because another cluster keeps signing with this cluster's id. Each pause doubles. */
+  /**
+   * Stops signing for a while, because another cluster keeps signing with this cluster's id. Each pause is twice as long as the
+   * previous one.
+   */
   #backOff(atLeast: bigint, instanceUid: string): void {
     this.#stopSigning();
     this.#isNumbering = false;

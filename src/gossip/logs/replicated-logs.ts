@@ -106,7 +106,7 @@ export class ReplicatedLogs {
     return result.kind === "verified" && result.head.head.cluster === cluster ? result.head : undefined;
   }
 
-  /** The newest head of the peer's own log, for the hello to it. */
+  /** Returns the fields of a hello that contain the newest head of the peer's own log. */
   headFor({ cluster, leaf }: LinkPeer): Pick<Hello, "yourHead" | "yourCertificate"> {
     const head = this.newestHeadOf(cluster);
     if (head === undefined) return {};
@@ -115,7 +115,7 @@ export class ReplicatedLogs {
     return { yourHead: signed, ...(isOther && { yourCertificate: certificate }) };
   }
 
-  /** The field of a hello that informs a new cluster that it joins an existing clusterset. */
+  /** Returns the field of a hello that informs a new cluster that it is joining an existing clusterset. */
   newMemberFlagFor(cluster: ClusterId): Pick<Hello, "isNewMember"> {
     const isNew = cluster !== this.own.origin && this.#sightings.isNewMember(cluster, this.#context.wallMs);
     return isNew ? { isNewMember: true } : {};
@@ -141,7 +141,7 @@ export class ReplicatedLogs {
     if (result.kind === "verified" && this.isOwn(result.head.head)) this.receiveOwnHead(result.head);
   }
 
-  /** Passes a head of this cluster's own log, which another cluster holds, to {@link OwnLog} and to the other replicas. */
+  /** Handles a head of this cluster's own log that another cluster sent: passes it to {@link OwnLog} and the other replicas. */
   receiveOwnHead(verified: VerifiedHead): void {
     this.#parts.ownLog.receiveOwnHead(verified.head);
     this.#parts.replicas.forwardOwnHead(verified);

@@ -86,7 +86,7 @@ export class Dialer<Target> {
 
   /**
    * Forgets earlier failures, and may move the next attempt to an earlier time. It never postpones the attempt: this method is
-   * called after each pause of the process, so repeated pauses could otherwise prevent every dial.
+   * called after each pause of the process, and repeated pauses must not prevent every dial.
    */
   reset(): void {
     this.#failures = 0;

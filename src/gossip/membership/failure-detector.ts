@@ -18,8 +18,9 @@ export interface PeerAssessment {
 }
 
 /**
- * How a relayed message proves that a peer is alive: by a head newer than the last one (`beacon`), or by a signature over a
- * random number of this cluster (`nonce`). A relay can replay old heads, but not a nonce.
+ * How a relayed message proves that a peer is alive.
+ * - `beacon`: a head that is newer than the last one. A relay could replay an old head.
+ * - `nonce`: the peer's signature over a random number that this cluster chose. A relay cannot replay it.
  */
 export type LifeProof = "beacon" | "nonce";
 
@@ -28,7 +29,7 @@ type Phase =
   | { readonly kind: "connected" }
   | { readonly kind: "relayed"; readonly untilMs: number }
   | { readonly kind: "restarting"; readonly untilMs: number }
-  /** The peer is silent or disconnected. It keeps its previous `state` until the probes fail, at `untilMs` at the latest. */
+  /** The peer is silent or disconnected. It keeps its previous `state` until the probes fail or `untilMs` is reached. */
   | {
       readonly kind: "probing";
       readonly state: "connected" | "relayed" | "restarting";
@@ -55,15 +56,15 @@ const CAUSES = {
   restarting: "It announced a restart",
 } as const;
 
-/** More confirmations by other clusters than this do not shorten the suspicion timeout (Lifeguard, arXiv:1707.00788). */
+/** Number of confirmations by other clusters at which the suspicion timeout is shortest (Lifeguard, arXiv:1707.00788). */
 export const CONFIRMATIONS_MAX = 3;
 /** A new connection needs three round trips, for TCP, TLS and the stream. The fourth is a margin. */
 const DIAL_ROUND_TRIPS = 4;
 
 /**
  * Decides whether one peer is alive, as SWIM does with the suspicion timeouts of Lifeguard. Only this cluster's own evidence
- * changes the state: other clusters can shorten a timeout, or relay what the peer signed. Policies and the peer's announcement
- * that it leaves take precedence over this state; {@link Peer} applies them.
+ * changes the state. Other clusters can only shorten a timeout, or relay what the peer signed. Policies and the peer's
+ * announcement that it leaves take precedence over this state; {@link Peer} applies them.
  */
 export class FailureDetector {
   readonly #limits: GossipLimits;
@@ -108,7 +109,7 @@ export class FailureDetector {
     return this.#phase.kind === "probing" || this.#phase.kind === "suspect";
   }
 
-  /** Whether only a signed nonce proves that the peer is alive: relays may replay heads from before it was lost. */
+  /** Whether only a signed nonce proves that the peer is alive: a relay may replay heads from before the failure. */
   get needsNonce(): boolean {
     const { kind } = this.#phase;
     return kind === "suspect" || kind === "unreachable" || kind === "restarting";
@@ -131,7 +132,10 @@ export class FailureDetector {
     if (this.#phase.kind === "connected" || this.isProbedOrSuspect) this.#setRelayed(nowMs);
   }
 
-  /** Other clusters reported that they lost the peer. @returns whether to probe it, because there is no direct connection */
+  /**
+   * Call it when other clusters report that their connection to the peer failed.
+   * @returns whether to probe the peer: true if it is reached only through relays
+   */
   reportedLost(nowMs: number): boolean {
     if (this.#phase.kind !== "relayed") return false;
     this.#probe("relayed", "No direct connection, and other clusters report that theirs failed", nowMs);

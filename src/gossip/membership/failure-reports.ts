@@ -32,8 +32,8 @@ interface FailureReportsParts {
 }
 
 /**
- * Sends and receives signed reports that a cluster was lost. A report does not change the state of a peer: after reports from
- * three clusters, this cluster probes the peer itself.
+ * Sends and receives signed reports that the connection to a cluster failed. A report does not change the state of a peer: after
+ * reports from three clusters, this cluster probes the peer itself.
  */
 export class FailureReports {
   readonly #context: Context;
@@ -45,7 +45,7 @@ export class FailureReports {
     this.#parts = parts;
   }
 
-  /** Reports that this cluster lost a neighbour. Does nothing in a full mesh, where every cluster detects that itself. */
+  /** Reports that a neighbour became unreachable. Does nothing in a full mesh, where every cluster detects the failure itself. */
   report({ cluster, sessions }: Peer): void {
     if (this.#parts.wantedSessions.isMesh || sessions.lastHeardMs === undefined) return;
     const loss = this.#sign(cluster);
@@ -61,7 +61,7 @@ export class FailureReports {
       if (session.cluster !== cluster && !session.isWithReplica) session.send(frame);
   }
 
-  /** Handles reports in an overlay. */
+  /** Handles received reports in an overlay. In a full mesh, `HostChecks` handles them. */
   receive(from: Session, losses: readonly Loss[]): void {
     const { heads } = this.#parts.logs;
     for (const loss of losses)

@@ -39,8 +39,8 @@ export const CHECK_MAX_MS = 3_000;
  * or when another cluster reports the peer. The peer becomes `suspect` if all of this is true:
  *
  * 1. It answers neither a direct probe nor an indirect one.
- * 2. The local kernel has to retransmit on all its sessions. The host of a paused process still acknowledges data.
- * 3. Three other clusters report the same, or all reachable ones in a smaller clusterset.
+ * 2. The local kernel has to retransmit on all its sessions. This excludes a paused process, whose host still acknowledges data.
+ * 3. Three other clusters report the same failure. If fewer other clusters are reachable, all of them must report it.
  *
  * Any other result changes nothing, so the usual timeouts apply. In particular, an acknowledgement is no sign of life: it may
  * come from a proxy.
@@ -111,7 +111,10 @@ export class HostChecks {
     return check;
   }
 
-  /** The peer needs an address, because only a new connection distinguishes a failed host from a NAT that lost its state. */
+  /**
+   * Whether a check may start. The peer must have an address, because only a new connection distinguishes a failed host from a
+   * NAT that lost its state.
+   */
   #isEligible(peer: Peer): boolean {
     const { nowMs, limits } = this.#context;
     return (

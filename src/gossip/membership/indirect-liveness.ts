@@ -77,7 +77,7 @@ export class IndirectLiveness {
     return true;
   }
 
-  /** Requests a log of which a peer holds a later state. An unknown origin must first prove that it is alive. */
+  /** Requests a log if a peer holds a later state of it. An unknown origin must first prove that it is alive. */
   receiveHeld(session: Session, held: Held): void {
     const { origin, scope } = held.log;
     const { membership, self, wantedSessions } = this.#parts;
@@ -99,7 +99,7 @@ export class IndirectLiveness {
     if (peer?.state === "unknown" && wantedSessions.isMesh) this.probes.schedule(peer.cluster);
   }
 
-  /** Records an unknown cluster that has sent a probe through a peer as unverified. It may become a member later. */
+  /** Handles the sender of a relayed probe. An unknown sender is recorded as unverified, and may become a member later. */
   discover(cluster: ClusterId, session: Session): void {
     const { membership, self } = this.#parts;
     const isKnown = cluster === self.cluster || membership.get(cluster) !== undefined;
@@ -144,8 +144,8 @@ export class IndirectLiveness {
   }
 
   /**
-   * Probes one unreachable cluster through random peers. It may have reconnected to them, and its next head may take a minute. An
-   * overlay needs no such probes, because there many clusters relay that head.
+   * Probes one unreachable cluster through random peers. The cluster may have reconnected to these peers, and its next head may
+   * take a minute. An overlay needs no such probes, because many clusters relay each head there.
    */
   #search(): void {
     this.#scheduleSearch();
@@ -168,7 +168,7 @@ export class IndirectLiveness {
     }
   }
 
-  /** Requests the head of an unverified cluster until a peer has sent it, and again when a newer head exists. */
+  /** Requests the head of an unverified cluster from the peer, if no head has arrived yet or the peer holds a newer one. */
   #receiveUnverified(session: Session, { log, mark }: Held): void {
     const known = this.#unverified.get(log.origin);
     const isNewer =

@@ -28,7 +28,7 @@ interface Probe {
   readonly target: ClusterId;
   /** Relays that have not answered. */
   readonly pending: Set<Session>;
-  /** Whether the probe belongs to a host check. Such a probe has no effect if it fails. */
+  /** Whether the probe belongs to a host check. The failure of such a probe does not change the peer's state. */
   readonly isEarly: boolean;
   readonly sentAtMs: number;
   readonly timeout: Timer;

@@ -3,8 +3,10 @@ const SCORE_MAX = 8;
 const RECOVERY_MS = 30_000;
 
 /**
- * Local health score of Lifeguard (arXiv:1707.00788): 0 is healthy, 8 is worst. It rises when a timer fires much too late, when a
- * connected peer does not answer an indirect probe, and when a peer that this cluster cannot reach proves that it is alive.
+ * Local health score of Lifeguard (arXiv:1707.00788): 0 is healthy, 8 is worst. The score rises when:
+ * - a timer fires much too late,
+ * - a relay does not answer a request for an indirect probe, or
+ * - a peer that this cluster cannot reach proves that it is alive.
  */
 export class LocalHealth {
   #score = 0;

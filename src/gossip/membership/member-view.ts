@@ -47,7 +47,7 @@ export function viewOfPeer(
   };
 }
 
-/** Leaves out the acknowledged sequence number if it is of another epoch, because the two numbers cannot be compared. */
+/** Omits `ackedSeq` if it belongs to another epoch than `sentSeq`, because the two numbers cannot be compared then. */
 function progressOf(
   newest: Version | undefined,
   acked: HeadMark | undefined,

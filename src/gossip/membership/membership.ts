@@ -23,7 +23,7 @@ export class Membership {
     this.#policyOf = policyOf;
   }
 
-  /** Sets the parts that peers use. These parts need the membership, so they are constructed after it. */
+  /** Sets the objects that each {@link Peer} uses. The constructor cannot take them, because they depend on this object. */
   connect(parts: PeerParts): void {
     this.#parts = parts;
   }

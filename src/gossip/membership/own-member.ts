@@ -26,9 +26,11 @@ const ALIVE: Stage = { state: "alive", drainSeconds: 0 };
 export class OwnMember {
   #self: Self;
   #record: MemberRecord;
-  /** When the cluster began to leave; infinitely long ago if it had left before this process started. */
+  /** When the cluster began to leave. The time is `-Infinity` if the cluster had left before this process started. */
   #leavingSince: Instant | undefined;
-  /** Whether a leave was cancelled since this process started. If so, the policy's start time belongs to that earlier leave. */
+  /**
+   * Whether a leave was cancelled since this process started. If so, `leave.sinceMs` of the policy is outdated, and is ignored.
+   */
   #hasReturned = false;
 
   constructor(self: Self, policy: MemberPolicy, at: Instant) {

@@ -18,7 +18,7 @@ export class PeerSessions {
     return this.#all.length === 0 ? NONE : this.#all.filter(({ phase }) => phase === "open");
   }
 
-  /** Whether the peer has authenticated on a link on which no session is open yet. */
+  /** Whether the peer has an authenticated link whose session is not open yet. */
   get isOpening(): boolean {
     return this.#all.some(({ phase }) => phase !== "open");
   }
@@ -31,7 +31,7 @@ export class PeerSessions {
     return heardMs;
   }
 
-  /** When the last byte arrived on a link on which no session opened. */
+  /** When the last byte arrived on a session that ended before it opened. */
   get lastAttemptMs(): number {
     return this.#lastAttemptMs;
   }

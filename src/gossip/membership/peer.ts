@@ -132,7 +132,7 @@ export class Peer {
     return this.dialer.addresses.length > 0 && this.sessions.open.length === 0;
   }
 
-  /** Whether another instance than the given one uses the peer's cluster id and was alive recently. */
+  /** Whether the peer's cluster id belongs to a different instance than `instanceUid`, and that instance was alive recently. */
   isOwnedByOther(instanceUid: string): boolean {
     const { lastHeardMs } = this;
     if (this.#instanceUid === undefined || this.#instanceUid === instanceUid || lastHeardMs === undefined)
@@ -201,7 +201,7 @@ export class Peer {
   }
 
   replicaConnectionChanged(isConnected: boolean): void {
-    // An early suspicion stays although another replica is connected: that replica may be about to detect the failure too.
+    // Keep a suspicion from a host check even if another replica is connected: that replica may detect the failure soon.
     if (!isConnected) this.reportedLost();
     else if (!this.#detector.isSuspectedEarly) this.onIndirectSignOfLife("nonce");
     this.#update();
@@ -226,7 +226,7 @@ export class Peer {
     this.#update(() => this.#detector.hostFailed(cause, confirmedBy, this.sessions.rttMs ?? 0, nowMs));
   }
 
-  /** Call it when the peer has answered the probe of a host check, or a new connection. Ends an early suspicion. */
+  /** Call it when the peer has answered a host check, by a probe reply or a new connection. Ends a suspicion from that check. */
   hostAnswered(): void {
     this.#hostAnsweredMs = this.#context.nowMs;
     if (this.#detector.isSuspectedEarly && this.sessions.open.length > 0) this.messageReceived();
@@ -283,7 +283,9 @@ export class Peer {
     this.#update(() => this.#detector.restartAnnounced(boundMs, this.#context.nowMs));
   }
 
-  /** Call it when a dial or an indirect probe has ended. If no other is pending, a probed peer becomes `suspect`. */
+  /**
+   * Call it when a dial or an indirect probe has ended. If no other dial or probe is pending, a probed peer becomes `suspect`.
+   */
   probeEnded(): void {
     const isPending =
       this.dialer.isDialing ||
@@ -372,7 +374,7 @@ export class Peer {
     this.#membership.stateChanged(this, from);
   }
 
-  /** Formats a monotonic time as a date. Messages contain dates and not durations, because they are stored. */
+  /** Formats a monotonic time as a date. Messages are stored, so a duration in them would become wrong. */
   #timeText(atMs: number): string {
     const { nowMs, wallMs } = this.#context;
     return isoTime(Math.round((wallMs - nowMs + atMs) / 1_000) * 1_000);

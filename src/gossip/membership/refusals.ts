@@ -27,7 +27,10 @@ export class Refusals {
     return this.#last;
   }
 
-  /** Removes refusals whose cause is gone; their counts stay. @returns whether there were any */
+  /**
+   * Removes the latest refusals with these reasons, but keeps their counts.
+   * @returns whether a refusal was removed
+   */
   clear(reasons: ReadonlySet<string>): boolean {
     const left = [...this.#latest].filter(([reason]) => !reasons.has(reason));
     if (left.length === this.#latest.size) return false;
@@ -52,12 +55,12 @@ export class Refusals {
 
 /** Minimum time between two log lines with the same peer and reason. */
 const LOGGED_EVERY_MS = 60_000;
-/** Maximum number of remembered log times. When it is reached, all are removed, and some refusals are logged too often. */
+/** Maximum number of entries in `#loggedAtMs`. A full map is cleared, so some refusals are then logged again too early. */
 const LOGGED_MAX_COUNT = 4_096;
 
 /** Records each refusal in the {@link Refusals} of its cluster, and logs refusals at a limited rate. */
 export class RefusalLog {
-  /** Refusals of peers whose cluster id is not verified, or is not that of a member. */
+  /** Refusals of peers that have no verified cluster id, or are not members. */
   readonly unidentified: Refusals;
   readonly own: Refusals;
   readonly #context: Context;

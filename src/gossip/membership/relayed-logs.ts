@@ -9,7 +9,7 @@ import type { Session } from "../session/session.ts";
 import type { Peer } from "./peer.ts";
 import type { Relays } from "./relays.ts";
 
-/** Requests logs from other clusters if the origin does not send them directly. */
+/** Requests a log from relays if its origin does not send it directly. */
 export class RelayedLogs {
   readonly #context: Context;
   readonly #store: Store;
@@ -17,7 +17,7 @@ export class RelayedLogs {
   readonly #relays: Relays;
   /** For each origin: the sessions whose peers relay all changes of its log. */
   readonly #followed = new Map<ClusterId, ReadonlySet<Session>>();
-  /** Logs of which peers hold a later state. */
+  /** For each outdated log: the peers that hold a later state. */
   readonly #outdated = new Map<ClusterId, FetchCandidates>();
   readonly #nextFetch: Timer;
 

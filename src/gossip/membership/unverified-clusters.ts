@@ -8,8 +8,9 @@ interface UnverifiedCluster {
 }
 
 /**
- * Clusters that peers have mentioned, and that have not proved yet that they are alive. When the list is full, the peer with the
- * most entries loses one. A peer that invents clusters therefore cannot displace the entries of other peers.
+ * Clusters that peers have mentioned, and that have not proved yet that they are alive. When the list is full, an entry of the
+ * peer that has mentioned the most clusters is removed. A peer that invents clusters therefore cannot displace the entries of
+ * other peers.
  */
 export class UnverifiedClusters {
   readonly #maxCount: number;

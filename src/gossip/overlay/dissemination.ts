@@ -9,7 +9,7 @@ import type { Session } from "../session/session.ts";
 import type { Sessions } from "../session/sessions.ts";
 import { byRendezvous } from "./rendezvous.ts";
 
-/** New records are sent at once to this many of the nearest neighbours (by round-trip time), and this many of the others. */
+/** Number of neighbours that receive new records at once: those with the lowest round-trip time (near), and others (far). */
 const EAGER_NEAR = 2;
 const EAGER_FAR = 2;
 /**
@@ -19,9 +19,10 @@ const EAGER_FAR = 2;
 const BEACON_COPIES = 3;
 
 /**
- * Decides on which sessions a new head is sent. In a full mesh, each origin sends its own log, and other clusters relay the log
- * only to peers that requested this. In an overlay, every cluster sends new records to a few neighbours at once, and announces
- * them to its other neighbours, which request missing records (Plumtree, SRDS 2007). Beacons are sent in batches.
+ * Decides on which sessions a new head is sent.
+ * - In a full mesh, each origin sends its own log. Other clusters relay the log only to peers that follow it.
+ * - In an overlay, every cluster sends new records to a few neighbours at once. It announces the records to its other neighbours,
+ * which request them if necessary (Plumtree, SRDS 2007). Beacons are sent in batches.
  */
 export class Dissemination {
   readonly #context: Context;
@@ -64,7 +65,8 @@ export class Dissemination {
     const isDirect = from.cluster === log.origin;
     for (const session of this.#sessions.all) {
       if (session === from) continue;
-      // A follower has several relays. To avoid duplicates, send it records only if they came directly from the origin.
+      // A peer follows a log through several relays. To avoid duplicates, send records only if they came directly from the
+      // origin.
       if (session.isFollowed(log))
         session.withLogs((logs) => (isBeacon || isDirect ? logs.scheduler.push(log) : logs.announce(log)));
       // Another cluster with the same id may have signed this head. The origin must then receive it, to claim a later epoch.
@@ -79,7 +81,10 @@ export class Dissemination {
     }
   }
 
-  /** Announces the log of an origin without addresses to other clusters without addresses: they cannot dial each other. */
+  /**
+   * Announces the log of an outbound-only origin to other outbound-only clusters. Such clusters have no addresses, so they cannot
+   * dial each other.
+   */
   #announceToOutboundOnly(log: LogId): void {
     for (const session of this.#sessions.all) {
       const isUnknown = session.cluster !== log.origin && session.heldOf(log) === undefined;
@@ -102,7 +107,7 @@ export class Dissemination {
     const open = this.#sessions.open.filter((session) => !holders.has(session));
     const eager = this.#wantedSessions.isHub ? new Set(open) : this.#chooseEager(open);
     for (const session of open) {
-      // Only announce a log to a peer that has nothing of it: otherwise several neighbours would send the whole log.
+      // If the peer has no state of the log, only announce the log. Otherwise several neighbours would send the whole log.
       const isPushed = eager.has(session) && session.heldOf(log) !== undefined;
       session.withLogs((logs) => (isPushed ? logs.scheduler.push(log) : logs.announce(log)));
     }
@@ -116,7 +121,9 @@ export class Dissemination {
     return new Set([...near, ...far.slice(0, EAGER_FAR)]);
   }
 
-  /** The delay is random, because with equal delays, neighbours would send each other the same beacons. */
+  /**
+   * Adds a beacon to the next batch. The delay is random: with equal delays, neighbours would send each other the same beacons.
+   */
   #scheduleBeacon(origin: ClusterId): void {
     const { nowMs, random, limits } = this.#context;
     this.#newBeacons.add(origin);

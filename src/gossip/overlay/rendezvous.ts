@@ -13,7 +13,7 @@ export function byRendezvous<T>(
   return byWeight(candidates, (candidate) => weightOf(key, nameOf(candidate)));
 }
 
-/** {@link byRendezvous} for one key that is used often: caches the hashes. */
+/** Orders candidates like {@link byRendezvous}, but for one fixed key, so that the hashes can be cached. */
 export class Rendezvous {
   readonly #key: string;
   #weights = new Map<string, string>();

@@ -26,7 +26,7 @@ const OUTSIDE_LINKS = 2;
 /** Number of unreachable clusters that are dialed, so that the two halves of a clusterset connect again after a partition. */
 const UNREACHABLE_LINKS = 2;
 const HUB_LINKS = 2;
-/** Assumed round-trip time of an unmeasured cluster in the same region, as a share of the slowest neighbour's time. */
+/** Assumed round-trip time of an unmeasured cluster in the same region, relative to that of the slowest near neighbour. */
 const UNMEASURED_RATIO = 0.5;
 
 /** Chooses the clusters that this one has sessions with. The choice is stable: only members and round-trip times change it. */
@@ -65,7 +65,7 @@ export class Topology {
     return this.#isMesh || this.#wanted.has(cluster);
   }
 
-  /** Records that a cluster rejected a session because it has too many. It is not chosen for `busyMs`. */
+  /** Records that a cluster has too many sessions and rejected another one. The cluster is not chosen for `busyMs`. */
   recordBusy(cluster: ClusterId, nowMs: number): void {
     this.#busyUntilMs.set(cluster, nowMs + this.#limits.busyMs);
   }

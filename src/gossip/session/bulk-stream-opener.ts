@@ -34,8 +34,8 @@ export class BulkStreamOpener {
   }
 
   /**
-   * Opens the bulk stream. The side that dialed the session dials it; the other side sends a request. If the stream is not open
-   * before the timeout, the session stream is used instead.
+   * Opens the bulk stream. Only the side that dialed the session can dial the stream, so the other side sends a request. If the
+   * stream is not open before the timeout, the session stream is used instead.
    */
   open(): void {
     if (this.#link !== undefined || this.#timeout.isSet) return;
@@ -46,7 +46,7 @@ export class BulkStreamOpener {
     else this.#session.send({ ...NO_WANT, bulk: true });
   }
 
-  /** Opens the stream at the peer's request. Only the side that dialed the session can dial the stream. */
+  /** Handles the peer's request to open the stream. */
   requested(): void {
     if (this.#session.isDialed) this.open();
   }

@@ -138,7 +138,7 @@ export class Session {
     return this.#logSync?.receiver;
   }
 
-  /** How much of a log the peer has; undefined if the peer has not reported it. */
+  /** The state of a log that the peer holds; undefined if the peer has not reported it. */
   heldOf(log: LogId): Held | undefined {
     return this.#logSync?.scheduler.heldOf(log);
   }
@@ -271,7 +271,7 @@ export class Session {
     }
   }
 
-  /** In a full mesh, reports are not relayed, so the session authenticates the reporter. */
+  /** Handles failure reports. In a full mesh, only the peer's own reports count, so their signatures need no check. */
   #receiveLosses(losses: readonly Loss[]): void {
     const { wantedSessions, failureReports, hostChecks } = this.#parts;
     if (!wantedSessions.isMesh) {

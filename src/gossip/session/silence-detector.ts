@@ -10,16 +10,17 @@ const MISSED_BEATS = 3;
 /** The sender's jitter lengthens an interval by at most this factor. */
 const JITTER_FACTOR = 1.1;
 const RETRANSMISSION_MIN_MS = 250;
+/** A gap between heartbeats is tolerated up to this many standard deviations above the mean gap. */
 const SIGMAS = 8;
 /** Weight of a new sample in a moving average. */
 const WEIGHT = 1 / 8;
 const MICROSECONDS = 1_000;
-/** Maximum value of `echoAgeUs`, 72 minutes. At this value, the real age is unknown, so no round-trip time is computed. */
+/** Maximum value of `echoAgeUs`: 72 minutes. The real age may be higher then, so no round-trip time is computed from it. */
 const ECHO_AGE_MAX_US = 0xffff_ffff;
 
 /**
- * Decides from the heartbeats of one session when its peer counts as silent, and measures the round trip. The limit adapts to the
- * peer: three of its intervals, or longer if its heartbeats arrive irregularly.
+ * Decides from the heartbeats of one session when its peer counts as silent, and measures the round trip. The peer is silent
+ * after three of its heartbeat intervals, or later if its heartbeats arrive irregularly.
  */
 export class SilenceDetector {
   readonly #silenceMaxMs: number;
