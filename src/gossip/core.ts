@@ -9,6 +9,7 @@ import type { LinkPeer } from "./context/link.ts";
 import type { Timer } from "./context/timer-queue.ts";
 import type { Publication } from "./gossip-status.ts";
 import { POLICY_REFUSALS } from "./member-policies.ts";
+import { isIsolated } from "./membership/isolation.ts";
 import type { Refusals } from "./membership/refusals.ts";
 import { randomSample } from "./overlay/random-sample.ts";
 import { type CoreOptions, createParts, type Parts } from "./wiring.ts";
@@ -103,7 +104,7 @@ export class Core {
   }
 
   get isIsolated(): boolean {
-    return this.#parts.membership.isIsolated;
+    return isIsolated(this.#parts.membership.all);
   }
 
   get counters(): GossipCounters {

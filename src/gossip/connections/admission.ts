@@ -69,29 +69,6 @@ export class Admission {
     return rejection;
   }
 
-  /**
-   * Chooses which of two sessions with the same replica to close. Both sides choose the same one.
-   *
-   * A session is preferred if the side with the smaller id dialed it. The id is the cluster id, or the replica id between
-   * replicas of one cluster. The new session is closed if the old one is alive and is the only preferred one. Otherwise the old
-   * session is closed.
-   */
-  duplicateOf(
-    session: Session,
-    { cluster, replica }: Hello,
-    sessions: readonly Session[],
-    nowMs: number,
-  ): Session | undefined {
-    const other = sessions.find((each) => each !== session && each.hello?.replica === replica);
-    if (other === undefined) return undefined;
-    const { lastFrameMs, silentAtMs } = other;
-    const isAlive = nowMs - lastFrameMs < (silentAtMs - lastFrameMs) / 2;
-    const self = this.#self;
-    const isSelfSmaller = self.cluster === cluster ? self.replica < replica : self.cluster < cluster;
-    const isPreferred = ({ isDialed }: Session): boolean => isDialed === isSelfSmaller;
-    return isAlive && isPreferred(other) && !isPreferred(session) ? session : other;
-  }
-
   #record(cluster: ClusterId, rejection: Rejection | undefined): void {
     if (rejection?.refusal !== undefined) this.#refusals.add(cluster, rejection.refusal, rejection.message);
   }

@@ -12,6 +12,7 @@ import type { OwnMember, Self } from "../membership/own-member.ts";
 import type { RefusalLog } from "../membership/refusals.ts";
 import { PROTOCOL, type Session } from "../session/session.ts";
 import type { Admission, Rejection } from "./admission.ts";
+import { duplicateToClose } from "./duplicate-sessions.ts";
 import type { Replicas } from "./replicas.ts";
 import type { WantedSessions } from "./wanted-sessions.ts";
 
@@ -119,7 +120,7 @@ export class Handshake {
     if (isReplica) replicas.receiveHello(session, hello);
     if (rejection !== undefined || (peer === undefined && !isReplica)) return rejection;
     const sessions = peer?.sessions.all ?? replicas.sessions;
-    const duplicate = admission.duplicateOf(session, hello, sessions, this.#context.nowMs);
+    const duplicate = duplicateToClose(self, session, hello, sessions, this.#context.nowMs);
     if (duplicate === session)
       return { goAway: "duplicateSession", message: "There is another session with this replica" };
     if (duplicate === undefined && !isReplica && wantedSessions.isFull(session, hello.held.length === 0))

@@ -204,8 +204,8 @@ export class Links {
     const { address } = dial;
     const message = causeOf(end);
     const cluster = dial.kind === "peer" ? dial.target.cluster : undefined;
-    const isFirst = dial.target.dialer.failed(link, message);
-    if (isFirst && end.kind === "failed")
+    const shouldLog = dial.target.dialer.failed(link, message);
+    if (shouldLog && end.kind === "failed")
       this.#context.outbox.add({ kind: "notReached", address, message, ...(cluster && { cluster }) });
     if (end.kind === "refused") {
       this.#recordRefusal(address, cluster, end);

@@ -1,4 +1,4 @@
-import { isReachable, type MemberPolicy, type PeerState, type RestoredMember } from "../../model/member.ts";
+import type { MemberPolicy, PeerState, RestoredMember } from "../../model/member.ts";
 import { byText, type ClusterId } from "../../model/names.ts";
 import { compareVersions, type Version } from "../../model/record.ts";
 import type { Store } from "../../store/store.ts";
@@ -130,13 +130,6 @@ export class Membership {
       if (least === undefined || compareVersions(acked, least) < 0) least = acked;
     }
     return least;
-  }
-
-  /** Whether this cluster is probably cut off: it reaches at most half of all members, counting itself. */
-  get isIsolated(): boolean {
-    const active = [...this.#peers.values()].filter((peer) => peer.isActive);
-    const reachable = active.filter(({ state }) => isReachable(state)).length + 1;
-    return 2 * reachable <= active.length + 1;
   }
 
   #add(cluster: ClusterId, restored?: RestoredMember): Peer {

@@ -203,7 +203,7 @@ test("Replicas dials its own address once", () => {
 });
 
 for (const replica of [SMALLER, LARGER]) {
-  test(`Admission.duplicateOf keeps the session with replica ${replica} that the smaller id dialed`, () => {
+  test(`duplicateToClose keeps the session with replica ${replica} that the smaller id dialed`, () => {
     const east = new TestCore({ replicaAddresses: ["east-0:7300"] });
     const accepted = greet(east.accept(EAST, replica));
     east.advance(500);

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { advanceAlive, timeUntil } from "../scenarios.ts";
 import { NORTH, TestCore, WEST } from "../test-core.ts";
 
-test("Membership.isIsolated is true when at most half of the clusters are reachable", () => {
+test("isIsolated is true when at most half of the clusters are reachable", () => {
   const east = new TestCore();
   const west = east.accept(WEST).greet();
   assert.equal(east.core.isIsolated, false);
@@ -16,6 +16,6 @@ test("Membership.isIsolated is true when at most half of the clusters are reacha
   assert.ok(west);
 });
 
-test("Membership.isIsolated is false for a cluster without others", () => {
+test("isIsolated is false for a cluster without others", () => {
   assert.equal(new TestCore().core.isIsolated, false);
 });

@@ -1,0 +1,26 @@
+import type { Hello } from "../../wire/frames.ts";
+import type { Self } from "../membership/own-member.ts";
+import type { Session } from "../session/session.ts";
+
+/**
+ * Chooses which of two sessions with the same replica to close. Both sides choose the same one.
+ *
+ * A session is preferred if the side with the smaller id dialed it. The id is the cluster id, or the replica id between
+ * replicas of one cluster. The new session is closed if the old one is alive and is the only preferred one. Otherwise the old
+ * session is closed.
+ */
+export function duplicateToClose(
+  self: Self,
+  session: Session,
+  { cluster, replica }: Hello,
+  sessions: readonly Session[],
+  nowMs: number,
+): Session | undefined {
+  const other = sessions.find((each) => each !== session && each.hello?.replica === replica);
+  if (other === undefined) return undefined;
+  const { lastFrameMs, silentAtMs } = other;
+  const isAlive = nowMs - lastFrameMs < (silentAtMs - lastFrameMs) / 2;
+  const isSelfSmaller = self.cluster === cluster ? self.replica < replica : self.cluster < cluster;
+  const isPreferred = ({ isDialed }: Session): boolean => isDialed === isSelfSmaller;
+  return isAlive && isPreferred(other) && !isPreferred(session) ? session : other;
+}
