@@ -55,7 +55,7 @@ interface HeadVerifierOptions {
   readonly known?: KnownHeads | undefined;
 }
 
-export interface VerifyOptions extends IdentifyOptions {
+interface VerifyOptions extends IdentifyOptions {
   /** Called before the signature of an uncached head is checked. If it returns false, the head is refused. */
   readonly mayCheck?: (() => boolean) | undefined;
 }

@@ -1,19 +1,18 @@
 import { type KeyObject, verify, type X509Certificate } from "node:crypto";
 import { LRUCache } from "lru-cache";
-import { DaemonError } from "../model/errors.ts";
-import { type ClusterId, isClusterId } from "../model/names.ts";
+import type { ClusterId } from "../model/names.ts";
 import { sha256 } from "../wire/binary.ts";
+import { isSupportedKey, issuerProblem, parseCertificate, quote } from "./certificate.ts";
 import {
-  type Certificate,
-  isIssuedBy,
-  isoTime,
-  isSupportedKey,
-  issuerProblem,
-  leafProblem,
-  parseCertificate,
-  quote,
-} from "./certificate.ts";
+  checkDates,
+  type ProvenChain,
+  proveChain,
+  type Refusal,
+  refuse,
+  toAnchors,
+} from "./certificate-chain.ts";
 import { parseCertificates } from "./pem.ts";
+import type { IdentityScope } from "./spiffe-id.ts";
 
 export interface Identity {
   readonly cluster: ClusterId;
@@ -82,28 +81,11 @@ export interface Verifier {
   ): Identification;
 }
 
-/** The part of a SPIFFE ID that is equal in all certificates of a clusterset. */
-export interface IdentityScope {
-  readonly trustDomain: string;
-  readonly clusterset: string;
-}
-
 export const MAX_CHAIN_BYTES = 8192;
 export const MAX_INTERMEDIATES = 1;
 /** Maximum number of cached chains, of about 3 KiB each. Only trusted chains are cached, so attackers cannot evict them. */
 const CACHE_ENTRIES = 2048;
 const SIGNATURE_BYTES = 64;
-
-interface Anchor {
-  readonly certificate: Certificate;
-  readonly clusters: ReadonlySet<string>;
-  readonly isExclusive: boolean;
-}
-
-interface ProvenChain {
-  readonly identity: Identity;
-  readonly notBeforeMs: number;
-}
 
 /**
  * A certificate identifies a cluster if its only URI is `spiffe://<trust domain>/clusterset/<set>/cluster/<id>` and a CA
@@ -167,20 +149,6 @@ export function identifyChain(
   return { ...answer, message: `${answer.message}; ${limit}, and this one has ${issuers.length}` };
 }
 
-type Refusal = Extract<Identification, { kind: "refused" }>;
-
-function toAnchors({ caFile, certificates, clusters, isExclusive = false }: TrustAnchor): Anchor[] {
-  return certificates.map((x509) => {
-    const certificate = parseCertificate(x509.raw);
-    const problem = typeof certificate === "string" ? certificate : issuerProblem(certificate);
-    if (typeof certificate === "string" || problem !== undefined) {
-      const where = `CA file ${JSON.stringify(caFile)} cannot be used: its certificate ${quote(x509.subject)}`;
-      throw new DaemonError("CONFIG_INVALID", `${where} ${problem}`);
-    }
-    return { certificate, clusters: new Set(clusters), isExclusive };
-  });
-}
-
 /**
  * Reads the CA certificates that a ClusterSetMember specifies for its cluster.
  * @returns the certificates, or a problem text that follows the bundle's name in a message
@@ -194,125 +162,6 @@ export function parseTrustBundle(text: string): readonly X509Certificate[] | str
     if (problem !== undefined) return `has a certificate ${quote(subject)} that ${problem}`;
   }
   return certificates;
-}
-
-/** Finds the trusted chains of a certificate. Checks everything except the dates, so that the result can be cached. */
-function proveChain(
-  scope: IdentityScope,
-  anchors: readonly Anchor[],
-  leafDer: Uint8Array,
-  intermediateDers: readonly Uint8Array[],
-): readonly ProvenChain[] | Refusal {
-  const leaf = parseCertificate(leafDer);
-  if (typeof leaf === "string") return refuse("BadCertificate", `Certificate ${leaf}`);
-  const intermediates: Certificate[] = [];
-  for (const der of intermediateDers) {
-    const intermediate = parseCertificate(der);
-    if (typeof intermediate === "string")
-      return refuse("BadCertificate", `Intermediate certificate ${intermediate}`);
-    intermediates.push(intermediate);
-  }
-  const problem = leafProblem(leaf);
-  if (problem !== undefined) return refuse("BadCertificate", `Certificate ${problem}`);
-  const named = readClusterId(leaf, scope);
-  if ("problem" in named) return refuse("WrongClusterset", `Certificate ${named.problem}`);
-  const { cluster } = named;
-  const chains = chainsTo(anchorsFor(cluster, anchors), leaf, intermediates);
-  if (chains.length > 0) return chains.map((chain) => proof(cluster, chain)).sort(byNotAfter);
-  return untrusted(cluster, anchors, leaf, intermediates);
-}
-
-/**
- * Reads the cluster id from the SPIFFE ID of a certificate. A certificate with several URIs is refused, because it could identify
- * several clusters (CVE-2022-40716, hashicorp/consul).
- */
-export function readClusterId(
-  { extensions }: Certificate,
-  scope: IdentityScope,
-): { readonly cluster: ClusterId } | { readonly problem: string } {
-  const prefix = `spiffe://${scope.trustDomain}/clusterset/${scope.clusterset}/cluster/`;
-  const [uri, ...others] = extensions.uris;
-  if (uri !== undefined && others.length === 0 && uri.startsWith(prefix)) {
-    const cluster = uri.slice(prefix.length);
-    if (isClusterId(cluster)) return { cluster };
-  }
-  const found = extensions.uris.length === 0 ? "none" : extensions.uris.slice(0, 4).map(quote).join(", ");
-  return { problem: `must have exactly one URI name, ${prefix}<cluster id>: has ${found}` };
-}
-
-function anchorsFor(cluster: ClusterId, anchors: readonly Anchor[]): readonly Anchor[] {
-  const exclusive = anchors.filter(({ clusters, isExclusive }) => isExclusive && clusters.has(cluster));
-  if (exclusive.length > 0) return exclusive;
-  return anchors.filter(({ clusters }) => clusters.has(cluster) || clusters.has("*"));
-}
-
-/** Finds every chain from the leaf to an anchor. After a CA was renewed, there can be several with different dates. */
-function chainsTo(
-  anchors: readonly Anchor[],
-  leaf: Certificate,
-  intermediates: readonly Certificate[],
-): Certificate[][] {
-  const below = intermediates.filter((intermediate) => isIssuedBy(leaf, intermediate, 0));
-  return anchors.flatMap(({ certificate: anchor }) => [
-    ...(isIssuedBy(leaf, anchor, 0) ? [[leaf, anchor]] : []),
-    ...below
-      .filter((intermediate) => isIssuedBy(intermediate, anchor, 1))
-      .map((intermediate) => [leaf, intermediate, anchor]),
-  ]);
-}
-
-function untrusted(
-  cluster: ClusterId,
-  anchors: readonly Anchor[],
-  leaf: Certificate,
-  intermediates: readonly Certificate[],
-): Refusal {
-  const issuer = quote(leaf.x509.issuer);
-  const elsewhere = chainsTo(anchors, leaf, intermediates).length > 0;
-  return refuse(
-    "UntrustedAuthority",
-    elsewhere
-      ? `Certificate of cluster "${cluster}" is issued by ${issuer}, which is trusted for other clusters only`
-      : `Certificate of cluster "${cluster}" is issued by ${issuer}, which is not trusted, or an intermediate is missing`,
-  );
-}
-
-function proof(cluster: ClusterId, chain: readonly Certificate[]): ProvenChain {
-  const leaf = chain[0]!;
-  return {
-    identity: {
-      cluster,
-      publicKey: leaf.publicKey,
-      notBeforeMs: leaf.notBeforeMs,
-      notAfterMs: Math.min(...chain.map(({ notAfterMs }) => notAfterMs)),
-    },
-    notBeforeMs: Math.max(...chain.map(({ notBeforeMs }) => notBeforeMs)),
-  };
-}
-
-function byNotAfter(a: ProvenChain, b: ProvenChain): number {
-  return b.identity.notAfterMs - a.identity.notAfterMs;
-}
-
-/** @param chains one or more, sorted by expiry, the latest first */
-function checkDates(chains: readonly ProvenChain[], nowMs: number, ignoreDates: boolean): Identification {
-  const best = chains[0]!;
-  const valid = chains.find(
-    ({ identity, notBeforeMs }) => ignoreDates || (notBeforeMs <= nowMs && nowMs <= identity.notAfterMs),
-  );
-  if (valid !== undefined) return { kind: "identity", identity: valid.identity };
-  const { cluster, notAfterMs } = best.identity;
-  const subject = `Certificate of cluster "${cluster}", or of its CA,`;
-  const now = `the time here is ${isoTime(nowMs)}`;
-  const refusal =
-    nowMs < best.notBeforeMs
-      ? refuse("CertificateNotYetValid", `${subject} is valid from ${isoTime(best.notBeforeMs)}; ${now}`)
-      : refuse("CertificateExpired", `${subject} expired at ${isoTime(notAfterMs)}; ${now}`);
-  return { ...refusal, cluster };
-}
-
-function refuse(reason: IdentityRefusal, message: string): Refusal {
-  return { kind: "refused", reason, message };
 }
 
 function chainKey(leaf: Uint8Array, intermediates: readonly Uint8Array[]): string {

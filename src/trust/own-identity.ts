@@ -10,15 +10,9 @@ import {
   parseCertificate,
   quote,
 } from "./certificate.ts";
-import {
-  digestOf,
-  type IdentityScope,
-  MAX_CHAIN_BYTES,
-  MAX_INTERMEDIATES,
-  type OwnIdentity,
-  readClusterId,
-} from "./identity.ts";
+import { digestOf, MAX_CHAIN_BYTES, MAX_INTERMEDIATES, type OwnIdentity } from "./identity.ts";
 import { parseCertificates, parsePrivateKey } from "./pem.ts";
+import { type IdentityScope, readClusterId } from "./spiffe-id.ts";
 
 export interface LoadedIdentity extends OwnIdentity {
   /** DER, the leaf's issuer first. Peers receive only {@link OwnIdentity.intermediates}. */
