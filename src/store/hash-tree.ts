@@ -12,9 +12,9 @@ export interface LogRecord extends WireRecord {
 }
 
 /** A record that differs between two trees. `before` or `after` is absent if the record is missing or deleted in that tree. */
-export interface RecordChange<Of extends WireRecord = WireRecord> {
-  readonly before?: Of;
-  readonly after?: Of;
+export interface RecordChange {
+  readonly before?: WireRecord;
+  readonly after?: WireRecord;
 }
 
 interface Part {

@@ -29,36 +29,10 @@ export type Merge =
   | { readonly kind: "rootMismatch" }
   | { readonly kind: "overQuota"; readonly message: string };
 
-/** How a head compares with the newest accepted one of its origin. */
-export type HeadOrder =
-  | "newer"
-  /** The same version and content with a later beacon, which proves that the origin is alive. */
-  | "beacon"
-  | "same"
-  | "older"
-  /** The same version with different content: the origin has signed both. */
-  | "equivocation"
-  /** The same epoch with a different nonce: the origin has started this epoch twice, and must claim a later epoch. */
-  | "nonceConflict";
-
 export function compareMarks(a: HeadMark, b: HeadMark): number {
   const order = compareVersions(a, b);
   if (order !== 0 || a.beacon === b.beacon) return order;
   return a.beacon < b.beacon ? -1 : 1;
-}
-
-/** @param floor the mark of the newest head that was accepted before this process started; used if there is no state yet */
-export function orderOf(head: Head, state: LogState | undefined, floor: HeadMark | undefined): HeadOrder {
-  const known = state?.head.head.mark ?? floor;
-  if (known === undefined) return "newer";
-  const { mark } = head;
-  if (mark.epoch === known.epoch && mark.nonce !== known.nonce) return "nonceConflict";
-  const order = compareVersions(mark, known);
-  if (order !== 0) return order > 0 ? "newer" : "older";
-  if (state === undefined) return mark.beacon >= known.beacon ? "newer" : "older";
-  if (head.root !== state.head.head.root) return "equivocation";
-  if (mark.beacon === known.beacon) return "same";
-  return mark.beacon > known.beacon ? "beacon" : "older";
 }
 
 /**

@@ -22,6 +22,7 @@ import {
   FANOUT,
   FRAME_MAX_BYTES,
   type Frame,
+  HELD_DIGEST_BYTES,
   PREFIX_BYTES,
   ROOT_INDEX,
   type TreeNode,
@@ -44,7 +45,6 @@ const FRAME_UNKNOWN_MAX_BYTES = 64 * 1024;
 const HOPS_MAX = 15;
 const BASE_BYTES = 4;
 const REPLICA = /^[-A-Za-z0-9_.]{1,64}$/;
-const HELD_DIGEST_BYTES = 16;
 const BUCKETS = 256;
 
 const INVALID_FRAME = fieldError("FRAME_INVALID", "Frame");

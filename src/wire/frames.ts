@@ -276,6 +276,8 @@ export const FANOUT = 16;
 export const ROOT_INDEX = 16;
 /** Hashes are shortened to this length where they only help to find differences. */
 export const PREFIX_BYTES = 8;
+/** Length of {@link Ack.digest}. Half of a SHA-256 hash is enough to find accidental differences. */
+export const HELD_DIGEST_BYTES = 16;
 
 export const FRAME_MAX_BYTES = 1024 * 1024;
 

@@ -7,6 +7,7 @@ import {
   type ServiceName,
   serviceName,
 } from "../model/names.ts";
+import { clip } from "../model/printable.ts";
 import { InternTable } from "../runtime/intern-table.ts";
 import { type BinaryText, sha256, toBytes } from "./binary.ts";
 
@@ -125,6 +126,6 @@ function parseService(key: KeyBinary, namespace: string, name: string): ServiceN
 }
 
 function invalid(key: KeyBinary, wanted: string): DaemonError {
-  const shown = JSON.stringify(key.length > 100 ? `${key.slice(0, 100)}…` : key);
+  const shown = JSON.stringify(clip(key, 100));
   return new DaemonError("RECORD_INVALID", `Record key must have ${wanted}: got ${shown}`);
 }

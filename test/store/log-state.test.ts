@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { HeadMark } from "../../src/model/member.ts";
 import { bucketOf, HashTree, type LogRecord } from "../../src/store/hash-tree.ts";
-import { adoptHead, deltaAfter, type LogState, mergeDelta, orderOf } from "../../src/store/log-state.ts";
+import { orderOf } from "../../src/store/head-order.ts";
+import { adoptHead, deltaAfter, type LogState, mergeDelta } from "../../src/store/log-state.ts";
 import * as fc from "../support/fast-check.ts";
 import { headOver, NONCE, QUOTA, record } from "./builders.ts";
 

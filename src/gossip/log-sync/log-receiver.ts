@@ -1,8 +1,8 @@
 import { compareVersions, type Version } from "../../model/record.ts";
 import { HashTree, type LogRecord, logRecord, recordBytes } from "../../store/hash-tree.ts";
+import type { HeadOrder } from "../../store/head-order.ts";
 import {
   adoptHead,
-  type HeadOrder,
   heldOf,
   type LogState,
   type Merge,

@@ -2,12 +2,13 @@ import type { MemberPolicy, RestoredMember } from "../../model/member.ts";
 import { byText, type ClusterId } from "../../model/names.ts";
 import { TokenBucket } from "../../runtime/token-bucket.ts";
 import { type Evidence, LogSightings } from "../../store/export-age.ts";
-import { type HeadOrder, heldOf, type LogQuota, type LogState } from "../../store/log-state.ts";
+import type { HeadOrder } from "../../store/head-order.ts";
+import { heldOf, type LogQuota, type LogState } from "../../store/log-state.ts";
 import type { Store } from "../../store/store.ts";
 import { HeadVerifier, type KnownHeads } from "../../trust/head-signatures.ts";
 import type { Verifier } from "../../trust/identity.ts";
 import { equalBytes, sha256, toBytes } from "../../wire/binary.ts";
-import type { Held, Hello, LogId, SignedHead } from "../../wire/frames.ts";
+import { HELD_DIGEST_BYTES, type Held, type Hello, type LogId, type SignedHead } from "../../wire/frames.ts";
 import type { Head, VerifiedHead } from "../../wire/heads.ts";
 import type { Replicas } from "../connections/replicas.ts";
 import type { Context } from "../context/context.ts";
@@ -25,9 +26,6 @@ interface ReplicatedLogsParts {
   readonly policyOf: (cluster: ClusterId) => MemberPolicy;
   readonly knownHeads?: KnownHeads;
 }
-
-/** Half of a SHA-256 hash is enough to find accidental differences. */
-const DIGEST_BYTES = 16;
 
 /** The stored logs of all origins, and the verification of their heads. */
 export class ReplicatedLogs {
@@ -89,7 +87,7 @@ export class ReplicatedLogs {
       version.writeBigUInt64BE(head.mark.seq, 8);
       return Buffer.concat([Buffer.from(`${head.cluster}\0${head.scope}\0`), version, toBytes(head.root)]);
     });
-    return toBytes(sha256(Buffer.concat(parts))).subarray(0, DIGEST_BYTES);
+    return toBytes(sha256(Buffer.concat(parts))).subarray(0, HELD_DIGEST_BYTES);
   }
 
   /** The newest head of an origin. After a restart, this may be a restored head without records. */

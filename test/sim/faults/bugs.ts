@@ -24,7 +24,7 @@ export const BUGS: readonly Bug[] = [
   },
   {
     name: "an older head is treated as newer",
-    file: "store/log-state.ts",
+    file: "store/head-order.ts",
     line: 'if (order !== 0) return order > 0 ? "newer" : "older";',
     becomes: 'if (order !== 0) return "newer";',
   },
