@@ -19,7 +19,7 @@ interface Entry {
 const EXIT_FAILED = 1;
 const EXIT_USAGE = 2;
 
-/** The table lacks `demo` and `daemon`, because the launcher starts them with their own Node.js options. */
+/** All commands except `demo` and `daemon`, which the shell script `causeway` starts with their own Node.js options. */
 const COMMANDS: Readonly<Record<string, Entry>> = {
   status: { summary: "show problems and peers", load: () => import("./inspect/status.ts") },
   trace: { summary: "show the time of each step of a change", load: () => import("./inspect/trace.ts") },

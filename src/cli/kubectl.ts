@@ -37,7 +37,10 @@ export class Kubectl {
     );
   }
 
-  /** @returns standard output @throws DaemonError API_REFUSED with kubectl's message */
+  /**
+   * @returns standard output
+   * @throws DaemonError API_REFUSED with kubectl's message
+   */
   run(args: readonly string[], input?: string): Promise<string> {
     return execute([`--context=${this.context}`, ...args], this.#timeoutMs, input);
   }
@@ -65,7 +68,10 @@ export class Kubectl {
     return items;
   }
 
-  /** Returns those of the named objects that exist. @param names two or more, such as `configmap/coredns` */
+  /**
+   * Returns the named objects, and omits missing ones.
+   * @param names two or more, such as `configmap/coredns`
+   */
   async getAll<T extends KubeObject>(names: readonly string[], namespace: string): Promise<readonly T[]> {
     const text = await this.run([
       "get",
@@ -81,7 +87,7 @@ export class Kubectl {
     await this.run(["patch", resource, name, "--type=merge", `--patch=${JSON.stringify(patch)}`]);
   }
 
-  /** Creates or changes objects by server-side apply, which removes the fields that only an earlier call has set. */
+  /** Creates or changes objects by server-side apply. Fields that an earlier call set and this call omits are removed. */
   async apply(objects: readonly KubeObject[]): Promise<void> {
     const list = JSON.stringify({ apiVersion: "v1", kind: "List", items: objects });
     const options = ["--server-side", "--force-conflicts", `--field-manager=${FIELD_MANAGER}`];

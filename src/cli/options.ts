@@ -2,7 +2,7 @@ import { DaemonError } from "../model/errors.ts";
 
 const SECONDS_PER_UNIT: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3_600, d: 86_400 };
 
-/** Creates an error that ends a command with exit status 2, or 3 if `defineCommand` has defined it. */
+/** Creates an error for wrong use of a command. The exit status is 2, or 3 in commands that use `defineCommand`. */
 export function usageError(message: string): DaemonError {
   return new DaemonError("CONFIG_INVALID", message);
 }

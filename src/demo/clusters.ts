@@ -81,7 +81,7 @@ export function demoClusters(portBase: number): readonly DemoCluster[] {
   });
 }
 
-/** Gossip port of a daemon behind the proxy in `links.ts`. @param gossip port of the proxy */
+/** Returns the gossip port of a daemon, given the port of its proxy in `links.ts`. */
 export function portBehind(gossip: number): number {
   return gossip + DAEMON_OFFSET;
 }

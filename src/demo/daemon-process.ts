@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import { MODULE_EXTENSION } from "../runtime/program.ts";
 
 /**
- * Flags of Node for a daemon, the same as in the command `causeway daemon`: a small young generation, and a heap that grows by
+ * Node.js flags of a daemon, the same as in the command `causeway daemon`: a small young generation, and a heap that grows by
  * 40 % between collections. Together with a single malloc arena ({@link NODE_ENVIRONMENT}), they save a third of the memory,
  * and cost a few percent of CPU time (`npm run bench -- cold-start`). `idle-gc.ts` needs `--expose-gc`.
  */

@@ -23,7 +23,7 @@ export function chooseType<Type extends string>(
   return best?.type ?? offered[0];
 }
 
-/** The most exact range that matches decides, even if another one has a higher quality. */
+/** Ranks a type by the most exact range that matches it, even if another range has a higher quality. */
 function rankOf(offered: string, ranges: readonly MediaRange[]) {
   let rank = { quality: 0, exactness: -1, position: 0 };
   const [type, subtype] = offered.split("/");

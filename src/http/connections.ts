@@ -8,7 +8,7 @@ export interface ConnectionLimits {
   readonly maxConnectionsPerSource: number;
   /** Minimum idle time before these limits close a connection, so that a client can send its request. */
   readonly graceMs: number;
-  /** Number of connections above which `graceMs` does not apply. */
+  /** Hard limit: above this number, connections are closed regardless of `graceMs`. */
   readonly maxConnectionsInGrace: number;
 }
 
@@ -21,8 +21,8 @@ export const CONNECTION_LIMITS: ConnectionLimits = {
 
 /**
  * Limits the connections of an HTTP server without refusing new ones, so that the kubelet's probes are always answered. At a
- * limit, it closes the connection that has been idle for longest: one of the same client if this client has too many, otherwise
- * one of the client with the most connections.
+ * limit, the longest-idle connection of one client is closed. That client is the new connection's if it exceeds
+ * `maxConnectionsPerSource`, and otherwise the client with the most connections.
  */
 export function limitConnections(server: Server, limits: ConnectionLimits = CONNECTION_LIMITS): void {
   const open = new OpenConnections<HttpConnection>();

@@ -119,7 +119,6 @@ function addStatusDocument(server: FastifyInstance, sources: HttpSources): void 
   });
 }
 
-/** `/explain/shop/cart` */
 function addExplain(server: FastifyInstance, sources: HttpSources): void {
   server.get<{ Params: { namespace: string; service: string } }>(
     "/explain/:namespace/:service",
@@ -163,7 +162,6 @@ function addForecast(server: FastifyInstance, sources: HttpSources): void {
   });
 }
 
-/** `/trace/shop/cart` */
 function addTrace(server: FastifyInstance, sources: HttpSources): void {
   server.get<{ Params: { namespace: string; service: string } }>(
     "/trace/:namespace/:service",

@@ -12,7 +12,7 @@ export interface UiServer extends AsyncDisposable {
 type ViewRequest = FastifyRequest<{ Params: { index: string; "*": string } }>;
 
 /**
- * Serves the page on 127.0.0.1, and below `/views/INDEX/` the routes that it needs of each daemon.
+ * Serves the page on 127.0.0.1, and forwards the page's requests below `/views/INDEX/` to the daemon with that index.
  * @throws DaemonError PORT_TAKEN
  */
 export async function serveUi(
@@ -21,7 +21,7 @@ export async function serveUi(
   log: ErrorLog,
 ): Promise<UiServer> {
   const server = createListener(log);
-  // Requests to daemons have their own time limit, which can be longer.
+  // Disable the connection timeout: forwarded requests have their own time limit, which can be longer.
   server.server.setTimeout(0);
   const views = new Views(upstreams);
   addPageFiles(server);
@@ -35,7 +35,7 @@ export async function serveUi(
   return { url: `http://${address.host}:${address.port}/`, [Symbol.asyncDispose]: () => server.close() };
 }
 
-/** Responses are always marked as text, so that a daemon cannot run a script that reads the other clusters. */
+/** Sends every response as text/plain, so that a compromised daemon cannot run a script that reads the data of other clusters. */
 async function forward(
   upstreams: readonly Upstream[],
   { params, url }: ViewRequest,

@@ -25,7 +25,7 @@ const CRDS = [
   "failoverpolicies.causeway.dev",
 ];
 
-/** Runs the checks of one cluster. Those that need only the API server also work while the daemon is down. */
+/** Runs the checks of one cluster. Checks that need only the API server also work while the daemon is down. */
 export async function checkCluster(
   daemon: DaemonClient,
   groups: readonly Group[],
@@ -70,7 +70,7 @@ export async function checkCluster(
       }),
     ),
     run("peers", () => checkMemberSpecs(kubectl, commands)),
-    // This module loads a Kubernetes client, which the demo and the other groups do not need.
+    // Import `cluster-dns.ts` on demand: it loads a Kubernetes client, which the demo and the other groups do not need.
     hasPods
       ? run("dns", async () => (await import("./cluster-dns.ts")).checkClusterDns(daemon, commands))
       : [],
@@ -152,7 +152,7 @@ async function startRemedy({ kubectl, namespace }: DaemonClient, commands: Comma
     : { next: commands.inDaemonNamespace("get", "events", "--field-selector=reason=FailedCreate") };
 }
 
-/** A daemon of the demo has no kubelet that probes it. */
+/** Reads the readiness from the pod's status. A daemon of the demo has no pod, so its `/readyz` is requested instead. */
 async function whyNotReady(daemon: DaemonClient, replica: Replica): Promise<string | undefined> {
   const { name, origin, notReady, restarts } = replica;
   if (origin === undefined) return notReady && `${name}: ${notReady}, ${countText(restarts, "restart")}`;

@@ -21,7 +21,7 @@ export async function checkClusterDns(
     return { ...failure, message: "Service causeway-dns is missing", repair: commands.administer("install") };
   const { changes, instructions } = await planClusterDns(api, namespace);
   const forward = `forward clusterset.local to ${address}`;
-  // A block that differs from today's, for example by an edited cache time, is no failure.
+  // Only a missing address fails the check. Other differences in the Corefile, such as an edited cache time, are accepted.
   if (changes.some(({ before }) => !before.split(/\s+/).includes(address)))
     return {
       ...failure,
@@ -64,7 +64,7 @@ export async function fixClusterDns(
   );
 }
 
-/** The change replaces one block, so everything between the first and the last different line is shown. */
+/** Returns everything from the first to the last different line. A change replaces one block, so no real diff is needed. */
 function diffLines({ before, after }: DnsChange): readonly string[] {
   const removed = before.trimEnd().split("\n");
   const added = after.trimEnd().split("\n");

@@ -34,7 +34,7 @@ export class CommandsToCopy {
     return this.causeway(...words, "--context", this.context);
   }
 
-  /** Formats a command that names its contexts itself. Not all commands have the option --kubeconfig. */
+  /** Formats a command without adding a context. The kubeconfig is set by KUBECONFIG, because some commands lack --kubeconfig. */
   causeway(...words: readonly string[]): string {
     const { kubeconfig } = this.#session.options;
     const variable = kubeconfig === undefined ? "" : `KUBECONFIG=${shellCommand(kubeconfig)} `;

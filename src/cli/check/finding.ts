@@ -4,10 +4,10 @@ import { MARKS, shorten } from "../operate/text.ts";
 export const GROUPS = ["cluster", "daemon", "peers", "dns", "services"] as const;
 export type Group = (typeof GROUPS)[number];
 
-/** `repair` removes the cause. If no command can, `next` shows the cause. */
+/** A command for the user: `repair` removes the cause of a finding. If there is no such command, `next` shows the cause. */
 export type Remedy = { readonly repair: string } | { readonly next: string };
 
-/** The result of one check. Names of fields are a public interface. */
+/** The result of one check. The field names are a public interface. */
 export type Finding = {
   readonly group: Group;
   /** A constant that scripts can rely on: the name of a check, or a problem code of the daemon. */

@@ -65,7 +65,7 @@ function serviceRemedy(code: string, service: ServiceName, commands: CommandsToC
   }
 }
 
-/** The context of the peer is not known, so these commands assume that it has the name of the cluster. */
+/** The peer's kubeconfig context is not known, so these commands assume that the context is named after the cluster id. */
 function peerRemedy({ code, object: peer }: Problem, commands: CommandsToCopy): Remedy {
   switch (code) {
     case "PeerSilent":

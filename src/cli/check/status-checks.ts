@@ -10,7 +10,7 @@ const DAY_MS = 86_400_000;
 const CERTIFICATE_WARNING_MS = 7 * DAY_MS;
 const CA_WARNING_MS = 60 * DAY_MS;
 
-/** Lists the daemon's problems, and what will become a problem. A group without either gets one line that says what works. */
+/** Lists the daemon's problems, expiring certificates and drains. A group without a failure gets a summary with the result `ok`. */
 export function checkStatus(status: StatusDocument, commands: CommandsToCopy): readonly Finding[] {
   const found = [
     ...problemFindings(status, commands),
@@ -46,7 +46,7 @@ function summarize({ self, peers, exports, imports, dns }: StatusDocument): read
   ];
 }
 
-/** The daemon itself reports only the last day of its certificate. */
+/** Warns of certificates that expire soon. The daemon itself reports a problem only one day before the expiry. */
 function* checkExpiry({ self }: StatusDocument, commands: CommandsToCopy): Iterable<Finding> {
   const leftMs = (time: string | undefined) => Date.parse(time ?? "") - daemonTimeMs(self);
   const warning = { group: "daemon", result: "warning" } as const;

@@ -39,7 +39,7 @@ const EVENTS = {
 } as const;
 /** Kubernetes deletes an Event after an hour, so a lasting problem is reported again. */
 const REPEAT_WARNING_MS = 30 * 60_000;
-/** Time until the member of a missing Cluster is removed. A restore of the management cluster creates the Clusters one by one. */
+/** Delay before the member of a missing Cluster is removed, because a restore from a backup creates the Clusters one by one. */
 const MISSING_GRACE_MS = 10 * 60_000;
 
 /** Makes the selected Clusters of Cluster API accept each other. A failure in one cluster does not stop the others. */
@@ -169,7 +169,7 @@ export class Joiner {
   }
 }
 
-/** A ClusterResourceSet applies the same text to all clusters, so it cannot set their ids. An existing id is never changed. */
+/** Creates the ClusterProperty with the id if it is missing. A ClusterResourceSet cannot, because it is the same for all clusters. */
 async function createClusterId(api: ObjectApi, id: string): Promise<void> {
   for (const served of CLUSTER_PROPERTIES.versions)
     if (await api.get(objectPath(CLUSTER_PROPERTIES, served, CLUSTER_ID_PROPERTY))) return;

@@ -19,7 +19,7 @@ export interface Cluster extends KubeObject {
 }
 
 const VERSIONS = ["v1beta2", "v1beta1"];
-/** The joiner holds the members of all clusters, so its memory grows with the square of this number. */
+/** Each cluster has a ClusterSetMember for every cluster, so the joiner's memory grows with the square of the number of clusters. */
 const MAX_CLUSTERS = 128;
 const MAX_MESSAGE_LENGTH = 1_000;
 
@@ -37,7 +37,7 @@ export class ManagementCluster {
     this.#log = log;
   }
 
-  /** Fails unless the list is complete, because a cluster that is missing from it leaves the clusterset. */
+  /** Throws instead of returning a partial list, because the joiner removes missing Clusters from the clusterset. */
   async listClusters(labelSelector: string): Promise<readonly Cluster[]> {
     for (const version of VERSIONS) {
       const path = `/apis/cluster.x-k8s.io/${version}/namespaces/${this.namespace}/clusters`;

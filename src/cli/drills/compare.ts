@@ -19,7 +19,7 @@ export interface Prediction extends Omit<Expectation, "observer"> {
   readonly forecast?: Forecast;
 }
 
-/** Forecast and status round their percentages separately, and pods come and go during a drill. */
+/** Allowed difference between predicted and actual traffic shares: both are rounded, and pods can start or stop during a drill. */
 const TOLERANCE_PERCENT = 5;
 
 export function snapshotOf({ self, peers, imports }: StatusDocument): Snapshot {
@@ -36,7 +36,7 @@ export function snapshotOf({ self, peers, imports }: StatusDocument): Snapshot {
   return { self, peers, services };
 }
 
-/** Lists the services whose clients are worse off than before the drill: they have no endpoints, or only a last resort. */
+/** Lists the services that have lost all endpoints since the drill began, or have only a last resort now. */
 export function findHarm({ before, isIsolated }: Prediction, now: Snapshot): readonly string[] {
   return [...before.services].flatMap(([service, was]) => {
     if (was.shares.length === 0) return [];
@@ -49,7 +49,7 @@ export function findHarm({ before, isIsolated }: Prediction, now: Snapshot): rea
   });
 }
 
-/** Lists how a cluster differs from the prediction for the time of the failure. */
+/** Lists the differences between the prediction and a cluster's state during the failure. */
 export function findDifferences(
   { before, forecast, peer, isIsolated }: Prediction,
   now: Snapshot,

@@ -84,7 +84,10 @@ export const run: Run = defineCommand({
   },
 });
 
-/** A drain applies everywhere only if it is set in the drained cluster, so a wrong context must not change its meaning. */
+/**
+ * Returns the clusters in which to set the drain. A drain in the drained cluster applies everywhere, and any other drain applies
+ * locally. Contexts that contradict `--local` are refused.
+ */
 function chooseTargets(all: readonly Cluster[], cluster: string, isLocal: boolean): readonly Cluster[] {
   const known = new Set(all.flatMap(({ id, peers }) => [id, ...peers.map((peer) => peer.cluster)]));
   if (!known.has(cluster))

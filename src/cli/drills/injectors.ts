@@ -53,7 +53,7 @@ export function programInjector(program: string, fault: Fault, timeoutMs: number
   };
 }
 
-/** The program has its own process group: Ctrl-C does not interrupt a repair, and no child of a cancelled start continues. */
+/** Runs the program in its own process group, so that Ctrl-C cannot interrupt `stop`, and the signal also kills its children. */
 async function runProgram(program: string, args: readonly string[], signal: AbortSignal): Promise<void> {
   const child = spawn(program, args, { detached: true, stdio: ["ignore", process.stderr, process.stderr] });
   await once(child, "spawn");

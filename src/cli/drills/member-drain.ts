@@ -14,7 +14,7 @@ export interface Drain {
 
 export interface DrainState {
   readonly health: Health;
-  /** Whether the answer is from the cluster that the command is about. */
+  /** Whether this state was reported by the cluster that the command drains or undrains. */
   readonly isOwn: boolean;
   readonly restriction: Restriction;
 }
@@ -27,7 +27,7 @@ export async function readDrain(kubectl: Kubectl, cluster: string): Promise<Drai
   return member.spec?.drain;
 }
 
-/** Replaces or removes the drain. No field of an earlier drain stays, because its end could be in the past. */
+/** Replaces or removes the drain. All fields of an earlier drain are cleared, because its end time could be in the past. */
 export async function writeDrain(kubectl: Kubectl, cluster: string, drain: Drain | null): Promise<void> {
   const spec = { drain: drain && { deadline: null, expiresAt: null, reason: null, ...drain } };
   await kubectl.merge(MEMBERS, cluster, { spec });
@@ -49,7 +49,7 @@ export function readDrainStates(
 ): Promise<readonly Answer<DrainState>[]> {
   return session.queryAll(async (daemon): Promise<DrainState> => {
     const status = await daemon.status();
-    // These two fields came with the same version as `restriction`, which is also absent if nothing is drained.
+    // `restriction` is absent both without a drain and in old daemons. Old daemons also lack `caNotAfter` and `traffic`.
     if (status.self.caNotAfter === undefined && !status.imports.some(({ traffic }) => traffic))
       throw new Error(
         "This daemon is too old to confirm a drain: upgrade it, or run kubectl get clustersetmembers",

@@ -7,7 +7,7 @@ export type DrillName = (typeof DRILL_NAMES)[number];
 /** What one cluster is expected to see during a drill. */
 export interface Expectation {
   readonly observer: Cluster;
-  /** The observer's traffic moves as `/whatif` predicts for this loss. Without a loss, traffic stays where it is. */
+  /** The cluster or zone that fails, in the syntax of `/whatif?without=`. If absent, no traffic is expected to move. */
   readonly loss?: string;
   readonly peer?: { readonly id: string; readonly state: "draining" | "relayed" | "unreachable" };
   /** An isolated cluster must keep endpoints for all services. Where its traffic goes is not compared. */

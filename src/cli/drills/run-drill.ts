@@ -28,7 +28,7 @@ export const OUTCOMES = {
   failed: { health: "unknown", isFinal: true },
 } as const satisfies Record<string, { health: Health; isFinal: boolean }>;
 
-/** Names of fields are a public interface. */
+/** The field names are a public interface. */
 export interface DrillResult {
   readonly outcome: keyof typeof OUTCOMES;
   readonly details: readonly string[];
@@ -123,7 +123,7 @@ export function failedResult({ signal }: Session, error: unknown): DrillResult {
   return { outcome: "failed", details: [signal.aborted ? "interrupted" : oneLine(error)] };
 }
 
-/** Ends the watch as soon as one cluster reports harm, without waiting for the responses of the others. */
+/** Thrown when a cluster reports affected clients, so that the drill stops without waiting for the other clusters. */
 class HarmError extends Error {
   readonly details: readonly string[];
 
@@ -133,7 +133,7 @@ class HarmError extends Error {
   }
 }
 
-/** The watch begins with the start of the injector, because clients can be affected before a slow program has finished. */
+/** Compares the clusters while the injector is still starting, because a slow program can affect clients before it ends. */
 async function causeAndWatch(
   session: Session,
   observed: readonly Observed[],

@@ -38,7 +38,10 @@ export const run: Run = defineCommand({
   },
 });
 
-/** Maintenance stays, and so does a drain in a cluster whose own context was not given: waiting would not change them. */
+/**
+ * Whether all drains that this command can end have ended. It cannot end maintenance, or a drain that is set in a cluster whose
+ * context was not given.
+ */
 function isSettled(states: readonly Answer<DrainState>[]): boolean {
   const answered = states.filter((state) => state.error === undefined);
   const hasOwn = answered.some(({ isOwn }) => isOwn);

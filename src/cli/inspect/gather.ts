@@ -50,7 +50,7 @@ export const run: Run = defineCommand({
   },
 });
 
-/** Names of contexts can contain slashes, as those of EKS do. */
+/** Escapes a name for use as a file name. Context names can contain slashes, for example on EKS. */
 function fileName(name: string): string {
   return encodeURIComponent(name).replace(/^\./, "%2E");
 }

@@ -44,7 +44,7 @@ export function peersLines(answers: readonly Answer<View>[], isWide: boolean): r
   const errors = answers.filter((answer) => answer.error !== undefined).map(noAnswerLine);
   if (views.length === 0) return errors;
   const peerIds = views.flatMap(({ peers }) => peers.map(({ cluster }) => cluster)).sort(byText);
-  // The columns have the order of the rows. A context without an answer often has the name of its cluster.
+  // Order the columns like the rows. For a context that did not answer, assume that its name is the cluster id.
   const rowIds = answers.flatMap((answer) =>
     answer.error === undefined ? answer.self.cluster : peerIds.filter((id) => id === answer.context),
   );

@@ -10,7 +10,7 @@ export type Peer = StatusDocument["peers"][number];
 export type Restriction = Peer["restriction"];
 export type Problem = StatusDocument["problems"][number];
 
-/** The part of a daemon's status that `causeway status` prints. Names of fields are a public interface. */
+/** The part of a daemon's status that `causeway status` prints. The field names are a public interface. */
 export interface StatusReport
   extends Pick<StatusDocument, "self" | "peers" | "problems">,
     Partial<Pick<StatusDocument, "exports" | "imports">> {

@@ -42,7 +42,7 @@ function healthOf(changes: readonly ChangeTrace[]): Health {
   return changes.some(({ waitingFor }) => waitingFor.length > 0) ? "warning" : "ok";
 }
 
-/** Prints one table for each change, with the steps of all clusters that have it. */
+/** Formats one table for each change, with the steps of all clusters that have recorded the change. */
 function traceLines(service: string, answers: readonly Answer<ServiceTrace>[]): readonly string[] {
   const changes = answers.flatMap((answer) =>
     answer.error === undefined

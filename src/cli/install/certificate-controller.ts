@@ -29,9 +29,11 @@ interface Secret extends KubeObject {
 }
 
 /**
- * The decoded data of a Secret. That of the CA has `ca.crt` and `ca.key`. During a rotation it also has `next.crt` and
- * `next.key`, and afterwards `previous.crt` until the time in `previous.until`. `discarded` has the fingerprint of a
- * compromised CA that was replaced.
+ * The decoded data of a Secret. The CA's Secret has these keys:
+ * - `ca.crt`, `ca.key`: the current CA
+ * - `next.crt`, `next.key`: the new CA, during a rotation
+ * - `previous.crt`: the old CA after a rotation, until the time in `previous.until`
+ * - `discarded`: the fingerprint of a compromised CA that was replaced
  */
 type Files = Readonly<Record<string, string | undefined>>;
 
@@ -75,7 +77,7 @@ export class CertificateController {
    */
   async reconcile(): Promise<string | undefined> {
     const { api, namespace, cluster } = this.#options;
-    // In this order, a certificate that another controller issues between the two reads causes a conflict and is not overwritten.
+    // Read the certificate before the CA. If a second controller issues a certificate in between, our write fails with a conflict.
     const tls = await api.get<Secret>(secretPath(TLS_SECRET, namespace));
     const ca = await api.get<Secret>(secretPath(CA_SECRET, namespace));
     for (const { metadata } of [ca, tls].filter((secret) => secret !== undefined)) {
@@ -98,7 +100,7 @@ export class CertificateController {
       : "The key of the CA is lost: run causeway join, then causeway rotate-ca --finish";
   }
 
-  /** If the Secret of the CA was lost, peers still trust the certificate. The new CA then starts as a rotation. */
+  /** Creates the CA. If the CA's Secret was lost, peers still trust the old CA, so the new one is introduced by a rotation. */
   async #firstAuthority(tls: Files): Promise<Files> {
     const lost = firstCertificate(tls["ca.crt"]);
     if (lost === undefined) return this.#createAuthority("ca");
@@ -130,7 +132,7 @@ export class CertificateController {
 
   async #createAuthority(name: "ca" | "next"): Promise<Files> {
     const { clock, cluster } = this.#options;
-    // OpenSSL finds a CA by its subject, so each needs its own. A common name has at most 64 characters.
+    // OpenSSL finds a CA by its subject, so the name must be unique. A common name has at most 64 characters.
     const authority = await createAuthority(
       `causeway ${cluster.slice(0, 46)} ${randomBytes(4).toString("hex")}`,
       {
@@ -163,7 +165,7 @@ export class CertificateController {
       certificatePem: authority["ca.crt"] ?? "",
       keyPem: authority["ca.key"] ?? "",
     });
-    // A certificate begins after its predecessor, so that `certificatesNotBefore` can separate the two.
+    // `notBefore` must be later than in the old certificate, so that `certificatesNotBefore` can refuse only the old one.
     const earliestMs = (firstCertificate(before["tls.crt"])?.validFromDate.getTime() ?? 0) + 1_000;
     const { certificatePem, keyPem } = await issuer.issueCluster({
       trustDomain,

@@ -93,7 +93,7 @@ async function runController(configFile: string): Promise<void> {
   }).run(stop.signal);
 }
 
-/** A tool that installs the same manifests in many clusters may create the ClusterProperty later. */
+/** Waits for the ClusterProperty with the cluster id. A tool that installs many clusters may create it after the manifests. */
 async function waitForClusterId(
   { client }: ObjectApi,
   log: Logger,

@@ -10,14 +10,14 @@ export interface DnsChange {
   readonly key: string;
   readonly before: string;
   readonly after: string;
-  /** The value is undefined if the ConfigMap does not exist. */
+  /** Version of the ConfigMap; undefined if it does not exist. */
   readonly resourceVersion: string | undefined;
 }
 
-/** Without changes and instructions, the cluster's DNS server forwards the zone already. */
+/** If both lists are empty, the cluster's DNS server already forwards the zone. */
 export interface DnsPlan {
   readonly changes: readonly DnsChange[];
-  /** The user must take these steps, because the platform would revert a change, or a change is not safe. */
+  /** Manual steps for the user, where an automatic change is unsafe or the platform would revert it. */
   readonly instructions: readonly string[];
 }
 
@@ -32,7 +32,7 @@ export interface DnsSetup {
 const MANUAL = "see deploy/manual/dns.md";
 const CONFIG_MAPS = ["coredns", "coredns-custom", "kube-dns", "node-local-dns"];
 
-/** Finds out what makes the cluster's DNS server forward `clusterset.local` to the daemon. */
+/** Plans the changes that make the cluster's DNS server forward `clusterset.local` to the daemon. */
 export async function planClusterDns(api: ObjectApi, namespace = NAMESPACE): Promise<DnsPlan> {
   const address = (await api.get<Service>(`/api/v1/namespaces/${namespace}/services/causeway-dns`))?.spec
     .clusterIP;

@@ -40,7 +40,7 @@ export async function run(args: string[]): Promise<number> {
   return 0;
 }
 
-/** The fingerprint covers only the CA, so this function refuses other objects and prints all other settings. */
+/** Prints a file's fingerprint. It covers only the CA, so additional objects are refused and all other settings are printed. */
 function inspectFile(file: string): number {
   const { apiVersion, kind, metadata, spec, ...rest } = fields(readDocument(file));
   const cluster = text(fields(metadata).name);

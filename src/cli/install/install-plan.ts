@@ -18,7 +18,7 @@ import {
 import type { ConfigMap, Service } from "./object-types.ts";
 import { CA_SECRET, TLS_SECRET } from "./secrets.ts";
 
-/** An option without a value keeps what the cluster has. */
+/** For an undefined option, the existing installation keeps its value. */
 export interface InstallOptions {
   readonly context: string;
   readonly image?: string | undefined;
@@ -38,7 +38,7 @@ export interface InstallPlan {
   readonly image: string;
   /** Whether the daemon's address is that of a load balancer, which may take some time to exist. */
   readonly hasLoadBalancer: boolean;
-  /** The list has all objects except the CRDs. */
+  /** All objects to apply, except the CRDs. */
   readonly objects: readonly KubeObject[];
 }
 
@@ -176,7 +176,7 @@ function updateService(service: Document, options: InstallOptions, found: Instal
   const before = findObject(found, "Service", "causeway-gossip") ?? readSavedService(found);
   const type = options.serviceType ?? before?.spec.type ?? "LoadBalancer";
   service.setIn(["spec", "type"], type);
-  // Server-side apply would remove the annotations of an earlier command, and an internal load balancer would become public.
+  // Copy the existing annotations. Otherwise server-side apply would remove them, and make an internal load balancer public.
   for (const [key, value] of Object.entries({
     ...before?.metadata.annotations,
     ...options.serviceAnnotations,

@@ -79,7 +79,7 @@ export async function run(args: string[]): Promise<number> {
     objects.filter((object) => !isSharedCrd(object, found)),
   );
   print(`✓ CRDs, permissions and daemon applied for cluster "${plan.clusterId}": ${plan.image}`);
-  // CoreDNS needs some time to load the change, which passes while the pods start.
+  // Change DNS before waiting for the daemon, so that CoreDNS reloads while the pods start.
   if (!values["no-dns"]) await configureDns(kubectl);
   if (!values["no-wait"]) {
     await waitForDaemon(kubectl, timeoutSeconds);
@@ -135,7 +135,7 @@ function parseIssuer(values: Values): InstallOptions["issuer"] {
   return { kind, name };
 }
 
-/** Whether the cluster has this CRD of another project already, possibly in a newer version. */
+/** Whether the object is another project's CRD that the cluster already has. The installed version may be newer. */
 function isSharedCrd({ kind, metadata: { name } }: KubeObject, { crds }: Installation): boolean {
   return kind === "CustomResourceDefinition" && crds.has(name) && !name.endsWith(".causeway.dev");
 }
@@ -168,7 +168,7 @@ async function configureDns(kubectl: Kubectl): Promise<void> {
 async function waitForDaemon(kubectl: Kubectl, timeoutSeconds: number): Promise<void> {
   const namespace = `--namespace=${NAMESPACE}`;
   try {
-    // For kubectl, a timeout of 0 means none.
+    // Wait at least 1 s: for kubectl, `--timeout=0s` means no time limit.
     await kubectl.run([
       "rollout",
       "status",

@@ -9,7 +9,7 @@ import { CA_SECRET, TLS_SECRET } from "./secrets.ts";
 /** What `install` finds in a cluster before it changes anything. */
 export interface Installation {
   readonly kubernetesVersion: string;
-  /** The names have the form `serviceexports.multicluster.x-k8s.io`. */
+  /** Names of the installed CRDs, such as `serviceexports.multicluster.x-k8s.io`. */
   readonly crds: ReadonlySet<string>;
   readonly secrets: ReadonlySet<string>;
   /** The cluster id in the ClusterProperty, or an empty text. */
@@ -46,7 +46,7 @@ export async function readInstallation(kubectl: Kubectl): Promise<Installation> 
   return { kubernetesVersion: text(fields(version).gitVersion), crds, secrets, propertyId, objects };
 }
 
-/** For a table, the server sends neither the keys of a Secret nor the schema of a CRD. */
+/** Lists names by requesting a table, because then the server sends neither the keys of a Secret nor the schema of a CRD. */
 async function listNames(kubectl: Kubectl, args: readonly string[]): Promise<ReadonlySet<string>> {
   const table = await kubectl.run(["get", ...args, "--ignore-not-found", "--no-headers"]);
   return new Set(table.match(/^\S+/gm));
@@ -80,7 +80,7 @@ export function clustersetUri(settings: Document): string {
   return `spiffe://${text(settings.get("trustDomain")) || "causeway.dev"}/clusterset/${text(settings.get("clusterset")) || "default"}`;
 }
 
-/** A daemon in another namespace would keep running, and lose its permissions and its DNS forwarding. */
+/** Throws if Causeway is installed in another namespace: that daemon would lose its permissions and its DNS forwarding. */
 export function refuseOtherNamespace(clusterRoleBinding: KubeObject | undefined): void {
   const namespace = text(fields(items(clusterRoleBinding?.subjects)[0]).namespace);
   if (namespace !== "" && namespace !== NAMESPACE)
@@ -89,7 +89,7 @@ export function refuseOtherNamespace(clusterRoleBinding: KubeObject | undefined)
     );
 }
 
-/** Helm would revert the changes of a command, or fail because of them. */
+/** Throws if Helm manages the installation: Helm would revert the changes of a command, or fail because of them. */
 export function refuseHelmRelease(deployment: KubeObject | undefined, helmCommand: string): void {
   const release = deployment?.metadata.annotations?.["meta.helm.sh/release-name"];
   if (release !== undefined)

@@ -6,7 +6,7 @@ import { fingerprints, type Identity, type Member, memberOf, readAuthorities } f
 export interface JoiningCluster {
   readonly context: string;
   readonly identity: Identity;
-  /** The value is undefined if the daemon's configuration is not in ConfigMap causeway. */
+  /** SPIFFE URI of the clusterset; undefined if the daemon's configuration is not in ConfigMap causeway. */
   readonly clusterset: string | undefined;
   readonly members: readonly Member[];
 }
@@ -35,7 +35,7 @@ export function checkClusters(clusters: readonly JoiningCluster[]): void {
     );
 }
 
-/** Returns the ClusterSetMembers that one cluster needs, including its own. They keep all settings that joining does not concern. */
+/** Returns the ClusterSetMembers that one cluster needs, including its own. Settings unrelated to joining are kept. */
 export function planMembers(
   here: JoiningCluster,
   clusters: readonly JoiningCluster[],
@@ -59,8 +59,8 @@ export function findMember({ members }: Pick<JoiningCluster, "members">, name: s
 }
 
 /**
- * A member has the same `admittedAt` in all clusters, so that all choose the same winner when exports conflict. A cluster that
- * has joined without one gets none, because the winners would change.
+ * Chooses a member's `admittedAt`. It must be the same in all clusters, so that they choose the same winner when exports conflict.
+ * Returns undefined for a cluster that has already joined without `admittedAt`, because setting it would change the winners.
  */
 function chooseAdmission(
   { identity, members }: JoiningCluster,

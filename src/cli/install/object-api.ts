@@ -58,7 +58,7 @@ export class ObjectApi implements AsyncDisposable {
     return [];
   }
 
-  /** Creates the object if it has no `resourceVersion`, and otherwise replaces that version of it. */
+  /** Creates the object if it has no `resourceVersion`. Otherwise updates it, and fails if that version is outdated. */
   async save(path: string, body: KubeObject): Promise<void> {
     const saved = await this.#send(
       body.metadata.resourceVersion === undefined

@@ -42,10 +42,10 @@ Usage: causeway uninstall --yes [OPTION …]
   --hook          run in a pod before Helm deletes a release, and leave the release's other objects to Helm
   --dry-run       print the steps, and change nothing
 `;
-/** In this time, the other clusters receive the record that this cluster has left. */
+/** Time for the other clusters to receive the record that this cluster has left. */
 const ANNOUNCE_MS = 2_000;
 const PARALLEL_DELETES = 8;
-/** The daemon creates these objects. They would route to other clusters even without it. */
+/** Kinds and selectors of the objects that the daemon creates. If they stayed, traffic would still go to other clusters. */
 const IMPORTED = [
   [SERVICES, `${MANAGED_BY_LABEL}=${MANAGED_BY}`],
   [ENDPOINT_SLICES, `${SLICE_MANAGED_BY_LABEL}=${SLICE_MANAGED_BY}`],
@@ -118,7 +118,7 @@ export async function run(args: string[]): Promise<number> {
   return 0;
 }
 
-/** The daemon must run until the cluster has left, and must end before the imports are deleted: it would create them again. */
+/** The daemon must run until the cluster has left. It must stop before the imports are deleted, or it would create them again. */
 async function planSteps(
   api: ObjectApi,
   cluster: string | undefined,
@@ -171,7 +171,7 @@ async function leave(
     );
 }
 
-/** A block that stays affects only `clusterset.local`, so a refused request does not stop the command. */
+/** Removes Causeway's block from CoreDNS. A refused request is only a warning, because the block affects only `clusterset.local`. */
 async function restoreDns(api: ObjectApi): Promise<void> {
   const coreDnsPath = `${CONFIG_MAPS_PATH}/coredns`;
   const customPath = `${coreDnsPath}-custom`;

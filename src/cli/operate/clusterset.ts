@@ -11,7 +11,7 @@ export interface Cluster extends Pick<StatusDocument, "self" | "peers"> {
 }
 
 /**
- * Identifies the cluster of each context, for commands that change something and so must not continue with some of them.
+ * Identifies the cluster of each context. Commands that make changes call it first, so that they never act on only some clusters.
  * @throws DaemonError unless all daemons answer, and are different members of one clusterset
  */
 export async function identifyClusters(session: Session): Promise<readonly Cluster[]> {

@@ -89,7 +89,7 @@ function readSessionOptions(values: Values<typeof COMMON_OPTIONS>, signal: Abort
   };
 }
 
-/** After a signal, or when its output is closed, the command cleans up. The same signal again ends the process at once. */
+/** Aborts at a process signal or when standard output closes, so that the command can clean up. A repeated signal ends the process. */
 function watchInterruptions(): Disposable & { readonly signal: AbortSignal } {
   const interrupted = new AbortController();
   const abort = () => interrupted.abort();

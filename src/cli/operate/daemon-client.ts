@@ -107,7 +107,7 @@ export class DaemonClient implements AsyncDisposable {
     yield* await findReplicas(this.kubectl, this.namespace);
   }
 
-  /** Concurrent requests share a tunnel. One that has ended, for example after an idle timeout of the kubelet, is replaced. */
+  /** Concurrent requests share a tunnel. A closed tunnel is replaced, for example after the kubelet's idle timeout. */
   #open(pod: string, port: number, signal: AbortSignal): Promise<Tunnel> {
     const key = `${pod}:${port}`;
     const start = () => forwardPort({ context: this.context, namespace: this.namespace, pod, port }, signal);

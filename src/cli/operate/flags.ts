@@ -25,7 +25,7 @@ export function parseNames(flag: string, text: string): readonly string[] {
   return names;
 }
 
-/** @returns the listed choices in their own order; all of them without the flag */
+/** @returns the listed items in the order of `choices`; all choices if `text` is undefined */
 export function parseChoices<T extends string>(
   flag: string,
   text: string | undefined,

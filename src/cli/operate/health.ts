@@ -5,7 +5,7 @@ export const EXIT_STATUS = { ok: 0, warning: 1, critical: 2, unknown: 3 } as con
 
 export type Health = keyof typeof EXIT_STATUS;
 
-/** A known effect on clients is more important than a missing answer. */
+/** `critical` comes before `unknown`, because a known effect on clients is more important than a missing answer. */
 const WORST_FIRST: readonly Health[] = ["critical", "unknown", "warning"];
 
 export function worstOf(all: readonly Health[]): Health {

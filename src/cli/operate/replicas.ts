@@ -6,7 +6,7 @@ import type { Kubectl, KubeObject } from "../kubectl.ts";
 export interface Replica {
   /** Name of the pod. */
   readonly name: string;
-  /** Set instead of a pod if the daemon runs on this machine, as in the demo. */
+  /** Base URL of a daemon that runs on this machine and not in a pod, as in the demo. */
   readonly origin?: string;
   /** Why the pod is not ready, such as `CrashLoopBackOff`. */
   readonly notReady?: string;
@@ -44,7 +44,7 @@ export async function readApi<T>(kubectl: Kubectl, path: string): Promise<T> {
   return JSON.parse(await kubectl.run(["get", `--raw=${path}`])) as T;
 }
 
-/** Lists the replicas. The leader is first, because only it knows which peers have acknowledged the exports. Ready ones follow. */
+/** Lists the replicas, ready ones first. Among them the leader is first: only the leader knows which peers acknowledged the exports. */
 export async function findReplicas(kubectl: Kubectl, namespace: string): Promise<readonly Replica[]> {
   const path = `/api/v1/namespaces/${namespace}/pods?labelSelector=${DAEMON_SELECTOR}`;
   const pods = (await readApi<{ readonly items: readonly Pod[] }>(kubectl, path)).items.filter(isDaemon);
@@ -55,7 +55,7 @@ export async function findReplicas(kubectl: Kubectl, namespace: string): Promise
   return replicas.toSorted((a, b) => rankOf(a) - rankOf(b));
 }
 
-/** Pods of Jobs can have the same label, and evicted pods stay in the list. */
+/** Excludes other pods with the daemon's label: pods of Jobs, and evicted pods. */
 function isDaemon({ spec, status }: Pod): boolean {
   const ports = spec.containers.find(({ name }) => name === DAEMON_CONTAINER)?.ports ?? [];
   return (
@@ -78,7 +78,7 @@ export function replicaOf({ metadata, spec, status }: Pod): Replica {
   };
 }
 
-/** @returns undefined also if the user may not read the Lease: every replica can answer */
+/** @returns undefined if there is no leader or the Lease cannot be read. This is no error, because any replica can answer. */
 async function findLeader(kubectl: Kubectl, namespace: string): Promise<string | undefined> {
   const path = `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases/causeway-sequencer`;
   const lease = await readApi<{ readonly spec?: { readonly holderIdentity?: string } }>(kubectl, path).catch(
@@ -87,7 +87,7 @@ async function findLeader(kubectl: Kubectl, namespace: string): Promise<string |
   return lease?.spec?.holderIdentity?.replace(/_[^_]*$/, "");
 }
 
-/** @returns undefined also if the namespace is missing, or the user may not read it */
+/** @returns undefined if the annotation is missing, or the namespace cannot be read */
 export async function readNamespaceAnnotation(
   kubectl: Kubectl,
   namespace: string,

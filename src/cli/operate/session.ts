@@ -101,7 +101,7 @@ export class Session implements AsyncDisposable {
     return shellCommand("kubectl", ...this.#contextFlags(context), ...words);
   }
 
-  /** In another kubeconfig, a context with the same name can be another cluster. */
+  /** Includes `--kubeconfig`, because the same context name can mean another cluster in the default kubeconfig. */
   #contextFlags(context: string): readonly string[] {
     const { kubeconfig } = this.options;
     return ["--context", context, ...(kubeconfig === undefined ? [] : ["--kubeconfig", kubeconfig])];
@@ -113,7 +113,7 @@ export class Session implements AsyncDisposable {
   }
 }
 
-/** Returns the message of an error in one line: those of kubectl can have several. */
+/** Returns the message of an error as one line. Messages of kubectl can have several lines. */
 export function oneLine(error: unknown): string {
   return messageOf(error).trim().replaceAll("\n", " ");
 }

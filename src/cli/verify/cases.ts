@@ -13,7 +13,7 @@ export interface RunningProbe {
   readonly client: ProbeClient;
 }
 
-/** Names of fields are a public interface. */
+/** The field names are a public interface. */
 export interface CaseResult {
   readonly test: TestName;
   readonly from: string;
@@ -40,7 +40,7 @@ export async function runTest(
   return results;
 }
 
-/** The cases of a cluster share one time limit, so that a broken network does not cost that time for each peer. */
+/** Tests from one cluster to each other cluster. All pairs share one deadline, so that a broken network causes only one timeout. */
 async function testPairs(
   session: Session,
   test: "dns" | "connect",

@@ -2,7 +2,7 @@ import type { KubeObject } from "../kubectl.ts";
 import { DAEMON_CONTAINER } from "../operate/replicas.ts";
 
 export const NAME_PREFIX = "causeway-verify-";
-/** On every object of a run, with the name of the run as its value. */
+/** Label of every object that one run of `verify` creates. Its value is the name of the run. */
 export const RUN_LABEL = "causeway.dev/verify";
 /** The shared Service selects a probe pod only while this label is `true`. */
 export const SERVING_LABEL = "causeway.dev/verify-serving";

@@ -37,7 +37,7 @@ export class Probe {
     });
   }
 
-  /** Only a namespace with the random name of the run is created and deleted. */
+  /** Whether the probe creates and deletes the namespace. A namespace from `--namespace` is left alone. */
   get #ownsNamespace(): boolean {
     return this.#options.namespace === this.#options.run;
   }

@@ -81,7 +81,7 @@ async function runTests(
   probes: readonly Probe[],
 ): Promise<readonly CaseResult[]> {
   const starts = probes.map(async (probe) => ({ probe, client: await probe.start() }));
-  // All starts must have ended before an error leads to the cleanup: otherwise one could create objects after it.
+  // Wait for all probes even if one fails. Otherwise a slow probe could create objects after the cleanup.
   await Promise.allSettled(starts);
   const running = await Promise.all(starts);
   const cases: CaseResult[] = [];

@@ -1,6 +1,7 @@
 import { StatusError } from "./status.ts";
 
-/** Errors that all kinds share, with the messages of the API server. `resource` is, for example, `deployments.apps`. */
+// Errors that all kinds share, with the messages of the API server. `resource` is, for example, `deployments.apps`.
+
 export function notFound(resource: string, name: string): StatusError {
   return new StatusError(
     404,

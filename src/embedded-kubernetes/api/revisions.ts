@@ -88,7 +88,7 @@ export class Revisions {
     return this.#collections.get(resource)?.keys.length ?? 0;
   }
 
-  /** Present objects in order, of one or all namespaces. */
+  /** Returns the current objects of one or all namespaces, sorted by key. */
   *values(resource: string, namespace?: string): IterableIterator<KubeObject> {
     const collection = this.#collections.get(resource);
     if (!collection) return;

@@ -22,7 +22,7 @@ export function selects({ spec }: Service, { metadata }: Pod): boolean {
   return matchesSelector(metadata.labels, { matchLabels: spec.selector ?? {} });
 }
 
-/** Endpoints of the selected pods. A family without pods has one empty group. */
+/** Returns the endpoints of the pods that a Service selects. An IP family without pods gets one empty group. */
 export function findEndpoints({ storage }: Context, service: Service): readonly EndpointGroup[] {
   const pods = storage
     .list(PODS, { namespace: service.metadata.namespace })

@@ -12,7 +12,7 @@ export function isPodReady({ status }: Pod): boolean {
   return status?.conditions?.some(({ type, status: value }) => type === "Ready" && value === "True") ?? false;
 }
 
-/** Whether a pod counts as a replica. */
+/** Whether a pod counts as a replica: it has neither finished nor been deleted. */
 export function isPodActive({ metadata, status }: Pod): boolean {
   const isFinished = status?.phase === "Succeeded" || status?.phase === "Failed";
   return !isFinished && metadata.deletionTimestamp === undefined;

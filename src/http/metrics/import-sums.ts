@@ -19,7 +19,7 @@ export interface ImportSums {
   readonly leftOut: Sums;
 }
 
-/** Caches the counts for each part of the table, because reading every import at each scrape would take tens of milliseconds. */
+/** Caches the counts for each shard of the table, because reading every import at each scrape would take tens of milliseconds. */
 const cache = new WeakMap<Shard, ImportSums>();
 
 /** @param refusals errors of the API server, for imports that it rejects */

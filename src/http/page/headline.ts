@@ -4,7 +4,7 @@ import type { ProblemGroup } from "./problem-groups.ts";
 
 export type Level = Severity | "ok" | "unknown";
 
-/** The first lines of the page: what is wrong, and whom it affects. */
+/** The first lines of the page: what is wrong, and which clients are affected. */
 export interface Headline {
   readonly level: Level;
   readonly title: string;
@@ -43,7 +43,7 @@ export function writeHeadline(facts: HeadlineFacts): Headline {
   return { level: worst?.severity ?? "warning", title, sentences: [...effects, ...notes] };
 }
 
-/** A silent cluster is the likely cause of other warnings, so it takes their place in the title. */
+/** The title prefers PeerSilent to other warnings, because a peer that does not answer is their likely cause. */
 function titleOf(worst: ProblemGroup, { self, problems }: HeadlineFacts): string {
   const silent = problems.find(({ code }) => code === "PeerSilent");
   if (worst.code === "NothingReady")

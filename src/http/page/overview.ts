@@ -61,7 +61,7 @@ interface Summary extends ImportFacts {
   readonly zones: readonly string[];
 }
 
-/** Imported services are immutable, so a request calculates only those that have changed. */
+/** A changed service gets a new ImportedService object, so a request calculates only the summaries of changed services. */
 const cache = new WeakMap<ImportedService, Summary>();
 
 export async function buildOverview(

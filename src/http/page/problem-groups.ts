@@ -8,7 +8,7 @@ export interface ProblemGroup extends Pick<Problem, "code" | "severity"> {
   readonly title: string;
   readonly count: number;
   readonly examples: readonly Pick<Problem, "object" | "message">[];
-  /** The command that shows more. It contains no text that a shell would interpret. */
+  /** The command that shows the details. It contains no text that a shell would interpret. */
   readonly command: string;
   readonly runbook: string;
 }

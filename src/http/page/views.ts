@@ -19,7 +19,10 @@ export interface View extends Pick<Upstream, "context" | "flags">, Pick<Headline
   readonly peers: readonly Pick<Overview["peers"][number], "cluster" | "verdict" | "rttMs">[];
 }
 
-/** Collects the views of all contexts in one response, because daemons that hang would use up the few connections of a browser. */
+/**
+ * Collects the views of all contexts in one response. With a request per context, hanging daemons would block the browser's few
+ * connections.
+ */
 export class Views {
   readonly #views: Map<Upstream, View>;
   readonly #requests = new Map<Upstream, Promise<void>>();

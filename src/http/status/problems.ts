@@ -18,7 +18,7 @@ export interface Problem {
 const SILENT: ReadonlySet<PeerState> = new Set(["suspect", "unreachable"]);
 /** The alert CausewayPeerLags has the same threshold. */
 const MAX_LAG_MS = 30_000;
-/** A peer retries within this time. A handshake that does not fail again was interrupted by an outage that is over. */
+/** A failed handshake is reported only for this time. Peers retry sooner, so a lasting problem stays visible. */
 const HANDSHAKE_REPEAT_MS = 60_000;
 const DAY_MS = 86_400_000;
 /** With the default settings, a leader is elected within this time. */
@@ -135,7 +135,10 @@ function memberProblems(
   return [...found, ...refusalProblems(member.cluster, member.lastRefusal, nowMs)];
 }
 
-/** While clusters join, a peer can relay the head of a cluster that is trusted only a moment later. The message names that cluster. */
+/**
+ * Whether a refusal is outdated, because the cluster that its message names is now connected. While clusters join, a peer can
+ * relay the head of a cluster just before that cluster is trusted here.
+ */
 function isOriginTrustedNow(refusal: Refusal | undefined, members: readonly MemberView[]): boolean {
   return (
     refusal?.reason === "CertificateUnknown" &&
@@ -242,7 +245,7 @@ const MISSING = {
   unknown: { code: "KindUnknown", message: "The first list of this kind is not complete yet" },
 } as const;
 
-/** A kind that may be listed but not watched is listed at intervals. */
+/** Reports a kind that the daemon can list but not watch. The daemon then lists it periodically. */
 function watchProblems({ kind, problem }: KindFacts): readonly Problem[] {
   if (problem === undefined) return [];
   const message = `Changes of this kind are noticed late, because it cannot be watched: ${problem}`;

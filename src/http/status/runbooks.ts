@@ -1,6 +1,6 @@
 import { severityOf } from "./severities.ts";
 
-/** Problem codes with an alert of their own, and the runbook that has the name of this alert. */
+/** Runbooks of the problem codes that have their own alert. Each runbook is named after the alert. */
 export const ALERT_RUNBOOKS: ReadonlyMap<string, string> = new Map([
   ["NothingReady", "services/CausewayServiceHasNobody"],
   ["LastResort", "services/CausewayOnLastResort"],

@@ -13,7 +13,7 @@ export function escapeText(text: string): string {
   );
 }
 
-/** Copies a JSON value and escapes all its strings, so that a formatter can add the only line breaks. */
+/** Copies a JSON value and escapes all its strings, so that they cannot add lines to formatted output. */
 export function escapeStrings<T>(value: T): T {
   return JSON.parse(JSON.stringify(value), (_key, each: unknown) =>
     typeof each === "string" ? escapeText(each) : each,
@@ -25,7 +25,7 @@ export function escapeLines(text: string): string {
   return text.replace(/[^\n -~]+/g, escapeText);
 }
 
-/** A parser gets the original strings back, because JSON has the same escape sequences as `escapeText`. */
+/** Formats JSON with unsafe characters escaped. The escape sequences are valid JSON, so a parser restores the original strings. */
 export function toJson(value: unknown): string {
   return escapeLines(JSON.stringify(value, undefined, 2));
 }

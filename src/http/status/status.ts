@@ -25,7 +25,7 @@ export interface StatusFacts {
   readonly strangers: { readonly refused: number; readonly last?: Refusal };
   readonly exports: readonly ExportFacts[];
   readonly imports: readonly ImportFacts[];
-  /** A function, because the metrics do not need the objects. */
+  /** Returns the Kubernetes objects of an import. They are looked up on demand, because the metrics do not need them. */
   readonly objectsOf: (service: ServiceName) => ObjectFacts;
   readonly policies: PolicyFacts;
   /** Settings of the default failover policy that have no effect. */
@@ -185,7 +185,7 @@ export interface KindFacts {
     /** When these objects stop being in force; absent until the CRD is back. */
     readonly endsAtMs?: number;
   };
-  /** The last sign that a watch did not deliver events correctly. */
+  /** The last detected fault of the watch, such as a missed event. */
   readonly lastFault?: { readonly message: string; readonly atMs: number };
   /** API version in use. */
   readonly version: string;

@@ -42,7 +42,7 @@ export function trafficOf(imported: ImportedService): Traffic {
 
 type Share = Pick<ClusterShare, "cluster" | "reachedRatio">;
 
-/** Most services use all endpoints equally. Counting these is much faster than calculating routes. */
+/** Fast path for the usual case in which all endpoints get equal traffic: counts endpoints instead of calculating routes. */
 function evenShares(imported: ImportedService): readonly Share[] {
   const { clusters, type, ipFamilies } = imported;
   if (clusters.length === 1) return [{ cluster: clusters[0]!.cluster, reachedRatio: 1 }];
@@ -78,7 +78,7 @@ export function destinationOf(imported: ImportedService): Destination {
   return isUndisturbed(imported) ? "nearest" : worstDestination(imported, effectiveRoutes(imported));
 }
 
-/** Each IP family and port can have its own destination. */
+/** Returns the worst destination among the routes. Each IP family and port can have its own route. */
 function worstDestination(imported: ImportedService, routes: readonly TrafficRoute[]): Destination {
   const first = nearestTier(imported);
   const destinations = routes.map((route): Destination => {

@@ -15,8 +15,8 @@ export interface Page {
 }
 
 /**
- * Position in a paginated list. All pages have the same revision. Revision -1 means that the original one has expired, and the
- * latest is used.
+ * Position in a paginated list. All pages have the same revision. Revision -1 means that the first page's revision has
+ * expired, and the list continues at the latest revision.
  */
 interface Cursor {
   readonly revision: number;
@@ -69,7 +69,10 @@ function snapshotFor(
   }
 }
 
-/** @returns 0 for an absent parameter @throws StatusError BadRequest */
+/**
+ * @returns 0 for an absent parameter
+ * @throws StatusError BadRequest
+ */
 export function readNumber(text: string | null): number {
   if (/^\d{0,15}$/.test(text ?? "")) return Number(text);
   throw badRequest(`parsing ${JSON.stringify(text)}: invalid syntax`);

@@ -53,7 +53,7 @@ export interface KindDefinition {
   readonly hasGeneration: boolean;
   /** Served versions, with the preferred one first. */
   readonly versions: readonly KindVersion[];
-  /** The version in which objects are stored. It may not be served. */
+  /** The version in which objects are stored. It need not be one of the served versions. */
   readonly storage: KindVersion;
   readonly rules: KindRules;
   /** State of the CustomResourceDefinition; absent for built-in kinds. */

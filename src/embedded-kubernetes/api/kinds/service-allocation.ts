@@ -10,7 +10,7 @@ const NODE_PORT_LAST = 32_767;
 
 /**
  * Allocates cluster IPs and node ports (kubernetes/kubernetes, pkg/registry/core/service/storage/alloc.go). The stored Services
- * determine which ones are in use, so nothing has to be released explicitly.
+ * determine which addresses and ports are in use, so nothing has to be released explicitly.
  */
 export class ServiceAllocator {
   readonly #ranges: ReadonlyMap<Family, AddressRange>;

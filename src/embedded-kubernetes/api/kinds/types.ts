@@ -1,8 +1,8 @@
 import type { KubeObject } from "../objects.ts";
 
 /**
- * Types of built-in kinds, with the fields that the server and its controllers use. Objects keep all other fields. `../schema` has the
- * complete schemas.
+ * Types of built-in kinds, with the fields that the server and its controllers use. Stored objects can have
+ * more fields.
  */
 export interface Condition {
   readonly type: string;

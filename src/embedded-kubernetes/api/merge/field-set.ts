@@ -53,7 +53,7 @@ export function without(a: FieldSet, b: FieldSet): FieldSet {
   );
 }
 
-/** Returns the paths of `last` that are neither in `owned` nor above a path in `owned`. */
+/** Returns the paths of the last apply that have no owner now: neither the path nor any path below it is in `owned`. */
 export function abandoned(last: FieldSet, owned: FieldSet): FieldSet {
   return fieldSet(
     last.self && !owned.self && owned.children.size === 0,

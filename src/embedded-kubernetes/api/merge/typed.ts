@@ -35,7 +35,7 @@ function childrenOf(value: Json | undefined, schema: Schema): Children {
   );
 }
 
-/** Creates a value of the same type from children. */
+/** Builds a list from the children if `value` is a list, and otherwise an object. */
 function withChildren(value: Json, parts: ReadonlyMap<string, Json>): Json {
   if (Array.isArray(value)) return [...parts.values()];
   return Object.fromEntries([...parts].map(([step, child]) => [step.slice(2), child]));

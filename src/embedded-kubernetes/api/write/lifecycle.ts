@@ -125,7 +125,7 @@ function finalizersOf(
   return [...finalizers];
 }
 
-/** Whether a deleted object can be removed: it has no finalizer and no grace period, and a namespace has no objects. */
+/** Whether a deleted object can be removed: it has no grace period and no finalizers, including `spec.finalizers` of a Namespace. */
 export function isRemovable(object: KubeObject): boolean {
   const { deletionTimestamp, finalizers = [], deletionGracePeriodSeconds = 0 } = object.metadata;
   const ofNamespace = object.kind === "Namespace" ? ((object as Namespace).spec?.finalizers ?? []) : [];

@@ -16,7 +16,7 @@ const LEVELS = {
   left: "unknown",
   revoked: "unknown",
 };
-/** The limit of the alert CausewayCertificateNotRenewed. */
+/** The alert CausewayCertificateNotRenewed has the same threshold. */
 const CERTIFICATE_WARNING_MS = 7 * 86_400_000;
 /** A matrix with more columns shows only icons. */
 const MAX_COLUMNS_WITH_TEXT = 3;

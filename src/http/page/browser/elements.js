@@ -119,7 +119,7 @@ export function durationText(ms) {
 }
 
 /**
- * Orders things by how urgently they need a look.
+ * Orders items by level, the most urgent first.
  * @param {{ level: Level }} a
  * @param {{ level: Level }} b
  */

@@ -20,7 +20,7 @@ function App() {
   /** @type {Answer<readonly View[]>} */
   const answer = useRequest("page/views", { intervalMs: POLL_MS });
   const views = answer.value ?? [];
-  // The page follows the cluster that is worst off, until the user chooses anything.
+  // Show the cluster with the most urgent level. Any choice by the user stores the current context in the URL.
   const view = views.find(({ context }) => context === choices.context) ?? views.toSorted(byLevel)[0];
   /** @type {Choose} */
   const choose = (changes) => chooseInUrl({ context: view?.context ?? "", ...changes });

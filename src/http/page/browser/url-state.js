@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 
 /**
- * Everything that the user can choose. It is kept in the URL, so that a link shows the same.
+ * Everything that the user can choose. It is kept in the URL, so that a shared link opens the same view.
  * @typedef {{ context: string, search: string, offset: number, why: string, without: readonly string[] }} Choices
  * @typedef {(changes: Partial<Choices>) => void} Choose
  */
@@ -23,7 +23,7 @@ export function useChoices() {
 }
 
 /**
- * Invalid values are ignored. The name of the service becomes part of a path and of a command to copy.
+ * Ignores invalid values. The service name in `why` must be valid, because it becomes part of a URL path and of a shell command.
  * @returns {Choices}
  */
 function readUrl() {
