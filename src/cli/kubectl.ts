@@ -15,6 +15,8 @@ export interface KubeObject {
 }
 
 export const NAMESPACE = "causeway-system";
+/** Minor version of the oldest supported Kubernetes release. */
+export const MIN_KUBERNETES_MINOR = 25;
 const MAX_OUTPUT_BYTES = 64 * 1024 * 1024;
 const DEFAULT_TIMEOUT_MS = 120_000;
 const FIELD_MANAGER = "causeway-cli";
@@ -93,6 +95,11 @@ export class Kubectl {
     const options = ["--server-side", "--force-conflicts", `--field-manager=${FIELD_MANAGER}`];
     await this.run(["apply", ...options, "--filename=-"], list);
   }
+}
+
+/** Reads a path of the Kubernetes API. Unlike `kubectl get KIND`, this needs no discovery requests. */
+export async function readApi<T>(kubectl: Kubectl, path: string): Promise<T> {
+  return JSON.parse(await kubectl.run(["get", `--raw=${path}`])) as T;
 }
 
 export function isUnknownKind(error: unknown): boolean {

@@ -1,4 +1,5 @@
 import { dirname, relative } from "node:path";
+import { table } from "../http/status/safe-text.ts";
 import { SOURCE_CLUSTER_LABEL, SOURCE_SERVICE_LABEL } from "../model/labels.ts";
 import { CLI_COMMAND } from "../runtime/program.ts";
 import type { Demo, RunningCluster } from "./demo.ts";
@@ -8,7 +9,7 @@ import { exampleFolder } from "./seed.ts";
 /** Text that the demo prints when it is ready, if it was started with `--separate`. */
 export function joinWalkthrough({ clusters, kubeconfig }: Demo, seconds: number): string {
   const north = clusters.find(({ id }) => id === "north");
-  return `${table(clusters)}
+  return `${clusterTable(clusters)}
 
 Ready after ${seconds.toFixed(1)} s. The clusters do not know each other yet. In another terminal:
 
@@ -28,7 +29,7 @@ export function walkthrough({ clusters, kubeconfig }: Demo, seconds: number): st
   const pids = west === undefined ? "" : [west, ...west.others].map(({ daemon }) => daemon.pid).join(" ");
   const folder = shownPath(kubeconfig).replace(/kubeconfig$/, "");
   const examples = shownPath(exampleFolder(dirname(kubeconfig)));
-  return `${table(clusters)}
+  return `${clusterTable(clusters)}
 
 All on ${DEMO_HOST}. Status: http://${DEMO_HOST}:${clusters[0]?.ports.http}/status
 Log: ${folder}east/daemon.log
@@ -69,7 +70,7 @@ export function shownPath(file: string): string {
   return fromHere.length < file.length ? fromHere : file;
 }
 
-function table(clusters: readonly RunningCluster[]): string {
+function clusterTable(clusters: readonly RunningCluster[]): string {
   const rows = [
     ["CLUSTER", "REGION", "ZONES", "DNS", "API", "GOSSIP", "HTTP", "DAEMON"],
     ...clusters
@@ -82,9 +83,5 @@ function table(clusters: readonly RunningCluster[]): string {
         `pid ${daemon.pid}`,
       ]),
   ];
-  const widths = (rows[0] ?? []).map((_, column) =>
-    Math.max(...rows.map((row) => (row[column] ?? "").length)),
-  );
-  const line = (row: readonly string[]) => row.map((cell, column) => cell.padEnd(widths[column] ?? 0));
-  return rows.map((row) => line(row).join("  ").trimEnd()).join("\n");
+  return table(rows).join("\n");
 }

@@ -1,6 +1,7 @@
 import type { Kubectl, KubeObject } from "../kubectl.ts";
+import { MIN_KUBERNETES_MINOR, readApi } from "../kubectl.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
-import { DAEMON_SELECTOR, findReplicas, type Replica, readApi } from "../operate/replicas.ts";
+import { DAEMON_SELECTOR, findReplicas, type Replica } from "../operate/replicas.ts";
 import { oneLine } from "../operate/session.ts";
 import { countText } from "../operate/text.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
@@ -17,7 +18,6 @@ interface Member extends KubeObject {
   };
 }
 
-const MIN_KUBERNETES_MINOR = 25;
 const CRDS = [
   "serviceexports.multicluster.x-k8s.io",
   "serviceimports.multicluster.x-k8s.io",

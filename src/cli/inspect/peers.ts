@@ -39,7 +39,7 @@ function isSilent(peer: Peer): boolean {
   return isMember(peer) && !isReachable(peer) && peer.verdict !== "restarting";
 }
 
-export function peersLines(answers: readonly Answer<View>[], isWide: boolean): readonly string[] {
+function peersLines(answers: readonly Answer<View>[], isWide: boolean): readonly string[] {
   const views = answers.filter((answer) => answer.error === undefined);
   const errors = answers.filter((answer) => answer.error !== undefined).map(noAnswerLine);
   if (views.length === 0) return errors;

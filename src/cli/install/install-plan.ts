@@ -3,6 +3,7 @@ import { Document, isMap, Scalar } from "yaml";
 import { fields, parseJson, text } from "../../kubernetes/objects/json.ts";
 import { isClusterId } from "../../model/names.ts";
 import type { KubeObject } from "../kubectl.ts";
+import { MIN_KUBERNETES_MINOR } from "../kubectl.ts";
 import { usageError } from "../options.ts";
 import { CRD_FILES, INSTALL_FILES, readDeployFile, readManifests } from "./deploy-files.ts";
 import {
@@ -42,7 +43,6 @@ export interface InstallPlan {
   readonly objects: readonly KubeObject[];
 }
 
-const MIN_KUBERNETES_MINOR = 25;
 const CONTROLLER_FILE = "certificate-controller.yaml";
 const NODE_PORTS = { min: 30_000, max: 32_767 };
 

@@ -10,7 +10,7 @@ import { applyClusterDns, planClusterDns } from "./cluster-dns.ts";
 import { CRD_FILES, readManifests } from "./deploy-files.ts";
 import { type InstallOptions, type InstallPlan, planInstallation } from "./install-plan.ts";
 import { type Installation, readInstallation } from "./installation.ts";
-import { findOwnMember, fingerprints } from "./members.ts";
+import { fingerprints, isOwnMember, MEMBERS, type Member } from "./members.ts";
 import { ObjectApi } from "./object-api.ts";
 
 export const HELP = `Installs Causeway in a cluster, or updates it. A repeated command keeps the keys, and all settings that it does not name.
@@ -194,7 +194,7 @@ async function reportIdentity(
   timeoutSeconds: number,
 ): Promise<void> {
   const own = await poll(
-    () => findOwnMember(kubectl),
+    async () => (await kubectl.list<Member>(MEMBERS)).find(isOwnMember),
     (member) => member !== undefined && (!hasLoadBalancer || member.status?.addresses !== undefined),
     timeoutSeconds,
   );

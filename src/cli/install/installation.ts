@@ -1,7 +1,7 @@
 import { type Document, isMap, parseDocument } from "yaml";
 import { CLUSTER_ID_PROPERTY } from "../../kubernetes/clusterset-member/cluster-property-controller.ts";
 import { fields, items, text } from "../../kubernetes/objects/json.ts";
-import { type Kubectl, type KubeObject, NAMESPACE } from "../kubectl.ts";
+import { type Kubectl, type KubeObject, NAMESPACE, readApi } from "../kubectl.ts";
 import { usageError } from "../options.ts";
 import type { ConfigMap, Deployment, Service } from "./object-types.ts";
 import { CA_SECRET, TLS_SECRET } from "./secrets.ts";
@@ -31,7 +31,7 @@ const OBJECTS = [
 ];
 
 export async function readInstallation(kubectl: Kubectl): Promise<Installation> {
-  const version: unknown = JSON.parse(await kubectl.run(["get", "--raw=/version"]));
+  const version = await readApi<unknown>(kubectl, "/version");
   const crds = await listNames(kubectl, ["customresourcedefinitions"]);
   const optional = [
     ...(crds.has(CERTIFICATE_CRD) ? [`${CERTIFICATE_CRD}/causeway`] : []),

@@ -62,10 +62,6 @@ export async function readIdentity(
   return { cluster: own.metadata.name, addresses, trustBundle, members };
 }
 
-export async function findOwnMember(kubectl: Kubectl): Promise<Member | undefined> {
-  return (await kubectl.list<Member>(MEMBERS)).find(isOwnMember);
-}
-
 /** Only the ClusterSetMember of the cluster itself has its CA or its leader in the status. */
 export function isOwnMember({ status }: Member): boolean {
   return status?.trustBundle !== undefined || status?.sequencer !== undefined;

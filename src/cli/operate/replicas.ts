@@ -1,6 +1,7 @@
 import { STATUS_URLS_ANNOTATION } from "../../demo/annotations.ts";
 import { DaemonError } from "../../model/errors.ts";
 import type { Kubectl, KubeObject } from "../kubectl.ts";
+import { readApi } from "../kubectl.ts";
 
 /** A process of a cluster's daemon. */
 export interface Replica {
@@ -38,11 +39,6 @@ export interface Pod extends KubeObject {
 export const DAEMON_SELECTOR = "app.kubernetes.io/name=causeway";
 export const DAEMON_CONTAINER = "causeway";
 const MAX_LOCAL_REPLICAS = 8;
-
-/** Reads a path of the Kubernetes API. Unlike `kubectl get KIND`, this needs no discovery requests. */
-export async function readApi<T>(kubectl: Kubectl, path: string): Promise<T> {
-  return JSON.parse(await kubectl.run(["get", `--raw=${path}`])) as T;
-}
 
 /** Lists the replicas, ready ones first. Among them the leader is first: only the leader knows which peers acknowledged the exports. */
 export async function findReplicas(kubectl: Kubectl, namespace: string): Promise<readonly Replica[]> {

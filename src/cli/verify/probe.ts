@@ -1,9 +1,10 @@
 import { parseHostPort } from "../../model/host-port.ts";
 import { type ServiceName, serviceName } from "../../model/names.ts";
 import type { KubeObject } from "../kubectl.ts";
+import { readApi } from "../kubectl.ts";
 import type { Cluster } from "../operate/clusterset.ts";
 import { DaemonClient } from "../operate/daemon-client.ts";
-import { findReplicas, type Pod, readApi, replicaOf } from "../operate/replicas.ts";
+import { findReplicas, type Pod, replicaOf } from "../operate/replicas.ts";
 import { oneLine, type Session } from "../operate/session.ts";
 import { demoClient, type ProbeClient, podClient } from "./probe-clients.ts";
 import { PROBE_KINDS, type ProbeSpec, probeObjects, RUN_LABEL, SERVING_LABEL } from "./probe-objects.ts";

@@ -48,12 +48,11 @@ export function namespaceTerminating(resource: string, name: string, namespace: 
 }
 
 export function methodNotAllowed(resource: string, verb: string): StatusError {
-  const [plural = "", ...group] = resource.split(".");
   return new StatusError(
     405,
     "MethodNotAllowed",
     `${verb} is not supported on resources of kind ${JSON.stringify(resource)}`,
-    { ...(group.length > 0 ? { group: group.join(".") } : {}), kind: plural },
+    details(resource, ""),
   );
 }
 

@@ -1,3 +1,4 @@
+import { formatHostPort } from "../../model/host-port.ts";
 import { type Clock, systemClock } from "../../runtime/clock.ts";
 import { systemRandom } from "../../runtime/random.ts";
 import { bootstrap } from "./bootstrap.ts";
@@ -90,7 +91,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
   listener.server.on("request", (message, response) => void handle(message, response, parts));
   await listener.up();
   bootstrap(api, { apiServerIp: allocator.apiServerIp, serviceCidrs: options.serviceCidrs }, listener.port);
-  const url = `https://${hostText(options.host ?? "127.0.0.1")}:${listener.port}`;
+  const url = `https://${formatHostPort({ host: options.host ?? "127.0.0.1", port: listener.port })}`;
   return {
     url,
     port: listener.port,
@@ -112,8 +113,4 @@ function kubeconfigOf(name: string, server: string, { tls, token }: ApiServerOpt
     contexts: [{ name, context: { cluster: name, user: name } }],
     "current-context": name,
   };
-}
-
-function hostText(host: string): string {
-  return host.includes(":") ? `[${host}]` : host;
 }

@@ -10,7 +10,6 @@ export type StatusReason =
   | "InternalError"
   | "Invalid"
   | "MethodNotAllowed"
-  | "NotAcceptable"
   | "NotFound"
   | "RequestEntityTooLarge"
   | "ServiceUnavailable"

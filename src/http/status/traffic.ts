@@ -16,7 +16,7 @@ import { isEligible } from "../../resolve/selection/cluster-eligibility.ts";
 import { nearestTier } from "../../resolve/selection/default-routes.ts";
 
 /** Destinations of a service's traffic, the worst first. The help text of `causeway_import_traffic` defines them. */
-export const DESTINATIONS = ["nothing", "last_resort", "further", "shared", "nearest"] as const;
+const DESTINATIONS = ["nothing", "last_resort", "further", "shared", "nearest"] as const;
 export type Destination = (typeof DESTINATIONS)[number];
 
 /** Where clients in this cluster send the traffic of a service. */

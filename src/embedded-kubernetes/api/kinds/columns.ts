@@ -12,8 +12,8 @@ const SHOWN_ENDPOINTS = 3;
 const column = (name: string, cell: Column["cell"]): Column => ({ name, type: "string", priority: 0, cell });
 const wide = (name: string, cell: Column["cell"]): Column => ({ ...column(name, cell), priority: 1 });
 
-const NAME = column("Name", ({ metadata }) => metadata.name);
-const AGE = column("Age", ({ metadata }, nowMs) => ageText(metadata.creationTimestamp, nowMs));
+export const NAME = column("Name", ({ metadata }) => metadata.name);
+export const AGE = column("Age", ({ metadata }, nowMs) => ageText(metadata.creationTimestamp, nowMs));
 const CREATED_AT = column("Created At", ({ metadata }) => metadata.creationTimestamp);
 
 type Workload = Deployment | ReplicaSet | StatefulSet;
@@ -199,5 +199,3 @@ export function ageText(timestamp: string | undefined, nowMs: number): string {
   if (seconds < 2 * DAY) return `${Math.trunc(seconds / HOUR)}h`;
   return seconds < 8 * DAY ? pair(DAY, "d", HOUR, "h") : `${Math.trunc(seconds / DAY)}d`;
 }
-
-export { AGE, NAME };

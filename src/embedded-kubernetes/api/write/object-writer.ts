@@ -113,8 +113,8 @@ export class ObjectWriter {
     const writer = this.#writer(served, context, scope);
     const old = this.#lookup(served, key);
     if (!old && scope !== "") throw notFound(resourceOf(served.definition), name);
-    const blank = { ...config, metadata: { name } } as KubeObject;
-    const live = old ? convertTo(served, old) : withoutFields(blank);
+    const blank = { apiVersion: read.apiVersion, kind: read.kind, metadata: { name } } as KubeObject;
+    const live = old ? convertTo(served, old) : blank;
     const applied = apply(live, config, served.version, writer, force);
     const next = withLastApplied(applied.object, body, context.manager);
     const object = old
@@ -257,10 +257,6 @@ export class ObjectWriter {
   #nowText(): string {
     return timeText(this.#parts.clock.wall());
   }
-}
-
-function withoutFields({ apiVersion, kind, metadata }: KubeObject): KubeObject {
-  return { apiVersion, kind, metadata };
 }
 
 /** The name and namespace in the body must equal those in the path. */
