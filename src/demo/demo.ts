@@ -15,7 +15,7 @@ import {
 import { daemonConfig, type ExtraSettings, type ReplicaOf } from "./daemon-config.ts";
 import { type DaemonExit, DaemonProcess, THIS_PROGRAM } from "./daemon-process.ts";
 import { Faults } from "./faults.ts";
-import { claimFolder } from "./folder.ts";
+import { claimFolder } from "./folder-lock.ts";
 import { inFile, readState, writeState } from "./kept-state.ts";
 import { Links } from "./links.ts";
 import { DEMO_HOST, requireFreePorts } from "./ports.ts";

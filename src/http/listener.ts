@@ -1,7 +1,7 @@
 import fastify, { type FastifyInstance, type FastifyReply } from "fastify";
 import { DaemonError } from "../model/errors.ts";
 import { formatHostPort } from "../model/host-port.ts";
-import { limitConnections } from "./connections.ts";
+import { limitConnections } from "./connection-limits.ts";
 
 export interface HttpAddress {
   readonly host: string;

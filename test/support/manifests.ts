@@ -3,8 +3,8 @@ import { parseAllDocuments } from "yaml";
 import type { CustomResourceDefinition } from "../../src/embedded-kubernetes/api/kinds/crd-types.ts";
 import { customKind } from "../../src/embedded-kubernetes/api/kinds/custom.ts";
 import type { JsonObject } from "../../src/embedded-kubernetes/api/objects.ts";
+import { checkRules } from "../../src/embedded-kubernetes/api/schema/cel-rules.ts";
 import { applyDefaults, prune } from "../../src/embedded-kubernetes/api/schema/prune.ts";
-import { checkRules } from "../../src/embedded-kubernetes/api/schema/rules.ts";
 import { validateSchema } from "../../src/embedded-kubernetes/api/schema/validate.ts";
 import { FieldErrors } from "../../src/embedded-kubernetes/api/validation/field-errors.ts";
 

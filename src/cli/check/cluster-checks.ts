@@ -1,5 +1,4 @@
-import type { Kubectl, KubeObject } from "../kubectl.ts";
-import { MIN_KUBERNETES_MINOR, readApi } from "../kubectl.ts";
+import { type Kubectl, type KubeObject, MIN_KUBERNETES_MINOR, readApi } from "../kubectl.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import { DAEMON_SELECTOR, findReplicas, type Replica } from "../operate/replicas.ts";
 import { oneLine } from "../operate/session.ts";

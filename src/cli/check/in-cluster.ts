@@ -7,7 +7,7 @@ import { httpGet } from "../operate/http-get.ts";
 import { oneLine, type SessionOptions } from "../operate/session.ts";
 import { countText } from "../operate/text.ts";
 import { type Finding, type Group, passed, type Remedy } from "./finding.ts";
-import { groupOf } from "./problems.ts";
+import { groupOf } from "./problem-remedies.ts";
 
 /** This name exists in every clusterset (KEP-1645). */
 const VERSION_NAME = "dns-version.clusterset.local";

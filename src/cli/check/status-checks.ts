@@ -4,7 +4,7 @@ import { isMember } from "../operate/clusterset.ts";
 import { countText, durationText } from "../operate/text.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
 import { type Finding, passed } from "./finding.ts";
-import { problemFindings } from "./problems.ts";
+import { problemFindings } from "./problem-remedies.ts";
 
 const DAY_MS = 86_400_000;
 const CERTIFICATE_WARNING_MS = 7 * DAY_MS;

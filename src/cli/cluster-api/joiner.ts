@@ -11,9 +11,10 @@ import {
 import { DaemonError, messageOf } from "../../model/errors.ts";
 import { parseClusterId } from "../../model/names.ts";
 import type { Clock } from "../../runtime/clock.ts";
+import { readAuthorities } from "../install/ca-fingerprints.ts";
 import { applyClusterDns, planClusterDns } from "../install/cluster-dns.ts";
 import type { JoiningCluster } from "../install/join-plan.ts";
-import { isOwnMember, type Member, readAuthorities } from "../install/members.ts";
+import { isOwnMember, type Member } from "../install/members.ts";
 import type { ObjectApi } from "../install/object-api.ts";
 import { listAtMost } from "./list-at-most.ts";
 import { type Cluster, isDeleting, isPaused, type ManagementCluster } from "./management-cluster.ts";

@@ -9,9 +9,9 @@ import type { Clock } from "../../runtime/clock.ts";
 import { parseCertificates, parsePrivateKey } from "../../trust/pem.ts";
 import type { KubeObject } from "../kubectl.ts";
 import { usageError } from "../options.ts";
-import { fingerprints } from "./members.ts";
+import { fingerprints } from "./ca-fingerprints.ts";
+import { ANNOTATIONS, type Annotations, CA_SECRET, secretPath, TLS_SECRET } from "./certificate-secrets.ts";
 import type { ObjectApi } from "./object-api.ts";
-import { ANNOTATIONS, type Annotations, CA_SECRET, secretPath, TLS_SECRET } from "./secrets.ts";
 
 const DAY_MS = 86_400_000;
 const CA_LIFETIME_MS = 3_650 * DAY_MS;

@@ -12,8 +12,14 @@ import { Kubectl, NAMESPACE } from "../kubectl.ts";
 import { parseSeconds, usageError } from "../options.ts";
 import { print, shellWord } from "../output.ts";
 import { CertificateController } from "./certificate-controller.ts";
+import {
+  ANNOTATIONS,
+  describeRequest,
+  readAnnotations,
+  sendRequest,
+  TLS_SECRET,
+} from "./certificate-secrets.ts";
 import { ObjectApi } from "./object-api.ts";
-import { ANNOTATIONS, describeRequest, readAnnotations, sendRequest, TLS_SECRET } from "./secrets.ts";
 
 export const HELP = `Shows or renews the certificate of a cluster's daemon. The keys are created in the cluster and stay there.
 

@@ -7,7 +7,8 @@ import { decodeText, unreadable } from "../../model/text-file.ts";
 import { Kubectl } from "../kubectl.ts";
 import { parseSeconds, usageError } from "../options.ts";
 import { print, printError, printObjects, shellWord } from "../output.ts";
-import { fingerprints, memberOf, readIdentity } from "./members.ts";
+import { fingerprints } from "./ca-fingerprints.ts";
+import { memberOf, readIdentity } from "./members.ts";
 
 export const HELP = `Prints the ClusterSetMember by which other clusters accept this one. It has no secret, but must not be changed on its way: both
 administrators compare the fingerprint, for example by phone.

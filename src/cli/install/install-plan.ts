@@ -2,9 +2,9 @@ import { hash } from "node:crypto";
 import { Document, isMap, Scalar } from "yaml";
 import { fields, parseJson, text } from "../../kubernetes/objects/json.ts";
 import { isClusterId } from "../../model/names.ts";
-import type { KubeObject } from "../kubectl.ts";
-import { MIN_KUBERNETES_MINOR } from "../kubectl.ts";
+import { type KubeObject, MIN_KUBERNETES_MINOR } from "../kubectl.ts";
 import { usageError } from "../options.ts";
+import { CA_SECRET, TLS_SECRET } from "./certificate-secrets.ts";
 import { CRD_FILES, INSTALL_FILES, readDeployFile, readManifests } from "./deploy-files.ts";
 import {
   CERTIFICATE_CRD,
@@ -17,7 +17,6 @@ import {
   SAVED_SERVICE_ANNOTATION,
 } from "./installation.ts";
 import type { ConfigMap, Service } from "./object-types.ts";
-import { CA_SECRET, TLS_SECRET } from "./secrets.ts";
 
 /** For an undefined option, the existing installation keeps its value. */
 export interface InstallOptions {

@@ -6,11 +6,12 @@ import { Kubectl, type KubeObject, NAMESPACE } from "../kubectl.ts";
 import { parseChoice, parseList, parseSeconds, usageError } from "../options.ts";
 import { print, printError, printNext, printObjects, shellWord } from "../output.ts";
 import { poll } from "../poll.ts";
+import { fingerprints } from "./ca-fingerprints.ts";
 import { applyClusterDns, planClusterDns } from "./cluster-dns.ts";
 import { CRD_FILES, readManifests } from "./deploy-files.ts";
 import { type InstallOptions, type InstallPlan, planInstallation } from "./install-plan.ts";
 import { type Installation, readInstallation } from "./installation.ts";
-import { fingerprints, isOwnMember, MEMBERS, type Member } from "./members.ts";
+import { isOwnMember, MEMBERS, type Member } from "./members.ts";
 import { ObjectApi } from "./object-api.ts";
 
 export const HELP = `Installs Causeway in a cluster, or updates it. A repeated command keeps the keys, and all settings that it does not name.

@@ -3,8 +3,8 @@ import { CLUSTER_ID_PROPERTY } from "../../kubernetes/clusterset-member/cluster-
 import { fields, items, text } from "../../kubernetes/objects/json.ts";
 import { type Kubectl, type KubeObject, NAMESPACE, readApi } from "../kubectl.ts";
 import { usageError } from "../options.ts";
+import { CA_SECRET, TLS_SECRET } from "./certificate-secrets.ts";
 import type { ConfigMap, Deployment, Service } from "./object-types.ts";
-import { CA_SECRET, TLS_SECRET } from "./secrets.ts";
 
 /** What `install` finds in a cluster before it changes anything. */
 export interface Installation {

@@ -1,7 +1,8 @@
 import { timestamp } from "../../kubernetes/objects/conditions.ts";
 import { parseTrustBundle } from "../../trust/identity.ts";
 import { usageError } from "../options.ts";
-import { fingerprints, type Identity, type Member, memberOf, readAuthorities } from "./members.ts";
+import { fingerprints, readAuthorities } from "./ca-fingerprints.ts";
+import { type Identity, type Member, memberOf } from "./members.ts";
 
 export interface JoiningCluster {
   readonly context: string;

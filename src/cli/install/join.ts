@@ -3,9 +3,10 @@ import { Kubectl, NAMESPACE } from "../kubectl.ts";
 import { parseList, parseSeconds, usageError } from "../options.ts";
 import { print, printNext, printObjects } from "../output.ts";
 import { poll } from "../poll.ts";
+import { fingerprints } from "./ca-fingerprints.ts";
 import { clustersetUri, parseSettings } from "./installation.ts";
 import { checkClusters, findMember, type JoiningCluster, planMembers } from "./join-plan.ts";
-import { fingerprints, MEMBERS, type Member, readIdentity } from "./members.ts";
+import { MEMBERS, type Member, readIdentity } from "./members.ts";
 import type { ConfigMap } from "./object-types.ts";
 
 export const HELP = `Makes clusters accept each other: each gets a ClusterSetMember with the addresses and CA certificates of the others.

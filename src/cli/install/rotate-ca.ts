@@ -6,8 +6,7 @@ import { isMember } from "../operate/clusterset.ts";
 import { parseList, parseSeconds, usageError } from "../options.ts";
 import { print, printNext } from "../output.ts";
 import { poll } from "../poll.ts";
-import { fingerprints, isOwnMember, type Member } from "./members.ts";
-import { ObjectApi } from "./object-api.ts";
+import { fingerprints } from "./ca-fingerprints.ts";
 import {
   ANNOTATIONS,
   type Annotations,
@@ -16,7 +15,9 @@ import {
   readAnnotations,
   type SecretRequest,
   sendRequest,
-} from "./secrets.ts";
+} from "./certificate-secrets.ts";
+import { isOwnMember, type Member } from "./members.ts";
+import { ObjectApi } from "./object-api.ts";
 
 export const HELP = `Replaces the CA of a cluster. In this order, the other clusters accept its certificate at all times:
 

@@ -1,7 +1,6 @@
 import { STATUS_URLS_ANNOTATION } from "../../demo/annotations.ts";
 import { DaemonError } from "../../model/errors.ts";
-import type { Kubectl, KubeObject } from "../kubectl.ts";
-import { readApi } from "../kubectl.ts";
+import { type Kubectl, type KubeObject, readApi } from "../kubectl.ts";
 
 /** A process of a cluster's daemon. */
 export interface Replica {

@@ -1,4 +1,4 @@
-import { StatusError } from "./status.ts";
+import { StatusError } from "./status-error.ts";
 
 // Errors that all kinds share, with the messages of the API server. `resource` is, for example, `deployments.apps`.
 

@@ -1,6 +1,6 @@
 import type { KubeObject, ObjectKey } from "./objects.ts";
 import { deepFreeze } from "./objects.ts";
-import { StatusError } from "./status.ts";
+import { StatusError } from "./status-error.ts";
 import type { ObjectEvent } from "./storage.ts";
 
 export interface Revision extends ObjectEvent {

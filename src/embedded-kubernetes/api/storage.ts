@@ -13,9 +13,9 @@ import { convertTo, infoOf, keyIn, type Registry, type Served } from "./registry
 import type { Revisions } from "./revisions.ts";
 import { matcherOf } from "./selectors.ts";
 import type { StoredState } from "./stored-state.ts";
-import { timeText, type WriteScope } from "./write/lifecycle.ts";
 import { ObjectWriter } from "./write/object-writer.ts";
 import type { WriteContext } from "./write/read-body.ts";
+import { timeText, type WriteScope } from "./write/server-fields.ts";
 
 export interface ObjectEvent<T extends KubeObject = KubeObject> {
   readonly type: "ADDED" | "MODIFIED" | "DELETED";

@@ -2,9 +2,9 @@ import type { Clock } from "../../runtime/clock.ts";
 import { EVENTS } from "../api/kinds/resources.ts";
 import type { Condition } from "../api/kinds/types.ts";
 import type { KubeObject, ObjectKey, OwnerReference, ResourceName } from "../api/objects.ts";
-import { StatusError } from "../api/status.ts";
+import { StatusError } from "../api/status-error.ts";
 import type { Storage } from "../api/storage.ts";
-import { timeText } from "../api/write/lifecycle.ts";
+import { timeText } from "../api/write/server-fields.ts";
 import type { WorkQueue } from "./queue.ts";
 
 export interface Context {

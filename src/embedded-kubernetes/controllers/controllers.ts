@@ -2,7 +2,7 @@ import { type Clock, systemClock } from "../../runtime/clock.ts";
 import type { Storage } from "../api/storage.ts";
 import { startDeployments } from "./deployments.ts";
 import { startEndpointSlices } from "./endpoint-slices.ts";
-import { startGarbageCollector } from "./garbage.ts";
+import { startGarbageCollector } from "./garbage-collector.ts";
 import { type PodDelays, startKubelets } from "./kubelets.ts";
 import { startNamespaces } from "./namespaces.ts";
 import { createNodes, type NodeSpec } from "./nodes.ts";

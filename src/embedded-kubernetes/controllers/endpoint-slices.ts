@@ -4,7 +4,7 @@ import type { EndpointSubset, Endpoints, Service, SliceEndpoint } from "../api/k
 import type { StringMap } from "../api/kinds/types.ts";
 import { familyOf } from "../api/validation/addresses.ts";
 import { type Context, keyOf, ownedBy, parseKey, watchOwn } from "./context.ts";
-import { type EndpointGroup, findEndpoints, hasSelector, selects } from "./endpoints.ts";
+import { type EndpointGroup, findEndpoints, hasSelector, selects } from "./pod-endpoints.ts";
 
 const SERVICE_NAME = "kubernetes.io/service-name";
 const MANAGED_BY = "endpointslice.kubernetes.io/managed-by";

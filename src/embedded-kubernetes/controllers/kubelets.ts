@@ -2,8 +2,8 @@ import { isDeepStrictEqual } from "node:util";
 import type { Pod, PodStatus } from "../api/kinds/pod-types.ts";
 import { NODES, PODS } from "../api/kinds/resources.ts";
 import type { Condition, Node } from "../api/kinds/types.ts";
-import { AddressPool } from "./addresses.ts";
 import { type Context, keyOf, mergeConditions, parseKey, timestamp } from "./context.ts";
+import { AddressPool } from "./pod-addresses.ts";
 
 export interface PodDelays {
   /** Time from scheduling until the containers run. */

@@ -1,6 +1,6 @@
 import type { Clock } from "../../runtime/clock.ts";
 import { Timers } from "../../runtime/timers.ts";
-import { StatusError } from "../api/status.ts";
+import { StatusError } from "../api/status-error.ts";
 
 /**
  * Reconciles the object with this key. It is called again after a StatusError. Any other exception is a bug, and ends the process.

@@ -3,8 +3,8 @@ import { X509Certificate } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { type TestContext, test } from "node:test";
+import { fingerprints } from "../../../src/cli/install/ca-fingerprints.ts";
 import { CA_OVERLAP_MS, CertificateController } from "../../../src/cli/install/certificate-controller.ts";
-import { fingerprints } from "../../../src/cli/install/members.ts";
 import {
   ANNOTATIONS,
   CA_SECRET,
@@ -12,7 +12,7 @@ import {
   secretPath,
   sendRequest,
   TLS_SECRET,
-} from "../../../src/cli/install/secrets.ts";
+} from "../../../src/cli/install/certificate-secrets.ts";
 import { NAMESPACE } from "../../../src/cli/kubectl.ts";
 import { parseClusterId } from "../../../src/model/names.ts";
 import { silentLog } from "../../support/silent-log.ts";

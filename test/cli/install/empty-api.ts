@@ -1,8 +1,8 @@
 import { writeFileSync } from "node:fs";
 import { createAuthority } from "../../../src/certificates/authority.ts";
+import { secretPath } from "../../../src/cli/install/certificate-secrets.ts";
 import { ObjectApi } from "../../../src/cli/install/object-api.ts";
 import type { ConfigMap } from "../../../src/cli/install/object-types.ts";
-import { secretPath } from "../../../src/cli/install/secrets.ts";
 import { type ApiServer, startApiServer } from "../../../src/embedded-kubernetes/api/server.ts";
 
 /** Starts an embedded API server without CRDs, and writes `CONTEXT.kubeconfig` into the folder. */

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { KubeObject } from "../../../src/embedded-kubernetes/api/objects.ts";
 import { Revisions } from "../../../src/embedded-kubernetes/api/revisions.ts";
-import { StatusError } from "../../../src/embedded-kubernetes/api/status.ts";
+import { StatusError } from "../../../src/embedded-kubernetes/api/status-error.ts";
 import * as fc from "../../support/fast-check.ts";
 
 const LIMITS = { maxObjects: 1_000, maxBytes: 1_000_000, historyEvents: 1_000 };

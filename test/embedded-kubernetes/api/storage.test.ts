@@ -7,7 +7,7 @@ import { ServiceAllocator } from "../../../src/embedded-kubernetes/api/kinds/ser
 import type { Draft, KubeObject } from "../../../src/embedded-kubernetes/api/objects.ts";
 import { Registry } from "../../../src/embedded-kubernetes/api/registry.ts";
 import { Revisions } from "../../../src/embedded-kubernetes/api/revisions.ts";
-import { StatusError } from "../../../src/embedded-kubernetes/api/status.ts";
+import { StatusError } from "../../../src/embedded-kubernetes/api/status-error.ts";
 import { type ObjectEvent, Storage } from "../../../src/embedded-kubernetes/api/storage.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 import { widgets } from "./custom-kind.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { StatusError } from "../../../src/embedded-kubernetes/api/status.ts";
+import { StatusError } from "../../../src/embedded-kubernetes/api/status-error.ts";
 import { WorkQueue } from "../../../src/embedded-kubernetes/controllers/queue.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 

@@ -7,12 +7,12 @@ import { noSuchResource } from "../errors.ts";
 import type { FaultInjector, RequestFault } from "../faults/fault-injector.ts";
 import type { FaultEffect } from "../faults/faults.ts";
 import type { Registry } from "../registry.ts";
-import { StatusError, type StatusReason } from "../status.ts";
+import { StatusError, type StatusReason } from "../status-error.ts";
 import type { Storage } from "../storage.ts";
 import { failure, type Reply, send } from "./reply.ts";
+import { formOf } from "./representations.ts";
 import { type ApiRequest, readRequest } from "./request.ts";
 import { type Call, respondToResource, selectionOf, servedBy } from "./resources.ts";
-import { formOf } from "./shapes.ts";
 import { Watch, type WatchLimits } from "./watch.ts";
 
 export interface HandlerParts {

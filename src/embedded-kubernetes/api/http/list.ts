@@ -5,9 +5,9 @@ import { convertTo, type Served } from "../registry.ts";
 import { keyOf } from "../revisions.ts";
 import { isObject } from "../schema/schema.ts";
 import { matcherOf } from "../selectors.ts";
-import { isStatus, StatusError } from "../status.ts";
+import { isStatus, StatusError } from "../status-error.ts";
 import type { Selection, Storage } from "../storage.ts";
-import type { ListMeta } from "./shapes.ts";
+import type { ListMeta } from "./representations.ts";
 
 export interface Page {
   readonly objects: readonly KubeObject[];

@@ -1,6 +1,6 @@
 import type { ServerResponse } from "node:http";
 import type { Json, JsonObject } from "../objects.ts";
-import { StatusError } from "../status.ts";
+import { StatusError } from "../status-error.ts";
 import type { ApiRequest } from "./request.ts";
 
 const MAX_WARNING_LENGTH = 2000;

@@ -8,11 +8,11 @@ import { CUSTOM_RESOURCE_DEFINITIONS } from "../kinds/resources.ts";
 import type { JsonObject, KubeObject, ObjectMeta } from "../objects.ts";
 import { convertTo, type Served } from "../registry.ts";
 import { matcherOf } from "../selectors.ts";
-import { isStatus, StatusError } from "../status.ts";
+import { isStatus, StatusError } from "../status-error.ts";
 import type { ObjectEvent, Selection, Storage } from "../storage.ts";
 import { readNumber } from "./list.ts";
+import { type Form, shapeObject } from "./representations.ts";
 import { isTrue } from "./request.ts";
-import { type Form, shapeObject } from "./shapes.ts";
 
 export interface WatchLimits {
   /** Maximum unsent bytes. */

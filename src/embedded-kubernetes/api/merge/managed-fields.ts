@@ -1,6 +1,6 @@
 import type { JsonObject, KubeObject, ManagedFieldsEntry } from "../objects.ts";
 import type { Schema } from "../schema/schema.ts";
-import { StatusError } from "../status.ts";
+import { StatusError } from "../status-error.ts";
 import {
   abandoned,
   difference,
@@ -15,7 +15,7 @@ import {
   union,
   without,
 } from "./field-set.ts";
-import { compare, mergeApplied, removePaths, toFieldSet } from "./typed.ts";
+import { compare, mergeApplied, removePaths, toFieldSet } from "./merge-by-schema.ts";
 
 export type Writer = Required<Pick<ManagedFieldsEntry, "manager" | "apiVersion" | "subresource" | "time">>;
 

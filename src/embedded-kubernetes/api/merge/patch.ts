@@ -2,7 +2,7 @@ import { applyPatch, type Operation } from "rfc6902";
 import { badRequest } from "../errors.ts";
 import type { Json, JsonObject, KubeObject } from "../objects.ts";
 import { isObject, type Schema } from "../schema/schema.ts";
-import { StatusError } from "../status.ts";
+import { StatusError } from "../status-error.ts";
 import { applyStrategicPatch } from "./strategic.ts";
 
 export interface Patch {

@@ -1,5 +1,5 @@
 import type { Json } from "../objects.ts";
-import { type StatusCause, StatusError } from "../status.ts";
+import { type StatusCause, StatusError } from "../status-error.ts";
 
 const PREFIXES = {
   Required: "Required value",

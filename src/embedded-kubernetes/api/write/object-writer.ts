@@ -20,25 +20,24 @@ import { type Patch, patchObject } from "../merge/patch.ts";
 import type { JsonObject, KubeObject, ManagedFieldsEntry, ObjectKey } from "../objects.ts";
 import { convertTo, keyIn, type Served } from "../registry.ts";
 import type { Revisions } from "../revisions.ts";
+import { checkRules } from "../schema/cel-rules.ts";
 import { applyDefaults } from "../schema/prune.ts";
-import { checkRules } from "../schema/rules.ts";
 import { validateSchema } from "../schema/validate.ts";
 import type { DeleteOptions } from "../storage.ts";
 import { FieldErrors } from "../validation/field-errors.ts";
 import { validateMetadata } from "../validation/metadata.ts";
+import { isRemovable, markDeleted } from "./deletion.ts";
+import { readBody, type WriteContext } from "./read-body.ts";
 import {
   changedObject,
   generatedName,
-  isRemovable,
   isSameContent,
-  markDeleted,
   newObject,
   timeText,
   updateGeneration,
   type WriteScope,
   withManagedFields,
-} from "./lifecycle.ts";
-import { readBody, type WriteContext } from "./read-body.ts";
+} from "./server-fields.ts";
 
 export interface WriterParts {
   readonly revisions: Revisions;

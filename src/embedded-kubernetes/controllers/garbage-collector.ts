@@ -1,9 +1,7 @@
 import type { KubeObject, ObjectKey, OwnerReference, ResourceName } from "../api/objects.ts";
 import type { ObjectEvent } from "../api/storage.ts";
+import { FOREGROUND, ORPHAN } from "../api/write/deletion.ts";
 import type { Context } from "./context.ts";
-
-const FOREGROUND = "foregroundDeletion";
-const ORPHAN = "orphan";
 
 interface Location {
   readonly resource: ResourceName;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { claimFolder } from "../../src/demo/folder.ts";
+import { claimFolder } from "../../src/demo/folder-lock.ts";
 
 test("claimFolder refuses a folder while another demo uses it", async () => {
   const folder = `/tmp/causeway-claim-${process.pid}`;

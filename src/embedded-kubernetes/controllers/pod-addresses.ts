@@ -1,4 +1,4 @@
-import { StatusError } from "../api/status.ts";
+import { StatusError } from "../api/status-error.ts";
 import { AddressRange } from "../api/validation/addresses.ts";
 
 /** Allocates pod addresses round-robin, so that an address is not reused while clients still have it cached. */

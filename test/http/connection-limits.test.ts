@@ -3,7 +3,11 @@ import { once } from "node:events";
 import { createServer, request, type Server } from "node:http";
 import { type AddressInfo, connect, type Socket } from "node:net";
 import { test } from "node:test";
-import { CONNECTION_LIMITS, type ConnectionLimits, limitConnections } from "../../src/http/connections.ts";
+import {
+  CONNECTION_LIMITS,
+  type ConnectionLimits,
+  limitConnections,
+} from "../../src/http/connection-limits.ts";
 import { serveHttp } from "../../src/http/server.ts";
 import { facts } from "./facts.ts";
 
