@@ -51,7 +51,7 @@ export function findConfigWarnings(config: Config): readonly string[] {
   return warnings.map(({ message }) => `failover.default: ${message}`);
 }
 
-/** Returns the problems that a check returns, or throws as a DaemonError. */
+/** Runs a check and returns its problems. If the check throws a DaemonError, each line of the message is a problem. */
 async function problemsOf(check: () => Promise<readonly string[]>): Promise<readonly string[]> {
   try {
     return await check();

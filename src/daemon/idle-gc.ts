@@ -3,14 +3,14 @@ import { getHeapStatistics } from "node:v8";
 const CHECK_INTERVAL_MS = 5_000;
 /** With less CPU time than this in an interval, the process is idle. */
 const IDLE_MS = 500;
-/** Minimum CPU time between two collections. Less work leaves little garbage. */
+/** Minimum CPU time between two collections. A process that has worked less has little garbage. */
 const MIN_WORK_MS = 5_000;
 /** A larger heap is not collected: a collection takes about 2.5 ms per MiB, and would delay heartbeats. */
 const MAX_HEAP_BYTES = 512 * 1024 * 1024;
 
 /**
- * Decides when to collect garbage explicitly: once after each period of much work. V8 collects only while the process allocates,
- * and would keep the garbage of that work for as long as the process is idle.
+ * Decides when to collect garbage explicitly: once when the process becomes idle after a busy period. V8 collects only while the
+ * process allocates memory, so an idle process would keep its garbage.
  */
 export class IdleGc {
   #workMs = 0;

@@ -7,7 +7,10 @@ import { renew } from "../resolve/table/compact-endpoints.ts";
 /** Maximum number of services to prepare. Each result needs memory, and other changes wait for the preparation. */
 const MAX_SERVICES = 1_000;
 
-/** The services of a suspected cluster, resolved during the suspicion timeout as if the cluster were unreachable. */
+/**
+ * Makes a failover faster. While a cluster is suspected, its services are resolved in advance as if the cluster were unreachable.
+ * If the suspicion timeout expires, the resolver uses these results.
+ */
 export class PreparedDemotion {
   /** The facts that the cluster will have if the suspicion timeout expires. */
   readonly assumed: ClusterFacts;
@@ -25,7 +28,7 @@ export class PreparedDemotion {
     this.#results.set(result.service, result);
   }
 
-  /** Must be called when another input of the service has changed. */
+  /** Must be called when any input of the service has changed, other than the state of the suspected cluster. */
   discard(service: ServiceName): void {
     this.#results.delete(service);
   }

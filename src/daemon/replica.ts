@@ -15,7 +15,7 @@ import { systemRandom } from "../runtime/random.ts";
  */
 export class Replica {
   readonly name: string;
-  /** Random, to distinguish this process from earlier ones with the same name. */
+  /** Random id that distinguishes this process from earlier processes with the same name. */
   readonly processId = randomBytes(8).toString("hex");
   readonly #config: Config;
   #elector: LeaderElector | undefined;
@@ -49,7 +49,10 @@ export class Replica {
     return `${this.namespace}/${this.#config.replica.service}`;
   }
 
-  /** Takes part in the leader election. @param onChange called when {@link isLeader} changes */
+  /**
+   * Takes part in the leader election.
+   * @param onChange called when {@link isLeader} changes
+   */
   join(client: KubeClient, log: Logger, onChange: () => void): AsyncDisposable {
     const { leaseMs, renewMs, retryMs } = this.#config.replica;
     this.#elector = new LeaderElector({
@@ -71,7 +74,7 @@ export class Replica {
     await this.#elector?.release();
   }
 
-  /** Completes the view of this cluster with the name of the leader, and with the state `left` if the cluster has left. */
+  /** Adds the name of the leader to this cluster's own `MemberView`, and sets the verdict `left` if the cluster has left. */
   describe(own: MemberView): MemberView {
     const { holder, cause } = this.status ?? {};
     const hasLeft = own.record?.state === "left";

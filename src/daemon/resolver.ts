@@ -100,8 +100,8 @@ export class Resolver implements Disposable {
   }
 
   /**
-   * Enqueues services with an endpoint at one of these addresses. Also enqueues services with refused endpoints, because one of
-   * these addresses may be the reason.
+   * Enqueues services with an endpoint at one of these addresses. Also enqueues all services with refused endpoints: an endpoint
+   * may have been refused because of an address that this cluster no longer uses.
    */
   enqueueWithAddress(addresses: ReadonlySet<string>): void {
     for (const { service, clusters } of this.#table.values()) {
@@ -155,7 +155,7 @@ export class Resolver implements Disposable {
   }
 
   /**
-   * Resolves every service as if the given clusters, regions or zones were lost. Lets the event loop run in between.
+   * Resolves every service as if the given clusters, regions or zones were lost. Yields to the event loop regularly.
    * @returns undefined if the signal ended the calculation
    */
   async forecast(
@@ -212,7 +212,8 @@ export class Resolver implements Disposable {
       const old = this.#table.get(service);
       const after = this.#prepared?.take(service) ?? this.#resolve(service);
       const isChanged = !isSame(old, after);
-      // An unchanged service can have newer record versions. To save memory, keep its old endpoints: other tables share them.
+      // Store the result even if the service is unchanged, because its record versions may be newer. In that case, reuse the old
+      // endpoints to save memory: earlier tables refer to them, too.
       resolved.set(service, isChanged || old === undefined ? after : after && shareEndpoints(after, old));
       this.#serviceTimers.set(service, after && endOfRecoveryDelay(after));
       if (isChanged) changes.set(service, after);
@@ -264,7 +265,10 @@ export class Resolver implements Disposable {
     return grants?.admit(service, reachable) ?? reachable;
   }
 
-  /** @param failing a cluster that is assumed to be unreachable. Its earlier failures do not count until it returns */
+  /**
+   * @param failing a cluster that is assumed to be unreachable. Its flap history is left out: that history applies only when the
+   * cluster is reachable again
+   */
   #failoverInput(service: ServiceName, nowMs: number, failing: ClusterId | undefined): FailoverInput {
     const { kubernetes, prober, defaultRules } = this.#options;
     return {
@@ -323,7 +327,7 @@ export class Resolver implements Disposable {
         for (const service of this.#servicesOf(new Set([cluster]))) this.#add(service);
       } else this.#prepared = undefined;
     }
-    // If several clusters fail together, a preparation must not delay the demotion of another cluster.
+    // If a cluster has become unreachable, stop preparing: preparation runs first, and would delay the demotion of that cluster.
     if (all.some(({ verdict }) => !isReachable(verdict))) this.#prepared?.pending.splice(0);
     else if (this.#queue.size === 0) this.#prepare(all.find(({ verdict }) => verdict === "suspect"));
     if (others.size > 0) this.enqueue(this.#servicesOf(others));

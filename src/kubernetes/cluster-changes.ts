@@ -47,7 +47,8 @@ export function watchClusterChanges(kubernetes: Kubernetes, onChange: (change: C
 
   retained.members.onChange((cluster, next, previous) => {
     if (!isClusterId(cluster)) return;
-    // Report `forgotten` first: applying a policy reports all members, which would still include the deleted one.
+    // Report `forgotten` before `policy`. The handler of `policy` updates all known members, and would otherwise still include
+    // the deleted member.
     if (next === undefined && cluster !== self) onChange({ kind: "forgotten", cluster });
     const isSame =
       isSameJson(next?.spec, previous?.spec) && isSameJson(next?.meta.labels, previous?.meta.labels);

@@ -30,8 +30,9 @@ export interface OptionalObjects {
 }
 
 /**
- * The controllers of the Kubernetes API. Each watches its informers from its construction on, and has a queue of its own. On a
- * replica that is not the leader, only ServiceExports are reconciled: that publishes records, and writes nothing to the API server.
+ * The controllers of the Kubernetes API. Each controller has its own queue, and starts to watch its informers in its constructor.
+ * A replica that is not the leader reconciles only ServiceExports: their controller publishes records, but writes nothing to the
+ * API server.
  */
 export class ControllerManager implements AsyncDisposable {
   readonly exports: ServiceExportController;
@@ -70,7 +71,8 @@ export class ControllerManager implements AsyncDisposable {
   }
 
   /**
-   * A queue starts a key at once if there is capacity. So imports are enqueued before the status of exports, which can wait.
+   * Enqueues the changed services. Imports are enqueued before the status of exports, which can wait, because the first keys get
+   * the free capacity.
    * @param priorities services without an entry have the default priority
    */
   servicesResolved(changed: readonly ServiceName[], priorities?: ReadonlyMap<ServiceName, Priority>): void {

@@ -169,7 +169,7 @@ export class Kubernetes implements AsyncDisposable {
     return (service?.exposure?.loadBalancer ?? []).map((host) => formatHostPort({ host, port }));
   }
 
-  /** Whether the ClusterSetMember CRD has been missing since the start, so that it is unknown which clusters are revoked. */
+  /** Whether the ClusterSetMember CRD is missing and no member is retained. It is then unknown which clusters are revoked. */
   get arePoliciesLost(): boolean {
     return this.informers.members.state === "absent" && this.retained.members.values().next().done === true;
   }

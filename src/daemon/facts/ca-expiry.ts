@@ -6,12 +6,12 @@ interface Certificates {
   readonly authoritiesPem: readonly string[];
 }
 
-/** Credentials are immutable, and parsing the CAs of all members would slow down every scrape. */
+/** Cached because parsing the CAs of all members would slow down every scrape. Credentials never change, so they are the key. */
 const cache = new WeakMap<Certificates, number | undefined>();
 
 /**
- * Returns when the first CA in the chain of this cluster's certificate expires (wall clock). If a root was renewed with the same
- * key, its latest version counts. The result is undefined if no trusted CA has issued the chain.
+ * Returns the earliest expiry time (wall clock) of the CAs in the chain of this cluster's certificate. If a root was renewed with
+ * the same key, its latest version counts. The result is undefined if no trusted CA has issued the chain.
  */
 export function findCaExpiry(certificates: Certificates): number | undefined {
   return cache.getOrInsertComputed(certificates, ({ identity, authoritiesPem }) => {

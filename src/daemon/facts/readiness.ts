@@ -3,12 +3,12 @@ import type { KubernetesStatus } from "../../kubernetes/kubernetes-status.ts";
 import type { Components } from "../components.ts";
 import { listOwnProblems } from "./status-facts.ts";
 
-/** Failed UDP self-checks in a row after which resolvers should query another replica. */
+/** After this many consecutive failed UDP self-checks, the daemon is not ready, so that resolvers query another replica. */
 const MAX_FAILED_SELF_CHECKS = 3;
 
 /**
  * Returns why the daemon is not ready. It is ready once the first lists from the Kubernetes API are complete and DNS answers.
- * Neither the peers nor a later failure of the API have an effect.
+ * Unreachable peers and later failures of the API do not make the daemon unready.
  */
 export function findReasonsNotReady({ client, kubernetes, dns, selfCheck }: Components): readonly string[] {
   const reasons: string[] = [];
@@ -52,7 +52,7 @@ function describeAddress({ config, kubernetes, replica }: Components): readonly 
     : [];
 }
 
-/** A sentence for each kind that the API lacks or forbids, or whose objects were deleted with their CRD. */
+/** Returns a sentence for each kind that is not installed, may not be listed, or lost its objects when its CRD was deleted. */
 export function describeKinds({ kubernetes }: Pick<Components, "kubernetes">): readonly string[] {
   const kinds = kubernetes?.status().kinds ?? [];
   const absent = kinds.filter(({ state, optional }) => state === "absent" && !optional);

@@ -22,7 +22,7 @@ import type { Components } from "../components.ts";
 import { VERSION } from "../version.ts";
 import { findCaExpiry } from "./ca-expiry.ts";
 
-/** All known clusters, this one first, with the services that are not imported from them. */
+/** Lists all known clusters, this cluster first. Each entry includes the exports that this cluster refuses to import. */
 export function listMembers({ gossip, grants }: Components): readonly MemberView[] {
   return (gossip?.view.members() ?? []).map((member) => {
     const withheld = grants?.withheldOf(member.cluster) ?? [];
@@ -102,7 +102,7 @@ function findClusterWarnings({ config, cluster, kubernetes }: Components): reado
   ];
 }
 
-/** Warnings about `failover.default` of the configuration. Those about a FailoverPolicy are in the status of that object. */
+/** Warnings about `failover.default` of the configuration. Warnings about a FailoverPolicy are in its own status. */
 export function findDefaultPolicyWarnings(components: Components): readonly PolicyWarning[] {
   const { config, cluster: self, kubernetes } = components;
   const rules = config.failover.default;

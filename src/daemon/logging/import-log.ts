@@ -4,7 +4,7 @@ import type { ClusterId } from "../../model/names.ts";
 import type { Table } from "../../resolve/table/table.ts";
 import type { ResolvedChanges } from "../resolver.ts";
 
-/** Logs which services this cluster starts and stops importing, and why, by the exporting cluster. */
+/** Logs when this cluster starts or stops importing a service, and why. The lines are grouped by exporting cluster. */
 export function logImports(groupedLog: GroupedLog, changes: ResolvedChanges, table: Table): void {
   for (const [service, after] of changes) {
     const before = table.get(service);

@@ -19,14 +19,16 @@ import { Timers } from "../../runtime/timers.ts";
 import type { ResolvedChanges } from "../resolver.ts";
 import { AfterUrgentWrites } from "./after-urgent-writes.ts";
 
-/** Sharing of traffic between several tiers is reported after this time. During a rollout, the sharing usually ends earlier. */
+/**
+ * Delay before it is reported that several tiers share the traffic of a service. Sharing during a rollout usually ends sooner.
+ */
 const SHARING_DELAY_MS = 30_000;
 const LEVELS = { back: "info", away: "warn", nothing: "error" } as const;
 
 interface ResolutionLogOptions {
   readonly groupedLog: GroupedLog;
   readonly clock: Clock;
-  /** Number of traffic shifts by direction, which this class counts. */
+  /** Number of traffic shifts by direction. `ResolutionLog` increases these counters. */
   readonly shifts: Map<string, number>;
   readonly events: Pick<ServiceEvents, "warn" | "trafficMoved">;
   readonly limiter: Pick<ConcurrencyLimiter, "hasUrgentKeys">;
@@ -132,7 +134,7 @@ export class ResolutionLog implements Disposable {
     before: ImportedService | undefined,
     after: ImportedService | undefined,
   ): Shift | undefined {
-    // An import that appears or disappears with its namespace is no shift.
+    // Do not report a traffic shift when an import starts or ends because its namespace was created or deleted.
     const old = before?.namespaceExists ? before : undefined;
     const current = after?.namespaceExists ? after : undefined;
     const shift = old && current && findShift(old, current);

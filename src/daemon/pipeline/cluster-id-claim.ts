@@ -43,7 +43,7 @@ export class ClusterIdClaim {
     if (local.instanceUid !== undefined && claimedBy === local.instanceUid) this.#confirmed.resolve();
   }
 
-  /** @throws DaemonError if the API does not answer, or the id is another cluster's; /status shows the message */
+  /** @throws DaemonError if the claim fails, for example because another cluster has the id. /status shows the message */
   async claimEpoch(atLeast: bigint): Promise<Claimed> {
     try {
       const claim = await this.#claim(atLeast);
@@ -58,7 +58,8 @@ export class ClusterIdClaim {
   async #claim(atLeast: bigint): Promise<Claimed> {
     const { signal } = this.#components;
     const claim = await this.#kubernetes.claimEpoch(atLeast, signal).catch((cause: unknown) => {
-      // A claim that fails for lack of permission does not mean that another cluster has the id.
+      // Do not block the start if the API server rejects the claim, for example for lack of permission: this does not show that
+      // another cluster has the id.
       if (cause instanceof DaemonError && cause.code === "API_REFUSED") this.#confirmed.resolve();
       throw cause;
     });

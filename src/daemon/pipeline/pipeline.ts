@@ -35,7 +35,7 @@ import { SyncedClusters } from "./synced-clusters.ts";
 
 /** How long peers wait for this cluster's next daemon before they treat its endpoints as unreachable. */
 const RESTART_TIMEOUT_MS = 60_000;
-/** Interval at which the round-trip time and lag of each peer are read. They are written to the Kubernetes API less often. */
+/** Interval at which the round-trip time and lag of each peer are read. The ClusterSetMembers are updated less often. */
 const MEMBERS_INTERVAL_MS = 5_000;
 /** Maximum number of services that are named in one line of the debug log. */
 const MAX_LOGGED = 20;
@@ -103,6 +103,7 @@ export class Pipeline {
   }
 
   /**
+   * Starts in three steps:
    * 1. DNS answers with the services that are restored from the Kubernetes API.
    * 2. The daemon connects to its peers.
    * 3. Once the cluster id is confirmed, this cluster's exports are published, and the leader writes to the Kubernetes API.

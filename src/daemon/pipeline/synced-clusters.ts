@@ -3,15 +3,15 @@ import type { ClusterId } from "../../model/names.ts";
 import type { Store } from "../../store/store.ts";
 
 /**
- * Minimum time between two reports that more clusters have synced, while long logs are indexed after a start. Each report makes
- * all imports reconcile.
+ * While the store indexes long logs, `update` returns true at most once in this time, because the caller then reconciles all
+ * imports.
  */
 const REPORT_INTERVAL_MS = 10_000;
 
 /**
- * Determines which clusters have synced: all their exports are known since the daemon started. Objects that were imported from
- * any other cluster are not deleted. Clusters that left, were revoked or were deleted by an admin count as synced, because they
- * send no more records.
+ * Determines which clusters have synced. A cluster has synced when the daemon has received all its exports since startup. Until
+ * then, objects that were imported from the cluster are not deleted. Clusters that left, were revoked or were deleted by an admin
+ * count as synced, because they send no more records.
  */
 export class SyncedClusters {
   readonly #self: ClusterId;

@@ -29,7 +29,7 @@ export class HealthMonitor implements Disposable {
   lastAnswerMs: number | undefined;
   /** Failed requests since the last response. */
   consecutiveFailures = 0;
-  /** The last error. It is kept after recovery. */
+  /** Stays set after the server has recovered. */
   lastError: string | undefined;
   #isProbing = false;
   #lastProbeMs = Number.NEGATIVE_INFINITY;
@@ -91,7 +91,7 @@ export class HealthMonitor implements Disposable {
         return;
       }
       this.lastError = `HTTP ${status} from the probe`;
-      // While a server starts, it responds to requests before /readyz reports that it is ready.
+      // Do not report an outage if other requests succeed: a starting server handles requests before /readyz reports it as ready.
       if (this.#hasJustAnswered()) return;
     } catch (cause) {
       this.lastError = messageOf(cause);

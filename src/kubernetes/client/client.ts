@@ -234,7 +234,7 @@ class HttpKubeClient implements KubeClient {
     return this.#send(request, await this.#getCredential(request.signal));
   }
 
-  /** Waits only for a limited time, because an exec plugin may hang. */
+  /** Waits for the credential with a time limit, because an exec plugin may hang. */
   async #getCredential(callerSignal: AbortSignal | undefined): Promise<Credential> {
     const { clock, credentials, limits } = this.#parts;
     using wait = new LinkedAbortController(this.#closed.signal, callerSignal);
@@ -289,8 +289,8 @@ class HttpKubeClient implements KubeClient {
   }
 
   /**
-   * Must be called when the caller aborted a request that had no response. A probe then finds out whether the server is slow or
-   * unavailable.
+   * Must be called when the caller aborted a request before its response began. If the request waited long and no other request
+   * got a response, a probe checks whether the server is unavailable.
    */
   #onAborted(description: string, startedMs: number): void {
     const { clock, limits } = this.#parts;

@@ -110,8 +110,8 @@ export class ConnectionPools implements AsyncDisposable {
   }
 
   /**
-   * Replaces a pool, so that the next requests use new connections. Must be called after a request without a response: a load
-   * balancer or firewall that restarted affects all open connections.
+   * Replaces a pool, so that the next requests use new connections. Must be called after a request has timed out: if a load
+   * balancer or firewall has restarted, the other open connections are broken, too.
    */
   replace(dispatcher: Dispatcher): void {
     for (const [purpose, current] of this.#current) {

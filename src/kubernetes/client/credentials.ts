@@ -9,7 +9,10 @@ import { ExecCredentials } from "./exec-plugin.ts";
 import type { Account } from "./kubeconfig.ts";
 import type { AuthProvider, Impersonation, User } from "./kubeconfig-entries.ts";
 
-/** TLS options of a connection. Unchanged content keeps the same object, because `ConnectionPools` compares only objects. */
+/**
+ * TLS options of a connection. The same object is reused while the content is unchanged, because `ConnectionPools` replaces its
+ * connections when it gets another object.
+ */
 export interface TlsMaterial {
   readonly ca?: string;
   readonly cert?: string;
@@ -25,7 +28,7 @@ type Headers = Readonly<Record<string, string | string[]>>;
 export interface Credential {
   readonly headers: Headers;
   readonly tls: TlsMaterial;
-  /** The function that created this credential. After a new login, `Credentials` has another function. */
+  /** The function that created this credential. `Credentials.expire` compares it to detect that a newer login has happened. */
   readonly authenticate: Authenticate;
 }
 
@@ -65,7 +68,7 @@ export class Credentials {
     this.reread();
   }
 
-  /** Reads the certificate files again for the next request. For use after a failed connection. */
+  /** Makes the next request read the certificate files again. Call this method after a connection has failed. */
   reread(): void {
     this.#readAtMs = Number.NEGATIVE_INFINITY;
   }

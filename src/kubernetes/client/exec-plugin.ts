@@ -14,7 +14,7 @@ interface PluginCredential {
   readonly expiresMs?: number;
 }
 
-/** A plugin that takes longer is killed. Some take several seconds to log in. */
+/** A plugin that runs longer than this is killed. Some plugins take several seconds to log in. */
 const MAX_RUN_MS = 60_000;
 const MAX_OUTPUT_BYTES = 1024 * 1024;
 const MAX_ERROR_TEXT = 1_000;
@@ -35,7 +35,7 @@ export class ExecCredentials {
     this.#clock = clock;
   }
 
-  /** @throws Error with the exit code and standard error, but never with standard output, which may have a token */
+  /** @throws Error with the exit code and standard error, but never with standard output, which may contain a token */
   async get(): Promise<PluginCredential> {
     const known = this.#credential;
     if (known !== undefined && this.#clock.wall() < (known.expiresMs ?? Number.POSITIVE_INFINITY))

@@ -23,7 +23,7 @@ const YIELD_BYTES = 256 * 1024;
 /**
  * Sends a request, and passes the response on while it is received.
  * @param onHead returns the function that receives the chunks. Each chunk is valid only during that call
- * @returns when the response has ended
+ * @returns a promise that resolves when the response has ended
  * @throws the signal's reason, errors of the callbacks, and network errors
  */
 export function sendRequest(

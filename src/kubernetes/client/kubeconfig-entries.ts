@@ -17,7 +17,8 @@ export interface Cluster {
 }
 
 /**
- * `users[].user` of a kubeconfig, with absolute paths. Data has precedence over files, and a token over all other methods.
+ * `users[].user` of a kubeconfig, with absolute paths. Inline certificates and keys have precedence over files. A token has
+ * precedence over a password and plugins.
  */
 export interface User {
   readonly name: string;

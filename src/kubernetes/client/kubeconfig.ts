@@ -79,7 +79,8 @@ function fromFiles(files: readonly string[], options: FindAccountOptions): Accou
 }
 
 /**
- * Reads a kubeconfig from an untrusted source, which must not make this process run a program or send the content of a file.
+ * Parses a kubeconfig from an untrusted source. Rejects files and plugins in it, so that the source cannot make this process run
+ * a program or send the content of a local file.
  * @throws DaemonError CONFIG_INVALID
  */
 export function parseInlineAccount(

@@ -14,7 +14,7 @@ export class ListParser {
   #position: "envelope" | "between items" | "item" = "envelope";
   #envelope: Buffer[] = [];
   #envelopeBytes = 0;
-  /** The last bytes of the envelope, to find the key `items`. */
+  /** The last bytes of the envelope (the list without its items), in which the parser looks for the key `items`. */
   #tail = "";
   /** The bytes of the current item that earlier chunks contained. */
   #item: Buffer[] = [];

@@ -14,8 +14,8 @@ interface SlowWrite {
 }
 
 /**
- * Distinguishes writes that an admission webhook delays from writes to a server that has failed: while a write waits,
- * the server is probed, and the write is aborted when the probe fails as well.
+ * Distinguishes a write that an admission webhook delays from a write to a failed server. While a write waits, the server is
+ * probed. If the probe fails, the write is aborted.
  */
 export class SlowWrites {
   readonly #options: SlowWritesOptions;

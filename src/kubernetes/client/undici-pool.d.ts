@@ -1,4 +1,4 @@
-/** Types for single modules of undici. All of undici, with fetch, WebSocket, caches and mocks, needs another 8 MB of memory. */
+/** Types for single modules of undici. Importing all of undici (fetch, WebSocket, caches, mocks) needs 8 MB more memory. */
 declare module "undici/lib/dispatcher/pool.js" {
   export { Pool as default } from "undici";
 }

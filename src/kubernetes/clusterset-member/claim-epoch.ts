@@ -37,9 +37,10 @@ const MAX_ATTEMPTS = 10;
 const NONCE_BYTES = 16;
 
 /**
- * Claims the next epoch of this cluster's log by compare-and-swap on its ClusterSetMember. Heads that another process
- * signs, for example a daemon that was restored from a backup, then have a lower epoch and are refused.
- * @param retained if the ClusterSetMember was deleted with its CRD, its spec is restored from here
+ * Claims the next epoch of this cluster's log by compare-and-swap on its ClusterSetMember. Peers then refuse the heads (signed
+ * summaries of the log) of any other process, because their epoch is lower. An example is a daemon that was restored from a
+ * backup.
+ * @param retained provides the former spec, if the ClusterSetMember was deleted with its CRD
  * @param atLeast minimum epoch to claim: another cluster may have seen a higher epoch than the stored one
  * @throws DaemonError API_UNAVAILABLE if the API server does not respond, API_REFUSED if it rejects the write
  */

@@ -13,12 +13,12 @@ export const CLUSTERSET_PROPERTY = "clusterset.k8s.io";
 /** Whether this cluster is a member of its clusterset. */
 type Membership = "joining" | "member" | "left";
 
-/** If another cluster has the same id, this cluster is refused within this time. */
+/** Time to wait for a refusal after the start. If another cluster has the same id, peers refuse this cluster within this time. */
 const MAX_REFUSAL_DELAY_MS = 10_000;
 
 /**
- * A cluster may join unless another member has its id (KEP-2149, "Uniqueness"). So it is a member once it is connected to
- * another member, or when no cluster has refused it for a while.
+ * A cluster may join unless another member has its id (KEP-2149, "Uniqueness"). So this cluster counts as a member once it is
+ * connected to another member, or after {@link MAX_REFUSAL_DELAY_MS} if no peer has refused it recently.
  * @param forMs how long this daemon has run
  * @param nowMs wall clock
  */
@@ -56,7 +56,7 @@ export class ClusterPropertyController {
       name: "properties",
       reconcile: (name, signal) => this.#reconcile(name, signal),
     });
-    // The properties depend on each other.
+    // Enqueue all properties: the clusterset property is created only after the id property exists.
     informers.properties.onChange((name) => {
       if (this.#values.has(name)) this.enqueueAll();
     });
@@ -97,7 +97,8 @@ export class ClusterPropertyController {
       );
       outcome.add(`ClusterProperty ${name}`, result);
     } else if (wanted === undefined && found !== undefined && found.value === this.#values.get(name)) {
-      // A property with another value belongs to a clusterset that this cluster has joined since.
+      // Delete the property only if it has the configured value. Another value means that this cluster has joined another
+      // clusterset.
       outcome.addUnlessGone(
         `ClusterProperty ${name}`,
         await writer.remove(CLUSTER_PROPERTIES, name, found.meta, signal),
@@ -106,7 +107,7 @@ export class ClusterPropertyController {
     return outcome.toResult();
   }
 
-  /** Undefined if the property shall not exist now. */
+  /** Returns the desired value of a property; undefined if the property must not exist now. */
   #valueOf(name: string, found: ClusterPropertyObject | undefined): string | undefined {
     if (name !== CLUSTERSET_PROPERTY) return this.#values.get(name);
     if (this.#membership === "left") return undefined;

@@ -16,7 +16,10 @@ import { ISOLATED, memberStatus, memberToCreate, notJoinedStatus, URGENT_FIELDS 
 const STATISTICS_INTERVAL_MS = 30_000;
 /** Minimum interval between writes of different members if only statistics changed. */
 const STATISTICS_SPACING_MS = 500;
-/** Minimum interval between two writes of the same member for new refusal reasons: a peer must not cause a write per message. */
+/**
+ * Minimum interval between two writes of the same member if a reason changed, so that a peer cannot cause a write with each
+ * refused message.
+ */
 const REFUSAL_INTERVAL_MS = 5_000;
 
 /** The state of a cluster that was never connected. */
@@ -87,7 +90,8 @@ export class ClusterSetMemberController {
     const { informers, isLeader, crds, writer } = this.#context;
     if (informers.members.state !== "synced" || !isLeader()) return DONE;
     const missing = this.#retained.missing(key);
-    // The key is enqueued again when it is known why the object is missing, or the CRD is installed again.
+    // Wait while the object is missing for an unknown reason, or its CRD is missing. `onRetained` or `onChange` enqueues the key
+    // again.
     if (missing !== undefined && missing.retained?.endsAtMs === undefined) return DONE;
     const member = this.#members.get(key);
     // `claimEpoch` creates the member of this cluster.
@@ -127,7 +131,8 @@ export class ClusterSetMemberController {
     member: MemberView | undefined,
     signal: AbortSignal,
   ): Promise<ReconcileResult> {
-    // If the status has a verdict but no member is known, the member was forgotten, and its object is about to be deleted.
+    // Do not overwrite a verdict if gossip does not know the member: gossip has dropped it, and its object is about to be
+    // deleted.
     const { verdict = UNKNOWN } = object.status;
     if (member === undefined && (this.#members.size === 0 || verdict !== UNKNOWN)) return DONE;
     const status = member === undefined ? this.#notJoined(object) : this.#statusOf(member, object);
@@ -158,7 +163,7 @@ export class ClusterSetMemberController {
     this.#turnAtMs.delete(name);
   }
 
-  /** How long a change has to wait; 0 or less: write it now. */
+  /** Returns how long the write of a change has to wait. With 0 or less, the change is written now. */
   #waitMs(key: string, urgency: Urgency): number {
     const nowMs = this.#context.clock.now();
     if (urgency === "now") return 0;

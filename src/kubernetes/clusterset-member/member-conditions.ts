@@ -55,8 +55,8 @@ const MESSAGES_IF_TRUE: Readonly<Record<RefusalCondition, string>> = {
 };
 
 /**
- * Builds the conditions that report withheld exports and recently refused messages. Older refusals are left out: a refused
- * peer retries, so their cause is gone.
+ * Builds the conditions that report withheld exports and recently refused messages. Older refusals are left out: a refused peer
+ * keeps retrying, so a problem that still exists causes new refusals.
  */
 export function memberConditions(
   { latestRefusals, withheld = [], notices = [] }: MemberView,
@@ -88,12 +88,12 @@ function typeOf(reason: string): RefusalCondition {
 
 /** Type of a condition that a ClusterSetMember has until its cluster joins. */
 export const JOINED = "Joined";
-/** Longest list of clusters in a message. */
+/** If there are more clusters than this, the message does not list them. */
 const MAX_NAMED = 10;
 
 /**
- * The condition of a ClusterSetMember whose cluster has never joined. It helps to find a misspelt name, with which settings
- * such as `revoked` have no effect.
+ * The condition of a ClusterSetMember whose cluster has never joined. The condition helps to find a misspelt name: on such an
+ * object, settings like `revoked` have no effect.
  * @param known ids of all members, including this cluster
  */
 export function notJoinedCondition(name: string, known: readonly string[]): DesiredCondition {
@@ -102,9 +102,9 @@ export function notJoinedCondition(name: string, known: readonly string[]): Desi
   return { type: JOINED, status: "False", reason: "NeverSeen", message };
 }
 
-/** Fields that have an effect only in the other clusters. */
+/** Fields that have no effect on a cluster's own ClusterSetMember. */
 const FIELDS_FOR_OTHERS = ["revoked", "pinned", "grants"] as const;
-/** Fields that have an effect only in the cluster itself. */
+/** Fields that have an effect only on a cluster's own ClusterSetMember. */
 const FIELDS_FOR_SELF = ["leave"] as const;
 
 /**

@@ -17,7 +17,7 @@ const MAX_REASON = 256;
 /**
  * Reads the spec of a ClusterSetMember: what an admin has configured for a cluster. Ignores invalid fields, which the CRD's
  * schema rejects anyway.
- * @param nowMs wall clock: an expired field has no effect
+ * @param nowMs wall clock, to ignore a drain or maintenance that has expired
  */
 export function readPolicy({ spec, status, meta }: ClusterSetMemberObject, nowMs: number): MemberPolicy {
   return defined({
@@ -48,7 +48,7 @@ function readTrafficRestriction(
   nowMs: number,
 ): TrafficRestriction | undefined {
   const isPast = (time: JsonValue | undefined) => (timeMs(time) ?? Number.POSITIVE_INFINITY) <= nowMs;
-  // An empty object is a valid restriction.
+  // `drain: {}` and `maintenance: {}` are valid, and never expire.
   const active = [maintenance, drain].find((each) => isJsonObject(each) && !isPast(each.expiresAt));
   if (active === undefined) return undefined;
   const { deadline, expiresAt, reason } = fields(active);

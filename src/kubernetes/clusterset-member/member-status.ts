@@ -29,8 +29,8 @@ const MAX_ADDRESS = 512;
 const MAX_TRAFFIC = 512;
 
 /**
- * Status of a ClusterSetMember. Fields without a new value keep the observed value, so that the rollback protection and the
- * last known addresses survive a restart.
+ * Status of a ClusterSetMember. Fields without a new value keep the observed value, so that the last known addresses and the last
+ * head survive a restart. The stored head prevents a rollback to an older log.
  * @param nowMs wall clock
  * @param object the ClusterSetMember, for its spec and generation
  */
@@ -80,7 +80,10 @@ export function memberStatus(
   };
 }
 
-/** A ClusterSetMember to create. @param last the object as it was before the CRD was deleted: its spec is restored */
+/**
+ * Builds a ClusterSetMember to create.
+ * @param last the object as it was before the CRD was deleted: its spec is restored
+ */
 export function memberToCreate(name: string, last: ClusterSetMemberObject | undefined): WritableObject {
   if (last === undefined) return { metadata: { name } };
   const { labels, annotations } = last.meta;
@@ -108,8 +111,8 @@ export const URGENT_FIELDS = [
 ] as const;
 
 /**
- * If the verdict is the same after a restart, `since` is kept. The exception is `unreachable`: the cluster may have been
- * connected in between, and `since` decides whether its endpoints are used.
+ * Builds `verdict`, `since` and `cause`. If the verdict is unchanged after a restart, `since` keeps its stored value, except for
+ * `unreachable`. Such a cluster may have reconnected and failed again, and `since` decides whether its endpoints are used.
  */
 function verdictFields(view: MemberView, observed: JsonObject, nowMs: number): JsonObject {
   const { verdict, cause } = view;
@@ -200,7 +203,7 @@ function isRefusalOver(observed: JsonObject, view: MemberView): boolean {
   return view.verdict !== "unknown" && isOver({ reason: text(reason), atMs: timeMs(at) ?? 0 }, view);
 }
 
-/** Describes that this cluster leaves. Empty for other clusters: their traffic restriction shows that they are drained. */
+/** Text for `status.traffic` while this cluster leaves. Empty for another cluster that leaves, because it is shown as drained. */
 function leavingText({ self, record }: MemberView): string {
   return self && record?.state === "leaving"
     ? `leaves the clusterset, with ${record.drainSeconds} s for traffic to move`

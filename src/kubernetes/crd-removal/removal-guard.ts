@@ -5,8 +5,8 @@ import type { AnyInformer } from "../informer/informers.ts";
 import type { InformerState } from "../informer/lister.ts";
 
 /**
- * Why an object is gone. Deleting a CRD deletes all objects of its kind, by accident or during an upgrade. So if the object
- * was older than the present CRD, it was deleted together with the former CRD.
+ * Why an object is gone. Deleting a CRD deletes all objects of its kind, by accident or during an upgrade. So an object that is
+ * older than the present CRD was deleted together with the former CRD.
  * - `deleted`: a client deleted the object.
  * - `kindGone`: the CRD does not exist, or is being deleted.
  * - `kindReplaced`: the CRD was deleted and created again.
@@ -42,9 +42,8 @@ export interface Retained {
 const CHECK_MS = 10_000;
 
 /**
- * Keeps objects in effect that were deleted with their CRD, until {@link CRD_REMOVAL_GRACE_MS} after the CRD was installed
- * again: enough time
- * to apply the objects again.
+ * Keeps objects in effect that were deleted with their CRD. They stay in effect until {@link CRD_REMOVAL_GRACE_MS} after the CRD
+ * is installed again, which gives an administrator time to apply them again.
  */
 export class RemovalGuard {
   readonly #crds: Pick<Crds, "readState">;

@@ -56,7 +56,7 @@ function summarize(retained: readonly Retained[]): RetainedSummary {
   return { count: retained.length, ...(ends.length > 0 && { endsAtMs: Math.min(...ends) }) };
 }
 
-/** Retains ClusterSetMembers without a grace period, because the daemon creates them again. */
+/** Retains ClusterSetMembers without a time limit, because the daemon creates them again. */
 function retainMembers({ informers, crds, clock, groupedLog }: RetainedKindsOptions) {
   const informer = informers.members;
   async function checkRemoval(createdAtMs: number): Promise<RemovalResult> {

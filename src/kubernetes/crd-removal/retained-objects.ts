@@ -44,7 +44,10 @@ export class RetainedObjects<T extends { readonly meta: ObjectMeta }> implements
     });
   }
 
-  /** Adds a handler for changes of the objects in effect. Retained objects cause no call until the retention ends. */
+  /**
+   * Adds a handler for changes of the objects in effect. For a retained object, the handler is called only when the retention
+   * ends.
+   */
   onChange(handler: ChangeHandler<T>): void {
     this.#changeHandlers.push(handler);
   }

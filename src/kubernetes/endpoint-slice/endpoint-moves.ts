@@ -8,12 +8,12 @@ import type { EndpointSliceObject, StringMap } from "../objects/types.ts";
 import type { WorkQueue } from "../reconcile/workqueue.ts";
 
 /**
- * Endpoints that move between the EndpointSlices of a Service.
+ * Finds the endpoints that move between the EndpointSlices of a Service, to work around a defect of Cilium.
  *
  * If an endpoint is in two slices and one of them loses it, Cilium 1.18 to 1.20 drops the endpoint until the other slice changes
  * (pkg/loadbalancer/reflectors/k8s.go). So the slice that keeps the endpoint is written three times:
- * 1. with the annotation `leaving`, before the other slice loses the endpoint;
- * 2. with the annotation `left`, right after that: Cilium usually processes both changes together, and drops nothing;
+ * 1. with {@link MOVED_ANNOTATION} set to `leaving`, before the other slice loses the endpoint;
+ * 2. with the value `left`, right after that: Cilium usually processes both changes together, and drops nothing;
  * 3. without the annotation after a second, for nodes that processed the changes separately.
  *
  * A new leader sees in the annotation which step is missing.
@@ -57,7 +57,7 @@ export class EndpointMoves {
     return this.#losing.has(name);
   }
 
-  /** Adds the endpoints that leave this slice but are not written to their new slice yet. */
+  /** Keeps each moving endpoint in its old slice until the endpoint is written to its new slice. */
   withUnmovedEndpoints(plan: SlicePlan): SlicePlan {
     if (!this.#losing.has(plan.name)) return plan;
     const before = this.#written.get(plan.name);
@@ -98,7 +98,7 @@ function haveSamePorts(a: SlicePlan, b: SlicePlan): boolean {
 /** The pause must be longer than the 500 ms for which Cilium collects changes (reflectorWaitTime). */
 const PAUSE_MS = 1_000;
 
-/** Pauses of one second between two writes for the same service. */
+/** Delays the next step for a service by {@link PAUSE_MS}, so that Cilium processes two writes separately. */
 export class Pauses {
   readonly #clock: Clock;
   readonly #queue: Pick<WorkQueue, "add">;

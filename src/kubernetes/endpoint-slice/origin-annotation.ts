@@ -37,8 +37,8 @@ export function isSameOrigin(text: string | undefined, plan: SlicePlan): boolean
 }
 
 /**
- * Reads the annotation. If an edit has made it invalid, serving endpoints count as ready: the slice may show an endpoint as not
- * ready only because it was demoted, and an edit must not leave a service without endpoints.
+ * Reads the annotation. If an edit has made the annotation invalid, serving endpoints count as ready. They may be marked as not
+ * ready only because they were demoted, and an edit must not leave a service without endpoints.
  * @param endpoints the endpoints of the slice, in the same order
  */
 export function readOrigin(

@@ -13,7 +13,7 @@ export class PortHandover {
   readonly #planned: ReadonlyMap<string, ReadonlySet<string>>;
   readonly #written: Map<string, ReadonlySet<string>>;
 
-  /** @param observed the slices of the import whose cached state is current */
+  /** @param observed the slices of the import for which the cache includes Causeway's last write */
   constructor(plans: readonly SlicePlan[], observed: readonly EndpointSliceObject[]) {
     this.#planned = new Map(plans.map((plan) => [plan.name, portsInUse(plan)]));
     this.#written = new Map(
@@ -45,8 +45,9 @@ export class PortHandover {
 }
 
 /**
- * Adds the kept ports to a planned slice and to its record, from which a restarted daemon reads them. If the plan demotes all
- * endpoints, they get the conditions that their origin reports: the ports need usable endpoints.
+ * Adds the ports from {@link PortHandover.portsToKeep} to a planned slice. They are also added to the record in the slice's
+ * annotation, which a restarted daemon reads. The kept ports need usable endpoints: if the plan demotes all endpoints, the
+ * endpoints get the conditions that their origin reports instead.
  * @param ports the ports of the import
  */
 export function withKeptPorts(

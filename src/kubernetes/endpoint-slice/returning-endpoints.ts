@@ -13,9 +13,9 @@ import { isRead, type Pauses } from "./endpoint-moves.ts";
 const FIXED_MINOR = 18;
 
 /**
- * With Cilium up to 1.17, leaves out endpoints for one second if they were terminating and are ready again. These versions use
- * such an endpoint again only after it was missing from all slices for a moment (cilium/cilium#28094). If a port has no other
- * endpoint in use, no endpoint is left out.
+ * Works around a defect of Cilium up to 1.17 (cilium/cilium#28094). If a terminating endpoint becomes ready again, Cilium uses it
+ * only after it was missing from all slices for a moment. So this class removes such endpoints for one second, unless a port
+ * would then have no endpoint in use.
  */
 export class ReturningEndpoints {
   readonly #crds: Lister<CrdMetadata>;

@@ -34,12 +34,12 @@ interface PlannedSlices {
   /** The ports of the import. */
   readonly ports: readonly Port[];
   readonly plans: readonly SlicePlan[];
-  /** Slices of the built-in controllers that are deleted next. */
+  /** Slices that Kubernetes wrote while the derived Service had a selector. The caller deletes them afterwards. */
   readonly leftBehind?: readonly EndpointSliceObject[];
 }
 
 interface SlicesWritten {
-  /** Names that the import needs for its slices, but that slices of other controllers have. */
+  /** Names of planned slices that cannot be written, because a slice of another controller has the same name. */
   readonly foreign: readonly string[];
   /** Clusters with planned slices that are not written yet: their former slices have to stay. */
   readonly incomplete: ReadonlySet<ClusterId>;
@@ -63,8 +63,8 @@ interface Run {
   readonly service: ServiceName;
   readonly planned: PlannedSlices;
   /**
-   * Names of the slices whose cached state was current at the start. All other slices wait for the next run, even if their cached
-   * state becomes current earlier, because `moves` lacks the endpoints that they lose.
+   * Names of the slices for which the cache included Causeway's last write when this run started. Only these slices are written.
+   * Any other slice waits for the next run, because `moves` was computed without it.
    */
   readonly current: ReadonlySet<string>;
   readonly handover: PortHandover;
@@ -126,7 +126,7 @@ const NOTHING_PLANNED: SlicesWritten = {
   receiving: [],
 };
 
-/** The slices of an import whose cached state is current. */
+/** Returns the slices of an import for which the cache includes Causeway's last write. */
 export function currentSlices(service: ServiceName, context: SliceContext): readonly EndpointSliceObject[] {
   return context.informers.sliceIndex
     .ofImport(service)
@@ -139,7 +139,8 @@ function isCurrent(key: string, { informers, writer }: SliceContext): boolean {
 }
 
 /**
- * Writes the annotation `left` to the slices that keep endpoints which other slices have lost by now: see {@link EndpointMoves}.
+ * Step 2 of {@link EndpointMoves}: writes the annotation value `left` to each slice that keeps moving endpoints, once the other
+ * slices have lost these endpoints.
  * @param written the result of {@link writeSlices}
  */
 export async function repeatMoved(
@@ -177,7 +178,7 @@ async function writePlanned(run: Run, owner: SliceOwner): Promise<SlicesWritten>
     const keptPorts = observed === undefined ? [] : handover.portsToKeep(observed);
     const isWorse = firstFailed !== undefined && usability(plan) > usability(firstFailed);
     if (isWorse && (keptPorts.length > 0 || isDemoting(plan))) continue;
-    // The owner reference identifies a slice whose label was removed.
+    // If the `managed-by` label was removed, the owner reference still shows that Causeway wrote the slice.
     if (observed !== undefined && !observed.isManaged && !isOwnedBy(observed, owner)) {
       foreign.push(plan.name);
       continue;
@@ -220,7 +221,10 @@ async function removeOthers(run: Run, { incomplete, isSettled }: SlicesWritten):
   }
 }
 
-/** Sorts by usability; then new slices come first, and slices whose ports or endpoints move to another one come last. */
+/**
+ * Sorts the slices by {@link usability}. Among slices of equal usability, new slices come first, and slices that lose ports or
+ * endpoints to another slice come last.
+ */
 function inWriteOrder(
   plans: readonly SlicePlan[],
   observedOf: (plan: SlicePlan) => EndpointSliceObject | undefined,
@@ -249,7 +253,7 @@ function isDemoting({ endpoints }: SlicePlan): boolean {
   return endpoints.some(({ endpoint, ready }) => endpoint.ready && !ready);
 }
 
-/** The cluster whose endpoints a slice holds; undefined if its label is no cluster id. */
+/** The cluster whose endpoints a slice holds; undefined if the label has no valid cluster id. */
 export function sourceOf({ meta }: EndpointSliceObject): ClusterId | undefined {
   const cluster = meta.labels[SOURCE_CLUSTER_LABEL] ?? "";
   return isClusterId(cluster) ? cluster : undefined;

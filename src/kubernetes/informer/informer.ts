@@ -42,7 +42,10 @@ interface InformerOptions<T> {
  */
 export type ChangeHandler<T> = (key: string, next: T | undefined, previous: T | undefined) => void;
 
-/** An optional kind counts as forbidden after this many consecutive responses with 403: a starting API server may send a few. */
+/**
+ * An optional kind counts as forbidden after this many consecutive responses with 403. One response is not enough, because a
+ * starting API server may send a few.
+ */
 const FORBIDDEN_LISTS = 3;
 /** Maximum number of changes that a list reports in one turn of the event loop, so that other work is not blocked. */
 const CHANGES_PER_TURN = 500;
@@ -126,7 +129,10 @@ export class Informer<T> implements Lister<T>, AsyncDisposable {
     this.#backoffTimer.abort();
   }
 
-  /** Resolves when the state is no longer `unknown`. @throws the signal's reason when aborted, AbortError when closed */
+  /**
+   * Resolves when the state is no longer `unknown`.
+   * @throws the signal's reason when aborted, AbortError when closed
+   */
   async waitForSync(callerSignal?: AbortSignal): Promise<void> {
     using wait = new LinkedAbortController(this.#closed.signal, callerSignal);
     wait.signal.throwIfAborted();
@@ -202,7 +208,7 @@ export class Informer<T> implements Lister<T>, AsyncDisposable {
     this.#needsList ||= end.relist;
     this.#isPeriodicList ||= end.reason === "periodic";
     this.#logProblem(end);
-    // After a watch with status 404, a list shows whether the kind still exists.
+    // After a watch with status 404, list at once to find out whether the kind still exists.
     if (end.reason === "absent") return this.#state === "absent" ? this.#limits.absentRetryMs : 0;
     if (end.retryAfterMs !== undefined) return end.retryAfterMs;
     if (end.problem === undefined) return 0;
@@ -310,7 +316,7 @@ export class Informer<T> implements Lister<T>, AsyncDisposable {
       if (session.end !== undefined) return session.end;
       if (response.status === 200) return session.ended(clock.now());
       const end = endOfResponse(response);
-      // Without permission to watch, the informer lists with back-off instead.
+      // Without permission to watch, list again after each back-off, so that the cache is still updated.
       return end.reason === "forbidden" ? { ...end, relist: true } : end;
     } catch (cause) {
       if (session.end === undefined) throw cause;

@@ -55,7 +55,7 @@ interface InformersOptions {
   readonly random: Random;
   readonly log: Logger;
   readonly limits?: Partial<WatchLimits>;
-  /** The `ObjectWriter`. It receives each change before all handlers, so that it knows which of its writes the caches include. */
+  /** The `ObjectWriter`, which receives each change before all handlers to track which of its writes the caches include. */
   readonly writer?: { observe(kind: KindRef, key: string, meta: ObjectMeta): void };
 }
 
@@ -121,7 +121,9 @@ export class Informers implements AsyncDisposable {
     await Promise.all(this.all.map((informer) => informer[Symbol.asyncDispose]()));
   }
 
-  /** Starts the informer of a kind. It is reported in the status, and stopped, together with the others. */
+  /**
+   * Starts the informer of a kind and adds it to `all`, so that `/status` reports it and it is stopped with the other informers.
+   */
   start<T extends { readonly meta: ObjectMeta }>(
     kind: KindRef,
     decode: (raw: unknown) => T | undefined,

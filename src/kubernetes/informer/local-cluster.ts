@@ -14,7 +14,7 @@ type NamespaceState = "present" | "terminating" | "absent" | "unknown";
 /** Facts about this cluster that the informers provide, such as the zones of its nodes and the addresses in use. */
 export class LocalCluster {
   readonly #informers: Informers;
-  /** Called with the added and removed addresses, or without them if any address may have changed. */
+  /** Called with the added and removed addresses. The argument is undefined if any address may have changed. */
   onAddressesChange: (addresses?: ReadonlySet<string>) => void = () => {};
   #nodeZones: readonly string[];
   #nodeAddresses: ReadonlySet<string>;
@@ -70,7 +70,7 @@ export class LocalCluster {
   }
 
   /**
-   * Returns what uses an address in this cluster, because endpoints of other clusters at such an address are refused. In a
+   * Returns which part of this cluster uses an address, if any. Endpoints of other clusters at such an address are refused. In a
    * cluster without ServiceCIDRs, the addresses of Services are unknown.
    */
   ownerOf(address: Address): "Services" | "nodes" | "API server" | undefined {

@@ -26,7 +26,7 @@ type Decode<T> = (raw: unknown) => T | undefined;
 export class ListDraft<T> {
   readonly entries = new Map<string, Entry<T>>();
   /**
-   * Number of changes that the watch has missed: they are older than the position of the watch, but not in the cache.
+   * Number of changes that the watch has missed: listed objects that are older than the watch's position, but not in the cache.
    */
   repaired = 0;
   readonly #cached: CachedState<T>;

@@ -10,7 +10,7 @@ export interface ClusterWarning {
   readonly message: string;
 }
 
-/** The report needs a limit, because the names of controllers come from labels, which any user can set. */
+/** Limits the number of warnings, because the names of controllers come from labels, which any user can set. */
 const MAX_REPORTED_CONTROLLERS = 10;
 
 /** Finds other multi-cluster controllers by the ServiceImports and the imported EndpointSlices that they write. */

@@ -10,8 +10,8 @@ import { KeyIndex } from "./key-index.ts";
 import type { Lister } from "./lister.ts";
 
 /**
- * Values of `managed-by` of the built-in controllers: one creates EndpointSlices for Services with a selector, the other for
- * Endpoints objects (kubernetes/kubernetes pkg/controller/endpointslice and pkg/controller/endpointslicemirroring).
+ * Values of the label `managed-by` for the two built-in controllers. One creates EndpointSlices for Services with a selector, the
+ * other for Endpoints objects (kubernetes/kubernetes pkg/controller/endpointslice and pkg/controller/endpointslicemirroring).
  */
 const BUILT_IN_CONTROLLERS: ReadonlySet<string> = new Set([
   "endpointslice-controller.k8s.io",

@@ -1,6 +1,6 @@
 import type { End } from "./watch-errors.ts";
 
-/** A watch that ends sooner counts as failed: the back-off then prevents a busy loop of new watches. */
+/** A watch that ends sooner than this counts as failed, so that the back-off prevents a busy loop of new watches. */
 const MIN_WATCH_MS = 1_000;
 
 export class WatchSession {

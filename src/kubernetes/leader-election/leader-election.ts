@@ -14,7 +14,7 @@ import { LeaseExpiry, type Renewal } from "./lease-expiry.ts";
 
 const LEASE_NAME = "causeway-sequencer";
 
-/** As in client-go's LeaderElectionConfig. While the API server responds slowly, the first two values are extended. */
+/** As in client-go's LeaderElectionConfig. A slow API server extends `leaseDurationMs` and `renewDeadlineMs`. */
 interface LeaseTimes {
   /** Another replica takes over when the Lease has not been renewed for this long. */
   readonly leaseDurationMs: number;
@@ -51,7 +51,7 @@ export interface LeaderStatus {
 const RENEWED_TOO_LATE = "The leader could not renew the Lease in time";
 /** Maximum time to wait for the response to a renewal of the Lease. */
 const MAX_RESPONSE_MS = 10_000;
-/** Upper bound for `leaseDurationSeconds` of other replicas: the longest configurable duration plus the longest extension. */
+/** Largest valid `leaseDurationSeconds`: the longest configurable duration plus the longest extension for a slow API server. */
 const MAX_DURATION_SECONDS = 600 + 40;
 
 /** The Lease as last read. */
@@ -82,7 +82,10 @@ export class LeaderElector implements AsyncDisposable {
   #responseMs = 0;
   /** Whether `onChange` last reported this replica as leader. */
   #wasLeader = false;
-  /** Whether this process was ever leader. If so, another holder with the same pod name is not its earlier process. */
+  /**
+   * Whether this process was ever leader. If so, another holder with the same pod name is a different live process, not a
+   * predecessor, and its Lease is not taken over at once.
+   */
   #hasBeenLeader = false;
   /** Aborts the write in progress after the given time. */
   #limitWrite: (ms: number) => void = () => {};
@@ -238,8 +241,8 @@ export class LeaderElector implements AsyncDisposable {
   }
 
   /**
-   * Seconds by which a renewal is extended: it must be valid until the response to the next renewal, even if that response takes
-   * twice as long as the recent ones.
+   * Returns the seconds by which a renewal is extended on a slow API server. A renewal must stay valid until the response to the
+   * next renewal arrives, even if that response takes twice as long as the recent ones.
    */
   #extraSeconds(): number {
     const { renewDeadlineMs, retryPeriodMs } = this.#options.times;
@@ -311,8 +314,8 @@ export class LeaderElector implements AsyncDisposable {
   }
 
   /**
-   * Time without a change after which the Lease expires: at least the configured duration, which a leader with a slow API server
-   * extends.
+   * Returns the time without a change after which the Lease expires: the configured duration, plus any extension that the leader
+   * has written because the API server is slow.
    */
   #durationOf({ spec }: LeaseObject): number {
     const { leaseDurationMs } = this.#options.times;
@@ -323,13 +326,13 @@ export class LeaderElector implements AsyncDisposable {
   /** Must be called when the Lease shows a renewal of this replica, even if the request got no response. */
   #confirmRenewal(renewTime: string): void {
     const { clock, name, times } = this.#options;
-    // Report an earlier expiry first, because `isLeader` was false in between.
+    // If the previous renewal has expired already, report that first: this replica was not the leader in between.
     this.#stepDownIfExpired();
     const renewal = this.#expiry.confirm(renewTime);
     if (renewal === undefined) return;
     this.#hasBeenLeader = true;
     this.#measureResponse(renewal);
-    // Do not wait long for a write in progress: it is either this renewal, or will fail with a conflict.
+    // Shorten the wait for a write in progress. That write is either this confirmed renewal, or will fail with a conflict.
     this.#limitWrite(times.retryPeriodMs);
     const leftMs = this.#expiry.untilMs - clock.now();
     if (!this.#wasLeader && leftMs < clock.now() - renewal.startedMs) {

@@ -2,7 +2,7 @@
 export interface Renewal {
   /** `spec.renewTime` as sent: identifies the renewal when the Lease is read. */
   readonly renewTime: string;
-  /** Monotonic time just before the request. Other replicas start to count later, when they see the renewal. */
+  /** Monotonic time just before the request. Other replicas measure the expiry from a later time: when they see the renewal. */
   readonly startedMs: number;
   /** How long after `startedMs` this replica may act as leader. */
   readonly validMs: number;
@@ -10,7 +10,7 @@ export interface Renewal {
   readonly cause: string;
 }
 
-/** Maximum number of stored renewals. Fewer than this are sent within `validMs`. */
+/** Maximum number of stored renewals. A replica sends fewer renewals than this during the validity of one renewal. */
 const MAX_RENEWALS = 50;
 
 /**

@@ -1,9 +1,7 @@
 import { fields, isJsonObject, text } from "./json.ts";
 import type { JsonObject, JsonValue } from "./types.ts";
 
-/**
- * The part of a CRD's schema that decides what the API server accepts. A schema without any of these fields accepts any value.
- */
+/** The part of a CRD's schema that decides what the API server accepts. An empty `CrdSchema` accepts any value. */
 export interface CrdSchema {
   /** Known fields. The API server drops all other fields, and rejects them in a server-side apply. */
   readonly fields?: ReadonlyMap<string, CrdSchema>;

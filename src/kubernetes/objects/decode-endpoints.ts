@@ -44,7 +44,7 @@ export function isProtocol(value: string): value is Protocol {
   return value === "TCP" || value === "UDP" || value === "SCTP";
 }
 
-/** A DNS subdomain; does not check the single labels. */
+/** A node name is a DNS subdomain. This pattern does not check each DNS label separately. */
 const NODE_NAME = /^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/;
 
 /** Uses the first address of each endpoint, as kube-proxy does. */

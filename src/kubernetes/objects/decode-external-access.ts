@@ -34,8 +34,8 @@ export function isToBeDeleted(nodeSpec: JsonValue | undefined): boolean {
 }
 
 /**
- * Addresses at which a node accepts connections to node ports: one for each IP family, ExternalIP before InternalIP.
- * Empty for a node that is not ready.
+ * Returns the addresses at which a node accepts connections to node ports, at most one for each IP family. InternalIPs are used
+ * only if the node has no ExternalIP. Empty for a node that is not ready.
  */
 export function readNodePortAddresses(status: JsonValue | undefined): readonly string[] {
   const { addresses, conditions } = fields(status);
@@ -54,7 +54,7 @@ export function readNodePortAddresses(status: JsonValue | undefined): readonly s
   );
 }
 
-/** `TCP/80`, which is unique within a Service. */
+/** Returns a key such as `TCP/80`, which is unique among the ports of a Service. */
 export function portKeyOf({ protocol, port }: JsonObject): string {
   return `${textOrNone(protocol) ?? "TCP"}/${String(integer(port, 1, 65_535))}`;
 }

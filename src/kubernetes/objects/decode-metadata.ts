@@ -3,7 +3,7 @@ import { fields, integer, items, pick, stringMap, text, textOrNone, timeMs } fro
 import type { StringInterner } from "./json-interner.ts";
 import type { ObjectMeta } from "./types.ts";
 
-/** @param keep names of labels, or `all` for all labels and annotations */
+/** @param keep names of the labels to cache, or `all` to cache all labels and annotations */
 export function decodeMeta(
   raw: unknown,
   intern: StringInterner,

@@ -27,7 +27,7 @@ export function text(value: unknown): string {
   return typeof value === "string" ? value : "";
 }
 
-/** @returns undefined for the empty string, too */
+/** @returns undefined unless the value is a non-empty string */
 export function textOrNone(value: unknown): string | undefined {
   return typeof value === "string" && value !== "" ? value : undefined;
 }

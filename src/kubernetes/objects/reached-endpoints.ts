@@ -11,7 +11,7 @@ export function isReached({ ready, serving, terminating }: Conditions): boolean 
   return ready || (serving && terminating);
 }
 
-/** A hash of 31 bits. If two addresses have the same hash, a slice is written once more than necessary. */
+/** Hashes an address to 31 bits. A collision is harmless: it causes an unnecessary write of a slice. */
 export function addressKey(address: string): number {
   return hashText(address) >>> 1;
 }

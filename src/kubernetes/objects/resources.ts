@@ -28,7 +28,7 @@ function pluralOf(kind: string): string {
 
 export const SERVICE_EXPORTS = namespaced("ServiceExport", "multicluster.x-k8s.io", "v1beta1", "v1alpha1");
 export const SERVICE_IMPORTS = namespaced("ServiceImport", "multicluster.x-k8s.io", "v1beta1", "v1alpha1");
-/** Optional, because the configuration may have the cluster id. */
+/** Optional, because the cluster id can also be set in the configuration. */
 export const CLUSTER_PROPERTIES: KindRef = {
   ...clusterScoped("ClusterProperty", "about.k8s.io", "v1beta1", "v1alpha1"),
   optional: true,
@@ -41,7 +41,7 @@ export const FAILOVER_POLICIES: KindRef = {
 };
 export const SERVICES = namespaced("Service", "", "v1");
 export const ENDPOINT_SLICES = namespaced("EndpointSlice", "discovery.k8s.io", "v1");
-/** The predecessor of EndpointSlice. Causeway only deletes such objects. */
+/** The predecessor of EndpointSlice. Causeway deletes Endpoints objects, but never reads or writes them. */
 export const ENDPOINTS = namespaced("Endpoints", "", "v1");
 export const NAMESPACES = clusterScoped("Namespace", "", "v1");
 export const NODES = clusterScoped("Node", "", "v1");
@@ -59,7 +59,7 @@ export const EVENTS = namespaced("Event", "", "v1");
 export const LEASES = namespaced("Lease", "coordination.k8s.io", "v1");
 export const CRDS = clusterScoped("CustomResourceDefinition", "apiextensions.k8s.io", "v1");
 
-/** `serviceexports.multicluster.x-k8s.io`, `services`: the name of a CRD, also used in metrics and logs. */
+/** Returns a name such as `services` or `serviceexports.multicluster.x-k8s.io`. CRDs, metrics and logs use this name. */
 export function resourceName(kind: KindRef): string {
   return kind.group === "" ? kind.plural : `${kind.plural}.${kind.group}`;
 }

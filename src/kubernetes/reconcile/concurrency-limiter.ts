@@ -25,16 +25,15 @@ interface LimitedQueue {
 /** Maximum number of runs that start in one turn of the event loop. Thousands of short runs would block it otherwise. */
 const MAX_STARTS_PER_TURN = 32;
 
-/** After this many runs with the highest priority in a row, one with a lower priority starts. */
+/** After this many consecutive runs with the highest priority, one run with a lower priority starts, to prevent starvation. */
 const MAX_RUNS_IN_A_ROW = 16;
 
 /**
- * Limits the concurrent runs of all queues that write to one API server. Keys start in the order of their priority,
- * whichever queue they are in. The limit is halved when the server responds 429. It grows by one after as many successful
- * writes as the limit allows at once.
+ * Limits the concurrent runs of all queues that write to one API server. Keys start in the order of their priority, whichever
+ * queue they are in. The limit is halved when the server responds 429. A limit of n grows by one after about n successful writes.
  *
- * The limit minus the current runs of all groups is the free capacity. A group of keys (a namespace, or a cluster-scoped kind)
- * gets another run only while it has fewer runs than the free capacity. If no other group is active, the group gets up to half
+ * Keys form groups: one for each namespace and each cluster-scoped kind. A group gets another run only while it has fewer runs
+ * than the free capacity, which is the limit minus the runs of all groups. If no other group is active, the group gets up to half
  * of the limit. So an admission webhook that delays all writes in one namespace does not block other namespaces (dynamic
  * thresholds: Choudhury and Hahne, IEEE/ACM Transactions on Networking 6(2), 1998).
  */
@@ -47,7 +46,7 @@ export class ConcurrencyLimiter {
   /** Current limit of concurrent runs. It is not an integer, because it grows in small steps. */
   #limit: number;
   #highestInARow = 0;
-  /** Number of runs that started ahead of a higher priority. The lower priorities take turns by this number. */
+  /** Number of runs that started although a higher priority was ready. This count selects which lower priority is next. */
   #lowerRuns = 0;
   #lastQueue = 0;
   #startsThisTurn = 0;

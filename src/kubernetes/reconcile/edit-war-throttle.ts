@@ -3,7 +3,10 @@ import type { Clock } from "../../runtime/clock.ts";
 
 /** The last write of an object. Times are monotonic. */
 interface LastWrite {
-  /** Undefined for the first write in a minute. Most objects get no second one, and a digest would slow down a failover. */
+  /**
+   * Digest of the written content. Undefined if the object was not written in the minute before: most objects are written only
+   * once, and computing their digests would slow down a failover.
+   */
   readonly digest: string | undefined;
   readonly atMs: number;
   /**
@@ -15,7 +18,8 @@ interface LastWrite {
 }
 
 /**
- * Number of repeated writes that are not throttled. Manual edits, or a CRD that was deleted and created again, cause a few.
+ * Number of repeated writes before throttling starts. A few repeats are normal, for example after manual edits or after a CRD was
+ * deleted and created again.
  */
 const FREE_REPEATS = 10;
 export const REPEAT_INTERVAL_MS = 30_000;

@@ -42,7 +42,7 @@ const COMPONENT = "causeway";
  * and must not delay all others.
  */
 const MAX_SENDERS = 4;
-/** Maximum time for which the Events of a namespace wait for urgent writes, and the interval of checks in this time. */
+/** Maximum time for which the Events of a namespace wait for urgent writes. */
 const MAX_DELAY_MS = 5_000;
 const DELAY_STEP_MS = 100;
 
@@ -194,7 +194,7 @@ export class EventRecorder implements AsyncDisposable {
     return { key: objectKey(namespace, name), count, atMs };
   }
 
-  /** @throws Error for any status except success. For a PATCH, status 404 is no error either */
+  /** @throws Error for any status except success. The exception is 404 for a PATCH, which is returned */
   async #request(method: "POST" | "PATCH", path: string, body: unknown): Promise<number> {
     const { status } = await this.#options.client.request({
       method,

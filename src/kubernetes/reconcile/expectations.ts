@@ -22,7 +22,7 @@ const TIMEOUT_MS = 3_000;
  */
 export class Expectations {
   readonly #clock: Clock;
-  /** Limited by `maxSize`, because `max` would allocate the memory for all entries at once. */
+  /** The LRUCache uses the option `maxSize`, because the option `max` would allocate the memory for all entries at once. */
   readonly #writes = new LRUCache<string, OwnWrite>({ maxSize: MAX_WRITES, sizeCalculation: () => 1 });
 
   constructor(clock: Clock) {
@@ -33,7 +33,10 @@ export class Expectations {
     this.#writes.set(id, { ...written, isDeletion, atMs: this.#clock.now() });
   }
 
-  /** Whether the cache includes Causeway's last write of an object. @param observed state of the object in the cache */
+  /**
+   * Whether the cache includes Causeway's last write of an object.
+   * @param observed state of the object in the cache
+   */
   isSatisfied(id: string, observed: Observed | undefined): boolean {
     const write = this.#writes.get(id);
     if (write === undefined) return true;

@@ -78,7 +78,7 @@ interface WriteRequest {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Maximum number of recorded deletions. Causeway sends fewer before the watch reports the first one. */
+/** Maximum number of remembered deletions. The watch reports a deletion before Causeway has sent this many more. */
 const MAX_DELETED_UIDS = 10_000;
 
 const METHODS = { create: "POST", update: "PUT", patch: "PATCH", delete: "DELETE" } as const;
@@ -194,7 +194,10 @@ export class ObjectWriter {
     return this.#deletedUids.has(uid);
   }
 
-  /** Must be called for each watch event: the cache may show a write only briefly, between two reconciles. */
+  /**
+   * Must be called for each watch event, to notice when the cache includes a write. Checking only in a reconcile is not enough:
+   * the object may have been deleted again by then.
+   */
   observe(kind: KindRef, key: string, observed: Observed): void {
     this.#expectations.isSatisfied(idOf(kind, key), observed);
   }
@@ -304,8 +307,8 @@ function isTransient(status: number): boolean {
 }
 
 /**
- * Whether an error is not transient, although its status is 500: an exhausted ClusterIP range or an unreachable webhook. These
- * responses have no reason, so only the message distinguishes them from a transient error (kubernetes/kubernetes:
+ * Whether an error with status 500 is permanent: the ClusterIP range is exhausted, or a webhook is unreachable. These responses
+ * have no specific `reason`, so only the message distinguishes them from a transient error (kubernetes/kubernetes:
  * pkg/registry/core/service/ipallocator and staging/src/k8s.io/apiserver/pkg/admission/plugin/webhook).
  */
 function isPermanent(message: string): boolean {

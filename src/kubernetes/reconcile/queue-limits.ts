@@ -11,8 +11,8 @@ export const QUEUE_LIMITS = {
   maxBackoffMs: 30_000,
   initialRefusalMs: 30_000,
   /**
-   * The maximum back-off of a refused write is this time multiplied by the number of waiting keys, but at least twice
-   * `initialRefusalMs` and at most `maxRefusalMs`. With few keys, the back-off is short, because the cause may be gone soon.
+   * The maximum back-off of a refused write is this time multiplied by the number of waiting keys. The result is at least twice
+   * `initialRefusalMs` and at most `maxRefusalMs`. So a few keys are retried soon, and many keys do not overload the API server.
    */
   refusalSpacingMs: 60,
   maxRefusalMs: 600_000,

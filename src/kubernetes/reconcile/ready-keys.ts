@@ -1,6 +1,6 @@
 /** Entries that are ready to run, by group. Groups take turns, so that many entries in one group do not delay the others. */
 export class ReadyKeys<T> {
-  /** The group with the most recent turn is last. Within a group, the oldest entry is first. */
+  /** Groups are in the order of their next turn. Within a group, the oldest entry is first. */
   readonly #groups = new Map<string, Set<T>>();
 
   add(group: string, entry: T): void {

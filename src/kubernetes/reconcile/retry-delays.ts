@@ -12,7 +12,7 @@ export class RetryDelays {
   #nextRewriteMs = 0;
   #nextUrgentRewriteMs = 0;
   #budgetMs = 0;
-  /** Not even a change causes a run before this time: the last run failed, or the server sent Retry-After. */
+  /** Earliest time of the next run, even if the object changes. Set after a failed run, or from the server's Retry-After. */
   #notBeforeMs = 0;
 
   constructor(limits: QueueLimits, random: Random) {
@@ -20,7 +20,7 @@ export class RetryDelays {
     this.#random = random;
   }
 
-  /** Time until which past writes delay the next runs, so that this state must be kept. Each write adds `rewriteMs` to it. */
+  /** Time until which past writes delay the next runs. Each write adds `rewriteMs`. The queue keeps this state until then. */
   get budgetMs(): number {
     return this.#budgetMs;
   }
@@ -41,14 +41,14 @@ export class RetryDelays {
     const { rewriteMs, secondRewriteMs } = this.#limits;
     const advanceMs = Math.max(0, rewriteMs - secondRewriteMs);
     const budgetMs = Math.max(startedMs, this.#budgetMs) + rewriteMs;
-    // After any number of creations, the next rewrite waits at most `rewriteMs`.
+    // Creations are not rate-limited, so cap the budget: after any number of them, the next rewrite waits at most `rewriteMs`.
     this.#budgetMs = Math.min(budgetMs, startedMs + rewriteMs + advanceMs);
     this.#nextRewriteMs = this.#budgetMs - advanceMs;
     this.#nextUrgentRewriteMs = startedMs + Math.min(rewriteMs, secondRewriteMs);
   }
 
   /**
-   * @param retryAfterMs delay that the server requires. Not even a change causes an earlier run
+   * @param retryAfterMs delay that the server requires. It also applies if the object changes
    * @returns delay of the next attempt
    */
   onFailure(nowMs: number, retryAfterMs: number | undefined): number {

@@ -64,7 +64,7 @@ export class ServiceEvents {
       this.record(SERVICE_IMPORTS, imported.meta, type, "TrafficMoved", message, { apart: true });
   }
 
-  /** Records on the Service that it is no longer exported: its ServiceExport does not exist any more. */
+  /** Records that a service is no longer exported. The Event is on the Service, because the ServiceExport no longer exists. */
   withdrawn(service: ServiceName, cause: string): void {
     const exported = this.#informers.services.get(service);
     if (exported !== undefined)

@@ -44,7 +44,9 @@ type EntryState = "waiting" | "ready" | "running" | "idle";
 
 interface Entry {
   readonly key: string;
-  /** The key's namespace. For a key without a namespace: the queue. The concurrency limiter shares capacity between groups. */
+  /**
+   * The key's namespace, or the queue's name if the key has no namespace. The concurrency limiter shares capacity between groups.
+   */
   readonly group: string;
   readonly delays: RetryDelays;
   state: EntryState;

@@ -18,7 +18,7 @@ import { type ServiceEntrySpec, serviceEntrySpecs, serviceInEntryName } from "./
 interface ServiceEntryObject {
   readonly meta: ObjectMeta;
   readonly isManaged: boolean;
-  /** The services of its namespace that the ServiceEntry refers to by its name or by a host. */
+  /** The services that the name or the hosts of the ServiceEntry refer to. Only services of the same namespace count. */
   readonly services: readonly ServiceName[];
   readonly specDigest: string;
 }
@@ -122,7 +122,7 @@ export class ServiceEntryController {
     return result;
   }
 
-  /** @returns a message if another ServiceEntry prevents those of the service */
+  /** @returns a message if a ServiceEntry of another controller has the name or the host that the service needs */
   async #reconcileEntries(
     service: ServiceName,
     outcome: ReconcileOutcome,
@@ -132,7 +132,8 @@ export class ServiceEntryController {
     if (local.namespaceState(namespaceOf(service)) !== "present") return undefined;
     const found = [...this.#keysByService.keysOf(service)].flatMap((key) => this.#entries.get(key) ?? []);
     const imported = this.#context.resolver.table.get(service);
-    // The ServiceImport stays until all clusters that may export the service have synced, and so does the ServiceEntry.
+    // Keep the ServiceEntries while the ServiceImport exists: it stays until all clusters that may export the service have
+    // synced.
     if (imported === undefined && informers.imports.get(service)?.isManaged) return undefined;
     const specs = imported && serviceEntrySpecs(imported, cluster, this.#dnsZone);
     if (specs === undefined || specs.size === 0) {
@@ -146,7 +147,8 @@ export class ServiceEntryController {
     }
     const derived = informers.services.get(derivedKey(service));
     if (!derived?.isManaged) return undefined;
-    // A port is added to a new ServiceEntry before it is removed from the first one, and unused ones are deleted last.
+    // Write in reverse order, so that a moving port is added to its new ServiceEntry before it is removed from the first one.
+    // Delete unused ServiceEntries last.
     for (const [name, spec] of [...specs].reverse())
       await this.#write(name, spec, derived.meta, outcome, signal);
     const unused = found.filter(({ meta }) => !specs.has(meta.name));
@@ -182,7 +184,7 @@ export class ServiceEntryController {
     outcome.add(`ServiceEntry ${key}`, result);
   }
 
-  /** Deletes those of the ServiceEntries that Causeway wrote. */
+  /** Deletes the given ServiceEntries, except those of other controllers. */
   async #remove(
     entries: readonly ServiceEntryObject[],
     outcome: ReconcileOutcome,

@@ -27,7 +27,7 @@ interface Workload {
   readonly serviceAccount?: string;
 }
 
-/** Istio allows 4,096 endpoints, but each change of one endpoint writes the whole object. */
+/** Lower than Istio's limit of 4,096, because each change of one endpoint rewrites the whole object. */
 const MAX_ENDPOINTS = 1_000;
 
 /**

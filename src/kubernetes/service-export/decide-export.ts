@@ -45,7 +45,9 @@ export type ExportDecision =
   | {
       readonly kind: "export";
       readonly state: ServiceExportState;
-      /** Lines for the message of `Valid`: which parts are not exported, or are ignored by other clusters, and why. */
+      /**
+       * Lines for the message of the condition `Valid`. Each explains a part that is not exported, or that other clusters ignore.
+       */
       readonly notes: readonly string[];
     }
   | {

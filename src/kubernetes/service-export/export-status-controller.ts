@@ -28,11 +28,14 @@ export interface ExportFact {
   /** Why the service is not exported, or the reason of its conflict; else empty. */
   readonly reason: string;
   readonly message: string;
-  /** Whether a signed head covers its record. */
+  /** Whether the leader has signed the record, so that peers can receive it. */
   readonly published: boolean;
 }
 
-/** Maximum time that the first status waits for the signed head. Signing usually takes milliseconds. The wait saves a write. */
+/**
+ * Maximum time that the first status write waits until the record is signed, which usually takes milliseconds. Waiting avoids a
+ * write with `Ready`=False.
+ */
 const SIGNING_MS = 500;
 
 /** Writes the conditions of the ServiceExports. */
@@ -127,7 +130,10 @@ export class ExportStatusController {
     return this.#context.store.publishedVersion(service) !== undefined;
   }
 
-  /** Records since when a record waits for its signature. @returns whether the record is signed */
+  /**
+   * Stores the time at which a record began to wait for its signature.
+   * @returns whether the record is signed
+   */
   #trackSigning(key: string, service: ServiceName): boolean {
     const isSigned = this.#isSigned(service);
     if (isSigned) this.#unsignedSinceMs.delete(key);

@@ -43,7 +43,10 @@ export function collectEndpoints(
   return fittingEndpoints(found.sorted());
 }
 
-/** Leaves out endpoints that exceed a limit; ready ones have precedence. @param endpoints sorted by address */
+/**
+ * Leaves out endpoints that exceed a limit. Ready endpoints are kept first.
+ * @param endpoints sorted by address
+ */
 function fittingEndpoints(endpoints: readonly Endpoint[]): FittingEndpoints {
   const steps = [cutAddresses, cutPortLists, cutCount];
   let kept = endpoints;

@@ -95,8 +95,8 @@ export function fittingPorts(
 }
 
 /**
- * Removes the application protocols from external addresses if they are long. The ports of the Service have them, too, and a
- * record cannot hold them twice.
+ * Removes the application protocols from external addresses if they are long. The ports of the Service have the same protocols,
+ * and two copies could exceed the size limit of a record.
  */
 export function withoutLongProtocols(externalAddresses: ExternalAddresses): ExternalAddresses {
   const chars = externalAddresses.ports.reduce((sum, { appProtocol = "" }) => sum + appProtocol.length, 0);

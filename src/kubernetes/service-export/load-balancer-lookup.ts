@@ -14,7 +14,10 @@ interface LoadBalancerLookupOptions {
 
 const REFRESH_MS = 30_000;
 
-/** Resolves host names of load balancers, as AWS assigns them, every 30 s. A failed lookup keeps the last addresses. */
+/**
+ * Resolves the host names of load balancers every 30 s: on AWS, for example, a load balancer has a name instead of an address. A
+ * failed lookup keeps the last addresses.
+ */
 export class LoadBalancerLookup implements Disposable {
   readonly #options: LoadBalancerLookupOptions;
   readonly #hosts = new Map<string, readonly string[]>();

@@ -17,8 +17,8 @@ import { lookUpHost } from "./load-balancer-lookup.ts";
 const SLICES_FOLLOW_MS = 1_000;
 
 /**
- * Publishes a record for each ServiceExport. It writes nothing to the API server, and its queue has its own concurrency limit, so
- * that services are published while the API server accepts no writes.
+ * Publishes a record for each ServiceExport. This controller writes nothing to the API server. Its queue has its own concurrency
+ * limit, so that services are published even while the API server accepts no writes.
  */
 export class ServiceExportController implements Disposable {
   readonly queue: WorkQueue;
@@ -34,7 +34,7 @@ export class ServiceExportController implements Disposable {
   readonly #portsAheadSinceMs = new Map<string, number>();
   /** States from before the restart, until the service is published again. */
   readonly #restored = new Map<ServiceName, ServiceExportState>();
-  /** Restored services without a ServiceExport, until it is known why the ServiceExport is missing. */
+  /** Restored services whose ServiceExport is missing for a reason that is not known yet. */
   readonly #unsettled = new Set<ServiceName>();
   #progress: "listing" | "evaluated" | "complete" = "listing";
 
@@ -171,7 +171,7 @@ export class ServiceExportController implements Disposable {
     const decision = this.#decide(exported, key);
     this.#logDecision(key, decision, wasExported);
     this.#decisions.set(key, decision);
-    // The name of a ServiceExport can be longer than that of any Service.
+    // The key may be invalid as a service name: a ServiceExport can have a longer name than a Service.
     if (isServiceName(key)) {
       if (decision.kind !== "export") this.#retract(key);
       this.#settle(key);

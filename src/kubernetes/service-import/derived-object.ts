@@ -41,7 +41,7 @@ const OWN_FIELDS = [
 ] as const;
 
 const OWN_ANNOTATIONS = [UNUSED_SINCE_ANNOTATION, LEFT_OUT_ANNOTATION] as const;
-/** Default values. A value that an administrator has changed is kept. */
+/** Annotations that are added if they are missing. A value that an administrator has changed is kept. */
 const DEFAULT_ANNOTATIONS: StringMap = { [ISTIO_EXPORT_ANNOTATION]: "~" };
 
 export interface DerivedOptions {
@@ -152,7 +152,7 @@ function derivedSpec(
   };
 }
 
-/** A port name that no pod has, for ports that only other clusters export. */
+/** `targetPort` for ports that only other clusters export. No pod has a port with this name, so no local pod gets the traffic. */
 const NO_TARGET_PORT = "not-here";
 
 function targetPort({ protocol, port }: Port, target: LocalTarget | undefined): number | string {
@@ -176,7 +176,7 @@ export function addressesOfAllFamilies(
 function allocatedFields(observed: ServiceObject | undefined, clusterIps: readonly string[]): JsonObject {
   if (observed !== undefined && observed.clusterIps.length > 0) {
     const { spec } = observed;
-    // The cache does not keep the spec of a Service whose label was removed.
+    // If the label `causeway.dev/managed-by` was removed from the Service, the cache does not have its spec.
     if (spec === undefined) return allocatedOf(observed);
     const kept = pick(spec, ALLOCATED_FIELDS);
     if (spec.ipFamilyPolicy !== "SingleStack") return kept;

@@ -32,10 +32,11 @@ type DerivedResult =
 /** Grace period before an unused ClusterIP is released, so that cached DNS answers expire first. */
 const UNUSED_MS = 60_000;
 /**
- * Maximum time to request the former addresses of a deleted Service. After the deletion, the API server releases the addresses
- * one by one. If a new Service requests them in between, the server allocates the first address but not the second, and the
- * first one stays allocated for minutes, until the server repairs its allocations (kubernetes
- * pkg/registry/core/service/ipallocator). So the first request is delayed, too.
+ * Maximum time during which the former addresses of a deleted Service are requested again.
+ *
+ * The first request is delayed by {@link REALLOCATE_RETRY_MS}, because the API server releases the addresses one by one. A
+ * request in between would get the first address but not the second. The first address would then stay allocated for minutes,
+ * until the server repairs its allocations (kubernetes pkg/registry/core/service/ipallocator).
  */
 const REALLOCATE_MS = 5_000;
 const REALLOCATE_RETRY_MS = 250;

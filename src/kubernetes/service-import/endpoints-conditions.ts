@@ -6,9 +6,9 @@ import type { DesiredCondition } from "../objects/conditions.ts";
 import type { Condition } from "../objects/types.ts";
 import type { WorkQueue } from "../reconcile/workqueue.ts";
 
-/** How long a change must last before it is written: in most rollouts, a missing pod is replaced sooner. */
+/** How long a change must last before it is written. Most rollouts replace a missing pod within this time. */
 const SETTLE_MS = 2_000;
-/** How long a change must last before it is written if only the message changes, for example a number of endpoints in it. */
+/** Like {@link SETTLE_MS}, for a change of the message alone, such as a different number of endpoints. */
 const REWORD_MS = 30_000;
 
 /** A change that is not written yet. */

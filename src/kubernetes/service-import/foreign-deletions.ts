@@ -5,7 +5,10 @@ import type { ObjectMeta } from "../objects/types.ts";
 import type { ControllerContext } from "../reconcile/controller-context.ts";
 import { importOf } from "./derived-service.ts";
 
-/** Delay of a report. If the whole namespace was deleted, its event may arrive later than those of its objects. */
+/**
+ * Delay of a report. The deletion of a whole namespace is not reported, but the watch event of the namespace may arrive after the
+ * events of its objects.
+ */
 const NAMESPACE_DELAY_MS = 1_000;
 const MAX_REPORTED = 20;
 
@@ -56,7 +59,8 @@ export class ForeignDeletions {
 
   async #check(service: string | undefined, kind: string, meta: ObjectMeta): Promise<void> {
     const { clock, groupedLog, isLeader, writer } = this.#context;
-    // Only the leader knows Causeway's own deletions. The garbage collector deletes slices together with their owner.
+    // Ignore deletions by Causeway, which only the leader knows. Check the owners too, because the garbage collector deletes
+    // slices together with their owner.
     if (!isLeader() || [meta, ...meta.owners].some(({ uid }) => writer.hasDeleted(uid))) return;
     if (service === undefined || !isServiceName(service) || !this.#isImported(service)) return;
     const atMs = clock.wall();

@@ -12,7 +12,7 @@ export interface ImportError {
   readonly code: string;
 }
 
-/** Returns the error for an import that needs the name of another controller's object. */
+/** Returns the error for an import whose object cannot be created, because another controller has an object with that name. */
 export function nameConflict(message: string): ImportError {
   return { reason: "NameConflict", message, code: message };
 }
@@ -55,7 +55,7 @@ export class ImportErrors {
     this.#errors.delete(service);
   }
 
-  /** @returns the error to write: the former error if only the message differs and REWORD_MS is not over */
+  /** @returns the error to write: the former error for up to `REWORD_MS` if only the message has changed */
   update(service: ServiceName, error: ImportError | undefined): ImportError | undefined {
     const before = this.#errors.get(service);
     const nowMs = this.#clock.now();

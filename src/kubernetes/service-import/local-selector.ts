@@ -12,7 +12,8 @@ import { derivedKey } from "./derived-service.ts";
 
 /**
  * If a FailoverPolicy prefers the endpoints of this cluster, the derived Service gets the selector of the exported Service.
- * Kubernetes then maintains the EndpointSlices of these endpoints, so failover from them works even while no daemon runs.
+ * Kubernetes then maintains the EndpointSlices of these endpoints, so failover from them works even while no daemon runs. When
+ * the derived Service loses its selector, {@link LocalSelector.removeBuiltInSlices} deletes these slices.
  */
 export class LocalSelector {
   readonly #context: ControllerContext;
@@ -28,7 +29,10 @@ export class LocalSelector {
     return failover?.keepsOwn === true ? this.#context.informers.services.get(service)?.target : undefined;
   }
 
-  /** Whether kube-proxy can ignore the imported slices of this cluster, because slices of Kubernetes have the same endpoints. */
+  /**
+   * Whether the slices that Kubernetes maintains for the derived Service have this cluster's endpoints. If so, kube-proxy can
+   * ignore the slices that Causeway writes for the same endpoints.
+   */
   hasBuiltInSlices(imported: ImportedService): boolean {
     const { sliceIndex } = this.#context.informers;
     const builtIn = sliceIndex.ofService(derivedKey(imported.service)).filter(isBuiltIn);

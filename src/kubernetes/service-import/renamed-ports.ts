@@ -2,7 +2,7 @@ import type { Port } from "../../model/record.ts";
 import type { SlicePlan } from "../../resolve/slices/plan-slices.ts";
 import type { ServicePort } from "../objects/types.ts";
 
-/** The present names of the ports that have to be renamed. The key is the new `<protocol>/<name>`. */
+/** For each port of a derived Service that has to be renamed: its old name, by the new `<protocol>/<name>`. */
 type FormerNames = ReadonlyMap<string, string>;
 
 export function formerNames(ports: readonly ServicePort[], wanted: readonly Port[]): FormerNames {

@@ -40,7 +40,7 @@ interface ImportResult {
   readonly conflict?: ImportError | undefined;
 }
 
-/** Delay of the next run while the table of imported services lacks the addresses of a new derived Service. */
+/** Delay of the next run while the resolver has not yet processed the ClusterIPs of a new derived Service. */
 const RESOLVE_MS = 100;
 /** The prefix of the names of imported EndpointSlices. */
 const SLICE_PREFIX = "causeway-";
@@ -151,7 +151,7 @@ export class ServiceImportController {
       this.enqueueAll((service) => namespaceOf(service) === namespace);
   }
 
-  /** Whether an object of an import is missing: its creation does not wait for the interval between rewrites. */
+  /** Whether an object of an import is missing. Creating a missing object is not rate-limited. */
   #isIncomplete(service: ServiceName): boolean {
     const { imports, sliceIndex } = this.#context.informers;
     const imported = this.#context.resolver.table.get(service);

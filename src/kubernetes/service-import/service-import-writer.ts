@@ -42,7 +42,10 @@ export class ServiceImportWriter {
     this.#endpoints = new EndpointsConditions(context.clock, queue);
   }
 
-  /** The existing ServiceImport. If its label was removed, the addresses of the derived Service show that Causeway wrote it. */
+  /**
+   * Returns the existing ServiceImport. If its label `causeway.dev/managed-by` was removed, it still counts as managed if it has
+   * the addresses of the derived Service.
+   */
   find(service: ServiceName): ServiceImportObject | undefined {
     const { imports, services } = this.#context.informers;
     const found = imports.get(service);
