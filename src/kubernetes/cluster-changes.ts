@@ -1,5 +1,5 @@
 import { type ClusterId, isClusterId, isServiceName, namespaceOf, type ServiceName } from "../model/names.ts";
-import { ownerOf } from "./informer/slice-index.ts";
+import { ownerOf } from "./informer/slice-owner.ts";
 import type { Kubernetes } from "./kubernetes.ts";
 import { isSameJson } from "./objects/json.ts";
 

@@ -30,7 +30,7 @@ import { GroupedLog } from "./reconcile/grouped-log.ts";
 import { ObjectWriter } from "./reconcile/object-writer.ts";
 import type { QueueLimits } from "./reconcile/queue-limits.ts";
 import { ServiceEvents } from "./reconcile/service-events.ts";
-import { type RestoredRecords, restoreAllRecords } from "./restore/restore-all-records.ts";
+import { type RestoredRecords, restoreAllRecords } from "./restore/restore-records.ts";
 import { readRestoredMember } from "./restore/restored-member.ts";
 import { ClusterSetIps } from "./service-import/clusterset-ips.ts";
 import { derivedKey } from "./service-import/derived-service.ts";

@@ -2,7 +2,7 @@ import type { DnsServer } from "../../dns/server.ts";
 import type { Gossip } from "../../gossip/driver.ts";
 import type { KubeClient } from "../../kubernetes/client/client.ts";
 import { type ClusterChange, watchClusterChanges } from "../../kubernetes/cluster-changes.ts";
-import { readConnections } from "../../kubernetes/clusterset-member/member-spec.ts";
+import { readConnections } from "../../kubernetes/clusterset-member/member-connections.ts";
 import type { ControllerManager } from "../../kubernetes/controller-manager.ts";
 import type { RestoredMember } from "../../model/member.ts";
 import { namespaceOf, type ServiceName } from "../../model/names.ts";

@@ -10,7 +10,7 @@ import { fields, text, textOrNone } from "../objects/json.ts";
 import { CLUSTERSET_MEMBERS, objectPath, resourceName } from "../objects/resources.ts";
 import type { ClusterSetMemberObject, JsonObject } from "../objects/types.ts";
 import type { ApiContext } from "../reconcile/controller-context.ts";
-import type { WriteResult } from "../reconcile/object-writer.ts";
+import type { WriteResult } from "../reconcile/write-result.ts";
 import { memberToCreate } from "./member-status.ts";
 import { headJson, readHead, uint64 } from "./stored-head.ts";
 

@@ -1,11 +1,9 @@
 import type { Logger } from "pino";
-import { messageOf } from "../../model/errors.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import { nextTurn } from "../../runtime/event-loop.ts";
 import { LinkedAbortController } from "../../runtime/linked-abort.ts";
 import type { Random } from "../../runtime/random.ts";
 import { untilAborted } from "../../runtime/until-aborted.ts";
-import { backoffMs } from "../client/backoff.ts";
 import type { KubeClient } from "../client/client.ts";
 import { IdleTimeout } from "../client/idle-timeout.ts";
 import { fields, text } from "../objects/json.ts";
@@ -13,7 +11,14 @@ import { type KindRef, resourceName } from "../objects/resources.ts";
 import type { InformerState, Lister } from "./lister.ts";
 import { type Change, type ListDraft, ObjectCache } from "./object-cache.ts";
 import { type ListPages, readCachedList, readList } from "./pager.ts";
-import { type End, endOfErrorEvent, endOfResponse } from "./watch-errors.ts";
+import {
+  type End,
+  endOfError,
+  endOfErrorEvent,
+  endOfResponse,
+  isSilence,
+  retryDelayMs,
+} from "./watch-expiry-and-errors.ts";
 import { WATCH_LIMITS, type WatchLimits } from "./watch-limits.ts";
 import { WATCH_FAULTS, WatchLog } from "./watch-log.ts";
 import { WatchRequests } from "./watch-requests.ts";
@@ -213,9 +218,7 @@ export class Informer<T> implements Lister<T>, AsyncDisposable {
     if (end.retryAfterMs !== undefined) return end.retryAfterMs;
     if (end.problem === undefined) return 0;
     this.#failures += 1;
-    if (end.reason === "expired" && this.#failures === 1) return 0;
-    const { initialBackoffMs: initialMs, maxBackoffMs: maxMs } = this.#limits;
-    return backoffMs(this.#failures - 1, { initialMs, maxMs }, this.#options.random);
+    return retryDelayMs(end, this.#failures, this.#limits, this.#options.random);
   }
 
   #logProblem(end: End): void {
@@ -342,7 +345,6 @@ export class Informer<T> implements Lister<T>, AsyncDisposable {
     } else if (type === "ERROR") {
       session.stop(endOfErrorEvent(object));
     } else if (type === "ADDED" || type === "MODIFIED" || type === "DELETED") {
-      this.stats.events += 1;
       const isReplayed = this.stats.lastHeardMs - (session.openedMs ?? 0) < REPLAY_MS;
       if (isReplayed && isSilence(this.#lastEnd)) this.#reportFault("stalled");
       this.#catchErrors(() => this.#apply(type, object));
@@ -380,13 +382,4 @@ export class Informer<T> implements Lister<T>, AsyncDisposable {
     for (const handler of this.#stateHandlers) this.#catchErrors(() => handler(state));
     this.#synced.resolve();
   }
-}
-
-function endOfError(cause: unknown): End {
-  return { reason: "unavailable", relist: false, problem: messageOf(cause) };
-}
-
-/** Whether a watch ended because nothing arrived: neither events, nor replies to TCP keepalive probes. */
-function isSilence(end: End | undefined): boolean {
-  return end?.reason === "idle" || (end?.problem?.includes("ETIMEDOUT") ?? false);
 }

@@ -4,7 +4,7 @@ import { AddressRanges, countServiceAddresses } from "../../model/ranges.ts";
 import type { EndpointSliceObject, NodeObject } from "../objects/types.ts";
 import type { Informers } from "./informers.ts";
 import type { Lister } from "./lister.ts";
-import { ownerOf } from "./slice-index.ts";
+import { ownerOf } from "./slice-owner.ts";
 
 const API_SERVER = "default/kubernetes";
 

@@ -1,7 +1,7 @@
 import { byText } from "../../model/names.ts";
 import type { Informers } from "./informers.ts";
 import { KeyIndex } from "./key-index.ts";
-import { otherImporterOf } from "./slice-index.ts";
+import { otherImporterOf } from "./slice-owner.ts";
 
 /** A problem with objects of this cluster that /status reports. */
 export interface ClusterWarning {

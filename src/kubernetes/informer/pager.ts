@@ -1,6 +1,6 @@
 import type { ApiResponse } from "../client/response.ts";
 import { fields, text } from "../objects/json.ts";
-import { type End, endOfResponse } from "./watch-errors.ts";
+import { type End, endOfResponse } from "./watch-expiry-and-errors.ts";
 
 export interface ListPages {
   readonly pageSize: number;

@@ -1,64 +1,8 @@
-import {
-  SERVICE_NAME_LABEL,
-  SLICE_MANAGED_BY_LABEL,
-  SOURCE_CLUSTER_LABEL,
-  SOURCE_SERVICE_LABEL,
-} from "../../model/labels.ts";
 import { keyOf } from "../objects/resources.ts";
 import type { EndpointSliceObject } from "../objects/types.ts";
 import { KeyIndex } from "./key-index.ts";
 import type { Lister } from "./lister.ts";
-
-/**
- * Values of the label `managed-by` for the two built-in controllers. One creates EndpointSlices for Services with a selector, the
- * other for Endpoints objects (kubernetes/kubernetes pkg/controller/endpointslice and pkg/controller/endpointslicemirroring).
- */
-const BUILT_IN_CONTROLLERS: ReadonlySet<string> = new Set([
-  "endpointslice-controller.k8s.io",
-  "endpointslicemirroring-controller.k8s.io",
-]);
-
-export function isBuiltIn({ meta }: EndpointSliceObject): boolean {
-  return BUILT_IN_CONTROLLERS.has(meta.labels[SLICE_MANAGED_BY_LABEL] ?? "");
-}
-
-/** Values of `managed-by` on the slices that Karmada copies for a ServiceImport, and for a MultiClusterService. */
-const KARMADA_IMPORT = "endpointslice-controller.karmada.io";
-const KARMADA_DISPATCH = "endpointslice-dispatch-controller.karmada.io";
-
-/**
- * Returns the name of the controller, other than Causeway, that imported a slice from another cluster. The built-in controllers
- * copy all labels of a Service to its slices, so labels for imports are ignored on those slices.
- */
-export function otherImporterOf(slice: EndpointSliceObject): string | undefined {
-  if (slice.isManaged || isBuiltIn(slice)) return undefined;
-  const { name, labels } = slice.meta;
-  const controller = labels[SLICE_MANAGED_BY_LABEL];
-  if (SOURCE_SERVICE_LABEL in labels || SOURCE_CLUSTER_LABEL in labels)
-    return controller || "unknown controller";
-  // Karmada does not set the labels of KEP-1645. Its older versions do not set `managed-by` either.
-  if (controller === KARMADA_IMPORT || controller === KARMADA_DISPATCH) return controller;
-  const hasKarmadaNames = name.startsWith("imported-") && labels[SERVICE_NAME_LABEL]?.startsWith("derived-");
-  return controller === undefined && hasKarmadaNames ? KARMADA_IMPORT : undefined;
-}
-
-/** The Service or ServiceImport that an EndpointSlice belongs to, as `<namespace>/<name>`. */
-type SliceOwner =
-  | { readonly kind: "service"; readonly key: string }
-  | { readonly kind: "import"; readonly key: string }
-  | { readonly kind: "neither" };
-
-/**
- * Finds the Service or ServiceImport of an EndpointSlice by labels. An imported slice never belongs to a Service, because then
- * its endpoints would be exported again.
- */
-export function ownerOf(slice: EndpointSliceObject): SliceOwner {
-  const { meta, isManaged } = slice;
-  const { [SOURCE_SERVICE_LABEL]: source, [SERVICE_NAME_LABEL]: service } = meta.labels;
-  if (isManaged && source !== undefined) return { kind: "import", key: `${meta.namespace}/${source}` };
-  if (isManaged || service === undefined || otherImporterOf(slice) !== undefined) return { kind: "neither" };
-  return { kind: "service", key: `${meta.namespace}/${service}` };
-}
+import { ownerOf } from "./slice-owner.ts";
 
 /** Finds EndpointSlices by their Service or ServiceImport. Stores only keys, because the cache has the slices. */
 export class SliceIndex {

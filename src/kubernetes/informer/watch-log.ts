@@ -3,7 +3,7 @@ import type { Clock } from "../../runtime/clock.ts";
 import type { KubeClient } from "../client/client.ts";
 import { type KindRef, resourceName } from "../objects/resources.ts";
 import type { InformerState } from "./lister.ts";
-import type { End } from "./watch-errors.ts";
+import type { End } from "./watch-expiry-and-errors.ts";
 
 interface WatchLogOptions {
   readonly log: Logger;

@@ -1,4 +1,4 @@
-import type { End } from "./watch-errors.ts";
+import type { End } from "./watch-expiry-and-errors.ts";
 
 /** A watch that ends sooner than this counts as failed, so that the back-off prevents a busy loop of new watches. */
 const MIN_WATCH_MS = 1_000;

@@ -1,4 +1,4 @@
-import type { RestartReason } from "./watch-errors.ts";
+import type { RestartReason } from "./watch-expiry-and-errors.ts";
 
 /** Counters and last state of one informer, for metrics and `/status`. */
 export class WatchStats {
@@ -7,7 +7,6 @@ export class WatchStats {
   /** Accepted watch requests. */
   watches = 0;
   readonly restarts = new Map<RestartReason, number>();
-  events = 0;
   bookmarks = 0;
   /** Events older than the cache: repeated, or from a server that was restored from a backup. */
   staleEvents = 0;

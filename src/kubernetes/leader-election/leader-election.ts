@@ -9,7 +9,8 @@ import { integer, text, timeMs } from "../objects/json.ts";
 import { createStringInterner } from "../objects/json-interner.ts";
 import { LEASES, objectKey, objectPath } from "../objects/resources.ts";
 import type { JsonObject, LeaseObject } from "../objects/types.ts";
-import { ObjectWriter, type WriteResult } from "../reconcile/object-writer.ts";
+import { ObjectWriter } from "../reconcile/object-writer.ts";
+import type { WriteResult } from "../reconcile/write-result.ts";
 import { LeaseExpiry, type Renewal } from "./lease-expiry.ts";
 
 const LEASE_NAME = "causeway-sequencer";

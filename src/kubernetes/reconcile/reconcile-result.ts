@@ -1,4 +1,4 @@
-import type { WriteResult } from "./object-writer.ts";
+import type { WriteResult } from "./write-result.ts";
 
 /** Result of one reconcile of one key. A thrown error counts as `retry`. */
 export type ReconcileResult =

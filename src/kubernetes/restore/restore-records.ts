@@ -1,9 +1,10 @@
 import { EndpointSet } from "../../model/endpoint-set.ts";
 import { ORIGIN_ANNOTATION, RECORD_ANNOTATION, SOURCE_CLUSTER_LABEL } from "../../model/labels.ts";
-import { byText, type ClusterId, isClusterId, type ServiceName } from "../../model/names.ts";
+import { byText, type ClusterId, isClusterId, isServiceName, type ServiceName } from "../../model/names.ts";
 import { compareVersions, type Endpoint, type ServiceExportState } from "../../model/record.ts";
 import { readOrigin } from "../endpoint-slice/origin-annotation.ts";
 import { type PersistedRecord, readRecord, recordOfImport } from "../endpoint-slice/record-annotation.ts";
+import { ownerOf } from "../informer/slice-owner.ts";
 import { keyOf } from "../objects/resources.ts";
 import type { EndpointSliceObject, ServiceImportObject } from "../objects/types.ts";
 
@@ -18,6 +19,34 @@ interface RestoredService {
   /** One state for each cluster, in the order of their ids. */
   readonly states: readonly ServiceExportState[];
   readonly problems: readonly RestoreProblem[];
+}
+
+/** What each cluster exported before this daemon was restarted. */
+export interface RestoredRecords {
+  readonly states: ReadonlyMap<ClusterId, readonly ServiceExportState[]>;
+  readonly problems: readonly RestoreProblem[];
+}
+
+/** @param slices the EndpointSlices that this daemon wrote, with their content */
+export function restoreAllRecords(
+  slices: Iterable<EndpointSliceObject>,
+  imports: Iterable<ServiceImportObject>,
+): RestoredRecords {
+  const managed = new Map(
+    [...imports].filter(({ isManaged }) => isManaged).map((each) => [keyOf(each.meta), each]),
+  );
+  const slicesOf = Map.groupBy(slices, (slice) => {
+    const owner = ownerOf(slice);
+    return owner.kind === "import" ? owner.key : "";
+  });
+  const restored = [...new Set([...managed.keys(), ...slicesOf.keys()])]
+    .filter(isServiceName)
+    .map((service) => restoreRecords(service, slicesOf.get(service) ?? [], managed.get(service)));
+  const states = restored.flatMap((each) => each.states);
+  return {
+    states: Map.groupBy(states, ({ cluster }) => cluster),
+    problems: restored.flatMap((each) => each.problems),
+  };
 }
 
 /**

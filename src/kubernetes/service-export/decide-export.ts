@@ -1,8 +1,8 @@
+import { familyOf } from "../../model/address.ts";
 import { MAX_EXTERNAL_ADDRESSES } from "../../model/limits.ts";
 import { type ClusterId, isDnsLabel, isPlatformNamespace, serviceName } from "../../model/names.ts";
 import type {
   Endpoint,
-  EndpointPort,
   ExternalAddresses,
   IpFamily,
   Port,
@@ -153,19 +153,6 @@ function findExportable(
   return { kind: "exportable", service, type, exportedAtMs: Math.max(0, meta.createdAtMs) };
 }
 
-/**
- * Whether the EndpointSlices still have the former ports of the Service: the slices have a port that the Service lacks, and the
- * Service has a port that the slices lack. Kubernetes writes only ports of the Service to its slices.
- */
-export function isAheadOfSlices({ record, endpoints }: ServiceExportState): boolean {
-  const keyOf = ({ protocol, name }: EndpointPort) => `${protocol}/${name}`;
-  const lists = new Set<readonly EndpointPort[]>();
-  for (const { ports } of endpoints) lists.add(ports);
-  const ofSlices = new Set([...lists].flatMap((ports) => ports.map(keyOf)));
-  const ofService = new Set(record.ports.map(keyOf));
-  return !ofService.isSubsetOf(ofSlices) && !ofSlices.isSubsetOf(ofService);
-}
-
 type Policies = Pick<
   ServiceRecord,
   "sessionAffinity" | "sessionAffinityTimeoutSeconds" | "internalTrafficPolicy" | "trafficDistribution"
@@ -198,7 +185,7 @@ function readFamilies(
   endpoints: readonly Endpoint[],
 ): readonly IpFamily[] {
   if (ipFamilies.length > 0) return [...new Set(ipFamilies)];
-  const ofIps = clusterIps.map((ip): IpFamily => (ip.includes(":") ? "IPv6" : "IPv4"));
+  const ofIps = clusterIps.map(familyOf);
   const found = new Set(ofIps.length > 0 ? ofIps : endpoints.map(({ family }) => family));
   return found.size > 0 ? [...found] : ["IPv4"];
 }

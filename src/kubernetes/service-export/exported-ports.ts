@@ -1,6 +1,6 @@
 import { MAX_PORTS_PER_SERVICE } from "../../model/limits.ts";
 import { byText } from "../../model/names.ts";
-import type { EndpointPort, ExternalAddresses, Port } from "../../model/record.ts";
+import type { EndpointPort, ExternalAddresses, Port, ServiceExportState } from "../../model/record.ts";
 import { isProtocol } from "../objects/decode-endpoints.ts";
 import type { ServicePort } from "../objects/types.ts";
 
@@ -105,6 +105,18 @@ export function withoutLongProtocols(externalAddresses: ExternalAddresses): Exte
     ...externalAddresses,
     ports: externalAddresses.ports.map(({ name, protocol, port }) => ({ name, protocol, port })),
   };
+}
+
+/**
+ * Whether the EndpointSlices still have the former ports of the Service: the slices have a port that the Service lacks, and the
+ * Service has a port that the slices lack. Kubernetes writes only ports of the Service to its slices.
+ */
+export function isAheadOfSlices({ record, endpoints }: ServiceExportState): boolean {
+  const lists = new Set<readonly EndpointPort[]>();
+  for (const { ports } of endpoints) lists.add(ports);
+  const ofSlices = new Set([...lists].flatMap((ports) => ports.map(keyOf)));
+  const ofService = new Set(record.ports.map(keyOf));
+  return !ofService.isSubsetOf(ofSlices) && !ofSlices.isSubsetOf(ofService);
 }
 
 function keyOf({ protocol, name }: EndpointPort): string {

@@ -2,14 +2,15 @@ import { DaemonError } from "../../model/errors.ts";
 import { isServiceName, nameOf, namespaceOf, type ServiceName } from "../../model/names.ts";
 import type { ServiceExportState, ServiceRecord } from "../../model/record.ts";
 import { RemovalGuard, type RemovalResult, type Retained } from "../crd-removal/removal-guard.ts";
-import { ownerOf } from "../informer/slice-index.ts";
+import { ownerOf } from "../informer/slice-owner.ts";
 import { keyOf, resourceName, SERVICE_EXPORTS } from "../objects/resources.ts";
 import type { ServiceExportObject } from "../objects/types.ts";
 import { ConcurrencyLimiter } from "../reconcile/concurrency-limiter.ts";
 import type { ControllerContext } from "../reconcile/controller-context.ts";
 import { DONE, type ReconcileResult } from "../reconcile/reconcile-result.ts";
 import { WorkQueue } from "../reconcile/workqueue.ts";
-import { decideExport, type ExportDecision, isAheadOfSlices } from "./decide-export.ts";
+import { decideExport, type ExportDecision } from "./decide-export.ts";
+import { isAheadOfSlices } from "./exported-ports.ts";
 import { ExternalAccess } from "./external-access.ts";
 import { lookUpHost } from "./load-balancer-lookup.ts";
 

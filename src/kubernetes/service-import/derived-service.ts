@@ -7,9 +7,9 @@ import { timeMs } from "../objects/json.ts";
 import { SERVICES } from "../objects/resources.ts";
 import type { ServiceObject } from "../objects/types.ts";
 import type { ControllerContext } from "../reconcile/controller-context.ts";
-import type { WriteResult } from "../reconcile/object-writer.ts";
 import type { ReconcileOutcome } from "../reconcile/reconcile-result.ts";
 import type { WorkQueue } from "../reconcile/workqueue.ts";
+import type { WriteResult } from "../reconcile/write-result.ts";
 import type { ClusterSetIps } from "./clusterset-ips.ts";
 import {
   type DerivedOptions,
@@ -158,7 +158,8 @@ export class DerivedServices {
     let options: DerivedOptions = { clusterIps };
     let before = observed;
     for (;;) {
-      const result = await this.#write(desired, before, options, signal);
+      const object = derivedObject(desired, before, options);
+      const result = await this.#context.writer.save(SERVICES, object, before?.meta, signal);
       const isRequested = trafficDistribution !== undefined && options.refusedDistribution === undefined;
       if (result.kind !== "refused") {
         this.#requestedSinceMs.delete(service);
@@ -178,16 +179,6 @@ export class DerivedServices {
         options = { ...options, clusterIps: [] };
       } else return result;
     }
-  }
-
-  async #write(
-    desired: DesiredService,
-    observed: ServiceObject | undefined,
-    options: DerivedOptions,
-    signal: AbortSignal,
-  ): Promise<WriteResult> {
-    const object = derivedObject(desired, observed, options);
-    return this.#context.writer.save(SERVICES, object, observed?.meta, signal);
   }
 
   /** Whether to keep waiting for the former addresses. False if another Service has one of them, or after `REALLOCATE_MS`. */

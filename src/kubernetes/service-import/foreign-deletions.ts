@@ -1,6 +1,7 @@
 import { isRecent } from "../../model/member.ts";
 import { isServiceName, namespaceOf, type ServiceName } from "../../model/names.ts";
-import { ownerOf } from "../informer/slice-index.ts";
+import type { ClusterWarning } from "../informer/other-controllers.ts";
+import { ownerOf } from "../informer/slice-owner.ts";
 import type { ObjectMeta } from "../objects/types.ts";
 import type { ControllerContext } from "../reconcile/controller-context.ts";
 import { importOf } from "./derived-service.ts";
@@ -42,11 +43,7 @@ export class ForeignDeletions {
     });
   }
 
-  warnings(): readonly {
-    readonly reason: "ObjectDeleted";
-    readonly object: string;
-    readonly message: string;
-  }[] {
+  warnings(): readonly ClusterWarning[] {
     const nowMs = this.#context.clock.wall();
     return [...this.#last]
       .filter(([service, { atMs }]) => isRecent(atMs, nowMs) && this.#isImported(service))

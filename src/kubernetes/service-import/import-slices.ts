@@ -10,16 +10,12 @@ import {
   type SliceOwner,
   writeSlices,
 } from "../endpoint-slice/write-slices.ts";
-import { isBuiltIn } from "../informer/slice-index.ts";
 import { AlteredContents, withoutNodeHints } from "../objects/slice-content.ts";
-import type { EndpointSliceObject, ServicePort } from "../objects/types.ts";
+import type { ServicePort } from "../objects/types.ts";
 import type { ControllerContext } from "../reconcile/controller-context.ts";
 import type { ReconcileOutcome } from "../reconcile/reconcile-result.ts";
 import type { WorkQueue } from "../reconcile/workqueue.ts";
-import { hasSelector } from "./derived-object.ts";
-import { derivedKey } from "./derived-service.ts";
 import { type ImportError, nameConflict } from "./import-errors.ts";
-import { removeBuiltInSlices } from "./leftover-slices.ts";
 import type { LocalSelector } from "./local-selector.ts";
 import { formerNames, withFormerNames } from "./renamed-ports.ts";
 import type { ImportRun } from "./service-import-writer.ts";
@@ -64,7 +60,7 @@ export class ImportSlices {
     const { target, isSelecting = false, acceptsNodeHints = true } = parent;
     const { region, local, informers } = this.#context;
     const existing = new Set(informers.sliceIndex.ofImport(service).map(({ meta }) => meta.name));
-    const leftBehind = target === undefined ? this.#builtInSlices(service) : [];
+    const leftBehind = target === undefined ? this.#selector.builtInSlices(service) : [];
     const isMaintained = isSelecting && this.#selector.hasBuiltInSlices(imported);
     const names = formerNames(parent.ports ?? [], ports);
     const wanted = planSlices(imported, {
@@ -82,7 +78,8 @@ export class ImportSlices {
     const isOwnWritten = imported.clusters.every(
       (each) => !each.own || !written.incomplete.has(each.cluster),
     );
-    if (isOwnWritten && leftBehind.length > 0) await this.removeBuiltIn(service, outcome, signal);
+    if (isOwnWritten && leftBehind.length > 0)
+      await this.#selector.removeBuiltInSlices(service, outcome, signal);
     await repeatMoved(service, planned, written, this.#slices, outcome, signal);
     const [foreign] = written.foreign;
     return {
@@ -99,27 +96,8 @@ export class ImportSlices {
     await writeSlices(service, { ports: [], plans: [] }, undefined, this.#slices, outcome, signal);
   }
 
-  /** Deletes the slices that Kubernetes wrote while the derived Service had a selector. */
-  async removeBuiltIn(service: ServiceName, outcome: ReconcileOutcome, signal: AbortSignal): Promise<void> {
-    const key = derivedKey(service);
-    const derived = this.#context.informers.services.get(key);
-    // While the Service has a selector, Kubernetes would write the slices again. Removing the selector causes the next run.
-    if (derived === undefined || hasSelector(derived)) return;
-    await removeBuiltInSlices(key, this.#builtInSlices(service), this.#context.writer, outcome, signal);
-  }
-
   forget(service: ServiceName): void {
     this.#slices.moved.forget(service);
     this.#returning.forget(service);
-  }
-
-  /**
-   * Returns the slices that Kubernetes wrote for the derived Service. Empty if the Service belongs to another controller: its
-   * endpoints may have been written by hand.
-   */
-  #builtInSlices(service: ServiceName): readonly EndpointSliceObject[] {
-    const { services, sliceIndex } = this.#context.informers;
-    const key = derivedKey(service);
-    return services.get(key)?.isManaged === true ? sliceIndex.ofService(key).filter(isBuiltIn) : [];
   }
 }

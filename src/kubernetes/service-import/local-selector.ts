@@ -4,10 +4,13 @@ import type { ServiceName } from "../../model/names.ts";
 import type { LocalTarget } from "../../resolve/slices/desired-objects.ts";
 import { isRead, Pauses } from "../endpoint-slice/endpoint-moves.ts";
 import { sourceOf } from "../endpoint-slice/write-slices.ts";
-import { isBuiltIn } from "../informer/slice-index.ts";
+import { isBuiltIn } from "../informer/slice-owner.ts";
+import { ENDPOINT_SLICES, ENDPOINTS, keyOf } from "../objects/resources.ts";
 import type { EndpointSliceObject } from "../objects/types.ts";
 import type { ControllerContext } from "../reconcile/controller-context.ts";
+import type { ReconcileOutcome } from "../reconcile/reconcile-result.ts";
 import type { WorkQueue } from "../reconcile/workqueue.ts";
+import { hasSelector } from "./derived-object.ts";
 import { derivedKey } from "./derived-service.ts";
 
 /**
@@ -53,6 +56,43 @@ export class LocalSelector {
     if (before === "kubernetes") return before;
     if (before === undefined) this.#pauses.forget(service);
     return before === "moving" && this.#pauses.isOver(service) ? "kubernetes" : "moving";
+  }
+
+  /**
+   * Returns the slices that Kubernetes wrote for the derived Service. Empty if the Service belongs to another controller: its
+   * endpoints may have been written by hand.
+   */
+  builtInSlices(service: ServiceName): readonly EndpointSliceObject[] {
+    const { services, sliceIndex } = this.#context.informers;
+    const key = derivedKey(service);
+    return services.get(key)?.isManaged === true ? sliceIndex.ofService(key).filter(isBuiltIn) : [];
+  }
+
+  /**
+   * Deletes the Endpoints and EndpointSlices that Kubernetes wrote while the derived Service had a selector. Kubernetes keeps
+   * these objects when the selector is removed, and part of the traffic would go to outdated endpoints.
+   */
+  async removeBuiltInSlices(
+    service: ServiceName,
+    outcome: ReconcileOutcome,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { informers, writer } = this.#context;
+    const key = derivedKey(service);
+    const derived = informers.services.get(key);
+    // While the Service has a selector, Kubernetes would write the slices again. Removing the selector causes the next run.
+    if (derived === undefined || hasSelector(derived)) return;
+    const left = this.builtInSlices(service).filter(({ meta }) => !meta.deleting);
+    if (left.length === 0) return;
+    // Delete the Endpoints object first: the built-in controller would create new slices from it.
+    outcome.addUnlessGone(`Endpoints ${key}`, await writer.remove(ENDPOINTS, key, undefined, signal));
+    for (const { meta } of left) {
+      const sliceKey = keyOf(meta);
+      outcome.addUnlessGone(
+        `EndpointSlice ${sliceKey}`,
+        await writer.remove(ENDPOINT_SLICES, sliceKey, meta, signal),
+      );
+    }
   }
 
   /** The imported slices that hold the endpoints of this cluster. */

@@ -11,7 +11,7 @@ import {
 import { type DesiredService, desiredImport, desiredService } from "../../resolve/slices/desired-objects.ts";
 import type { RetainedObjects } from "../crd-removal/retained-objects.ts";
 import { sourceOf } from "../endpoint-slice/write-slices.ts";
-import { ownerOf } from "../informer/slice-index.ts";
+import { ownerOf } from "../informer/slice-owner.ts";
 import { apiVersionOf, keyOf, resourceName, SERVICE_IMPORTS, SERVICES } from "../objects/resources.ts";
 import type {
   ClusterSetMemberObject,
@@ -263,7 +263,7 @@ export class ServiceImportController {
     // The ServiceImport owns the slices: without an owner, nothing would delete them.
     const slices = written && (await this.#slices.reconcile(run, this.#parentOf(written)));
     await this.#derived.retire(imported.service, false, outcome, signal);
-    await this.#slices.removeBuiltIn(imported.service, outcome, signal);
+    await this.#selector.removeBuiltInSlices(imported.service, outcome, signal);
     return { written, conflict: slices?.conflict };
   }
 
@@ -283,7 +283,7 @@ export class ServiceImportController {
     // a ClusterSetMember) was removed by mistake.
     const isExported = this.#context.store.statesOf(service).length > 0;
     await this.#derived.retire(service, isExported, outcome, signal);
-    await this.#slices.removeBuiltIn(service, outcome, signal);
+    await this.#selector.removeBuiltInSlices(service, outcome, signal);
     return outcome.toResult();
   }
 

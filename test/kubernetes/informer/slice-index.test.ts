@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Lister } from "../../../src/kubernetes/informer/lister.ts";
-import { ownerOf, SliceIndex } from "../../../src/kubernetes/informer/slice-index.ts";
+import { SliceIndex } from "../../../src/kubernetes/informer/slice-index.ts";
+import { ownerOf } from "../../../src/kubernetes/informer/slice-owner.ts";
 import type { EndpointSliceObject } from "../../../src/kubernetes/objects/types.ts";
 import * as fc from "../../support/fast-check.ts";
 

@@ -4,11 +4,8 @@ import type { ApiRequest } from "../../../src/kubernetes/client/client.ts";
 import type { ApiResponse } from "../../../src/kubernetes/client/response.ts";
 import { CLUSTERSET_MEMBERS, SERVICE_EXPORTS, SERVICES } from "../../../src/kubernetes/objects/resources.ts";
 import { ConcurrencyLimiter } from "../../../src/kubernetes/reconcile/concurrency-limiter.ts";
-import {
-  ObjectWriter,
-  readFailure,
-  type WriteResult,
-} from "../../../src/kubernetes/reconcile/object-writer.ts";
+import { ObjectWriter } from "../../../src/kubernetes/reconcile/object-writer.ts";
+import { readFailure, type WriteResult } from "../../../src/kubernetes/reconcile/write-result.ts";
 import { DaemonError } from "../../../src/model/errors.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 import { ModelApi } from "../model-api.ts";

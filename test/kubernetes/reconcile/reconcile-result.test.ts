@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { WriteResult } from "../../../src/kubernetes/reconcile/object-writer.ts";
 import { ReconcileOutcome } from "../../../src/kubernetes/reconcile/reconcile-result.ts";
+import type { WriteResult } from "../../../src/kubernetes/reconcile/write-result.ts";
 
 const WRITTEN: WriteResult = { kind: "written", object: { spec: {} } };
 const CONFLICT: WriteResult = { kind: "conflict", message: "object has changed" };

@@ -1,5 +1,9 @@
+import { messageOf } from "../../model/errors.ts";
+import type { Random } from "../../runtime/random.ts";
+import { backoffMs } from "../client/backoff.ts";
 import type { ApiResponse } from "../client/response.ts";
 import { fields, items, text } from "../objects/json.ts";
+import type { WatchLimits } from "./watch-limits.ts";
 
 /** Why a list or watch was restarted. */
 export type RestartReason =
@@ -7,7 +11,7 @@ export type RestartReason =
   | "ended"
   /** No event or bookmark for too long. */
   | "idle"
-  /** The server does not have the resource version. */
+  /** The server does not have the resource version (410 Gone), so a new list is needed. */
   | "expired"
   | "throttled"
   | "unauthorized"
@@ -55,6 +59,27 @@ export function endOfErrorEvent(object: unknown): End {
     problem: `ERROR event ${JSON.stringify(code ?? null)}: ${text(message)}`,
     ...(typeof seconds === "number" && seconds > 0 && { retryAfterMs: Math.min(seconds, 300) * 1_000 }),
   };
+}
+
+/** Converts an error that a list or watch has thrown. */
+export function endOfError(cause: unknown): End {
+  return { reason: "unavailable", relist: false, problem: messageOf(cause) };
+}
+
+/** Whether a watch ended because nothing arrived: neither events, nor replies to TCP keepalive probes. */
+export function isSilence(end: End | undefined): boolean {
+  return end?.reason === "idle" || (end?.problem?.includes("ETIMEDOUT") ?? false);
+}
+
+/**
+ * Returns the delay before the next list or watch after a failure. An expired watch (410 Gone) is normal, so the new list starts
+ * at once, unless the previous attempt has failed, too.
+ * @param failures consecutive failures, including this one
+ */
+export function retryDelayMs({ reason }: End, failures: number, limits: WatchLimits, random: Random): number {
+  if (reason === "expired" && failures === 1) return 0;
+  const { initialBackoffMs: initialMs, maxBackoffMs: maxMs } = limits;
+  return backoffMs(failures - 1, { initialMs, maxMs }, random);
 }
 
 function endOfStatus(status: number, body: unknown): Pick<End, "reason" | "relist"> {

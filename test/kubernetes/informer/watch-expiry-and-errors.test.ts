@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { endOfErrorEvent, endOfResponse } from "../../../src/kubernetes/informer/watch-errors.ts";
+import { endOfErrorEvent, endOfResponse } from "../../../src/kubernetes/informer/watch-expiry-and-errors.ts";
 
 const tooLarge = { details: { causes: [{ reason: "ResourceVersionTooLarge" }] } };
 
