@@ -10,7 +10,7 @@ import { type ConnectionPools, openConnectionPools, type Purpose } from "./conne
 import { type Credential, Credentials } from "./credentials.ts";
 import { sendRequest } from "./http-request.ts";
 import { IdleTimeout } from "./idle-timeout.ts";
-import { type Account, findAccount } from "./kubeconfig.ts";
+import { type Account, type FindAccountOptions, findAccount } from "./kubeconfig.ts";
 import { LineSplitter } from "./line-splitter.ts";
 import { ListParser } from "./list-parser.ts";
 import { type ApiResponse, type BodyParser, ResponseReader } from "./response.ts";
@@ -62,16 +62,9 @@ export interface KubeClient extends AsyncDisposable {
   watch(request: StreamRequest, onEvent: (event: unknown) => void, onOpen?: () => void): Promise<ApiResponse>;
 }
 
-interface ConnectOptions {
+interface ConnectOptions extends Partial<FindAccountOptions> {
   /** If an account is given, no kubeconfig is read. */
   readonly account?: Account;
-  /** Path of a kubeconfig. Default: the service account of a pod, or the kubeconfig that kubectl would use. */
-  readonly kubeconfig?: string;
-  /** Default: `current-context` of the kubeconfig. */
-  readonly context?: string;
-  readonly environment?: Readonly<Record<string, string | undefined>>;
-  /** Default: the directory where Kubernetes mounts the token and the CA of a pod. */
-  readonly serviceAccountDirectory?: string;
   readonly clock: Clock;
   readonly log: Logger;
   readonly limits?: Partial<ClientLimits>;

@@ -1,6 +1,7 @@
 import type { buildConnector as BuildConnector, Dispatcher } from "undici";
 import buildConnector from "undici/lib/core/connect.js";
 import Pool from "undici/lib/dispatcher/pool.js";
+import type { ClientLimits } from "./client-limits.ts";
 import type { TlsMaterial } from "./credentials.ts";
 import { connectThroughSocks } from "./socks.ts";
 
@@ -14,20 +15,13 @@ type Connector = BuildConnector.connector;
  */
 export type Purpose = "read" | "write";
 
-interface PoolLimits {
-  readonly connections: number;
-  readonly requestTimeoutMs: number;
-  readonly tcpKeepAliveMs: number;
-  readonly pingMs: number;
-}
-
 /** Idle connections are closed after this time, before the API server closes them after 90 s. */
 const IDLE_CONNECTION_MS = 60_000;
 
 export async function openConnectionPools(
   server: URL,
   proxy: URL | undefined,
-  limits: PoolLimits,
+  limits: ClientLimits,
 ): Promise<ConnectionPools> {
   if (proxy === undefined)
     return new ConnectionPools((purpose, tls) => new Pool(server.origin, poolOptions(purpose, tls, limits)));
@@ -48,7 +42,7 @@ export async function openConnectionPools(
   });
 }
 
-function throughSocks(proxy: URL, secure: Connector, limits: PoolLimits): Connector {
+function throughSocks(proxy: URL, secure: Connector, limits: ClientLimits): Connector {
   const { requestTimeoutMs: timeoutMs, tcpKeepAliveMs } = limits;
   return (target, callback) => {
     const port = Number(target.port) || (target.protocol === "https:" ? 443 : 80);
@@ -62,7 +56,7 @@ function throughSocks(proxy: URL, secure: Connector, limits: PoolLimits): Connec
   };
 }
 
-function poolOptions(purpose: Purpose, tls: TlsMaterial, limits: PoolLimits) {
+function poolOptions(purpose: Purpose, tls: TlsMaterial, limits: ClientLimits) {
   const isHttp2 = purpose === "write";
   return {
     connections: limits.connections,

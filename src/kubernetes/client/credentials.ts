@@ -7,7 +7,7 @@ import type { Clock } from "../../runtime/clock.ts";
 import { fields } from "../objects/json.ts";
 import { ExecCredentials } from "./exec-plugin.ts";
 import type { Account } from "./kubeconfig.ts";
-import type { AuthProvider, Impersonation, User } from "./kubeconfig-entries.ts";
+import type { AuthProvider, Impersonation } from "./kubeconfig-entries.ts";
 
 /**
  * TLS options of a connection. The same object is reused while the content is unchanged, because `ConnectionPools` replaces its
@@ -108,9 +108,9 @@ interface Identity extends Partial<PluginMaterial> {
 
 type Authenticate = () => Promise<Identity>;
 
-function authenticator({ user, cluster }: Account, clock: Clock): Authenticate {
-  const impersonation = impersonationHeaders(user.impersonate);
-  const identify = identification(user, (plugin) => new ExecCredentials(plugin, cluster, clock), clock);
+function authenticator(account: Account, clock: Clock): Authenticate {
+  const impersonation = impersonationHeaders(account.user.impersonate);
+  const identify = identification(account, clock);
   return async () => {
     const identity = await identify();
     return { ...identity, headers: { ...impersonation, ...identity.headers } };
@@ -118,11 +118,7 @@ function authenticator({ user, cluster }: Account, clock: Clock): Authenticate {
 }
 
 /** Selects the method of authentication with the precedence of client-go: a token or password before plugins. */
-function identification(
-  user: User,
-  open: (plugin: NonNullable<User["exec"]>) => ExecCredentials,
-  clock: Clock,
-): Authenticate {
+function identification({ user, cluster }: Account, clock: Clock): Authenticate {
   const { token, tokenFile, username, password = "", exec, authProvider } = user;
   if (tokenFile !== undefined) {
     const file = new TokenFile(tokenFile, token, clock);
@@ -134,7 +130,7 @@ function identification(
     return async () => ({ headers: { authorization } });
   }
   if (exec !== undefined) {
-    const plugin = open(exec);
+    const plugin = new ExecCredentials(exec, cluster, clock);
     return async () => {
       const { token: issued, cert, key } = await plugin.get();
       return { headers: issued === undefined ? {} : bearer(issued), cert, key };

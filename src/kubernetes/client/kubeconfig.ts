@@ -17,8 +17,10 @@ export interface Account {
   readonly source: string;
 }
 
-interface FindAccountOptions {
+export interface FindAccountOptions {
+  /** Path of a kubeconfig. Default: the service account of a pod, or the kubeconfig that kubectl would use. */
   readonly kubeconfig?: string;
+  /** Default: `current-context` of the kubeconfig. */
   readonly context?: string;
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Default: the directory where Kubernetes mounts the token and the CA of a pod. */
@@ -53,9 +55,9 @@ function inCluster({ environment, serviceAccountDirectory }: FindAccountOptions)
 }
 
 /** The namespace of this pod; undefined outside of a pod. */
-export function findNamespace(serviceAccountDirectory = SERVICE_ACCOUNT_DIRECTORY): string | undefined {
+export function findNamespace(): string | undefined {
   try {
-    return readFileSync(join(serviceAccountDirectory, "namespace"), "utf8").trim() || undefined;
+    return readFileSync(join(SERVICE_ACCOUNT_DIRECTORY, "namespace"), "utf8").trim() || undefined;
   } catch {
     return undefined;
   }

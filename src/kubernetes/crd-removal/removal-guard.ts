@@ -39,7 +39,7 @@ export interface Retained {
 }
 
 /** Interval of checks while there is no CRD. An event about the CRD causes an earlier check. */
-const CHECK_MS = 10_000;
+export const CHECK_MS = 10_000;
 
 /**
  * Keeps objects in effect that were deleted with their CRD. They stay in effect until {@link CRD_REMOVAL_GRACE_MS} after the CRD

@@ -4,7 +4,7 @@ import type { Informers } from "../informer/informers.ts";
 import { CLUSTERSET_MEMBERS, FAILOVER_POLICIES, type KindRef } from "../objects/resources.ts";
 import type { ClusterSetMemberObject, FailoverPolicyObject } from "../objects/types.ts";
 import type { GroupedLog } from "../reconcile/grouped-log.ts";
-import { RemovalGuard, type RemovalResult, type Retained, removalCause } from "./removal-guard.ts";
+import { CHECK_MS, RemovalGuard, type RemovalResult, type Retained, removalCause } from "./removal-guard.ts";
 import { RetainedObjects } from "./retained-objects.ts";
 
 /** Retained objects of one kind, for `/status`. */
@@ -22,9 +22,6 @@ interface RetainedKindsOptions {
   readonly clock: Clock;
   readonly groupedLog: GroupedLog;
 }
-
-/** Interval at which the CRD of ClusterSetMember is checked while it does not exist. */
-const CHECK_MS = 10_000;
 
 /** The objects of Causeway's own kinds, which stay in effect when their CRD is deleted. */
 export class RetainedKinds implements Disposable {
