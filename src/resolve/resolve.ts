@@ -60,7 +60,7 @@ export interface ResolveInput {
   readonly nowMs: number;
   /** How long a cluster must be unreachable before its endpoints are removed. */
   readonly expireAfterMs: number;
-  /** How long this cluster was isolated in the time since `sinceMs`. */
+  /** How long this cluster was isolated since `sinceMs`: see {@link IsolationLog}. */
   readonly isolatedMsSince: (sinceMs: number) => number;
   readonly failover?: FailoverInput;
 }
@@ -163,8 +163,8 @@ function selectFrom(
     isolatedMsSince: input.isolatedMsSince,
     recoveryDelay: policy.rules.recoveryDelay,
     flapsOf(cluster: ClusterId) {
-      // If the own endpoints are always preferred, the derived Service has a selector. Kubernetes then writes the EndpointSlices
-      // of these endpoints, so a delay would have no effect.
+      // If the policy always prefers this cluster, the derived Service has a selector, and Kubernetes writes the
+      // EndpointSlices of the local endpoints. A recovery delay would have no effect on those slices.
       if (isOwnPreferred && cluster === self.cluster) return [];
       const flaps = failover?.flapsOf(cluster);
       return [flaps?.cluster, flaps?.service].filter((each) => each !== undefined);
@@ -235,7 +235,7 @@ function importCluster(
   };
 }
 
-/** Leaves out endpoints that the API server would refuse, because it would refuse their whole EndpointSlice. */
+/** Omits endpoints that the API server would refuse: one invalid endpoint makes the write of the whole EndpointSlice fail. */
 function importEndpoints(
   state: ServiceExportState,
   merged: readonly Port[],

@@ -46,7 +46,7 @@ export type Consequence =
   | { readonly kind: "reduced"; readonly clusters: string; readonly before: number; readonly after: number };
 
 /**
- * Resolves a service as if no lost endpoint were ready.
+ * Resolves a service again, with all endpoints in `losses` set to not ready, and compares the results.
  * @param input the input from which `before` was resolved
  */
 export function consequenceOf(

@@ -67,7 +67,7 @@ const PROPERTIES: readonly Property[] = [
   },
 ];
 
-/** The families of the exports are compared only if {@link mergeFamilies} reports a conflict. */
+/** The IP families of the exports are compared only if {@link mergeFamilies} reports a conflict. */
 const FAMILIES: Property = {
   reason: "IPFamilyConflict",
   field: "ipFamilies",

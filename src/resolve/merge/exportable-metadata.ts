@@ -2,7 +2,7 @@ import { SERVICE_ACCOUNT_ANNOTATION } from "../../model/labels.ts";
 
 /** Domains of Kubernetes and its projects, and of Causeway. */
 const PLATFORM = "kubernetes.io k8s.io causeway.dev";
-/** Domains of deployment tools. These find their objects by metadata, and delete objects that are not in their source. */
+/** Domains of deployment tools. Such a tool finds its objects by metadata, and deletes those that are not in its manifests. */
 const DELIVERY = `
   argoproj.io argoproj-labs.io carvel.dev cattle.io crossplane.io fluxcd.io gke.io harness.io helm.sh k14s.io karmada.io
   kluctl.io knative.dev kpt.dev oam.dev open-cluster-management.io openshift.io operatorframework.io pulumi.com rancher.io
@@ -26,7 +26,7 @@ const CONTROLLER_DOMAINS: ReadonlySet<string> = new Set(
   [PLATFORM, DELIVERY, UPKEEP, NETWORK].flatMap((domains) => domains.trim().split(/\s+/)),
 );
 
-/** Keys of this domain are only for information (kubernetes.io, "Recommended Labels"), except for the tracking keys. */
+/** Keys of this domain are informational (kubernetes.io, "Recommended Labels"). They are copied, except for `TRACKING_KEYS`. */
 const RECOMMENDED_DOMAIN = "app.kubernetes.io";
 /** Argo CD and Helm find their objects by these keys. */
 const TRACKING_KEYS: ReadonlySet<string> = new Set([

@@ -13,10 +13,11 @@ interface MergedFamilies {
 }
 
 /**
- * Selects the families and addresses of an import.
- * - A new import has the families that all exporters have, so that each address reaches all endpoints.
- * - An existing import keeps its families while the oldest export has them: a new exporter must not remove an address that is in use.
- * - If no ClusterIP has one of these families, the import has the families of the oldest export that matches a ClusterIP.
+ * Selects the IP families and the ClusterSet IPs of an import.
+ * - A new import has the families that all exporters have, so that each ClusterSet IP reaches all endpoints.
+ * - An existing import keeps a family while the oldest export has it: a new exporter must not remove an IP that is in use.
+ * - If the derived Service has no ClusterIP in these families, the oldest export that shares a family with the derived Service
+ *   decides.
  * @param exporters in order of precedence
  * @param clusterIps the ClusterIPs of the derived Service
  * @param inUse families of the existing import
@@ -56,7 +57,7 @@ export function findFamilyLoss(before: ImportedService, after: ImportedService):
   return by && { family, by, message: familyGapsText(after) };
 }
 
-/** Describes the IP families that an import lacks, and a cluster that it cannot reach for this reason. Usually empty. */
+/** Lists the IP families that an import lacks. Also names one cluster that is not reached for this reason. Usually empty. */
 export function familyGapsText({ type, ipFamilies, clusters }: ImportedService): string {
   if (type === "Headless") return "";
   const offered = new Set(clusters.flatMap(({ record }) => record.ipFamilies));

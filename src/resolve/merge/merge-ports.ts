@@ -14,7 +14,8 @@ interface MergedPorts {
 }
 
 /**
- * Merges the ports of all exports. The oldest export wins if a name, or protocol and number, is used twice (KEP-1645, Service Port).
+ * Merges the ports of all exports. If two ports have the same name, or the same protocol and number, the port of the older
+ * export wins (KEP-1645, Service Port).
  * @param exporters in order of precedence
  */
 export function mergePorts(exporters: readonly Exporter[]): MergedPorts {
@@ -63,9 +64,9 @@ function numberKey(protocol: Protocol, port: number): string {
 type PortMapper = (ports: readonly EndpointPort[]) => readonly EndpointPort[];
 
 /**
- * Returns a function that gives each endpoint port the name that its Service port has after the merge, because kube-proxy
- * matches both by name. Ports that the imported service does not have are removed. Equal lists are returned as the same array,
- * so that they can be compared by reference.
+ * Returns a function that renames endpoint ports to the port names of the merged service, because kube-proxy matches endpoint
+ * ports and Service ports by name. The function removes ports that the merged service lacks. For equal results it returns the
+ * same array, so that callers can compare by reference.
  */
 export function portMapper(record: ServiceRecord, merged: readonly Port[]): PortMapper {
   const nameOfNumber = new Map(merged.map((port) => [numberKey(port.protocol, port.port), port.name]));

@@ -1,7 +1,7 @@
 import { byText } from "../../model/names.ts";
 import type { ServiceExportState } from "../../model/record.ts";
 
-/** An export with the age that decides its precedence in this cluster. */
+/** An export, with the creation time that this cluster uses to resolve conflicts. */
 export interface Exporter {
   readonly state: ServiceExportState;
   /** Wall clock, ms. */
@@ -14,8 +14,8 @@ export function byPrecedence(a: Exporter, b: Exporter): number {
 }
 
 /**
- * Limits the age of an export: it does not count as older than its first arrival in this cluster, or than `spec.admittedAt` of
- * the ClusterSetMember. Otherwise a cluster could win every conflict by reporting a false age.
+ * Corrects the creation time of an export. The time is never earlier than `countsFromMs`, or than `spec.admittedAt` of the
+ * ClusterSetMember. Otherwise a cluster could win every conflict by reporting a false time.
  */
 export function toExporter(state: ServiceExportState, admittedAtMs = Number.NEGATIVE_INFINITY): Exporter {
   const { countsFromMs = Number.NEGATIVE_INFINITY, record } = state;

@@ -22,7 +22,7 @@ export function isServed(imported: ImportedService): boolean {
   return availabilityOf(imported) !== "nothing";
 }
 
-/** Whether no policy changes the traffic, all clusters serve, and all endpoints are ready. A quick check for most services. */
+/** Quick check that is true for most services: no policy applies, all clusters are `serving`, and all endpoints are ready. */
 export function isUndisturbed(imported: ImportedService): boolean {
   const { failover, trafficDistribution, ports, clusters } = imported;
   if (failover !== undefined || trafficDistribution !== undefined || isNodeLocal(imported)) return false;

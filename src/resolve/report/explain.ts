@@ -164,7 +164,7 @@ function tierText({ own, policyTier }: ImportedCluster, imported: ImportedServic
 }
 
 /**
- * Explains how an endpoint is used. If its ports are used differently, the best use is explained.
+ * Explains how an endpoint is used. If the endpoint is chosen for some ports and demoted for others, it counts as chosen.
  * @param planned one item for each planned EndpointSlice that contains the endpoint
  */
 function explainEndpoint(

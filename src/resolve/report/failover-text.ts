@@ -95,7 +95,7 @@ function explainIneligibleInUse({ clusters }: ImportedService, tier: TierState):
   );
 }
 
-/** Lists nearer clusters that export the service without endpoints. The tiers of the route do not contain these clusters. */
+/** Lists the clusters that are preferred to the active tier, but have no endpoints. `route.tiers` omits such clusters. */
 function listEmptyClusters(
   { clusters, failover }: ImportedService,
   { active, tiers }: TrafficRoute,

@@ -23,7 +23,7 @@ export function hasOtherOrder(before: ImportedService, after: ImportedService): 
   );
 }
 
-/** Whether a drain or weight only seems to be new, because this daemon has restarted and receives it again. */
+/** Whether a drain or weight appears changed only because this daemon restarted, and has now received it again. */
 export function isKnownAfterRestart(before: ImportedService, after: ImportedService): boolean {
   return pairClusters(before, after).some(
     (pair) => pair.was.version === undefined && !pair.was.own && findClusterChange(pair).length > 0,

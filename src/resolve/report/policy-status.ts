@@ -132,7 +132,7 @@ function conflictingCondition(
   return condition("Conflicting", "True", "OlderPolicy", message);
 }
 
-/** Creates the condition `InEffect`. Its reason is that of the first warning, because `kubectl get fop` shows this reason. */
+/** Creates the condition `InEffect`. The reason of the first warning becomes its reason, which `kubectl get fop` shows. */
 function inEffectCondition(
   policy: FailoverPolicy,
   effective: readonly ImportedService[],

@@ -56,7 +56,7 @@ export function warningsForTiers(
   ];
 }
 
-/** Warnings that follow from the rules alone, whichever clusters and services exist. */
+/** Warnings that depend only on the rules, and not on the clusters and services that exist. */
 export function warningsForRules(rules: FailoverRules, self: Locality): readonly PolicyWarning[] {
   const own = { ...self, labels: {} };
   const others = clustersIn(rules).filter((cluster) => cluster !== own.cluster);

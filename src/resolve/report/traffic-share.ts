@@ -9,13 +9,13 @@ import { type PlannedEndpoint, planSlices, type SlicePlan } from "../slices/plan
 /** Title of {@link ActiveTier} while only terminating endpoints serve. */
 export const TERMINATING = "terminating endpoints";
 
-/** Plans slices without topology hints, because the effect of hints depends on the node of the client. */
+/** A {@link SliceContext} that produces no topology hints. The effect of hints depends on the node of the client. */
 const NO_HINTS = { region: "", nodeZones: [], existing: new Set<string>() };
 
 /** Part of new connections that each cluster receives, 0 to 1. Clusters without traffic are absent. */
 export type Reach = ReadonlyMap<ClusterId, number>;
 
-/** Calculates the average over all ports and IP families with endpoints, because the real traffic of each port is not known. */
+/** Calculates each cluster's share as the average over all ports and IP families, because the real traffic is not known. */
 export function reachOf(imported: ImportedService): Reach {
   const targets = listTargets(imported).filter((clusters) => clusters.length > 0);
   const reach = new Map<ClusterId, number>();
@@ -26,13 +26,13 @@ export function reachOf(imported: ImportedService): Reach {
   return reach;
 }
 
-/** Counts the endpoints that share new connections. If ports or families have different numbers, returns the lowest above 0. */
+/** Counts the endpoints that receive new connections. If the count differs by port or IP family, returns the lowest above 0. */
 export function countReached(imported: ImportedService): number {
   const counts = listTargets(imported).flatMap((clusters) => clusters.length || []);
   return counts.length === 0 ? 0 : Math.min(...counts);
 }
 
-/** The result has one list for each port and family, with the cluster of every endpoint that clients reach. */
+/** Returns a list for each port and IP family. A list contains a cluster id once for each endpoint that receives traffic. */
 function listTargets(imported: ImportedService): readonly (readonly ClusterId[])[] {
   const { type, clusters, ipFamilies, ports } = imported;
   if (type === "Headless")
@@ -50,7 +50,7 @@ function planReachable(imported: ImportedService): readonly SlicePlan[] {
   return planSlices({ ...imported, clusters }, NO_HINTS);
 }
 
-/** Finds the endpoints that kube-proxy uses for a port. The result has the cluster of each endpoint. */
+/** Finds the endpoints that kube-proxy uses for a port, and returns the cluster id of each. */
 function findTargets(plans: readonly SlicePlan[], family: IpFamily, name: string): readonly ClusterId[] {
   const withPort = plans.filter(
     ({ addressType, ports }) => addressType === family && ports.some((port) => port.name === name),
@@ -121,7 +121,7 @@ function withClusters(
   return { ...tier, clusters, reachedRatio: clusters.reduce((sum, each) => sum + each.reachedRatio, 0) };
 }
 
-/** Joins all tiers of a headless service into one tier, because its name resolves by default to endpoints of all tiers. */
+/** Joins all tiers of a headless service into one, because by default DNS returns the endpoints of all tiers. */
 function joinTiers(route: TrafficRoute, exporters: readonly ImportedCluster[]): TrafficRoute {
   const countListed = (cluster: ClusterId) =>
     exporters

@@ -105,13 +105,13 @@ function averageTier({ clusters, failover }: ImportedService, used: ReadonlySet<
   return found.length === 0 ? Number.POSITIVE_INFINITY : sum / found.length;
 }
 
-/** Describes that several tiers share the traffic. Callers report this only if it lasts, because every rollout causes it briefly. */
+/** Describes a spill: several tiers share the traffic. Every rollout causes a short spill, so callers report only long ones. */
 export function describeSharing(before: ImportedService, after: ImportedService): Shift {
   const cause = causeOf(after) || "nearer clusters have too few ready endpoints";
   return { direction: "away", from: routeText(before), to: routeText(after), cause };
 }
 
-/** Detects that several tiers no longer share the traffic. Callers report this only if they reported the sharing. */
+/** Detects the end of a spill (see {@link describeSharing}). Callers report the end only if they reported the spill. */
 export function findRecovery(before: ImportedService, after: ImportedService): Shift | undefined {
   if (!isShared(before) || isShared(after)) return undefined;
   const [from, to] = [routeText(before), routeText(after)];
@@ -127,7 +127,7 @@ export function isSharedAt({ active, tiers }: TrafficRoute): boolean {
   return active.kind === "tier" && tiers.filter(({ reachedRatio }) => reachedRatio > 0).length > 1;
 }
 
-/** Compares port by port, and reports the first one whose traffic moved. */
+/** Finds the first port whose traffic moved. */
 function findShiftByPort(before: Moment, after: Moment): Shift | undefined {
   const isReordered = hasOtherOrder(before.imported, after.imported);
   for (const port of commonPorts(before.imported, after.imported)) {
@@ -181,7 +181,7 @@ function explainOtherTier(
   return { direction, cause };
 }
 
-/** Finds clusters of the active tier that lost their traffic or have it again. An export that begins or ends does not count. */
+/** Finds clusters of the active tier that stopped or resumed receiving traffic. Ignores exports that were added or deleted. */
 function findChangeInTier(
   before: Moment,
   after: Moment,
@@ -216,7 +216,7 @@ function receiversOf(routes: readonly TrafficRoute[], port: string | undefined):
   );
 }
 
-/** Whether the same clusters have the traffic, although the tier has changed or their endpoints are terminating. */
+/** Whether the same clusters receive the traffic in both routes. False for a last resort other than terminating endpoints. */
 function isSameUse(a: TrafficRoute | undefined, b: TrafficRoute): boolean {
   return a !== undefined && isTrusted(a) && isTrusted(b) && isSameSet(usedBy(a), usedBy(b));
 }
@@ -248,7 +248,7 @@ function listEndedExports(before: ImportedService, after: ImportedService, rank:
   );
 }
 
-/** Lists the ports that exist before and after. For a headless service, the only item is undefined: it has no ports. */
+/** Lists the ports that both versions have. Returns `[undefined]` for a headless service, whose routes have no ports. */
 function commonPorts(before: ImportedService, after: ImportedService): readonly (string | undefined)[] {
   if (after.type === "Headless" || before.type === "Headless") return [undefined];
   const known = new Set(before.ports.map(({ name }) => name));
@@ -256,9 +256,8 @@ function commonPorts(before: ImportedService, after: ImportedService): readonly 
 }
 
 /**
- * Selects one route for a port, although each IP family has its own route: the one with the nearest active tier, and among equal
- * tiers the route with the most clusters. A failure of pods changes the EndpointSlices of both families one after the other,
- * but must be reported only once.
+ * Selects one route for a port, which has a route for each IP family. The route with the nearest active tier wins, then the
+ * route with the most clusters. A pod failure changes the routes one after the other, and must be reported only once.
  */
 function nearestRoute(routes: readonly TrafficRoute[], port: string | undefined): TrafficRoute | undefined {
   const [nearest] = routes

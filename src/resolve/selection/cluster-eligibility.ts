@@ -5,7 +5,7 @@ import type { ClusterId } from "../../model/names.ts";
 import { type ClusterFacts, effectivePeerState } from "./cluster-facts.ts";
 import { type Flaps, recoveryEndMs } from "./flap-damping.ts";
 
-/** The eligibility that probes of a cluster's endpoints show. */
+/** Whether the endpoints of a cluster respond to probes. */
 export type ProbeResult = Extract<Eligibility["kind"], "responsive" | "unresponsive">;
 
 /** All times are wall clock, ms. */
@@ -13,17 +13,17 @@ interface EligibilityRules {
   readonly self: ClusterId;
   readonly nowMs: number;
   readonly expireAfterMs: number;
-  /** How long this cluster was isolated in the time since `sinceMs`. */
+  /** How long this cluster was isolated since `sinceMs`: see {@link IsolationLog}. */
   readonly isolatedMsSince: (sinceMs: number) => number;
   readonly recoveryDelay: RecoveryDelay;
   readonly flapsOf: (cluster: ClusterId) => readonly Flaps[];
   /** Result of probing the cluster's endpoints; undefined if they are not probed. */
   readonly probeResultOf: (cluster: ClusterId) => ProbeResult | undefined;
-  /** When all other clusters became unreachable. Present only if traffic must then stay unchanged (`onIsolation: Freeze`). */
+  /** When the last of the other clusters became unreachable. Present only with `onIsolation: Freeze`. */
   readonly frozenSinceMs?: number;
 }
 
-/** Maximum time between the first and the last cluster that become unreachable in the same outage. */
+/** Clusters that became unreachable at most this long before `frozenSinceMs` belong to the same outage, and are frozen too. */
 const SAME_OUTAGE_MS = 60_000;
 
 export function eligibilityOf(facts: ClusterFacts, rules: EligibilityRules): Eligibility {
@@ -45,8 +45,8 @@ function checkReachability(facts: ClusterFacts, rules: EligibilityRules): Eligib
 }
 
 /**
- * Whether a cluster was unreachable for so long that its endpoints are removed. A peer state from before a restart does not
- * count, because this cluster may have been isolated at that time.
+ * Whether a cluster has been unreachable for `expireAfterMs`, so that its endpoints are removed. Ignores `restoredVerdict`,
+ * because this cluster may have been isolated before the restart.
  */
 function isExpired({ verdict, sinceMs }: ClusterFacts, rules: EligibilityRules): boolean {
   const unreachableMs = rules.nowMs - sinceMs - rules.isolatedMsSince(sinceMs);

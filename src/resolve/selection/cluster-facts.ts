@@ -24,7 +24,7 @@ export interface ClusterFacts {
   readonly labels?: Labels;
 }
 
-/** Until a restarted daemon has its own evidence, the peer state from before the restart applies. */
+/** Returns the peer state from before the restart while the current one is still `unknown`. */
 export function effectivePeerState({
   verdict,
   restoredVerdict,

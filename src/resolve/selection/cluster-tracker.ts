@@ -11,7 +11,7 @@ import { rttBandOf, ShortestRtt } from "./rtt-bands.ts";
 
 const NO_LOCATION = { region: "", zone: "", network: "" };
 
-/** State of a cluster from before a restart. It applies until the cluster itself reports. */
+/** State of a cluster from before this daemon restarted. It applies until the daemon receives current data. */
 export type RestoredFacts = Pick<
   RestoredMember,
   "cluster" | "verdict" | "sinceMs" | "region" | "zone" | "network" | "rttMs"
@@ -24,7 +24,7 @@ interface ClusterTrackerOptions {
   readonly expireAfterMs: number;
 }
 
-/** Tracks what the resolution of services needs to know about clusters. All times are wall clock, ms. */
+/** Tracks the {@link ClusterFacts} and the recent failures of all clusters. All times are wall clock, ms. */
 export class ClusterTracker {
   readonly #options: ClusterTrackerOptions;
   readonly #restored: ReadonlyMap<ClusterId, RestoredFacts>;
@@ -183,7 +183,10 @@ export function trafficRestrictionOf(
   return reported && { ...reported, by: "itself" };
 }
 
-/** A cluster can lower its own weight. Only the local ClusterSetMember can raise it, as that takes traffic from other clusters. */
+/**
+ * Returns the weight of a cluster. A cluster can lower its own weight. Only the ClusterSetMember in this cluster can raise the
+ * weight above the default, because a higher weight takes traffic from other clusters.
+ */
 export function weightOf({ record }: Pick<MemberView, "record">, policy: MemberPolicy): number | undefined {
   if (policy.weight !== undefined || record?.weight === undefined) return policy.weight;
   return Math.min(record.weight, DEFAULT_WEIGHT);

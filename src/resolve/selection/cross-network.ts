@@ -17,8 +17,8 @@ export function isOtherNetwork(self: Location, { network }: Location): boolean {
 }
 
 /**
- * Replaces the pods of a cluster in another network by the external addresses of its Service. These are ready while at least one
- * pod is ready. A state that was restored from EndpointSlices already has the external addresses.
+ * For a cluster in another network, replaces the pod endpoints by the external addresses of the Service. These addresses are
+ * ready while at least one pod is ready. A state that was restored from EndpointSlices is already converted.
  */
 export function withReachableEndpoints(
   state: ServiceExportState,

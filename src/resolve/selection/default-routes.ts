@@ -40,8 +40,8 @@ export function nearestTier(imported: ImportedService): number {
 }
 
 /**
- * Assigns a cluster to a tier, as topology hints of `trafficDistribution` do: traffic stays in this cluster while it has ready
- * endpoints. Otherwise the zone of the client decides which other cluster is used.
+ * Returns the tier that models the topology hints of `trafficDistribution`. Traffic stays in this cluster while this cluster
+ * has ready endpoints. Otherwise the zone of the client decides which other cluster is used.
  */
 function defaultTier(
   { own, nearness }: ImportedCluster,

@@ -33,14 +33,14 @@ export interface RoleContext {
 /** What the ready endpoints of one cluster are used for. */
 export interface PoolRoles {
   readonly chosen: "all" | "none" | ReadonlySet<ImportedEndpoint>;
-  /** Role of the ready endpoints that are not chosen; undefined: none. */
+  /** Role of the ready endpoints that are not chosen. Undefined if no endpoint is demoted. */
   readonly others: EndpointRole | undefined;
   /** Role of the endpoints in {@link EndpointPool.leftOut}. */
   readonly leftOut: EndpointRole;
 }
 
 export interface RoleAssignment {
-  /** One role for each candidate, in the same order. */
+  /** One item for each candidate, in the same order. */
   readonly roles: readonly PoolRoles[];
   readonly tiers: readonly TierState[];
   readonly active: ActiveTier;
@@ -69,9 +69,9 @@ interface Group {
 }
 
 /**
- * Decides which ready endpoints of a port group receive traffic, which are the reserve, and which are a last resort. An endpoint
- * that its cluster reports as not ready is never chosen. Cluster states and policies only change the order of preference: while a
- * cluster with a tier has a ready endpoint, at least one endpoint is chosen.
+ * Decides which ready endpoints of a port group are chosen to receive traffic, and which {@link EndpointRole} the others get.
+ * An endpoint that is not ready is never chosen. At least one endpoint is chosen if any cluster in a tier has a ready
+ * endpoint: the eligibility of clusters only changes the order of preference.
  * @param pools in the order of the candidates
  */
 export function assignRoles(
@@ -173,8 +173,9 @@ class RoleAssigner {
   }
 
   /**
-   * Chooses endpoints in proportion to the load of their tiers, because kube-proxy sends each endpoint the same traffic. In the
-   * first tier with load, all endpoints are chosen, or fewer if the weights of its clusters differ.
+   * kube-proxy sends each endpoint the same traffic, so the number of chosen endpoints sets the share of a tier. The first
+   * tier with load has all its endpoints chosen, or fewer if the weights of its clusters differ. Each later tier has a number
+   * in proportion to its load.
    */
   #chooseByLoad(tiers: readonly Group[], loads: readonly TierLoad[], firstAt: number): void {
     const first = this.#usedMembers(tiers[firstAt]!, loads[firstAt]!);
@@ -189,8 +190,9 @@ class RoleAssigner {
   }
 
   /**
-   * A tier in panic also uses clusters that are unreachable, unresponsive or failed recently. Exception: if no other cluster is
-   * reachable, and the policy has `onIsolation: PreferLocal`, unreachable clusters are not used.
+   * Returns the clusters of a tier that may receive traffic. In panic (see {@link TierLoad.panic}), these include clusters
+   * that are unreachable, unresponsive or failed recently. With `onIsolation: PreferLocal`, unreachable clusters stay excluded
+   * while no other cluster is reachable.
    */
   #usedMembers({ members }: Group, { panic }: TierLoad): readonly number[] {
     const { isAlone, rules } = this.#context;
@@ -241,15 +243,15 @@ class RoleAssigner {
       const isUntouched = this.#chosen.size === 0 && candidate.policyTier !== undefined;
       const hasOthers = chosen !== "all" && this.#pools[at] !== undefined && !isUntouched;
       const others = hasOthers ? demotionOf(candidate, reserve.includes(at), this.#context.rules) : undefined;
-      // If there is a reserve, unresponsive endpoints are not offered as a last resort. Endpoints of both kinds would be written
-      // as terminating (see endpoint-conditions.ts), and kube-proxy uses all terminating endpoints alike.
+      // Unresponsive endpoints are a last resort only if there is no reserve. Both roles are written as terminating (see
+      // endpoint-conditions.ts), so kube-proxy could not prefer the reserve.
       const isOffered = chosen !== "none" && reserve.length === 0;
       const leftOut = others === "removed" ? others : isOffered ? "lastResort" : "idle";
       return { chosen, others, leftOut };
     });
   }
 
-  /** Finds the clusters that take over if no chosen endpoint is ready: the best group with other ready endpoints. */
+  /** Finds the clusters that take over if all chosen endpoints fail: the first group with ready endpoints that are not chosen. */
   #findReserve(groups: readonly Group[]): readonly number[] {
     for (const { kind, members } of groups) {
       if (kind === "maintenance") continue;

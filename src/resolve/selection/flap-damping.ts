@@ -2,7 +2,9 @@ import type { RecoveryDelay } from "../../model/failover.ts";
 
 /** Recent failures of a cluster, or of one service in a cluster. */
 export interface Flaps {
-  /** Number of recent failures. Each minute without a failure reduces it by one. */
+  /**
+   * Number of recent failures. At a new failure, one old failure is dropped for each full minute since the previous one ended.
+   */
   readonly count: number;
   /** End of the last failure, ms. */
   readonly lastFailureMs: number;

@@ -11,8 +11,8 @@ interface Interval {
 const MAX_INTERVALS = 64;
 
 /**
- * Records when this cluster was isolated. That time does not count towards the expiry of peers' endpoints: the peers may be
- * healthy.
+ * Records when this cluster was isolated: when it could reach at most half of the members. That time does not count towards
+ * the expiry of other clusters' endpoints, because those clusters may be healthy.
  */
 export class IsolationLog {
   readonly #intervals: Interval[] = [];

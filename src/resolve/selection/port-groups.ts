@@ -12,8 +12,8 @@ export interface EndpointPool {
 }
 
 /**
- * Ports are in one group if the same endpoints serve them. Each IP family has its own groups. Each group is routed separately,
- * because kube-proxy balances each port of a Service separately.
+ * Ports of one IP family that the same endpoints serve. Each group has its own route, because kube-proxy balances each port of
+ * a Service separately.
  */
 export interface PortGroup {
   readonly family: IpFamily;
@@ -104,8 +104,8 @@ function groupByBuckets(buckets: readonly Bucket[]): readonly BucketGroup[] {
 }
 
 /**
- * Leaves out unresponsive endpoints, but at most `maxLeftOutRatio` of the ready endpoints and never all of them: the cause may
- * be in this cluster.
+ * Leaves out unresponsive endpoints. The probes may fail because of a fault in this cluster, so at most `maxLeftOutRatio` of
+ * the ready endpoints are left out, and never all.
  * @see envoyproxy/envoy api/envoy/config/cluster/v3/outlier_detection.proto, max_ejection_percent
  */
 function createPool(buckets: readonly Bucket[], maxLeftOutRatio: number): EndpointPool {

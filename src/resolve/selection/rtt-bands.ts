@@ -3,7 +3,7 @@
  * the load of a machine matters more than the distance.
  */
 const UPPER_MS = [5, 10, 20, 50, 100, 200, 500] as const;
-/** A round trip changes its band only if it is this far beyond the limit, so that small variations move no traffic. */
+/** A cluster changes its band only if its round trip is this far outside the band, so that small variations move no traffic. */
 const MARGIN_RATIO = 0.2;
 const MARGIN_MS = 2;
 

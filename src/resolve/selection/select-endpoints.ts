@@ -88,8 +88,8 @@ function demote(imported: ImportedCluster, at: number, groups: readonly Assigned
       const endpoints = pool.ready.filter((each) => !chosen.has(each));
       parts.push({ endpoints, demotions: forPorts(others) });
     } else if (others !== undefined && chosen === "none") {
-      // If no endpoint is ready, only these two demotions have an effect, because they also apply to terminating endpoints that
-      // still serve.
+      // Demotions apply to ready endpoints. `lastResort` and `removed` also apply to terminating endpoints that still serve,
+      // so these two are needed even if no endpoint is ready.
       const affectsTerminating = others === "lastResort" || others === "removed";
       if (pool.ready.length > 0 || affectsTerminating) demotions.push(...forPorts(others));
     }
@@ -99,7 +99,7 @@ function demote(imported: ImportedCluster, at: number, groups: readonly Assigned
   return demotions.length > 0 ? { ...imported, demotions } : imported;
 }
 
-/** Sets the demotions. Endpoints with equal demotions share one list, which is a cache key of {@link portSplitter}. */
+/** Sets the demotions of each endpoint. Equal demotions share one array, because {@link portSplitter} caches by reference. */
 function demoteParts(
   endpoints: readonly ImportedEndpoint[],
   parts: readonly DemotedPart[],
@@ -181,8 +181,8 @@ function describeFailover(
 }
 
 /**
- * Whether all ready endpoints of this cluster always receive traffic, in any state of the other clusters. The derived Service
- * can then have a selector.
+ * Whether the policy sends traffic to all ready endpoints of this cluster, regardless of the state of other clusters. If so,
+ * the derived Service can have a selector.
  */
 export function prefersOwn(
   candidates: readonly Pick<Candidate, "imported" | "policyTier" | "weight">[],

@@ -68,7 +68,7 @@ export interface DesiredService {
   readonly target?: LocalTarget;
 }
 
-/** Without ClusterIPs, a ClusterSetIP import has no `ipFamilies` either, because readers use both lists in pairs. */
+/** Builds the ServiceImport. Without `ips`, a ClusterSetIP import has no `ipFamilies` either: readers pair the two lists. */
 export function desiredImport(imported: ImportedService): DesiredImport {
   const { service, type, ips } = imported;
   const isComplete = type === "Headless" || ips.length > 0;

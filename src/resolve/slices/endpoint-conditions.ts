@@ -15,8 +15,8 @@ export interface PartWithConditions extends PortPart {
 }
 
 /**
- * The conditions that endpoints of a service have in the EndpointSlices. If several endpoints have the same address and port, all get
- * the best conditions: kube-proxy reads only the first of them (kubernetes/kubernetes pkg/proxy/endpointslicecache.go).
+ * Calculates the conditions of endpoints in the EndpointSlices. Endpoints with the same address and port all get the best of
+ * their conditions, because kube-proxy reads only the first one (kubernetes/kubernetes pkg/proxy/endpointslicecache.go).
  */
 export class EndpointConditions {
   /** Best conditions for each address that several endpoints have: by address, then by protocol and port. */
@@ -35,7 +35,7 @@ export class EndpointConditions {
     }
   }
 
-  /** Splits the ports again if another endpoint has better conditions for some of them. */
+  /** Splits `part` further if another endpoint with the same address has better conditions for some of the ports. */
   split(endpoint: Endpoint, part: PortPart): readonly PartWithConditions[] {
     const conditions = conditionsOf(endpoint, part);
     const best = this.#best.get(endpoint.address);
@@ -80,8 +80,9 @@ function rankOf({ ready, serving, terminating }: Conditions): number {
 }
 
 /**
- * If no endpoint is ready, kube-proxy uses all that are serving and terminating (KEP-1669). So endpoints of the reserve get these
- * conditions, and draining endpoints get `serving: false` while there is a reserve: otherwise they would receive traffic too.
+ * Converts the role of an endpoint to conditions. If no endpoint is ready, kube-proxy uses all endpoints that are serving and
+ * terminating (KEP-1669). So the reserve is written as serving and terminating. While a reserve exists, endpoints that really
+ * terminate get `serving: false`, so that only the reserve receives traffic.
  */
 function conditionsOf(endpoint: Endpoint, { ports, role, hasReserve }: PortPart): Conditions {
   const { ready, serving, terminating } = endpoint;

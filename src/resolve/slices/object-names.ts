@@ -6,7 +6,7 @@ import type { IpFamily } from "../../model/record.ts";
 const BASE32_HEX = "0123456789abcdefghijklmnopqrstuv";
 /** Number of characters of a hash in a name. They encode 50 bits. */
 const LENGTH = 10;
-/** A failover needs about three names of each service, first to resolve it and then to write it. */
+/** Caches hashes, because a failover needs each name twice: to resolve a service and to write it. A service has about three. */
 const recentDigests = new LRUCache<string, string>({ max: 4_096, memoMethod: digest });
 
 /**

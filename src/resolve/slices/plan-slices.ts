@@ -57,8 +57,8 @@ export interface SliceContext {
   /** Names of the slices that exist. They keep their endpoints if possible. */
   readonly existing: ReadonlySet<string>;
   /**
-   * Whether the derived Service has a selector. Kubernetes then writes slices for the endpoints of this cluster, so kube-proxy
-   * must ignore the imported slices of this cluster.
+   * Whether the derived Service has a selector. Kubernetes then writes slices for the local endpoints, so kube-proxy must
+   * ignore the daemon's slices for the same endpoints.
    */
   readonly hasSelector?: boolean;
 }
@@ -90,7 +90,7 @@ export function planSlices(packed: ImportedService, context: SliceContext): read
   });
 }
 
-/** A headless service can have slices of any family, a ClusterSet IP only of its own family. */
+/** A headless service has slices for every IP family of its endpoints. Other services have them only for `ipFamilies`. */
 function listFamilies({ type, ipFamilies, clusters }: ImportedService): readonly IpFamily[] {
   if (type === "ClusterSetIP") return ipFamilies;
   const families = new Set(ipFamilies);
@@ -147,8 +147,8 @@ function planFamily(
 const MAX_SLOTS = 100_000;
 
 /**
- * Assigns each group a range of slice numbers that depends only on its ports. Otherwise a group that appears or disappears would move
- * others to different slices, and their endpoints would be missing between two writes.
+ * Assigns each group a slot: a range of slice numbers. The slot depends only on the key of the group. Otherwise, adding or
+ * removing a group would move other groups to different slices, and their endpoints would be missing between two writes.
  * @param groups in the order of their keys
  */
 function assignSlots(groups: readonly SliceGroup[]): readonly (readonly [slot: number, group: SliceGroup])[] {
@@ -166,7 +166,7 @@ function assignSlots(groups: readonly SliceGroup[]): readonly (readonly [slot: n
 
 const ROLE_RANKS = { lastResort: 1, reserve: 2, idle: 3 } as const;
 
-/** Groups endpoints by their ports. A demotion of a whole endpoint does not move it to another slice. */
+/** Groups endpoints by their ports. An endpoint stays in its slice if all its ports are demoted in the same way. */
 function groupEndpoints(
   imported: ImportedService,
   cluster: ImportedCluster,
@@ -262,8 +262,8 @@ function mayHint(failover: Failover | undefined, family: IpFamily): boolean {
 }
 
 /**
- * Plans a slice without endpoints, which keeps the record of the cluster. If the endpoints have expired, the slice has a separate
- * name, so that it does not overwrite a slice with the old endpoints. The old slices are deleted later, after all writes.
+ * Plans a slice without endpoints, which stores the record of the cluster. For an expired cluster, the slice gets a new name.
+ * The old slices then keep their endpoints until they are deleted, which happens after all writes.
  */
 function planEmptySlice(
   imported: ImportedService,

@@ -71,11 +71,11 @@ export function cutIntoChunks<T>(
 }
 
 /**
- * Returns the number of a chunk. From the node of the chunk, go up to the parent while the node is a left child. The number of
- * the last node, minus 1, is the number of the chunk. So the left half of a split chunk keeps the number of the whole chunk.
+ * Returns the number of the chunk at a node: walk up the tree while the node is a left child, then subtract 1 from the node.
+ * So after a split, the left half keeps the number of the whole chunk. The walks of two chunks share no node, so numbers are
+ * unique.
  *
- * Early releases used lower nodes on this path. If a slice with such a number exists, the chunk keeps this number. The paths of
- * two chunks have no common node, so all numbers are different.
+ * The walk stops early at a node whose number an existing slice has, because early releases used such numbers.
  */
 function numberOf(node: number, existing: ReadonlySet<number>): number {
   let first = node;

@@ -16,7 +16,7 @@ export interface PortPart {
   readonly ports: Ports;
   /** Undefined if the endpoint is not demoted. */
   readonly role: Exclude<EndpointRole, "removed"> | undefined;
-  /** Whether a healthy endpoint is ready to take over. Only set for draining endpoints. */
+  /** Whether these ports have endpoints with the role `reserve`. Only set for terminating endpoints that still serve. */
   readonly hasReserve: boolean;
 }
 

@@ -27,8 +27,8 @@ interface HintContext {
 }
 
 /**
- * Assigns each zone of this cluster to its nearest endpoints. Either all ready endpoints have hints or none has, because
- * kube-proxy ignores all hints if one endpoint has none (kubernetes/kubernetes pkg/proxy/topology.go).
+ * Assigns each zone of this cluster to its nearest endpoints. The result has hints for all candidates or is undefined, because
+ * kube-proxy ignores all hints if one ready endpoint has none (kubernetes/kubernetes pkg/proxy/topology.go).
  * @param candidates all ready endpoints of one address family
  */
 export function topologyHints(

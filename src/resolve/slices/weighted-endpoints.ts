@@ -18,9 +18,10 @@ export interface WeightedEndpoint {
 const HIGHEST_WEIGHT = 1_000;
 
 /**
- * Lists the endpoints of a port for a proxy that supports weights. kube-proxy has none, so EndpointSlices approximate the share
- * of a cluster by a sample of its endpoints. This list has all of them, and no reserve.
- * @param maxCount if there are more endpoints, each cluster keeps its share of the traffic with a sample, rounded up
+ * Lists the endpoints of a port for a proxy that supports weights. kube-proxy has no weights, so EndpointSlices approximate
+ * the share of a cluster by a sample of its endpoints. This list has all endpoints of the clusters in use, and no reserve.
+ * @param maxCount above this number of endpoints, each cluster is reduced to a sample that keeps its share of the traffic.
+ *   Sample sizes are rounded up.
  */
 export function weighEndpoints(
   imported: ImportedService,

@@ -2,7 +2,7 @@ import type { ImportedCluster, ImportedEndpoint, ImportedService } from "../../m
 import { InternTable } from "../../runtime/intern-table.ts";
 import { memoizeByPorts, portsKey } from "../merge/merge-ports.ts";
 
-/** Endpoints that differ only in their address. */
+/** A template for endpoints that differ only in their address. It is not related to Kubernetes kinds. */
 interface Kind {
   /** Two kinds are equal if their keys are equal. */
   readonly key: string;
@@ -17,7 +17,7 @@ interface Packed {
 }
 
 const PACKED = Symbol("packed");
-/** A cluster whose `endpoints` are created on access. A copy by `{ ...cluster }` contains the created objects. */
+/** A cluster whose `endpoints` is a getter that creates new objects each time. `{ ...cluster }` calls the getter once. */
 type PackedCluster = ImportedCluster & { readonly [PACKED]?: Packed };
 
 /** Maximum number of shared {@link Kind}s. Usually there is about one for each node. */
@@ -46,8 +46,8 @@ export class Packer {
     const kinds = endpoints.map((each, at) => {
       const known = before[at];
       if (known !== undefined && isSameKind(known.sample, each)) return known;
-      // Compare with the previous endpoint, not with its kind's sample: ports are compared by reference, and the sample may have
-      // other arrays.
+      // Compare with the previous endpoint and not with `last.sample`. Ports are compared by reference, and the sample may
+      // come from another service, with other arrays.
       if (last === undefined || !isSameKind(endpoints[lastAt]!, each)) last = this.#kindOf(each, keyOf);
       lastAt = at;
       return last;
@@ -97,7 +97,7 @@ function createEndpoints(this: PackedCluster): readonly ImportedEndpoint[] {
   }));
 }
 
-/** Compares without creating endpoints. @returns undefined if that is not possible */
+/** Compares the endpoints without unpacking them. @returns undefined if the caller must compare them one by one */
 export function haveSameEndpoints(a: PackedCluster, b: PackedCluster): boolean | undefined {
   const [one, other] = [a[PACKED], b[PACKED]];
   if (one === undefined && other === undefined) return a.endpoints === b.endpoints || undefined;
@@ -114,7 +114,7 @@ export function addressesOf(cluster: PackedCluster, isWanted: Filter): readonly 
 }
 
 /**
- * Whether an endpoint that was wanted in `before` is missing in `after`, has other ports there, or is no longer wanted.
+ * Whether an endpoint of `before` that passes `isWanted` is missing in `after`, has other ports, or no longer passes.
  * @param isWanted as in {@link addressesOf}
  */
 export function isSomeLost(before: PackedCluster, after: PackedCluster, isWanted: Filter): boolean {
@@ -152,7 +152,7 @@ function selectFrom(
   return packed.kinds.flatMap(({ sample }, at) => (areWanted[at] ? { address: addresses[at]!, sample } : []));
 }
 
-/** Copies a cluster with its packed endpoints, and takes version and times from a newer one. */
+/** Copies a cluster without unpacking its endpoints, and replaces `version`, `sinceMs` and `eligibility`. */
 export function renew(
   cluster: ImportedCluster,
   { version, sinceMs, eligibility }: Pick<ImportedCluster, "version" | "sinceMs" | "eligibility">,
@@ -161,7 +161,7 @@ export function renew(
   return Object.assign(copy, { sinceMs }, version && { version }, eligibility && { eligibility });
 }
 
-/** Creates all endpoints once, for code that compares them by identity. */
+/** Unpacks all endpoints into fixed objects, for code that compares endpoints by reference. */
 export function unpacked(imported: ImportedService): ImportedService {
   return { ...imported, clusters: imported.clusters.map((cluster) => ({ ...cluster })) };
 }

@@ -14,8 +14,8 @@ export function isSameService(a: ImportedService, b: ImportedService): boolean {
 }
 
 /**
- * Saves memory by sharing the endpoints and records of an equal service.
- * @returns `same` itself if nothing is newer
+ * Returns `same` with the versions and times of `service`. Reusing the endpoints and records of `same` saves memory.
+ * @param same a service for which {@link isSameService} is true. It is returned unchanged if versions and times are equal.
  */
 export function shareEndpoints(service: ImportedService, same: ImportedService): ImportedService {
   const isNewer = service.clusters.some(({ version, sinceMs }, at) => {
