@@ -18,8 +18,8 @@ const INTERVAL_MS = 60_000;
 const MAX_FAILURES = 2;
 
 /**
- * Checks that the cluster's DNS server forwards the zone to the daemon. It queries that server, as pods do, for a name that
- * always exists. An update by the cloud provider can remove the forwarding, and no other check detects this.
+ * Checks that the cluster's DNS server forwards the zone to the daemon, by querying that server for a name that always exists.
+ * An update by the cloud provider can remove the forwarding, and no other check detects this.
  */
 export class ClusterDnsCheck implements Disposable {
   readonly #options: ClusterDnsCheckOptions;

@@ -35,7 +35,7 @@ export class SelfCheck implements AsyncDisposable {
   /** Number of rounds since the start. `failedRounds` counts those in which UDP or TCP returned no answer. */
   rounds = 0;
   failedRounds = 0;
-  /** Number of the latest consecutive rounds in which UDP failed. A single failure can result from a busy CPU. */
+  /** Number of rounds in a row in which UDP has failed. A single failure can result from a busy CPU. */
   silentRounds = 0;
 
   constructor(options: SelfCheckOptions) {

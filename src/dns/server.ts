@@ -26,7 +26,7 @@ interface DnsStats {
   /** Number of services for which the table has no room. While it is above 0, unknown names get SERVFAIL. */
   readonly unplacedCount: number;
   readonly pendingCount: number;
-  /** Seconds from the call of `update` until the answers of a service were served, for each changed service. */
+  /** DNS programming latency: seconds from the call of `update` until the new answers of a service are served. */
   readonly programming: Readonly<Record<ImportedService["type"], Histogram>>;
   readonly threads: { readonly listening: number; readonly restarts: number };
   readonly backend: "dgram" | "ffi";
@@ -178,7 +178,9 @@ export class DnsServer implements AsyncDisposable {
     return this.#isSynced;
   }
 
-  /** The counters of the threads. Unlike {@link stats}, this does not read the kernel's table of sockets, and so lacks `overflow`. */
+  /**
+   * The counters of the threads, without `dropped.overflow`. Cheaper than {@link stats}, which reads that number from `/proc`.
+   */
   threadCounts(): DnsCounts {
     return readCounters(this.#parts.counters);
   }

@@ -1,4 +1,4 @@
-/** The functions of this file allocate no objects. Numbers are in network byte order. */
+/** The functions of this file avoid allocations, because every query uses them. Numbers are in network byte order. */
 
 export function readUint16(bytes: Uint8Array, at: number): number {
   return (bytes[at]! << 8) | bytes[at + 1]!;

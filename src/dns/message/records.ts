@@ -30,7 +30,7 @@ const SOA_EXPIRE_SECONDS = 86_400;
 
 /**
  * @param zoneAt offset of the zone's name in the message
- * @param minimumSeconds field MINIMUM of the SOA record, which limits the TTL of denials (RFC 2308, section 4)
+ * @param minimumSeconds field MINIMUM of the SOA record, which limits the TTL of negative answers (RFC 2308, section 4)
  */
 export function writeSoa(
   out: Uint8Array,

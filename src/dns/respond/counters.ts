@@ -73,7 +73,7 @@ export interface DnsCounts {
   readonly busySeconds: number;
 }
 
-/** The latency of only every n-th packet is measured, because reading the clock twice takes as long as an answer. */
+/** Latency is measured for one in this many packets, because reading the clock twice takes as long as an answer. */
 export const LATENCY_SAMPLE = 16;
 
 export function createCounterBuffer(workerCount: number): SharedArrayBuffer {

@@ -18,8 +18,8 @@ type RateDecision = "send" | "truncate" | "drop";
 const IPV4_PREFIX_BYTES = 3;
 const IPV6_PREFIX_BYTES = 7;
 /**
- * The table of (network, reply) pairs is a set-associative cache: each set has `WAYS` entries, and evicts the least recently
- * used one.
+ * The table of (network, reply) pairs is a set-associative cache. A hash selects one of `SETS` sets. A set has `WAYS` entries,
+ * and evicts its least recently used entry.
  */
 const SETS = 2 ** 14;
 const WAYS = 4;

@@ -40,7 +40,7 @@ export interface ReplySettings {
   readonly zones: readonly Zone[];
   /** TTL of the SOA record in answers to SOA queries. */
   readonly ttlSeconds: number;
-  /** TTL of NXDOMAIN, and of NODATA for SRV queries and for names without records; not above `ttlSeconds`. */
+  /** TTL of NXDOMAIN and of some NODATA answers (see `#noData`); not above `ttlSeconds`. */
   readonly negativeTtlSeconds: number;
   /** Maximum size of a reply over UDP to a client with EDNS: 512 to 1232. */
   readonly maxUdpBytes: number;
@@ -118,7 +118,7 @@ export class Responder {
   /** Hash of the last reply, for the rate limit. */
   get replyKey(): number {
     const { hash, type } = this.#question;
-    // All denials share a hash, so that a flood of queries for random names counts as one reply.
+    // Errors and negative answers are keyed by response code only, so that a flood of random names counts as one reply.
     return this.#isDenial ? this.#rcode : hash ^ Math.imul(type, 0x85ebca6b);
   }
 
@@ -214,8 +214,9 @@ export class Responder {
   /**
    * Replies that the name has no records of this type (NODATA).
    *
-   * If the name has records of another type, the TTL is above 0 (except for SRV queries), so that a cache can serve this reply
-   * while no daemon responds. Clients with musl need this: they send queries for A and AAAA, and fail if one of them fails.
+   * If the name has records of another type, the TTL is at least 1 s unless `ttlSeconds` is 0. A cache can then serve this
+   * reply while no daemon responds. Clients with musl need this: they query both A and AAAA, and fail if one query fails. SRV
+   * queries and names without records get `negativeTtlSeconds`.
    */
   #noData(entry: number, packet: Uint8Array, out: Uint8Array, ede: number): number {
     const zone = this.#findZone();
@@ -225,7 +226,7 @@ export class Responder {
     return this.#negative(packet, out, zone, RCODE_NOERROR, ttlSeconds, ede);
   }
 
-  /** Writes a denial with the zone's SOA record. The record's TTL limits how long the denial is cached (RFC 2308, section 5). */
+  /** Writes a negative answer. The TTL of its SOA record limits how long the answer is cached (RFC 2308, section 5). */
   #negative(
     packet: Uint8Array,
     out: Uint8Array,
@@ -242,7 +243,7 @@ export class Responder {
   }
 
   /**
-   * Replies to a name that was not found and cannot be denied. A name outside the zones gets REFUSED. Any other name gets
+   * Replies for an unknown name when NXDOMAIN could be wrong. A name outside the zones gets REFUSED. A name in a zone gets
    * SERVFAIL, because the table is incomplete and the name may exist.
    */
   #failNotFound(packet: Uint8Array, out: Uint8Array): number {

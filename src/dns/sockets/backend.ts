@@ -5,8 +5,8 @@ import type { QueryHandler } from "../respond/query-handler.ts";
 /** Size of the receive buffer, for packets that arrive while a thread is busy. The kernel may allow less. */
 export const RECEIVE_BUFFER_BYTES = 4 * 1_024 * 1_024;
 /**
- * Size of the send buffer. A reply to an unused address stays in the buffer for some seconds, while the kernel waits for ARP.
- * So queries with forged source addresses can fill the buffer. Replies are then dropped, because a thread must never wait.
+ * Size of the send buffer. While the buffer is full, replies are dropped, because a thread must never wait. Queries with
+ * forged source addresses can fill it: a reply to an unused address stays there for seconds, while the kernel waits for ARP.
  */
 export const SEND_BUFFER_BYTES = 4 * 1_024 * 1_024;
 /** Maximum number of ports to try for port 0, until one is free for both UDP and TCP. */

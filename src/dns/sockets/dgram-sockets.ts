@@ -75,8 +75,9 @@ export class DgramSockets {
 }
 
 /**
- * Binds the port exclusively, closes it again, and returns its number. This detects another process on the port, which a shared
- * bind (`reusePort`) would not report.
+ * Checks that the port is free, by binding it without `reusePort` and closing it again. A bind with `reusePort` would not
+ * report another process on the port.
+ * @returns the actual port
  */
 function findFreePort(address: HostPort, options: ListenOptions): number {
   const socket = open(address, options);

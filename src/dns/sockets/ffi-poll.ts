@@ -27,7 +27,7 @@ export class FfiPoll {
 
   wait(timeoutMs: number): boolean {
     const ready = this.#libc.poll(this.#pointer, this.#count, timeoutMs);
-    // A signal is no failure of the sockets. The CPU profiler sends one every millisecond.
+    // An interruption by a signal is not a failure. The CPU profiler sends a signal every millisecond.
     const hasFailed = ready < 0 && this.#libc.lastError() !== "EINTR";
     this.#failures = hasFailed ? this.#failures + 1 : 0;
     assert(this.#failures < MAX_FAILURES, `poll failed on ${this.#fds.length / 2} sockets`);

@@ -29,8 +29,8 @@ export interface UdpSocket {
 }
 
 /**
- * Memory for system calls that open a socket: an address, then a value. It is global, so that it is not freed while the
- * system uses it.
+ * Memory for the arguments of system calls: a socket address, then an integer at offset `VALUE`. It is global, so that the
+ * garbage collector does not free it during a call.
  */
 const scratch = new DataView(new ArrayBuffer(SOCKET_ADDRESS_BYTES + 16));
 const VALUE = SOCKET_ADDRESS_BYTES;

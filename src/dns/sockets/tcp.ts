@@ -18,7 +18,7 @@ interface TcpOptions extends ListenOptions {
   readonly limits: TcpLimits;
 }
 
-/** While more bytes of replies are unsent, no more queries are read. This limits the memory for a client that never reads. */
+/** Above this many unsent bytes, a connection stops reading queries. This limits the memory for a client that never reads. */
 const UNREAD_MARK_BYTES = 32 * 1_024;
 const SWEEP_MS = 100;
 /** If more than this share of `maxConnections` is open, idle connections are closed after `CROWDED_IDLE_MS`. */

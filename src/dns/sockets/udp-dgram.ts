@@ -9,8 +9,8 @@ import { DgramSockets } from "./dgram-sockets.ts";
 /** Maximum number of replies that wait for the kernel. Above it, new queries are dropped. */
 const MAX_QUEUED = 128;
 /**
- * Number of reply buffers. A queued reply still uses its buffer, so the buffers form a ring that is longer than the queue. While
- * no reply is queued, the first buffer is used each time, because it is in the CPU's cache.
+ * Number of reply buffers, which are used as a ring. A queued reply still occupies its buffer, so the ring must be longer than
+ * the queue. While the queue is empty, only the first buffer is used, because it is in the CPU's cache.
  */
 const RING_SIZE = 2 * MAX_QUEUED;
 

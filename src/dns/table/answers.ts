@@ -36,7 +36,7 @@ export interface NameAnswers {
 }
 
 interface ServiceAnswers {
-  /** The target of an SRV record comes before the names that have this record. Empty if the service has no name. */
+  /** SRV targets are listed before the SRV records that point to them. Empty if the service has no DNS name. */
   readonly names: readonly NameAnswers[];
   /** Number of endpoints and ports omitted because of a limit, or because their name would be invalid. */
   readonly omittedCount: number;
@@ -167,7 +167,7 @@ function headlessAnswers(service: ImportedService, base: string, limits: AnswerL
   return table.toAnswers();
 }
 
-/** Names all ready endpoints, and selects those for the name of the service: the nearest ones, up to a limit. */
+/** Gives each ready endpoint a DNS name. Selects the nearest ones, up to `maxAddresses`, for the name of the service. */
 function nameEndpoints(
   table: NameTable,
   service: ImportedService,
@@ -192,7 +192,7 @@ function nameEndpoints(
   return named;
 }
 
-/** Whether the cluster has been unreachable for so long that its endpoints were removed from the EndpointSlices, too. */
+/** Whether the endpoints of an unreachable cluster have expired. They are then removed from the EndpointSlices, too. */
 function isRemoved({ demotions = [] }: ImportedCluster, of: IpFamily): boolean {
   return demotions.some(({ role, family }) => role === "removed" && family === of);
 }

@@ -39,7 +39,7 @@ interface CompiledName {
   readonly omittedCount: number;
 }
 
-/** Maximum size of the answer records: the longest message without its other parts. */
+/** Maximum size of the answer records: the longest TCP message minus header, question and OPT record. */
 const MAX_ANSWER_BYTES = TCP_BYTES - HEADER_BYTES - MAX_NAME_BYTES - 4 - OPT_BYTES - EDE_BYTES;
 /** Limits of the additional section: number of targets with addresses, and number of records. */
 const MAX_GLUE_TARGETS = 64;

@@ -1,13 +1,13 @@
-/** Position and size in the shared memory of the table: after the words of the readers, before the slots. */
+/** Offset and size of the counters in the shared memory of the DNS table, between the readers' epochs and the slots. */
 export const RECENT_AT_BYTES = 8_192;
 export const RECENT_BYTES = 65_536;
 export const AGE_INTERVAL_MS = 60_000;
 const REMEMBERED_INTERVALS = 5;
 
 /**
- * Remembers which names were queried in the last four to five minutes. Each hash has a byte that counts the remaining
- * intervals. The result only affects the order of writes to the Kubernetes API, so collisions and races between threads are
- * harmless.
+ * Remembers which names were queried in the last four to five minutes. The hash of a name selects a byte, which counts down
+ * once a minute. The result only affects the order of writes to the Kubernetes API, so collisions and races between threads
+ * are harmless.
  */
 export class RecentQueries {
   readonly #remaining: Uint8Array;

@@ -26,7 +26,7 @@ export const FLAGS = 3;
 export const SLOT_MASK = 4;
 /** Index of the word with the offset of the current array of slots. */
 export const SLOTS = 5;
-/** The word of each reader is on a separate cache line. */
+/** Each reader publishes its epoch in one 32-bit word. These words are on separate cache lines. */
 const FIRST_READER_WORD = 16;
 const READER_STRIDE_WORDS = 16;
 export const MAX_READERS = 64;

@@ -152,7 +152,7 @@ export class TableWriter {
     }
   }
 
-  /** Releases a reader whose thread ended between `enter` and `leave`. */
+  /** Clears the epoch of a reader whose thread ended between `enter` and `leave`. Otherwise no memory could be reused. */
   releaseReader(index: number): void {
     Atomics.store(this.#words, readerWord(index), 0);
   }
@@ -265,7 +265,7 @@ export class TableWriter {
     return at;
   }
 
-  /** Makes a free segment the active one. @returns false if there is no free segment */
+  /** Makes a free segment the active one, to which entries are appended. @returns false if there is no free segment */
   #openSegment(reserve: number): boolean {
     const segment = this.#takeSegment(reserve);
     if (segment === undefined) return false;

@@ -49,7 +49,7 @@ function serve(libc: Libc, sockets: readonly FfiSocket[], queries: QueryHandler,
   answerAll(); // Answer the queries that have already arrived.
 }
 
-/** Answers the packets of a socket. Calls `table.enter` only once, because this call takes a fifth of the time of an answer. */
+/** Answers the packets of a socket. Calls `table.enter` once for all packets: per packet, it would take a fifth of the time. */
 function answerBatches(socket: FfiSocket, { table }: QueryHandler, answer: Answer, onDrop: OnDrop): void {
   table.enter();
   try {

@@ -123,7 +123,7 @@ export class WorkerPool {
     return this.#slots.filter(({ isListening }) => isListening).length;
   }
 
-  /** Stops all threads and closes the sockets. Only the first call closes, because the system reuses descriptors. */
+  /** Stops all threads and closes the sockets. Later calls close nothing, because the file descriptors may have been reused. */
   close(graceMs: number): Promise<void> {
     this.#closed ??= this.#close(graceMs);
     return this.#closed;
@@ -137,8 +137,8 @@ export class WorkerPool {
 }
 
 /**
- * Starts the threads one after the other. Each listens on the actual addresses of the previous one, so that port 0 gives all
- * the same port.
+ * Starts the threads one after the other. Each thread binds the actual addresses of the previous thread, so that all share one
+ * port even if port 0 was requested.
  * @throws see {@link WorkerPool.start}
  */
 async function startAll(

@@ -36,8 +36,7 @@ export interface SlotOptions {
 }
 
 /**
- * A thread that ran for at least this time is replaced at once. If it ran for a shorter time, the delay before its replacement
- * doubles.
+ * A thread that ran for at least this time is replaced at once. Threads that end sooner are replaced with exponential backoff.
  */
 const HEALTHY_LIFE_MS = 10_000;
 const FIRST_BACKOFF_MS = 50;
@@ -57,7 +56,7 @@ interface Position {
   readonly sockets?: readonly UdpSocket[];
 }
 
-/** A position in the pool, and its current thread. */
+/** Runs one thread of the pool, and replaces the thread when it ends. */
 export class WorkerSlot {
   readonly #options: SlotOptions;
   readonly #position: Position;
