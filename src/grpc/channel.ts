@@ -6,7 +6,7 @@ import type { GrpcLimits } from "./grpc-limits.ts";
 
 type SecureConnector = ReturnType<ChannelCredentials["_createSecureConnector"]>;
 
-/** Makes grpc-js use a TLS handshake of this daemon, which verifies the peer's identity. */
+/** Makes grpc-js use the daemon's own TLS handshake, which verifies the peer's identity. */
 export class DialCredentials extends ChannelCredentials {
   readonly #handshake: (tcp: Socket) => Promise<TLSSocket>;
   readonly #beforeConnect: () => Promise<void>;

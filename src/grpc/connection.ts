@@ -22,7 +22,7 @@ export class Connection implements PendingConnection {
   handshakeError: Error | undefined;
   /** Whether a refusal was already counted and logged. */
   isRefused = false;
-  /** The open stream. There is one at a time. */
+  /** The open HTTP/2 stream. A connection has at most one at a time. */
   stream: ServerHttp2Stream | undefined;
   /** Whether the headers of that stream announce compressed messages. */
   isCompressed = false;

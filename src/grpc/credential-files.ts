@@ -17,7 +17,7 @@ export interface CredentialFiles {
   }[];
   /** PEM, the CAs that issue this cluster's certificates. They are trusted for this cluster only. */
   readonly caFile?: string;
-  /** CAs from ClusterSetMembers. For their cluster, they replace the CAs of `trust`. */
+  /** CAs from the ClusterSetMembers. For a cluster that is listed here, the CAs in `trust` are ignored. */
   readonly memberAuthorities?: MemberAuthorities;
   readonly trustDomain: string;
   readonly clusterset: string;
@@ -64,7 +64,7 @@ export async function readPair(files: CredentialFiles, before?: CertificatePair)
 }
 
 /**
- * @param before returned if the files have not changed, because its verifier caches results
+ * @param before the previous result. It is returned if the files have not changed, so that its verifier keeps its cache.
  * @throws DaemonError CONFIG_INVALID
  */
 export async function readTrust(
@@ -105,7 +105,7 @@ export async function readTrust(
   };
 }
 
-/** Like `Promise.all`, but the error has the messages of all that failed, so that a user can correct them together. */
+/** Like `Promise.all`, but one error lists all failures, so that a user can correct them together. */
 export async function allOrErrors<const T extends readonly unknown[]>(
   promises: { readonly [Index in keyof T]: Promise<T[Index]> },
 ): Promise<T> {

@@ -23,7 +23,7 @@ import {
 } from "./tls.ts";
 import type { Credentials } from "./tls-credentials.ts";
 
-/** Maximum length of a peer's text in a message of this daemon. */
+/** Maximum length of a peer's error details that are quoted in a message. */
 const MAX_DETAILS = 300;
 
 /** One attempt to connect to one address, and its link. It uses a separate gRPC channel, which never reconnects. */
@@ -71,13 +71,16 @@ export class Dial {
     void clock.sleep(limits.dialTimeoutMs, this.#settled.signal).then(() => this.#timeOut());
   }
 
-  /** Called when grpc-js opens a TCP connection. This class closes the socket, because grpc-js would wait for minutes. */
+  /**
+   * Called when grpc-js opens a TCP socket. The dial closes the socket itself, because grpc-js would leave it open for
+   * minutes.
+   */
   addSocket(socket: Socket): void {
     socket.on("error", (error) => {
       this.#error = error;
     });
     this.#trackSocket(socket);
-    // Destroy the socket in the next tick, because Node connects it after this call even if it is destroyed.
+    // Node connects the socket after this call, even if it is destroyed here. So destroy it in the next tick.
     if (this.#settled.signal.aborted) process.nextTick(() => socket.destroy());
   }
 
@@ -187,7 +190,7 @@ export class Dial {
     this.#abort();
   }
 
-  /** Ends the link, and lets its sockets close by themselves for `lingerMs`. */
+  /** Ends the link. Sockets that are still open after `lingerMs` are destroyed. */
   #end(end: LinkEnd): void {
     if (this.#isEnded) return;
     this.#isEnded = true;

@@ -7,11 +7,11 @@ interface Pausable {
 }
 
 /**
- * Limits how long received frames may block the event loop. In one turn, Node reads up to 2 MB from each socket: if fifty
- * peers send their logs at the same time, no heartbeat would be sent for half a minute.
+ * Limits how long received frames may block the event loop. In one turn of the loop, Node reads up to 2 MB from each socket.
+ * If fifty peers sent their logs at the same time, this daemon would send no heartbeat for half a minute.
  *
- * When the time of a turn is used up, streams are paused, and flow control stops their peers. Sessions resume in the next
- * turn, so that delayed heartbeats do not look like a failed peer. Bulk streams resume one per turn, in order.
+ * After `SLICE_MS` in one turn, streams are paused, and flow control stops their peers. All session streams resume in the next
+ * turn, because delayed heartbeats look like a failed peer. Bulk streams resume one per turn, in order.
  */
 export class FairReads {
   readonly #paused: Record<Channel, Pausable[]> = { session: [], bulk: [] };

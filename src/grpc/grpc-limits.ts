@@ -8,15 +8,15 @@ export const GRPC_LIMITS = {
   queueMarkBytes: 262_144,
   /** Maximum size of a link's send queue. A link that exceeds it is ended. */
   maxQueuedBytes: 8_388_608,
-  /** Maximum number of pieces in which a frame may arrive. 20 KiB per piece are usual. */
+  /** Maximum number of HTTP/2 data chunks in which one frame may arrive. A usual chunk has 20 KiB. */
   maxPiecesPerFrame: 4_096,
   /** Time limit from the start of a dial to an accepted stream, with name resolution. */
   dialTimeoutMs: 5_000,
   /** Time limit from an accepted TCP connection to a verified identity. */
   handshakeTimeoutMs: 5_000,
-  /** Maximum number of open handshakes, and of connections that wait for one. */
+  /** Maximum number of open handshakes. The same limit applies to connections that wait for their handshake. */
   maxHandshakes: 64,
-  /** Failed handshakes per minute from one address (IPv6: one /64) above which its handshakes are slowed down. */
+  /** An address (IPv6: a /64) with this many failed handshakes in a minute is slowed down: see `slowedHandshakeMs`. */
   maxFailuresPerMinute: 30,
   /** Minimum time between two handshakes of a slowed address. */
   slowedHandshakeMs: 10,

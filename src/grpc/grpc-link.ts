@@ -20,7 +20,7 @@ export const METHODS = {
 /** The common part of the streams of a gRPC client and server. */
 interface FrameStream {
   on(event: "data", listener: (frame: Uint8Array) => void): unknown;
-  /** Calls `callback` when flow control has permitted to send the frame. */
+  /** Calls `callback` when HTTP/2 flow control has let the frame pass. */
   write(frame: Uint8Array, callback: () => void): boolean;
   end(): unknown;
   pause(): unknown;
@@ -100,7 +100,7 @@ export class GrpcLink implements Link {
     return this.socket === undefined ? "unknown" : readDelivery(this.socket);
   }
 
-  /** Call it when the gRPC call has ended. Only the first call is reported. If `close` was called, its reason is used. */
+  /** Reports the end of the gRPC call to the listener, at most once. After `close`, the reason given there replaces `end`. */
   finish(end: LinkEnd): void {
     while (!this.isEnded && this.#call.read() !== null); // grpc-js reports the end even if frames are still buffered.
     if (this.isEnded) return;
@@ -131,8 +131,8 @@ export class GrpcLink implements Link {
 }
 
 /**
- * Calls `onExceeded` if a frame arrives in more than `maxPieces` pieces. Node keeps an object for each piece until the frame
- * is complete: a frame of 1 MB that is sent byte by byte would use 100 MB.
+ * Calls `onExceeded` if a frame arrives in more than `maxPieces` HTTP/2 data chunks. Node keeps an object for each chunk until
+ * the frame is complete: a frame of 1 MB that is sent byte by byte would use 100 MB.
  */
 export function limitPieces(
   call: Pick<FrameStream, "on">,

@@ -10,7 +10,7 @@ export interface PendingConnection {
 }
 
 const FAILURE_WINDOW_MS = 60_000;
-/** Maximum number of groups with recorded failures, of about 200 B each. */
+/** Maximum number of address groups whose failures are recorded. Each needs about 200 bytes. */
 const MAX_GROUPS = 4_096;
 
 interface Failures {
@@ -21,8 +21,8 @@ interface Failures {
 
 /**
  * Limits the number of open TLS handshakes, and slows down addresses whose handshakes keep failing. Such an address is never
- * blocked, because peers may share it with an attacker behind a load balancer or NAT. Its connections wait in a queue, and the
- * next one is chosen at random, so that peers do not wait behind all connections of the attacker.
+ * blocked, because peers may share it with an attacker behind a load balancer or NAT. The connections of a slowed address wait
+ * in a queue. The next connection is chosen at random, so that a peer does not wait behind all those of the attacker.
  */
 export class HandshakeLimiter<Connection extends PendingConnection = PendingConnection> {
   readonly #limits: GrpcLimits;

@@ -51,7 +51,7 @@ export class InboundHandshakes {
   readonly #refused: RefusedConnections;
   readonly #limiter: HandshakeLimiter<Connection>;
   readonly #openLinks: OpenLinks;
-  /** The connection whose events are being processed. The TLS and HTTP/2 layers of Node and grpc-js do not pass it on. */
+  /** The connection whose events are being processed. It is in the async context, because Node and grpc-js do not pass it on. */
   readonly context = new AsyncLocalStorage<Connection | undefined>();
   readonly #connections = new Set<Connection>();
   readonly #listener: NetServer;
@@ -62,7 +62,7 @@ export class InboundHandshakes {
   #isStartingQueued = false;
   #unidentified: InboundStatus["unidentified"] = { count: 0, last: undefined };
 
-  /** @param http2 receives verified connections, and refused ones whose peer is sent the reason over HTTP/2 */
+  /** @param http2 receives verified connections, and also refused connections on which the peer must receive the reason */
   constructor(options: InboundOptions, http2: ConnectionInjector) {
     const { credentials, clock, log, limits, expiredLinks } = options;
     this.#options = options;
@@ -133,7 +133,7 @@ export class InboundHandshakes {
     for (const connection of this.#connections) connection.destroy();
   }
 
-  /** Counts and logs a refusal. @param named the cluster that a refused certificate proves */
+  /** Counts and logs a refusal. @param named the peer's cluster id, if its refused certificate still proves the id */
   recordRefusal(connection: Connection, reason: string, message: string, named?: ClusterId): void {
     connection.isRefused = true;
     const { remoteAddress, group, verified } = connection;
@@ -243,7 +243,7 @@ export class InboundHandshakes {
     else this.refuse(connection, "TooManyConnections", `More than ${limits.maxConnections} connections`);
   }
 
-  /** At the limit of a cluster, closes its oldest connection: if the peer has restarted, that connection is broken. */
+  /** Closes the oldest connection of a cluster that has too many. After a restart of the peer, old connections are dead. */
   #closeOldest(cluster: ClusterId): void {
     const { maxConnectionsPerCluster } = this.#options.limits;
     const same = [...this.#connections].filter(

@@ -189,7 +189,7 @@ export class GrpcServer implements AsyncDisposable {
   }
 }
 
-/** Whether the call has the certificate of the peer in the async context. This guards against a wrong context. */
+/** Whether the call's client certificate is that of this peer. This detects a wrong connection in the async context. */
 function isCallOf(call: Call, { leaf }: LinkPeer): boolean {
   const { sslPeerCertificate } = call.getAuthContext();
   return sslPeerCertificate?.raw.equals(leaf) ?? false;

@@ -8,7 +8,10 @@ export type TcpEnds = Pick<Socket, "localAddress" | "localPort" | "remoteAddress
 
 const ESTABLISHED = "01";
 
-/** Running reads by file. Callers share them, because a table lists all connections of the network namespace. */
+/**
+ * Reads in progress, by file. Concurrent callers share one read, because a file lists all connections of the network
+ * namespace.
+ */
 const reads = new Map<string, Promise<string>>();
 
 /** Reads from Linux's table of TCP connections whether the other host acknowledges data. Needs no privileges. */

@@ -206,7 +206,7 @@ export class TlsCredentials implements AsyncDisposable {
     for (const listener of this.#listeners) listener(this.#current);
   }
 
-  /** Whether to use the new certificate: if peers accept it, or if they refuse the current one as well. */
+  /** Whether to use the new certificate. False only if peers would refuse the new certificate and accept the current one. */
   #isAcceptable(pair: CertificatePair, { verifier }: TrustedAuthorities, problems: string[]): boolean {
     const nowMs = this.#options.clock.wall();
     const problem = whyRefused(pair.identity, verifier, nowMs);

@@ -46,7 +46,7 @@ function createContext({ identity, authoritiesPem }: Credentials): SecureContext
     honorCipherOrder: true,
     // Many issuers deliver only their issuing CA, and not the root.
     allowPartialTrustChain: true,
-    // A resumed session skips the verification of the certificate, even if its CA was removed.
+    // Disables session resumption: a resumed session skips the verification of the certificate, even if its CA was removed.
     secureOptions: constants.SSL_OP_NO_TICKET,
     sessionIdContext: "causeway", // OpenSSL requires it for client certificates.
   });
