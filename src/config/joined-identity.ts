@@ -8,8 +8,8 @@ const IDENTITY_URI =
   /URI:spiffe:\/\/(?<trustDomain>[^/]+)\/clusterset\/(?<clusterset>[^/]+)\/cluster\/(?<clusterId>[^,\s]+)/;
 
 /**
- * Keeps the identity of a cluster that joined with an older version. Older versions read `clusterId: 1.10`, without quotes, as
- * the number 1.1. If the certificate names "1.1", the cluster has joined with this id, and an upgrade must not rename it.
+ * Keeps the identity of a cluster that joined with an older version of the daemon. Older versions parsed the unquoted
+ * `clusterId: 1.10` as the number 1.1. If the certificate names "1.1", the cluster joined with this id, and must keep it.
  * @param raw the values as they were written, by key
  */
 export function keepJoinedIdentity(config: Config, raw: ReadonlyMap<string, unknown>): Config {

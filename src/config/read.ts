@@ -51,7 +51,7 @@ export function invalidConfig(problems: readonly string[]): DaemonError {
   );
 }
 
-/** Returns a problem for each configured file that cannot be read, so that one error reports both files and settings. */
+/** Returns a problem for each configured file that cannot be read, so that users see these together with invalid settings. */
 function unreadableFiles({ tls, trust, kubernetes }: Config): readonly string[] {
   const files = new Map([
     [kubernetes.kubeconfig, "Kubeconfig"],

@@ -32,7 +32,7 @@ export interface Setting<V> {
   /** The default in `--help`, such as `5` or `none`. */
   readonly shownDefault: string;
   readonly fallback: V;
-  /** Whether flags and variables can set it. Objects and lists of objects need a file. */
+  /** Whether a flag or an environment variable can set the value. Objects and lists of objects can be set only in the file. */
   readonly asText: boolean;
   /** @param raw a YAML value (numbers and booleans as PlainScalar), the text of an environment variable, or the texts of a flag */
   parse(raw: unknown): Parsed<V>;
@@ -192,10 +192,7 @@ export function listenAddress(spec: Described<HostPort>): Setting<HostPort> {
   });
 }
 
-/**
- * Accepts an empty text, an IP address, or a host name. The last label of a host name must not be a number (RFC 1123, section
- * 2.1).
- */
+/** Accepts "", an IP address, or a host name whose last label is not a number (RFC 1123, section 2.1). */
 function isListenHost(host: string): boolean {
   return host === "" || isIP(host) > 0 || /^([\w-]+\.)*[\w-]*[a-z][\w-]*\.?$/i.test(host);
 }

@@ -46,7 +46,7 @@ export function isEndpointAddress({ family, address }: Address): boolean {
   return first !== undefined && first >= 0x0100 && first < 0xfe80;
 }
 
-/** Reads only the first number if possible, because this is called for every endpoint of a changed service. */
+/** Parses only the first octet, for speed: this runs for every endpoint of a changed service. */
 function isEndpointIpv4(address: string): boolean {
   let first = 0;
   for (let at = 0; at < 3 && address.charCodeAt(at) !== DOT; at += 1)

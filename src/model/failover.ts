@@ -55,7 +55,7 @@ export interface FailoverRules {
   readonly panicThreshold: number;
   /** These weights take precedence over those of ClusterSetMembers. A cluster with weight 0 is used only if no other is left. */
   readonly weights: readonly { readonly cluster: ClusterId; readonly weight: number }[];
-  /** kube-proxy sends traffic to these healthy endpoints only when none of the chosen endpoints is ready. */
+  /** Which clusters provide the reserve: healthy endpoints that kube-proxy uses only when no chosen endpoint is ready. */
   readonly reserve: {
     readonly from: "nextTier" | "allTiers" | "none";
     /** Absent: all clusters. */
@@ -63,7 +63,10 @@ export interface FailoverRules {
   };
   /** `spec.hold` of the FailoverPolicy. */
   readonly recoveryDelay: RecoveryDelay;
-  /** While no other cluster is reachable: prefer the own endpoints, or leave all traffic where it was. */
+  /**
+   * What happens while no other cluster is reachable. `preferLocal`: local endpoints are preferred. `freeze`: no traffic
+   * moves.
+   */
   readonly onIsolation: "preferLocal" | "freeze";
   readonly dns: {
     /** Which endpoints the name of a headless service resolves to. `nearest`: only those in tiers with traffic. */
@@ -136,7 +139,7 @@ export interface TierCluster {
 }
 
 export interface TierState {
-  /** Lower is preferred. There may be gaps. */
+  /** A lower index is preferred. Indexes need not be consecutive. */
   readonly index: number;
   /** For example `own cluster` or `regions eu, us`. */
   readonly title: string;

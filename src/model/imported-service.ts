@@ -36,7 +36,7 @@ export interface Conflict {
 
 /** The tier of a cluster in the policy that applies. */
 export interface PolicyTier {
-  /** Lower is preferred. There may be gaps. */
+  /** A lower index is preferred. Indexes need not be consecutive. */
   readonly index: number;
   readonly title: string;
 }
@@ -44,7 +44,7 @@ export interface PolicyTier {
 export interface ImportedEndpoint {
   /** As the exporting cluster reports it. */
   readonly endpoint: Endpoint;
-  /** Only ports of the merged Service, with its names (KEP-1645, Service Port). */
+  /** The ports that the merged service also has, under the names of the merged service (KEP-1645, Service Port). */
   readonly ports: readonly EndpointPort[];
   /** Whether the name of a headless service resolves to this endpoint. */
   readonly listed: boolean;
@@ -52,7 +52,7 @@ export interface ImportedEndpoint {
   readonly unresponsive?: true;
   /** Demotions of this endpoint only. If absent, the demotions of its cluster apply. */
   readonly demotions?: readonly Demotion[];
-  /** Priority and weight of its SRV record. An endpoint that has them has an SRV record even if it is not `listed`. */
+  /** Priority and weight of the SRV record. If present, the endpoint has an SRV record even if it is not `listed`. */
   readonly srv?: { readonly priority: number; readonly weight: number };
 }
 
@@ -79,8 +79,8 @@ export interface LocalRestriction extends TrafficRestriction {
 }
 
 /**
- * Whether the endpoints of a cluster may be used: normally if it is `serving`, `responsive` or `frozen`, otherwise only as a last
- * resort. Times are wall clock.
+ * Whether the endpoints of a cluster may be used. With `serving`, `responsive` and `frozen` they are used normally. With any
+ * other kind they are at most a last resort. Times are wall clock.
  */
 export type Eligibility =
   | { readonly kind: "serving" }
@@ -124,7 +124,7 @@ export interface ImportedCluster {
   readonly behind?: PodCount;
 }
 
-/** The merge of all exports of one service, as this cluster uses it. */
+/** A service as this cluster imports it: the result of merging the exports of all clusters. */
 export interface ImportedService {
   readonly service: ServiceName;
   readonly type: ServiceType;

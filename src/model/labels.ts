@@ -1,6 +1,6 @@
 /**
  * Labels of imported EndpointSlices (KEP-1645): the name of the ServiceImport, and the cluster that the endpoints belong to.
- * Derived Services without a selector also have the first label.
+ * Derived Services without a selector also have {@link SOURCE_SERVICE_LABEL}.
  */
 export const SOURCE_SERVICE_LABEL = "multicluster.kubernetes.io/service-name";
 export const SOURCE_CLUSTER_LABEL = "multicluster.kubernetes.io/source-cluster";
@@ -46,8 +46,10 @@ export const ORIGIN_ANNOTATION = "causeway.dev/owner";
 /** On an EndpointSlice while endpoints move to it from another slice: see `src/kubernetes/endpoint-slice/endpoint-moves.ts`. */
 export const MOVED_ANNOTATION = "causeway.dev/moved";
 /**
- * On a derived Service with a selector. The label is absent while kube-proxy reads the imported slices of this cluster. When
- * kube-proxy has changed to the EndpointSlices that Kubernetes manages, the value is first `moving`, then `kubernetes`.
+ * On a derived Service with a selector. Shows which EndpointSlices kube-proxy uses for the local endpoints.
+ * - Absent: the slices that the daemon writes.
+ * - First `moving`, then `kubernetes`: the slices that Kubernetes writes.
+ *
  * Kubernetes copies the label to its slices, so each new value makes Kubernetes write these slices again.
  */
 export const OWN_ENDPOINTS_LABEL = "causeway.dev/own-endpoints";

@@ -17,7 +17,7 @@ export const MAX_EXPORTED_LABEL_BYTES = 4_096;
 export const MAX_EXPORTED_ANNOTATION_BYTES = 8_192;
 
 /**
- * How long objects that were deleted with their CRD stay in effect after the CRD is back. Tools need this time to create them
- * again: Argo CD 3 to 4 minutes, Flux usually 10.
+ * When a CRD is deleted, its objects stay in effect until this long after the CRD is installed again. GitOps tools need this
+ * time to recreate the objects: Argo CD 3 to 4 minutes, Flux usually 10.
  */
 export const CRD_REMOVAL_GRACE_MS = 11 * 60_000;

@@ -45,7 +45,7 @@ export interface TrafficRestriction {
   readonly reason: string;
 }
 
-/** Identifies a head. Heads before the newest accepted one are refused. */
+/** Identifies a head: the signed summary of a cluster's log (proto/README.md). Heads older than the accepted one are refused. */
 export interface HeadMark {
   readonly epoch: bigint;
   /** Random bytes in hexadecimal, different for each epoch. */
@@ -68,7 +68,7 @@ export interface Refusal {
   readonly atMs: number;
 }
 
-/** A refusal counts as recent for this time. Refused peers retry sooner, so the cause of an older refusal is gone. */
+/** How long a refusal counts as recent. A refused peer retries within this time, so an older refusal is no longer a problem. */
 const RECENT_REFUSAL_MS = 600_000;
 
 export function isRecent(atMs: number, nowMs: number): boolean {
@@ -164,7 +164,9 @@ export interface MemberView {
   readonly addresses: readonly string[];
   readonly head?: HeadMark;
   readonly proof?: HeadProof;
-  /** `certificatesNotBeforeMs` when `head` was accepted. If the policy has a later time now, the head is no longer trusted. */
+  /**
+   * The value of `certificatesNotBeforeMs` when `head` was accepted. If that setting is raised, the head is no longer trusted.
+   */
   readonly trustedFromMs?: number;
   readonly rttMs?: number;
   /** When data or a valid beacon was received last (wall clock). */
@@ -172,7 +174,7 @@ export interface MemberView {
   /** `sentSeq`: newest seq of this cluster's log. `ackedSeq`: newest seq that the member has acknowledged. */
   readonly sentSeq?: bigint;
   readonly ackedSeq?: bigint;
-  /** How long a connected member has not acknowledged the newest seq; 0 if it has acknowledged this seq. */
+  /** How long the acknowledgement of the newest seq has been outstanding, for a connected member. 0 if none is outstanding. */
   readonly lagMs: number;
   readonly services: number;
   readonly endpoints: number;
@@ -198,7 +200,7 @@ export interface MemberView {
 /** Highest value of `maxServices`: one cluster cannot export more services. */
 export const MAX_GRANTED_SERVICES = 10_000;
 
-/** What a cluster may export to this one. For an absent field, the grants with the next lower precedence apply. */
+/** What a cluster may export to this one. An absent field is taken from the grants with the next lower precedence. */
 export interface Grants {
   readonly namespaces?: readonly string[];
   readonly addresses?: readonly string[];
@@ -214,7 +216,7 @@ export interface MemberPolicy {
   readonly revoked: boolean;
   readonly weight?: number;
   readonly duty?: TrafficRestriction;
-  /** Only for this cluster: it must leave the clusterset. */
+  /** Only for this cluster: present if it must leave the clusterset. */
   readonly leave?: {
     readonly drainSeconds: number;
     /** Whether the cluster had left before this process started. */

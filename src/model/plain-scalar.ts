@@ -31,7 +31,7 @@ export function yamlText(value: unknown): string | undefined {
   return Number.isFinite(value.value) || typeof value.value === "boolean" ? String(value.value) : undefined;
 }
 
-/** Also accepts a text with digits, because templates write numbers in quotes. */
+/** Reads an integer. Also accepts a string of digits, because templates write numbers in quotes. */
 export function writtenInteger(value: unknown): number | undefined {
   const plain = value instanceof PlainScalar ? value.value : value; // Use the YAML value for forms such as 0x10 and 1e3.
   const text = typeof plain === "number" || typeof plain === "string" ? String(plain).trim() : "";

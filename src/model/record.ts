@@ -29,7 +29,7 @@ export interface Endpoint {
   readonly ready: boolean;
   readonly serving: boolean;
   readonly terminating: boolean;
-  /** Usually one object for all endpoints of an EndpointSlice. Equal lists can be different objects. */
+  /** Usually the same array for all endpoints of an EndpointSlice. Equal lists can still be different arrays. */
   readonly ports: readonly EndpointPort[];
 }
 
@@ -49,7 +49,7 @@ export interface ExternalAddresses {
   readonly ports: readonly EndpointPort[];
 }
 
-/** `exportedAtMs` of a record that could not be restored from the API. It is later than all known times. */
+/** Placeholder for an `exportedAtMs` that could not be restored from the Kubernetes API. It is later than all real times. */
 export const UNKNOWN_AGE_MS = Number.MAX_SAFE_INTEGER;
 
 /** An exported service without its endpoints. */

@@ -2,7 +2,7 @@ import type { ProbeRules, RecoveryDelay } from "../model/failover.ts";
 import { FlapDamping, recoveryEndMs } from "../resolve/selection/flap-damping.ts";
 import type { Location } from "./recently-failed-nodes.ts";
 
-/** Maximum number of failing or suspect endpoints that a round probes in addition to the regular ones. */
+/** Maximum number of extra probes per round, for endpoints that failed before or whose node failed recently. */
 export const MAX_EXTRA = 16;
 
 export interface ProbedEndpoint extends Location {
@@ -26,9 +26,9 @@ export interface ScheduleRules {
 }
 
 /**
- * Selects which endpoints of one Service and cluster to probe next, and determines which of them are unresponsive. Each round
- * probes the next few endpoints, and a reference endpoint that succeeded before. If all these endpoints fail, the whole cluster
- * is unreachable, and the failures of the single endpoints do not count.
+ * Selects which endpoints of one Service in one cluster to probe next, and determines which of them are unresponsive. Each
+ * round probes the next few endpoints, and a reference endpoint that succeeded before. If all probes of a round fail, the
+ * failure counts for the whole cluster, and not for the single endpoints.
  */
 export class ProbeSchedule {
   #endpoints: readonly ProbedEndpoint[] = [];

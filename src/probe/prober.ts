@@ -25,12 +25,14 @@ interface ProberOptions {
 const MAX_OPEN_PROBES = 1_024;
 /** Maximum number of pairs of Service and cluster. Further ones are not probed. */
 const MAX_TARGETS = 4_000;
-/** Maximum number of endpoints per target. */
+/** Maximum number of probed endpoints per {@link Target}. */
 const MAX_ENDPOINTS = 1_000;
 /** Delay of a round that would exceed {@link MAX_OPEN_PROBES}. */
 const BUSY_DELAY_MS = 100;
 const JITTER = 0.1;
-/** If a timer is late by more than this, this process was paused. Then missing responses do not mean that a cluster failed. */
+/**
+ * A timer that is later than this shows that the process was paused. Missing responses then do not mean that a cluster failed.
+ */
 const MAX_TIMER_DELAY_MS = 1_000;
 
 /** Results that all Services of a cluster share. */
@@ -58,8 +60,8 @@ interface Target {
 }
 
 /**
- * Periodically probes endpoints of other clusters, where a FailoverPolicy requires it. A cluster answers if one probe of a
- * round succeeds; endpoints that fail in such rounds are reported individually.
+ * Periodically probes endpoints of other clusters, if a FailoverPolicy requires it. A round counts as a success for the
+ * cluster if at least one probe succeeds. Endpoints that fail in such a round are tracked individually.
  */
 export class Prober implements Disposable {
   readonly #options: ProberOptions;
@@ -257,9 +259,7 @@ export class Prober implements Disposable {
   }
 }
 
-/**
- * Time at which the result "responsive" expires: since the last success, there was enough time for `probe.failures` failed rounds.
- */
+/** Time at which the result "responsive" expires: the last success, plus the duration of `probe.failures` rounds. */
 function expiryMs({ probed, rules: { probe } }: Target): number {
   return probed.lastSuccessMs + probe.failures * probe.intervalMs * (1 + JITTER) + probe.timeoutMs;
 }

@@ -7,8 +7,8 @@ export interface Location {
 const MAX_NODES = 1_024;
 
 /**
- * Nodes of one cluster where an endpoint recently began to fail its probes. The other endpoints on these nodes may have
- * failed too, whichever Service they belong to, so they are probed sooner.
+ * Nodes of one cluster where an endpoint recently began to fail its probes. Endpoints of any Service on these nodes may have
+ * failed too, so they are probed sooner.
  */
 export class RecentlyFailedNodes {
   readonly #byNode = new Map<string, { readonly zone: string | undefined; readonly untilMs: number }>();

@@ -8,11 +8,11 @@ const MAX_TIMER_MS = 2 ** 31 - 1;
 export interface Clock {
   /** Monotonic time in ms, for intervals. */
   now(): number;
-  /** Time in ms since the Unix epoch, only to store or show it. */
+  /** Wall clock: ms since the Unix epoch. It can jump, so use `now` to measure intervals. */
   wall(): number;
   /** Resolves after `ms`, or when the signal fires. Never rejects. */
   sleep(ms: number, signal?: AbortSignal): Promise<void>;
-  /** Calls the function after `ms`, at most 24 days, unless the result is disposed of before. Costs less than `sleep`. */
+  /** Calls the function after `ms` (at most 24 days). Dispose of the result to cancel the timer. Cheaper than `sleep`. */
   setTimer(ms: number, onExpired: () => void): Disposable;
 }
 
@@ -27,7 +27,7 @@ export const systemClock: Clock = {
   setTimer: (ms, onExpired) => setTimeout(onExpired, Math.min(ms, MAX_TIMER_MS)),
 };
 
-/** Unlike `node:timers/promises`, this creates no exception when the signal fires, which happens for almost every timeout. */
+/** Like `setTimeout` of `node:timers/promises`, but creates no exception on abort. Almost every timeout ends by an abort. */
 function sleep(ms: number, signal: AbortSignal | undefined): Promise<void> {
   return new Promise((resolve) => {
     const wake = (): void => {

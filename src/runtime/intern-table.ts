@@ -1,7 +1,4 @@
-/**
- * Returns the first of several equal values, so that each is stored only once. A full table is cleared: values that are still
- * in use soon have an entry again.
- */
+/** Deduplicates equal values to save memory. When the table is full, it is cleared: values in use are soon added again. */
 export class InternTable<T> {
   readonly #entries = new Map<string, T>();
   readonly #maxEntries: number;

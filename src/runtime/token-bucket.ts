@@ -30,8 +30,8 @@ export class TokenBucket {
   }
 
   /**
-   * Time at which there is a token. If there is none now, this time is at least 1 ms later. Otherwise a rounding error could make
-   * the caller wait 0 ms again and again.
+   * Time at which the next token is available. While the bucket is empty, the wait is at least 1 ms: otherwise a rounding
+   * error could make the caller wait 0 ms again and again.
    */
   get nextMs(): number {
     return this.#tokens >= 1 ? this.#atMs : this.#atMs + Math.max((1 - this.#tokens) / this.#perMs, 1);

@@ -10,11 +10,11 @@ import type { SpanSender } from "./span-sender.ts";
 
 /** Limits both the changes in progress and the changes that `/trace` shows. */
 export const MAX_CHANGES = 500;
-/** A change is complete if it waits for nothing and had no step for this time. DNS may still have it in its queue. */
+/** A change is complete if no step is outstanding and none happened for this time. The delay lets a queued DNS update finish. */
 const QUIET_MS = 1_000;
 /** A change that was not resolved within this time counts as having no effect on the imported service. */
 const RESOLVE_TIMEOUT_MS = 5_000;
-/** A change that still waits after this time is reported as failed. */
+/** A change with outstanding steps after this time is reported as failed. */
 export const TIMEOUT_MS = 120_000;
 
 interface ChangeRecorderOptions {
@@ -52,7 +52,7 @@ export class ChangeRecorder implements Disposable {
     return { service, cluster: store.self, leader: replica.isLeader, changes };
   }
 
-  /** Call it when the newest head of this cluster's log contains changes of these services. */
+  /** Records the step `sign`. Call it after the leader has signed a head that contains changes of these services. */
   signed(services: readonly ServiceName[], connected: Iterable<ClusterId>): void {
     const { store, clock } = this.#options;
     const version = store.floorOf(store.self);
@@ -78,7 +78,7 @@ export class ChangeRecorder implements Disposable {
       }
   }
 
-  /** Records a step after the resolution. */
+  /** Records a step that follows the step `resolve`. */
   step(service: ServiceName, name: string, error?: string): void {
     for (const change of this.#changesOf(service)) {
       const isOpen = this.#inProgress.has(change) || change.unwrittenSinceMs !== undefined;
@@ -86,7 +86,7 @@ export class ChangeRecorder implements Disposable {
     }
   }
 
-  /** Call it when the Kubernetes API has everything that was resolved until `asOfMs`. */
+  /** Call it when all results that were resolved up to `asOfMs` have been written to the Kubernetes API. */
   reconciled(service: ServiceName, asOfMs: number): void {
     for (const change of this.#changesOf(service))
       if ((change.unwrittenSinceMs ?? 0) <= asOfMs) change.unwrittenSinceMs = undefined;
@@ -106,7 +106,7 @@ export class ChangeRecorder implements Disposable {
     const known = this.#changesOf(service);
     const previous = known.find((change) => change.origin === origin);
     if (previous !== undefined) {
-      // The store reports each record, and one change can have several.
+      // The store reports each record separately, and one change can consist of several records.
       if (this.#inProgress.has(previous) && !previous.isResolved && previous.signed?.version === version)
         return;
       this.#finish(previous);

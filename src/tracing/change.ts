@@ -17,7 +17,7 @@ export class Change {
   signed: { readonly version: Version; readonly nonce: string } | undefined;
   /** Only for a change of this cluster. */
   flush: Flush | undefined;
-  /** Set from the resolution until the Kubernetes API has its result. */
+  /** Time of the step `resolve`, while its result is not yet written to the Kubernetes API. */
   unwrittenSinceMs: number | undefined;
   readonly #steps: Step[] = [];
 
@@ -35,11 +35,12 @@ export class Change {
     return this.#steps.at(-1)?.endMs ?? this.startMs;
   }
 
-  /** A step begins where the previous one ended. A repeated step, such as a retry, extends its predecessor. */
+  /** Adds a step that begins where the previous one ended. If a step is repeated, as in a retry, both become one step. */
   addStep(name: string, endMs: number, error?: string): void {
     if (this.#steps.at(-1)?.name === name || this.#steps.length >= MAX_STEPS) this.#steps.pop();
     const failure = error !== undefined && { error: error.slice(0, MAX_ERROR_LENGTH) };
-    // A watch can report a new ClusterSet IP, and so cause other steps, before the write returns.
+    // A write begins at the end of the previous write, or of the first step. Other steps can happen before the write returns,
+    // because a watch can report the new ClusterSet IP sooner.
     const previous = name.startsWith("write")
       ? (this.#steps.findLast((step) => step.name.startsWith("write")) ?? this.#steps[0])
       : this.#steps.at(-1);
@@ -59,7 +60,7 @@ export class Change {
     };
   }
 
-  /** Derives the trace id from fields of the signed head, so that it needs no field in the protocol and passes every relay. */
+  /** Derives the trace id from the signed head. Every cluster calculates the same id, so the protocol needs no field for it. */
   #identify(): Pick<ChangeTrace, "signed"> {
     if (this.signed === undefined) return {};
     const { version, nonce } = this.signed;

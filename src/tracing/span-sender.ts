@@ -22,7 +22,7 @@ import type { Logger } from "pino";
 import type { ClusterId, ServiceName } from "../model/names.ts";
 import type { ChangeTrace } from "./service-trace.ts";
 
-/** Limits each request with its retries, and so the time by which a collector can delay the end of the daemon. */
+/** Time limit of a request, including retries. It also limits how long a slow collector can delay the shutdown. */
 const SEND_TIMEOUT_MS = 3_000;
 
 export interface SpanSenderOptions {
@@ -69,7 +69,7 @@ export class SpanSender implements AsyncDisposable {
     if (change.signed === undefined) return;
     const { cluster, sample } = this.#options;
     const { traceId, epoch, seq } = change.signed;
-    // The id decides, so that all clusters with the same setting sample the same changes.
+    // Sample by trace id, so that all clusters with the same setting sample the same changes.
     if (Number.parseInt(traceId.slice(-8), 16) / 2 ** 32 >= sample) return;
     const exportIds = { traceId, spanId: traceId.slice(0, 16), traceFlags: TraceFlags.SAMPLED };
     const [namespace, name] = service.split("/");
@@ -142,7 +142,7 @@ function endSpan(span: Span, { startedAt, steps, waitingFor }: ChangeTrace): voi
   else span.setStatus({ code: SpanStatusCode.ERROR, message: `Timed out: ${waitingFor.join(", ")}` }).end();
 }
 
-/** Creates an exporter that logs when the collector begins and ends to fail. */
+/** Creates an exporter that logs the first failure, and the first success after a failure. */
 function createExporter({ url, log }: SpanSenderOptions): SpanExporter {
   const exporter = new OTLPTraceExporter({ url, timeoutMillis: SEND_TIMEOUT_MS });
   const collector = new URL(url).origin;
