@@ -1,12 +1,14 @@
 import { randomInt } from "node:crypto";
+import { DNS_SETTINGS } from "../config/dns-settings.ts";
 import { formatHostPort, type HostPort } from "../model/host-port.ts";
 import type { ImportedService } from "../model/imported-service.ts";
 import { nameOf, namespaceOf, type ServiceName } from "../model/names.ts";
 import { type Clock, systemClock } from "../runtime/clock.ts";
 import { type Histogram, HistogramCounter } from "../runtime/histogram.ts";
+import { DNS_LIMITS, MAX_ADDRESSES, MAX_TABLE_BYTES, SLOT_COUNT } from "./dns-limits.ts";
 import { hashName, parseZones, wireName } from "./message/name.ts";
 import { defaultNameServers } from "./name-servers.ts";
-import { DNS_LIMITS, type DnsOptions } from "./options.ts";
+import type { DnsOptions } from "./options.ts";
 import { createCounterBuffer, type DnsCounts, readCounters } from "./respond/counters.ts";
 import { hostsOfInterfaces } from "./sockets/host-addresses.ts";
 import { countKernelDrops, KernelDrops } from "./sockets/kernel-drops.ts";
@@ -32,11 +34,6 @@ interface DnsStats {
   readonly backend: "dgram" | "ffi";
 }
 
-const MAX_TABLE_BYTES = 512 * 1_024 * 1_024;
-/** Number of slots for the names of all zones. At most 70 % are used, which allows 734,000 names. */
-const SLOT_COUNT = 2 ** 20;
-/** Maximum number of A or AAAA records per name. The nearest endpoints are kept, and the omitted ones are counted. */
-const MAX_ADDRESSES = 1_000;
 const RETRY_MS = 1_000;
 const PROGRAMMING_BOUNDS_SECONDS = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
@@ -91,9 +88,14 @@ export class DnsServer implements AsyncDisposable {
    */
   static async start(options: DnsOptions): Promise<DnsServer> {
     const { listen, allow, rateLimit, queryLog, log, loadLibc } = options;
-    const { clock = systemClock, ttlSeconds = 5, negativeTtlSeconds = 1, workers = 1 } = options;
+    const {
+      clock = systemClock,
+      ttlSeconds = DNS_SETTINGS.ttlSeconds.fallback,
+      negativeTtlSeconds = DNS_SETTINGS.negativeTtlSeconds.fallback,
+      workers = DNS_SETTINGS.workers.fallback,
+    } = options;
     const { sliceMs, maxUdpBytes, ...limits } = { ...DNS_LIMITS, ...options.limits };
-    const zones = parseZones(options.zones ?? ["clusterset.local"]);
+    const zones = parseZones(options.zones ?? DNS_SETTINGS.zones.fallback);
     const seed = randomInt(2 ** 32);
     const table = new TableWriter({ maxBytes: MAX_TABLE_BYTES, slotCount: SLOT_COUNT, seed });
     const nameServers = options.nameServers ?? defaultNameServers(listen);
@@ -101,7 +103,7 @@ export class DnsServer implements AsyncDisposable {
     const counters = createCounterBuffer(threadCount(workers));
     const pool = await WorkerPool.start({
       count: workers,
-      backend: options.backend ?? "dgram",
+      backend: options.backend ?? DNS_SETTINGS.backend.fallback,
       ...(loadLibc && { loadLibc }),
       hosts: options.hosts ?? hostsOfInterfaces,
       settings: {

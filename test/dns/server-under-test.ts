@@ -18,12 +18,18 @@ export const ANY_PORT: HostPort = { host: "127.0.0.1", port: 0 };
 
 export const silentLog: Logger = pino({ level: "silent" });
 
-/** Starts a synced server with these services, on a port that the system chooses. */
+/** Starts a synced server with these services, on a port that the system chooses. Negative answers have a TTL of 1 s. */
 export async function serveServices(
   services: readonly ImportedService[],
   options: Partial<DnsOptions> = {},
 ): Promise<DnsServer> {
-  const server = await DnsServer.start({ listen: [ANY_PORT], log: silentLog, ...options });
+  const server = await DnsServer.start({
+    listen: [ANY_PORT],
+    log: silentLog,
+    backend: "dgram",
+    negativeTtlSeconds: 1,
+    ...options,
+  });
   update(server, services);
   await server.markSynced();
   return server;

@@ -1,0 +1,27 @@
+import { DNS_SETTINGS } from "../config/dns-settings.ts";
+import { SLICE_MS } from "../runtime/event-loop.ts";
+import type { TcpLimits } from "./sockets/tcp.ts";
+
+export const MAX_TABLE_BYTES = 512 * 1_024 * 1_024;
+/** Number of slots for the names of all zones. At most 70 % are used, which allows 734,000 names. */
+export const SLOT_COUNT = 2 ** 20;
+/** Maximum number of A or AAAA records per name. The nearest endpoints are kept, and the omitted ones are counted. */
+export const MAX_ADDRESSES = 1_000;
+
+/** Limits that the options of the server can replace. */
+export interface DnsLimits extends TcpLimits {
+  /** Maximum size of a reply over UDP to a client with EDNS, 512 to 1232. */
+  readonly maxUdpBytes: number;
+  /** Maximum time for which the processing of changes blocks the main thread. */
+  readonly sliceMs: number;
+}
+
+export const DNS_LIMITS: DnsLimits = {
+  maxUdpBytes: DNS_SETTINGS.maxUdpAnswerBytes.fallback,
+  sliceMs: SLICE_MS,
+  maxConnections: 1_000,
+  maxConnectionsPerSource: 200,
+  idleMs: 10_000,
+  frameMs: 2_000,
+  stallMs: 5_000,
+};
