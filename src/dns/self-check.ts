@@ -1,4 +1,5 @@
 import { networkInterfaces } from "node:os";
+import { messageOf } from "../model/errors.ts";
 import type { HostPort } from "../model/host-port.ts";
 import type { Clock } from "../runtime/clock.ts";
 import { queryDns } from "./dns-client.ts";
@@ -88,7 +89,7 @@ export class SelfCheck implements AsyncDisposable {
       if (rcode === RCODE_NOERROR && answers.length === 1) return { kind: "answered", tookMs };
       return fail(`rcode ${rcode} with ${answers.length} answers`);
     } catch (error) {
-      return fail(error instanceof Error ? error.message : String(error));
+      return fail(messageOf(error));
     }
   }
 }

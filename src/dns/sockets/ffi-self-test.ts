@@ -1,3 +1,4 @@
+import { messageOf } from "../../model/errors.ts";
 import { FfiPoll } from "./ffi-poll.ts";
 import { type Answer, FfiSocket, openUdp, type UdpSocket } from "./ffi-socket.ts";
 import type { Libc } from "./libc.ts";
@@ -35,7 +36,7 @@ export function testFfi(libc: Libc): string | undefined {
       ? undefined
       : `a reply came from ${reply.source}, not ${queried.host}`;
   } catch (error) {
-    return error instanceof Error ? error.message : String(error);
+    return messageOf(error);
   } finally {
     for (const { fd } of opened) libc.close(fd);
   }

@@ -161,7 +161,7 @@ function headlessAnswers(service: ImportedService, base: string, limits: AnswerL
   const selected = named.filter(({ isSelected }) => isSelected);
   const stale = selected.length > 0 && !selected.some(({ cluster }) => isReachable(cluster.verdict));
   const hosts = addHosts(table, named, base, limits);
-  table.add(base, addressSets(byTier(selected, ({ address }) => address)), stale);
+  table.add(base, addressSets(addressesByTier(selected)), stale);
   const targets = named.filter(({ isSelected, rank }) => isSelected || rank !== undefined);
   addPorts(table, targets, hosts, base, stale);
   return table.toAnswers();
@@ -247,7 +247,7 @@ function addPorts(
       targets.set(key, entry);
       const owner = portName(name, protocol, base);
       if (owner === undefined) table.omittedCount += 1;
-      else entriesOf(byPort, owner).set(key, entry);
+      else byPort.getOrInsertComputed(owner, () => new Map()).set(key, entry);
     }
   }
   table.add(base, targetSets(targets.values()), stale);
@@ -257,23 +257,15 @@ function addPorts(
   }
 }
 
-function entriesOf<V>(maps: Map<string, Map<string, V>>, key: string): Map<string, V> {
-  const known = maps.get(key);
-  if (known !== undefined) return known;
-  const made = new Map<string, V>();
-  maps.set(key, made);
-  return made;
-}
-
 function targetSets(entries: Iterable<{ tier: Nearness; target: Target }>): RecordSet[] {
   const tiers: [Target[], Target[], Target[], Target[]] = [[], [], [], []];
   for (const { tier, target } of entries) tiers[tier].push(target);
   return srvSets(tiers);
 }
 
-function byTier<T>(answered: readonly NamedEndpoint[], of: (endpoint: NamedEndpoint) => T): Tiers<T> {
-  const tiers: [T[], T[], T[], T[]] = [[], [], [], []];
-  for (const endpoint of answered) tiers[endpoint.cluster.nearness].push(of(endpoint));
+function addressesByTier(endpoints: readonly NamedEndpoint[]): Tiers<string> {
+  const tiers: [string[], string[], string[], string[]] = [[], [], [], []];
+  for (const { cluster, address } of endpoints) tiers[cluster.nearness].push(address);
   return tiers;
 }
 

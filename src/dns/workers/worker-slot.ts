@@ -1,7 +1,7 @@
 import { Worker } from "node:worker_threads";
 
 import type { Logger } from "pino";
-import { DaemonError } from "../../model/errors.ts";
+import { DaemonError, messageOf } from "../../model/errors.ts";
 import type { HostPort } from "../../model/host-port.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import { MODULE_EXTENSION } from "../../runtime/program.ts";
@@ -141,8 +141,7 @@ export class WorkerSlot {
       });
     } catch (cause) {
       // The system refuses new threads if a limit of processes or memory is reached.
-      const reason = cause instanceof Error ? cause.message : String(cause);
-      return { kind: "failed", error: unsupportedError(`no thread can be started: ${reason}`) };
+      return { kind: "failed", error: unsupportedError(`no thread can be started: ${messageOf(cause)}`) };
     }
     this.#worker = worker;
     this.#exited = new Promise((resolve) => worker.once("exit", () => resolve(this.#ended(worker))));
