@@ -8,19 +8,12 @@ import { formatHostPort, type HostPort } from "../model/host-port.ts";
 import { quote, toPrintable } from "../model/printable.ts";
 import { isoTime } from "../trust/certificate.ts";
 import { asBuffer } from "../wire/binary.ts";
-import { channelOptions, DialCredentials } from "./channel.ts";
 import type { GrpcClient } from "./client.ts";
+import { describeConnectionError, isCertificateRefused } from "./connection-errors.ts";
+import { channelOptions, DialCredentials } from "./dial-channel.ts";
 import { GrpcLink, limitPieces, listenOutside, METHODS } from "./grpc-link.ts";
 import type { OpenLink } from "./open-links.ts";
-import {
-  ALPN_PROTOCOLS,
-  describeConnectionError,
-  identifyPeer,
-  isCertificateRefused,
-  linkPeerOf,
-  secureContextOf,
-  type VerifiedPeer,
-} from "./tls.ts";
+import { ALPN_PROTOCOLS, identifyPeer, linkPeerOf, secureContextOf, type VerifiedPeer } from "./tls.ts";
 import type { Credentials } from "./tls-credentials.ts";
 
 /** Maximum length of a peer's error details that are quoted in a message. */

@@ -7,7 +7,7 @@ import { DaemonError } from "../model/errors.ts";
 import type { Clock } from "../runtime/clock.ts";
 import { fairReads } from "./fair-reads.ts";
 import type { GrpcLimits } from "./grpc-limits.ts";
-import { readDelivery, type TcpEnds } from "./tcp-table.ts";
+import { readDelivery, type TcpEnds } from "./tcp-acknowledgements.ts";
 
 setLogVerbosity(logVerbosity.NONE); // grpc-js logs to standard error. The status of a call reports the same errors.
 

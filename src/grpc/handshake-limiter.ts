@@ -1,3 +1,4 @@
+import ipaddr from "ipaddr.js";
 import { LRUCache } from "lru-cache";
 import { randomSample } from "../gossip/overlay/random-sample.ts";
 import { type Random, systemRandom } from "../runtime/random.ts";
@@ -124,4 +125,13 @@ export class HandshakeLimiter<Connection extends PendingConnection = PendingConn
     }
     connections.add(connection);
   }
+}
+
+/** Key for limits per client: the IPv4 address, or the /64 of an IPv6 address, because one client can use all of a /64. */
+export function addressGroup(remoteAddress: string): string {
+  if (!ipaddr.isValid(remoteAddress)) return "unknown";
+  const address = ipaddr.process(remoteAddress); // Converts IPv4-mapped IPv6 addresses to IPv4.
+  return address.kind() === "ipv4"
+    ? address.toString()
+    : `${Buffer.from(address.toByteArray().slice(0, 8)).toString("hex")}/64`;
 }

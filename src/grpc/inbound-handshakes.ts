@@ -8,19 +8,13 @@ import { formatHostPort, type HostPort } from "../model/host-port.ts";
 import type { Refusal } from "../model/member.ts";
 import type { ClusterId } from "../model/names.ts";
 import type { Clock } from "../runtime/clock.ts";
-import { Connection } from "./connection.ts";
+import { describeConnectionError } from "./connection-errors.ts";
 import type { GrpcLimits } from "./grpc-limits.ts";
 import { HandshakeLimiter } from "./handshake-limiter.ts";
+import { Connection } from "./inbound-connection.ts";
 import { type ExpiredLinks, type OpenLink, OpenLinks } from "./open-links.ts";
 import { RefusedConnections } from "./refused-connections.ts";
-import {
-  ALPN_PROTOCOLS,
-  describeConnectionError,
-  identifyPeer,
-  linkPeerOf,
-  useCredentials,
-  type VerifiedPeer,
-} from "./tls.ts";
+import { ALPN_PROTOCOLS, identifyPeer, linkPeerOf, useCredentials, type VerifiedPeer } from "./tls.ts";
 import type { TlsCredentials } from "./tls-credentials.ts";
 
 export interface InboundOptions {

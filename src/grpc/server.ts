@@ -4,9 +4,9 @@ import { Metadata, Server, ServerCredentials, type ServerDuplexStream, status } 
 import type { Accept, Channel, LinkListener, LinkPeer } from "../gossip/context/link.ts";
 import type { HostPort } from "../model/host-port.ts";
 import { asBuffer } from "../wire/binary.ts";
-import type { Connection } from "./connection.ts";
 import { GRPC_LIMITS, type GrpcLimits } from "./grpc-limits.ts";
 import { GrpcLink, limitPieces, listenOutside, METHODS } from "./grpc-link.ts";
+import type { Connection } from "./inbound-connection.ts";
 import { InboundHandshakes, type InboundOptions, type InboundStatus } from "./inbound-handshakes.ts";
 import type { ExpiredLinks } from "./open-links.ts";
 

@@ -24,8 +24,6 @@ export type Credentials = CertificatePair & Omit<TrustedAuthorities, "texts" | "
 interface CredentialStatus {
   /** Expiry of the certificate; wall clock. */
   readonly notAfterMs: number;
-  /** Wall clock. */
-  readonly loadedAtMs: number;
   /** Number of changes since the start. */
   readonly reloadCount: number;
   /** Why the current content of a file is not in use, or why peers may refuse the certificate. */
@@ -48,7 +46,6 @@ export class TlsCredentials implements AsyncDisposable {
   #pair: CertificatePair;
   #trust: TrustedAuthorities;
   #current: Credentials;
-  #loadedAtMs: number;
   #reloadCount = 0;
   #problems: readonly string[] = [];
   #memberBundles: ReadonlyMap<ClusterId, string> = new Map();
@@ -61,7 +58,6 @@ export class TlsCredentials implements AsyncDisposable {
     this.#pair = pair;
     this.#trust = trust;
     this.#current = { ...pair, ...trust };
-    this.#loadedAtMs = options.clock.wall();
     this.#setProblems(this.#ownProblems());
     this.#watchDirectories();
     void this.#poll();
@@ -83,7 +79,6 @@ export class TlsCredentials implements AsyncDisposable {
   get status(): CredentialStatus {
     return {
       notAfterMs: this.#current.identity.notAfterMs,
-      loadedAtMs: this.#loadedAtMs,
       reloadCount: this.#reloadCount,
       problems: this.#problems,
     };
@@ -198,7 +193,6 @@ export class TlsCredentials implements AsyncDisposable {
 
   #use(isNewPair: boolean, isNewTrust: boolean): void {
     this.#current = { ...this.#pair, ...this.#trust };
-    this.#loadedAtMs = this.#options.clock.wall();
     this.#reloadCount += 1;
     const { notAfterMs } = this.#current.identity;
     const notAfter = new Date(notAfterMs).toISOString();

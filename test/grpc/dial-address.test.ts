@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { addressGroup, parseAddress } from "../../src/grpc/dial-address.ts";
+import { parseAddress } from "../../src/grpc/dial-address.ts";
 
 const addresses = [
   { text: "west.example:7300", address: { host: "west.example", port: 7300 } },
@@ -36,12 +36,3 @@ const invalid = [
 for (const text of invalid) {
   test(`parseAddress rejects ${JSON.stringify(text)}`, () => assert.equal(parseAddress(text), undefined));
 }
-
-test("addressGroup returns an IPv4 address, or the /64 of an IPv6 address", () => {
-  assert.equal(addressGroup("10.0.0.1"), "10.0.0.1");
-  assert.equal(addressGroup("::ffff:10.0.0.1"), "10.0.0.1");
-  assert.equal(addressGroup("2001:db8:1:2:3::1"), addressGroup("2001:db8:1:2:ffff::9"));
-  assert.notEqual(addressGroup("2001:db8:1:2::1"), addressGroup("2001:db8:1:3::1"));
-  assert.equal(addressGroup("fe80::1%eth0"), addressGroup("fe80::2"));
-  assert.equal(addressGroup("unknown"), "unknown");
-});

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { GRPC_LIMITS } from "../../src/grpc/grpc-limits.ts";
-import { HandshakeLimiter } from "../../src/grpc/handshake-limiter.ts";
+import { addressGroup, HandshakeLimiter } from "../../src/grpc/handshake-limiter.ts";
 import { seededRandom } from "../sim/world/random.ts";
 
 const limits = { ...GRPC_LIMITS, maxHandshakes: 3, maxFailuresPerMinute: 2, slowedHandshakeMs: 100 };
@@ -110,4 +110,13 @@ test("HandshakeLimiter.closed counts no failure for an evicted connection", () =
   );
   for (const client of clients.filter(({ isEvicted }) => isEvicted)) limiter.closed(client, 0);
   startAll(limiter, ["crowd"]);
+});
+
+test("addressGroup returns an IPv4 address, or the /64 of an IPv6 address", () => {
+  assert.equal(addressGroup("10.0.0.1"), "10.0.0.1");
+  assert.equal(addressGroup("::ffff:10.0.0.1"), "10.0.0.1");
+  assert.equal(addressGroup("2001:db8:1:2:3::1"), addressGroup("2001:db8:1:2:ffff::9"));
+  assert.notEqual(addressGroup("2001:db8:1:2::1"), addressGroup("2001:db8:1:3::1"));
+  assert.equal(addressGroup("fe80::1%eth0"), addressGroup("fe80::2"));
+  assert.equal(addressGroup("unknown"), "unknown");
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createAuthority } from "../../src/certificates/authority.ts";
-import { findDelivery } from "../../src/grpc/tcp-table.ts";
+import { findDelivery } from "../../src/grpc/tcp-acknowledgements.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
 import { startPeer } from "../support/grpc-peer.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { describeConnectionError, isCertificateRefused } from "../../src/grpc/tls.ts";
+import { describeConnectionError, isCertificateRefused } from "../../src/grpc/connection-errors.ts";
 
 for (const { code, description, isRefused } of [
   { code: "ERR_SSL_TLSV1_ALERT_UNKNOWN_CA", description: /^it does not trust the CA of/, isRefused: true },

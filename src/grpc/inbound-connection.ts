@@ -4,9 +4,8 @@ import type { LinkEnd, LinkPeer } from "../gossip/context/link.ts";
 import { DaemonError } from "../model/errors.ts";
 import { formatHostPort } from "../model/host-port.ts";
 import type { Clock } from "../runtime/clock.ts";
-import { addressGroup } from "./dial-address.ts";
 import type { GrpcLink } from "./grpc-link.ts";
-import type { PendingConnection } from "./handshake-limiter.ts";
+import { addressGroup, type PendingConnection } from "./handshake-limiter.ts";
 import type { OpenLink } from "./open-links.ts";
 import type { PeerRefusal } from "./tls.ts";
 

@@ -1,8 +1,7 @@
 import { readFile } from "node:fs/promises";
 import type { Socket } from "node:net";
-import { endianness } from "node:os";
-import ipaddr from "ipaddr.js";
 import type { Delivery } from "../gossip/context/link.ts";
+import { procNetAddress } from "../runtime/proc-net-address.ts";
 
 export type TcpEnds = Pick<Socket, "localAddress" | "localPort" | "remoteAddress" | "remotePort">;
 
@@ -28,8 +27,8 @@ export async function readDelivery(ends: TcpEnds): Promise<Delivery> {
 
 /** @param table content of `/proc/net/tcp` or `/proc/net/tcp6`, see proc_net(5) */
 export function findDelivery(table: string, ends: TcpEnds): Delivery {
-  const local = formatEnd(ends.localAddress, ends.localPort);
-  const remote = formatEnd(ends.remoteAddress, ends.remotePort);
+  const local = procNetAddress(ends.localAddress, ends.localPort);
+  const remote = procNetAddress(ends.remoteAddress, ends.remotePort);
   if (local === undefined || remote === undefined) return "unknown";
   // The columns after the state are tx_queue:rx_queue, tr:tm->when and retrnsmt.
   const row = new RegExp(` ${local} ${remote} ${ESTABLISHED} (\\w+):\\w+ \\S+ (\\w+) `);
@@ -37,12 +36,4 @@ export function findDelivery(table: string, ends: TcpEnds): Delivery {
   if (unacknowledgedBytes === undefined || timeouts === undefined) return "unknown";
   if (Number.parseInt(unacknowledgedBytes, 16) === 0) return "acknowledged";
   return Number.parseInt(timeouts, 16) > 0 ? "retransmitting" : "pending";
-}
-
-/** The kernel prints an address as 32-bit words in the byte order of the machine. */
-function formatEnd(address = "", port = 0): string | undefined {
-  if (!ipaddr.isValid(address)) return undefined;
-  const bytes = Buffer.from(ipaddr.parse(address).toByteArray());
-  if (endianness() === "LE") bytes.swap32();
-  return `${bytes.toString("hex")}:${port.toString(16).padStart(4, "0")}`.toUpperCase();
 }
