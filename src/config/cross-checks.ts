@@ -1,7 +1,7 @@
 import { isIP } from "node:net";
 import { formatHostPort, type HostPort } from "../model/host-port.ts";
 import type { Config } from "./config.ts";
-import { findZoneConflict } from "./zones.ts";
+import { findZoneConflict } from "./zone-conflicts.ts";
 
 /**
  * Returns the problems that concern more than one setting.

@@ -1,12 +1,13 @@
 import { accessSync, constants, readFileSync } from "node:fs";
 import { DaemonError } from "../model/errors.ts";
+import { clip } from "../model/printable.ts";
 import { decodeText, unreadable } from "../model/text-file.ts";
 import { type Config, NAMED_SETTINGS, type NamedSetting } from "./config.ts";
 import { crossProblems } from "./cross-checks.ts";
-import { parseDocument, toPlain, YamlMap } from "./document.ts";
 import { keepJoinedIdentity } from "./joined-identity.ts";
 import { unwrapSingle } from "./setting-types.ts";
 import { suggestion } from "./suggest.ts";
+import { parseDocument, toPlain, YamlMap } from "./yaml-document.ts";
 
 export type Command =
   | { readonly kind: "run"; readonly config: Config; readonly configFile: string }
@@ -218,6 +219,5 @@ function setPath(root: Record<string, unknown>, path: readonly string[], value: 
 }
 
 function quote(raw: unknown): string {
-  const json = JSON.stringify(unwrapSingle(raw)) ?? "nothing";
-  return json.length > 120 ? `${json.slice(0, 120)}…` : json;
+  return clip(JSON.stringify(unwrapSingle(raw)) ?? "nothing", 120);
 }

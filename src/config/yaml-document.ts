@@ -12,6 +12,7 @@ import {
   type YAMLMap,
 } from "yaml";
 import { PlainScalar } from "../model/plain-scalar.ts";
+import { clip } from "../model/printable.ts";
 
 /** A map of a YAML file, with the line of each key for error messages. */
 export class YamlMap {
@@ -163,8 +164,7 @@ function describe({ message, pos }: YAMLError, text: string, lines: LineCounter)
 
 function atLine(line: number, text: string, problem: string): string {
   const written = text.split("\n")[line - 1]?.trim() ?? "";
-  const shown = written.length > 80 ? `${written.slice(0, 80)}…` : written;
-  return `line ${line}, ${JSON.stringify(shown)}: ${adviceFor(written) ?? problem}`;
+  return `line ${line}, ${JSON.stringify(clip(written))}: ${adviceFor(written) ?? problem}`;
 }
 
 function adviceFor(written: string): string | undefined {

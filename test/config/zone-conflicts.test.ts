@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { findZoneConflict } from "../../src/config/zones.ts";
+import { findZoneConflict } from "../../src/config/zone-conflicts.ts";
 
 for (const { zones, conflict } of [
   { zones: ["a.example"], conflict: undefined },
