@@ -3,7 +3,7 @@ import { clip } from "../../model/printable.ts";
 import type { Port, ServiceRecord } from "../../model/record.ts";
 import { timeText } from "../../runtime/format-time.ts";
 import { hasSameFamilies } from "./ip-families.ts";
-import type { DroppedPort } from "./merge-ports.ts";
+import { type DroppedPort, portsKey } from "./merge-ports.ts";
 import type { Exporter } from "./precedence.ts";
 
 const MAX_VALUE_LENGTH = 200;
@@ -151,12 +151,8 @@ function distributionOf({ trafficDistribution }: ServiceRecord): string | undefi
 
 function isSamePorts(a: ServiceRecord, b: ServiceRecord): boolean {
   if (a.ports.length !== b.ports.length) return false;
-  const texts = new Set(a.ports.map(portIdentity));
-  return b.ports.every((port) => texts.has(portIdentity(port)));
-}
-
-function portIdentity({ name, protocol, port, appProtocol }: Port): string {
-  return `${name}/${protocol}/${port}/${appProtocol ?? ""}`;
+  const texts = new Set(a.ports.map((port) => portsKey([port])));
+  return b.ports.every((port) => texts.has(portsKey([port])));
 }
 
 function portsText(ports: readonly Port[]): string {

@@ -1,4 +1,3 @@
-import type { Failover } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
 import {
   HEADLESS_LABEL,
@@ -17,7 +16,7 @@ import { EndpointConditions, type PartWithConditions } from "./endpoint-conditio
 import { derivedServiceName, sliceNamePrefix } from "./object-names.ts";
 import { cutIntoChunks, MAX_CHUNK_NUMBER } from "./slice-partition.ts";
 import { type Ports, portSplitter } from "./split-by-port.ts";
-import { type HintCandidate, type Hints, isZone, topologyHints } from "./topology-hints.ts";
+import { createHints, type Hints, isZone } from "./topology-hints.ts";
 
 /** An endpoint with the values that it gets in an EndpointSlice. */
 export interface PlannedEndpoint {
@@ -212,53 +211,6 @@ function planEndpoint(
     forZones: hinted?.forZones ?? NONE,
     forNodes: hinted?.forNodes ?? NONE,
   };
-}
-
-/** Creates hints for all endpoints of a family that will be ready, by address. */
-function createHints(
-  imported: ImportedService,
-  family: IpFamily,
-  context: SliceContext,
-): ReadonlyMap<string, Hints> {
-  const { type, trafficDistribution, failover, clusters } = imported;
-  const hints = new Map<string, Hints>();
-  if (type === "Headless" || trafficDistribution === undefined || !mayHint(failover, family)) return hints;
-  const candidates = clusters.flatMap((from): readonly HintCandidate[] => {
-    const split = portSplitter(imported, from, family);
-    return from.endpoints
-      .filter(({ endpoint }) => endpoint.family === family && endpoint.ready)
-      .filter((each) => split(each).some(({ role }) => role === undefined))
-      .map(({ endpoint }) => ({ endpoint, from }));
-  });
-  for (const [{ address }, each] of topologyHints(trafficDistribution, candidates, context) ?? []) {
-    const other = hints.get(address);
-    hints.set(address, {
-      forZones: joinHints(other?.forZones, each.forZones),
-      forNodes: joinHints(other?.forNodes, each.forNodes),
-    });
-  }
-  return hints;
-}
-
-const MAX_HINTS_PER_ENDPOINT = 8;
-
-/** Joins the hints of an address that several clusters export, so that the address has the same hints in all slices. */
-function joinHints(some: readonly string[] = NONE, more: readonly string[]): readonly string[] {
-  return some.length === 0 ? more : [...new Set([...some, ...more])].slice(0, MAX_HINTS_PER_ENDPOINT);
-}
-
-/**
- * Whether endpoints may have topology hints. A policy takes precedence: if it shares traffic between endpoints, hints would send
- * the traffic of each zone only to the nearest endpoints.
- */
-function mayHint(failover: Failover | undefined, family: IpFamily): boolean {
-  if (failover === undefined || failover.source.kind === "members") return true;
-  return failover.routes
-    .filter((route) => route.family === family)
-    .every(({ tiers }) => {
-      const used = tiers.flatMap(({ clusters }) => clusters.filter(({ chosen }) => chosen > 0));
-      return used.length <= 1 && used.every(({ chosen, ready }) => chosen === ready);
-    });
 }
 
 /**

@@ -1,11 +1,13 @@
-import type { ImportedCluster } from "../../model/imported-service.ts";
+import type { Failover } from "../../model/failover.ts";
+import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
 import { isLabelValue } from "../../model/metadata.ts";
-import type { Endpoint } from "../../model/record.ts";
+import type { Endpoint, IpFamily } from "../../model/record.ts";
 import { asksForZones } from "../selection/default-routes.ts";
 import { isOtherRegion } from "../selection/locality.ts";
+import { portSplitter } from "./split-by-port.ts";
 
-/** Maximum of the Kubernetes API. */
-const MAX_ZONES_PER_ENDPOINT = 8;
+/** Maximum number of zones, and of nodes, that the Kubernetes API accepts in the hints of an endpoint. */
+const MAX_HINTS_PER_ENDPOINT = 8;
 /** Hint for endpoints that no zone of this cluster should use. */
 const NO_ZONE = "elsewhere";
 
@@ -26,6 +28,51 @@ interface HintContext {
   readonly nodeZones: readonly string[];
 }
 
+/** Creates hints for all endpoints of a family that will be ready, by address. */
+export function createHints(
+  imported: ImportedService,
+  family: IpFamily,
+  context: HintContext,
+): ReadonlyMap<string, Hints> {
+  const { type, trafficDistribution, failover, clusters } = imported;
+  const hints = new Map<string, Hints>();
+  if (type === "Headless" || trafficDistribution === undefined || !mayHint(failover, family)) return hints;
+  const candidates = clusters.flatMap((from): readonly HintCandidate[] => {
+    const split = portSplitter(imported, from, family);
+    return from.endpoints
+      .filter(({ endpoint }) => endpoint.family === family && endpoint.ready)
+      .filter((each) => split(each).some(({ role }) => role === undefined))
+      .map(({ endpoint }) => ({ endpoint, from }));
+  });
+  for (const [{ address }, each] of topologyHints(trafficDistribution, candidates, context) ?? []) {
+    const other = hints.get(address);
+    hints.set(address, {
+      forZones: joinHints(other?.forZones, each.forZones),
+      forNodes: joinHints(other?.forNodes, each.forNodes),
+    });
+  }
+  return hints;
+}
+
+/** Joins the hints of an address that several clusters export, so that the address has the same hints in all slices. */
+function joinHints(some: readonly string[] = [], more: readonly string[]): readonly string[] {
+  return some.length === 0 ? more : [...new Set([...some, ...more])].slice(0, MAX_HINTS_PER_ENDPOINT);
+}
+
+/**
+ * Whether endpoints may have topology hints. A policy takes precedence: if it shares traffic between endpoints, hints would send
+ * the traffic of each zone only to the nearest endpoints.
+ */
+function mayHint(failover: Failover | undefined, family: IpFamily): boolean {
+  if (failover === undefined || failover.source.kind === "members") return true;
+  return failover.routes
+    .filter((route) => route.family === family)
+    .every(({ tiers }) => {
+      const used = tiers.flatMap(({ clusters }) => clusters.filter(({ chosen }) => chosen > 0));
+      return used.length <= 1 && used.every(({ chosen, ready }) => chosen === ready);
+    });
+}
+
 /**
  * Assigns each zone of this cluster to its nearest endpoints. The result has hints for all candidates or is undefined, because
  * kube-proxy ignores all hints if one ready endpoint has none (kubernetes/kubernetes pkg/proxy/topology.go).
@@ -44,7 +91,7 @@ export function topologyHints(
     candidates.every(({ endpoint, from }) => from.own && endpoint.node !== undefined);
   if (zones.length === 0 && !hasNodes) return undefined;
   const zonesOf = assignZones(zones, candidates, context.region);
-  if ([...zonesOf.values()].some((assigned) => assigned.length > MAX_ZONES_PER_ENDPOINT)) return undefined;
+  if ([...zonesOf.values()].some((assigned) => assigned.length > MAX_HINTS_PER_ENDPOINT)) return undefined;
   return new Map(
     candidates.map(({ endpoint }) => [
       endpoint,
