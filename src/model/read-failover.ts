@@ -7,7 +7,7 @@ import {
   type TierRule,
 } from "./failover.ts";
 import { isLabelValue, isQualifiedName } from "./metadata.ts";
-import { type ClusterId, isClusterId, isDnsLabel, type ServiceName, serviceName } from "./names.ts";
+import { type ClusterId, isClusterId, isDnsLabel, serviceName } from "./names.ts";
 import { ObjectReader } from "./object-reader.ts";
 import type { LabelRequirement, LabelSelector } from "./selector.ts";
 
@@ -52,14 +52,10 @@ function readTarget(namespace: string, reader: ObjectReader): FailoverPolicy["ta
   const hasSelector = reader.has("selector");
   const selector = readSelector(reader.object("selector"));
   reader.finish();
-  if (name !== undefined && !hasSelector) return importTarget(serviceName(namespace, name));
+  if (name !== undefined && !hasSelector) return { kind: "import", service: serviceName(namespace, name) };
   if (name === undefined && hasSelector) return { kind: "selector", selector };
   reader.addProblem("set exactly one of name (one ServiceImport) and selector (all with these labels)");
   return undefined;
-}
-
-function importTarget(service: ServiceName): FailoverPolicy["target"] {
-  return { kind: "import", service };
 }
 
 function readRules(reader: ObjectReader): FailoverRules {
@@ -74,8 +70,8 @@ function readRules(reader: ObjectReader): FailoverRules {
     after,
     mode: reader.choice("mode", { Spill: "spill", ActivePassive: "activePassive" } as const, fallback.mode),
     minReady: reader.integer("minReady", 1, 10_000, fallback.minReady),
-    overprovisioning: reader.integer("overprovisioningPercent", 100, 1_000, 140) / 100,
-    panicThreshold: reader.integer("panicPercent", 0, 100, 50) / 100,
+    overprovisioning: readPercent(reader, "overprovisioningPercent", 100, 1_000, fallback.overprovisioning),
+    panicThreshold: readPercent(reader, "panicPercent", 0, 100, fallback.panicThreshold),
     weights: readWeights(reader),
     reserve: readReserve(reader.object("reserve")),
     recoveryDelay: readRecoveryDelay(reader.object("hold")),
@@ -87,6 +83,17 @@ function readRules(reader: ObjectReader): FailoverRules {
     dns: readDns(reader.object("dns")),
     ...probe,
   };
+}
+
+/** Reads a percentage, and returns it as a ratio. */
+function readPercent(
+  reader: ObjectReader,
+  name: string,
+  min: number,
+  max: number,
+  fallbackRatio: number,
+): number {
+  return reader.integer(name, min, max, Math.round(fallbackRatio * 100)) / 100;
 }
 
 const TIER_TYPES = {
@@ -236,7 +243,7 @@ function readProbe(reader: ObjectReader): ProbeRules {
     sampleCount: reader.integer("sample", 1, 10, 3),
     failures: reader.integer("failures", 1, 10, 3),
     successes: reader.integer("successes", 1, 10, 1),
-    maxLeftOutRatio: reader.integer("maxLeftOutPercent", 0, 100, 50) / 100,
+    maxLeftOutRatio: readPercent(reader, "maxLeftOutPercent", 0, 100, 0.5),
   };
   reader.finish();
   if (path !== undefined && kind !== "HTTP") reader.addProblem("path is for type HTTP");

@@ -1,6 +1,7 @@
 import { connect as connectHttp2, constants } from "node:http2";
 import { connect } from "node:net";
 import type { ProbeRules } from "../model/failover.ts";
+import { formatHostPort } from "../model/host-port.ts";
 
 // An `import` of this module would also load Node's WebSocket client, which costs memory and time at every start.
 const { request } = process.getBuiltinModule("node:http");
@@ -76,8 +77,7 @@ const MAX_RESPONSE_BYTES = 64;
 
 function probeGrpc({ address, port, authority, rules }: Probe, signal: AbortSignal): Promise<ProbeOutcome> {
   return new Promise((resolve) => {
-    const host = address.includes(":") ? `[${address}]` : address;
-    const session = connectHttp2(`http://${host}:${port}`);
+    const session = connectHttp2(`http://${formatHostPort({ host: address, port })}`);
     const finish = (result: ProbeOutcome) => {
       resolve(result);
       session.destroy();
