@@ -42,6 +42,7 @@ test("list supports field selectors for names and for the node of pods", async (
 for (const { query, code } of [
   { query: "labelSelector=a%20in%20(", code: 400 },
   { query: "fieldSelector=a", code: 400 },
+  { query: "watch=true&timeoutSeconds=abc", code: 400 },
   { query: "limit=x", code: 400 },
   { query: "continue=abc", code: 400 },
   { query: "resourceVersion=99999999", code: 504 },

@@ -58,10 +58,11 @@ export class Watch {
   static open(parts: WatchParts): Watch {
     const watch = new Watch(parts);
     const from = readNumber(parts.query.get("resourceVersion"));
+    const timeoutMs = 1_000 * readNumber(parts.query.get("timeoutSeconds")) || parts.limits.defaultTimeoutMs;
     parts.response.writeHead(200, { "content-type": "application/json" });
     parts.response.flushHeaders();
     parts.response.on("close", () => watch.#close());
-    watch.#begin(from);
+    watch.#begin(from, timeoutMs);
     return watch;
   }
 
@@ -89,7 +90,7 @@ export class Watch {
     this.#parts.response.end();
   }
 
-  #begin(from: number): void {
+  #begin(from: number, timeoutMs: number): void {
     const { api, query } = this.#parts;
     const sendsInitial = query.get("sendInitialEvents");
     const hasBookmarks = isTrue(query.get("allowWatchBookmarks"));
@@ -110,7 +111,7 @@ export class Watch {
       if (event.resource === this.resource) this.#sendChange(event);
       else if (isRedefinition(event, this.resource)) this.#end();
     });
-    void this.#endAfterTimeout();
+    void this.#endAfter(timeoutMs);
     if (hasBookmarks) void this.#sendBookmarks();
   }
 
@@ -120,10 +121,8 @@ export class Watch {
       this.#sendChange({ type: "ADDED", resource: this.resource, object });
   }
 
-  async #endAfterTimeout(): Promise<void> {
-    const { query, clock, limits } = this.#parts;
-    const seconds = readNumber(query.get("timeoutSeconds"));
-    await clock.sleep(seconds > 0 ? seconds * 1000 : limits.defaultTimeoutMs, this.#ended.signal);
+  async #endAfter(timeoutMs: number): Promise<void> {
+    await this.#parts.clock.sleep(timeoutMs, this.#ended.signal);
     this.#end();
   }
 
