@@ -92,7 +92,7 @@ export class FailureReports {
 
   #add(loss: Loss, from: Session | undefined): void {
     const { cluster, reporter } = loss;
-    if (this.#reports.size >= CLUSTERS_MAX_COUNT && !this.#reports.has(cluster)) return;
+    if (!this.#reports.has(cluster) && this.#isFull()) return;
     const reports = this.#current(cluster) ?? {
       byReporter: new Map<ClusterId, Loss>(),
       atMs: this.#context.nowMs,
@@ -105,6 +105,12 @@ export class FailureReports {
     if (reports.byReporter.size < REPORTERS_COUNT || reports.hasProbed) return;
     reports.hasProbed = true;
     this.#parts.membership.get(cluster)?.reportedLost();
+  }
+
+  #isFull(): boolean {
+    if (this.#reports.size < CLUSTERS_MAX_COUNT) return false;
+    for (const cluster of this.#reports.keys()) if (this.#current(cluster) === undefined) this.clear(cluster);
+    return this.#reports.size >= CLUSTERS_MAX_COUNT;
   }
 
   #current(cluster: ClusterId): Reports | undefined {

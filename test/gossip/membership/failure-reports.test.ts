@@ -1,0 +1,26 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Context } from "../../../src/gossip/context/context.ts";
+import { FailureReports } from "../../../src/gossip/membership/failure-reports.ts";
+import type { Session } from "../../../src/gossip/session/session.ts";
+import type { Loss } from "../../../src/wire/frames.ts";
+
+test("FailureReports forwards reports about 1,024 clusters, and about more when these have expired", () => {
+  const context = { nowMs: 0, wallMs: 0 };
+  const mark = { epoch: 1n, beacon: 1n };
+  let forwardedCount = 0;
+  const parts = {
+    store: { self: "east", markOf: () => mark },
+    sessions: { open: [{ send: () => (forwardedCount += 1) }] },
+    logs: { heads: { isLossSigned: () => true } },
+  };
+  const reports = new FailureReports(context as Context, parts as never);
+  const receive = (cluster: string) =>
+    reports.receive({ mayCheck: () => true } as Session, [{ ...mark, cluster, reporter: "west" } as Loss]);
+
+  for (let number = 0; number < 1_100; number += 1) receive(`lost-${number}`);
+  assert.equal(forwardedCount, 1_024);
+  context.nowMs = 60_000;
+  receive("north");
+  assert.equal(forwardedCount, 1_025);
+});
