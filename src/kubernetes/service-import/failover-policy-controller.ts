@@ -42,7 +42,7 @@ export class FailoverPolicyController {
     this.queue = new WorkQueue({
       ...context,
       name: "policies",
-      reconcile: (key) => this.#reconcile(key),
+      reconcile: (key, signal) => this.#reconcile(key, signal),
       limits: { ...context.limits, rewriteMs: REWRITE_MS },
     });
     context.informers.policies.onChange((key) => this.queue.add(key, { priority: "background" }));
@@ -63,7 +63,7 @@ export class FailoverPolicyController {
     }
   }
 
-  async #reconcile(key: string): Promise<ReconcileResult> {
+  async #reconcile(key: string, signal: AbortSignal): Promise<ReconcileResult> {
     const { isLeader, crds, informers, writer, clock } = this.#context;
     if (!isLeader()) return DONE;
     const schema = await crds.schemaOf(FAILOVER_POLICIES);
@@ -77,7 +77,7 @@ export class FailoverPolicyController {
     const outcome = new ReconcileOutcome();
     outcome.addUnlessGone(
       `FailoverPolicy ${key}`,
-      await writer.replaceStatus(FAILOVER_POLICIES, written, object.meta),
+      await writer.replaceStatus(FAILOVER_POLICIES, written, object.meta, signal),
     );
     return outcome.toResult();
   }

@@ -95,6 +95,10 @@ export class LocalSelector {
     }
   }
 
+  forget(service: ServiceName): void {
+    this.#pauses.forget(service);
+  }
+
   /** The imported slices that hold the endpoints of this cluster. */
   #importedSlices(service: ServiceName): readonly EndpointSliceObject[] {
     const { cluster, informers } = this.#context;

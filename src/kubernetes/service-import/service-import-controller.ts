@@ -187,6 +187,7 @@ export class ServiceImportController {
     const imported = isUsable ? this.#context.resolver.table.get(service) : undefined;
     if (imported !== undefined) return this.#reconcileImport(imported, signal);
     this.errors.clear(service);
+    this.#selector.forget(service);
     this.#slices.forget(service);
     this.#imports.forget(service);
     return isUsable ? this.#remove(service, signal) : DONE;
