@@ -226,7 +226,7 @@ function startDaemon(
   const daemon = new DaemonProcess({
     configFile,
     logFile,
-    compileCache: `${folder}/compile-cache`,
+    compileCache: process.env.NODE_COMPILE_CACHE ?? `${folder}/compile-cache`,
     program: () => programOf?.(cluster.id) ?? THIS_PROGRAM,
     onExit: (exit) => onDaemonExit({ id: cluster.id, configFile }, exit),
   });

@@ -21,7 +21,7 @@ export async function claimFolder(folder: string): Promise<AsyncDisposable> {
       return { [Symbol.asyncDispose]: async () => {} };
     throw new DaemonError(
       "CONFIG_INVALID",
-      `Another demo uses ${folder}. Stop it with Ctrl-C, or start this one in another copy of the repository.`,
+      `Another demo uses ${folder}. Stop it with Ctrl-C, or start this one in another directory.`,
       { cause },
     );
   }
