@@ -2,7 +2,7 @@ import { enableCompileCache } from "node:module";
 import type { Logger } from "pino";
 import type { Config } from "./config/config.ts";
 import { helpText } from "./config/help.ts";
-import { readConfig } from "./config/read.ts";
+import { readConfig } from "./config/read-config.ts";
 import { VERSION } from "./daemon/version.ts";
 import { DaemonError } from "./model/errors.ts";
 

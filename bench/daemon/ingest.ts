@@ -3,7 +3,7 @@ import {
   decodeService,
   decodeServiceExport,
 } from "../../src/kubernetes/objects/decode.ts";
-import { createStringInterner } from "../../src/kubernetes/objects/json-interner.ts";
+import { createStringInterner } from "../../src/kubernetes/objects/interners.ts";
 import { decideExport } from "../../src/kubernetes/service-export/decide-export.ts";
 import { parseClusterId, parseServiceName } from "../../src/model/names.ts";
 import { resolveService } from "../../src/resolve/resolve.ts";

@@ -13,7 +13,7 @@ import { createAuthority } from "../../src/certificates/authority.ts";
 import { connectKubernetes } from "../../src/kubernetes/client/client.ts";
 import { Informer } from "../../src/kubernetes/informer/informer.ts";
 import { decodeEndpointSlice } from "../../src/kubernetes/objects/decode.ts";
-import { createStringInterner } from "../../src/kubernetes/objects/json-interner.ts";
+import { createStringInterner } from "../../src/kubernetes/objects/interners.ts";
 import { ENDPOINT_SLICES } from "../../src/kubernetes/objects/resources.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
 

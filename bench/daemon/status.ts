@@ -6,7 +6,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname } from "node:path";
-import { STATUS_URLS_ANNOTATION } from "../../src/demo/annotations.ts";
+import { STATUS_URLS_ANNOTATION } from "../../src/demo/cli-annotations.ts";
 import { annotateNamespace, seedRbac } from "../../src/demo/seed.ts";
 import { buildStatus } from "../../src/http/status/status.ts";
 import { startEmptyApi } from "../../test/cli/install/empty-api.ts";

@@ -179,6 +179,7 @@ async function serveOurs(services: readonly ImportedService[], backend: (typeof 
   const server = await DnsServer.start({
     listen: [{ host: HOST, port: 0 }],
     nameServers: [HOST],
+    negativeTtlSeconds: 1, // As in the zone of the other servers.
     log: pino({ level: "silent" }),
     backend,
   });

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import type { Authority } from "../../src/certificates/authority.ts";
 import { GOSSIP_LIMITS, type GossipLimits } from "../../src/gossip/context/limits.ts";
-import type { DialTarget, Link, LinkListener } from "../../src/gossip/context/link.ts";
+import type { DialTarget, Link, LinkListener } from "../../src/gossip/context/transport.ts";
 import { Gossip } from "../../src/gossip/driver.ts";
 import type { MemberPolicy } from "../../src/model/member.ts";
 import type { ClusterId } from "../../src/model/names.ts";
@@ -9,7 +9,7 @@ import { parseClusterId } from "../../src/model/names.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
 import { systemRandom } from "../../src/runtime/random.ts";
 import { Store } from "../../src/store/store.ts";
-import type { KnownHeads } from "../../src/trust/head-signatures.ts";
+import type { KnownHeads } from "../../src/trust/signatures.ts";
 import { type Peer, startPeer } from "../../test/support/grpc-peer.ts";
 import { silentLog } from "../../test/support/silent-log.ts";
 

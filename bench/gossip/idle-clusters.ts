@@ -8,7 +8,7 @@ import { createAuthority } from "../../src/certificates/authority.ts";
 import type { Demo } from "../../src/demo/demo.ts";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
 import { GOSSIP_LIMITS } from "../../src/gossip/context/limits.ts";
-import type { Channel, Link, LinkListener, LinkPeer } from "../../src/gossip/context/link.ts";
+import type { Channel, Link, LinkListener, LinkPeer } from "../../src/gossip/context/transport.ts";
 import type { VerifiedHead } from "../../src/wire/heads.ts";
 import type { Peer } from "../../test/support/grpc-peer.ts";
 import { GossipNode } from "./gossip-node.ts";

@@ -1,5 +1,5 @@
 import { GOSSIP_LIMITS } from "../../src/gossip/context/limits.ts";
-import type { Link, LinkEnd, LinkListener, Transport } from "../../src/gossip/context/link.ts";
+import type { Link, LinkEnd, LinkListener, Transport } from "../../src/gossip/context/transport.ts";
 import { decodeFrame } from "../../src/wire/decode-frame.ts";
 import { encodeFrame } from "../../src/wire/encode-frame.ts";
 import type { BulkHello } from "../../src/wire/frames.ts";

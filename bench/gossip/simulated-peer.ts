@@ -1,6 +1,6 @@
 import type { Authority } from "../../src/certificates/authority.ts";
 import { GOSSIP_LIMITS } from "../../src/gossip/context/limits.ts";
-import type { Link, LinkEnd, LinkListener, Transport } from "../../src/gossip/context/link.ts";
+import type { Link, LinkEnd, LinkListener, Transport } from "../../src/gossip/context/transport.ts";
 import { FlushRate } from "../../src/gossip/logs/flush-rate.ts";
 import { GrpcClient } from "../../src/grpc/client.ts";
 import { TlsCredentials } from "../../src/grpc/tls-credentials.ts";

@@ -7,7 +7,7 @@ import {
   type ServerDuplexStream,
 } from "@grpc/grpc-js";
 import { createAuthority } from "../../src/certificates/authority.ts";
-import type { Link, LinkListener } from "../../src/gossip/context/link.ts";
+import type { Link, LinkListener } from "../../src/gossip/context/transport.ts";
 import { METHODS } from "../../src/grpc/grpc-link.ts";
 import { parseClusterId } from "../../src/model/names.ts";
 import { systemClock } from "../../src/runtime/clock.ts";

@@ -1,6 +1,6 @@
 import { Console } from "node:console";
 import { stringify } from "yaml";
-import { CLI_COMMAND } from "../runtime/program.ts";
+import { CLI_COMMAND } from "../runtime/command-names.ts";
 
 /** All commands write through this console, which ignores a closed pipe. It does not filter the text. */
 export const terminal = new Console(process.stdout, process.stderr);

@@ -1,4 +1,4 @@
-import { isLabelValue } from "../model/metadata.ts";
+import { isLabelValue } from "../model/label-syntax.ts";
 import { type ClusterId, isClusterId, isDnsLabel } from "../model/names.ts";
 import { DNS_SETTINGS } from "./dns-settings.ts";
 import {

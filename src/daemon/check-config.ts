@@ -1,6 +1,6 @@
 import type { Logger } from "pino";
 import { type Config, configuredClusterId } from "../config/config.ts";
-import { invalidConfig } from "../config/read.ts";
+import { invalidConfig } from "../config/read-config.ts";
 import { credentialFileProblems } from "../kubernetes/client/credential-files.ts";
 import { findAccount } from "../kubernetes/client/kubeconfig.ts";
 import { DaemonError } from "../model/errors.ts";

@@ -13,7 +13,7 @@ import type { ClusterId } from "../model/names.ts";
 import type { Prober } from "../probe/prober.ts";
 import type { Shift } from "../resolve/report/traffic-shift.ts";
 import type { ChangeRecorder } from "../tracing/change-recorder.ts";
-import type { ImportGrants } from "../trust/grants.ts";
+import type { ImportGrants } from "../trust/import-grants.ts";
 import type { Replica } from "./replica.ts";
 import type { Resolver } from "./resolver.ts";
 

@@ -24,7 +24,7 @@ import type { Clock } from "../runtime/clock.ts";
 import { inSlices, nextTurn, SLICE_MS } from "../runtime/event-loop.ts";
 import { Timers } from "../runtime/timers.ts";
 import type { Store } from "../store/store.ts";
-import type { ImportGrants } from "../trust/grants.ts";
+import type { ImportGrants } from "../trust/import-grants.ts";
 import { PreparedDemotion } from "./prepared-demotion.ts";
 import { ResolveRateLimiter } from "./resolve-rate-limiter.ts";
 

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, openSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { MODULE_EXTENSION } from "../runtime/program.ts";
+import { MODULE_EXTENSION } from "../runtime/command-names.ts";
 
 /**
  * Node.js flags of a daemon, the same as in the command `causeway daemon`: a small young generation, and a heap that grows by

@@ -3,7 +3,7 @@ import { stringify } from "yaml";
 import { type ApiServer, startApiServer } from "../embedded-kubernetes/api/server.ts";
 import type { StoredState } from "../embedded-kubernetes/api/stored-state.ts";
 import { startControllers } from "../embedded-kubernetes/controllers/controllers.ts";
-import { STATUS_URLS_ANNOTATION } from "./annotations.ts";
+import { STATUS_URLS_ANNOTATION } from "./cli-annotations.ts";
 import { type DemoCluster, demoClusters, portBehind, replicaPorts } from "./clusters.ts";
 import {
   type Credentials,

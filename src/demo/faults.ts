@@ -3,7 +3,7 @@ import { NAMESPACES, NODES } from "../embedded-kubernetes/api/kinds/resources.ts
 import type { Storage } from "../embedded-kubernetes/api/storage.ts";
 import { ZONE_LABEL } from "../embedded-kubernetes/controllers/nodes.ts";
 import { messageOf } from "../model/errors.ts";
-import { FAULT_ANNOTATION, FAULT_STATE_ANNOTATION, NO_FAULT } from "./annotations.ts";
+import { FAULT_ANNOTATION, FAULT_STATE_ANNOTATION, NO_FAULT } from "./cli-annotations.ts";
 import { credentialFiles } from "./credentials.ts";
 import type { DaemonProcess } from "./daemon-process.ts";
 import { annotateNamespace, DAEMON_NAMESPACE } from "./seed.ts";

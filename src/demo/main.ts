@@ -1,5 +1,5 @@
 import { DaemonError } from "../model/errors.ts";
-import { DAEMON_COMMAND } from "../runtime/program.ts";
+import { DAEMON_COMMAND } from "../runtime/command-names.ts";
 import { exitOnBrokenPipe } from "./broken-pipe.ts";
 import type { DaemonExit } from "./daemon-process.ts";
 import { startDemo } from "./demo.ts";

@@ -1,6 +1,6 @@
 import { parseArgs } from "node:util";
 import { DaemonError } from "../model/errors.ts";
-import { CLI_COMMAND, DEMO_COMMAND } from "../runtime/program.ts";
+import { CLI_COMMAND, DEMO_COMMAND } from "../runtime/command-names.ts";
 import { DEFAULT_PORT_BASE, MAX_PORT_BASE, MAX_REPLICAS } from "./clusters.ts";
 
 export interface DemoOptions {

@@ -3,7 +3,7 @@ import type { ClusterId, ServiceName } from "../model/names.ts";
 import type { Version } from "../model/record.ts";
 import type { Clock } from "../runtime/clock.ts";
 import type { Effect, EpochClaim, GossipEvent, Instant, LinkId } from "./context/effects.ts";
-import type { Accept, Link, LinkListener, Transport } from "./context/link.ts";
+import type { Accept, Link, LinkListener, Transport } from "./context/transport.ts";
 import { Core } from "./core.ts";
 import { type GossipLog, NoteLog } from "./note-log.ts";
 import type { CoreOptions } from "./wiring.ts";

@@ -2,7 +2,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import type { ClientHttp2Stream } from "node:http2";
 import type { Socket } from "node:net";
-import type { DialTarget, Link, LinkListener, Transport } from "../gossip/context/link.ts";
+import type { DialTarget, Link, LinkListener, Transport } from "../gossip/context/transport.ts";
 import { DaemonError } from "../model/errors.ts";
 import type { Clock } from "../runtime/clock.ts";
 import { Dial } from "./dial.ts";

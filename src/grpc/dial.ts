@@ -2,7 +2,13 @@ import type { ClientHttp2Stream } from "node:http2";
 import { isIP, type Socket } from "node:net";
 import { connect, type TLSSocket } from "node:tls";
 import { Client, type ClientDuplexStream, type StatusObject, status } from "@grpc/grpc-js";
-import type { DialTarget, LinkEnd, LinkListener, LinkPeer, LinkRefusal } from "../gossip/context/link.ts";
+import type {
+  DialTarget,
+  LinkEnd,
+  LinkListener,
+  LinkPeer,
+  LinkRefusal,
+} from "../gossip/context/transport.ts";
 import { DaemonError } from "../model/errors.ts";
 import { formatHostPort, type HostPort } from "../model/host-port.ts";
 import { quote, toPrintable } from "../model/printable.ts";

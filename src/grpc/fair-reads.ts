@@ -1,4 +1,4 @@
-import type { Channel } from "../gossip/context/link.ts";
+import type { Channel } from "../gossip/context/transport.ts";
 import { SLICE_MS } from "../runtime/event-loop.ts";
 
 interface Pausable {

@@ -2,7 +2,14 @@ import assert from "node:assert/strict";
 import { AsyncLocalStorage } from "node:async_hooks";
 import type { Http2Stream } from "node:http2";
 import { logVerbosity, setLogVerbosity } from "@grpc/grpc-js";
-import type { Channel, Delivery, Link, LinkEnd, LinkListener, LinkPeer } from "../gossip/context/link.ts";
+import type {
+  Channel,
+  Delivery,
+  Link,
+  LinkEnd,
+  LinkListener,
+  LinkPeer,
+} from "../gossip/context/transport.ts";
 import { DaemonError } from "../model/errors.ts";
 import type { Clock } from "../runtime/clock.ts";
 import { fairReads } from "./fair-reads.ts";

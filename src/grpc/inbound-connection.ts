@@ -1,6 +1,6 @@
 import type { ServerHttp2Stream } from "node:http2";
 import type { Socket } from "node:net";
-import type { LinkEnd, LinkPeer } from "../gossip/context/link.ts";
+import type { LinkEnd, LinkPeer } from "../gossip/context/transport.ts";
 import { DaemonError } from "../model/errors.ts";
 import { formatHostPort } from "../model/host-port.ts";
 import type { Clock } from "../runtime/clock.ts";

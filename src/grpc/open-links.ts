@@ -1,4 +1,4 @@
-import type { LinkRefusal } from "../gossip/context/link.ts";
+import type { LinkRefusal } from "../gossip/context/transport.ts";
 import type { Clock } from "../runtime/clock.ts";
 import { isoTime } from "../trust/certificate.ts";
 import type { GrpcLimits } from "./grpc-limits.ts";

@@ -1,6 +1,6 @@
 import { readFile } from "node:fs/promises";
 import type { Socket } from "node:net";
-import type { Delivery } from "../gossip/context/link.ts";
+import type { Delivery } from "../gossip/context/transport.ts";
 import { procNetAddress } from "../runtime/proc-net-address.ts";
 
 export type TcpEnds = Pick<Socket, "localAddress" | "localPort" | "remoteAddress" | "remotePort">;

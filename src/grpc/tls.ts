@@ -1,6 +1,6 @@
 import { constants, X509Certificate } from "node:crypto";
 import { createSecureContext, type SecureContext, type Server, type TLSSocket } from "node:tls";
-import type { LinkPeer } from "../gossip/context/link.ts";
+import type { LinkPeer } from "../gossip/context/transport.ts";
 import type { ClusterId } from "../model/names.ts";
 import { type IdentityRefusal, identifyChain, type ProvenIdentity } from "../trust/identity.ts";
 import type { Credentials } from "./tls-credentials.ts";

@@ -6,7 +6,7 @@ import {
   type ProbeRules,
   type TierRule,
 } from "./failover.ts";
-import { isLabelValue, isQualifiedName } from "./metadata.ts";
+import { isLabelValue, isQualifiedName } from "./label-syntax.ts";
 import { type ClusterId, isClusterId, isDnsLabel, serviceName } from "./names.ts";
 import { ObjectReader } from "./object-reader.ts";
 import type { LabelRequirement, LabelSelector } from "./selector.ts";

@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
+import { isQualifiedName } from "../model/label-syntax.ts";
 import { MAX_PORTS_PER_SERVICE } from "../model/limits.ts";
-import { isQualifiedName } from "../model/metadata.ts";
 import { isDnsLabel } from "../model/names.ts";
 import type { Port, Protocol } from "../model/record.ts";
 import { checkCount, checkInteger, type FieldError } from "./checks.ts";

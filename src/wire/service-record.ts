@@ -1,10 +1,10 @@
 import { create, toBinary } from "@bufbuild/protobuf";
+import { isLabelValue, isQualifiedName } from "../model/label-syntax.ts";
 import {
   MAX_EXPORTED_ANNOTATION_BYTES,
   MAX_EXPORTED_ENTRIES,
   MAX_EXPORTED_LABEL_BYTES,
 } from "../model/limits.ts";
-import { isLabelValue, isQualifiedName } from "../model/metadata.ts";
 import { byText, type ServiceName } from "../model/names.ts";
 import type { IpFamily, ServiceRecord } from "../model/record.ts";
 import { checkCount, checkDistinct, checkInteger, checkText, type FieldError, fieldError } from "./checks.ts";

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { readConfig } from "../../src/config/read.ts";
+import { readConfig } from "../../src/config/read-config.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "causeway-checks-"));
 const file = join(folder, "daemon.yaml");

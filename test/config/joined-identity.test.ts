@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { createAuthority } from "../../src/certificates/authority.ts";
-import { readConfig } from "../../src/config/read.ts";
+import { readConfig } from "../../src/config/read-config.ts";
 import { isClusterId } from "../../src/model/names.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "causeway-joined-"));

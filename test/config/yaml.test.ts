@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import type { Config } from "../../src/config/config.ts";
-import { readConfig } from "../../src/config/read.ts";
+import { readConfig } from "../../src/config/read-config.ts";
 
 const BASE = `tls: {certificateFile: /certs/tls.crt, keyFile: /certs/tls.key}
 trust: [{caFile: /certs/ca.crt, clusters: ["*"]}]

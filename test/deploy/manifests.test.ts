@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parseAllDocuments } from "yaml";
-import { readConfig } from "../../src/config/read.ts";
+import { readConfig } from "../../src/config/read-config.ts";
 
 const DEPLOY = new URL("../../deploy/", import.meta.url);
 

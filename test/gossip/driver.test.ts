@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { GOSSIP_LIMITS } from "../../src/gossip/context/limits.ts";
-import type { Link } from "../../src/gossip/context/link.ts";
+import type { Link } from "../../src/gossip/context/transport.ts";
 import { Gossip, type GossipOptions } from "../../src/gossip/driver.ts";
 import { type ClusterId, parseClusterId, parseServiceName } from "../../src/model/names.ts";
 import type { Clock } from "../../src/runtime/clock.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { PeerState, RestoredMember } from "../../src/model/member.ts";
 import { parseClusterId } from "../../src/model/names.ts";
-import { signProbe } from "../../src/trust/head-signatures.ts";
+import { signProbe } from "../../src/trust/signatures.ts";
 import type { ProbeReply } from "../../src/wire/frames.ts";
 import { testIdentity } from "../support/test-identities.ts";
 import { Origin } from "./origin.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { Effect, GossipEvent, LinkId, Note } from "../../src/gossip/context/effects.ts";
 import { GOSSIP_LIMITS, type GossipLimits } from "../../src/gossip/context/limits.ts";
-import type { Delivery, DialTarget, LinkEnd } from "../../src/gossip/context/link.ts";
+import type { Delivery, DialTarget, LinkEnd } from "../../src/gossip/context/transport.ts";
 import { Core } from "../../src/gossip/core.ts";
 import type { MemberPolicy, MemberView, RestoredMember } from "../../src/model/member.ts";
 import { type ClusterId, parseClusterId } from "../../src/model/names.ts";

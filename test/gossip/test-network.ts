@@ -1,4 +1,4 @@
-import type { Accept, Link, LinkListener, Transport } from "../../src/gossip/context/link.ts";
+import type { Accept, Link, LinkListener, Transport } from "../../src/gossip/context/transport.ts";
 import type { ClusterId } from "../../src/model/names.ts";
 import type { Clock } from "../../src/runtime/clock.ts";
 import { testIdentity } from "../support/test-identities.ts";

@@ -4,7 +4,7 @@ import { connect, createServer, type Server, type Socket } from "node:net";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createAuthority } from "../../src/certificates/authority.ts";
-import type { LinkEnd } from "../../src/gossip/context/link.ts";
+import type { LinkEnd } from "../../src/gossip/context/transport.ts";
 import { DaemonError } from "../../src/model/errors.ts";
 import { parseClusterId } from "../../src/model/names.ts";
 import { DelayProxy } from "../support/delay-proxy.ts";

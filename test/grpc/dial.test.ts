@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createSecureServer, type Http2SecureServer, type ServerHttp2Stream } from "node:http2";
 import { test } from "node:test";
 import { createAuthority } from "../../src/certificates/authority.ts";
-import type { LinkEnd } from "../../src/gossip/context/link.ts";
+import type { LinkEnd } from "../../src/gossip/context/transport.ts";
 import type { GrpcLimits } from "../../src/grpc/grpc-limits.ts";
 import { parseClusterId } from "../../src/model/names.ts";
 import { naming, type RecordingListener, startPeer } from "../support/grpc-peer.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { Channel } from "../../src/gossip/context/link.ts";
+import type { Channel } from "../../src/gossip/context/transport.ts";
 import { FairReads } from "../../src/grpc/fair-reads.ts";
 
 /** A stream that always has another frame. Processing a frame takes 5 ms. */

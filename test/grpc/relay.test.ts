@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { createAuthority } from "../../src/certificates/authority.ts";
-import type { Link } from "../../src/gossip/context/link.ts";
+import type { Link } from "../../src/gossip/context/transport.ts";
 import type { HeadMark } from "../../src/model/member.ts";
 import { parseClusterId } from "../../src/model/names.ts";
 import { compareMarks } from "../../src/store/log-state.ts";

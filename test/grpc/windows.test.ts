@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createAuthority } from "../../src/certificates/authority.ts";
-import type { Link } from "../../src/gossip/context/link.ts";
+import type { Link } from "../../src/gossip/context/transport.ts";
 import { DelayProxy, type Direction } from "../support/delay-proxy.ts";
 import { startPeer } from "../support/grpc-peer.ts";
 

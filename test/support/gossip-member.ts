@@ -1,5 +1,5 @@
 import { GOSSIP_LIMITS, type GossipLimits } from "../../src/gossip/context/limits.ts";
-import type { Accept, Link, Transport } from "../../src/gossip/context/link.ts";
+import type { Accept, Link, Transport } from "../../src/gossip/context/transport.ts";
 import { Gossip, type GossipOptions } from "../../src/gossip/driver.ts";
 import { parseServiceName } from "../../src/model/names.ts";
 import { systemClock } from "../../src/runtime/clock.ts";

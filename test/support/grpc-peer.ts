@@ -12,7 +12,7 @@ import type {
   LinkListener,
   LinkPeer,
   Transport,
-} from "../../src/gossip/context/link.ts";
+} from "../../src/gossip/context/transport.ts";
 import { GrpcClient } from "../../src/grpc/client.ts";
 import type { GrpcLimits } from "../../src/grpc/grpc-limits.ts";
 import type { ExpiredLinks } from "../../src/grpc/open-links.ts";

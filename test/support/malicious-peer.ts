@@ -1,4 +1,4 @@
-import type { Link } from "../../src/gossip/context/link.ts";
+import type { Link } from "../../src/gossip/context/transport.ts";
 import { GrpcClient } from "../../src/grpc/client.ts";
 import { TlsCredentials } from "../../src/grpc/tls-credentials.ts";
 import type { ClusterId } from "../../src/model/names.ts";

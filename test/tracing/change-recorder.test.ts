@@ -4,7 +4,7 @@ import { parseClusterId, parseServiceName } from "../../src/model/names.ts";
 import { Store } from "../../src/store/store.ts";
 import { ChangeRecorder, MAX_CHANGES, TIMEOUT_MS } from "../../src/tracing/change-recorder.ts";
 import { type ChangeTrace, describeStep } from "../../src/tracing/service-trace.ts";
-import { signHead } from "../../src/trust/head-signatures.ts";
+import { signHead } from "../../src/trust/signatures.ts";
 import { exportState } from "../sim/world/exports.ts";
 import { testIdentity } from "../support/test-identities.ts";
 import { VirtualClock } from "../support/virtual-clock.ts";

@@ -1,4 +1,4 @@
-import { CLI_COMMAND } from "../../runtime/program.ts";
+import { CLI_COMMAND } from "../../runtime/command-names.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import { DAEMON_SELECTOR } from "../operate/replicas.ts";
 import type { Session } from "../operate/session.ts";

@@ -1,6 +1,6 @@
 import { access, constants } from "node:fs/promises";
 import { resolve } from "node:path";
-import { FAULT_STATE_ANNOTATION } from "../../demo/annotations.ts";
+import { FAULT_STATE_ANNOTATION } from "../../demo/cli-annotations.ts";
 import { table } from "../../http/status/safe-text.ts";
 import { byText } from "../../model/names.ts";
 import { isReachable, restrictionText } from "../inspect/status-report.ts";

@@ -1,6 +1,11 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { FAULT_ANNOTATION, FAULT_STATE_ANNOTATION, type Fault, NO_FAULT } from "../../demo/annotations.ts";
+import {
+  FAULT_ANNOTATION,
+  FAULT_STATE_ANNOTATION,
+  type Fault,
+  NO_FAULT,
+} from "../../demo/cli-annotations.ts";
 import type { Cluster } from "../operate/clusterset.ts";
 import { readNamespaceAnnotation } from "../operate/replicas.ts";
 import { shellCommand } from "../operate/text.ts";

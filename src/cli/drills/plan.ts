@@ -1,4 +1,4 @@
-import type { Fault } from "../../demo/annotations.ts";
+import type { Fault } from "../../demo/cli-annotations.ts";
 import type { Cluster } from "../operate/clusterset.ts";
 
 export const DRILL_NAMES = ["drain", "zone", "cluster", "link", "certificate"] as const;

@@ -1,8 +1,8 @@
 import { mkdir, readdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { escapeLines, toJson } from "../../http/status/safe-text.ts";
-import { MANAGED_BY, MANAGED_BY_LABEL, SOURCE_CLUSTER_LABEL } from "../../model/labels.ts";
 import { isServiceName } from "../../model/names.ts";
+import { MANAGED_BY, MANAGED_BY_LABEL, SOURCE_CLUSTER_LABEL } from "../../model/well-known-labels.ts";
 import { COMMON_HELP, defineCommand, type Run } from "../operate/command.ts";
 import { bodyOf, type DaemonClient } from "../operate/daemon-client.ts";
 import { type Health, worstOf } from "../operate/health.ts";

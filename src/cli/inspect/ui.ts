@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import type { Upstream } from "../../http/page/views.ts";
 import { serveUi } from "../../http/ui-server.ts";
-import { CLI_COMMAND } from "../../runtime/program.ts";
+import { CLI_COMMAND } from "../../runtime/command-names.ts";
 import { COMMON_HELP, defineCommand, type Run } from "../operate/command.ts";
 import { parsePort } from "../operate/flags.ts";
 import { oneLine } from "../operate/session.ts";

@@ -1,7 +1,7 @@
 import { parseArgs } from "node:util";
 import type { Logger } from "pino";
 import { configuredClusterId } from "../../config/config.ts";
-import { readConfig } from "../../config/read.ts";
+import { readConfig } from "../../config/read-config.ts";
 import { createLogger } from "../../daemon/logging/log.ts";
 import { findNamespace } from "../../kubernetes/client/kubeconfig.ts";
 import { readClusterId } from "../../kubernetes/clusterset-member/read-cluster-id.ts";

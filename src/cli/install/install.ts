@@ -1,7 +1,7 @@
 import { parseArgs } from "node:util";
 import { NAMED_SETTINGS } from "../../config/config.ts";
 import { DaemonError, messageOf } from "../../model/errors.ts";
-import { MANAGED_BY, MANAGED_BY_LABEL } from "../../model/labels.ts";
+import { MANAGED_BY, MANAGED_BY_LABEL } from "../../model/well-known-labels.ts";
 import { Kubectl, type KubeObject, NAMESPACE } from "../kubectl.ts";
 import { parseChoice, parseList, parseSeconds, usageError } from "../options.ts";
 import { print, printError, printNext, printObjects, shellWord } from "../output.ts";

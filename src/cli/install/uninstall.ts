@@ -18,7 +18,7 @@ import {
   MANAGED_BY_LABEL,
   SLICE_MANAGED_BY,
   SLICE_MANAGED_BY_LABEL,
-} from "../../model/labels.ts";
+} from "../../model/well-known-labels.ts";
 import { Kubectl, NAMESPACE } from "../kubectl.ts";
 import { parseSeconds, usageError } from "../options.ts";
 import { print, shellWord } from "../output.ts";

@@ -1,4 +1,4 @@
-import { STATUS_URLS_ANNOTATION } from "../../demo/annotations.ts";
+import { STATUS_URLS_ANNOTATION } from "../../demo/cli-annotations.ts";
 import { DaemonError } from "../../model/errors.ts";
 import { type Kubectl, type KubeObject, readApi } from "../kubectl.ts";
 

@@ -1,6 +1,6 @@
 import { Readable } from "node:stream";
 import { messageOf } from "../../model/errors.ts";
-import { CLI_COMMAND } from "../../runtime/program.ts";
+import { CLI_COMMAND } from "../../runtime/command-names.ts";
 import { Kubectl, NAMESPACE } from "../kubectl.ts";
 import { poll } from "../poll.ts";
 import { DaemonClient, type DaemonClientOptions } from "./daemon-client.ts";

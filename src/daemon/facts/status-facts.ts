@@ -15,7 +15,7 @@ import {
   warningsForOptions,
   warningsForTiers,
 } from "../../resolve/report/policy-warnings.ts";
-import { trafficRestrictionOf } from "../../resolve/selection/cluster-tracker.ts";
+import { trafficRestrictionOf } from "../../resolve/selection/drain-and-weight.ts";
 import { Table } from "../../resolve/table/table.ts";
 import { systemClock } from "../../runtime/clock.ts";
 import type { Components } from "../components.ts";

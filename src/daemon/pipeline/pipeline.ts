@@ -16,7 +16,7 @@ import { untilAborted } from "../../runtime/until-aborted.ts";
 import { STORE_LIMITS, Store, type StoreLimits } from "../../store/store.ts";
 import { ChangeRecorder } from "../../tracing/change-recorder.ts";
 import type { SpanSender } from "../../tracing/span-sender.ts";
-import { ImportGrants } from "../../trust/grants.ts";
+import { ImportGrants } from "../../trust/import-grants.ts";
 import { maxServicesFor } from "../../trust/service-limits.ts";
 import { listMembers } from "../facts/status-facts.ts";
 import { logImports } from "../logging/import-log.ts";

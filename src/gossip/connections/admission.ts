@@ -1,9 +1,9 @@
 import type { MemberPolicy } from "../../model/member.ts";
 import type { ClusterId } from "../../model/names.ts";
-import { isTooOld, tooOldMessage } from "../../trust/head-signatures.ts";
+import { isTooOld, tooOldMessage } from "../../trust/signatures.ts";
 import { equalBytes } from "../../wire/binary.ts";
 import type { GoAwayReason, Hello } from "../../wire/frames.ts";
-import type { LinkPeer } from "../context/link.ts";
+import type { LinkPeer } from "../context/transport.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { Self } from "../membership/own-member.ts";
 import type { RefusalLog } from "../membership/refusals.ts";

@@ -5,7 +5,7 @@ import type { OwnIdentity } from "../../trust/identity.ts";
 import { equalBytes } from "../../wire/binary.ts";
 import type { GoAway, GoAwayReason, Held, Hello } from "../../wire/frames.ts";
 import type { Context } from "../context/context.ts";
-import type { LinkPeer } from "../context/link.ts";
+import type { LinkPeer } from "../context/transport.ts";
 import type { ReplicatedLogs } from "../logs/replicated-logs.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { OwnMember, Self } from "../membership/own-member.ts";

@@ -2,7 +2,7 @@ import type { ClusterId } from "../../model/names.ts";
 import type { GoAway } from "../../wire/frames.ts";
 import type { Context } from "../context/context.ts";
 import type { LinkId } from "../context/effects.ts";
-import type { Channel, Delivery, LinkEnd, LinkPeer, LinkRefusal } from "../context/link.ts";
+import type { Channel, Delivery, LinkEnd, LinkPeer, LinkRefusal } from "../context/transport.ts";
 import type { DialRules } from "../membership/dialer.ts";
 import type { Peer } from "../membership/peer.ts";
 import type { RefusalLog } from "../membership/refusals.ts";

@@ -1,7 +1,7 @@
 import type { MemberRecord, PeerState } from "../../model/member.ts";
 import type { ClusterId, ServiceName } from "../../model/names.ts";
 import type { Version } from "../../model/record.ts";
-import type { Channel, Delivery, DialTarget, LinkEnd, LinkPeer } from "./link.ts";
+import type { Channel, Delivery, DialTarget, LinkEnd, LinkPeer } from "./transport.ts";
 
 /** Identifies a link in events and effects. */
 export type LinkId = number;

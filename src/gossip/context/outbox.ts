@@ -2,7 +2,7 @@ import { encodeFrame } from "../../wire/encode-frame.ts";
 import type { Frame } from "../../wire/frames.ts";
 import type { Counters } from "./counters.ts";
 import type { Effect, LinkId } from "./effects.ts";
-import type { DialTarget } from "./link.ts";
+import type { DialTarget } from "./transport.ts";
 
 export type OutgoingFrame = Exclude<Frame, { kind: "unknown" }>;
 

@@ -3,7 +3,7 @@ import type { ClusterId } from "../../model/names.ts";
 import { compareVersions } from "../../model/record.ts";
 import type { LogState } from "../../store/log-state.ts";
 import type { Store } from "../../store/store.ts";
-import type { HeadRefusal, RefusedHead } from "../../trust/head-signatures.ts";
+import type { HeadRefusal, RefusedHead } from "../../trust/signatures.ts";
 import type { CertificateChain, Held, LogId, NackReason, SignedHead } from "../../wire/frames.ts";
 import type { VerifiedHead } from "../../wire/heads.ts";
 import type { Replicas } from "../connections/replicas.ts";

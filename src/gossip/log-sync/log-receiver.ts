@@ -21,7 +21,7 @@ import {
 } from "../../wire/frames.ts";
 import { baseOf, type VerifiedHead, withBeacon } from "../../wire/heads.ts";
 import type { Context } from "../context/context.ts";
-import type { Channel } from "../context/link.ts";
+import type { Channel } from "../context/transport.ts";
 import type { IncomingLogs } from "./incoming-logs.ts";
 import type { PendingAcks } from "./pending-acks.ts";
 import type { PendingHeads } from "./pending-heads.ts";

@@ -13,7 +13,7 @@ import {
 } from "../../wire/frames.ts";
 import { baseOf, type VerifiedHead } from "../../wire/heads.ts";
 import type { Context } from "../context/context.ts";
-import type { Channel } from "../context/link.ts";
+import type { Channel } from "../context/transport.ts";
 import type { Session } from "../session/session.ts";
 import type { IncomingLogs } from "./incoming-logs.ts";
 import { LogReceiver, type Violation } from "./log-receiver.ts";

@@ -10,7 +10,7 @@ import {
 } from "../../wire/frames.ts";
 import type { Head, VerifiedHead } from "../../wire/heads.ts";
 import type { Context } from "../context/context.ts";
-import type { Channel } from "../context/link.ts";
+import type { Channel } from "../context/transport.ts";
 import type { ReplicatedLogs } from "../logs/replicated-logs.ts";
 import type { IncomingLogs } from "./incoming-logs.ts";
 import { type LogMessage, LogSender, type SendLimits } from "./log-sender.ts";

@@ -1,6 +1,6 @@
 import type { ClusterId } from "../../model/names.ts";
 import type { Store } from "../../store/store.ts";
-import { signLoss } from "../../trust/head-signatures.ts";
+import { signLoss } from "../../trust/signatures.ts";
 import type { Loss } from "../../wire/frames.ts";
 import type { Handshake } from "../connections/handshake.ts";
 import type { WantedSessions } from "../connections/wanted-sessions.ts";

@@ -1,5 +1,5 @@
 import type { ClusterId } from "../../model/names.ts";
-import { signProbe } from "../../trust/head-signatures.ts";
+import { signProbe } from "../../trust/signatures.ts";
 import { toHex } from "../../wire/binary.ts";
 import type { ProbeReply, ProbeRequest } from "../../wire/frames.ts";
 import { NONCE_BYTES } from "../../wire/heads.ts";

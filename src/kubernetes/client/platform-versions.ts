@@ -1,5 +1,5 @@
 import type { Logger } from "pino";
-import { CILIUM_SCHEMA_LABEL } from "../../model/labels.ts";
+import { CILIUM_SCHEMA_LABEL } from "../../model/well-known-labels.ts";
 import { fields } from "../objects/json.ts";
 import type { KubeClient } from "./client.ts";
 

@@ -6,7 +6,7 @@ import {
   type PeerState,
 } from "../../model/member.ts";
 import { eligibilityText } from "../../resolve/report/failover-text.ts";
-import { trafficRestrictionOf, weightOf } from "../../resolve/selection/cluster-tracker.ts";
+import { trafficRestrictionOf, weightOf } from "../../resolve/selection/drain-and-weight.ts";
 import {
   type DesiredCondition,
   nextConditions,

@@ -1,5 +1,5 @@
-import { MOVED_ANNOTATION, SERVICE_NAME_LABEL } from "../../model/labels.ts";
 import type { ServiceName } from "../../model/names.ts";
+import { MOVED_ANNOTATION, SERVICE_NAME_LABEL } from "../../model/well-known-labels.ts";
 import { portsKey } from "../../resolve/merge/merge-ports.ts";
 import type { SlicePlan } from "../../resolve/slices/plan-slices.ts";
 import type { Clock } from "../../runtime/clock.ts";

@@ -7,7 +7,7 @@ import {
   SLICE_MANAGED_BY_LABEL,
   SOURCE_CLUSTER_LABEL,
   SOURCE_SERVICE_LABEL,
-} from "../../model/labels.ts";
+} from "../../model/well-known-labels.ts";
 import type { SlicePlan } from "../../resolve/slices/plan-slices.ts";
 import { omit } from "../objects/json.ts";
 import { type AlteredContents, sliceContent, sliceDigest } from "../objects/slice-content.ts";

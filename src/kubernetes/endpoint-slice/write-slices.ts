@@ -1,6 +1,6 @@
-import { MOVED_ANNOTATION, SOURCE_CLUSTER_LABEL } from "../../model/labels.ts";
 import { type ClusterId, isClusterId, namespaceOf, type ServiceName } from "../../model/names.ts";
 import type { Port } from "../../model/record.ts";
+import { MOVED_ANNOTATION, SOURCE_CLUSTER_LABEL } from "../../model/well-known-labels.ts";
 import type { SlicePlan } from "../../resolve/slices/plan-slices.ts";
 import type { Lister } from "../informer/lister.ts";
 import type { SliceIndex } from "../informer/slice-index.ts";

@@ -15,7 +15,7 @@ import {
   decodeServiceExport,
   decodeServiceImport,
 } from "../objects/decode.ts";
-import { createJsonInterner, createStringInterner } from "../objects/json-interner.ts";
+import { createJsonInterner, createStringInterner } from "../objects/interners.ts";
 import {
   CLUSTER_PROPERTIES,
   CLUSTERSET_MEMBERS,

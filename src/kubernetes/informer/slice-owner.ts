@@ -3,7 +3,7 @@ import {
   SLICE_MANAGED_BY_LABEL,
   SOURCE_CLUSTER_LABEL,
   SOURCE_SERVICE_LABEL,
-} from "../../model/labels.ts";
+} from "../../model/well-known-labels.ts";
 import type { EndpointSliceObject } from "../objects/types.ts";
 
 /**

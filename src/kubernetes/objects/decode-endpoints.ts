@@ -1,10 +1,10 @@
 import { parseAddress } from "../../model/address.ts";
-import { isLabelValue, isQualifiedName } from "../../model/metadata.ts";
+import { isLabelValue, isQualifiedName } from "../../model/label-syntax.ts";
 import { isDnsLabel } from "../../model/names.ts";
 import type { Endpoint, EndpointPort, IpFamily, Protocol } from "../../model/record.ts";
 import { internIf, optional, tight } from "./decode-metadata.ts";
+import type { StringInterner } from "./interners.ts";
 import { fields, integer, items, text, textOrNone } from "./json.ts";
-import type { StringInterner } from "./json-interner.ts";
 import { readHealth } from "./reached-endpoints.ts";
 import type { ServicePort } from "./types.ts";
 

@@ -1,4 +1,5 @@
 import { parseAddress } from "../../model/address.ts";
+import { readFailoverPolicy } from "../../model/read-failover.ts";
 import {
   CILIUM_SCHEMA_LABEL,
   SERVICE_NAME_LABEL,
@@ -6,9 +7,8 @@ import {
   SLICE_MANAGED_BY_LABEL,
   SOURCE_CLUSTER_LABEL,
   SOURCE_SERVICE_LABEL,
-} from "../../model/labels.ts";
-import { readFailoverPolicy } from "../../model/read-failover.ts";
-import type { LocalTarget } from "../../resolve/slices/desired-objects.ts";
+} from "../../model/well-known-labels.ts";
+import type { LocalTarget } from "../../resolve/slices/desired-import-and-service.ts";
 import { readConditions } from "./conditions.ts";
 import { isIpFamily, readEndpointPorts, readEndpoints, readServicePort } from "./decode-endpoints.ts";
 import {
@@ -19,8 +19,8 @@ import {
   readServiceExposure,
 } from "./decode-external-access.ts";
 import { decodeMeta, internMap, internOrNone, isMarkedManaged, optional, tight } from "./decode-metadata.ts";
+import type { StringInterner } from "./interners.ts";
 import { fields, integer, isJsonObject, items, stringMap, text, textOrNone } from "./json.ts";
-import type { StringInterner } from "./json-interner.ts";
 import { packReached, readReached } from "./reached-endpoints.ts";
 import { sliceDigest } from "./slice-content.ts";
 import type {

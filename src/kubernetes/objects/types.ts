@@ -1,6 +1,6 @@
 import type { FailoverPolicy } from "../../model/failover.ts";
 import type { Endpoint, EndpointPort, IpFamily } from "../../model/record.ts";
-import type { LocalTarget } from "../../resolve/slices/desired-objects.ts";
+import type { LocalTarget } from "../../resolve/slices/desired-import-and-service.ts";
 
 /** API objects as the informers cache them, with only the fields that Causeway reads. `decode.ts` creates them. */
 

@@ -1,7 +1,7 @@
 import { EndpointSet } from "../../model/endpoint-set.ts";
-import { ORIGIN_ANNOTATION, RECORD_ANNOTATION, SOURCE_CLUSTER_LABEL } from "../../model/labels.ts";
 import { byText, type ClusterId, isClusterId, isServiceName, type ServiceName } from "../../model/names.ts";
 import { compareVersions, type Endpoint, type ServiceExportState } from "../../model/record.ts";
+import { ORIGIN_ANNOTATION, RECORD_ANNOTATION, SOURCE_CLUSTER_LABEL } from "../../model/well-known-labels.ts";
 import { readOrigin } from "../endpoint-slice/origin-annotation.ts";
 import { type PersistedRecord, readRecord, recordOfImport } from "../endpoint-slice/record-annotation.ts";
 import { ownerOf } from "../informer/slice-owner.ts";

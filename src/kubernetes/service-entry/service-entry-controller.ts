@@ -1,6 +1,6 @@
 import { hash } from "node:crypto";
-import { MANAGED_BY, MANAGED_BY_LABEL } from "../../model/labels.ts";
 import { isServiceName, namespaceOf, parseServiceName, type ServiceName } from "../../model/names.ts";
+import { MANAGED_BY, MANAGED_BY_LABEL } from "../../model/well-known-labels.ts";
 import type { Informer } from "../informer/informer.ts";
 import { KeyIndex } from "../informer/key-index.ts";
 import type { ClusterWarning } from "../informer/other-controllers.ts";

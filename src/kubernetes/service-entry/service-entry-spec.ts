@@ -1,8 +1,8 @@
 import type { ImportedService } from "../../model/imported-service.ts";
-import { SERVICE_ACCOUNT_ANNOTATION, SOURCE_CLUSTER_LABEL } from "../../model/labels.ts";
-import { isDnsSubdomain, isLabelValue } from "../../model/metadata.ts";
+import { isDnsSubdomain, isLabelValue } from "../../model/label-syntax.ts";
 import { type ClusterId, nameOf, namespaceOf } from "../../model/names.ts";
 import type { Port } from "../../model/record.ts";
+import { SERVICE_ACCOUNT_ANNOTATION, SOURCE_CLUSTER_LABEL } from "../../model/well-known-labels.ts";
 import { isNodeLocal } from "../../resolve/selection/node-local.ts";
 import { type WeightedEndpoint, weighEndpoints } from "../../resolve/slices/weighted-endpoints.ts";
 import { unpacked } from "../../resolve/table/compact-endpoints.ts";

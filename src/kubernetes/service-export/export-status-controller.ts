@@ -1,6 +1,6 @@
 import type { MemberView } from "../../model/member.ts";
 import { isServiceName, type ServiceName } from "../../model/names.ts";
-import { conflictCondition } from "../../resolve/slices/desired-objects.ts";
+import { conflictCondition } from "../../resolve/slices/desired-import-and-service.ts";
 import type { Retained } from "../crd-removal/removal-guard.ts";
 import {
   type DesiredCondition,

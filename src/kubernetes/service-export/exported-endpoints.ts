@@ -1,5 +1,4 @@
 import { EndpointSet } from "../../model/endpoint-set.ts";
-import { SERVICE_NAME_LABEL, SOURCE_CLUSTER_LABEL, SOURCE_SERVICE_LABEL } from "../../model/labels.ts";
 import {
   MAX_ENDPOINTS_PER_ADDRESS,
   MAX_ENDPOINTS_PER_SERVICE,
@@ -7,6 +6,11 @@ import {
 } from "../../model/limits.ts";
 import { byText } from "../../model/names.ts";
 import { byPort, type Endpoint, type Port } from "../../model/record.ts";
+import {
+  SERVICE_NAME_LABEL,
+  SOURCE_CLUSTER_LABEL,
+  SOURCE_SERVICE_LABEL,
+} from "../../model/well-known-labels.ts";
 import type { EndpointSliceObject } from "../objects/types.ts";
 import { fittingPorts } from "./exported-ports.ts";
 

@@ -1,13 +1,13 @@
-import { OWN_PREFIX, SERVICE_ACCOUNT_ANNOTATION } from "../../model/labels.ts";
+import { isDnsSubdomain, isLabelValue, isQualifiedName } from "../../model/label-syntax.ts";
 import {
   MAX_EXPORTED_ANNOTATION_BYTES,
   MAX_EXPORTED_ENTRIES,
   MAX_EXPORTED_LABEL_BYTES,
 } from "../../model/limits.ts";
-import { isDnsSubdomain, isLabelValue, isQualifiedName } from "../../model/metadata.ts";
 import { byText } from "../../model/names.ts";
 import { clip, listText } from "../../model/printable.ts";
 import type { ServiceRecord } from "../../model/record.ts";
+import { OWN_PREFIX, SERVICE_ACCOUNT_ANNOTATION } from "../../model/well-known-labels.ts";
 import { isApplicableKey } from "../../resolve/merge/exportable-metadata.ts";
 import type { StringMap } from "../objects/types.ts";
 

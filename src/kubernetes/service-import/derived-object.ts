@@ -1,13 +1,13 @@
 import { familyOf } from "../../model/address.ts";
+import type { Port } from "../../model/record.ts";
 import {
   ISTIO_EXPORT_ANNOTATION,
   LEFT_OUT_ANNOTATION,
   OWN_ENDPOINTS_LABEL,
   SOURCE_SERVICE_LABEL,
   UNUSED_SINCE_ANNOTATION,
-} from "../../model/labels.ts";
-import type { Port } from "../../model/record.ts";
-import type { DesiredService, LocalTarget } from "../../resolve/slices/desired-objects.ts";
+} from "../../model/well-known-labels.ts";
+import type { DesiredService, LocalTarget } from "../../resolve/slices/desired-import-and-service.ts";
 import { fields, isSameJson, omit, pick } from "../objects/json.ts";
 import type { JsonObject, ServiceObject, StringMap } from "../objects/types.ts";
 import type { WritableObject } from "../reconcile/object-writer.ts";

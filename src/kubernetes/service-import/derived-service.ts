@@ -1,6 +1,6 @@
-import { IMPORT_ANNOTATION, UNUSED_SINCE_ANNOTATION } from "../../model/labels.ts";
 import { isServiceName, namespaceOf, type ServiceName } from "../../model/names.ts";
-import type { DesiredService } from "../../resolve/slices/desired-objects.ts";
+import { IMPORT_ANNOTATION, UNUSED_SINCE_ANNOTATION } from "../../model/well-known-labels.ts";
+import type { DesiredService } from "../../resolve/slices/desired-import-and-service.ts";
 import { derivedServiceName } from "../../resolve/slices/object-names.ts";
 import { decodeService } from "../objects/decode.ts";
 import { timeMs } from "../objects/json.ts";

@@ -1,6 +1,10 @@
-import { DERIVED_SERVICE_ANNOTATION, EXPORTED_ANNOTATION, MANAGED_BY_LABEL } from "../../model/labels.ts";
 import type { IpFamily, Port } from "../../model/record.ts";
-import type { DesiredImport } from "../../resolve/slices/desired-objects.ts";
+import {
+  DERIVED_SERVICE_ANNOTATION,
+  EXPORTED_ANNOTATION,
+  MANAGED_BY_LABEL,
+} from "../../model/well-known-labels.ts";
+import type { DesiredImport } from "../../resolve/slices/desired-import-and-service.ts";
 import type { KindSchema } from "../informer/crds.ts";
 import { pruneFields } from "../objects/crd-schema.ts";
 import { isIpFamily } from "../objects/decode-endpoints.ts";

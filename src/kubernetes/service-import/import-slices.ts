@@ -1,5 +1,5 @@
 import type { ServiceName } from "../../model/names.ts";
-import type { LocalTarget } from "../../resolve/slices/desired-objects.ts";
+import type { LocalTarget } from "../../resolve/slices/desired-import-and-service.ts";
 import { planSlices } from "../../resolve/slices/plan-slices.ts";
 import { MovedSlices, Pauses } from "../endpoint-slice/endpoint-moves.ts";
 import { ReturningEndpoints } from "../endpoint-slice/returning-endpoints.ts";

@@ -1,7 +1,7 @@
 import type { ImportedService } from "../../model/imported-service.ts";
-import { HEADLESS_LABEL, OWN_ENDPOINTS_LABEL } from "../../model/labels.ts";
 import type { ServiceName } from "../../model/names.ts";
-import type { LocalTarget } from "../../resolve/slices/desired-objects.ts";
+import { HEADLESS_LABEL, OWN_ENDPOINTS_LABEL } from "../../model/well-known-labels.ts";
+import type { LocalTarget } from "../../resolve/slices/desired-import-and-service.ts";
 import { isRead, Pauses } from "../endpoint-slice/endpoint-moves.ts";
 import { sourceOf } from "../endpoint-slice/write-slices.ts";
 import { isBuiltIn } from "../informer/slice-owner.ts";

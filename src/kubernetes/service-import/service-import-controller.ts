@@ -1,5 +1,4 @@
 import type { ImportedService } from "../../model/imported-service.ts";
-import { OWN_ENDPOINTS_LABEL } from "../../model/labels.ts";
 import {
   type ClusterId,
   isClusterId,
@@ -8,7 +7,12 @@ import {
   parseServiceName,
   type ServiceName,
 } from "../../model/names.ts";
-import { type DesiredService, desiredImport, desiredService } from "../../resolve/slices/desired-objects.ts";
+import { OWN_ENDPOINTS_LABEL } from "../../model/well-known-labels.ts";
+import {
+  type DesiredService,
+  desiredImport,
+  desiredService,
+} from "../../resolve/slices/desired-import-and-service.ts";
 import type { RetainedObjects } from "../crd-removal/retained-objects.ts";
 import { sourceOf } from "../endpoint-slice/write-slices.ts";
 import { ownerOf } from "../informer/slice-owner.ts";

@@ -1,6 +1,6 @@
 import type { ImportedService } from "../../model/imported-service.ts";
 import type { ServiceName } from "../../model/names.ts";
-import type { DesiredImport } from "../../resolve/slices/desired-objects.ts";
+import type { DesiredImport } from "../../resolve/slices/desired-import-and-service.ts";
 import type { KindSchema } from "../informer/crds.ts";
 import {
   type DesiredCondition,

@@ -1,4 +1,4 @@
-import { SERVICE_ACCOUNT_ANNOTATION } from "../../model/labels.ts";
+import { SERVICE_ACCOUNT_ANNOTATION } from "../../model/well-known-labels.ts";
 
 /** Domains of Kubernetes and its projects, and of Causeway. */
 const PLATFORM = "kubernetes.io k8s.io causeway.dev";

@@ -3,7 +3,7 @@ import type { ImportedService } from "../../model/imported-service.ts";
 import { byText, type ClusterId, nameOf, namespaceOf } from "../../model/names.ts";
 import { listText } from "../../model/printable.ts";
 import { isNodeLocal } from "../selection/node-local.ts";
-import type { DesiredCondition } from "../slices/desired-objects.ts";
+import type { DesiredCondition } from "../slices/desired-import-and-service.ts";
 import { isServed, whyNotServed } from "./availability.ts";
 import { activeText, type ClusterShare, causeText, leftOutText, sharesOf } from "./failover-text.ts";
 import {

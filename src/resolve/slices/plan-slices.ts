@@ -1,4 +1,6 @@
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
+import { type ClusterId, isDnsLabel, nameOf } from "../../model/names.ts";
+import type { Endpoint, EndpointPort, IpFamily, ServiceExportState } from "../../model/record.ts";
 import {
   HEADLESS_LABEL,
   SERVICE_NAME_LABEL,
@@ -6,9 +8,7 @@ import {
   SLICE_MANAGED_BY_LABEL,
   SOURCE_CLUSTER_LABEL,
   SOURCE_SERVICE_LABEL,
-} from "../../model/labels.ts";
-import { type ClusterId, isDnsLabel, nameOf } from "../../model/names.ts";
-import type { Endpoint, EndpointPort, IpFamily, ServiceExportState } from "../../model/record.ts";
+} from "../../model/well-known-labels.ts";
 import { memoizeByPorts, portsKey } from "../merge/merge-ports.ts";
 import { hashText } from "../selection/hash.ts";
 import { unpacked } from "../table/compact-endpoints.ts";

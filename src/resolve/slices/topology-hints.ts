@@ -1,6 +1,6 @@
 import type { Failover } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
-import { isLabelValue } from "../../model/metadata.ts";
+import { isLabelValue } from "../../model/label-syntax.ts";
 import type { Endpoint, IpFamily } from "../../model/record.ts";
 import { asksForZones } from "../selection/default-routes.ts";
 import { isOtherRegion } from "../selection/locality.ts";

@@ -5,7 +5,7 @@ import { resolve } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
 import { INSTALL_FILES } from "../../../src/cli/install/deploy-files.ts";
-import { readConfig } from "../../../src/config/read.ts";
+import { readConfig } from "../../../src/config/read-config.ts";
 import {
   type Manifest,
   parseManifests,

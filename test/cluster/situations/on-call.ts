@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { after, beforeEach } from "node:test";
 import type { Browser } from "playwright-core";
-import { STATUS_URLS_ANNOTATION } from "../../../src/demo/annotations.ts";
+import { STATUS_URLS_ANNOTATION } from "../../../src/demo/cli-annotations.ts";
 import { openPage, startBrowser, untilText } from "../../clients/monitoring/browser.ts";
 import { type Prometheus, startPrometheus, untilAlerts } from "../../clients/monitoring/prometheus.ts";
 import { causeway } from "../../support/run-command.ts";

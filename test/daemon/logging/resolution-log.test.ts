@@ -7,7 +7,7 @@ import type { ProbeRules } from "../../../src/model/failover.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
 import { serviceText } from "../../../src/resolve/report/policy-status.ts";
-import { desiredImport } from "../../../src/resolve/slices/desired-objects.ts";
+import { desiredImport } from "../../../src/resolve/slices/desired-import-and-service.ts";
 import { Table } from "../../../src/resolve/table/table.ts";
 import { CART, EAST, makeEndpoint, makeState, resolve, WEST, wishes } from "../../resolve/builders.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";

@@ -7,7 +7,7 @@ import { sliceContent } from "../../../src/kubernetes/objects/slice-content.ts";
 import { importObject } from "../../../src/kubernetes/service-import/import-object.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import { namespaceOf } from "../../../src/model/names.ts";
-import { desiredImport } from "../../../src/resolve/slices/desired-objects.ts";
+import { desiredImport } from "../../../src/resolve/slices/desired-import-and-service.ts";
 import { planSlices } from "../../../src/resolve/slices/plan-slices.ts";
 
 /** Embedded API server with the objects that a daemon would write. */

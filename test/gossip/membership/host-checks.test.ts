@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Delivery } from "../../../src/gossip/context/link.ts";
+import type { Delivery } from "../../../src/gossip/context/transport.ts";
 import { parseClusterId } from "../../../src/model/names.ts";
-import { signLoss } from "../../../src/trust/head-signatures.ts";
+import { signLoss } from "../../../src/trust/signatures.ts";
 import { testIdentity } from "../../support/test-identities.ts";
 import { advanceAlive, connectWestAndNorth, SOUTH, signedReply, statesOf } from "../scenarios.ts";
 import { type TestCoreOptions, type TestPeer, WEST } from "../test-core.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { signProbe } from "../../../src/trust/head-signatures.ts";
+import { signProbe } from "../../../src/trust/signatures.ts";
 import type { ProbeReply } from "../../../src/wire/frames.ts";
 import { testIdentity } from "../../support/test-identities.ts";
 import { Origin } from "../origin.ts";

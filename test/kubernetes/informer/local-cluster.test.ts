@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { CLUSTER_ID_PROPERTY } from "../../../src/kubernetes/clusterset-member/cluster-property-controller.ts";
-import { MANAGED_BY_LABEL } from "../../../src/model/labels.ts";
+import { MANAGED_BY_LABEL } from "../../../src/model/well-known-labels.ts";
 import { CART, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
 import { status } from "../memory-api.ts";
 import { CRDS, World } from "../world.ts";

@@ -5,7 +5,7 @@ import {
   SERVICE_NAME_LABEL,
   SLICE_MANAGED_BY_LABEL,
   SOURCE_SERVICE_LABEL,
-} from "../../../src/model/labels.ts";
+} from "../../../src/model/well-known-labels.ts";
 import { CART, EAST, HTTP, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
 import { EXPORTS, IMPORTS, SLICES, World } from "../world.ts";
 

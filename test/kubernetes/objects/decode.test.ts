@@ -11,7 +11,7 @@ import {
   decodeServiceExport,
   decodeServiceImport,
 } from "../../../src/kubernetes/objects/decode.ts";
-import { createStringInterner } from "../../../src/kubernetes/objects/json-interner.ts";
+import { createStringInterner } from "../../../src/kubernetes/objects/interners.ts";
 import * as fc from "../../support/fast-check.ts";
 
 const intern = createStringInterner();

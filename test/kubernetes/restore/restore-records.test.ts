@@ -6,13 +6,13 @@ import {
   sliceMetadata,
 } from "../../../src/kubernetes/endpoint-slice/slice-metadata.ts";
 import { decodeEndpointSlice, decodeServiceImport } from "../../../src/kubernetes/objects/decode.ts";
-import { createStringInterner } from "../../../src/kubernetes/objects/json-interner.ts";
+import { createStringInterner } from "../../../src/kubernetes/objects/interners.ts";
 import { sliceContent } from "../../../src/kubernetes/objects/slice-content.ts";
 import type { EndpointSliceObject, ServiceImportObject } from "../../../src/kubernetes/objects/types.ts";
 import { restoreRecords } from "../../../src/kubernetes/restore/restore-records.ts";
-import { ORIGIN_ANNOTATION, RECORD_ANNOTATION } from "../../../src/model/labels.ts";
 import type { PeerState } from "../../../src/model/member.ts";
 import type { ServiceExportState } from "../../../src/model/record.ts";
+import { ORIGIN_ANNOTATION, RECORD_ANNOTATION } from "../../../src/model/well-known-labels.ts";
 import { effectivePeerState } from "../../../src/resolve/selection/cluster-facts.ts";
 import { withReachableEndpoints } from "../../../src/resolve/selection/cross-network.ts";
 import { planSlices, type SlicePlan } from "../../../src/resolve/slices/plan-slices.ts";

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { serviceEntrySpecs } from "../../../src/kubernetes/service-entry/service-entry-spec.ts";
 import { exportedAnnotations } from "../../../src/kubernetes/service-export/exported-metadata.ts";
-import { SERVICE_ACCOUNT_ANNOTATION, SOURCE_CLUSTER_LABEL } from "../../../src/model/labels.ts";
 import type { Port, ServiceExportState } from "../../../src/model/record.ts";
+import { SERVICE_ACCOUNT_ANNOTATION, SOURCE_CLUSTER_LABEL } from "../../../src/model/well-known-labels.ts";
 import { planSlices } from "../../../src/resolve/slices/plan-slices.ts";
 import {
   clusterFacts,

@@ -5,7 +5,7 @@ import {
   decodeService,
   decodeServiceExport,
 } from "../../../src/kubernetes/objects/decode.ts";
-import { createStringInterner } from "../../../src/kubernetes/objects/json-interner.ts";
+import { createStringInterner } from "../../../src/kubernetes/objects/interners.ts";
 import type { EndpointSliceObject } from "../../../src/kubernetes/objects/types.ts";
 import { decideExport, type ExportDecision } from "../../../src/kubernetes/service-export/decide-export.ts";
 import type { ExternalAddresses, ServiceExportState, ServiceRecord } from "../../../src/model/record.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ChangeHandler } from "../../../src/kubernetes/informer/informer.ts";
 import { decodeNode, decodeService } from "../../../src/kubernetes/objects/decode.ts";
-import { createStringInterner } from "../../../src/kubernetes/objects/json-interner.ts";
+import { createStringInterner } from "../../../src/kubernetes/objects/interners.ts";
 import type { NodeObject, ServiceObject } from "../../../src/kubernetes/objects/types.ts";
 import { ExternalAccess } from "../../../src/kubernetes/service-export/external-access.ts";
 import { HTTP } from "../../resolve/builders.ts";

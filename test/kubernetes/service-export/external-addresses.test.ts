@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { decodeNode, decodeService } from "../../../src/kubernetes/objects/decode.ts";
-import { createStringInterner } from "../../../src/kubernetes/objects/json-interner.ts";
+import { createStringInterner } from "../../../src/kubernetes/objects/interners.ts";
 import type { NodeObject } from "../../../src/kubernetes/objects/types.ts";
 import {
   type ExternalAddressesInput,

@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import type { ApiRequest, KubeClient } from "../../../src/kubernetes/client/client.ts";
 import { fields, isSameJson, items, text } from "../../../src/kubernetes/objects/json.ts";
 import type { JsonObject } from "../../../src/kubernetes/objects/types.ts";
+import { nameOf, namespaceOf, type ServiceName } from "../../../src/model/names.ts";
+import type { Endpoint } from "../../../src/model/record.ts";
 import {
   IMPORT_ANNOTATION,
   SERVICE_NAME_LABEL,
   SLICE_MANAGED_BY_LABEL,
   SOURCE_CLUSTER_LABEL,
-} from "../../../src/model/labels.ts";
-import { nameOf, namespaceOf, type ServiceName } from "../../../src/model/names.ts";
-import type { Endpoint } from "../../../src/model/record.ts";
+} from "../../../src/model/well-known-labels.ts";
 import type { Clock } from "../../../src/runtime/clock.ts";
 import { backendsIn, CiliumBackends } from "../../kubernetes/cilium.ts";
 import { type Json, MemoryApi } from "../../kubernetes/memory-api.ts";

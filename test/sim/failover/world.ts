@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { sortEndpoints } from "../../../src/model/address.ts";
 import type { FailoverPolicy } from "../../../src/model/failover.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
-import { SOURCE_CLUSTER_LABEL } from "../../../src/model/labels.ts";
 import type { MemberPolicy, MemberView, PeerState } from "../../../src/model/member.ts";
 import {
   type ClusterId,
@@ -11,6 +10,7 @@ import {
   type ServiceName,
 } from "../../../src/model/names.ts";
 import type { Endpoint, EndpointPort, Port, ServiceExportState } from "../../../src/model/record.ts";
+import { SOURCE_CLUSTER_LABEL } from "../../../src/model/well-known-labels.ts";
 import type { Random } from "../../../src/runtime/random.ts";
 import { status } from "../../kubernetes/memory-api.ts";
 import { labelsOf, memberView, SLICES } from "../../kubernetes/world.ts";

@@ -36,13 +36,13 @@ export const BUGS: readonly Bug[] = [
   },
   {
     name: "signatures are not checked",
-    file: "trust/head-signatures.ts",
+    file: "trust/signatures.ts",
     line: "if (!verifySignature(identity.publicKey, Buffer.concat([PREFIX, signed.head]), signed.signature)) {",
     becomes: "if (false) {",
   },
   {
     name: "any member may sign for any other",
-    file: "trust/head-signatures.ts",
+    file: "trust/signatures.ts",
     line: "if (identity.cluster !== head.cluster) {",
     becomes: "if (false) {",
   },

@@ -1,11 +1,11 @@
-import type { Link } from "../../../src/gossip/context/link.ts";
+import type { Link } from "../../../src/gossip/context/transport.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
 import type { Random } from "../../../src/runtime/random.ts";
 import { type LogRecord, logRecord } from "../../../src/store/hash-tree.ts";
 import type { LogState } from "../../../src/store/log-state.ts";
 import type { Store } from "../../../src/store/store.ts";
-import { signHead } from "../../../src/trust/head-signatures.ts";
 import type { OwnIdentity } from "../../../src/trust/identity.ts";
+import { signHead } from "../../../src/trust/signatures.ts";
 import { toBinary } from "../../../src/wire/binary.ts";
 import { decodeFrame } from "../../../src/wire/decode-frame.ts";
 import { encodeFrame } from "../../../src/wire/encode-frame.ts";

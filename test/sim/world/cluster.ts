@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { GossipEvent, Note } from "../../../src/gossip/context/effects.ts";
 import type { GossipLimits } from "../../../src/gossip/context/limits.ts";
-import type { Channel, LinkPeer } from "../../../src/gossip/context/link.ts";
+import type { Channel, LinkPeer } from "../../../src/gossip/context/transport.ts";
 import type { Core } from "../../../src/gossip/core.ts";
 import type { Self } from "../../../src/gossip/membership/own-member.ts";
 import type { HeadMark, RestoredMember } from "../../../src/model/member.ts";

@@ -1,5 +1,5 @@
 import type { Effect, GossipEvent, Instant, LinkId } from "../../../src/gossip/context/effects.ts";
-import type { Channel, LinkListener, LinkPeer } from "../../../src/gossip/context/link.ts";
+import type { Channel, LinkListener, LinkPeer } from "../../../src/gossip/context/transport.ts";
 import type { Core } from "../../../src/gossip/core.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
 import type { Random } from "../../../src/runtime/random.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { LinkListener } from "../../../src/gossip/context/link.ts";
+import type { LinkListener } from "../../../src/gossip/context/transport.ts";
 import { parseClusterId } from "../../../src/model/names.ts";
 import { type Host, Network } from "./network.ts";
 import { Timeline } from "./timeline.ts";

@@ -6,7 +6,7 @@ import type {
   LinkEnd,
   LinkListener,
   LinkPeer,
-} from "../../../src/gossip/context/link.ts";
+} from "../../../src/gossip/context/transport.ts";
 import type { Random } from "../../../src/runtime/random.ts";
 import { Acknowledgements, resentAfterMs } from "./tcp.ts";
 import type { Timeline } from "./timeline.ts";

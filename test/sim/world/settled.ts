@@ -1,7 +1,7 @@
 import { OwnMember } from "../../../src/gossip/membership/own-member.ts";
 import type { LogState } from "../../../src/store/log-state.ts";
 import { Store } from "../../../src/store/store.ts";
-import { signHead } from "../../../src/trust/head-signatures.ts";
+import { signHead } from "../../../src/trust/signatures.ts";
 import type { SimCluster } from "./cluster.ts";
 import { exportState } from "./exports.ts";
 import { WALL_START_MS } from "./local-clock.ts";

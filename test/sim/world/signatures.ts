@@ -1,5 +1,5 @@
-import type { KnownHeads } from "../../../src/trust/head-signatures.ts";
 import type { OwnIdentity } from "../../../src/trust/identity.ts";
+import type { KnownHeads } from "../../../src/trust/signatures.ts";
 import { type BinaryText, toBinary, toBytes } from "../../../src/wire/binary.ts";
 import type { CertificateChain } from "../../../src/wire/frames.ts";
 import { decodeHead, type VerifiedHead } from "../../../src/wire/heads.ts";

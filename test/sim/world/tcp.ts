@@ -1,4 +1,4 @@
-import type { Delivery } from "../../../src/gossip/context/link.ts";
+import type { Delivery } from "../../../src/gossip/context/transport.ts";
 
 const RETRANSMIT_MIN_MS = 200;
 

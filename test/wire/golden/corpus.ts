@@ -1,6 +1,6 @@
 import { parseClusterId, parseServiceName } from "../../../src/model/names.ts";
 import type { Endpoint, ServiceRecord } from "../../../src/model/record.ts";
-import { signHead } from "../../../src/trust/head-signatures.ts";
+import { signHead } from "../../../src/trust/signatures.ts";
 import { type BinaryText, sha256 } from "../../../src/wire/binary.ts";
 import { encodeEndpoints } from "../../../src/wire/endpoints-record.ts";
 import type { Delta, Frame } from "../../../src/wire/frames.ts";

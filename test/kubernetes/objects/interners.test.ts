@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { createJsonInterner } from "../../../src/kubernetes/objects/json-interner.ts";
+import { createJsonInterner } from "../../../src/kubernetes/objects/interners.ts";
 import * as fc from "../../support/fast-check.ts";
 
 test("createJsonInterner changes no value", () => {

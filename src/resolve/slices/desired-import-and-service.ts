@@ -1,13 +1,13 @@
 import type { ImportedService } from "../../model/imported-service.ts";
+import { byText, type ClusterId, nameOf, namespaceOf } from "../../model/names.ts";
+import type { IpFamily, Port, ServiceType } from "../../model/record.ts";
 import {
   DERIVED_SERVICE_ANNOTATION,
   IMPORT_ANNOTATION,
   MANAGED_BY,
   MANAGED_BY_LABEL,
   SOURCE_SERVICE_LABEL,
-} from "../../model/labels.ts";
-import { byText, type ClusterId, nameOf, namespaceOf } from "../../model/names.ts";
-import type { IpFamily, Port, ServiceType } from "../../model/record.ts";
+} from "../../model/well-known-labels.ts";
 import { familyGapsText } from "../merge/ip-families.ts";
 import { derivedServiceName } from "./object-names.ts";
 

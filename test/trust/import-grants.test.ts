@@ -5,7 +5,7 @@ import type { Grants } from "../../src/model/member.ts";
 import { parseServiceName, type ServiceName } from "../../src/model/names.ts";
 import { AddressRanges } from "../../src/model/ranges.ts";
 import type { ServiceExportState } from "../../src/model/record.ts";
-import { ImportGrants } from "../../src/trust/grants.ts";
+import { ImportGrants } from "../../src/trust/import-grants.ts";
 import { CART, EAST, makeEndpoint, makeState, NORTH, WEST } from "../resolve/builders.ts";
 
 const OWN_SERVICES = new AddressRanges(["10.96.0.0/16"]);

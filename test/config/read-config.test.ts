@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { NAMED_SETTINGS } from "../../src/config/config.ts";
 import { helpText } from "../../src/config/help.ts";
-import { readConfig } from "../../src/config/read.ts";
+import { readConfig } from "../../src/config/read-config.ts";
 import { ClientFilter } from "../../src/dns/respond/client-filter.ts";
 import { DaemonError } from "../../src/model/errors.ts";
 import { DEFAULT_RULES } from "../../src/model/failover.ts";

@@ -58,6 +58,7 @@ function unreadableFiles({ tls, trust, kubernetes }: Config): readonly string[] 
     [kubernetes.kubeconfig, "Kubeconfig"],
     [tls.certificateFile, "Certificate"],
     [tls.keyFile, "Private key"],
+    [tls.caFile, "CA file"],
     ...trust.map(({ caFile }) => [caFile, "CA file"] as const),
   ]);
   return [...files].flatMap(([file, what]) => {

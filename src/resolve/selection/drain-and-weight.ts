@@ -1,0 +1,26 @@
+import { DEFAULT_WEIGHT } from "../../model/failover.ts";
+import type { LocalRestriction } from "../../model/imported-service.ts";
+import type { MemberPolicy, MemberView } from "../../model/member.ts";
+
+/** Combines the restriction that the cluster reports with that of its ClusterSetMember here. Maintenance wins over a drain. */
+export function trafficRestrictionOf(
+  { self, record }: Pick<MemberView, "self" | "record">,
+  { duty: local }: MemberPolicy,
+): LocalRestriction | undefined {
+  const reported = record?.duty;
+  if (self && local !== undefined) return { ...local, by: "itself" };
+  if (local !== undefined && !(local.kind === "draining" && reported?.kind === "maintenance"))
+    return { ...local, by: "us" };
+  if (reported === undefined && record?.state === "leaving" && !self)
+    return { kind: "draining", reason: "It leaves the clusterset", by: "itself" };
+  return reported && { ...reported, by: "itself" };
+}
+
+/**
+ * Returns the weight of a cluster. A cluster can lower its own weight. Only the ClusterSetMember in this cluster can raise the
+ * weight above the default, because a higher weight takes traffic from other clusters.
+ */
+export function weightOf({ record }: Pick<MemberView, "record">, policy: MemberPolicy): number | undefined {
+  if (policy.weight !== undefined || record?.weight === undefined) return policy.weight;
+  return Math.min(record.weight, DEFAULT_WEIGHT);
+}
