@@ -9,7 +9,7 @@ import type { ControllerContext } from "./reconcile/controller-context.ts";
 import { ServiceEntryController } from "./service-entry/service-entry-controller.ts";
 import { ExportStatusController } from "./service-export/export-status-controller.ts";
 import { ServiceExportController } from "./service-export/service-export-controller.ts";
-import type { ClusterSetIps } from "./service-import/clusterset-ips.ts";
+import type { ClusterSetIps } from "./service-import/clusterset-ip-lookup.ts";
 import { FailoverPolicyController } from "./service-import/failover-policy-controller.ts";
 import type { FailoverPolicyIndex } from "./service-import/failover-policy-index.ts";
 import { ServiceImportController } from "./service-import/service-import-controller.ts";

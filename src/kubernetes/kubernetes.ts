@@ -32,7 +32,7 @@ import type { QueueLimits } from "./reconcile/queue-limits.ts";
 import { ServiceEvents } from "./reconcile/service-events.ts";
 import { type RestoredRecords, restoreAllRecords } from "./restore/restore-records.ts";
 import { readRestoredMember } from "./restore/restored-member.ts";
-import { ClusterSetIps } from "./service-import/clusterset-ips.ts";
+import { ClusterSetIps } from "./service-import/clusterset-ip-lookup.ts";
 import { derivedKey } from "./service-import/derived-service.ts";
 import { FailoverPolicyIndex } from "./service-import/failover-policy-index.ts";
 import { familiesOfImport } from "./service-import/import-object.ts";

@@ -10,7 +10,7 @@ import type { ControllerContext } from "../reconcile/controller-context.ts";
 import type { ReconcileOutcome } from "../reconcile/reconcile-result.ts";
 import type { WorkQueue } from "../reconcile/workqueue.ts";
 import type { WriteResult } from "../reconcile/write-result.ts";
-import type { ClusterSetIps } from "./clusterset-ips.ts";
+import type { ClusterSetIps } from "./clusterset-ip-lookup.ts";
 import {
   type DerivedOptions,
   derivedObject,

@@ -27,7 +27,7 @@ import type { Priority } from "../reconcile/concurrency-limiter.ts";
 import type { ControllerContext } from "../reconcile/controller-context.ts";
 import { DONE, ReconcileOutcome, type ReconcileResult } from "../reconcile/reconcile-result.ts";
 import { WorkQueue } from "../reconcile/workqueue.ts";
-import type { ClusterSetIps } from "./clusterset-ips.ts";
+import type { ClusterSetIps } from "./clusterset-ip-lookup.ts";
 import { isSelecting, refusedDistributionOf } from "./derived-object.ts";
 import { DerivedServices, derivedKey, importOf, isDerivedName } from "./derived-service.ts";
 import { ForeignDeletions } from "./foreign-deletions.ts";
