@@ -38,7 +38,7 @@ export function readConfig(argv: readonly string[], environment: NodeJS.ProcessE
   const given = givenValues(flags, environment, file ?? new Map());
   const raw = new Map(NAMED_SETTINGS.map((setting) => [setting.key, given(setting)?.raw]));
   const config = keepJoinedIdentity(parseAll(given, problems, invalidKeys), raw);
-  // Skip these checks if the file cannot be read: they would report its settings as missing.
+  // If the file cannot be read, skip the checks across settings: they would report the settings of the file as missing.
   if (file !== undefined) problems.push(...crossProblems(config, invalidKeys));
   const withFiles = check !== SETTINGS_ONLY;
   if (problems.length > 0) throw invalidConfig([...problems, ...(withFiles ? unreadableFiles(config) : [])]);
@@ -52,7 +52,7 @@ export function invalidConfig(problems: readonly string[]): DaemonError {
   );
 }
 
-/** Returns a problem for each configured file that cannot be read, so that users see these together with invalid settings. */
+/** Returns a problem for each configured file that cannot be read. Users then see file errors and invalid settings in one run. */
 function unreadableFiles({ tls, trust, kubernetes }: Config): readonly string[] {
   const files = new Map([
     [kubernetes.kubeconfig, "Kubeconfig"],

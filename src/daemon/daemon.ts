@@ -61,7 +61,7 @@ async function openAll(components: Components): Promise<void> {
   await Promise.all([dns, openHttp(components, servers), running]);
 }
 
-/** Waits for the Kubernetes API for as long as necessary, while DNS answers SERVFAIL. Returns when the daemon stops. */
+/** Waits for the Kubernetes API without a time limit, joins the clusterset, and runs until the daemon stops. */
 async function joinClusterset(
   components: Components,
   stack: AsyncDisposableStack,

@@ -6,7 +6,7 @@ import type { Demo, RunningCluster } from "./demo.ts";
 import { DEMO_HOST } from "./ports.ts";
 
 const READY_TIMEOUT_MS = 60_000;
-/** Maximum time to wait for the imports, because a restored state can contain an export that cannot be imported. */
+/** Maximum time to wait for the imports. Some may never appear: saved clusters can contain an export that cannot be imported. */
 const IMPORT_TIMEOUT_MS = 5_000;
 const CHECK_INTERVAL_MS = 50;
 

@@ -31,8 +31,8 @@ export function findLsofPid(output: string, localPort: number, remotePort: numbe
 }
 
 /**
- * Finds the inode of an open connection between two ports of 127.0.0.1. Closed connections stay in the table for a minute, without an
- * inode.
+ * Finds the inode of an open connection between two ports of 127.0.0.1. Skips closed connections, which stay in the table for a
+ * minute with inode 0.
  * @param table content of `/proc/net/tcp`, see proc_net(5)
  */
 export function findInode(table: string, localPort: number, remotePort: number): string | undefined {

@@ -13,8 +13,8 @@ export function serviceNameServers({
 }
 
 /**
- * Returns the addresses for the zone's NS record if the address of the Service causeway-dns is unknown: those in `listen`, with
- * a wildcard replaced by addresses of this host.
+ * Returns the addresses in `listen`, with a wildcard replaced by addresses of this host. The zone's NS record uses them if the
+ * address of the Service causeway-dns is unknown.
  */
 export function defaultNameServers(listen: readonly HostPort[]): readonly string[] {
   const hosts = listen.flatMap(({ host }) => {

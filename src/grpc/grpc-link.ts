@@ -16,7 +16,7 @@ import { fairReads } from "./fair-reads.ts";
 import type { GrpcLimits } from "./grpc-limits.ts";
 import { readDelivery, type TcpEnds } from "./tcp-acknowledgements.ts";
 
-setLogVerbosity(logVerbosity.NONE); // grpc-js logs to standard error. The status of a call reports the same errors.
+setLogVerbosity(logVerbosity.NONE); // Turn off the log of grpc-js: the status of a call reports the same errors.
 
 /** The RPC of each channel, as in `gossip.proto`. Frames are not decoded here. */
 export const METHODS = {
@@ -107,9 +107,9 @@ export class GrpcLink implements Link {
     return this.socket === undefined ? "unknown" : readDelivery(this.socket);
   }
 
-  /** Reports the end of the gRPC call to the listener, at most once. After `close`, the reason given there replaces `end`. */
+  /** Reports the end of the call to the listener, at most once. If `close` was called, reports its reason instead of `end`. */
   finish(end: LinkEnd): void {
-    while (!this.isEnded && this.#call.read() !== null); // grpc-js reports the end even if frames are still buffered.
+    while (!this.isEnded && this.#call.read() !== null); // First deliver the frames that grpc-js still buffers.
     if (this.isEnded) return;
     this.#ended.abort();
     const reason = this.#closeReason;

@@ -22,8 +22,8 @@ interface Failures {
 
 /**
  * Limits the number of open TLS handshakes, and slows down addresses whose handshakes keep failing. Such an address is never
- * blocked, because peers may share it with an attacker behind a load balancer or NAT. The connections of a slowed address wait
- * in a queue. The next connection is chosen at random, so that a peer does not wait behind all those of the attacker.
+ * blocked, because a peer and an attacker can have the same address behind a load balancer or NAT. Its connections wait in a
+ * queue instead. They leave the queue in random order, so that a peer need not wait for all connections of the attacker.
  */
 export class HandshakeLimiter<Connection extends PendingConnection = PendingConnection> {
   readonly #limits: GrpcLimits;
@@ -113,7 +113,7 @@ export class HandshakeLimiter<Connection extends PendingConnection = PendingConn
     return failures !== undefined && nowMs - failures.sinceMs < FAILURE_WINDOW_MS ? failures : undefined;
   }
 
-  /** At the limit, evicts a random connection of the address with the most connections. */
+  /** Adds a connection to the set. If the set is full, first evicts a random connection of the address that has the most. */
   #add(connections: Set<Connection>, connection: Connection): void {
     if (connections.size >= this.#limits.maxHandshakes) {
       const groups = [...Map.groupBy(connections, ({ group }) => group).values()];

@@ -89,7 +89,7 @@ export class GrpcServer implements AsyncDisposable {
       "grpc.enable_channelz": 0,
     });
     for (const channel of ["session", "bulk"] as const) {
-      // In the next tick, because grpc-js catches the errors of a handler and would hide a bug.
+      // Serve the call in the next tick: grpc-js catches errors that a handler throws, which would hide bugs.
       const handler = (call: Call): void => process.nextTick(() => this.#serve(call, channel));
       server.register(METHODS[channel], handler, asBuffer, (bytes: Buffer) => bytes, "bidi");
     }
@@ -183,13 +183,13 @@ export class GrpcServer implements AsyncDisposable {
       if (sentStatus(stream) === String(status.RESOURCE_EXHAUSTED)) {
         this.#inbound.refuse(connection, "FrameTooLarge", `Frame had more than ${maxFrameBytes} bytes`);
       }
-      setImmediate(() => link.finish(connection.end)); // In the next turn, it is known whether the connection was closed.
+      setImmediate(() => link.finish(connection.end)); // Wait one turn, to know whether the connection has closed too.
     });
     call.sendMetadata(new Metadata()); // Informs the dialer that its stream is accepted.
   }
 }
 
-/** Whether the call's client certificate is that of this peer. This detects a wrong connection in the async context. */
+/** Whether the call has the client certificate of this peer. If not, the async context has returned the wrong connection. */
 function isCallOf(call: Call, { leaf }: LinkPeer): boolean {
   const { sslPeerCertificate } = call.getAuthContext();
   return sslPeerCertificate?.raw.equals(leaf) ?? false;

@@ -56,7 +56,7 @@ export const UNKNOWN_AGE_MS = Number.MAX_SAFE_INTEGER;
 export interface ServiceRecord {
   readonly service: ServiceName;
   readonly type: ServiceType;
-  /** creationTimestamp of the ServiceExport, as the origin reports it. */
+  /** creationTimestamp of the ServiceExport, as the exporting cluster reports it. */
   readonly exportedAtMs: number;
   /** In the order of the Service. Can be empty for a headless Service. */
   readonly ports: readonly Port[];
@@ -82,13 +82,13 @@ export interface PodCount {
   readonly total: number;
 }
 
-/** Version of an origin's log. Versions are compared by epoch, then by seq. */
+/** Version of a cluster's log of exports. Versions are compared by `epoch` (generation), then by `seq` (sequence number). */
 export interface Version {
   readonly epoch: bigint;
   readonly seq: bigint;
 }
 
-/** Every epoch and seq is lower than this number, so that both can always be increased. */
+/** Exclusive upper limit of `epoch` and `seq`. It leaves room to increase any valid value without overflowing 64 bits. */
 export const VERSION_END = 2n ** 63n;
 
 /** An exported service with its endpoints, as one cluster has published it. */
@@ -101,9 +101,9 @@ export interface ServiceExportState {
   readonly version?: Version;
   /** Replaces `record.exportedAtMs` if that is not plausible: see `store/export-age.ts`. */
   readonly countsFromMs?: number;
-  /** Endpoints that were removed because they are invalid or not granted. */
+  /** Endpoints that were removed: their addresses are invalid, not allowed for their cluster, or in an unreachable network. */
   readonly refused?: RefusedEndpoints;
-  /** Present if the endpoints are load balancers or nodes of another network instead of pods. */
+  /** The pods behind the endpoints. Present only if the endpoints are load balancers or nodes of another network. */
   readonly behind?: PodCount;
 }
 

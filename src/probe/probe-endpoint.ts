@@ -3,7 +3,7 @@ import { connect } from "node:net";
 import type { ProbeRules } from "../model/failover.ts";
 import { formatHostPort } from "../model/host-port.ts";
 
-// An `import` of this module would also load Node's WebSocket client, which costs memory and time at every start.
+// Avoid `import` for node:http: it would also load Node's WebSocket client, which costs memory and time at every start.
 const { request } = process.getBuiltinModule("node:http");
 
 export interface Probe {
@@ -34,9 +34,9 @@ export function probeEndpoint(probe: Probe, signal: AbortSignal): Promise<ProbeO
   }
 }
 
-/** Returns undefined if this process has no file descriptor left. HTTP/2 reports the error of the socket as `cause`. */
+/** Returns undefined if this process has no file descriptor left, and false for any other error. */
 function resultOf(error: Error): false | undefined {
-  const { code } = (error.cause ?? error) as NodeJS.ErrnoException;
+  const { code } = (error.cause ?? error) as NodeJS.ErrnoException; // HTTP/2 reports the error of the socket as `cause`.
   return code === "EMFILE" || code === "ENFILE" ? undefined : false;
 }
 

@@ -12,7 +12,7 @@ export interface ProbedEndpoint extends Location {
   readonly port: number;
 }
 
-/** Counters of an endpoint that failed a probe in a round in which another endpoint succeeded. */
+/** Counters of an endpoint that failed a probe while another endpoint succeeded. */
 interface Failing {
   /** Successive failures and successes. */
   failures: number;

@@ -21,7 +21,7 @@ interface ProberOptions {
   readonly onChanged: (service: ServiceName) => void;
 }
 
-/** Maximum number of open probes: enough for the rounds of 1000 Services while every probe of a dead cluster times out. */
+/** Maximum number of open probes. It is enough for 1000 Services, even while every probe of a dead cluster times out. */
 const MAX_OPEN_PROBES = 1_024;
 /** Maximum number of pairs of Service and cluster. Further ones are not probed. */
 const MAX_TARGETS = 4_000;
@@ -30,9 +30,7 @@ const MAX_ENDPOINTS = 1_000;
 /** Delay of a round that would exceed {@link MAX_OPEN_PROBES}. */
 const BUSY_DELAY_MS = 100;
 const JITTER = 0.1;
-/**
- * A timer that is later than this shows that the process was paused. Missing responses then do not mean that a cluster failed.
- */
+/** If a timer fires more than this late, the process was paused. Missing responses then do not mean that a cluster failed. */
 const MAX_TIMER_DELAY_MS = 1_000;
 
 /** Results that all Services of a cluster share. */
@@ -60,8 +58,8 @@ interface Target {
 }
 
 /**
- * Periodically probes endpoints of other clusters, if a FailoverPolicy requires it. A round counts as a success for the
- * cluster if at least one probe succeeds. Endpoints that fail in such a round are tracked individually.
+ * Probes endpoints of other clusters, if a FailoverPolicy requires it. Each periodic round probes a few endpoints of one Service
+ * in one cluster. If at least one probe succeeds, the round succeeds, and failures count only against their own endpoints.
  */
 export class Prober implements Disposable {
   readonly #options: ProberOptions;
@@ -69,7 +67,7 @@ export class Prober implements Disposable {
   readonly #targets = new Map<string, Target>();
   readonly #clusters = new Map<ClusterId, ProbedCluster>();
   readonly #nextRounds: Timers<Target>;
-  /** Expiry times of the result "responsive". They have their own timer, so late rounds do not delay the expiry. */
+  /** When the result "responsive" of each target expires. Separate from the rounds, so that a late round delays no expiry. */
   readonly #expiries: Timers<Target>;
   readonly #closed = new AbortController();
   #openCount = 0;

@@ -1,6 +1,6 @@
 import { extname } from "node:path";
 
-/** Extension of this program's files: `.ts` in a clone, `.js` once compiled. The compiler does not rewrite paths in strings. */
+/** Extension of this program's files, for paths that are built at run time: `.ts` in a Git clone, `.js` once compiled. */
 export const MODULE_EXTENSION = extname(import.meta.url);
 
 const isClone = MODULE_EXTENSION === ".ts";

@@ -66,7 +66,7 @@ export class OwnRecords {
 
   /**
    * Returns the records that differ from the log, and marks them as logged. The caller must add them to the log.
-   * @param version of the next head
+   * @param version the version that the log will have with these records
    * @returns records and tombstones, and the services that they belong to
    */
   flush(version: Version): {

@@ -19,17 +19,17 @@ interface ChangeSource {
 /** Called for each changed record of a service. `version` is undefined for a change that is not in this cluster's log yet. */
 export type IndexListener = (origin: ClusterId, service: ServiceName, version: Version | undefined) => void;
 
-/** After records are removed, records that exceeded the quota are indexed again, until this many of them have failed. */
+/** Removing records frees quota, so records over the quota are tried again. The retries stop after this many failures. */
 const MAX_FAILED_RETRIES = 16;
 
-/** Finds the exports of a service in the logs of all origins, and reports which services changed. */
+/** Finds the exports of a service in the logs of all exporting clusters ("origins"), and reports which services changed. */
 export class ServiceIndex {
   onIndexed: IndexListener | undefined;
   onChanged: (() => void) | undefined;
   readonly #quota: IndexQuota;
   readonly #interner = new Interner();
   readonly #origins = new Map<ClusterId, OriginServices>();
-  /** The origins that export each service, sorted. Includes restored exports and hidden origins. */
+  /** The origins that export each service, sorted. Includes origins that were passed to {@link restore} or {@link hide}. */
   readonly #exporters = new Map<ServiceName, readonly ClusterId[]>();
   readonly #importedBefore = new Set<ServiceName>();
   #changed = new Set<ServiceName>();
@@ -56,7 +56,7 @@ export class ServiceIndex {
     return this.#exporters.keys();
   }
 
-  /** Shows these exports instead of the origin's log until {@link dropRestored}. */
+  /** Uses exports that were restored from the Kubernetes API instead of those in the origin's log, until {@link dropRestored}. */
   restore(origin: ClusterId, states: readonly ServiceExportState[]): void {
     const restored = new Map(states.map((state) => [state.record.service, state]));
     this.#originOf(origin).restored = restored;
@@ -92,7 +92,7 @@ export class ServiceIndex {
   }
 
   /**
-   * Applies changes of an origin's log. If a new record is invalid, the previous record stays visible.
+   * Applies changes of an origin's log. If a new record is invalid, the previous record stays in use.
    * @param source absent for changes of this cluster that are not in its log yet
    */
   apply(origin: ClusterId, changes: readonly RecordChange[], source?: ChangeSource): RecordRefusal[] {
@@ -135,7 +135,7 @@ export class ServiceIndex {
       const services = this.#originOf(origin);
       if (record.payload === undefined) services.remove(key);
       else {
-        // Without a listener, the record will not be read soon, so the decoded record is not kept.
+        // Keep the decoded record only if an `onChanged` listener exists. Otherwise the record will not be read soon.
         const keepDecoded = this.onChanged !== undefined;
         const refusal = services.put(key, record, this.#evidenceFor(key.service, source), keepDecoded);
         if (refusal !== undefined) return refusal;
@@ -150,7 +150,10 @@ export class ServiceIndex {
     }
   }
 
-  /** After a restart, `absentAtMs` applies only to services that had been imported before it. */
+  /**
+   * Returns the times against which the creation time of an export is checked (see export-age.ts). For the first log after a
+   * restart, `absentAtMs` is left out, unless the service was imported before the restart.
+   */
   #evidenceFor(service: ServiceName, source: ChangeSource | undefined): Evidence | undefined {
     const evidence = source?.evidence;
     if (evidence?.isAfterRestart !== true || this.#importedBefore.has(service)) return evidence;

@@ -31,7 +31,7 @@ export class ChangeRecorder implements Disposable {
   readonly #options: ChangeRecorderOptions;
   readonly #stopped = new AbortController();
   readonly #inProgress = new Set<Change>();
-  /** The last change from each origin, the newest first. */
+  /** For each service: the last change from each exporting cluster (`origin`), the newest first. */
   readonly #recent = new LRUCache<ServiceName, readonly Change[]>({
     maxSize: MAX_CHANGES,
     sizeCalculation: (changes) => changes.length,
@@ -52,7 +52,7 @@ export class ChangeRecorder implements Disposable {
     return { service, cluster: store.self, leader: replica.isLeader, changes };
   }
 
-  /** Records the step `sign`. Call it after the leader has signed a head that contains changes of these services. */
+  /** Records the step `sign`. Call it after the leader has signed a version of this cluster's log that changes these services. */
   signed(services: readonly ServiceName[], connected: Iterable<ClusterId>): void {
     const { store, clock } = this.#options;
     const version = store.floorOf(store.self);
@@ -86,7 +86,7 @@ export class ChangeRecorder implements Disposable {
     }
   }
 
-  /** Call it when all results that were resolved up to `asOfMs` have been written to the Kubernetes API. */
+  /** Call it when the Kubernetes API has the state of the service as it was resolved at `asOfMs`. */
   reconciled(service: ServiceName, asOfMs: number): void {
     for (const change of this.#changesOf(service))
       if ((change.unwrittenSinceMs ?? 0) <= asOfMs) change.unwrittenSinceMs = undefined;

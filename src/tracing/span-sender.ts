@@ -41,7 +41,7 @@ export class SpanSender implements AsyncDisposable {
   readonly #options: SpanSenderOptions;
   readonly #provider: BasicTracerProvider;
   readonly #tracer: Tracer;
-  /** The ids of the next span, if they must not be random. The SDK accepts ids only from a generator. */
+  /** Fixed ids for the next span; undefined for random ids. The SDK takes ids only from `idGenerator`, which reads this field. */
   #nextIds: SpanContext | undefined;
 
   constructor(options: SpanSenderOptions) {

@@ -12,8 +12,8 @@ export const METADATA_ONLY = { accept: "application/json;as=PartialObjectMetadat
 type Format = Pick<ApiRequest, "accept">;
 
 /**
- * Reads and writes objects with the daemon's client, because the image has no kubectl. A missing object is no error: the
- * methods then return undefined.
+ * Reads and writes objects with the daemon's Kubernetes client, because the container image has no kubectl. `get` and `patch`
+ * return undefined for a missing object.
  */
 export class ObjectApi implements AsyncDisposable {
   readonly client: KubeClient;

@@ -31,7 +31,7 @@ export async function run([id = ""]: readonly string[]): Promise<number> {
   return 0;
 }
 
-/** Both instructions use the resolver of the C library and a new connection, as most applications do. */
+/** Runs `/resolve/NAME` or `/connect/NAME`. Like most applications, it uses the C library's resolver and a new connection. */
 async function execute(path: string): Promise<string> {
   const [, instruction, name] = INSTRUCTION.exec(path) ?? [];
   if (name === undefined) throw new Error("Use /resolve/NAME or /connect/NAME with the name of a probe");

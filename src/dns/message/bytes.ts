@@ -18,7 +18,7 @@ export function writeUint32(bytes: Uint8Array, at: number, value: number): void 
   writeUint16(bytes, at + 2, value);
 }
 
-/** Above this length, `set` with a new view is faster than a loop. */
+/** Above this length, copying with `subarray` and `set` is faster than a loop. */
 const LOOP_BYTES = 256;
 
 export function copyBytes(

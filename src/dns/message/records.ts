@@ -104,7 +104,7 @@ export function writeTsigError(
   copyBytes(packet, tsigDataAt, algorithmAndTime, out, at + 10);
   at += 10 + algorithmAndTime;
   writeUint16(out, at, 0);
-  // The original id follows the MAC.
+  // Copy the field Original ID. In the query's TSIG record, it follows the MAC.
   copyBytes(packet, tsigMacAt + 2 + readUint16(packet, tsigMacAt), 2, out, at + 2);
   writeUint16(out, at + 4, TSIG_BADKEY);
   writeUint16(out, at + 6, 0);

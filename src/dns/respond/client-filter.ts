@@ -22,7 +22,7 @@ export class ClientFilter {
     const cached = this.#cache.get(client);
     if (cached !== undefined) return cached;
     const address = withoutZone(client);
-    // For an IPv4 client of an IPv6 socket, the IPv4 ranges apply.
+    // An IPv6 socket reports an IPv4 client as `::ffff:10.0.0.1`. BlockList checks such an address against the IPv4 ranges.
     const found = this.#ranges.check(address, isIPv6(address) ? "ipv6" : "ipv4");
     this.#cache.set(client, found);
     return found;

@@ -66,7 +66,7 @@ export class Responder {
   #sizeBytes = 0;
   #isDenial = false;
 
-  /** @param seed seed for the rotation of equal records: any number but 0 */
+  /** @param seed random seed for varying the order of records in replies: any number but 0 */
   constructor(table: TableReader, settings: ReplySettings, counters: Counters, seed: number) {
     this.#table = table;
     this.#settings = settings;
@@ -115,14 +115,17 @@ export class Responder {
     return at;
   }
 
-  /** Hash of the last reply, for the rate limit. */
+  /** Key of the last reply for the rate limit, which counts replies with the same key together. */
   get replyKey(): number {
     const { hash, type } = this.#question;
-    // Errors and negative answers are keyed by response code only, so that a flood of random names counts as one reply.
+    // Errors and negative answers use only the response code as key, so that a flood of random names shares one limit.
     return this.#isDenial ? this.#rcode : hash ^ Math.imul(type, 0x85ebca6b);
   }
 
-  /** Truncates the last reply, so that the client retries over TCP. Does not change errors. @returns size of the reply */
+  /**
+   * Truncates the last reply, so that the client retries over TCP. Error replies other than NXDOMAIN stay unchanged.
+   * @returns size of the reply
+   */
   truncate(packet: Uint8Array, out: Uint8Array): number {
     if (this.#rcode !== RCODE_NOERROR && this.#rcode !== RCODE_NXDOMAIN) return this.#sizeBytes;
     this.#counters.truncate();

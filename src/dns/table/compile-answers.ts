@@ -33,7 +33,7 @@ import {
 } from "./entry.ts";
 
 interface CompiledName {
-  /** The entry, in the format of {@link file://./entry.ts}. The table adds its hash and size. */
+  /** The entry for the DNS table, in the format of {@link file://./entry.ts}. The table fills in the hash and size fields. */
   readonly bytes: Uint8Array;
   /** Number of records omitted because they do not fit in a message, or because their target has no valid name. */
   readonly omittedCount: number;
@@ -75,7 +75,7 @@ interface CompiledSet {
   readonly additionals: readonly Uint8Array[];
 }
 
-/** Equal weights: clients choose at random. */
+/** Default rank of SRV targets. With equal weights above 0, clients choose at random, even if a cache keeps the order. */
 const EQUAL_RANK = { priority: 0, weight: 1 };
 
 class SetCompiler {
@@ -145,10 +145,7 @@ class SetCompiler {
     return wire && this.#record(TYPE_NS, compressAgainst(wire, this.#key));
   }
 
-  /**
-   * Encodes an SRV record. Without a policy, all targets have the same priority and a weight above 0, so that clients choose at
-   * random even if a cache keeps the order. The target is never compressed (RFC 2782).
-   */
+  /** Encodes an SRV record. The name of the target is never compressed (RFC 2782). */
   #service(target: Target): Uint8Array | undefined {
     const wire = wireName(inZone(target.name, this.#zone));
     if (wire === undefined) return undefined;
@@ -161,7 +158,7 @@ class SetCompiler {
     return this.#record(TYPE_SRV, data);
   }
 
-  /** Encodes the addresses of all targets. Returns none if there are too many targets or addresses. */
+  /** Encodes the address records of all targets for the additional section ("glue"). Returns none if they exceed a limit. */
   #glue(tiers: Tiers<Target>): Uint8Array[] {
     const records: Uint8Array[] = [];
     const names = new Set<string>();

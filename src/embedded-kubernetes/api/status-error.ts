@@ -49,7 +49,7 @@ export interface Status {
 export class StatusError extends Error {
   readonly status: Status;
 
-  /** @param metadata can contain a token with which an expired list continues */
+  /** @param metadata can contain a `continue` token, with which the client resumes a paginated list that has expired */
   constructor(
     code: number,
     reason: StatusReason | undefined,

@@ -58,7 +58,7 @@ export function startEndpointSlices(context: Context): void {
     }
   }
 
-  /** Reuses slices in the order of their names, so that unchanged content is not written again. */
+  /** Writes the slices of a Service. Reuses existing slices in name order, so that unchanged ones need no write. */
   function writeSlices(service: Service, groups: readonly EndpointGroup[], manager: string): void {
     const { namespace, name } = service.metadata;
     const labelSelector = `${SERVICE_NAME}=${name},${MANAGED_BY}=${manager}`;

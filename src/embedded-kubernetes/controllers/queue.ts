@@ -19,9 +19,7 @@ const MAX_RETRY_MS = 30_000;
 /** Maximum number of keys that are reconciled in one turn of the event loop. */
 const KEYS_PER_TURN = 200;
 
-/**
- * Keys that wait to be reconciled, each at most once. The number of objects limits the length of the queue.
- */
+/** Keys that wait to be reconciled. Each key is queued at most once per controller, so the queue needs no size limit. */
 export class WorkQueue implements Disposable {
   readonly #clock: Clock;
   readonly #ready = new Map<string, Task>();

@@ -4,10 +4,8 @@ import type { Session } from "../session/session.ts";
 
 /**
  * Chooses which of two sessions with the same replica to close. Both sides choose the same one.
- *
- * A session is preferred if the side with the smaller id dialed it. The id is the cluster id, or the replica id between
- * replicas of one cluster. The new session is closed if the old one is alive and is the only preferred one. Otherwise the old
- * session is closed.
+ * The old session (`other`) is closed, unless it is alive and preferred, and the new `session` is not preferred.
+ * A session is preferred if the side with the smaller cluster id dialed it. Within one cluster, the smaller replica id decides.
  */
 export function duplicateToClose(
   self: Self,

@@ -2,11 +2,14 @@ import type { Context } from "../context/context.ts";
 import type { EpochClaim } from "../context/effects.ts";
 import type { Timer } from "../context/timer-queue.ts";
 
-/** Claims epochs for this cluster's own log in the Kubernetes API: one at a time, and again after a failure. */
+/**
+ * Claims epochs in the Kubernetes API, one at a time, and retries after a failure. An epoch is a generation number of this
+ * cluster's log. A leader needs a new epoch before it can publish changes.
+ */
 export class EpochClaims {
   readonly #context: Context;
   readonly #nextClaim: Timer;
-  /** The epoch to claim, until a claim succeeds. */
+  /** The lowest acceptable epoch, and why it is needed. Cleared when a claim succeeds. */
   #wanted: { readonly atLeast: bigint; readonly cause: string } | undefined;
   #isClaiming = false;
   /** Whether the leader changed since the claim began. Then another replica may have taken a later epoch. */
@@ -33,7 +36,7 @@ export class EpochClaims {
   }
 
   /**
-   * Claims an epoch after that of another replica. These claims are rate-limited, because two replicas that both act as the
+   * Claims a higher epoch than another replica has. These claims are rate-limited, because two replicas that both act as the
    * leader would otherwise claim epochs without pause.
    */
   overtake(atLeast: bigint, cause: string): void {
@@ -60,7 +63,7 @@ export class EpochClaims {
     this.#isClaiming = false;
     this.#isOutdated = false;
     if (!isLeader) {
-      this.#retryLater(); // An expired Lease may still be renewed, and no event reports that.
+      this.#retryLater(); // This replica may renew its expired Lease and lead again, without a call of leaderChanged().
       return undefined;
     }
     const { atLeast, cause } = this.#wanted ?? { atLeast: 0n, cause: "" };

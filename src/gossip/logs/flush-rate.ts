@@ -5,8 +5,8 @@ import type { GossipLimits } from "../context/limits.ts";
 const FULL_SERVICES = 4;
 
 /**
- * Limits how often this cluster's own log is signed. The first flush after a pause follows at once. If many services change all
- * the time, flushes soon become fewer and larger.
+ * Limits the rate of flushes. A flush adds pending changes to this cluster's log and signs the log. The first flush after a pause
+ * is not delayed. If many services change all the time, flushes soon become fewer and larger.
  */
 export class FlushRate {
   readonly #limits: GossipLimits;

@@ -5,7 +5,7 @@ import type { Session } from "../session/session.ts";
 import type { Sessions } from "../session/sessions.ts";
 import type { UnverifiedClusters } from "./unverified-clusters.ts";
 
-/** Chooses relays: peers that can forward messages to a cluster without a direct session. */
+/** Chooses relays: peers that forward messages to a cluster with which this cluster has no direct session. */
 export class Relays {
   readonly #context: Context;
   readonly #self: ClusterId;
@@ -38,7 +38,7 @@ export class Relays {
     return (isRetry ? [...all.slice(probeRelays), ...all] : all).slice(0, probeRelays);
   }
 
-  /** Chooses the same sessions for a cluster each time, and from different regions where possible. */
+  /** Chooses up to `count` relays, from different regions where possible. The same cluster gets the same relays each time. */
   choose(cluster: ClusterId, count: number): readonly Session[] {
     const others = this.#sessions.open.filter((session) => session.cluster !== cluster);
     const ordered = byRendezvous(`${this.#self} ${cluster}`, others, ({ link }) => String(link));

@@ -15,7 +15,10 @@ const SIGMAS = 8;
 /** Weight of a new sample in a moving average. */
 const WEIGHT = 1 / 8;
 const MICROSECONDS = 1_000;
-/** Maximum value of `echoAgeUs`: 72 minutes. The real age may be higher then, so no round-trip time is computed from it. */
+/**
+ * Maximum of `echoAgeUs`, the time between receiving a heartbeat and echoing its number: 72 minutes. This value can stand for any
+ * longer time, so no round-trip time is computed from it.
+ */
 const ECHO_AGE_MAX_US = 0xffff_ffff;
 
 /**
@@ -62,7 +65,6 @@ export class SilenceDetector {
     );
   }
 
-  /** Any frame is a sign of life. */
   frameReceived(nowMs: number): void {
     this.#lastHeardMs = nowMs;
   }
@@ -101,7 +103,7 @@ export class SilenceDetector {
   }
 
   #addRtt(rttMs: number): void {
-    if (rttMs < 0) return; // The peer reported a wrong delay.
+    if (rttMs < 0) return; // The peer reported a wrong `echoAgeUs`.
     this.#rttMs = (this.#rttMs ?? rttMs) + WEIGHT * (rttMs - (this.#rttMs ?? rttMs));
   }
 }

@@ -61,7 +61,7 @@ interface Summary extends ImportFacts {
   readonly zones: readonly string[];
 }
 
-/** A changed service gets a new ImportedService object, so a request calculates only the summaries of changed services. */
+/** Cached summaries never need to be invalidated when a service changes, because it then gets a new ImportedService object. */
 const cache = new WeakMap<ImportedService, Summary>();
 
 export async function buildOverview(

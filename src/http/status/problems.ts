@@ -24,7 +24,7 @@ const DAY_MS = 86_400_000;
 /** With the default settings, a leader is elected within this time. */
 const ELECTION_TIMEOUT_MS = 15_000;
 
-/** @param ofImports results of {@link importProblems}, which callers cache or calculate in slices */
+/** @param ofImports results of {@link importProblems}. The caller provides them, so that it can cache them */
 export function findProblems(
   facts: Omit<StatusFacts, "imports" | "objectsOf">,
   ofImports: readonly Problem[],
@@ -136,8 +136,8 @@ function memberProblems(
 }
 
 /**
- * Whether a refusal is outdated, because the cluster that its message names is now connected. While clusters join, a peer can
- * relay the head of a cluster just before that cluster is trusted here.
+ * Whether a refusal is outdated: its message names a cluster with an unknown certificate, and that cluster is now connected. This
+ * happens while clusters join: a peer can relay data of a new cluster just before this cluster trusts the new one.
  */
 function isOriginTrustedNow(refusal: Refusal | undefined, members: readonly MemberView[]): boolean {
   return (

@@ -282,8 +282,8 @@ class HttpKubeClient implements KubeClient {
   }
 
   /**
-   * Must be called when the caller aborted a request before its response began. If the request waited long and no other request
-   * got a response, a probe checks whether the server is unavailable.
+   * Must be called when the caller aborted a request before its response began. Reports a failure to the health monitor if the
+   * request waited long and no other request got a response. The monitor then probes the server.
    */
   #onAborted(description: string, startedMs: number): void {
     const { clock, limits } = this.#parts;
@@ -324,8 +324,8 @@ class HttpKubeClient implements KubeClient {
 }
 
 function purposeOf({ method }: HttpRequest, { headers }: Credential): Purpose {
-  // Send repeated headers over HTTP/1.1. For HTTP/2, undici joins the values of a header with commas, which would turn several
-  // `Impersonate-Group` headers into one.
+  // With a repeated header, even a write uses the "read" pool, because that pool uses HTTP/1.1. For HTTP/2, undici joins the
+  // values of a header with commas, which would turn several `Impersonate-Group` headers into one.
   const hasRepeatedHeader = Object.values(headers).some((value) => Array.isArray(value) && value.length > 1);
   return method === "GET" || hasRepeatedHeader ? "read" : "write";
 }

@@ -28,7 +28,7 @@ type Headers = Readonly<Record<string, string | string[]>>;
 export interface Credential {
   readonly headers: Headers;
   readonly tls: TlsMaterial;
-  /** The function that created this credential. `Credentials.expire` compares it to detect that a newer login has happened. */
+  /** The function that created this credential. With it, `Credentials.expire` recognizes an already replaced credential. */
   readonly authenticate: Authenticate;
 }
 
@@ -140,7 +140,7 @@ function identification({ user, cluster }: Account, clock: Clock): Authenticate 
   return async () => ({ headers: {} });
 }
 
-/** Removes the newline at the end of a token file, which a header must not contain. */
+/** Creates the Authorization header. The token is trimmed, because a token file can end with a newline. */
 function bearer(token: string): Headers {
   return { authorization: `Bearer ${token.trim()}` };
 }
@@ -225,7 +225,10 @@ async function readMaterial(account: Account, plugin: PluginMaterial): Promise<T
   };
 }
 
-/** An IP address must match the certificate, but must not be sent as the server name (RFC 6066, section 3). */
+/**
+ * Returns the TLS options that check the certificate against `name`. An IP address must not be sent as the server name (RFC 6066,
+ * section 3), so it gets a custom check.
+ */
 function serverName(name: string): Pick<TlsMaterial, "servername" | "checkServerIdentity"> {
   if (isIP(name) === 0) return { servername: name };
   return { checkServerIdentity: (_host, certificate) => checkServerIdentity(name, certificate) };

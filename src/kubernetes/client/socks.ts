@@ -31,8 +31,8 @@ export async function connectThroughSocks(options: SocksOptions): Promise<Socket
     username: decodeURIComponent(proxy.username),
     password: decodeURIComponent(proxy.password),
   });
-  // Node throws an error event that has no handler. This handler can ignore the errors: once() reports them during the handshake,
-  // and the socket itself reports later ones.
+  // Without a handler, Node would throw on an `error` event. Ignoring errors here is safe: once() reports them during the
+  // handshake, and the socket reports them afterwards.
   client.on("error", () => {});
   client.on("close", () => client.emit("error", new Error("connection closed")));
   const signal = AbortSignal.timeout(timeoutMs);

@@ -20,7 +20,7 @@ export type EpochClaim =
       readonly epoch: bigint;
       /** Random bytes in hexadecimal. */
       readonly nonce: string;
-      /** The head in the status before this claim. */
+      /** Position of the log (`status.head` of the ClusterSetMember) before this claim. */
       readonly previous?: HeadMark;
     }
   /** The CRD of ClusterSetMember is not installed: try again later. */
@@ -37,9 +37,8 @@ const MAX_ATTEMPTS = 10;
 const NONCE_BYTES = 16;
 
 /**
- * Claims the next epoch of this cluster's log by compare-and-swap on its ClusterSetMember. Peers then refuse the heads (signed
- * summaries of the log) of any other process, because their epoch is lower. An example is a daemon that was restored from a
- * backup.
+ * Claims the next epoch (generation number) of this cluster's log, by compare-and-swap on its ClusterSetMember. Peers then refuse
+ * updates with a lower epoch, for example from a daemon that was restored from a backup.
  * @param retained provides the former spec, if the ClusterSetMember was deleted with its CRD
  * @param atLeast minimum epoch to claim: another cluster may have seen a higher epoch than the stored one
  * @throws DaemonError API_UNAVAILABLE if the API server does not respond, API_REFUSED if it rejects the write

@@ -10,15 +10,14 @@ export const CLUSTER_ID_PROPERTY = "cluster.clusterset.k8s.io";
 /** The ClusterProperty that holds the name of the clusterset. It exists only while the cluster is a member. */
 export const CLUSTERSET_PROPERTY = "clusterset.k8s.io";
 
-/** Whether this cluster is a member of its clusterset. */
 type Membership = "joining" | "member" | "left";
 
 /** Time to wait for a refusal after the start. If another cluster has the same id, peers refuse this cluster within this time. */
 const MAX_REFUSAL_DELAY_MS = 10_000;
 
 /**
- * A cluster may join unless another member has its id (KEP-2149, "Uniqueness"). So this cluster counts as a member once it is
- * connected to another member, or after {@link MAX_REFUSAL_DELAY_MS} if no peer has refused it recently.
+ * Decides whether this cluster is a member, which requires a unique id (KEP-2149, "Uniqueness"). It is a member once it is
+ * connected to another member. It is also a member after {@link MAX_REFUSAL_DELAY_MS}, if no peer has refused it recently.
  * @param forMs how long this daemon has run
  * @param nowMs wall clock
  */

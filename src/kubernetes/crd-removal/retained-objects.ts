@@ -15,7 +15,7 @@ interface RetainedObjectsOptions<T> {
 
 interface Missing<T> {
   readonly last: T;
-  /** Absent until the cause is known. */
+  /** Absent until `checkRemoval` has found that the object was deleted together with its CRD. */
   retained?: Retained;
 }
 
@@ -25,8 +25,8 @@ type RetainedHandler = (key: string, retained: Retained) => void;
 const RETRY_MS = 2_000;
 
 /**
- * The objects of one of Causeway's kinds. An object that was deleted with its CRD stays in effect: a revoked cluster stays
- * revoked, for example.
+ * Provides the objects of an informer, plus the "retained" objects: those that were deleted together with their CRD. A retained
+ * object stays in effect. For example, a revoked cluster stays revoked.
  */
 export class RetainedObjects<T extends { readonly meta: ObjectMeta }> implements Disposable {
   readonly #options: RetainedObjectsOptions<T>;
@@ -52,7 +52,7 @@ export class RetainedObjects<T extends { readonly meta: ObjectMeta }> implements
     this.#changeHandlers.push(handler);
   }
 
-  /** Adds a handler that is called when an object is retained, and again when its CRD was installed without the object. */
+  /** Adds a handler that is called when an object becomes retained. It is called again if the CRD returns without the object. */
   onRetained(handler: RetainedHandler): void {
     this.#retainedHandlers.push(handler);
   }
@@ -66,7 +66,7 @@ export class RetainedObjects<T extends { readonly meta: ObjectMeta }> implements
     for (const { last } of this.#missing.values()) yield last;
   }
 
-  /** @returns undefined if the object exists, or is not in effect */
+  /** Returns the last state of a deleted object that is still in effect; undefined for any other object. */
   missing(key: string): Readonly<Missing<T>> | undefined {
     return this.#missing.get(key);
   }

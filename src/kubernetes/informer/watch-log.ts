@@ -35,9 +35,9 @@ export class WatchLog {
   /** @param isFirst whether this is the first failure since the last successful watch */
   problem({ reason, problem }: End, isFirst: boolean, known: number): void {
     const { log, kind, clock, client } = this.#options;
-    // state() logs a missing kind. An expired resource version is normal.
+    // Do not log a missing kind, which state() logs, or an expired resource version, which is normal.
     if (problem === undefined || reason === "absent" || reason === "expired") return;
-    // A single closed connection is normal, and the client logs an outage of the server.
+    // Do not log a single closed connection, which is normal, or an outage of the server, which the client logs.
     if (reason === "unavailable" && (isFirst || client.health.isDown)) return;
     const last = this.#last;
     if (last.problem === problem && clock.now() - last.atMs < REPEAT_MS) return;
@@ -52,7 +52,7 @@ export class WatchLog {
     log.warn({ kind: resourceName(kind), detail: message }, "Kubernetes watch was unreliable");
   }
 
-  /** Logs a list that replaced an interrupted watch, if the server required the list or something changed. */
+  /** Logs that objects were listed again after a watch ended, but only if the watch had expired or an object has changed. */
   listedAgain({ reason }: End, changed: number, known: number): void {
     const { log, kind } = this.#options;
     if (reason === "periodic" || (changed === 0 && reason !== "expired")) return;

@@ -40,10 +40,10 @@ import type {
   ServiceObject,
 } from "./types.ts";
 
-/** `foreign`: keep the endpoints only of EndpointSlices that Causeway does not write. */
+/** Which EndpointSlices keep their endpoints when decoded: `all`, or only those that Causeway does not write (`foreign`). */
 type KeepContent = "all" | "foreign";
 
-// All functions return undefined for an object without `metadata.name`.
+// The `decode*` functions return undefined for an object without `metadata.name`.
 
 export function decodeService(raw: unknown, intern: StringInterner): ServiceObject | undefined {
   const isManaged = isMarkedManaged(raw);
@@ -234,7 +234,7 @@ export function decodeCrdMetadata(raw: unknown, intern: StringInterner): CrdMeta
   return meta && { meta };
 }
 
-/** `clusterIPs`, or `clusterIP` of Kubernetes before 1.20. */
+/** Reads `clusterIPs`. Falls back to `clusterIP`, because Kubernetes before 1.20 has only that field. */
 function readClusterIps(spec: JsonObject): readonly string[] {
   const list = items(spec.clusterIPs);
   const ips = list.length > 0 ? list : [spec.clusterIP];

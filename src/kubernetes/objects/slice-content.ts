@@ -46,8 +46,8 @@ function hintsJson({ forZones, forNodes }: PlannedEndpoint): { readonly hints?: 
 }
 
 /**
- * Digest of a slice's content, which the cache keeps instead of the content. It includes fields that Causeway does not
- * write, so that manual edits are detected.
+ * Digest of a slice's content. The informer cache stores the digest instead of the content. The digest also covers fields that
+ * Causeway does not write, so that manual edits are detected.
  */
 export function sliceDigest(slice: unknown): string {
   return hash("sha256", canonicalText(withoutMetadata(slice)), "base64url");

@@ -4,14 +4,14 @@ import type { Clock } from "../../runtime/clock.ts";
 /** The last write of an object. Times are monotonic. */
 interface LastWrite {
   /**
-   * Digest of the written content. Undefined if the object was not written in the minute before: most objects are written only
-   * once, and computing their digests would slow down a failover.
+   * Digest of the written content. Undefined for the first write after a pause of a minute: most objects are written only once,
+   * and computing their digests would slow down a failover.
    */
   readonly digest: string | undefined;
   readonly atMs: number;
   /**
-   * Each repeated write adds {@link REPEAT_INTERVAL_MS} to this time. While it is at least {@link FREE_REPEATS} intervals in the
-   * future, repeated writes are throttled.
+   * Each repeated write moves this time {@link REPEAT_INTERVAL_MS} further into the future. Repeated writes are throttled while
+   * this time is at least {@link FREE_REPEATS} such intervals ahead of the clock.
    */
   readonly repeatsEndMs: number;
   isReported: boolean;

@@ -33,8 +33,8 @@ export interface ExportFact {
 }
 
 /**
- * Maximum time that the first status write waits until the record is signed, which usually takes milliseconds. Waiting avoids a
- * write with `Ready`=False.
+ * Maximum delay of the first status write while the leader has not signed the export's record. Signing usually takes
+ * milliseconds, so the delay avoids a needless write of `Ready`=False.
  */
 const SIGNING_MS = 500;
 
@@ -43,7 +43,7 @@ export class ExportStatusController {
   readonly queue: WorkQueue;
   readonly #context: ControllerContext;
   readonly #exports: ServiceExportController;
-  /** Monotonic time in ms since which the record of a ServiceExport waits for a signed head. */
+  /** For each ServiceExport whose record is not signed yet: when the wait began (monotonic time in ms). */
   readonly #unsignedSinceMs = new Map<string, number>();
   #hasLeft = false;
 
@@ -64,7 +64,7 @@ export class ExportStatusController {
     for (const { meta } of this.#context.informers.exports.values()) this.queue.add(keyOf(meta));
   }
 
-  /** Enqueues each service that this cluster exports, because its conflicts may have changed. */
+  /** Enqueues those of `services` that this cluster exports, because their conflicts may have changed. */
   servicesResolved(services: Iterable<ServiceName>): void {
     for (const service of services)
       if (this.#exports.decisionOf(service) !== undefined) this.queue.add(service);
@@ -233,7 +233,7 @@ function withdrawn({ conditions }: ServiceExportObject): readonly DesiredConditi
   ];
 }
 
-/** `Ready` stays true after a restart, although no new head is signed yet: the other clusters still have the record. */
+/** Once `Ready` is true, it stays true. After a restart the record is not signed yet, but the other clusters still have it. */
 function readyCondition({ conditions }: ServiceExportObject, isSigned: boolean): DesiredCondition {
   const before = conditions.find(({ type }) => type === "Ready");
   if (isSigned || before?.status === "True")

@@ -81,12 +81,10 @@ function cutAddresses(endpoints: readonly Endpoint[]): FittingEndpoints {
   return { endpoints: endpoints.filter((endpoint) => !leftOut.has(endpoint)), notes };
 }
 
-/**
- * Limits the number of different port lists. Endpoints of one EndpointSlice share one array, so usually there are only a few
- * arrays, and their contents need not be compared.
- */
+/** Leaves out endpoints if the Service has too many different port lists. */
 function cutPortLists(endpoints: readonly Endpoint[]): FittingEndpoints {
   const shared = new Set(endpoints.map(({ ports }) => ports));
+  // Fast path without comparing contents: the endpoints of one EndpointSlice share one array, so there are usually few arrays.
   if (shared.size <= MAX_PORT_LISTS_PER_SERVICE) return { endpoints, notes: [] };
   const keys = new Map([...shared].map((ports) => [ports, JSON.stringify(ports.toSorted(byPort))]));
   const used = new Set<string>();

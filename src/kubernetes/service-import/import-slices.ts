@@ -20,7 +20,7 @@ import type { LocalSelector } from "./local-selector.ts";
 import { formerNames, withFormerNames } from "./renamed-ports.ts";
 import type { ImportRun } from "./service-import-writer.ts";
 
-/** The object that owns the EndpointSlices: the derived Service or, for a headless service, the ServiceImport. */
+/** The owner of the EndpointSlices: the derived Service, which holds the ClusterSet IP, or a headless ServiceImport. */
 export interface SliceParent {
   readonly owner: SliceOwner;
   /** The pods of this cluster that the derived Service shall select. */
@@ -91,7 +91,7 @@ export class ImportSlices {
     };
   }
 
-  /** Deletes the slices of a service that is no longer imported, except those of clusters that have not synced yet. */
+  /** Deletes the slices of a service that is no longer imported. Keeps the slices of clusters whose exports are not known yet. */
   async remove(service: ServiceName, outcome: ReconcileOutcome, signal: AbortSignal): Promise<void> {
     await writeSlices(service, { ports: [], plans: [] }, undefined, this.#slices, outcome, signal);
   }

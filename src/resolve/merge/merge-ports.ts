@@ -37,9 +37,9 @@ export function mergePorts(exporters: readonly Exporter[]): MergedPorts {
   }
   if (exporters.length === 1 && dropped.length === 0)
     return { ports: exporters[0]!.state.record.ports, dropped };
-  // Do not report a port whose number the import has under another name.
+  // A dropped port is still reachable if a merged port has the same protocol and number. Report only the other dropped ports.
   const lost = dropped.filter(({ port }) => !numbers.has(numberKey(port.protocol, port.port)));
-  return { ports: ports.slice(), dropped: lost }; // The copy has no spare capacity, which saves memory.
+  return { ports: ports.slice(), dropped: lost }; // Copying frees the extra space that V8 reserves in arrays that grew.
 }
 
 /** @returns why a port cannot be added. A Service with several ports needs a name for each, so an unnamed port must be alone. */
@@ -106,7 +106,7 @@ export function portsKey(ports: readonly EndpointPort[]): string {
   return key;
 }
 
-/** Computes a value once for each array of ports, because many endpoints share one. */
+/** Computes a value once for each array of ports, because many endpoints share the same array. */
 export function memoizeByPorts<T>(
   compute: (ports: readonly EndpointPort[]) => T,
 ): (ports: readonly EndpointPort[]) => T {

@@ -11,7 +11,7 @@ export interface ClusterFacts {
   readonly zone: string;
   readonly network: string;
   readonly verdict: PeerState;
-  /** The peer state from before a restart. Present only while `verdict` is `unknown`. */
+  /** The value of `verdict` (the peer state) before this daemon restarted. Present only while `verdict` is `unknown`. */
   readonly restoredVerdict?: PeerState;
   /** When `verdict` changed last (wall clock, ms). */
   readonly sinceMs: number;
@@ -24,7 +24,7 @@ export interface ClusterFacts {
   readonly labels?: Labels;
 }
 
-/** Returns the peer state from before the restart while the current one is still `unknown`. */
+/** Returns `verdict`, or `restoredVerdict` while `verdict` is still `unknown` after a restart. */
 export function effectivePeerState({
   verdict,
   restoredVerdict,

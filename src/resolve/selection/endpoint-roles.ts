@@ -16,7 +16,7 @@ import { pickSome } from "./weighted-sample.ts";
 export interface Candidate {
   readonly imported: ImportedCluster;
   readonly eligibility: Eligibility;
-  /** Undefined if the policy has no tier for the cluster. */
+  /** The tier (preference level) of the cluster in the failover policy. Undefined if no tier matches the cluster. */
   readonly policyTier: PolicyTier | undefined;
   /** A cluster with weight 0 is used only if no other is left. */
   readonly weight: number;
@@ -33,9 +33,9 @@ export interface RoleContext {
 /** What the ready endpoints of one cluster are used for. */
 export interface PoolRoles {
   readonly chosen: "all" | "none" | ReadonlySet<ImportedEndpoint>;
-  /** Role of the ready endpoints that are not chosen. Undefined if no endpoint is demoted. */
+  /** Role of the ready endpoints that are not chosen for traffic. Undefined if no endpoint needs a role. */
   readonly others: EndpointRole | undefined;
-  /** Role of the endpoints in {@link EndpointPool.leftOut}. */
+  /** Role of the ready endpoints that do not respond to probes ({@link EndpointPool.leftOut}). */
   readonly leftOut: EndpointRole;
 }
 
@@ -69,10 +69,9 @@ interface Group {
 }
 
 /**
- * Decides which ready endpoints of a port group are chosen to receive traffic, and which {@link EndpointRole} the others get.
- * An endpoint that is not ready is never chosen. At least one endpoint is chosen if any cluster in a tier has a ready
- * endpoint: the eligibility of clusters only changes the order of preference.
- * @param pools in the order of the candidates
+ * Chooses the ready endpoints that receive traffic, and gives the other ready endpoints an {@link EndpointRole}. If any cluster
+ * in a tier has a ready endpoint, at least one endpoint is chosen, even if that cluster is unreachable or in maintenance.
+ * @param pools the endpoints of each candidate for one group of ports, in the order of the candidates
  */
 export function assignRoles(
   pools: readonly (EndpointPool | undefined)[],
@@ -135,7 +134,7 @@ class RoleAssigner {
       const kind = kindOf(candidate);
       const { policyTier } = candidate;
       if (kind === undefined || policyTier === undefined || this.#pools[at] === undefined) return;
-      // It is not known which of the unreachable clusters work, so their tiers do not matter.
+      // Ignore the tiers of unreachable clusters, and likewise of unresponsive ones: it is not known which of them still work.
       const index = kind === "unreachable" || kind === "unresponsive" ? 0 : policyTier.index;
       const title = kind === "tier" ? policyTier.title : FALLBACKS[kind];
       groups.getOrInsert(`${kind} ${index}`, { kind, index, title, members: [] }).members.push(at);
@@ -173,9 +172,9 @@ class RoleAssigner {
   }
 
   /**
-   * kube-proxy sends each endpoint the same traffic, so the number of chosen endpoints sets the share of a tier. The first
-   * tier with load has all its endpoints chosen, or fewer if the weights of its clusters differ. Each later tier has a number
-   * in proportion to its load.
+   * Chooses endpoints so that each tier gets its share of the traffic (`loadRatio`). kube-proxy sends each endpoint the same
+   * traffic, so the number of chosen endpoints sets the share. In the first tier with a share, all endpoints are chosen, or fewer
+   * if cluster weights differ. For each later tier, that number is scaled by the ratio of the two shares.
    */
   #chooseByLoad(tiers: readonly Group[], loads: readonly TierLoad[], firstAt: number): void {
     const first = this.#usedMembers(tiers[firstAt]!, loads[firstAt]!);
@@ -190,9 +189,9 @@ class RoleAssigner {
   }
 
   /**
-   * Returns the clusters of a tier that may receive traffic. In panic (see {@link TierLoad.panic}), these include clusters
-   * that are unreachable, unresponsive or failed recently. With `onIsolation: PreferLocal`, unreachable clusters stay excluded
-   * while no other cluster is reachable.
+   * Returns the clusters of a tier that may receive traffic. If too few endpoints are ready ({@link TierLoad.panic}), the result
+   * includes clusters that are unreachable, unresponsive or failed recently. With `onIsolation: PreferLocal`, unreachable
+   * clusters stay excluded while no other cluster is reachable.
    */
   #usedMembers({ members }: Group, { panic }: TierLoad): readonly number[] {
     const { isAlone, rules } = this.#context;
@@ -243,8 +242,8 @@ class RoleAssigner {
       const isUntouched = this.#chosen.size === 0 && candidate.policyTier !== undefined;
       const hasOthers = chosen !== "all" && this.#pools[at] !== undefined && !isUntouched;
       const others = hasOthers ? demotionOf(candidate, reserve.includes(at), this.#context.rules) : undefined;
-      // Unresponsive endpoints are a last resort only if there is no reserve. Both roles are written as terminating (see
-      // endpoint-conditions.ts), so kube-proxy could not prefer the reserve.
+      // Unresponsive endpoints become a last resort only if there are no healthy reserve endpoints. EndpointSlices mark both
+      // kinds as terminating (see endpoint-conditions.ts), so kube-proxy could not prefer the healthy ones.
       const isOffered = chosen !== "none" && reserve.length === 0;
       const leftOut = others === "removed" ? others : isOffered ? "lastResort" : "idle";
       return { chosen, others, leftOut };
@@ -303,7 +302,10 @@ function isUsable({ eligibility, weight }: Candidate): boolean {
   return isEligible(eligibility) && weight > 0;
 }
 
-/** Whether the endpoints count in the size of the tier. A drained or expired cluster must not make its tier look unhealthy. */
+/**
+ * Whether the cluster's endpoints count in the total of its tier. A cluster that is out of use on purpose, or has been
+ * unreachable for too long (`expired`), must not make its tier look unhealthy.
+ */
 function isExpected({ eligibility: { kind }, weight }: Candidate): boolean {
   return weight > 0 && kind !== "draining" && kind !== "maintenance" && kind !== "expired";
 }

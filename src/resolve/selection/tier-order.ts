@@ -15,8 +15,8 @@ export interface TierCandidate {
 }
 
 /**
- * Finds the first tier that matches the cluster. If no tier matches, `after` decides: with `rest`, the tier depends on the round
- * trip time; with `nothing`, the cluster has no tier.
+ * Finds the first tier (preference level of a failover policy) that matches the cluster. If none matches, `after` decides. With
+ * `rest`, the cluster gets an additional tier according to its round trip time. With `nothing`, it gets no tier.
  */
 export function findTier(
   { tiers, after }: Pick<FailoverRules, "tiers" | "after">,

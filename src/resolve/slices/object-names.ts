@@ -6,7 +6,7 @@ import type { IpFamily } from "../../model/record.ts";
 const BASE32_HEX = "0123456789abcdefghijklmnopqrstuv";
 /** Number of characters of a hash in a name. They encode 50 bits. */
 const LENGTH = 10;
-/** Caches hashes, because a failover needs each name twice: to resolve a service and to write it. A service has about three. */
+/** Caches the hashes in names, about three per service. A failover needs each name twice: to plan an object and to write it. */
 const recentDigests = new LRUCache<string, string>({ max: 4_096, memoMethod: digest });
 
 /**
@@ -17,7 +17,7 @@ export function derivedServiceName(service: ServiceName): string {
   return `derived-${recentDigests.memo(service)}`;
 }
 
-/** @returns the start of the names of all slices for these arguments. A number follows in each name. */
+/** Returns the name prefix of the EndpointSlices for one service, cluster and IP family. A full name adds a number. */
 export function sliceNamePrefix(service: ServiceName, cluster: ClusterId, family: IpFamily): string {
   return `causeway-${recentDigests.memo(`${service}/${cluster}/${family}`)}-`;
 }

@@ -12,7 +12,7 @@ const PREFIXES = {
   TypeInvalid: "Invalid value",
 };
 
-/** Collects errors of an object's fields, with the messages of the API server (kubernetes/apimachinery, pkg/util/validation/field). */
+/** Collects field errors, with the messages of the API server (kubernetes/apimachinery, pkg/util/validation/field). */
 export class FieldErrors {
   readonly #causes: Required<StatusCause>[] = [];
 
