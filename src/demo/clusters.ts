@@ -32,7 +32,7 @@ export interface DemoPorts {
 export const DEFAULT_PORT_BASE = 5_300;
 /** Each port is the sum of the port base, one of these offsets and the number of the cluster, which starts from 1. */
 const OFFSETS = { dns: 0, api: 1_000, gossip: 2_000, http: 3_000 } as const;
-/** Difference between the gossip port of the proxy in `links.ts` and the port of the daemon behind the proxy. */
+/** Peers connect to a daemon through a proxy (`links.ts`). The daemon's gossip port is the proxy's port plus this offset. */
 const DAEMON_OFFSET = 50;
 /** Difference between the ports of successive replicas. */
 const REPLICA_OFFSET = 10;

@@ -6,7 +6,7 @@ interface ClusterDnsCheckOptions {
   readonly zone: string;
   readonly clock: Clock;
   readonly log: Logger;
-  /** Default: queries the DNS servers of this pod, which are the same for all pods. */
+  /** Default: queries the DNS servers that this pod uses. All other pods use the same servers. */
   readonly resolveTxt?: (name: string) => Promise<readonly (readonly string[])[]>;
 }
 

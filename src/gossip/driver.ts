@@ -10,13 +10,12 @@ import type { CoreOptions } from "./wiring.ts";
 
 export interface GossipOptions extends CoreOptions {
   readonly transport: Transport;
-  /** Claims an epoch for this cluster, by compare-and-swap on its ClusterSetMember. The core retries after a failure. */
+  /** Claims an epoch (a number that rises with each new leader) on this cluster's ClusterSetMember. `Core` retries on failure. */
   readonly claimEpoch: (atLeast: bigint) => Promise<EpochClaim>;
   readonly clock: Clock;
   readonly log: GossipLog;
 }
 
-/** The read-only part of the core. */
 type GossipView = Pick<
   Core,
   "members" | "replicas" | "seeds" | "isIsolated" | "publicationOf" | "counters" | "unidentifiedRefusals"
@@ -24,10 +23,10 @@ type GossipView = Pick<
 
 type SignedListener = (services: readonly ServiceName[], connected: Iterable<ClusterId>) => void;
 
-/** Time for the last messages of all sessions to be sent. */
+/** At shutdown, links stay open for this time, so that their last messages are sent. */
 const CLOSE_DELAY_MS = 200;
 
-/** Runs the core of this cluster on a clock and a transport, and carries out its effects. */
+/** Connects `Core`, the protocol's state machine, to a clock and a transport. Performs the effects that `Core` returns. */
 export class Gossip implements AsyncDisposable {
   readonly view: GossipView;
   readonly #options: GossipOptions;
@@ -77,12 +76,12 @@ export class Gossip implements AsyncDisposable {
     this.#onMembersChanged = listener;
   }
 
-  /** Sets the function that is called with the services that changed in a new signed head. */
+  /** Sets the function that is called when this cluster has signed changes of its exports. It receives the changed services. */
   onSigned(listener: SignedListener): void {
     this.#onSigned = listener;
   }
 
-  /** Sets the function that is called when a peer reports which version of this cluster's log it holds. */
+  /** Sets the function that is called when a peer reports which version of this cluster's records it has. */
   onAcknowledged(listener: (peer: ClusterId, version: Version) => void): void {
     this.#onAcknowledged = listener;
   }

@@ -34,7 +34,7 @@ export function unknownLoss(losses: readonly Loss[], known: KnownNames): string 
 export type Consequence =
   | { readonly kind: "same" }
   | { readonly kind: "nothing"; readonly before: string }
-  /** Only clusters that are not eligible, or that have only terminating endpoints, are left. */
+  /** Each remaining cluster is not eligible for traffic (for example, it is drained), or has only terminating endpoints. */
   | {
       readonly kind: "lastResort";
       readonly before: string;
@@ -72,7 +72,7 @@ export function consequenceOf(
     : { kind: "lastResort", before: was, after: is, because: lastResorts.join("; ") };
 }
 
-/** Lists the clusters with traffic that are only a last resort, each with the reason. */
+/** Returns a text with the reason for each cluster that gets traffic only as a last resort. */
 function listLastResorts({ clusters }: ImportedService, reach: Reach): readonly string[] {
   return clusters.flatMap(({ cluster, eligibility, endpoints }) => {
     if (!reach.has(cluster)) return [];

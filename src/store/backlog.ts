@@ -5,7 +5,7 @@ import type { Evidence } from "./export-age.ts";
 import type { HashTree, RecordChange } from "./hash-tree.ts";
 import type { RecordRefusal } from "./withheld.ts";
 
-/** The difference between two states of an origin's log, which must be indexed. */
+/** A change of the records (the log) of one cluster, `origin`. It waits to be indexed, which makes it visible to readers. */
 export interface Step {
   readonly origin: ClusterId;
   readonly before: HashTree;
@@ -28,15 +28,15 @@ interface StepPart {
   readonly isEnd: boolean;
 }
 
-/** Maximum number of logs that are indexed in turns. Each of them needs memory for its changes. */
+/** Maximum number of logs whose indexing is in progress at the same time. Each needs memory for its changes. */
 const MAX_PARALLEL = 50;
 /** `groupByService` yields an empty group after this many changes, so that the caller can pause. */
 const GROUPED_AT_ONCE = 500;
 
 /**
- * Steps that wait to be indexed, at most two for each origin. Several logs are indexed in turns, each in the order of its hashed
- * keys. The exports of one service from all clusters are therefore indexed together, and the service is resolved once instead of
- * once per cluster.
+ * Steps that wait to be indexed, at most two for each origin. The logs take turns, one service at a time, and all logs are read
+ * in the order of their key hashes. So the exports of one service from all clusters are indexed together, and the service is
+ * resolved only once.
  */
 export class Backlog {
   #entries: Entry[] = [];

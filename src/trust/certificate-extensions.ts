@@ -71,7 +71,7 @@ export function readExtensions(certificate: Uint8Array): Extensions {
 function constraintsOf(constraints = new x509.BasicConstraints()): Pick<Extensions, "ca" | "pathLength"> {
   const { cA: ca, pathLenConstraint: pathLength } = constraints;
   if (pathLength === undefined) return { ca };
-  // The library returns an integer of four bytes or more as a string.
+  // `pathLength` can be a string: the library returns integers of four bytes or more as strings.
   if (Number.isInteger(pathLength) && pathLength >= 0 && pathLength <= PATH_LENGTH_MAX)
     return { ca, pathLength };
   throw new RangeError(`Path length is not from 0 to ${PATH_LENGTH_MAX}`);

@@ -79,7 +79,7 @@ export function leafProblem({ publicKey, extensions }: Certificate): string | un
   return criticalProblem(extensions);
 }
 
-/** Catches the error that OpenSSL throws if the type of the key does not match the signature. */
+/** OpenSSL throws if the type of the key does not match the signature. The result is then false. */
 function isSignedBy(child: X509Certificate, key: KeyObject): boolean {
   try {
     return child.verify(key);

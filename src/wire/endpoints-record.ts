@@ -24,8 +24,8 @@ const ZONE = /^[ -~]{1,253}$/;
 const NODE = /^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/;
 
 /**
- * Encodes the endpoints of a service. The result does not depend on their order.
- * @returns payloads by shard, which is a path in the trie of `shards.ts`
+ * Encodes the endpoints of a service, split into small groups (shards). The result does not depend on their order.
+ * @returns the payload of each shard, by the shard's path in the trie of `shards.ts`
  */
 export function encodeEndpoints(
   service: ServiceName,
@@ -149,8 +149,8 @@ function checkSharing(invalid: FieldError, endpoints: readonly Endpoint[]): void
 type Place = { readonly [Key in "hostname" | "zone" | "node"]: string | undefined };
 
 /**
- * Creates an endpoint. The usual case (zone and node, no host name) has its own object literal, which needs a fifth less memory
- * than the spread syntax.
+ * Creates an endpoint. The usual case (zone and node, no hostname) has its own object literal, because such an object needs 20 %
+ * less memory than one that is built with the spread syntax.
  */
 function endpointOf(
   address: string,
@@ -208,7 +208,7 @@ function encodeLeaf(invalid: FieldError, leaf: readonly PlacedEndpoint[], lists:
   );
 }
 
-/** Encodes all endpoints except the first of each address. @param leaf sorted */
+/** Encodes all endpoints except the first of each address. @param leaf must be sorted by address */
 function sharingToWire(
   invalid: FieldError,
   leaf: readonly PlacedEndpoint[],
@@ -314,7 +314,7 @@ function concat(endpoints: readonly PlacedEndpoint[]): Uint8Array {
   return Buffer.concat(endpoints.map(({ address }) => address));
 }
 
-/** Sorts by address. Older versions use only the first endpoint of each address, so a ready endpoint comes first. */
+/** Sorts by address, then ready endpoints first: older daemon versions use only the first endpoint of each address. */
 function byAddress(a: PlacedEndpoint, b: PlacedEndpoint): number {
   const order = a.address.length - b.address.length || Buffer.compare(a.address, b.address);
   if (order !== 0) return order;

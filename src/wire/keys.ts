@@ -14,7 +14,7 @@ import { type BinaryText, sha256, toBytes } from "./binary.ts";
 /** Kinds of records that this version supports. Records of other kinds are stored and forwarded unchanged. */
 const KIND = { member: 1, service: 2, endpoints: 3 } as const;
 
-/** An encoded key: the kind in one byte, then namespace, name and shard. Each has a length prefix of two bytes. */
+/** An encoded key: the kind in one byte, then namespace, name and shard. These three have a length prefix of two bytes each. */
 export type KeyBinary = BinaryText;
 
 export type RecordKey =
@@ -26,7 +26,7 @@ export type RecordKey =
 /** Size limits for keys of all kinds, including kinds that later versions add. */
 export const KEY_MIN_BYTES = 7;
 export const KEY_MAX_BYTES = 512;
-/** A path in the trie of `shards.ts`. A path of more than 64 bits would need a collision of 64 bits of SHA-256. */
+/** A shard is a group of a service's endpoints, named by the first bits of their address hashes. 64 bits are always enough. */
 const SHARD = /^[01]{0,64}$/;
 
 export function memberKey(cluster: ClusterId): KeyBinary {
@@ -37,7 +37,7 @@ export function serviceKey(service: ServiceName): KeyBinary {
   return keyBinary(KIND.service, namespaceOf(service), nameOf(service), "");
 }
 
-/** @param shard path in the trie of `shards.ts`, as digits 0 and 1 */
+/** @param shard see {@link SHARD} */
 export function endpointsKey(service: ServiceName, shard: string): KeyBinary {
   return keyBinary(KIND.endpoints, namespaceOf(service), nameOf(service), shard);
 }
@@ -63,7 +63,7 @@ export function parseKey(key: KeyBinary): RecordKey {
   }
 }
 
-/** Returns a text that all records of one service share. Never throws: for an invalid key, the result has no meaning. */
+/** Returns the namespace and name part of a key, which all records of one service share. It does not validate the key. */
 export function subjectOf(key: KeyBinary): string {
   const nameAt = 3 + lengthAt(key, 1);
   return key.slice(1, nameAt + 2 + lengthAt(key, nameAt));
@@ -81,7 +81,7 @@ interface HashedKey {
 
 const hashedKeys = new InternTable<HashedKey>(65_536);
 
-/** Keeps one copy of each key and its hash for all clusters. */
+/** Interns a key and its hash, to save memory: clusters that export the same service have the same keys. */
 export function hashedKey(key: KeyBinary): HashedKey {
   return hashedKeys.get(key) ?? hashedKeys.intern(key, { key, keyHash: hashKey(key) });
 }

@@ -2,7 +2,7 @@ import type { GenMessage } from "@bufbuild/protobuf/codegenv2";
 import { MAX_EXPORTED_ENTRIES, MAX_PORTS_PER_SERVICE } from "../model/limits.ts";
 import type * as Wire from "./gen/gossip_pb.js";
 
-/** Maximum number of logs in one frame. It is higher than the number of clusters. */
+/** Maximum length of a list with one entry per log (the records of one cluster). It is higher than the number of clusters. */
 const MAX_LOGS = 4_096;
 const MAX_RECORDS = 8_192;
 /** Maximum number of endpoints in one record. If one of them changes, the whole record is sent. */

@@ -40,7 +40,7 @@ const EVENTS = {
 } as const;
 /** Kubernetes deletes an Event after an hour, so a lasting problem is reported again. */
 const REPEAT_WARNING_MS = 30 * 60_000;
-/** Delay before the member of a missing Cluster is removed, because a restore from a backup creates the Clusters one by one. */
+/** Delay before the ClusterSetMember of a missing Cluster is removed. A restore from a backup creates the Clusters one by one. */
 const MISSING_GRACE_MS = 10 * 60_000;
 
 /** Makes the selected Clusters of Cluster API accept each other. A failure in one cluster does not stop the others. */
@@ -87,7 +87,7 @@ export class Joiner {
     );
   }
 
-  /** @returns the members whose grace period has ended */
+  /** @returns the members whose Cluster has been missing for at least {@link MISSING_GRACE_MS} */
   #trackMissing(joining: readonly Workload[], selected: ReadonlyMap<string, Cluster>): ReadonlySet<string> {
     const nowMs = this.#clock.now();
     const missing = joining
@@ -170,7 +170,10 @@ export class Joiner {
   }
 }
 
-/** Creates the ClusterProperty with the id if it is missing. A ClusterResourceSet cannot, because it is the same for all clusters. */
+/**
+ * Creates the ClusterProperty with the id if it is missing. A ClusterResourceSet cannot do this, because it applies the same
+ * objects to all clusters.
+ */
 async function createClusterId(api: ObjectApi, id: string): Promise<void> {
   for (const served of CLUSTER_PROPERTIES.versions)
     if (await api.get(objectPath(CLUSTER_PROPERTIES, served, CLUSTER_ID_PROPERTY))) return;

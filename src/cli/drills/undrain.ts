@@ -39,8 +39,8 @@ export const run: Run = defineCommand({
 });
 
 /**
- * Whether all drains that this command can end have ended. It cannot end maintenance, or a drain that is set in a cluster whose
- * context was not given.
+ * Whether all drains that this command can end have ended. The command cannot end maintenance. It also cannot end a drain that is
+ * set in a cluster for which the user gave no kubeconfig context.
  */
 function isSettled(states: readonly Answer<DrainState>[]): boolean {
   const answered = states.filter((state) => state.error === undefined);

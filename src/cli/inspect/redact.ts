@@ -9,7 +9,7 @@ const SECRET_PATTERNS: readonly RegExp[] = [
   /((?:password|token|api[-_]?key)\\?["']?[:=] ?\\?["']?)[^\s"'&\\]+/gi,
 ];
 
-/** Annotations of other tools can contain anything, such as a copy of the whole object. */
+/** Only these annotations are kept. Those of other tools can contain secrets, for example in a copy of the whole object. */
 const KEPT_ANNOTATION = /^(causeway\.dev|multicluster\.kubernetes\.io)\//;
 
 /** Removes private keys, tokens and passwords that ended up in a log or a setting. */

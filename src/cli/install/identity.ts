@@ -41,11 +41,14 @@ export async function run(args: string[]): Promise<number> {
   return 0;
 }
 
-/** Prints a file's fingerprint. It covers only the CA, so additional objects are refused and all other settings are printed. */
+/**
+ * Prints the fingerprint of the CA in a file. The fingerprint does not protect the rest of the file, so other objects are
+ * refused, and other settings are printed for the user to check.
+ */
 function inspectFile(file: string): number {
   const { apiVersion, kind, metadata, spec, ...rest } = fields(readDocument(file));
   const cluster = text(fields(metadata).name);
-  // kubectl treats any object with `items` as a list of objects.
+  // Refuse unknown fields (`rest`): with a field `items`, kubectl would read the file as a list of other objects.
   if (
     apiVersion !== "causeway.dev/v1alpha1" ||
     kind !== "ClusterSetMember" ||

@@ -90,7 +90,7 @@ async function readCluster(context: string, timeoutSeconds: number): Promise<Clu
   };
 }
 
-/** Existing members get a merge patch, because server-side apply would keep namespaces that another tool has granted. */
+/** Existing members get a merge patch: server-side apply would not remove entries that another tool added to `spec.grants`. */
 async function writeMembers(here: Cluster, members: readonly Member[]): Promise<void> {
   for (const member of members) {
     const { name } = member.metadata;

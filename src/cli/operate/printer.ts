@@ -12,7 +12,7 @@ const COLOURS = new Map<string, "green" | "yellow" | "red" | "magenta">([
   [MARKS.critical, "red"],
   [MARKS.unknown, "magenta"],
 ]);
-/** A mark at the start of a line or of a column. */
+/** A health symbol, such as ✓, at the start of a line or of a column. */
 const MARK = new RegExp(`(?<=^|  )[${Object.values(MARKS).join("")}](?= |$)`, "g");
 
 /** All output of a command. Everything is escaped here, so that text from a cluster cannot control the terminal or forge a line. */

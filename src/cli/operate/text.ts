@@ -15,7 +15,7 @@ export function countText(count: number, noun: string): string {
 
 const UNIT_MS = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000 } as const;
 
-/** Formats a duration in the largest unit of which it has at least two, such as `90s` or `5m`. NaN gives `-`. */
+/** Formats a duration in the largest unit that gives a number of at least 2: `90s` rather than `1m`. NaN gives `-`. */
 export function durationText(ms: number): string {
   if (Number.isNaN(ms)) return "-";
   const [unit, unitMs] = Object.entries(UNIT_MS).find(([, size]) => ms >= 2 * size) ?? ["s", UNIT_MS.s];

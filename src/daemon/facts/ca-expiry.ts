@@ -6,7 +6,7 @@ interface Certificates {
   readonly authoritiesPem: readonly string[];
 }
 
-/** Cached because parsing the CAs of all members would slow down every scrape. Credentials never change, so they are the key. */
+/** Parsing all CAs would slow down every metrics scrape. A `Certificates` object never changes, so it can be the cache key. */
 const cache = new WeakMap<Certificates, number | undefined>();
 
 /**

@@ -181,7 +181,7 @@ function gatherExports({ kubernetes, gossip }: Components): readonly ExportFacts
   });
 }
 
-/** Failed connections whose cluster is unknown, both incoming and outgoing. */
+/** Counts the failed connections, incoming and outgoing, for which the other cluster is unknown. */
 function gatherUnverifiedClusters({ grpc, gossip }: Components): StatusFacts["strangers"] {
   const incoming = grpc?.status.unidentified;
   const outgoing = gossip?.view.unidentifiedRefusals;

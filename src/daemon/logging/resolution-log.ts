@@ -20,7 +20,7 @@ import type { ResolvedChanges } from "../resolver.ts";
 import { AfterUrgentWrites } from "./after-urgent-writes.ts";
 
 /**
- * Delay before it is reported that several tiers share the traffic of a service. Sharing during a rollout usually ends sooner.
+ * Traffic that is split between failover tiers is reported only after this delay. During a rollout, a split usually ends sooner.
  */
 const SHARING_DELAY_MS = 30_000;
 const LEVELS = { back: "info", away: "warn", nothing: "error" } as const;
@@ -34,7 +34,7 @@ interface ResolutionLogOptions {
   readonly limiter: Pick<ConcurrencyLimiter, "hasUrgentKeys">;
 }
 
-/** A period in which several tiers share the traffic of a service. */
+/** A period in which the traffic of a service is split between several failover tiers (groups of clusters). */
 interface Sharing {
   /** The service before the sharing began; undefined if it began before this daemon started. */
   readonly before: ImportedService | undefined;
@@ -42,7 +42,7 @@ interface Sharing {
   isReported: boolean;
 }
 
-/** Reports in the log and as Events what a resolution changed: conflict winners, IP families, and where traffic goes. */
+/** Reports changes of imported services in the log and as Events: conflict winners, IP families, and where traffic goes. */
 export class ResolutionLog implements Disposable {
   readonly #options: ResolutionLogOptions;
   readonly #sharings = new Map<ServiceName, Sharing>();

@@ -7,8 +7,8 @@ import type { Components } from "../components.ts";
 type Claimed = Extract<EpochClaim, { kind: "claimed" }>;
 
 /**
- * Checks that no other cluster uses the configured cluster id, before the daemon writes objects with this id. The id is
- * confirmed when a replica of this cluster has claimed an epoch on the ClusterSetMember.
+ * Checks that no other cluster uses the configured cluster id, before the daemon writes objects with this id. The id is confirmed
+ * when a replica of this cluster has claimed an epoch (a number that rises with each new leader) on the ClusterSetMember.
  */
 export class ClusterIdClaim {
   readonly #components: Components;
@@ -58,8 +58,8 @@ export class ClusterIdClaim {
   async #claim(atLeast: bigint): Promise<Claimed> {
     const { signal } = this.#components;
     const claim = await this.#kubernetes.claimEpoch(atLeast, signal).catch((cause: unknown) => {
-      // Do not block the start if the API server rejects the claim, for example for lack of permission: this does not show that
-      // another cluster has the id.
+      // If the API server rejects the claim, for example for lack of permission, let the daemon start. Such an error does not
+      // mean that another cluster has the id.
       if (cause instanceof DaemonError && cause.code === "API_REFUSED") this.#confirmed.resolve();
       throw cause;
     });

@@ -47,7 +47,7 @@ const LATENCY_BOUNDS_MS = [0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25,
 const LATENCY_SUM = LATENCIES + LATENCY_BOUNDS_MS.length + 1;
 const BUSY = LATENCY_SUM + 1;
 const COUNTER_COUNT = BUSY + 1;
-/** The counters of each worker start on a separate cache line. */
+/** Counters per worker, rounded up to whole cache lines (8 doubles), so that workers do not slow each other down. */
 const STRIDE = Math.ceil(COUNTER_COUNT / 8) * 8;
 
 interface QueryCount {

@@ -3,7 +3,7 @@ import { RCODE_NAMES, TYPE_NAMES } from "../message/protocol.ts";
 import type { Responder } from "./responder.ts";
 
 export interface QueryLogSettings {
-  /** Each thread logs one reply out of this number. */
+  /** Sampling rate: with 100, each thread logs every 100th reply. */
   readonly every: number;
   /** Maximum number of log lines per thread and second. */
   readonly maxPerSecond: number;

@@ -6,8 +6,8 @@ import type { Libc } from "./libc.ts";
 const ANSWER_MS = 500;
 
 /**
- * Tests the backend `ffi`, to detect a wrong constant or memory layout. It sends a query to a wildcard socket at 127.0.0.2,
- * which is not the default source address. The reply must come from the same address.
+ * Tests the backend `ffi`, to detect a wrong constant or memory layout. It sends a query to 127.0.0.2, where a socket bound to
+ * 0.0.0.0 receives it. The reply must come from 127.0.0.2, although the default source address is 127.0.0.1.
  * @returns the problem, or undefined
  */
 export function testFfi(libc: Libc): string | undefined {

@@ -14,7 +14,7 @@ export interface Target {
   readonly port: number;
   /** All addresses of the target, of both families. */
   readonly addresses: readonly string[];
-  /** Priority and weight (RFC 2782), if a policy has tiers. If absent, all targets are equal. */
+  /** Priority and weight (RFC 2782), if a failover policy ranks the clusters. If absent, all targets are equal. */
   readonly rank?: { readonly priority: number; readonly weight: number };
 }
 
@@ -143,10 +143,7 @@ interface NamedEndpoint {
   readonly ports: readonly EndpointPort[];
   /** Whether the name of the service resolves to this address. */
   readonly isSelected: boolean;
-  /**
-   * Priority and weight of the SRV records, if a policy has tiers. With a rank, an endpoint has SRV records even if it is not
-   * selected.
-   */
+  /** Priority and weight, if a failover policy ranks the clusters. If set, even an unselected endpoint has SRV records. */
   readonly rank: Target["rank"];
 }
 
@@ -192,7 +189,7 @@ function nameEndpoints(
   return named;
 }
 
-/** Whether the endpoints of an unreachable cluster have expired. They are then removed from the EndpointSlices, too. */
+/** Whether the cluster has been unreachable for so long that its endpoints of this IP family are removed. */
 function isRemoved({ demotions = [] }: ImportedCluster, of: IpFamily): boolean {
   return demotions.some(({ role, family }) => role === "removed" && family === of);
 }

@@ -2,7 +2,7 @@ import { CONFIG_MAPS, NAMESPACES, SERVICE_ACCOUNTS } from "../api/kinds/resource
 import type { Context } from "./context.ts";
 
 /**
- * Creates the default ServiceAccount and the ConfigMap with the CA in each namespace, and deletes the objects of a terminating one.
+ * Creates the default ServiceAccount and the ConfigMap with the CA in each namespace. Empties terminating namespaces.
  * @param caPem CA certificate of the API server
  */
 export function startNamespaces({ storage, queue, parts }: Context, caPem: string | undefined): void {

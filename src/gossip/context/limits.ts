@@ -1,6 +1,14 @@
 import { FRAME_MAX_BYTES } from "../../wire/frames.ts";
 
-/** The constants of the protocol. Many intervals get a jitter of 10 %, so that peers do not act at the same time. */
+/**
+ * The constants of the gossip protocol. Many intervals get a jitter of 10 %, so that peers do not act at the same time.
+ * Terms (see proto/README.md):
+ * - log: all records that one cluster publishes.
+ * - flush: a cluster signs the latest changes of its log. The signed summary of the log is the head.
+ * - beacon: a signed counter that proves that a cluster is alive.
+ * - epoch: a number that rises when another process begins to write a log.
+ * - overlay: replaces the full mesh in a large clusterset. Each cluster has sessions with only a few neighbours.
+ */
 export const GOSSIP_LIMITS = {
   /** Interval of heartbeats with up to 16 sessions, see {@link heartbeatMs}. */
   heartbeatMs: 1_000,
@@ -8,9 +16,9 @@ export const GOSSIP_LIMITS = {
   silenceMaxMs: 15_000,
   /** Time for a silent or disconnected peer to answer a new dial or an indirect probe before it is suspected. */
   probeMs: 1_500,
-  /** Time that a relay waits for the target of an indirect probe before it answers without a signature. */
+  /** In an indirect probe, another cluster (the relay) probes the target. After this time, it reports that it got no answer. */
   relayTimeoutMs: 1_050,
-  /** Time that this cluster waits for a relay's answer. It must be a round trip longer than `relayTimeoutMs` of any version. */
+  /** Time that this cluster waits for the relay. It must exceed `relayTimeoutMs` of every daemon version by a round trip. */
   indirectProbeMs: 1_500,
   /** Whether a failed host is detected before the peer counts as silent, see `HostChecks`. */
   hasHostChecks: true,
@@ -27,9 +35,9 @@ export const GOSSIP_LIMITS = {
   followRelays: 2,
   /** Time for which a relay collects changes before it forwards them. */
   relayMs: 10,
-  /** In an overlay (each cluster has sessions with only a few neighbours): time for which beacons are collected in a batch. */
+  /** Time for which beacons are collected in one batch, in an overlay. */
   beaconBatchMs: 5_000,
-  /** Delay before a log is requested from a peer that has a later state, because the log may arrive without a request. */
+  /** Delay before a newer version of a log is requested from a peer. In this time, the version may arrive without a request. */
   meshFetchDelayMs: 2_000,
   overlayFetchDelayMs: 50,
   /** Interval in which all logs are compared with those of one random peer. */
@@ -54,7 +62,7 @@ export const GOSSIP_LIMITS = {
   reverseDialMs: 2_000,
   /** Minimum time between two flushes of this cluster's own log. */
   flushMs: 50,
-  /** Limits flushes with many services, see `FlushRate`. */
+  /** Rate limit for flushes that change several services, see `FlushRate`. */
   fullFlushesPerSecond: 2,
   fullFlushesBurst: 100,
   /** Interval of beacons with up to 64 clusters, see {@link beaconMs}. */
@@ -107,19 +115,19 @@ export const GOSSIP_LIMITS = {
   /** Rate limit for the bytes of frames without records, on all sessions with one cluster together. */
   controlBytesPerSecond: 4 * 1024 * 1024,
   controlBytesBurst: 16 * 1024 * 1024,
-  /** Rate limit for verifying signatures and certificates from one cluster. Those above the limit are dropped. */
+  /** Rate limit for verifying signatures and certificates from one cluster. Any that exceed the limit are dropped. */
   checksPerSecond: 500,
   checksBurst: 4_000, // A certificate and a head of each of 2,000 clusters.
   /** Rate limit for reports of failed hosts from one cluster. Each report can cause probes. */
   failureReportsPerSecond: 0.2,
   failureReportsBurst: 64,
-  /** Rate limit for accepting heads of one origin. Above it, the newest head is accepted a little later. */
+  /** Rate limit for accepting the heads of one cluster's log. Above the limit, the newest head is accepted a little later. */
   headsPerSecond: 25, // A cluster flushes 20 times a second at most.
   headsBurst: 100,
   /** Maximum number of refusal reasons that are remembered for one member. */
   refusalKinds: 32,
 
-  /** Maximum number of clusters in a full mesh. A larger clusterset returns to a full mesh below `meshAgain` clusters. */
+  /** Above `meshMax` clusters, the full mesh becomes an overlay. Below `meshAgain` clusters, it becomes a full mesh again. */
   meshMax: 64,
   meshAgain: 48,
   /** Number of neighbours that this cluster chooses by round-trip time (near), and by hash (far). */
@@ -132,12 +140,12 @@ export const GOSSIP_LIMITS = {
   linksMax: 24,
   /** Minimum time between two replacements of a near neighbour. */
   swapMs: 60_000,
-  /** A near neighbour is replaced only by a cluster with less than this share of its round-trip time. */
+  /** A cluster replaces a near neighbour only if its round-trip time is below this fraction of the neighbour's time. */
   swapRatio: 0.8,
   /** Time for which a cluster is not chosen as a neighbour after it reported that it has too many sessions. */
   busyMs: 60_000,
 
-  /** Number of violations within the window that leads to a ban. */
+  /** A peer is banned after this many protocol violations within the window. */
   violationsMax: 3,
   violationWindowMs: 60_000,
   /** Length of the first ban. A ban that begins within `banMaxMs` after the previous one is twice as long, up to `banMaxMs`. */
@@ -160,7 +168,7 @@ export function beaconMs(limits: GossipLimits, memberCount: number): number {
   return limits.beaconMs * (memberCount <= 256 ? 2 : 4);
 }
 
-/** How long a relayed sign of life is valid: three beacon intervals. */
+/** How long a cluster counts as alive after a peer has relayed its beacon. */
 export function relayedMs(limits: GossipLimits, memberCount: number): number {
   return 3 * beaconMs(limits, memberCount);
 }

@@ -3,7 +3,7 @@ import { type LogRecord, recordBytes, sizeOf } from "../../store/hash-tree.ts";
 import { deltaAfter, type LogState } from "../../store/log-state.ts";
 import type { Delta, LogId } from "../../wire/frames.ts";
 
-/** The records that changed after a cursor: as a complete frame, or as records for several chunks. */
+/** The records that a peer lacks: one complete frame if they fit, or else a list that the caller splits into chunks. */
 export type Changes =
   | { readonly kind: "frame"; readonly frame: Delta; readonly sizeBytes: number }
   | { readonly kind: "records"; readonly records: readonly LogRecord[]; readonly sizeBytes: number };
@@ -11,8 +11,8 @@ export type Changes =
 const CURSORS_MAX_COUNT = 8;
 
 /**
- * Computes what changed in a log after a peer's cursor, which is the version that the peer holds. The result is cached, because
- * most peers have the same cursor. These peers share one frame object, which is encoded once.
+ * Computes what changed in a log (all records of one cluster) after a cursor (the version that a peer has). The result is cached,
+ * because most peers have the same cursor. These peers share one frame object, which is encoded once.
  */
 export class Deltas {
   readonly #chunkBytes: number;
@@ -70,9 +70,7 @@ export function deltaChunk(
   };
 }
 
-/**
- * Returns the index after the last record of a chunk that begins at `start`. That record may make the chunk exceed `chunkBytes`.
- */
+/** Returns the exclusive end index of the chunk that begins at `start`. Its last record may make it exceed `chunkBytes`. */
 export function endOfChunk(records: readonly LogRecord[], start: number, chunkBytes: number): number {
   let end = start;
   for (let left = chunkBytes; end < records.length && left > 0; end += 1) left -= recordBytes(records[end]!);

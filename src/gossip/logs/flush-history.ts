@@ -1,6 +1,6 @@
 import { compareVersions, type Version } from "../../model/record.ts";
 
-/** At least this many of the newest flushes are kept: the last 50 seconds at 20 flushes a second. */
+/** Minimum number of flushes that are kept: 50 seconds at 20 flushes a second. */
 const ENTRIES_MIN_COUNT = 1_024;
 
 interface Flush {
@@ -8,7 +8,7 @@ interface Flush {
   readonly atMs: number;
 }
 
-/** Records when each version of this cluster's own log was signed, oldest first. */
+/** Stores the time of each flush, oldest first. In a flush, this cluster signs a new version of its own records. */
 export class FlushHistory {
   readonly #minIntervalMs: number;
   #flushes: Flush[] = [];

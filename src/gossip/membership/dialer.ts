@@ -3,7 +3,7 @@ import type { Context } from "../context/context.ts";
 import type { LinkId } from "../context/effects.ts";
 import type { Timer } from "../context/timer-queue.ts";
 
-/** When and where to dial one kind of target: a peer, a seed, or another replica of this cluster. */
+/** When and where to dial one kind of target: a peer, a seed (a configured address), or another replica of this cluster. */
 export interface DialRules<Target> {
   reconnectMaxMs(target: Target): number;
   /** Delay before the first dial. In this time, the peer may dial instead. */
@@ -85,8 +85,8 @@ export class Dialer<Target> {
   }
 
   /**
-   * Forgets earlier failures, and may move the next attempt to an earlier time. It never postpones the attempt: this method is
-   * called after each pause of the process, and repeated pauses must not prevent every dial.
+   * Forgets earlier failures, and may move the next attempt to an earlier time. It never postpones the attempt, because it is
+   * called after each stall of the process. Otherwise frequent stalls would prevent all attempts.
    */
   reset(): void {
     this.#failures = 0;
@@ -120,7 +120,7 @@ export class Dialer<Target> {
     return this.#failedDials === 2;
   }
 
-  /** Counts a failed dial. Also call it for a link that opened and did not become a session. */
+  /** Counts a failed dial. Also call it if a link opened, but its handshake did not complete. */
   recordFailure(): void {
     this.#failures += 1;
     this.update();

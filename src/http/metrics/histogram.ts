@@ -14,7 +14,7 @@ export interface HistogramSpec<Facts> {
   ) => Iterable<readonly [labels: Readonly<Record<string, string>>, Distribution]>;
 }
 
-/** Renders the Prometheus text format. The histograms of prom-client accept only single observations, not existing buckets. */
+/** Renders the Prometheus text format. prom-client cannot be used: it accepts only single observations, not filled buckets. */
 export function renderHistogram<Facts>({ name, help, read }: HistogramSpec<Facts>, facts: Facts): string {
   const lines = [`# HELP ${name} ${help}`, `# TYPE ${name} histogram`];
   for (const [labels, { bounds, buckets, sum }] of read(facts)) {

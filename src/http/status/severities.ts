@@ -69,7 +69,7 @@ for (const severity of ORDER) {
   }
 }
 
-/** Returns `warning` for a code that is not listed above. Such a code is a reason why something was refused or has no effect. */
+/** The default is `warning`: the codes that are not listed above report that something was refused or has no effect. */
 export function severityOf(code: string): Severity {
   // The code of an export with several conflicts is a list with commas.
   return SEVERITIES.get(code.split(",", 1)[0]!) ?? "warning";

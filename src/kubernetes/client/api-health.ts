@@ -8,7 +8,7 @@ export type ApiHealth = Pick<
 >;
 
 interface HealthOptions {
-  /** @returns the HTTP status @throws without a response */
+  /** @returns the HTTP status @throws if no response arrives */
   probe(signal: AbortSignal): Promise<number>;
   readonly probeMs: number;
   readonly clock: Clock;
@@ -39,7 +39,7 @@ export class HealthMonitor implements Disposable {
   }
 
   /**
-   * Adds a listener that is called after each outage, to end every back-off.
+   * Adds a listener that is called when an outage ends, so that callers can retry without waiting for their back-off.
    * @returns a function that removes the listener
    */
   onRecovery(listener: () => void): () => void {

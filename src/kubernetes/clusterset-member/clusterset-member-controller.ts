@@ -17,12 +17,12 @@ const STATISTICS_INTERVAL_MS = 30_000;
 /** Minimum interval between writes of different members if only statistics changed. */
 const STATISTICS_SPACING_MS = 500;
 /**
- * Minimum interval between two writes of the same member if a reason changed, so that a peer cannot cause a write with each
- * refused message.
+ * Minimum interval between two writes of the same member if the `reason` of a condition or of `lastRefusal` changed. Without it,
+ * a peer could cause a write with each message that this cluster refuses.
  */
 const REFUSAL_INTERVAL_MS = 5_000;
 
-/** The state of a cluster that was never connected. */
+/** The `verdict` (connection state) of a cluster that was never connected. */
 const UNKNOWN = "unknown";
 
 export class ClusterSetMemberController {
@@ -94,7 +94,7 @@ export class ClusterSetMemberController {
     // again.
     if (missing !== undefined && missing.retained?.endsAtMs === undefined) return DONE;
     const member = this.#members.get(key);
-    // `claimEpoch` creates the member of this cluster.
+    // Do not create this cluster's own member: `claimEpoch` does that. `head` is set only afterwards.
     if (member?.self && member.head === undefined) return DONE;
     this.#schema = await crds.schemaOf(CLUSTERSET_MEMBERS);
     const object = informers.members.get(key);
@@ -131,8 +131,7 @@ export class ClusterSetMemberController {
     member: MemberView | undefined,
     signal: AbortSignal,
   ): Promise<ReconcileResult> {
-    // Do not overwrite a verdict if gossip does not know the member: gossip has dropped it, and its object is about to be
-    // deleted.
+    // If the object has a verdict but gossip no longer knows the member, keep the status: the object is about to be deleted.
     const { verdict = UNKNOWN } = object.status;
     if (member === undefined && (this.#members.size === 0 || verdict !== UNKNOWN)) return DONE;
     const status = member === undefined ? this.#notJoined(object) : this.#statusOf(member, object);
@@ -230,7 +229,7 @@ function generationOf({ conditions }: JsonObject): number | undefined {
   return generations.length === 0 ? undefined : Math.max(...generations);
 }
 
-/** Only a change of statistics waits for the queue's interval between rewrites. */
+/** `creation: true` skips the queue's minimum interval between writes. Only a change of statistics waits for that interval. */
 function addOptionsOf(urgency: Urgency): AddOptions {
   return urgency === "statistics" ? { priority: "background" } : { creation: true };
 }

@@ -54,8 +54,8 @@ export function planAnnotations(plan: SlicePlan): StringMap {
 }
 
 /**
- * Whether a slice has the planned content, labels and annotations. A different version of the record is no reason to write a slice:
- * the version is updated with the next write.
+ * Whether a slice has the planned content, labels and annotations. The version in {@link RECORD_ANNOTATION} is ignored, so that a
+ * new version alone causes no write.
  */
 export function isAsPlanned(
   { meta, digest }: EndpointSliceObject,

@@ -17,8 +17,8 @@ type Listed =
 
 /**
  * Reads a list from the API server's watch cache, as client-go's reflector does. The list is at least as new as
- * `resourceVersion`. The request has no `limit`, because Kubernetes before 1.34 reads pages from etcd. Falls back to
- * {@link readList} if the server does not have that version.
+ * `resourceVersion`. The request has no `limit`: with a limit, Kubernetes before 1.34 reads from etcd instead of the cache. Falls
+ * back to {@link readList} if the server does not have that resource version.
  */
 export async function readCachedList(pages: ListPages, resourceVersion: string): Promise<Listed> {
   const cached = await readPages(pages, { resourceVersion });

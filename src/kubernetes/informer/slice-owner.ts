@@ -24,8 +24,8 @@ const KARMADA_IMPORT = "endpointslice-controller.karmada.io";
 const KARMADA_DISPATCH = "endpointslice-dispatch-controller.karmada.io";
 
 /**
- * Returns the name of the controller, other than Causeway, that imported a slice from another cluster. The built-in controllers
- * copy all labels of a Service to its slices, so labels for imports are ignored on those slices.
+ * Returns the name of the controller, other than Causeway, that imported a slice from another cluster. Slices of the built-in
+ * controllers never count as imported, even with multicluster labels: these controllers copy all labels from the Service.
  */
 export function otherImporterOf(slice: EndpointSliceObject): string | undefined {
   if (slice.isManaged || isBuiltIn(slice)) return undefined;

@@ -61,7 +61,6 @@ export function endOfErrorEvent(object: unknown): End {
   };
 }
 
-/** Converts an error that a list or watch has thrown. */
 export function endOfError(cause: unknown): End {
   return { reason: "unavailable", relist: false, problem: messageOf(cause) };
 }

@@ -15,7 +15,7 @@ import { LeaseExpiry, type Renewal } from "./lease-expiry.ts";
 
 const LEASE_NAME = "causeway-sequencer";
 
-/** As in client-go's LeaderElectionConfig. A slow API server extends `leaseDurationMs` and `renewDeadlineMs`. */
+/** As in client-go's LeaderElectionConfig. While the API server is slow, the leader extends the first two times. */
 interface LeaseTimes {
   /** Another replica takes over when the Lease has not been renewed for this long. */
   readonly leaseDurationMs: number;
@@ -67,7 +67,8 @@ interface ObservedLease {
 /**
  * Leader election as in client-go's `tools/leaderelection`, except that followers watch the Lease instead of polling it.
  * Clocks of different machines are never compared: each replica measures how long the Lease has not changed.
- * A write of a former leader may still arrive late. The log's epoch and the objects' resource versions protect against it.
+ * A write of a former leader may still arrive late. The API server rejects it by its resource version, and peers reject it by its
+ * epoch (a number that rises with each new leader).
  */
 export class LeaderElector implements AsyncDisposable {
   readonly #options: LeaderElectorOptions;
@@ -84,8 +85,8 @@ export class LeaderElector implements AsyncDisposable {
   /** Whether `onChange` last reported this replica as leader. */
   #wasLeader = false;
   /**
-   * Whether this process was ever leader. If so, another holder with the same pod name is a different live process, not a
-   * predecessor, and its Lease is not taken over at once.
+   * Whether this process was ever leader. Until then, a holder with the same pod name counts as an earlier process of this pod,
+   * and its Lease is taken over at once. Afterwards, such a holder must be another running process.
    */
   #hasBeenLeader = false;
   /** Aborts the write in progress after the given time. */
@@ -129,7 +130,7 @@ export class LeaderElector implements AsyncDisposable {
     return this.#status;
   }
 
-  /** Writes of the Lease, by `verb resource code`. */
+  /** Number of writes of the Lease, by `<verb> <resource> <status code>`. */
   get writes(): ReadonlyMap<string, number> {
     return this.#writer.counts;
   }
@@ -324,7 +325,7 @@ export class LeaderElector implements AsyncDisposable {
     return leaseDurationMs + Math.max(seconds - Math.ceil(leaseDurationMs / 1_000), 0) * 1_000;
   }
 
-  /** Must be called when the Lease shows a renewal of this replica, even if the request got no response. */
+  /** Must be called when the Lease contains a renewal of this replica, even if the renewal request got no response. */
   #confirmRenewal(renewTime: string): void {
     const { clock, name, times } = this.#options;
     // If the previous renewal has expired already, report that first: this replica was not the leader in between.

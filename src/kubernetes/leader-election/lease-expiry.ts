@@ -2,7 +2,7 @@
 export interface Renewal {
   /** `spec.renewTime` as sent: identifies the renewal when the Lease is read. */
   readonly renewTime: string;
-  /** Monotonic time just before the request. Other replicas measure the expiry from a later time: when they see the renewal. */
+  /** Monotonic time just before the request. Other replicas start counting later, when they see the renewal. */
   readonly startedMs: number;
   /** How long after `startedMs` this replica may act as leader. */
   readonly validMs: number;
@@ -10,7 +10,7 @@ export interface Renewal {
   readonly cause: string;
 }
 
-/** Maximum number of stored renewals. A replica sends fewer renewals than this during the validity of one renewal. */
+/** Maximum number of stored renewals. The oldest renewal has expired before a replica has sent this many. */
 const MAX_RENEWALS = 50;
 
 /**
@@ -18,7 +18,7 @@ const MAX_RENEWALS = 50;
  * so the earliest expiry of all renewals applies.
  */
 export class LeaseExpiry {
-  /** Renewals in the order in which they were sent. If `#isConfirmed`, the Lease has shown the first of them. */
+  /** Renewals in the order in which they were sent. If `#isConfirmed`, the first one is known to be stored in the Lease. */
   #renewals: Renewal[] = [];
   #isConfirmed = false;
 
@@ -37,8 +37,8 @@ export class LeaseExpiry {
   }
 
   /**
-   * Records that the Lease shows a renewal, which replaces all earlier ones.
-   * @returns undefined for a renewal that was replaced already
+   * Records that the API server has stored this renewal in the Lease. All earlier renewals are dropped.
+   * @returns undefined if this renewal was dropped already
    */
   confirm(renewTime: string): Renewal | undefined {
     const index = this.#renewals.findIndex((renewal) => renewal.renewTime === renewTime);

@@ -5,8 +5,8 @@ import type { EndpointSliceObject } from "../objects/types.ts";
 const PORT_NAME = "gossip";
 
 /**
- * Gossip addresses of the pods of the replicas' headless Service. Pods that are not ready are included, because a replica
- * connects to the others while it starts.
+ * Returns the gossip addresses of the daemon's replicas, from the slices of their headless Service. Pods that are not ready are
+ * included, because a replica connects to the others while it starts.
  * @returns `host:port`, sorted
  */
 export function addressesIn(slices: Iterable<EndpointSliceObject>): readonly string[] {

@@ -16,7 +16,7 @@ export function addressKey(address: string): number {
   return hashText(address) >>> 1;
 }
 
-/** Encodes each endpoint that gets traffic in two characters, to save memory: the cache has this text for every slice. */
+/** Encodes each endpoint that gets traffic in two characters, to save memory: the result is cached for every slice. */
 export function packReached(endpoints: readonly (Conditions & Pick<Endpoint, "address">)[]): string {
   const units = endpoints.filter(isReached).flatMap(({ address, ready }) => {
     const value = addressKey(address) * 2 + Number(ready);

@@ -3,7 +3,7 @@ import { Backoff } from "../client/backoff.ts";
 import { type Priority, URGENT_PRIORITIES } from "./concurrency-limiter.ts";
 import type { QueueLimits } from "./queue-limits.ts";
 
-/** Decides when one key may run again after it wrote, failed or was refused. Times are monotonic. */
+/** Decides when one key of a work queue may be reconciled again after a write, a failure or a refusal. Times are monotonic. */
 export class RetryDelays {
   readonly #limits: QueueLimits;
   readonly #random: Random;
@@ -20,7 +20,7 @@ export class RetryDelays {
     this.#random = random;
   }
 
-  /** Time until which past writes delay the next runs. Each write adds `rewriteMs`. The queue keeps this state until then. */
+  /** Time until which past writes can delay a run. Each write adds `rewriteMs`. The queue must keep this object until then. */
   get budgetMs(): number {
     return this.#budgetMs;
   }
@@ -41,7 +41,7 @@ export class RetryDelays {
     const { rewriteMs, secondRewriteMs } = this.#limits;
     const advanceMs = Math.max(0, rewriteMs - secondRewriteMs);
     const budgetMs = Math.max(startedMs, this.#budgetMs) + rewriteMs;
-    // Creations are not rate-limited, so cap the budget: after any number of them, the next rewrite waits at most `rewriteMs`.
+    // Creations do not wait, so `#budgetMs` could grow without limit. Cap it, so that the next write waits at most `rewriteMs`.
     this.#budgetMs = Math.min(budgetMs, startedMs + rewriteMs + advanceMs);
     this.#nextRewriteMs = this.#budgetMs - advanceMs;
     this.#nextUrgentRewriteMs = startedMs + Math.min(rewriteMs, secondRewriteMs);
@@ -58,7 +58,7 @@ export class RetryDelays {
     return retryAfterMs ?? backoffMs;
   }
 
-  /** @returns delay of the next attempt. A change can cause an earlier attempt */
+  /** @returns delay of the next attempt. If the object changes, the attempt can start earlier */
   onRefusal(nowMs: number, queueDepth: number): number {
     const { initialBackoffMs, initialRefusalMs: initialMs, refusalSpacingMs, maxRefusalMs } = this.#limits;
     const maxMs = Math.min(maxRefusalMs, Math.max(2 * initialMs, queueDepth * refusalSpacingMs));

@@ -4,10 +4,10 @@ import type { EndpointPort, ExternalAddresses, Port, ServiceExportState } from "
 import { isProtocol } from "../objects/decode-endpoints.ts";
 import type { ServicePort } from "../objects/types.ts";
 
-/** Maximum number of port ranges in one note. */
+/** Maximum number of port ranges in a message about ports that are left out. */
 const MAX_RANGES = 50;
 
-/** Maximum total length of the application protocols in external addresses. If they are longer, all of them are left out. */
+/** Maximum total length of the `appProtocol` values in external addresses. Above it, all these values are left out. */
 const MAX_EXTERNAL_PROTOCOL_CHARS = 4_096;
 
 interface ExportedPorts {
@@ -95,8 +95,8 @@ export function fittingPorts(
 }
 
 /**
- * Removes the application protocols from external addresses if they are long. The ports of the Service have the same protocols,
- * and two copies could exceed the size limit of a record.
+ * Removes the `appProtocol` values from the external addresses (load balancer or node ports) if they are long. The exported
+ * record has the same values in the Service's ports, and two copies could exceed its size limit.
  */
 export function withoutLongProtocols(externalAddresses: ExternalAddresses): ExternalAddresses {
   const chars = externalAddresses.ports.reduce((sum, { appProtocol = "" }) => sum + appProtocol.length, 0);

@@ -7,13 +7,13 @@ import { addressesOfAllFamilies } from "./derived-object.ts";
 import { derivedKey, importOf, isOurs } from "./derived-service.ts";
 import { ipsOfImport } from "./import-object.ts";
 
-/** The ClusterSet IPs of this cluster: the ClusterIPs of the derived Services. */
+/** Looks up ClusterSet IPs. They are the ClusterIPs of the derived Service, which the daemon creates for each ServiceImport. */
 export class ClusterSetIps {
   readonly #informers: Informers;
   readonly #writer: ObjectWriter;
   /** Called when the ClusterSet IPs of a service may have changed. */
   onChange: (service: ServiceName) => void = () => {};
-  /** Derived Services as the API server returned them, until the cache shows them. */
+  /** Derived Services that were just written, and are not in the informer's cache yet. */
   readonly #written = new Map<ServiceName, ServiceObject>();
 
   constructor(informers: Informers, writer: ObjectWriter) {
@@ -35,7 +35,7 @@ export class ClusterSetIps {
 
   /**
    * Returns the ClusterSet IPs of a service, in the order of its derived Service. If the derived Service does not exist, returns
-   * the IPs in the ServiceImport, because a new derived Service requests them again.
+   * the IPs in the ServiceImport: the derived Service will be created again with these IPs.
    */
   of(service: ServiceName): readonly string[] {
     const written = this.#written.get(service);

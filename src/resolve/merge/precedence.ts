@@ -14,8 +14,8 @@ export function byPrecedence(a: Exporter, b: Exporter): number {
 }
 
 /**
- * Corrects the creation time of an export. The time is never earlier than `countsFromMs`, or than `spec.admittedAt` of the
- * ClusterSetMember. Otherwise a cluster could win every conflict by reporting a false time.
+ * Corrects the creation time of an export, so that a cluster cannot win every conflict by reporting a false time. The lower
+ * limits are `countsFromMs` (set if the reported time is not plausible) and `spec.admittedAt` of the ClusterSetMember.
  */
 export function toExporter(state: ServiceExportState, admittedAtMs = Number.NEGATIVE_INFINITY): Exporter {
   const { countsFromMs = Number.NEGATIVE_INFINITY, record } = state;

@@ -22,7 +22,7 @@ export function isServed(imported: ImportedService): boolean {
   return availabilityOf(imported) !== "nothing";
 }
 
-/** Quick check that is true for most services: no policy applies, all clusters are `serving`, and all endpoints are ready. */
+/** Quick check for the usual case: no policy applies, no cluster is drained or failing, and all endpoints are ready. */
 export function isUndisturbed(imported: ImportedService): boolean {
   const { failover, trafficDistribution, ports, clusters } = imported;
   if (failover !== undefined || trafficDistribution !== undefined || isNodeLocal(imported)) return false;
@@ -44,7 +44,7 @@ function hasReady(imported: ImportedService): boolean {
     );
 }
 
-/** Whether the service is node-local and only other clusters export it. No pod here can reach such a service. */
+/** Whether the service accepts only clients on the same node, and only other clusters export it. No pod here can reach it. */
 export function isElsewhere(imported: ImportedService): boolean {
   return isNodeLocal(imported) && !imported.clusters.some(({ own }) => own);
 }

@@ -16,14 +16,14 @@ export function findPolicyChanges(before: ImportedService, after: ImportedServic
   return ofRules === undefined ? ofClusters : [{ text: ofRules, effect: "order" }, ...ofClusters];
 }
 
-/** Whether the tier of a cluster changed, for example because its labels or its round trip time changed. */
+/** Whether a cluster moved to another tier of the failover policy, for example because its labels or round-trip time changed. */
 export function hasOtherOrder(before: ImportedService, after: ImportedService): boolean {
   return pairClusters(before, after).some(
     ({ was, now }) => was.policyTier && now.policyTier && was.policyTier.index !== now.policyTier.index,
   );
 }
 
-/** Whether a drain or weight appears changed only because this daemon restarted, and has now received it again. */
+/** Whether a drain or weight only seems to have changed: this daemon lost the value in a restart, and has received it again. */
 export function isKnownAfterRestart(before: ImportedService, after: ImportedService): boolean {
   return pairClusters(before, after).some(
     (pair) => pair.was.version === undefined && !pair.was.own && findClusterChange(pair).length > 0,

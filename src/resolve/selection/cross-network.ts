@@ -18,7 +18,7 @@ export function isOtherNetwork(self: Location, { network }: Location): boolean {
 
 /**
  * For a cluster in another network, replaces the pod endpoints by the external addresses of the Service. These addresses are
- * ready while at least one pod is ready. A state that was restored from EndpointSlices is already converted.
+ * ready while at least one pod is ready. If `state.behind` is set, the endpoints were replaced already.
  */
 export function withReachableEndpoints(
   state: ServiceExportState,
@@ -39,7 +39,7 @@ export function withReachableEndpoints(
   return { ...reachable, endpoints, behind: countPods(pods) };
 }
 
-/** Removes families without an external address. A ClusterSet IP of such a family would have no endpoints. */
+/** Removes the IP families that have no external address. A ClusterSet IP of such a family would have no endpoints. */
 function withFamiliesOf({ addresses }: ExternalAddresses, record: ServiceRecord): ServiceRecord {
   const ipFamilies = record.ipFamilies.filter((each) => addresses.some(({ family }) => family === each));
   return ipFamilies.length === record.ipFamilies.length ? record : { ...record, ipFamilies };

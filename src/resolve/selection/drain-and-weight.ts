@@ -2,7 +2,10 @@ import { DEFAULT_WEIGHT } from "../../model/failover.ts";
 import type { LocalRestriction } from "../../model/imported-service.ts";
 import type { MemberPolicy, MemberView } from "../../model/member.ts";
 
-/** Combines the restriction that the cluster reports with that of its ClusterSetMember here. Maintenance wins over a drain. */
+/**
+ * Returns the drain or maintenance (`duty`) of a cluster. The cluster can report one, and its ClusterSetMember in this cluster
+ * can set one. Maintenance wins over a drain.
+ */
 export function trafficRestrictionOf(
   { self, record }: Pick<MemberView, "self" | "record">,
   { duty: local }: MemberPolicy,

@@ -2,9 +2,7 @@ import type { RecoveryDelay } from "../../model/failover.ts";
 
 /** Recent failures of a cluster, or of one service in a cluster. */
 export interface Flaps {
-  /**
-   * Number of recent failures. At a new failure, one old failure is dropped for each full minute since the previous one ended.
-   */
+  /** Number of recent failures. Each full minute between two failures cancels one earlier failure. */
   readonly count: number;
   /** End of the last failure, ms. */
   readonly lastFailureMs: number;
@@ -53,7 +51,7 @@ export class FlapDamping {
   /** @returns undefined while the key is failing, and if it has no recent failure */
   flapsOf(key: string, nowMs: number): Flaps | undefined {
     const entry = this.#entries.get(key);
-    // If the clock was set back, the failure would be in the future, and the delay too long.
+    // Limit the time to now. If the clock was set back, the failure would be in the future, and the delay too long.
     if (entry !== undefined) entry.lastFailureMs = Math.min(entry.lastFailureMs, nowMs);
     if (entry === undefined || entry.isFailing || nowMs - entry.lastFailureMs >= WINDOW_MS) return undefined;
     return { count: entry.failedAtMs.length, lastFailureMs: entry.lastFailureMs };

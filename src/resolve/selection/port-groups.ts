@@ -12,12 +12,12 @@ export interface EndpointPool {
 }
 
 /**
- * Ports of one IP family that the same endpoints serve. Each group has its own route, because kube-proxy balances each port of
- * a Service separately.
+ * Ports of one IP family that have the same endpoints. Endpoints are selected separately for each group, because kube-proxy
+ * balances each port of a Service separately.
  */
 export interface PortGroup {
   readonly family: IpFamily;
-  /** Port names after the merge. Empty for a headless service: its clients connect to any port of an address. */
+  /** Port names as in the ServiceImport. Empty for a headless service: its clients connect to any port of an address. */
   readonly ports: readonly string[];
   /** In the order of the clusters; undefined for a cluster without endpoints in this group. */
   readonly pools: readonly (EndpointPool | undefined)[];

@@ -80,9 +80,9 @@ function rankOf({ ready, serving, terminating }: Conditions): number {
 }
 
 /**
- * Converts the role of an endpoint to conditions. If no endpoint is ready, kube-proxy uses all endpoints that are serving and
- * terminating (KEP-1669). So the reserve is written as serving and terminating. While a reserve exists, endpoints that really
- * terminate get `serving: false`, so that only the reserve receives traffic.
+ * Converts the role of an endpoint to conditions. The role `reserve` means that the endpoint gets traffic only if no endpoint is
+ * ready. In that case kube-proxy uses endpoints that are serving and terminating (KEP-1669), so a reserve endpoint gets these
+ * conditions. While a reserve exists, endpoints that really terminate get `serving: false`, so that they get no traffic.
  */
 function conditionsOf(endpoint: Endpoint, { ports, role, hasReserve }: PortPart): Conditions {
   const { ready, serving, terminating } = endpoint;
@@ -102,7 +102,7 @@ function conditionsOf(endpoint: Endpoint, { ports, role, hasReserve }: PortPart)
   }
 }
 
-/** kube-proxy keeps a UDP flow on an endpoint whose condition `serving` is true, even if the endpoint no longer responds. */
+/** A `lastResort` endpoint may be dead, so with UDP it must not be `serving`: kube-proxy would keep existing flows on it. */
 function hasUdp(ports: Ports): boolean {
   return ports.some(({ protocol }) => protocol === "UDP");
 }

@@ -14,9 +14,9 @@ export type Ports = readonly EndpointPort[];
 /** Ports of one endpoint that are used in the same way. */
 export interface PortPart {
   readonly ports: Ports;
-  /** Undefined if the endpoint is not demoted. */
+  /** Undefined if the endpoint is used normally. Otherwise its ports are a fallback or unused, see {@link EndpointRole}. */
   readonly role: Exclude<EndpointRole, "removed"> | undefined;
-  /** Whether these ports have endpoints with the role `reserve`. Only set for terminating endpoints that still serve. */
+  /** Whether other endpoints have the role `reserve` for these ports. Only set if this endpoint terminates and still serves. */
   readonly hasReserve: boolean;
 }
 
@@ -64,7 +64,7 @@ function createSplit(
 ): Split {
   const demotions = all.filter((demotion) => demotion.family === family);
   const whole: Split = (ports) => [{ ports, role: undefined, hasReserve: false }];
-  // The only demotion of headless endpoints is their removal.
+  // For a headless service, a demotion always has the role `removed`, so the endpoint gets no ports.
   if (type === "Headless") return demotions.length > 0 ? () => [] : whole;
   if (demotions.length === 0 && reserved.size === 0) return whole;
   const roles = new Map(demotions.map(({ port, role }) => [port, role]));

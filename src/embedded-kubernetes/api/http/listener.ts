@@ -8,7 +8,7 @@ import type { ApiServerOptions } from "../server.ts";
 const IDLE_TIMEOUT_MS = 100_000;
 const MAX_CONNECTIONS = 2_000;
 
-/** A listening socket that faults can close and open again on the same port. */
+/** A listening socket. To simulate an outage, it can be closed and opened again on the same port. */
 export class Listener {
   readonly server: Server;
   readonly #host: string;

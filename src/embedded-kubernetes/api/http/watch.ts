@@ -31,7 +31,7 @@ export interface WatchParts {
   readonly clock: Clock;
   readonly limits: WatchLimits;
   readonly response: ServerResponse;
-  /** Closes the connection after this number of bytes. */
+  /** A simulated fault: the connection is closed after this number of bytes. */
   readonly cutAfterBytes?: number;
 }
 

@@ -44,7 +44,7 @@ function readVersion({ name, schema, subresources, additionalPrinterColumns }: C
   };
 }
 
-/** Adds apiVersion, kind and metadata. In the metadata, a definition can restrict only the name. */
+/** Adds apiVersion, kind and metadata to the schema. Of the CRD's own rules for metadata, only the rule for `name` is kept. */
 function withCommonFields(schema: Schema): Schema {
   const name = schema.properties?.metadata?.properties?.name;
   const { metadata } = COMMON_FIELDS;

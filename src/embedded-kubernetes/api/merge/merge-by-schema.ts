@@ -14,7 +14,7 @@ interface Child {
   readonly schema: Schema;
 }
 
-/** Children of a value by their step in managedFields. Undefined for an atomic value, which has one owner. */
+/** Children of a value, by their key in managedFields (`step`), such as `f:spec`. Undefined for an atomic value. */
 type Children = ReadonlyMap<string, Child> | undefined;
 
 function childrenOf(value: Json | undefined, schema: Schema): Children {

@@ -8,9 +8,9 @@ const DELETE_PRIMITIVES = "$deleteFromPrimitiveList/";
 const ELEMENT_ORDER = "$setElementOrder/";
 
 /**
- * Strategic merge patch: a merge patch that merges associative lists by the first of their keys
+ * Applies a strategic merge patch. Items of a list are matched by the first field in `x-kubernetes-list-map-keys`
  * (kubernetes/community, contributors/devel/sig-api-machinery/strategic-merge-patch.md).
- * @throws StatusError BadRequest for an item without its key
+ * @throws StatusError BadRequest for an item without this field
  */
 export function applyStrategicPatch(target: JsonObject, patch: JsonObject, schema: Schema): JsonObject {
   const { [DIRECTIVE]: directive, [RETAIN_KEYS]: retained, ...fields } = patch;

@@ -59,8 +59,8 @@ interface Deletion {
 }
 
 /**
- * Writes objects in any version of their kind. Each write sets defaults, records the owners of fields, allocates addresses and validates
- * the object. All methods throw StatusError.
+ * Writes objects in any version of their kind. Each write sets defaults, records the owners of fields, allocates addresses and
+ * validates the object. All methods throw StatusError.
  */
 export class ObjectWriter {
   readonly #parts: WriterParts;

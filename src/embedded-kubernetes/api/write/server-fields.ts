@@ -69,7 +69,7 @@ export function updateGeneration(next: KubeObject, old: KubeObject): KubeObject 
   return { ...next, metadata: { ...next.metadata, generation: generation + 1 } };
 }
 
-/** Compares objects without the times in managedFields: an update without any other change is not written. */
+/** Compares objects, ignoring the times in managedFields. An update that changes only these times is not written. */
 export function isSameContent(a: KubeObject, b: KubeObject): boolean {
   const withoutTimes = ({ metadata, ...rest }: KubeObject) => {
     const managedFields = (metadata.managedFields ?? []).map((entry) => omit(entry, "time"));
