@@ -40,8 +40,8 @@ const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
 };
 
 /**
- * Sub-folders that may import types against the order. In `gossip`, sessions, peers and logs call each other; only `context` is
- * independent of them.
+ * Sub-folders whose type imports may ignore the order of `SUBFOLDERS`. In `gossip`, sessions, peers and logs call each other;
+ * only `context` is independent of them.
  */
 const MUTUAL_TYPE_IMPORTS = /^gossip\/(?!context$)/;
 

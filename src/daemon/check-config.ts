@@ -19,7 +19,7 @@ export async function checkConfig(config: Config, log: Logger): Promise<void> {
       await using _client = await connect(config, silent);
       return findLoginProblems(config);
     })),
-    // If no cluster id is configured, the daemon compares the certificate with the id from the Kubernetes API when it starts.
+    // Without a configured cluster id, the id in the certificate is not checked here. The daemon checks it when it starts.
     ...(await problemsOf(async () => {
       await using credentials = await openCredentials(config, configuredClusterId(config), silent);
       return credentials.status.problems;

@@ -52,8 +52,9 @@ interface ResolverOptions {
 }
 
 /**
- * Keeps the table of imported services up to date with the records, the state of the peers and the objects of this cluster.
- * Each change of these inputs enqueues the services that it affects. A service that is enqueued several times is resolved once.
+ * Keeps the table of imported services up to date. To resolve a service means to compute its entry from the exports of all
+ * clusters, the state of the peers and the objects of this cluster. Each change of these inputs enqueues the services that it
+ * affects. A service that is enqueued several times is resolved once.
  */
 export class Resolver implements Disposable {
   readonly #options: ResolverOptions;
@@ -61,7 +62,7 @@ export class Resolver implements Disposable {
   readonly #packer = new Packer();
   readonly #queue = new Set<ServiceName>();
   readonly #limiter: ResolveRateLimiter;
-  /** Clusters whose eligibility changes with time alone: an unreachable cluster expires, a drain ends. */
+  /** Timers for changes that need no event: a drain ends, or a cluster has been unreachable for `expireAfterMs`. */
   readonly #clusterTimers: Timers<ClusterId>;
   /** Services to resolve again when the recovery delay of an exporting cluster ends. */
   readonly #serviceTimers: Timers<ServiceName>;
@@ -212,8 +213,8 @@ export class Resolver implements Disposable {
       const old = this.#table.get(service);
       const after = this.#prepared?.take(service) ?? this.#resolve(service);
       const isChanged = !isSame(old, after);
-      // Store the result even if the service is unchanged, because its record versions may be newer. In that case, reuse the old
-      // endpoints to save memory: earlier tables refer to them, too.
+      // Store the result even if the service is unchanged, because its record versions may be newer. An unchanged service shares
+      // its endpoint objects with earlier tables, which saves memory.
       resolved.set(service, isChanged || old === undefined ? after : after && shareEndpoints(after, old));
       this.#serviceTimers.set(service, after && endOfRecoveryDelay(after));
       if (isChanged) changes.set(service, after);
@@ -266,8 +267,8 @@ export class Resolver implements Disposable {
   }
 
   /**
-   * @param failing a cluster that is assumed to be unreachable. Its flap history is left out: that history applies only when the
-   * cluster is reachable again
+   * @param failing a cluster that is assumed to be unreachable. Its recent failures (flaps) are left out, because they matter
+   * only when the cluster is reachable again
    */
   #failoverInput(service: ServiceName, nowMs: number, failing: ClusterId | undefined): FailoverInput {
     const { kubernetes, prober, defaultRules } = this.#options;
@@ -327,7 +328,8 @@ export class Resolver implements Disposable {
         for (const service of this.#servicesOf(new Set([cluster]))) this.#add(service);
       } else this.#prepared = undefined;
     }
-    // If a cluster has become unreachable, stop preparing: preparation runs first, and would delay the demotion of that cluster.
+    // Services of a suspected cluster are resolved in advance (`#prepared`), before the queue. Stop that work if a cluster has
+    // become unreachable, because it would delay moving traffic away from that cluster.
     if (all.some(({ verdict }) => !isReachable(verdict))) this.#prepared?.pending.splice(0);
     else if (this.#queue.size === 0) this.#prepare(all.find(({ verdict }) => verdict === "suspect"));
     if (others.size > 0) this.enqueue(this.#servicesOf(others));
@@ -354,8 +356,8 @@ export class Resolver implements Disposable {
   }
 
   /**
-   * Resolves the services of clusters whose eligibility may have changed, and sets the next timers. While this cluster is
-   * isolated, expiry is postponed, so a timer can fire before anything changes.
+   * Enqueues the services of clusters whose timers have fired, and sets the next timers. A timer can fire too early: time during
+   * which this cluster is isolated does not count towards `expireAfterMs`.
    */
   #onClustersDue(clusters: readonly ClusterId[]): void {
     this.#updateClusters();

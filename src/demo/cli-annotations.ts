@@ -5,7 +5,7 @@
  */
 export const STATUS_URLS_ANNOTATION = "causeway.dev/status-urls";
 
-/** Annotation of the same namespace that requests a fault: a {@link Fault} as text, or {@link NO_FAULT}. */
+/** Annotation of the daemon's namespace that requests the demo to simulate a {@link Fault} (as text), or {@link NO_FAULT}. */
 export const FAULT_ANNOTATION = "causeway.dev/fault";
 /** Annotation with the demo's response: the requested value once the fault is applied, or an error message. */
 export const FAULT_STATE_ANNOTATION = "causeway.dev/fault-state";

@@ -220,7 +220,7 @@ export class DnsServer implements AsyncDisposable {
     await this.close();
   }
 
-  /** Processes a slice of the pending changes, and the rest in later turns of the event loop. */
+  /** Processes pending changes for up to `sliceMs`, and the rest in later turns of the event loop. */
   #processPending(): void {
     const { catalog, clock, sliceMs } = this.#parts;
     const untilMs = performance.now() + sliceMs;

@@ -25,7 +25,10 @@ import type { Credentials } from "./tls-credentials.ts";
 /** Maximum length of a peer's error details that are quoted in a message. */
 const MAX_DETAILS = 300;
 
-/** One attempt to connect to one address, and its link. It uses a separate gRPC channel, which never reconnects. */
+/**
+ * One attempt to connect to one address, and the resulting stream (`link`). Each dial has its own gRPC channel, which never
+ * reconnects.
+ */
 export class Dial {
   readonly link: GrpcLink;
   readonly #client: GrpcClient;
@@ -65,7 +68,7 @@ export class Dial {
     this.link = new GrpcLink(this.#call, { channel: target.channel, limits, clock, abort });
     this.link.listen(listenOutside(listener));
     this.#call.on("metadata", () => this.#open());
-    this.#call.on("error", () => {}); // `status` follows.
+    this.#call.on("error", () => {}); // Errors are handled in the `status` event, which follows.
     this.#call.on("status", (status) => this.#end(this.#endOf(status)));
     void clock.sleep(limits.dialTimeoutMs, this.#settled.signal).then(() => this.#timeOut());
   }
@@ -114,9 +117,9 @@ export class Dial {
       socket: tcp,
       secureContext: secureContextOf(this.#credentials),
       ALPNProtocols: ALPN_PROTOCOLS,
-      // For load balancers. An IP address is not a valid server name (RFC 6066, section 3).
+      // Load balancers may route by the server name (SNI). An IP address is not a valid server name (RFC 6066, section 3).
       ...(isIP(host) === 0 ? { servername: host } : {}),
-      // `identifyPeer` verifies the certificate, which names a cluster and not a host.
+      // Disable Node's checks, because the certificate names a cluster and not a host. `#verify` checks it below.
       rejectUnauthorized: false,
       checkServerIdentity: () => undefined,
     });

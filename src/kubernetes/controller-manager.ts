@@ -71,8 +71,8 @@ export class ControllerManager implements AsyncDisposable {
   }
 
   /**
-   * Enqueues the changed services. Imports are enqueued before the status of exports, which can wait, because the first keys get
-   * the free capacity.
+   * Enqueues the changed services. Keys that are enqueued first start first, so imports come before the less urgent status of
+   * exports.
    * @param priorities services without an entry have the default priority
    */
   servicesResolved(changed: readonly ServiceName[], priorities?: ReadonlyMap<ServiceName, Priority>): void {

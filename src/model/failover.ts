@@ -2,7 +2,7 @@ import type { ClusterId, ServiceName } from "./names.ts";
 import type { IpFamily } from "./record.ts";
 import type { LabelSelector } from "./selector.ts";
 
-/** The clusters of a tier. A cluster belongs to the first tier that matches it. */
+/** Selects the clusters of a tier: a group of clusters with equal priority. A cluster belongs to the first matching tier. */
 export type TierRule =
   | { readonly kind: "ownCluster" }
   /** `sameZone` and `sameRegion` include this cluster. */
@@ -34,7 +34,7 @@ export interface ProbeRules {
   readonly timeoutMs: number;
   /** Number of endpoints that are probed per cluster and round. */
   readonly sampleCount: number;
-  /** Number of successive rounds that change the result, as in Kubernetes probes. */
+  /** Number of successive failed or successful rounds after which the result changes, as in Kubernetes probes. */
   readonly failures: number;
   readonly successes: number;
   /** Maximum ratio of a cluster's ready endpoints that are left out because they do not respond. */
@@ -51,11 +51,11 @@ export interface FailoverRules {
   readonly minReady: number;
   /** With 1.4, a tier keeps its full load until fewer than 71.4 % of its endpoints are ready. Only for `spill`. */
   readonly overprovisioning: number;
-  /** Below this ratio of ready endpoints, a tier can be in panic: see {@link TierState.panic}. 0: never. Only for `spill`. */
+  /** A tier can panic ({@link TierState.panic}) if its ratio of ready endpoints is below this. 0: never. Only for `spill`. */
   readonly panicThreshold: number;
   /** These weights take precedence over those of ClusterSetMembers. A cluster with weight 0 is used only if no other is left. */
   readonly weights: readonly { readonly cluster: ClusterId; readonly weight: number }[];
-  /** Which clusters provide the reserve: healthy endpoints that kube-proxy uses only when no chosen endpoint is ready. */
+  /** Which clusters provide the reserve: healthy endpoints that get traffic only when no endpoint in normal use is ready. */
   readonly reserve: {
     readonly from: "nextTier" | "allTiers" | "none";
     /** Absent: all clusters. */
@@ -157,14 +157,14 @@ export interface TierState {
 
 export type ActiveTier =
   | { readonly kind: "tier"; readonly index: number; readonly title: string }
-  /** No tier has a usable ready endpoint, so demoted endpoints are used. */
+  /** No tier has a usable ready endpoint, so endpoints that are normally avoided are used, such as unresponsive ones. */
   | { readonly kind: "lastResort"; readonly title: string }
   | { readonly kind: "none" };
 
 /** A route says where traffic goes. Each route is for one IP family, and for ports that the same endpoints serve. */
 export interface TrafficRoute {
   readonly family: IpFamily;
-  /** Port names after the merge. Empty for a headless service. */
+  /** Port names of the ServiceImport, which merges the ports of all exports. Empty for a headless service. */
   readonly ports: readonly string[];
   readonly tiers: readonly TierState[];
   readonly active: ActiveTier;

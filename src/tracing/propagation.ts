@@ -3,10 +3,10 @@ import { compareVersions, type Version } from "../model/record.ts";
 import { type Histogram, HistogramCounter } from "../runtime/histogram.ts";
 
 const BOUNDS_SECONDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60];
-/** Maximum number of unacknowledged {@link Flush}es per peer. Later ones are not measured: the oldest already show the delay. */
+/** Maximum number of unacknowledged flushes per peer. Further flushes are not measured: the oldest already show the delay. */
 const MAX_PENDING = 256;
 
-/** A batch of changes that this cluster signed as one version of its log. Times are monotonic. */
+/** A batch of changes to this cluster's exports, signed as one version and sent to the peers. Times are monotonic. */
 export interface Flush {
   readonly version: Version;
   /** Time of the oldest change in this version. */

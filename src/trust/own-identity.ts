@@ -15,7 +15,7 @@ import { parseCertificates, parsePrivateKey } from "./pem.ts";
 import { type IdentityScope, readClusterId } from "./spiffe-id.ts";
 
 export interface LoadedIdentity extends OwnIdentity {
-  /** DER, the leaf's issuer first. Peers receive only {@link OwnIdentity.intermediates}. */
+  /** All intermediate certificates as DER, the leaf's issuer first. Peers receive only those in `intermediates`. */
   readonly allIntermediates: readonly Uint8Array[];
   readonly keyPem: string;
 }

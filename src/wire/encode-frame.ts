@@ -168,7 +168,7 @@ function bucketHashesToWire(frame: BucketHashes) {
 
 const heldMessages = new WeakMap<Held, WireHeld>();
 
-/** Caches the message, because every Hello contains a `Held` message for each log. */
+/** Converts a `Held` (the version of a log that this daemon has). The result is cached, because every Hello has one per log. */
 function heldToWire(held: Held): WireHeld {
   const { log, mark, rootPrefix } = held;
   const message =
@@ -176,7 +176,8 @@ function heldToWire(held: Held): WireHeld {
     create(HeldSchema, {
       log,
       version: mark,
-      // Copy the bytes, because the message is cached, and a small Buffer keeps its pool of 8 KiB in memory.
+      // Copy the bytes: a small Buffer is part of a shared block of 8 KiB, and the cached message would keep that block in
+      // memory.
       nonce: new Uint8Array(fromHex(mark.nonce)),
       beacon: mark.beacon,
       rootPrefix: new Uint8Array(toBytes(rootPrefix)),

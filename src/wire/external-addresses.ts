@@ -19,7 +19,7 @@ export function externalAddressesToWire(
     ipv6: Buffer.concat(bytes.filter(({ length }) => length === 16)),
     ports: portsToWire(ports),
   });
-  readAddresses(invalid, wire); // Checks their order and number.
+  readAddresses(invalid, wire); // Throws if the order or the number of the addresses is invalid.
   return wire;
 }
 

@@ -4,7 +4,7 @@ import { DAEMON_SELECTOR } from "../operate/replicas.ts";
 import type { Session } from "../operate/session.ts";
 import { shellCommand } from "../operate/text.ts";
 
-/** Formats commands for one cluster. Every word is quoted, because names can come from other clusters. */
+/** Formats shell commands that the user can copy. Words are quoted for the shell, because names can come from other clusters. */
 export class CommandsToCopy {
   readonly context: string;
   readonly #namespace: string;

@@ -13,7 +13,7 @@ import { groupOf } from "./problem-remedies.ts";
 const VERSION_NAME = "dns-version.clusterset.local";
 const DNS_TIMEOUT_MS = 2_000;
 
-/** Checks the daemon as a pod sees it, by DNS and the port of its probes. This needs no access to the Kubernetes API. */
+/** Checks the daemon from inside a pod, with DNS queries and requests to `/readyz` and `/metrics`. Needs no Kubernetes API. */
 export async function checkFromPod(
   options: SessionOptions,
   groups: readonly Group[],

@@ -49,7 +49,7 @@ export function readDrainStates(
 ): Promise<readonly Answer<DrainState>[]> {
   return session.queryAll(async (daemon): Promise<DrainState> => {
     const status = await daemon.status();
-    // `restriction` is absent both without a drain and in old daemons. Old daemons also lack `caNotAfter` and `traffic`.
+    // An old daemon never reports `restriction`, so it would always seem undrained. Detect it by other fields that it lacks.
     if (status.self.caNotAfter === undefined && !status.imports.some(({ traffic }) => traffic))
       throw new Error(
         "This daemon is too old to confirm a drain: upgrade it, or run kubectl get clustersetmembers",

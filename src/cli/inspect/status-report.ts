@@ -25,7 +25,7 @@ export interface StatusFilter {
   readonly listsServices: boolean;
 }
 
-/** One failure can affect thousands of services. Their problems must not push the cause off the screen. */
+/** Limits the output: one failure can affect thousands of services, and their problems would push the cause off the screen. */
 const MAX_PROBLEMS_PER_CODE = 5;
 
 export function reportStatus(

@@ -2,7 +2,7 @@ import { isUnknownKind, type Kubectl, type KubeObject } from "../kubectl.ts";
 import { usageError } from "../options.ts";
 import { poll } from "../poll.ts";
 
-/** A ClusterSetMember with the fields that joining needs. */
+/** The fields of a ClusterSetMember that are needed to join clusters. */
 export interface Member extends KubeObject {
   readonly spec?: {
     readonly addresses?: readonly string[];
@@ -25,7 +25,7 @@ export interface Member extends KubeObject {
   };
 }
 
-/** Data by which other clusters accept a cluster. It contains no secrets. */
+/** The data that other clusters need to accept this cluster. It contains no secrets. */
 export interface Identity {
   readonly cluster: string;
   /** `host:port` at which the cluster accepts connections; empty if the cluster only opens connections. */
@@ -36,7 +36,7 @@ export interface Identity {
 
 export const MEMBERS = "clustersetmembers.causeway.dev";
 
-/** Reads the identity that a cluster's daemon publishes within seconds of its first start, and the cluster's members. */
+/** Reads a cluster's identity and its ClusterSetMembers. Polls, because a new daemon needs seconds to publish the identity. */
 export async function readIdentity(
   kubectl: Kubectl,
   timeoutSeconds: number,
@@ -60,12 +60,12 @@ export async function readIdentity(
   return { cluster: own.metadata.name, addresses, trustBundle, members };
 }
 
-/** Only the ClusterSetMember of the cluster itself has its CA or its leader in the status. */
+/** Only a cluster's own ClusterSetMember has the CA (`trustBundle`) or the leader (`sequencer`) in its status. */
 export function isOwnMember({ status }: Member): boolean {
   return status?.trustBundle !== undefined || status?.sequencer !== undefined;
 }
 
-/** Creates the ClusterSetMember by which another cluster accepts the cluster with this identity. */
+/** Builds the ClusterSetMember for an identity. A cluster that has this object accepts the identified cluster. */
 export function memberOf({ cluster, addresses, trustBundle }: Identity): Member {
   return {
     apiVersion: "causeway.dev/v1alpha1",

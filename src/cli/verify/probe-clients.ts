@@ -4,7 +4,7 @@ import { bodyOf, type DaemonClient } from "../operate/daemon-client.ts";
 import type { Replica } from "../operate/replicas.ts";
 import { CONTROL_PORT } from "./probe-objects.ts";
 
-/** Uses a service as a client in one cluster does. */
+/** A test client in one cluster. It resolves a service and connects to it, as an application does. */
 export interface ProbeClient {
   readonly sendsPackets: boolean;
   /** @returns the addresses of the service's DNS name */
@@ -19,7 +19,7 @@ function dnsNameOf(service: ServiceName, zone: string): string {
   return `${nameOf(service)}.${namespaceOf(service)}.svc.${zone}`;
 }
 
-/** @param pods forwards ports in the namespace of the probe pod */
+/** @param pods client that forwards ports to pods in the namespace of the probe pod */
 export function podClient(pods: DaemonClient, pod: Replica, zone: string): ProbeClient {
   const send = async (instruction: string, service: ServiceName) =>
     bodyOf(await pods.getFrom(pod, `/${instruction}/${dnsNameOf(service, zone)}`, { port: CONTROL_PORT }));
@@ -30,7 +30,10 @@ export function podClient(pods: DaemonClient, pod: Replica, zone: string): Probe
   };
 }
 
-/** Pods of the demo have no processes, so this client queries the daemon's DNS server, and reads where traffic would go. */
+/**
+ * Client for the demo, whose pods run no processes. It queries the daemon's DNS server directly. Instead of connecting to a
+ * service, it reads from the daemon's status where the traffic would go.
+ */
 export function demoClient(daemon: DaemonClient, dnsPort: number, zone: string): ProbeClient {
   return {
     sendsPackets: false,

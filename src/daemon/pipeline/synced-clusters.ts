@@ -3,8 +3,8 @@ import type { ClusterId } from "../../model/names.ts";
 import type { Store } from "../../store/store.ts";
 
 /**
- * While the store indexes long logs, `update` returns true at most once in this time, because the caller then reconciles all
- * imports.
+ * While the store has a backlog of received records, `update` returns true at most once in this time. The reason is that the
+ * caller reconciles all imports each time.
  */
 const REPORT_INTERVAL_MS = 10_000;
 

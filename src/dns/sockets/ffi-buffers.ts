@@ -55,8 +55,8 @@ export class FfiBuffers {
     const sizes = [
       MESSAGE_BYTES, // Headers of queries
       MESSAGE_BYTES, // Headers of replies
-      IOVEC_BYTES, // Vectors of queries
-      IOVEC_BYTES, // Vectors of replies
+      IOVEC_BYTES, // `struct iovec` of queries
+      IOVEC_BYTES, // `struct iovec` of replies
       SOCKET_ADDRESS_BYTES,
       CONTROL_BYTES,
       RECEIVE_BYTES,
@@ -95,7 +95,7 @@ export class FfiBuffers {
     return this.#words[(this.#received + index * MESSAGE_BYTES + MESSAGE_SIZE) >> 2]!;
   }
 
-  /** Whether a reply is possible: no packet can be sent to port 0. */
+  /** Whether the query has a source port other than 0. No reply can be sent to port 0. */
   hasSource(index: number): boolean {
     return this.view.getUint16(this.names + index * SOCKET_ADDRESS_BYTES + 2) !== 0;
   }

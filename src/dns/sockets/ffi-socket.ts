@@ -54,8 +54,8 @@ export function openUdp(libc: Libc, address: HostPort, options: ListenOptions): 
 }
 
 /**
- * Sets the socket options and ignores errors: without an option, the socket is slower or `bind` fails.
- * @param value memory address of the value in `scratch`
+ * Sets the socket options. Errors are ignored: a missing option only makes the socket slower, or `bind` fails afterwards.
+ * @param value memory address of the integer at offset `VALUE` in `scratch`
  */
 function setOptions(
   libc: Libc,

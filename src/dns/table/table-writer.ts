@@ -20,9 +20,9 @@ import {
 } from "./table-reader.ts";
 
 const SEGMENT_BYTES = 256 * 1_024;
-/** Maximum share of used slots, which keeps probe sequences short. */
+/** Maximum share of the hash table's slots that may be used. The limit keeps probe sequences short. */
 const MAX_USED_RATIO = 0.7;
-/** Share of deleted slots above which all names are copied to the other array of slots: deleted slots slow down searches. */
+/** Deleted slots slow down searches. Above this share of deleted slots, `#switchSlots` removes them. */
 const MAX_DELETED_RATIO = 0.1;
 /** Entries are not compacted while fewer bytes than this are unused. */
 const TOLERATED_UNUSED_BYTES = 4 * SEGMENT_BYTES;
@@ -64,10 +64,14 @@ export class TableWriter {
   readonly #segments: Segment[] = [];
   #active: Segment | undefined;
   readonly #free: Segment[] = [];
-  /** Segments without current entries, with the epoch of the last removal. Older readers may still read the old entries. */
+  /**
+   * Segments without current entries, and the epoch in which each became empty. The epoch is a counter that rises with each batch
+   * of changes. A segment is reused only when no reader from that epoch or an earlier one is active.
+   */
   readonly #emptied: { readonly segment: Segment; readonly epoch: number }[] = [];
-  /** Offset of the current array of slots. `#otherSlotsEpoch` is the last epoch in which the other array was current. */
+  /** There are two arrays of slots. This is the index in `#words` at which the current array starts. */
   #firstSlot = SLOTS_AT_BYTES >> 2;
+  /** The last epoch in which the other array of slots was the current one. */
   #otherSlotsEpoch = 0;
   #deletedCount = 0;
   #names = 0;
@@ -124,7 +128,7 @@ export class TableWriter {
     if (found.at === undefined && this.#names >= this.#slotCount * MAX_USED_RATIO) return "full";
     const at = this.#append(entry, hash);
     if (at === undefined) return "full";
-    // `#append` can move the old entry, but not its slot.
+    // `found.slot` is still valid: `#append` may move the old entry, but the entry keeps its slot.
     this.#setSlot(found.slot, at);
     return "written";
   }
@@ -140,7 +144,7 @@ export class TableWriter {
     return true;
   }
 
-  /** Ends a batch of changes: sets the serial, and frees the memory that no reader uses. */
+  /** Ends a batch of changes: sets the serial number of the zones, and frees the memory that no reader uses. */
   publish(serial: number): void {
     Atomics.store(this.#words, SERIAL, serial | 0);
     if (this.#deletedCount > this.#slotCount * MAX_DELETED_RATIO && this.#isUnread(this.#otherSlotsEpoch))
@@ -152,7 +156,7 @@ export class TableWriter {
     }
   }
 
-  /** Clears the epoch of a reader whose thread ended between `enter` and `leave`. Otherwise no memory could be reused. */
+  /** Marks a reader as idle after its thread has ended. A reader that stays active would prevent all reuse of memory. */
   releaseReader(index: number): void {
     Atomics.store(this.#words, readerWord(index), 0);
   }

@@ -169,7 +169,7 @@ export class WorkerSlot {
     });
   }
 
-  /** Releases the table reader and the connection counts of a thread that ended. */
+  /** Cleans up after a thread: marks it as no longer reading the DNS table, and resets its counts of open connections. */
   #ended(worker: Worker): void {
     if (this.#worker === worker) this.#worker = undefined;
     this.isListening = false;

@@ -11,8 +11,8 @@ const DEFINITIONS: ResourceName<CustomResourceDefinition> = CRDS;
 const MANAGER = { manager: "kube-apiserver" };
 
 /**
- * Serves the kinds that CustomResourceDefinitions define, and deletes the objects of a kind before its definition. Each write
- * calls it synchronously, so that a new kind is already served when the client receives the response.
+ * Serves the kinds that CustomResourceDefinitions define, and deletes the objects of a kind before its definition. The storage
+ * calls this controller during a write, so that a new kind is already served when the client receives the response.
  */
 export class CrdController {
   readonly #storage: Storage;

@@ -24,7 +24,7 @@ interface Entry {
   readonly bytes: number;
 }
 
-/** Objects of one resource. Keys are `<namespace>/<name>`, or `/<name>` in cluster-scoped kinds, in the order of etcd. */
+/** Objects of one resource. Keys are `<namespace>/<name>`, or `/<name>` in cluster-scoped kinds. `keys` is sorted, as in etcd. */
 interface Collection {
   readonly entries: Map<string, Entry>;
   readonly keys: string[];
@@ -45,8 +45,8 @@ type Delivery =
 const HISTORY_BYTES_PER_OBJECT_BYTE = 0.5;
 
 /**
- * A versioned store, which has the role of etcd. Each write increments the revision. A limited history lets a watch resume, and
- * lets a paginated list continue at its first revision.
+ * A versioned store, which has the role of etcd. Each write increments the revision. The store keeps a limited history of
+ * changes, so that a watch can resume, and all pages of a list show the same revision.
  */
 export class Revisions {
   readonly #limits: RevisionLimits;

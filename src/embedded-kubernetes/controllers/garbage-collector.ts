@@ -13,7 +13,7 @@ interface Location {
  * before their owner, and Orphan keeps them.
  */
 export function startGarbageCollector({ storage, queue, parts }: Context): void {
-  /** Location of each object that has an owner or the finalizer of one of these policies, by UID. */
+  /** Location of each object that has an owner, or a Foreground or Orphan finalizer, by UID. */
   const locations = new Map<string, Location>();
   /** UIDs of dependents by the UID of their owner. */
   const dependents = new Map<string, Set<string>>();

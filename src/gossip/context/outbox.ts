@@ -6,7 +6,7 @@ import type { DialTarget } from "./transport.ts";
 
 export type OutgoingFrame = Exclude<Frame, { kind: "unknown" }>;
 
-/** Collects the effects of one event. A frame object that is sent to many peers is encoded once. */
+/** Collects the effects (actions such as send, dial and close) that one event causes. A frame for many peers is encoded once. */
 export class Outbox {
   readonly #counters: Counters;
   readonly #encoded = new WeakMap<OutgoingFrame, Uint8Array>();

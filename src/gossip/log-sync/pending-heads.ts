@@ -4,7 +4,10 @@ import type { VerifiedHead } from "../../wire/heads.ts";
 import type { IncomingLogs } from "./incoming-logs.ts";
 import type { SendScheduler } from "./send-scheduler.ts";
 
-/** Heads that wait to be sent to one peer without their records. */
+/**
+ * Heads that wait to be sent to one peer without their records. A log holds all records of one cluster, the log's origin. A head
+ * is a summary of a log, signed by the origin.
+ */
 export class PendingHeads {
   readonly #incoming: IncomingLogs;
   readonly #scheduler: SendScheduler;
@@ -39,7 +42,7 @@ export class PendingHeads {
     this.#lastReturned = head;
   }
 
-  /** Sends the peer the newest head of its own log if that head has a later epoch than the peer reports. */
+  /** Sends the newest head of the peer's log back to the peer, if the peer reports an earlier epoch than this head has. */
   returnLaterEpoch(): void {
     const log = { origin: this.#incoming.session.cluster, scope: "" };
     const reported = this.#scheduler.heldOf(log)?.mark;
@@ -48,7 +51,7 @@ export class PendingHeads {
       this.return(newest);
   }
 
-  /** If the log is the peer's own, sends its newest head to the peer. */
+  /** If the peer is the origin of the log, queues the log's newest head for the peer. */
   returnToOrigin({ origin, scope }: LogId): void {
     if (origin !== this.#incoming.session.cluster) return;
     this.#returned = scope === "" ? this.#incoming.logs.newestHeadOf(origin) : undefined;

@@ -12,7 +12,7 @@ import {
 } from "../../wire/frames.ts";
 import { deltaChunk, endOfChunk } from "./deltas.ts";
 
-/** The difference between a bucket and the peer's copy of it. */
+/** The difference between a bucket (the records in one leaf of the hash tree) and the peer's copy of that bucket. */
 interface BucketDiff {
   readonly bucket: number;
   readonly records: readonly LogRecord[];
@@ -21,8 +21,9 @@ interface BucketDiff {
 }
 
 /**
- * Sends a log by comparing hash trees, to a peer that cannot receive a delta: first the hashes below the root, then the nodes and
- * buckets that the peer requests. It sends one fixed state. Later changes follow as a delta.
+ * Sends a log (all records of one cluster) to a peer that cannot be updated with only the latest changes (a delta). The two sides
+ * compare hash trees: this class sends the hashes below the root, then the nodes and buckets that the peer requests. It sends one
+ * fixed state of the log. Later changes follow as a delta.
  */
 export class TreeSyncSender {
   readonly state: LogState;

@@ -25,7 +25,8 @@ const UPDATE_MS = 500;
 
 /**
  * Discovers clusters through peers, and finds out whether clusters without a direct session are alive. Only data that a cluster
- * has signed itself counts as proof.
+ * has signed itself counts as proof: a reply to a probe, or a new head. A head is the signed summary of a log. A log holds all
+ * records of one cluster, the log's origin. A discovered cluster is "unverified" until such a proof arrives.
  */
 export class IndirectLiveness {
   readonly probes: IndirectProbes;
@@ -77,7 +78,7 @@ export class IndirectLiveness {
     return true;
   }
 
-  /** Requests a log if a peer holds a later state of it. An unknown origin must first prove that it is alive. */
+  /** Requests a log if the peer has a newer version of it. If the origin is unknown, it must first prove that it is alive. */
   receiveHeld(session: Session, held: Held): void {
     const { origin, scope } = held.log;
     const { membership, self, wantedSessions } = this.#parts;
@@ -95,7 +96,7 @@ export class IndirectLiveness {
     this.relays.recordHead(head.cluster, session);
     const peer = membership.get(head.cluster);
     peer?.receiveRelayedHead(head);
-    // Probe the peer now, because its next head may take a minute. In a full mesh, only a few peers need this.
+    // Probe the peer now, because its next head may take a minute. Do this only in a full mesh, where few peers need a probe.
     if (peer?.state === "unknown" && wantedSessions.isMesh) this.probes.schedule(peer.cluster);
   }
 
@@ -145,7 +146,7 @@ export class IndirectLiveness {
 
   /**
    * Probes one unreachable cluster through random peers. The cluster may have reconnected to these peers, and its next head may
-   * take a minute. An overlay needs no such probes, because many clusters relay each head there.
+   * take a minute. Only a full mesh needs such probes: in other topologies, many clusters relay each head.
    */
   #search(): void {
     this.#scheduleSearch();

@@ -1,5 +1,5 @@
 const SCORE_MAX = 8;
-/** The score falls by one in this time. */
+/** The health score (see {@link LocalHealth}) falls by one after each such interval. */
 const RECOVERY_MS = 30_000;
 
 /**

@@ -47,7 +47,7 @@ export function viewOfPeer(
   };
 }
 
-/** Omits `ackedSeq` if it belongs to another epoch than `sentSeq`, because the two numbers cannot be compared then. */
+/** Omits `ackedSeq` if its epoch differs from that of `sentSeq`: sequence numbers are comparable only within one epoch. */
 function progressOf(
   newest: Version | undefined,
   acked: HeadMark | undefined,

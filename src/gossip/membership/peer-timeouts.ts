@@ -27,7 +27,10 @@ export class PeerTimeouts implements DetectorTimeouts {
     return relayedMs(this.#context.limits, this.#membership.count);
   }
 
-  /** In an overlay, this timeout is at least `relayedMs`, because most peers are reached only through relays. */
+  /**
+   * Time until a peer that was never in contact counts as unreachable. Without a full mesh, it is at least `relayedMs`, because
+   * most peers are then reached only through other clusters.
+   */
   get unknownMs(): number {
     const { unknownMs } = this.#context.limits;
     return this.#wantedSessions.isMesh ? unknownMs : Math.max(unknownMs, this.relayedMs);

@@ -39,7 +39,7 @@ export class Peer {
   readonly restored: RestoredMember | undefined;
   readonly dialer: Dialer<Peer>;
   readonly sessions = new PeerSessions();
-  /** The version of this cluster's log that the peer last acknowledged. */
+  /** The version of this cluster's log (its exported records) that the peer last acknowledged. */
   acked: Version | undefined;
   /** Certificates issued before this time are ignored (wall clock, ms). */
   trustedFromMs: number;
@@ -101,7 +101,7 @@ export class Peer {
     return this.#assess().cause;
   }
 
-  /** The peer's member record: first the one from its hello, later the one from its signed log. */
+  /** The peer's description of itself. It comes first from the peer's hello message, and later from its signed log. */
   get record(): MemberRecord | undefined {
     return this.#record;
   }
@@ -119,7 +119,7 @@ export class Peer {
     return latest(this.#provedAliveMs, this.sessions.lastHeardMs);
   }
 
-  /** When the last byte or the last answer to a host check arrived (monotonic). */
+  /** When the peer's host last responded: with data on a session, or to a check for host failure (monotonic). */
   get hostAnsweredMs(): number | undefined {
     return latest(this.#hostAnsweredMs, this.sessions.lastHeardMs);
   }
@@ -132,7 +132,7 @@ export class Peer {
     return this.dialer.addresses.length > 0 && this.sessions.open.length === 0;
   }
 
-  /** Whether the peer's cluster id belongs to a different instance than `instanceUid`, and that instance was alive recently. */
+  /** Whether another cluster uses this cluster id: the known peer has a different `instanceUid`, and was alive recently. */
   isOwnedByOther(instanceUid: string): boolean {
     const { lastHeardMs } = this;
     if (this.#instanceUid === undefined || this.#instanceUid === instanceUid || lastHeardMs === undefined)
@@ -148,7 +148,7 @@ export class Peer {
     this.updateAddresses();
   }
 
-  /** Sets the addresses to dial: first those that the peer announced, then configured ones, then restored ones. */
+  /** Sets the addresses to dial: first those that the peer announced, then configured ones, then those from before a restart. */
   updateAddresses(): void {
     const { links } = this.#parts;
     const current = [...(this.#record?.addresses ?? []), ...links.seeds.addressesOf(this.cluster)];
@@ -180,7 +180,10 @@ export class Peer {
     this.#provedAliveMs = this.#context.nowMs;
   }
 
-  /** Handles a head that another cluster relayed. The first head may be old. Each newer one proves that the peer is alive. */
+  /**
+   * Handles a head (the signed summary of the peer's log) that another cluster relayed. The first head may be old. Each newer one
+   * proves that the peer is alive.
+   */
   receiveRelayedHead({ mark, instanceUid }: Head): void {
     const previous = this.#relayedMark;
     if (previous !== undefined && compareMarks(mark, previous) <= 0) return;
@@ -201,7 +204,8 @@ export class Peer {
   }
 
   replicaConnectionChanged(isConnected: boolean): void {
-    // Keep a suspicion from a host check even if another replica is connected: that replica may detect the failure soon.
+    // If the peer's host seems to have failed, stay suspicious even if another replica of this cluster is still connected: that
+    // replica may not have detected the failure yet.
     if (!isConnected) this.reportedLost();
     else if (!this.#detector.isSuspectedEarly) this.onIndirectSignOfLife("nonce");
     this.#update();
@@ -218,7 +222,7 @@ export class Peer {
     this.#update(() => this.#detector.confirmSuspicion(from, this.#context.nowMs));
   }
 
-  /** Call it when the host checks of this cluster and of others have found that the host of the peer failed. */
+  /** Call it when this cluster and other clusters have found that the peer's host has failed (see `HostChecks`). */
   hostFailed(confirmedBy: ReadonlySet<ClusterId>): void {
     const { nowMs } = this.#context;
     const cause = `No message since ${this.#timeText(this.sessions.lastHeardMs ?? nowMs)}, and its host acknowledges no data`;
@@ -226,7 +230,7 @@ export class Peer {
     this.#update(() => this.#detector.hostFailed(cause, confirmedBy, this.sessions.rttMs ?? 0, nowMs));
   }
 
-  /** Call it when the peer has answered a host check, by a probe reply or a new connection. Ends a suspicion from that check. */
+  /** Call it when a probe reply or a new connection shows that the peer's host works. Ends a suspicion set by `hostFailed`. */
   hostAnswered(): void {
     this.#hostAnsweredMs = this.#context.nowMs;
     if (this.#detector.isSuspectedEarly && this.sessions.open.length > 0) this.messageReceived();
@@ -332,7 +336,7 @@ export class Peer {
     if (this.#parts.links.mayDial(this)) this.dialer.dialAll();
   }
 
-  /** Determines the peer's state: first from its policy, then from its own announcement, then from the failure detector. */
+  /** Determines the peer's state: first from its ClusterSetMember, then from its announcement, then from the failure detector. */
   #assess(): PeerAssessment {
     if (this.#parts.policyOf(this.cluster).revoked)
       return { state: "revoked", cause: "Revoked by spec.revoked of its ClusterSetMember" };

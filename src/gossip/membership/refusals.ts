@@ -4,7 +4,7 @@ import { toPrintable } from "../../model/printable.ts";
 import type { Context } from "../context/context.ts";
 import type { Membership } from "./membership.ts";
 
-/** The refused connections and data of one cluster, by reason. The number of reasons is limited. */
+/** Counts by reason how often a connection or data of one cluster was refused. At most `maxCount` reasons are counted. */
 export class Refusals {
   readonly #maxCount: number;
   #counts: ReadonlyMap<string, number> = new Map();

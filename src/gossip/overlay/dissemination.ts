@@ -13,16 +13,18 @@ import { byRendezvous } from "./rendezvous.ts";
 const EAGER_NEAR = 2;
 const EAGER_FAR = 2;
 /**
- * Number of neighbours that receive each beacon. Successive beacons go to different neighbours. A cluster may miss two beacons in
- * a row, because a sign of life is valid for three intervals.
+ * Number of neighbours that receive each beacon: a signed message that only proves that a cluster is alive. Successive beacons go
+ * to different neighbours. A cluster may miss two beacons in a row, because each is valid for three beacon intervals.
  */
 const BEACON_COPIES = 3;
 
 /**
- * Decides on which sessions a new head is sent.
- * - In a full mesh, each origin sends its own log. Other clusters relay the log only to peers that follow it.
- * - In an overlay, every cluster sends new records to a few neighbours at once. It announces the records to its other neighbours,
- * which request them if necessary (Plumtree, SRDS 2007). Beacons are sent in batches.
+ * Decides on which sessions a new head is sent. A head is the signed summary of a log. A log holds all records of one cluster,
+ * the log's origin.
+ * - In a full mesh, each origin sends its own log. Other clusters relay the log only to peers that have subscribed to (follow)
+ *   it.
+ * - In other topologies, every cluster sends new records to a few neighbours at once. It announces the records to its other
+ *   neighbours, which request them if necessary (Plumtree, SRDS 2007). Beacons are sent in batches.
  */
 export class Dissemination {
   readonly #context: Context;
@@ -69,7 +71,8 @@ export class Dissemination {
       // origin.
       if (session.isFollowed(log))
         session.withLogs((logs) => (isBeacon || isDirect ? logs.scheduler.push(log) : logs.announce(log)));
-      // Another cluster with the same id may have signed this head. The origin must then receive it, to claim a later epoch.
+      // Another cluster with the same id may have signed this head. The real origin must then receive the head, so that it can
+      // replace the head with one of a higher epoch.
       if (session.cluster === log.origin) session.withLogs((logs) => logs.heads.returnLaterEpoch());
     }
     if (this.#wantedSessions.isMesh) {
@@ -107,7 +110,7 @@ export class Dissemination {
     const open = this.#sessions.open.filter((session) => !holders.has(session));
     const eager = this.#wantedSessions.isHub ? new Set(open) : this.#chooseEager(open);
     for (const session of open) {
-      // If the peer has no state of the log, only announce the log. Otherwise several neighbours would send the whole log.
+      // If the peer has no copy of the log yet, only announce the log. Otherwise several neighbours would send the whole log.
       const isPushed = eager.has(session) && session.heldOf(log) !== undefined;
       session.withLogs((logs) => (isPushed ? logs.scheduler.push(log) : logs.announce(log)));
     }

@@ -8,21 +8,23 @@ import type { Session } from "../session/session.ts";
 import type { Sessions } from "../session/sessions.ts";
 import { randomSample } from "./random-sample.ts";
 
-/** A session counts as stalled when the peer has not acknowledged a head after two round trips plus this time. */
+/** A session counts as stalled if the peer has not acknowledged a new version within two round trips plus this time. */
 const STALLED_MS = 100;
 const CHECK_EVERY_MS = 50;
-/** Maximum time for which a flush is watched. Lost packets cause shorter delays than this. */
+/** Maximum time to wait for the acknowledgements of a version. Lost packets cause shorter delays than this. */
 const GIVE_UP_MS = 5_000;
 const HELPERS_COUNT = 2;
 
+/** A new version of this cluster's records, and the time at which it was signed. */
 interface Flush {
   readonly version: Version;
   readonly atMs: number;
 }
 
 /**
- * Sends new heads of this cluster through other peers if a direct session stalls. After a lost packet, TCP delays all data until
- * the packet is retransmitted. Another path rarely loses packets at the same moment.
+ * If the session with a peer stalls, requests other peers to forward this cluster's newest head (the signed summary of its
+ * records) to that peer. After a lost packet, TCP delays all data until the packet is retransmitted. Another path rarely loses
+ * packets at the same moment.
  */
 export class StallBypass {
   readonly #context: Context;
@@ -33,7 +35,7 @@ export class StallBypass {
   /** The flush that is watched until all peers have it. */
   #watched: Flush | undefined;
   #newest: Flush | undefined;
-  /** Stalled sessions for which the watched flush was forwarded. */
+  /** Stalled sessions for which other peers were requested to forward the watched flush. */
   readonly #bypassed = new Set<Session>();
 
   constructor(context: Context, store: Store, membership: Membership, sessions: Sessions) {
@@ -49,7 +51,7 @@ export class StallBypass {
     if (this.#watched === undefined) this.#watch(this.#newest);
   }
 
-  /** Forwards the newest head of the peer's log to these clusters, as the peer requested. */
+  /** Handles a request of the peer `from`: forwards the newest head of that peer to `clusters`. */
   forward(from: Session, clusters: readonly ClusterId[]): void {
     const head = this.#store.logOf(from.cluster)?.head;
     if (head === undefined) return;

@@ -26,7 +26,10 @@ const OUTSIDE_LINKS = 2;
 /** Number of unreachable clusters that are dialed, so that the two halves of a clusterset connect again after a partition. */
 const UNREACHABLE_LINKS = 2;
 const HUB_LINKS = 2;
-/** Assumed round-trip time of an unmeasured cluster in the same region, relative to that of the slowest near neighbour. */
+/**
+ * A cluster in the same region with an unknown round-trip time is assumed to need this share of the time of the slowest near
+ * neighbour. Near neighbours are those that were chosen for their short round-trip time.
+ */
 const UNMEASURED_RATIO = 0.5;
 
 /** Chooses the clusters that this one has sessions with. The choice is stable: only members and round-trip times change it. */

@@ -15,7 +15,10 @@ interface BulkStreamParts {
   readonly links: Links;
 }
 
-/** The second stream of a session, on its own connection. Each side first sends a hello that names the session. */
+/**
+ * The second stream of a session with a peer. It carries large transfers on its own connection. Each side first sends a hello
+ * with its cluster and replica, from which the other side finds the session.
+ */
 export class BulkStream {
   readonly #context: Context;
   readonly #parts: BulkStreamParts;

@@ -33,7 +33,7 @@ export class Views {
     this.#views = new Map(upstreams.map((upstream) => [upstream, withoutAnswer(upstream, "Connecting")]));
   }
 
-  /** A slow daemon is listed with its previous answer, and gets no second request until the first one has ended. */
+  /** Returns the view of each daemon. A slow daemon keeps its previous view, and gets no new request while one is pending. */
   async list(): Promise<readonly View[]> {
     const requests = [...this.#views.keys()].map((upstream) =>
       this.#requests.getOrInsertComputed(upstream, () => this.#refresh(upstream)),

@@ -81,8 +81,8 @@ function fromFiles(files: readonly string[], options: FindAccountOptions): Accou
 }
 
 /**
- * Parses a kubeconfig from an untrusted source. Rejects files and plugins in it, so that the source cannot make this process run
- * a program or send the content of a local file.
+ * Parses a kubeconfig from an untrusted source. Rejects file paths and credential plugins, so that the source cannot make this
+ * process run a program or send the content of a local file.
  * @throws DaemonError CONFIG_INVALID
  */
 export function parseInlineAccount(

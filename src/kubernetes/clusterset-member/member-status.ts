@@ -29,8 +29,8 @@ const MAX_ADDRESS = 512;
 const MAX_TRAFFIC = 512;
 
 /**
- * Status of a ClusterSetMember. Fields without a new value keep the observed value, so that the last known addresses and the last
- * head survive a restart. The stored head prevents a rollback to an older log.
+ * Status of a ClusterSetMember. Fields without a new value keep the observed value, so that the last known addresses and `head`
+ * survive a restart. `head` identifies the newest accepted version of the cluster's records, so older versions stay refused.
  * @param nowMs wall clock
  * @param object the ClusterSetMember, for its spec and generation
  */
@@ -90,7 +90,7 @@ export function memberToCreate(name: string, last: ClusterSetMemberObject | unde
   return { metadata: { name, labels, annotations }, spec: last.spec };
 }
 
-/** Verdict of this cluster while it is connected to at most half of the members. */
+/** Value of `status.verdict` for this cluster while it is connected to at most half of the members. */
 export const ISOLATED = "isolated";
 
 const WITHOUT_SESSION: ReadonlySet<PeerState> = new Set<PeerState>(["unreachable", "left", "revoked"]);
@@ -111,8 +111,9 @@ export const URGENT_FIELDS = [
 ] as const;
 
 /**
- * Builds `verdict`, `since` and `cause`. If the verdict is unchanged after a restart, `since` keeps its stored value, except for
- * `unreachable`. Such a cluster may have reconnected and failed again, and `since` decides whether its endpoints are used.
+ * Builds `verdict`, `since` and `cause`. If the verdict is unchanged after a restart, `since` keeps its stored value. The
+ * exception is `unreachable`: the cluster may have reconnected and failed again, and an old `since` would remove its endpoints
+ * too early.
  */
 function verdictFields(view: MemberView, observed: JsonObject, nowMs: number): JsonObject {
   const { verdict, cause } = view;
@@ -165,8 +166,8 @@ function conditionsJson(
 }
 
 /**
- * Returns the head to store. For this cluster, a stored head with a higher epoch is kept: `claimEpoch` stores an epoch before the
- * first head with it is signed, and the stored epoch must never decrease.
+ * Returns the value for `status.head`. The stored epoch of this cluster must never decrease, so a stored head with a higher epoch
+ * is kept. This case occurs because `claimEpoch` stores a new epoch before the daemon uses it.
  */
 function newestHead({ self }: MemberView, head: HeadMark, observed: JsonObject): HeadMark {
   const stored = readHead(observed.head);
@@ -203,7 +204,7 @@ function isRefusalOver(observed: JsonObject, view: MemberView): boolean {
   return view.verdict !== "unknown" && isOver({ reason: text(reason), atMs: timeMs(at) ?? 0 }, view);
 }
 
-/** Text for `status.traffic` while this cluster leaves. Empty for another cluster that leaves, because it is shown as drained. */
+/** Text for `status.traffic` while this cluster leaves. Empty for other clusters: their status reports leaving as a drain. */
 function leavingText({ self, record }: MemberView): string {
   return self && record?.state === "leaving"
     ? `leaves the clusterset, with ${record.drainSeconds} s for traffic to move`

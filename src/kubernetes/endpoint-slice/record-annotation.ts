@@ -30,7 +30,7 @@ export type PersistedRecord = Pick<
   "record" | "version" | "countsFromMs" | "behind" | "refused"
 >;
 
-/** The record of a cluster, without endpoints, as the value of an annotation. */
+/** Encodes a record as the value of an annotation. A record describes one cluster's export of a service, without endpoints. */
 export function recordText({ record, version, countsFromMs, behind, refused }: PersistedRecord): string {
   const { service: _, labels, annotations, externalAddresses: entrances, ...rest } = record;
   return JSON.stringify({
@@ -78,8 +78,8 @@ export function readRecord(text: string, service: ServiceName): ReadRecord {
 }
 
 /**
- * Builds a record from a ServiceImport, for a cluster whose own record cannot be read. This record loses conflicts against every
- * export whose age is known.
+ * Builds a record from a ServiceImport, as a substitute for an annotation that cannot be read. The age of the export is then
+ * unknown, so this record loses conflicts against every export whose age is known.
  * @returns undefined if the ServiceImport has no valid type
  */
 export function recordOfImport(

@@ -26,7 +26,8 @@ type Decode<T> = (raw: unknown) => T | undefined;
 export class ListDraft<T> {
   readonly entries = new Map<string, Entry<T>>();
   /**
-   * Number of changes that the watch has missed: listed objects that are older than the watch's position, but not in the cache.
+   * Number of changes that the watch has missed. A listed object counts if the cache lacks its version, although the watch has
+   * already passed that version.
    */
   repaired = 0;
   readonly #cached: CachedState<T>;
@@ -175,7 +176,7 @@ export function isOlder(a: string, b: string): boolean {
   return a.length === b.length ? a < b : a.length < b.length;
 }
 
-/** Compares objects without the resource version, which also changes with fields that are not cached. */
+/** Compares objects, but ignores the resource version: it also changes when a field changes that is not cached. */
 function isSameContent(a: unknown, b: unknown): boolean {
   return isDeepStrictEqual(withoutVersion(a), withoutVersion(b));
 }

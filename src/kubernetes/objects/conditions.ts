@@ -46,8 +46,8 @@ export function pruneConditions(
 }
 
 /**
- * Adds the observed conditions of other types, which belong to other controllers. Without them, writing the status would delete
- * these conditions.
+ * Returns `next` plus the observed conditions of other types. Those belong to other controllers, and a status write that omits
+ * them would delete them.
  */
 export function withForeignConditions(
   next: readonly Condition[],

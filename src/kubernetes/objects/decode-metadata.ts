@@ -66,7 +66,7 @@ export function internIf(
   return found !== undefined && isValid(found) ? intern(found) : undefined;
 }
 
-/** @returns an object without the property if the value is undefined */
+/** @returns `{ [key]: value }`, or `{}` if the value is undefined */
 export function optional<K extends string, V>(key: K, value: V | undefined): { readonly [P in K]?: V } {
   return value === undefined ? {} : ({ [key]: value } as { readonly [P in K]?: V });
 }

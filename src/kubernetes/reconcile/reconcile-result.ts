@@ -11,7 +11,7 @@ export type ReconcileResult =
 
 export const DONE: ReconcileResult = { kind: "done", wrote: false };
 const STALE_RETRY_MS = 100;
-/** The run must wait, because `ObjectWriter.cacheHasOwnWrites` is false. */
+/** Result of a run that must wait, because the informer's cache does not contain the controller's last write yet. */
 export const STALE: ReconcileResult = {
   kind: "retry",
   reason: "The cache is older than the last write",
@@ -19,7 +19,7 @@ export const STALE: ReconcileResult = {
 };
 
 export interface WriteRefusal {
-  /** `Service shop/derived-ovtkn0laet` */
+  /** Kind and name, such as `Service shop/derived-ovtkn0laet`. */
   readonly object: string;
   /** HTTP status and reason. */
   readonly code: string;
@@ -52,7 +52,7 @@ export class ReconcileOutcome {
         this.#wrote = true;
         return result.object;
       case "refused":
-        // Kubernetes deletes everything in a terminating namespace, so a retry has no use.
+        // `terminal` means that the namespace is being deleted with all its objects, so a retry is useless.
         if (!result.terminal)
           this.#refusal ??= { object, code: `${result.status} ${result.reason}`, message: result.message };
         return undefined;
@@ -78,7 +78,7 @@ export class ReconcileOutcome {
     this.retry(`The cache of ${object} is older than the last write`, STALE_RETRY_MS);
   }
 
-  /** Only the first reason counts. */
+  /** Requests a retry. Only the first call has an effect. */
   retry(reason: string, afterMs?: number): void {
     this.#retry ??= { kind: "retry", reason, ...(afterMs !== undefined && { afterMs }) };
   }

@@ -19,7 +19,7 @@ export type WriteResult =
       /** Paths of the invalid fields: `spec.trafficDistribution`. */
       readonly fields: readonly string[];
     }
-  /** Not sent: another controller changes the object each time after it was written. */
+  /** The write was not sent, because another controller keeps overwriting this daemon's changes to the object. */
   | { readonly kind: "editConflict"; readonly message: string }
   /** No response, an internal error of the server, or too many requests. */
   | { readonly kind: "unavailable"; readonly message: string; readonly retryAfterMs?: number };

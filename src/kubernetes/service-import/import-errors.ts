@@ -32,7 +32,7 @@ export function withLeftOut(ready: DesiredCondition, { clusters }: ImportedServi
   return { ...ready, message: [ready.message, ...notes].filter(Boolean).join("\n") };
 }
 
-/** Minimum interval between writes if only the message of a refusal changes: it may contain a time or a counter. */
+/** Minimum interval between status writes if only the message of an error changes. A message may contain a time or a counter. */
 const REWORD_MS = 60_000;
 
 export class ImportErrors {

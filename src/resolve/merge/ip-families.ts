@@ -16,10 +16,10 @@ interface MergedFamilies {
  * Selects the IP families and the ClusterSet IPs of an import.
  * - A new import has the families that all exporters have, so that each ClusterSet IP reaches all endpoints.
  * - An existing import keeps a family while the oldest export has it: a new exporter must not remove an IP that is in use.
- * - If the derived Service has no ClusterIP in these families, the oldest export that shares a family with the derived Service
- *   decides.
+ * - If the first two rules select no family for which a ClusterIP exists, the import uses the families of one export: the oldest
+ *   export that has the family of a ClusterIP.
  * @param exporters in order of precedence
- * @param clusterIps the ClusterIPs of the derived Service
+ * @param clusterIps the ClusterIPs of the derived Service, which is the local Service that provides the ClusterSet IPs
  * @param inUse families of the existing import
  * @see KEP-1645, "Exporting Services", on ipFamilies
  */
@@ -36,7 +36,7 @@ export function mergeFamilies(
   if (type === "Headless") return { ipFamilies: wanted, ips: [], conflict: !areEqual(exporters) };
   if (clusterIps.length === 0) return { ipFamilies: wanted, ips: [], conflict, problem: pending };
   for (const families of [wanted, ...exporters.map(familiesOf)]) {
-    // The copy has no spare capacity, which saves memory.
+    // `slice` saves memory: V8 reserves extra space in the result of `filter`, but not in a copy.
     const ips = clusterIps.filter((ip) => families.includes(familyOf(ip))).slice();
     if (ips.length > 0) return { ipFamilies: ips.map(familyOf), ips, conflict };
   }
@@ -57,7 +57,10 @@ export function findFamilyLoss(before: ImportedService, after: ImportedService):
   return by && { family, by, message: familyGapsText(after) };
 }
 
-/** Lists the IP families that an import lacks. Also names one cluster that is not reached for this reason. Usually empty. */
+/**
+ * Returns a message that names the exported IP families that the import lacks. The message also names one cluster that gets no
+ * traffic because it has none of the import's families. Usually the message is empty.
+ */
 export function familyGapsText({ type, ipFamilies, clusters }: ImportedService): string {
   if (type === "Headless") return "";
   const offered = new Set(clusters.flatMap(({ record }) => record.ipFamilies));

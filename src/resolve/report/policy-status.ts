@@ -23,7 +23,7 @@ export interface PolicyReport {
   readonly active: string;
   /** Number of services to which the policy applies. */
   readonly matched: number;
-  /** The first {@link MAX_SERVICES} of these services, by name. */
+  /** The first {@link MAX_SERVICES} services to which the policy applies, sorted by name. */
   readonly services: readonly ServiceReport[];
 }
 
@@ -132,7 +132,7 @@ function conflictingCondition(
   return condition("Conflicting", "True", "OlderPolicy", message);
 }
 
-/** Creates the condition `InEffect`. The reason of the first warning becomes its reason, which `kubectl get fop` shows. */
+/** Creates the condition `InEffect`. It can take the reason of the first warning, so that `kubectl get` shows the warning. */
 function inEffectCondition(
   policy: FailoverPolicy,
   effective: readonly ImportedService[],

@@ -10,7 +10,7 @@ interface ResponsivenessChange {
   readonly addresses: readonly string[];
 }
 
-/** Identifies an endpoint that shares its address with others. */
+/** Returns a key for an endpoint. The key includes the port, because several endpoints can have the same address. */
 export function socketKey(address: string, port: number): string {
   return `${address} ${port}`;
 }

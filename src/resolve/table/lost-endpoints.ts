@@ -21,7 +21,7 @@ export function servicesWithLostEndpoints(
   return lost;
 }
 
-/** Whether an endpoint was removed, is no longer ready, or was demoted. */
+/** Whether an endpoint was removed, is no longer ready, or was demoted (it is still ready, but others are now preferred). */
 export function hasLosses(before: ImportedService, after: ImportedService | undefined): boolean {
   const now = new Map(after?.clusters.map((each) => [each.cluster, each]));
   return after === undefined || before.clusters.some((each) => hasClusterLosses(each, now.get(each.cluster)));

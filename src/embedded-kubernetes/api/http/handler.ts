@@ -43,7 +43,7 @@ const REASONS: Readonly<Record<number, StatusReason>> = {
   504: "Timeout",
 };
 
-/** Responds to an HTTP request, with the faults that apply to it. Never rejects. */
+/** Responds to an HTTP request. Applies an injected fault, such as a delay, if one matches the request. Never rejects. */
 export async function handle(
   message: IncomingMessage,
   response: ServerResponse,

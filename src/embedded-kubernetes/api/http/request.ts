@@ -16,7 +16,7 @@ export interface ApiRequest {
   /** Path without a trailing slash. */
   readonly path: string;
   readonly query: URLSearchParams;
-  /** Undefined for documents, such as those of discovery. */
+  /** Undefined if the path names no resource, such as `/version` or a discovery path. */
   readonly target: ResourceRequest | undefined;
   readonly message: IncomingMessage;
 }

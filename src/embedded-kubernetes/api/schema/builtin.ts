@@ -1,10 +1,5 @@
 import type { Schema } from "./schema.ts";
 
-/**
- * Schemas of built-in kinds. Only the schemas of metadata, Services and EndpointSlices are complete, because the daemon depends
- * on the validation of their fields. The others contain only defaults, and the keys by which patches and server-side apply
- * merge lists.
- */
 const TEXT: Schema = { type: "string" };
 const NUMBER: Schema = { type: "integer" };
 const FLAG: Schema = { type: "boolean" };
@@ -20,7 +15,7 @@ const closed = (properties: Schema["properties"]): Schema => ({
 });
 const open = (properties: Schema["properties"]): Schema => ({ ...OPEN, properties: properties ?? {} });
 const list = (items: Schema): Schema => ({ type: "array", items });
-/** Strategic merge patches identify items by the first key. */
+/** A list whose items are identified by the fields in `keys`. Strategic merge patches use only the first of these fields. */
 const listBy = (keys: readonly string[], items: Schema = OPEN): Schema => ({
   ...list(items),
   "x-kubernetes-list-type": "map",
@@ -158,7 +153,10 @@ const FIELDS: Readonly<Record<string, Schema["properties"]>> = {
   }),
 };
 
-/** Kinds with a complete schema. */
+/**
+ * Kinds with a complete schema, because the daemon depends on the validation of their fields. The schemas of other kinds contain
+ * only the metadata, defaults, and the keys by which patches and server-side apply merge lists.
+ */
 const CLOSED = new Set(["EndpointSlice", "Service"]);
 
 export function builtinSchema(kind: string): Schema {

@@ -10,7 +10,7 @@ export function familyOf(address: string): Family | undefined {
 
 const IPV4 = /^(0|[1-9]\d{0,2})\.(0|[1-9]\d{0,2})\.(0|[1-9]\d{0,2})\.(0|[1-9]\d{0,2})$/;
 
-/** Parses an IPv4 address without the library, which is faster. */
+/** Parses an IPv4 address. This function is faster than ipaddr.js. */
 function ipv4Bytes(text: string): readonly number[] | undefined {
   const bytes = IPV4.exec(text)?.slice(1).map(Number);
   return bytes?.every((byte) => byte < 256) ? bytes : undefined;
