@@ -6,7 +6,7 @@ import { readConfig } from "./config/read-config.ts";
 import { VERSION } from "./daemon/version.ts";
 import { DaemonError } from "./model/errors.ts";
 
-enableCompileCache(); // A restart interrupts DNS, so it must be fast.
+enableCompileCache(); // Shortens the start, because DNS is interrupted during a restart.
 // Use small pools: each small buffer that is in use keeps its whole pool in memory.
 Buffer.poolSize = 8 * 1_024;
 
@@ -55,7 +55,7 @@ async function run(config: Config, configFile: string): Promise<void> {
     checkLogin(config);
     await runDaemon(config, configFile, log, signal);
   } catch (error) {
-    if (isWrongConfig(error)) await checkConfig(config, log); // Throws all problems instead of the first.
+    if (isWrongConfig(error)) await checkConfig(config, log); // Throws an error with all problems, not only the first.
     throw error;
   }
 }
@@ -96,7 +96,7 @@ function createStopSignal(onStop: () => void): AbortSignal {
   return stop.signal;
 }
 
-/** Ends the process after a time limit, because a peer or an API server that does not respond could delay the end for long. */
+/** Limits the duration of the shutdown, which could otherwise wait for a peer or an API server that does not respond. */
 function exitAfterTimeout({ lameduckSeconds }: Config, log: Logger): void {
   const exit = () => {
     log.warn("daemon stopped before all connections were closed");

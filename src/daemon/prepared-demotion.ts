@@ -8,11 +8,11 @@ import { renew } from "../resolve/table/compact-endpoints.ts";
 const MAX_SERVICES = 1_000;
 
 /**
- * Makes a failover faster. While a cluster is suspected, its services are resolved in advance as if the cluster were unreachable.
- * If the suspicion timeout expires, the resolver uses these results.
+ * Makes a failover faster. While a cluster is suspected to be down, the imports of its services are computed ("resolved") in
+ * advance, as if the cluster were unreachable. If the cluster is then declared unreachable, these results are used.
  */
 export class PreparedDemotion {
-  /** The facts that the cluster will have if the suspicion timeout expires. */
+  /** The state that the cluster will have if it is declared unreachable. */
   readonly assumed: ClusterFacts;
   /** Services that are not resolved yet. */
   readonly pending: ServiceName[];
@@ -33,7 +33,7 @@ export class PreparedDemotion {
     this.#results.delete(service);
   }
 
-  /** Returns whether the cluster now has the assumed facts. If so, {@link take} returns the prepared results. */
+  /** Returns whether the cluster's state now equals {@link assumed}. If so, {@link take} returns the prepared results. */
   confirm(facts: ClusterFacts): boolean {
     if (!isDeepStrictEqual(facts, { ...this.assumed, sinceMs: facts.sinceMs })) return false;
     this.#unreachableSinceMs = facts.sinceMs;

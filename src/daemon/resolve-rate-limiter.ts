@@ -3,14 +3,14 @@ import type { Clock } from "../runtime/clock.ts";
 import { Timers } from "../runtime/timers.ts";
 import { TokenBucket } from "../runtime/token-bucket.ts";
 
-/** Maximum rate at which a service with at least `LARGE_COUNT` endpoints is resolved. kube-proxy syncs only once a second. */
+/** Rate limit for a service with at least `LARGE_COUNT` endpoints. It is high enough: kube-proxy syncs only once a second. */
 const RATE = { perSecond: 4, burst: 8 } as const;
 /** A service with fewer endpoints may be resolved proportionally more often, because it costs less. */
 const LARGE_COUNT = 100;
 /** Interval at which all token buckets are deleted. This is cheaper than a timer for each bucket. */
 const RESET_INTERVAL_MS = 10_000;
 
-/** Limits how often a large service with frequent changes is resolved. The last change is always resolved. */
+/** Limits how often the import of a large service is computed again ("resolved"). The last change is delayed, but never lost. */
 export class ResolveRateLimiter implements Disposable {
   readonly #clock: Clock;
   readonly #timers: Timers<ServiceName>;

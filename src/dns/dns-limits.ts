@@ -3,7 +3,7 @@ import { SLICE_MS } from "../runtime/event-loop.ts";
 import type { TcpLimits } from "./sockets/tcp.ts";
 
 export const MAX_TABLE_BYTES = 512 * 1_024 * 1_024;
-/** Number of slots for the names of all zones. At most 70 % are used, which allows 734,000 names. */
+/** Size of the hash table for the names of all zones. It is filled to at most 70 %, which allows 734,000 names. */
 export const SLOT_COUNT = 2 ** 20;
 /** Maximum number of A or AAAA records per name. The nearest endpoints are kept, and the omitted ones are counted. */
 export const MAX_ADDRESSES = 1_000;

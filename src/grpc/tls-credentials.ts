@@ -91,7 +91,7 @@ export class TlsCredentials implements AsyncDisposable {
   }
 
   /**
-   * Replaces the CAs from the ClusterSetMembers. If a text cannot be used, the previous CAs of its cluster stay in use.
+   * Sets the CAs that the ClusterSetMembers specify. If a cluster's bundle is invalid, its previous CAs stay in use.
    * @param bundles PEM text by cluster
    */
   async setMemberBundles(bundles: ReadonlyMap<ClusterId, string>): Promise<void> {

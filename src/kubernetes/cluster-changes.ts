@@ -16,12 +16,12 @@ export type ClusterChange =
   | { readonly kind: "policy"; readonly cluster: ClusterId }
   /** An administrator deleted a ClusterSetMember: if the cluster connects again, it is a new member. */
   | { readonly kind: "forgotten"; readonly cluster: ClusterId }
-  /** The endpoints of the Service for the replicas changed. */
+  /** The endpoints of the Service that selects this daemon's replicas changed. */
   | { readonly kind: "replicas" }
   /** Addresses of this cluster's Services, nodes or API server changed. Without `addresses`, any of them may have changed. */
   | { readonly kind: "ownAddresses"; readonly addresses?: ReadonlySet<string> };
 
-/** Must be called at most once, and before the controllers start, so that `onChange` is called before their handlers. */
+/** Call this function at most once, before the controllers start. `onChange` then sees each change before the controllers do. */
 export function watchClusterChanges(kubernetes: Kubernetes, onChange: (change: ClusterChange) => void): void {
   const { cluster: self, replicaService, informers, retained, failoverPolicies } = kubernetes;
   kubernetes.clusterSetIps.onChange = (service) => onChange({ kind: "clusterIps", service });

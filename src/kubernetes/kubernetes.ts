@@ -139,8 +139,8 @@ export class Kubernetes implements AsyncDisposable {
   }
 
   /**
-   * Reads the records in the EndpointSlices that Causeway wrote. Call this method once, before {@link begin}: it frees the memory
-   * of the slices' contents.
+   * Restores the exports of all clusters from the EndpointSlices that Causeway wrote. Call this method before {@link begin}. It
+   * works only once, because it removes the contents of these slices from the cache.
    */
   takeRestoredRecords(): RestoredRecords {
     const restored = restoreAllRecords(this.informers.takeOwnSlices(), this.informers.imports.values());
@@ -169,7 +169,7 @@ export class Kubernetes implements AsyncDisposable {
     return (service?.exposure?.loadBalancer ?? []).map((host) => formatHostPort({ host, port }));
   }
 
-  /** Whether the ClusterSetMember CRD is missing and no member is retained. It is then unknown which clusters are revoked. */
+  /** Whether it is unknown which clusters are revoked: the ClusterSetMember CRD is missing, and no member is kept in memory. */
   get arePoliciesLost(): boolean {
     return this.informers.members.state === "absent" && this.retained.members.values().next().done === true;
   }
@@ -204,7 +204,7 @@ export class Kubernetes implements AsyncDisposable {
     return imported?.isManaged ? familiesOfImport(imported) : [];
   }
 
-  /** Whether services can be imported into a namespace. True until the namespaces were listed. */
+  /** Whether services can be imported into a namespace. Always true before the first list of namespaces is complete. */
   namespaceExists(namespace: string): boolean {
     const state = this.local.namespaceState(namespace);
     return state === "present" || state === "unknown";

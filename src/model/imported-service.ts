@@ -34,7 +34,7 @@ export interface Conflict {
   readonly message: string;
 }
 
-/** The tier of a cluster in the policy that applies. */
+/** The tier of a cluster in the service's failover policy. A tier is a group of clusters with the same preference. */
 export interface PolicyTier {
   /** A lower index is preferred. Indexes need not be consecutive. */
   readonly index: number;
@@ -44,13 +44,13 @@ export interface PolicyTier {
 export interface ImportedEndpoint {
   /** As the exporting cluster reports it. */
   readonly endpoint: Endpoint;
-  /** The ports that the merged service also has, under the names of the merged service (KEP-1645, Service Port). */
+  /** The endpoint's ports that the imported service also has, with the port names of that service (KEP-1645, Service Port). */
   readonly ports: readonly EndpointPort[];
   /** Whether the name of a headless service resolves to this endpoint. */
   readonly listed: boolean;
   /** The endpoint does not respond to probes, while other endpoints of its cluster do. */
   readonly unresponsive?: true;
-  /** Demotions of this endpoint only. If absent, the demotions of its cluster apply. */
+  /** The {@link Demotion}s of this endpoint. If absent, those of its cluster apply. */
   readonly demotions?: readonly Demotion[];
   /** Priority and weight of the SRV record. If present, the endpoint has an SRV record even if it is not `listed`. */
   readonly srv?: { readonly priority: number; readonly weight: number };
@@ -65,11 +65,11 @@ export interface ImportedEndpoint {
  */
 export type EndpointRole = "reserve" | "lastResort" | "idle" | "removed";
 
-/** Makes ready endpoints less preferred than others. */
+/** Gives ready endpoints a role other than normal traffic, for one IP family and port. */
 export interface Demotion {
   readonly role: EndpointRole;
   readonly family: IpFamily;
-  /** Port name after the merge. Absent for a headless service: all ports. */
+  /** Name of a port of the imported service. Absent for a headless service, where the role applies to all ports. */
   readonly port?: string;
 }
 
@@ -114,13 +114,13 @@ export interface ImportedCluster {
   readonly policyTier?: PolicyTier | undefined;
   readonly record: ServiceRecord;
   readonly version?: Version;
-  /** See {@link ServiceExportState.countsFromMs}. */
+  /** Replaces `record.exportedAtMs` if that time is not plausible: see `store/export-age.ts`. */
   readonly countsFromMs?: number;
   /** Sorted by family and address. In a {@link Table} each access creates the objects again, so read it once. */
   readonly endpoints: readonly ImportedEndpoint[];
   readonly demotions?: readonly Demotion[];
   readonly refused?: RefusedEndpoints;
-  /** The pods behind `endpoints`, if these are external addresses of a Service in another network. */
+  /** Number of pods behind `endpoints`. Present only if the endpoints are load balancers or nodes in another network. */
   readonly behind?: PodCount;
 }
 

@@ -7,7 +7,7 @@ export interface LogRecord extends WireRecord {
   readonly keyHash: BinaryText;
   /** Empty for a tombstone. The hashes of the tree ignore tombstones. */
   readonly contentHash: BinaryText;
-  /** The log version in which the record last changed. It may be a later version if the record was received from a peer. */
+  /** The log version in which the record last changed. For a record from a peer, this may be later than the actual change. */
   readonly version: Version;
 }
 
@@ -29,7 +29,7 @@ interface Part {
 const NEVER: Version = { epoch: 0n, seq: 0n };
 /** First byte of the hashed data, so that different kinds of nodes never have the same hash (domain separation). */
 const DOMAIN = { empty: "\x00", bucket: "\x01", branch: "\x02" } as const;
-/** Memory of a record without key and payload: two hashes and the objects. */
+/** Bytes of memory that a record needs in addition to its key and payload: two hashes, and the overhead of its objects. */
 const RECORD_MIN_BYTES = 128;
 
 export function recordBytes({ key, payload }: WireRecord): number {
@@ -274,7 +274,7 @@ function overlay(records: readonly LogRecord[], changed: LogRecord[]): readonly 
     if (merged.at(-1)?.keyHash === change.keyHash) merged.pop();
     merged.push(change);
   }
-  return merged.concat(records.slice(at)); // `concat` allocates the exact size, while `push` reserves more.
+  return merged.concat(records.slice(at)); // Saves memory: `push` reserves extra space in an array, and `concat` does not.
 }
 
 function compareBuckets(

@@ -9,15 +9,16 @@ import { OwnRecords } from "./own-records.ts";
 import type { ServiceIndex } from "./service-index.ts";
 
 /**
- * The exports of this cluster. They are visible in the index immediately, and for other clusters after the next flush. Each
- * export is published with a creation time that other clusters accept, see {@link countsFrom}. All times are from the wall clock.
+ * The exports of this cluster. The local {@link ServiceIndex} has each change immediately. Other clusters receive it after it is
+ * written to the log. They ignore creation times that are implausibly early, so such times are raised before an export is
+ * published (see {@link countsFrom}). All times are from the wall clock.
  */
 export class OwnExports {
   readonly records = new OwnRecords();
   onPublished: () => void = () => {};
   readonly #self: ClusterId;
   readonly #index: ServiceIndex;
-  /** The creationTimestamp of each export that is published with a later time. */
+  /** The original creationTimestamp of each export whose published creation time was raised. */
   readonly #createdAtMs = new Map<ServiceName, number>();
   #isComplete = false;
   #joinedAtMs: number | undefined;

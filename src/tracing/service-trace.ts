@@ -11,7 +11,7 @@ export interface ServiceTrace {
 /** What one daemon did with one change of a service. */
 export interface ChangeTrace {
   readonly origin: string;
-  /** Absent until the origin has signed the change. */
+  /** Absent until the exporting cluster (`origin`) has signed the change. */
   readonly signed?: {
     readonly epoch: string;
     readonly seq: string;
@@ -28,10 +28,10 @@ export interface ChangeTrace {
 export interface Step {
   /** `sign`, `acknowledge`, `resolve`, `dns`, or `write` and a Kubernetes kind. */
   readonly name: string;
-  /** Both times count from the start of the change, and include the wait in a queue. */
+  /** `startMs` and `endMs` count from `startedAt` of the change. A step includes its wait in a queue. */
   readonly startMs: number;
   readonly endMs: number;
-  /** The peer that acknowledged. */
+  /** For the step `acknowledge`: the peer that acknowledged the change. */
   readonly peer?: string;
   readonly error?: string;
 }

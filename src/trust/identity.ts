@@ -63,7 +63,7 @@ export type Identification =
     };
 
 export interface IdentifyOptions {
-  /** Accepts expired certificates. Only for data that was signed earlier, never for a connection. */
+  /** Skips the check of the validity period, for example for data that was signed earlier. Never use it to admit a connection. */
   readonly ignoreDates?: boolean;
 }
 
@@ -88,8 +88,8 @@ const CACHE_ENTRIES = 2048;
 const SIGNATURE_BYTES = 64;
 
 /**
- * A certificate identifies a cluster if its only URI is `spiffe://<trust domain>/clusterset/<set>/cluster/<id>` and a CA
- * issued it that is trusted for this id.
+ * A certificate identifies a cluster under two conditions. Its only URI is
+ * `spiffe://<trust domain>/clusterset/<set>/cluster/<id>`, and its CA is trusted for this id.
  * @throws DaemonError CONFIG_INVALID if an anchor is not a CA certificate
  */
 export function createVerifier(
@@ -151,7 +151,7 @@ export function identifyChain(
 
 /**
  * Reads the CA certificates that a ClusterSetMember specifies for its cluster.
- * @returns the certificates, or a problem text that follows the bundle's name in a message
+ * @returns the certificates, or a problem as the end of a sentence, such as `has a certificate "x" that …`
  */
 export function parseTrustBundle(text: string): readonly X509Certificate[] | string {
   const certificates = parseCertificates(text);

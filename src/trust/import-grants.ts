@@ -40,7 +40,7 @@ interface Rules {
   readonly maxServices: number | undefined;
 }
 
-/** The namespaces that are granted by default. The wildcard does not match the namespaces of {@link isPlatformNamespace}. */
+/** The default grant. `*` does not match system namespaces such as kube-system (see {@link isPlatformNamespace}). */
 const ALL_NAMESPACES = ["*"];
 
 /**

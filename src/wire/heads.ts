@@ -9,7 +9,7 @@ import { HeadSchema, Phase as WirePhase } from "./gen/gossip_pb.js";
 import { DRAIN_MAX_SECONDS, INSTANCE_UID } from "./member-record.ts";
 import { inverse, parseMessage } from "./payload.ts";
 
-/** Version of the signed format. Clusters refuse heads with a version that they do not support. */
+/** Version of the encoding of a {@link Head}. Clusters refuse heads with a version that they do not support. */
 const FORMAT = 1;
 export const NONCE_BYTES = 16;
 export const HEAD_MAX_BYTES = 1024;
@@ -18,14 +18,14 @@ export const SEGMENT = /^[a-z0-9]([-a-z0-9.]{0,61}[a-z0-9])?$/;
 export const SCOPE = /^([a-z0-9]([-a-z0-9.]{0,61}[a-z0-9])?)?$/;
 
 /**
- * - `complete`: the log contains all exports of the origin.
- * - `rebuilding`: the origin does not know all its exports yet. The head only proves that it is alive.
+ * - `complete`: the log contains all exports of its cluster.
+ * - `rebuilding`: the cluster does not know all its exports yet. The head only proves that the cluster is alive.
  * - `leaving`: the cluster will leave the clusterset, and traffic should move away.
  * - `left`: the cluster has left, and its exports are withdrawn.
  */
 export type Phase = "complete" | "rebuilding" | "leaving" | "left";
 
-/** A signed summary of an origin's log at one moment. */
+/** A signed summary of one cluster's log of exports, at one moment. */
 export interface Head {
   readonly clusterset: string;
   readonly cluster: ClusterId;
@@ -36,7 +36,7 @@ export interface Head {
   readonly mark: HeadMark;
   /** The state of the previous epoch that this epoch continues. */
   readonly continues?: Version & { readonly nonce: string };
-  /** The origin has removed tombstones up to this version. */
+  /** The cluster has removed the tombstones (markers of deleted records) up to this version. */
   readonly gcFloor?: Version;
   /** Number of records, without tombstones. */
   readonly count: number;
@@ -61,7 +61,10 @@ const PHASE_TO_WIRE: Record<Phase, WirePhase> = {
 };
 const PHASE_FROM_WIRE = inverse(PHASE_TO_WIRE);
 
-/** The beacon is the last field: the tag (field 20, fixed64), then 8 bytes in little endian. */
+/**
+ * The beacon is a number that rises with every signature, which proves that the cluster is alive. It is the last field of an
+ * encoded head: this tag (field 20, fixed64), then 8 bytes in little endian.
+ */
 const BEACON_TAG = [0xa1, 0x01] as const;
 const BEACON_BYTES = 8;
 

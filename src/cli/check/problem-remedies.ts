@@ -18,7 +18,7 @@ export function groupOf(code: string, object?: string): Group {
   return GROUP_BY_CODE.find(([pattern]) => pattern.test(code))?.[1] ?? (isService ? "services" : "peers");
 }
 
-/** Adds a command to each problem that the daemon reports. */
+/** Converts the daemon's problems to findings. Each finding has a command that repairs the problem or shows its cause. */
 export function problemFindings(
   { problems, peers, self }: StatusDocument,
   commands: CommandsToCopy,

@@ -85,8 +85,8 @@ export const run: Run = defineCommand({
 });
 
 /**
- * Returns the clusters in which to set the drain. A drain in the drained cluster applies everywhere, and any other drain applies
- * locally. Contexts that contradict `--local` are refused.
+ * Returns the clusters in which to set the drain. If it is set in the drained cluster itself, all clusters move their traffic. If
+ * it is set in another cluster (`--local`), only that cluster moves its traffic.
  */
 function chooseTargets(all: readonly Cluster[], cluster: string, isLocal: boolean): readonly Cluster[] {
   const known = new Set(all.flatMap(({ id, peers }) => [id, ...peers.map((peer) => peer.cluster)]));
@@ -104,7 +104,7 @@ function chooseTargets(all: readonly Cluster[], cluster: string, isLocal: boolea
   return own === undefined ? all : [own];
 }
 
-/** Each cluster has its own policies and grants, so a forecast is valid for that cluster only. */
+/** Names the members that have no forecast. Their results may differ, because each cluster has its own policies and grants. */
 function uncheckedLines(all: readonly Cluster[]): readonly string[] {
   const others = membersWithoutContext(all);
   return others.length === 0 ? [] : [`No forecast for ${others.join(", ")}: add them with --contexts.`];

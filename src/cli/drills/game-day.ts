@@ -91,7 +91,7 @@ async function findProgram(file: string): Promise<string> {
   return resolve(file);
 }
 
-/** @throws DaemonError unless the clients of all members can be watched, and no member has failed already */
+/** @throws DaemonError if a member is missing in `--contexts`, or if the clusterset is not healthy */
 function chooseClusters(
   all: readonly Cluster[],
   cluster: string,

@@ -10,7 +10,7 @@ export interface ForecastReport {
   readonly forecast: Forecast;
 }
 
-/** A daemon calculates one forecast at a time, so this function waits while the daemon is busy. */
+/** Requests a forecast, and retries after status 503: a daemon calculates only one forecast at a time. */
 export async function readForecast(
   session: Session,
   daemon: DaemonClient,

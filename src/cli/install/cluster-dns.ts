@@ -100,7 +100,7 @@ function planCoreDns(setup: DnsSetup, { metadata }: ConfigMap, corefile: string)
   const { address, coreDnsImage } = setup;
   const custom = findConfigMap(setup, "coredns-custom");
   const { [CUSTOM_KEY]: customBlock = "", ...customFiles } = custom?.data ?? {};
-  // CoreDNS does not start if two blocks have the same zone, or if it does not know an option.
+  // Do not add a second block for the zone: CoreDNS would not start.
   const foreign = [withoutBlock(corefile), ...Object.values(customFiles)].find(mentionsZone);
   if (foreign !== undefined)
     return forwardsTo(foreign, address)
@@ -108,6 +108,7 @@ function planCoreDns(setup: DnsSetup, { metadata }: ConfigMap, corefile: string)
       : instruct(
           `CoreDNS has other settings for clusterset.local. Make them forward to ${address}: ${MANUAL}`,
         );
+  // Choose the block by version: CoreDNS does not start with an option that it does not know.
   const version = /:v?(\d+\.\d+\.\d+)/.exec(coreDnsImage)?.[1] ?? "1.9.4";
   const isBefore = (other: string) => version.localeCompare(other, "en", { numeric: true }) < 0;
   if (isBefore("1.9.4"))

@@ -149,7 +149,7 @@ function updateSettings(settings: Document, options: InstallOptions, found: Inst
 }
 
 function updateDeployment(deployment: Document, settingsText: string, found: Installation): void {
-  // The pods read their configuration only at the start, so a new checksum replaces them.
+  // Pods read the configuration only when they start. A changed checksum makes the Deployment replace them.
   deployment.setIn(
     ["spec", "template", "metadata", "annotations", "checksum/config"],
     hash("sha256", settingsText),

@@ -60,8 +60,9 @@ export function findMember({ members }: Pick<JoiningCluster, "members">, name: s
 }
 
 /**
- * Chooses a member's `admittedAt`. It must be the same in all clusters, so that they choose the same winner when exports conflict.
- * Returns undefined for a cluster that has already joined without `admittedAt`, because setting it would change the winners.
+ * Chooses a member's `admittedAt`, the earliest creation time that counts for its exports. The oldest export wins a conflict, so
+ * all clusters need the same value. Returns undefined for a cluster that has already joined without `admittedAt`, because a new
+ * value could change the winners.
  */
 function chooseAdmission(
   { identity, members }: JoiningCluster,
@@ -77,7 +78,7 @@ function chooseAdmission(
   return earliest ?? (hasJoined ? undefined : timestamp(nowMs));
 }
 
-/** If the CA is replaced, a new `certificatesNotBefore` makes the daemon discard what was signed under the old CA. */
+/** Sets `certificatesNotBefore` if the cluster's CA was replaced. The daemon then discards data signed under the old CA. */
 function planReplacement(
   here: JoiningCluster,
   { cluster, trustBundle }: Identity,

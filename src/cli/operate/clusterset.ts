@@ -11,7 +11,8 @@ export interface Cluster extends Pick<StatusDocument, "self" | "peers"> {
 }
 
 /**
- * Identifies the cluster of each context. Commands that make changes call it first, so that they never act on only some clusters.
+ * Identifies the cluster of each context. Commands call it before they change anything, so that they fail before the first change
+ * if a cluster is unavailable.
  * @throws DaemonError unless all daemons answer, and are different members of one clusterset
  */
 export async function identifyClusters(session: Session): Promise<readonly Cluster[]> {

@@ -26,7 +26,7 @@ export interface NoAnswer {
 
 export type Answer<T> = (T & { readonly context: string; readonly error?: undefined }) | NoAnswer;
 
-/** Each cluster needs a kubectl process, and its status can have tens of megabytes. */
+/** Limits processes and memory: each cluster needs a kubectl process, and its status can have tens of megabytes. */
 const MAX_CONCURRENT_CLUSTERS = 8;
 
 /** One run of a command: its clusters and its output. */

@@ -4,7 +4,7 @@ import { DAEMON_CONTAINER } from "../operate/replicas.ts";
 export const NAME_PREFIX = "causeway-verify-";
 /** Label of every object that one run of `verify` creates. Its value is the name of the run. */
 export const RUN_LABEL = "causeway.dev/verify";
-/** The shared Service selects a probe pod only while this label is `true`. */
+/** The Service that all clusters export selects a probe pod only while this label is `true`. */
 export const SERVING_LABEL = "causeway.dev/verify-serving";
 export const PROBE_KINDS = "serviceexports.multicluster.x-k8s.io,failoverpolicies.causeway.dev,services,pods";
 

@@ -22,7 +22,7 @@ export class Question {
   /** The name in lower case, in the first `keyLength` bytes. */
   readonly key = new Uint8Array(MAX_NAME_BYTES + 1);
   keyLength = 0;
-  /** Hash of the name, with the seed of the table. */
+  /** Hash of the name, for the lookup in the table of DNS names. */
   hash = 0;
   /** Offsets of the labels in `key`, without the root label. Only the first `labelCount` elements are valid. */
   readonly labelStarts = new Uint8Array(MAX_LABELS);

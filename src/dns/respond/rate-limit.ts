@@ -4,7 +4,7 @@ import { LRUCache } from "lru-cache";
 import { ClientFilter, withoutZone } from "./client-filter.ts";
 
 export interface RateLimitSettings {
-  /** Maximum number of equal replies per second to one client network. It is also the maximum size of a burst. */
+  /** Maximum number of identical replies per second to one client network. It is also the maximum size of a burst. */
   readonly repliesPerSecond: number;
   /** Every n-th reply above the limit is sent truncated, so that real clients retry over TCP. With 0, all are dropped. */
   readonly slip: number;

@@ -14,8 +14,8 @@ export function isWildcard({ host }: HostPort): boolean {
 }
 
 /**
- * Whether a wildcard socket needs additional sockets, one for each address, so that replies come from the address that was
- * queried. Only Linux delivers packets to the socket with the most specific address.
+ * Whether a wildcard socket needs an additional socket for each address of the host. These sockets send each reply from the
+ * address that was queried. This works only on Linux, which delivers a packet to the socket with the most specific address.
  */
 export function needsHosts(address: HostPort): boolean {
   return process.platform === "linux" && isWildcard(address);

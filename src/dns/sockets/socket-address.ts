@@ -5,7 +5,7 @@ import ipaddr from "ipaddr.js";
 import type { HostPort } from "../../model/host-port.ts";
 import { AF_INET, AF_INET6 } from "./libc.ts";
 
-/** Maximum size of an address: `struct sockaddr_in` has 16 bytes, `sockaddr_in6` 28. */
+/** Space for one address. It is enough for `struct sockaddr_in` (16 bytes) and `sockaddr_in6` (28 bytes). */
 export const SOCKET_ADDRESS_BYTES = 32;
 const IPV4_BYTES = 16;
 const IPV6_BYTES = 28;

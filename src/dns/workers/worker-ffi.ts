@@ -8,12 +8,12 @@ import { type Libc, loadLibc } from "../sockets/libc.ts";
 import type { FromThread, ThreadSettings } from "./worker-messages.ts";
 
 /**
- * A thread without an event loop. It waits in `poll`, answers UDP queries in batches (recvmmsg, sendmmsg), and stops when its
- * stop word ({@link ThreadSettings.stop}) is not 0. The main thread owns the sockets, so packets that arrive while a thread is
+ * A thread without an event loop. It waits in `poll`, answers UDP queries in batches (recvmmsg, sendmmsg), and stops when the
+ * shared flag {@link ThreadSettings.stop} is set. The main thread owns the sockets, so packets that arrive while a thread is
  * replaced stay in the socket buffers until the new thread reads them.
  */
 
-/** Maximum time between two checks of the stop word. */
+/** Maximum time between two checks of the stop flag. */
 const POLL_MS = 50;
 /** Maximum number of batches from one socket before the next socket is served. */
 const MAX_BATCHES = 16;
@@ -49,7 +49,7 @@ function serve(libc: Libc, sockets: readonly FfiSocket[], queries: QueryHandler,
   answerAll(); // Answer the queries that have already arrived.
 }
 
-/** Answers the packets of a socket. Calls `table.enter` once for all packets: per packet, it would take a fifth of the time. */
+/** Answers the packets of a socket. `table.enter` is slow, so it is called once for all packets and not for each one. */
 function answerBatches(socket: FfiSocket, { table }: QueryHandler, answer: Answer, onDrop: OnDrop): void {
   table.enter();
   try {

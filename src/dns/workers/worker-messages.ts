@@ -17,7 +17,7 @@ export interface ThreadSettings extends HandlerSettings {
   readonly limits: TcpLimits;
   /** Whether other threads with this role listen on the same addresses. */
   readonly isShared: boolean;
-  /** Whether the thread must first check that no other process uses the addresses. A shared bind would not report this. */
+  /** Whether the thread first checks that no other process uses the addresses. With SO_REUSEPORT, `bind` may not detect it. */
   readonly isFirst: boolean;
 }
 

@@ -20,7 +20,7 @@ interface PoolOptions extends SlotOptions {
   readonly loadLibc?: typeof loadLibc;
 }
 
-/** Interval at which the addresses of this host are read, which takes 0.1 ms. */
+/** Interval at which the addresses of this host are read. One read takes only 0.1 ms. */
 const HOSTS_INTERVAL_MS = 1_000;
 
 /** Maximum number of threads for this number of workers. The backend `ffi` needs an additional thread for TCP. */
@@ -168,7 +168,7 @@ function openSockets(libc: Libc, addresses: readonly HostPort[], threads: number
     return socket;
   };
   try {
-    // Bind each address exclusively first, because a shared bind would not report that another process uses it.
+    // Bind each address without SO_REUSEPORT first. With that option, `bind` may succeed if another process uses the address.
     if (isShared)
       closeSockets(
         libc,

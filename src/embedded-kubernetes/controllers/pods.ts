@@ -4,7 +4,7 @@ import type { StringMap } from "../api/kinds/types.ts";
 import type { Draft, KubeObject } from "../api/objects.ts";
 import { ownedBy } from "./context.ts";
 
-/** Do not change these constants: the controllers would replace all pods of a restored state. */
+/** Do not change these constants: template hashes in a saved state would no longer match, and all pods would be replaced. */
 const HASH_LETTERS = "bcdfghjklmnpqrstvwxz2456789";
 const HASH_LENGTH = 10;
 

@@ -29,7 +29,7 @@ interface HandshakeParts {
   readonly wantedSessions: WantedSessions;
 }
 
-/** Number of own certificates to remember: a link that opened before a renewal was authenticated with the old one. */
+/** How many of this cluster's certificates are kept. A link that opened before a renewal still uses the old certificate. */
 const IDENTITIES_MAX_COUNT = 4;
 
 /**
@@ -63,7 +63,7 @@ export class Handshake {
 
   /**
    * Reads this cluster's certificate again.
-   * @returns whether the certificate changed. If so, the head of this cluster's log must be signed again
+   * @returns whether the certificate changed. If so, the caller must sign this cluster's log again
    */
   renewIdentity(): boolean {
     const identity = this.#parts.identity();
@@ -99,9 +99,9 @@ export class Handshake {
   }
 
   /**
-   * Selects the logs to list in the hello. In a full mesh, these are only the logs of the two clusters: hellos must be short,
-   * because many sessions begin at once after a partition. A new cluster receives the complete list, because it may know no other
-   * clusters.
+   * Selects the stored logs whose versions the hello reports. In a full mesh, it reports only this cluster's log and the peer's
+   * log. This keeps hellos short when many sessions begin at once after a partition. A new cluster receives the complete list,
+   * because it may know no other clusters.
    */
   #heldFor(cluster: ClusterId): readonly Held[] {
     const { self, logs, wantedSessions } = this.#parts;

@@ -12,7 +12,7 @@ import type { Session } from "../session/session.ts";
 import type { Sessions } from "../session/sessions.ts";
 import type { Links } from "./links.ts";
 
-/** Time for the other replicas to see that a ClusterSetMember was deleted. */
+/** How long a deleted ClusterSetMember cannot be added again. The other replicas need this time to see the deletion. */
 const FORGET_MS = 10_000;
 
 export class ReplicaAddress {
@@ -122,7 +122,7 @@ export class Replicas {
     this.checkCatchUp();
   }
 
-  /** Adds the origins of the other replica's logs as members. Sends that replica the list of connected clusters. */
+  /** Adds as a member each cluster whose log the other replica has. Sends that replica the list of connected clusters. */
   sessionOpened(session: Session): void {
     for (const { log } of this.#heldBy.get(session) ?? []) {
       if (log.origin !== this.#self.cluster && this.#membership.hasRoomFor(log.origin))
@@ -171,8 +171,8 @@ export class Replicas {
   }
 
   /**
-   * Forwards a head of this cluster to the other replicas if its epoch is later than the stored one. The leader needs the head,
-   * and the peer that sent it may be connected to this replica only.
+   * Forwards a signed summary (head) of this cluster's own log to the other replicas, if it has a later epoch than the stored
+   * log. The leader must learn of that epoch, but the peer that sent the head may be connected to this replica only.
    */
   forwardOwnHead(verified: VerifiedHead): void {
     const { cluster, mark } = verified.head;

@@ -3,10 +3,10 @@ import type { Membership } from "../membership/membership.ts";
 import type { RefusalLog } from "../membership/refusals.ts";
 import type { Session, ViolationReason } from "../session/session.ts";
 
-/** Refusal reasons for which the peer that sent the log is responsible. For all other reasons, the log's origin is. */
+/** These refusals are the fault of the peer that sent the log. All others are the fault of its author (`log.origin`). */
 const CAUSED_BY_SENDER: ReadonlySet<string> = new Set(["RootMismatch", "RepairFailed"]);
 
-/** Refusals of heads that count as violations, because a correct peer verifies heads before it relays them. */
+/** Refusals of a head (the signed summary of a log) that count as violations. A correct peer relays only verified heads. */
 const FORGERIES: ReadonlySet<string> = new Set(["BadSignature", "HeadInvalid", "WrongCluster"]);
 
 /** Attributes refused data to the cluster that caused it, and bans peers that violate the protocol repeatedly. */
@@ -26,7 +26,7 @@ export class Violations {
 
   /**
    * Records that data from a peer was refused.
-   * @param log undefined if no valid signature proves the origin of the data
+   * @param log undefined if no valid signature proves which cluster wrote the data
    */
   addRefusal(session: Session, log: LogId | undefined, reason: string, message: string): void {
     const isFaultOfOrigin = log !== undefined && !CAUSED_BY_SENDER.has(reason);

@@ -63,7 +63,7 @@ export interface DialTarget {
   /** `host:port`. */
   readonly address: string;
   readonly channel: Channel;
-  /** The only cluster that may answer at the address. Undefined for a seed whose cluster is not known yet. */
+  /** The only cluster that may answer at the address. Undefined for a seed address, if its cluster is not known yet. */
   readonly expect?: ClusterId;
 }
 

@@ -21,8 +21,8 @@ export class Credit {
 }
 
 /**
- * Number of bytes that the peer may send on one stream. New credit is granted when half of the window is used. If the peer uses
- * half of the window in less than two round trips, the window limits the throughput, so it is doubled.
+ * The receive window: how many bytes the peer may send on one stream. The peer gets new credit when it has used half of the
+ * window. If that took less than two round trips, the window is too small for the link, and its size is doubled.
  */
 export class Window {
   readonly #maxBytes: number;

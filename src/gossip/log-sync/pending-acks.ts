@@ -3,7 +3,7 @@ import { type Ack, type Held, type LogId, logKey, type Nack, NO_WANT, type Want 
 import type { Context } from "../context/context.ts";
 import type { ReplicatedLogs } from "../logs/replicated-logs.ts";
 
-/** Share of the peer's frame rate limit for acks, nacks and requests. The rest is for urgent frames, such as heartbeats. */
+/** Acks, nacks and requests may use this part of the peer's frame rate limit. The rest is for urgent frames like heartbeats. */
 const FRAMES_SHARE = 0.4;
 export const LOGS_PER_FRAME = 256;
 
@@ -40,7 +40,7 @@ export class PendingAcks {
     this.#acks.set(logKey(held.log), held);
   }
 
-  /** Sends a hash of all stored logs. If the peer has a different hash, it answers with a list of its logs. */
+  /** Queues a hash of all stored logs. If the peer has a different hash, it answers with a list of its logs. */
   sendDigest(): void {
     this.#isDigestPending = true;
   }

@@ -30,8 +30,8 @@ interface ScheduledLog {
 const LOGS_MAX_COUNT = 4_096;
 
 /**
- * Decides which logs are sent to one peer, and on which stream. This cluster's own log is always sent. Other logs are sent while
- * the peer follows them, or once if it requests them.
+ * Decides which logs are sent to one peer, and on which stream. This cluster's own log is always sent. The peer can request any
+ * other log once, or "follow" it to receive all its changes.
  */
 export class SendScheduler {
   readonly #context: Context;
@@ -42,11 +42,10 @@ export class SendScheduler {
   readonly #scheduled = new Map<string, ScheduledLog>();
   /** Scheduled logs that may have something to send, by stream. */
   readonly #pending: Record<Channel, Set<string>> = { session: new Set(), bulk: new Set() };
-  /** Logs that the peer follows: it has requested all their changes. */
   readonly #followed = new Set<string>();
   /** The states of other clusters' logs that the peer has reported. */
   readonly #peerHeld = new Map<string, Held>();
-  /** For each log: the last version for which the peer reported other content than is stored here. */
+  /** For each log: the last version at which the peer's copy had different content than the local copy. */
   readonly #conflicts = new Map<string, Version>();
   /** Until this time, all records are sent on the session stream, because the bulk stream could not be opened. */
   #noBulkUntilMs = 0;
@@ -88,7 +87,10 @@ export class SendScheduler {
     else if (isConflict(held, heldOf(held.log, state))) this.#receiveConflict(held);
   }
 
-  /** Requests the peer's head, once for each version. The head can prove that the origin signed two different contents. */
+  /**
+   * Requests the peer's signed summary (head) of the log, once per version. It can prove that the log's author signed two
+   * different contents.
+   */
   #receiveConflict({ log, mark }: Held): void {
     const known = this.#conflicts.get(logKey(log));
     if (known !== undefined && compareVersions(known, mark) === 0) return;
@@ -96,7 +98,7 @@ export class SendScheduler {
     this.#acks.requestHead(log);
   }
 
-  /** Records that the peer holds the head that it sent. */
+  /** Records the peer's state of a log. A peer that sends a head has the state that the head describes. */
   receiveHead({ cluster: origin, scope, mark, root, phase }: Head): void {
     if (phase === "rebuilding") return;
     const held = { log: { origin, scope }, mark, rootPrefix: prefixOf(root) };
@@ -195,7 +197,7 @@ export class SendScheduler {
     this.#peerHeld.set(key, own !== undefined && isSame(held, own) ? own : held);
   }
 
-  /** Counts a beacon as received when it is sent, because peers do not acknowledge beacons. */
+  /** Treats a sent beacon (a signed proof that a cluster is alive) as received, because peers do not acknowledge beacons. */
   #beaconSent(key: string): void {
     const { log } = this.#scheduled.get(key)!;
     const state = this.#logs.get(log);
@@ -258,7 +260,7 @@ function isSame(a: Held, b: Held): boolean {
   return compareMarks(a.mark, b.mark) === 0 && a.mark.nonce === b.mark.nonce && a.rootPrefix === b.rootPrefix;
 }
 
-/** Whether one epoch was begun twice, or one version has two contents. A correct origin never signs both states. */
+/** Whether one epoch has two nonces, or one version has two contents. A correct cluster never signs both states. */
 function isConflict(a: Held, b: Held): boolean {
   if (a.mark.epoch === b.mark.epoch && a.mark.nonce !== b.mark.nonce) return true;
   return compareVersions(a.mark, b.mark) === 0 && a.rootPrefix !== b.rootPrefix;

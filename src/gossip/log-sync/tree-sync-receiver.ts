@@ -48,7 +48,7 @@ const WAITING: TreeSyncStep = { kind: "waiting" };
 /**
  * Receives a log by comparing hash trees, in three steps: the 16 hashes below the root, the hashes below the inner nodes that
  * differ, and the records of the buckets that differ. Each step is verified against the previous one, and the first against the
- * signed head. Forged records therefore never use more memory than `stagingBytes`.
+ * signed root hash in `head`. Forged records therefore never use more memory than `stagingBytes`.
  */
 export class TreeSyncReceiver {
   readonly head: VerifiedHead;
@@ -152,8 +152,8 @@ export class TreeSyncReceiver {
   }
 
   /**
-   * Requests the records of the buckets that differ. The request lists the stored records of each bucket while the frame has
-   * room, so that the peer sends only the differences.
+   * Requests the records of the buckets that differ. The request lists the records that are already stored here, so that the peer
+   * sends only the differences. If a bucket's list does not fit into the frame, the whole bucket is requested.
    */
   #requestBuckets(): TreeSyncStep {
     this.#hasRequestedBuckets = true;
@@ -224,7 +224,7 @@ export class TreeSyncReceiver {
   }
 }
 
-/** Lists records for the peer: the first 8 bytes of each key hash, followed by the first 8 bytes of the content hash. */
+/** Encodes a list of records. Each entry is the first 8 bytes of the key hash, then the first 8 bytes of the content hash. */
 function listOf(records: readonly LogRecord[]): BinaryText {
   return records
     .map(({ keyHash, contentHash }) => prefixOf(keyHash) + prefixOf(contentHash))

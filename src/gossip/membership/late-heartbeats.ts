@@ -3,7 +3,7 @@ const RECOVERY_MS = 60_000;
 const TOLERATED_COUNT = 3;
 const REMEMBERED_COUNT = 10;
 
-/** Counts the late heartbeats of one peer in a leaky bucket. Frequent ones indicate packet loss or an overloaded machine. */
+/** Counts the late heartbeats of one peer in a leaky bucket. A high count indicates packet loss or an overloaded machine. */
 export class LateHeartbeats {
   #emptyAtMs = Number.NEGATIVE_INFINITY;
 

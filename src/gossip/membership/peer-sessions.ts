@@ -36,7 +36,7 @@ export class PeerSessions {
     return this.#lastAttemptMs;
   }
 
-  /** Round-trip time of the newest session that has one. */
+  /** Round-trip time of the newest open session. If there is none yet, the value from an ended session is used. */
   get rttMs(): number | undefined {
     return this.open.at(-1)?.rttMs ?? this.#lastRttMs;
   }

@@ -9,7 +9,7 @@ import type { Session } from "./session.ts";
 const ATTEMPTS_PER_SECOND = 0.2;
 const ATTEMPTS_BURST = 4;
 
-/** Opens a session's bulk stream when large records wait for it, and closes it when it is idle. */
+/** Manages the bulk stream, a session's second connection for large records. Opens it on demand, and closes it when idle. */
 export class BulkStreamOpener {
   readonly #context: Context;
   readonly #session: Session;

@@ -18,7 +18,7 @@ export interface CounterFacts {
   }[];
   readonly gossipBytes: readonly { readonly direction: "sent" | "received"; readonly value: number }[];
   readonly gossipEvents: ReadonlyMap<string, number>;
-  /** Number of traffic shifts by direction. */
+  /** How often the traffic of a service moved: `away` from the nearest clusters, `back` to them, or to `nothing`. */
   readonly shifts: ReadonlyMap<string, number>;
   readonly propagation: readonly { readonly peer: string; readonly seconds: Distribution }[];
   readonly probeRounds: { readonly answered: number; readonly silent: number };

@@ -8,7 +8,7 @@ export class Sums {
     this.#add(JSON.stringify(labels), labels, value);
   }
 
-  /** @param times -1 subtracts */
+  /** @param times factor for the added values; -1 subtracts them */
   addAll(others: Sums, times = 1): void {
     for (const [key, [labels, value]] of others.#samples) this.#add(key, labels, value * times);
   }

@@ -3,7 +3,7 @@ import { toJson } from "./safe-text.ts";
 import { buildStatus, reportImport, type StatusFacts } from "./status.ts";
 import { statusText } from "./status-text.ts";
 
-/** Returns the response of `/status`. With 10,000 services this takes half a second, so it is done in slices. */
+/** Returns the response of `/status`. This takes half a second for 10,000 services, so it yields to the event loop often. */
 export async function renderStatus(
   facts: StatusFacts,
   type: "application/json" | "text/plain",
@@ -16,7 +16,7 @@ export async function renderStatus(
   return Buffer.concat([...fields, Buffer.from("\n}\n")]);
 }
 
-/** Formats the value of a top-level field as `JSON.stringify` does with an indentation of 2, an array item by item. */
+/** Formats a top-level field like `JSON.stringify` with an indentation of 2. Long arrays do not block the event loop. */
 async function renderField(value: unknown): Promise<Buffer> {
   const indented = (each: unknown, indent: string) => toJson(each).replaceAll("\n", `\n${indent}`);
   if (!Array.isArray(value) || value.length === 0) return Buffer.from(indented(value, "  "));

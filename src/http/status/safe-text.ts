@@ -1,4 +1,4 @@
-// Responses and the output of commands contain text from other clusters, such as the values of exported annotations.
+// Escapes untrusted text. HTTP responses and CLI output contain text from other clusters, such as exported annotations.
 
 /** Characters that control a terminal, start a line, change the direction of text, or are invisible. */
 export const UNSAFE_CHARACTERS = /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu;

@@ -15,8 +15,8 @@ export interface ResponseHead {
 }
 
 /**
- * Maximum number of bytes that are processed in one turn of the event loop. Parsing them takes some milliseconds, and a socket
- * may deliver two megabytes at once.
+ * The response pauses after this many bytes, so that the event loop can do other work. A socket may deliver two megabytes at
+ * once, and parsing them would block the event loop for too long.
  */
 const YIELD_BYTES = 256 * 1024;
 

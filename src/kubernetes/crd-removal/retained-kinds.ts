@@ -23,7 +23,7 @@ interface RetainedKindsOptions {
   readonly groupedLog: GroupedLog;
 }
 
-/** The objects of Causeway's own kinds, which stay in effect when their CRD is deleted. */
+/** Keeps ClusterSetMembers and FailoverPolicies in effect ("retains" them) after they were deleted together with their CRD. */
 export class RetainedKinds implements Disposable {
   readonly members: RetainedObjects<ClusterSetMemberObject>;
   readonly policies: RetainedObjects<FailoverPolicyObject>;

@@ -13,14 +13,14 @@ import { isRead, type Pauses } from "./endpoint-moves.ts";
 const FIXED_MINOR = 18;
 
 /**
- * Works around a defect of Cilium up to 1.17 (cilium/cilium#28094). If a terminating endpoint becomes ready again, Cilium uses it
- * only after it was missing from all slices for a moment. So this class removes such endpoints for one second, unless a port
- * would then have no endpoint in use.
+ * Works around a defect of Cilium up to 1.17 (cilium/cilium#28094). Cilium ignores that a terminating endpoint is ready again,
+ * until the endpoint has been absent from all slices for a moment. This class therefore leaves such endpoints out for one second.
+ * It does not do so if a port would lose its last endpoint in use.
  */
 export class ReturningEndpoints {
   readonly #crds: Lister<CrdMetadata>;
   readonly #pauses: Pauses;
-  /** Address keys of the endpoints that are left out now. */
+  /** For each service: hashes of the addresses that are currently left out of its slices. */
   readonly #leftOut = new Map<ServiceName, ReadonlySet<number>>();
 
   constructor(crds: Lister<CrdMetadata>, pauses: Pauses) {
@@ -46,7 +46,7 @@ export class ReturningEndpoints {
     const eligible = new Set(
       clusters.flatMap((each) => (each.eligibility === undefined ? each.cluster : [])),
     );
-    // While endpoints are left out, all other endpoints in use stay in use, even if the plan demotes them.
+    // While endpoints are left out, the other endpoints in use stay ready, even if the plan marks them as not ready.
     const isInUse = ({ name, cluster }: SlicePlan, each: PlannedEndpoint) =>
       each.endpoint.ready && eligible.has(cluster) && written.get(name)?.get(keyOf(each)) === true;
     const isLeftOut = (each: PlannedEndpoint) => leftOut.has(keyOf(each));

@@ -92,7 +92,7 @@ export interface EndpointSliceObject {
   readonly isManaged: boolean;
   /** `other` for slices with host names (FQDN). */
   readonly addressType: IpFamily | "other";
-  /** Ports with a number. Empty on Causeway's slices, whose content is not cached. */
+  /** Ports without a number are omitted. Empty on Causeway's slices, whose content is not cached. */
   readonly ports: readonly EndpointPort[];
   /** Each endpoint has only its first address. Empty on Causeway's slices, whose content is not cached. */
   readonly endpoints: readonly Endpoint[];
@@ -100,7 +100,7 @@ export interface EndpointSliceObject {
   readonly reachedPorts?: readonly EndpointPort[];
   /** Only on Causeway's slices: the endpoints that get traffic, encoded by `packReached`. */
   readonly reached?: string;
-  /** Only on Causeway's slices: see `sliceDigest`. */
+  /** Only on Causeway's slices: a hash of the content (`sliceDigest`), which is cached instead of the content. */
   readonly digest?: string;
 }
 
@@ -109,7 +109,7 @@ export interface ServiceExportObject {
   /** Labels and annotations as the user wrote them. `decideExport` validates them. */
   readonly exportedLabels: StringMap;
   readonly exportedAnnotations: StringMap;
-  /** Fields of the wrong type, a sentence for each. */
+  /** One error message for each field that has the wrong type. */
   readonly malformed: readonly string[];
   readonly conditions: readonly Condition[];
 }

@@ -10,11 +10,11 @@ import type { ReconcileResult } from "./reconcile-result.ts";
 import { RetryDelays } from "./retry-delays.ts";
 
 export interface AddOptions {
-  /** Raises the priority of a key that waits already, and never lowers it. */
+  /** If the key is already queued, it gets the higher of the two priorities. */
   readonly priority?: Priority;
   /** Minimum delay of the run. If a key is added several times, the earliest time counts. */
   readonly afterMs?: number;
-  /** Whether the run creates a missing object. Such a run does not wait for the interval between rewrites. */
+  /** Whether the run creates a missing object. Such a run is exempt from the rate limit for repeated writes of one key. */
   readonly creation?: boolean;
 }
 
@@ -64,7 +64,7 @@ interface RunRequest {
   readonly creation: boolean;
 }
 
-/** Keys to reconcile, as client-go's `workqueue`: each key is queued once, and never runs twice at once. */
+/** A queue of keys to reconcile, like client-go's `workqueue`. A key is queued at most once, and its runs never overlap. */
 export class WorkQueue implements AsyncDisposable {
   readonly stats = { runs: 0, retries: 0, refusals: 0 };
   readonly #options: WorkQueueOptions;

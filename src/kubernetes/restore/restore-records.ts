@@ -90,8 +90,8 @@ function groupByCluster(
 }
 
 /**
- * Finds the newest readable record of a cluster. Usually only the first slice of a cluster has a record (see plan-slices.ts).
- * While another slice replaces the first one, both have a record.
+ * Finds the newest readable record annotation, which describes a cluster's export. Usually only the cluster's first slice has the
+ * annotation (see plan-slices.ts). Two slices have it while a new slice replaces the first one.
  */
 function findRecord(
   service: ServiceName,

@@ -24,7 +24,7 @@ export class ExternalAccess implements Disposable {
   readonly #loadBalancers: LoadBalancerLookup;
   #nodes: readonly NodeObject[];
 
-  /** @param restored states from before a restart: their addresses are used until host names are resolved again */
+  /** @param restored exports from before a restart. Their load balancer addresses are used until the host names are resolved */
   constructor(options: ExternalAccessOptions, restored: readonly ServiceExportState[]) {
     const { nodes, services, clock, lookUp } = options;
     this.#options = options;

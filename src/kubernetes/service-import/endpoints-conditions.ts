@@ -18,7 +18,7 @@ interface Pending {
   readonly sinceMs: number;
 }
 
-/** The condition `EndpointsAvailable` of each ServiceImport. A change is written only if it lasts: a rollout causes no writes. */
+/** Delays changes of the condition `EndpointsAvailable` of ServiceImports, so that a rollout causes no writes. */
 export class EndpointsConditions {
   readonly #clock: Clock;
   readonly #queue: Pick<WorkQueue, "add">;

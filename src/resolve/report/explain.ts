@@ -38,7 +38,7 @@ interface ExplainedRoute {
   readonly family: string;
   readonly ports: readonly string[];
   readonly active: string;
-  /** Why the traffic does not go to the nearest tier only. */
+  /** Why some or all traffic leaves the nearest tier (the most preferred group of clusters). */
   readonly because: string;
   readonly tiers: readonly {
     readonly title: string;
@@ -164,7 +164,7 @@ function tierText({ own, policyTier }: ImportedCluster, imported: ImportedServic
 }
 
 /**
- * Explains how an endpoint is used. If the endpoint is chosen for some ports and demoted for others, it counts as chosen.
+ * Explains how an endpoint is used. An endpoint counts as chosen if it receives the traffic of at least one port.
  * @param planned one item for each planned EndpointSlice that contains the endpoint
  */
 function explainEndpoint(

@@ -13,13 +13,13 @@ interface EligibilityRules {
   readonly self: ClusterId;
   readonly nowMs: number;
   readonly expireAfterMs: number;
-  /** How long this cluster was isolated since `sinceMs`: see {@link IsolationLog}. */
+  /** How long this cluster could reach no other cluster since `sinceMs`: see {@link IsolationLog}. */
   readonly isolatedMsSince: (sinceMs: number) => number;
   readonly recoveryDelay: RecoveryDelay;
   readonly flapsOf: (cluster: ClusterId) => readonly Flaps[];
   /** Result of probing the cluster's endpoints; undefined if they are not probed. */
   readonly probeResultOf: (cluster: ClusterId) => ProbeResult | undefined;
-  /** When the last of the other clusters became unreachable. Present only with `onIsolation: Freeze`. */
+  /** When this cluster lost its last reachable peer. Present only with `onIsolation: Freeze`, which leaves traffic unchanged. */
   readonly frozenSinceMs?: number;
 }
 
@@ -45,8 +45,8 @@ function checkReachability(facts: ClusterFacts, rules: EligibilityRules): Eligib
 }
 
 /**
- * Whether a cluster has been unreachable for `expireAfterMs`, so that its endpoints are removed. Ignores `restoredVerdict`,
- * because this cluster may have been isolated before the restart.
+ * Whether a cluster has been unreachable for `expireAfterMs`, so that its endpoints are removed. The state from before a restart
+ * (`restoredVerdict`) does not count, because this cluster's own network may have been the cause.
  */
 function isExpired({ verdict, sinceMs }: ClusterFacts, rules: EligibilityRules): boolean {
   const unreachableMs = rules.nowMs - sinceMs - rules.isolatedMsSince(sinceMs);

@@ -18,10 +18,10 @@ export interface WeightedEndpoint {
 const HIGHEST_WEIGHT = 1_000;
 
 /**
- * Lists the endpoints of a port for a proxy that supports weights. kube-proxy has no weights, so EndpointSlices approximate
- * the share of a cluster by a sample of its endpoints. This list has all endpoints of the clusters in use, and no reserve.
- * @param maxCount above this number of endpoints, each cluster is reduced to a sample that keeps its share of the traffic.
- *   Sample sizes are rounded up.
+ * Lists the endpoints of a port for a proxy that supports weights. The list has all endpoints of the clusters that receive
+ * traffic, and no standby endpoints. (EndpointSlices have only a sample of these, because kube-proxy has no weights.)
+ * @param maxCount if there are more endpoints, each cluster is reduced to a sample. The cluster's share of the traffic stays
+ *   the same. Sample sizes are rounded up.
  */
 export function weighEndpoints(
   imported: ImportedService,
@@ -56,7 +56,7 @@ export function weighEndpoints(
   return [];
 }
 
-/** The part of all traffic that each cluster should receive. Empty without a policy, and while a last resort is used. */
+/** The part of all traffic that each cluster should receive. Empty without a policy, or if no tier of the policy is in use. */
 function sharesOf(route: TrafficRoute | undefined): ReadonlyMap<ClusterId, number> {
   const shares = new Map<ClusterId, number>();
   for (const { clusters, loadRatio } of route?.active.kind === "tier" ? route.tiers : []) {

@@ -46,8 +46,8 @@ export class Packer {
     const kinds = endpoints.map((each, at) => {
       const known = before[at];
       if (known !== undefined && isSameKind(known.sample, each)) return known;
-      // Compare with the previous endpoint and not with `last.sample`. Ports are compared by reference, and the sample may
-      // come from another service, with other arrays.
+      // Compare with the previous endpoint, not with `last.sample`. `isSameKind` compares port arrays by reference, and the
+      // sample may come from another service that has its own arrays.
       if (last === undefined || !isSameKind(endpoints[lastAt]!, each)) last = this.#kindOf(each, keyOf);
       lastAt = at;
       return last;
@@ -81,7 +81,7 @@ function isSameKind(a: ImportedEndpoint, b: ImportedEndpoint): boolean {
   );
 }
 
-/** Only endpoints without a hostname, and without an individual demotion, probe result or DNS setting, can be packed. */
+/** A {@link Kind} is shared, so an endpoint cannot be packed if it has its own hostname, role, probe result or DNS setting. */
 function canBePacked({ endpoint, listed, unresponsive, demotions, srv }: ImportedEndpoint): boolean {
   const isDefault = unresponsive === undefined && demotions === undefined && srv === undefined;
   return isDefault && listed === endpoint.ready && endpoint.hostname === undefined;
@@ -108,13 +108,13 @@ export function haveSameEndpoints(a: PackedCluster, b: PackedCluster): boolean |
 
 type Filter = (each: ImportedEndpoint) => boolean;
 
-/** @param isWanted must not depend on the address, because it is called once for each {@link Kind} */
+/** @param isWanted must not depend on the address, because it may receive the sample of a {@link Kind} instead of the endpoint */
 export function addressesOf(cluster: PackedCluster, isWanted: Filter): readonly string[] {
   return selectFrom(cluster, isWanted).map(({ address }) => address);
 }
 
 /**
- * Whether an endpoint of `before` that passes `isWanted` is missing in `after`, has other ports, or no longer passes.
+ * Whether a wanted endpoint of `before` is lost: in `after`, it is missing, has other ports, or is no longer wanted.
  * @param isWanted as in {@link addressesOf}
  */
 export function isSomeLost(before: PackedCluster, after: PackedCluster, isWanted: Filter): boolean {
@@ -124,7 +124,7 @@ export function isSomeLost(before: PackedCluster, after: PackedCluster, isWanted
       was !== is && isWanted(was.sample) && !(isWanted(is.sample) && haveSamePorts(was.sample, is.sample));
     return old.kinds.some((kind, at) => isLost(kind, packed.kinds[at]!));
   }
-  // Endpoints with hostNetwork can share an address.
+  // The key includes the hostname and ports, because endpoints with hostNetwork can share an address.
   const keyOf = memoizeByPorts(portsKey);
   const listKeys = (cluster: PackedCluster) =>
     selectFrom(cluster, isWanted).map(({ address, sample: { endpoint } }) => {

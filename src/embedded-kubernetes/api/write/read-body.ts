@@ -13,7 +13,7 @@ export interface WriteContext {
   readonly dryRun: boolean;
   /** Treatment of unknown fields. */
   readonly fieldValidation: "Strict" | "Warn" | "Ignore";
-  /** Subresource to record in managedFields. Default: the written scope (`""` or `status`). Scale requests set `scale`. */
+  /** Subresource to record in managedFields, such as `scale`. Default: `status` for a write of the status, otherwise `""`. */
   readonly subresource?: string;
   /** Adds a Warning header to the response. */
   warn(text: string): void;
@@ -51,7 +51,7 @@ export function readBody(body: JsonObject, served: Served, context: WriteContext
   return withMetadata(value);
 }
 
-/** Makes sure that the object has metadata with a name, which may be empty. */
+/** Removes empty collections from the metadata. A missing name becomes `""`. */
 function withMetadata(value: JsonObject): KubeObject {
   const entries = Object.entries(isObject(value.metadata) ? value.metadata : {}).filter(
     ([name, field]) => !COLLECTIONS.includes(name) || Object.keys(field ?? {}).length > 0,

@@ -18,7 +18,7 @@ const LEVELS = {
 };
 /** The alert CausewayCertificateNotRenewed has the same threshold. */
 const CERTIFICATE_WARNING_MS = 7 * 86_400_000;
-/** A matrix with more columns shows only icons. */
+/** With more clusters than this, the table of connections shows icons without text. */
 const MAX_COLUMNS_WITH_TEXT = 3;
 
 /** @param {{ overview: Overview }} props */

@@ -9,7 +9,7 @@ import { MAX_SEARCH_LENGTH } from "./url-state.js";
 
 export const PAGE_SIZE = 10;
 const MAX_NAMED_SHARES = 4;
-/** Hues of clusters. Red, amber and green are reserved for levels. */
+/** Hues that identify clusters. Red, amber and green are not used, because they show health. */
 const HUES = [262, 200, 320, 232, 292, 350];
 const EXPLANATION_POLL_MS = 5_000;
 
