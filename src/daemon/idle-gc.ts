@@ -53,6 +53,6 @@ async function releaseMemory(): Promise<void> {
     const { dlopen } = await import("node:ffi");
     dlopen(null, { malloc_trim: { arguments: ["u64"], return: "i32" } }).functions.malloc_trim(0n);
   } catch {
-    // Node without node:ffi, or another C library.
+    // Ignore the error: this Node has no node:ffi, or the C library is not glibc.
   }
 }

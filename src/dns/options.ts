@@ -28,11 +28,11 @@ export interface DnsOptions {
    * must contain the addresses in `listen` (loopback for a wildcard), because the self-check sends its queries from them.
    */
   readonly allow?: readonly string[];
-  /** Default: no limit, because one or two resolvers send the queries of a whole cluster, and would exceed it. */
+  /** Default: no limit. One or two resolvers send all queries of a cluster, so they would exceed a limit per client. */
   readonly rateLimit?: RateLimitSettings;
   readonly queryLog?: QueryLogSettings;
   readonly log: Logger;
-  /** The following options replace parts of the system in tests. */
+  /** Only tests set this option and the following ones. */
   readonly clock?: Clock;
   readonly loadLibc?: typeof loadLibc;
   /** Returns the current addresses of this host. */

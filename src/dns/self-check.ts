@@ -36,7 +36,7 @@ export class SelfCheck implements AsyncDisposable {
   /** Number of rounds since the start. `failedRounds` counts those in which UDP or TCP returned no answer. */
   rounds = 0;
   failedRounds = 0;
-  /** Number of rounds in a row in which UDP has failed. A single failure can result from a busy CPU. */
+  /** Number of consecutive rounds in which the UDP query failed. One failure means little, because the CPU may have been busy. */
   silentRounds = 0;
 
   constructor(options: SelfCheckOptions) {

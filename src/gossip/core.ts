@@ -15,7 +15,7 @@ import { randomSample } from "./overlay/random-sample.ts";
 import { type CoreOptions, createParts, type Parts } from "./wiring.ts";
 
 const TICK_MS = 1_000;
-/** If a wake event is late by this time, this process was paused, and the timeouts of all peers restart. */
+/** If a timer fires this late, this process was paused. The timeouts of all peers then restart. */
 const PAUSED_MS = 3_000;
 /**
  * Delays below `PAUSED_MS` restart the timeouts at most once in this time. A busy machine causes short delays all the time: if
@@ -212,7 +212,7 @@ export class Core {
     for (const peer of membership.all) peer.resetAfterPause();
   }
 
-  /** Publishes this cluster's member record if a policy changed it, or if a part of it expired. */
+  /** Publishes this cluster's member record if it changed, for example because a drain was configured or has expired. */
   #updateOwnMember(): void {
     const { context, membership, ownLog, ownMember, store } = this.#parts;
     if (!ownMember.update(this.#options.policyOf(store.self), context.at)) return;

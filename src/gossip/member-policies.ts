@@ -42,8 +42,8 @@ export class MemberPolicies {
   }
 
   /**
-   * Applies `spec.certificatesNotBefore`. An administrator raises this time when the peer's key was compromised. The peer's
-   * newest head is then forgotten, because an attacker may have signed it.
+   * Applies `spec.certificatesNotBefore`. An administrator raises this time when the peer's key was compromised. The newest
+   * signed version (head) of the peer's log is then forgotten, because an attacker may have signed it.
    */
   #setTrustedFrom(peer: Peer, fromMs: number): void {
     const isRaised = fromMs > peer.trustedFromMs;

@@ -7,7 +7,7 @@ import type { Clock } from "../runtime/clock.ts";
 
 interface RefusedClient {
   readonly remoteAddress: string;
-  /** See {@link addressGroup}. */
+  /** Identifies the client if `cluster` is unknown. See {@link addressGroup}. */
   readonly group: string;
   /** Undefined if the client's identity is not verified. */
   readonly cluster?: ClusterId | undefined;
@@ -29,7 +29,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   WrongClusterset: "Use the same clusterset and trustDomain in all clusters",
 };
 
-/** Counts refused connections by reason, and logs them. Reasons are constants, so there are few. */
+/** Counts refused connections by reason, and logs them. The maps by reason need no size limit, because reasons are constants. */
 export class RefusedConnections {
   readonly #counts = new Map<string, number>();
   /** Monotonic time of the last log line by reason and client, and the number of refusals since. */

@@ -44,7 +44,7 @@ function createContext({ identity, authoritiesPem }: Credentials): SecureContext
     ca: [...authoritiesPem],
     minVersion: "TLSv1.3",
     honorCipherOrder: true,
-    // Many issuers deliver only their issuing CA, and not the root.
+    // Trust an intermediate CA without its root, because many issuers do not provide the root.
     allowPartialTrustChain: true,
     // Disables session resumption: a resumed session skips the verification of the certificate, even if its CA was removed.
     secureOptions: constants.SSL_OP_NO_TICKET,
@@ -61,8 +61,8 @@ export function useCredentials(server: Server, credentials: Credentials): void {
 }
 
 /**
- * Verifies the peer's identity after the handshake. Call it before reading any data. OpenSSL checks the certificate against
- * all trusted CAs. The verifier checks it against the CAs of the cluster that the certificate names. Both must accept it.
+ * Verifies the peer's identity after the handshake. Call it before reading any data. The certificate must pass two checks:
+ * OpenSSL checks it against all trusted CAs, and `credentials.verifier` against the CAs of the cluster that it names.
  * @param nowMs wall clock
  */
 export function identifyPeer(

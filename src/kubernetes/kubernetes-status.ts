@@ -21,7 +21,7 @@ interface KindStatus {
   /** Whether the daemon works without this kind. */
   readonly optional: boolean;
   readonly objects: number;
-  /** Objects that stay in force although they were deleted together with their CRD. */
+  /** Objects that were deleted together with their CRD, and that the daemon still uses. */
   readonly held: RetainedSummary;
   readonly stats: WatchStats;
 }
@@ -61,7 +61,7 @@ export function kubernetesStatus(
   };
 }
 
-/** The FailoverPolicies by their conditions. */
+/** Counts and warnings of the FailoverPolicies, taken from their status conditions. */
 export interface PolicyCounts {
   /** Policies that apply to at least one service. */
   readonly inEffect: number;

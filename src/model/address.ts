@@ -8,7 +8,7 @@ export interface Address {
   readonly address: string;
 }
 
-/** Refuses octal numbers, zone ids and shortened IPv4 addresses. */
+/** Returns undefined for invalid addresses, including octal numbers, zone ids (`%eth0`) and short forms such as `10.1`. */
 export function parseAddress(text: string): Address | undefined {
   if (readIpv4(text) >= 0) return { family: "IPv4", address: text };
   const groups = readIpv6(text);
@@ -22,8 +22,8 @@ export function familyOf(address: string): IpFamily {
 }
 
 /**
- * Addresses of the metadata services of cloud providers, which give the credentials of a node to every client. Link-local
- * addresses are not listed, because they are always refused.
+ * Metadata services of cloud providers. They must not be endpoints, because they give a node's credentials to every client.
+ * Link-local addresses are not listed, because they are always refused.
  */
 const METADATA_ADDRESSES: ReadonlySet<string> = new Set([
   "100.100.100.200", // Alibaba Cloud

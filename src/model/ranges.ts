@@ -1,6 +1,6 @@
 import { type Address, readIpv4, readIpv6 } from "./address.ts";
 
-/** The first `bits` bits of an address, as groups of 16 bits. */
+/** A CIDR range: `groups` is its address in groups of 16 bits, and `bits` is its prefix length. */
 interface Range {
   readonly groups: readonly number[];
   readonly bits: number;
@@ -26,8 +26,8 @@ export function isAddressRange(text: string): boolean {
 }
 
 /**
- * Counts how many Services can have a ClusterIP. Dual-stack Services need one address of each family, so the smaller family
- * limits the number.
+ * Counts how many Services can have a ClusterIP. Dual-stack Services need one address of each IP family, so the family with fewer
+ * addresses limits the number.
  * @returns undefined without a valid range
  */
 export function countServiceAddresses(texts: readonly string[]): number | undefined {

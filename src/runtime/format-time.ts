@@ -1,7 +1,7 @@
 /** Highest valid time value (ECMA-262, Time Values). */
 const MAX_MS = 8.64e15;
 
-/** Formats a time as RFC 3339 in UTC. An invalid time, which another cluster may send, is returned as a number. */
+/** Formats a time as RFC 3339 in UTC. For an invalid time, which another cluster may send, returns the number as text. */
 export function timeText(ms: number): string {
   if (!Number.isSafeInteger(ms) || Math.abs(ms) > MAX_MS) return String(ms);
   return `${new Date(ms).toISOString().slice(0, -".000Z".length)}Z`;

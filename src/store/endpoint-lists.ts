@@ -9,7 +9,7 @@ export function mergeShards(shards: readonly (readonly Endpoint[])[]): readonly 
   });
 }
 
-/** Replaces endpoints by the equal objects of an earlier record, so that later comparisons by identity are fast. */
+/** Reuses the objects in `before` for endpoints that did not change, so that later code can compare them with `===`. */
 export function reuseEqual(endpoints: readonly Endpoint[], before: readonly Endpoint[]): readonly Endpoint[] {
   return endpoints.map((endpoint, at) => {
     const known = before[at];
@@ -18,7 +18,7 @@ export function reuseEqual(endpoints: readonly Endpoint[], before: readonly Endp
 }
 
 /**
- * Replaces the endpoints of one shard in a sorted list.
+ * Replaces the endpoints of one shard (the part of a service's endpoints that is in one record) in a sorted list.
  * @returns undefined if the addresses changed, so that the list must be sorted again
  */
 export function replaceShard(
@@ -36,7 +36,7 @@ export function replaceShard(
   return next === before.length ? replaced : undefined;
 }
 
-/** Compares port lists by identity, because the interner returns the same object for nearly all equal lists. */
+/** Compares `ports` with `===`: equal port lists are interned, so they are nearly always the same object. */
 function isEqual(a: Endpoint, b: Endpoint): boolean {
   return (
     a.address === b.address &&

@@ -3,10 +3,10 @@ import { compareVersions } from "../model/record.ts";
 import type { Head } from "../wire/heads.ts";
 import type { LogState } from "./log-state.ts";
 
-/** How a head compares with the newest accepted one of its origin. */
+/** How a received head (the signed summary of a log) compares with the newest accepted head of the same origin cluster. */
 export type HeadOrder =
   | "newer"
-  /** The same version and content with a later beacon, which proves that the origin is alive. */
+  /** The same version and content, signed again with a higher beacon counter. This proves that the origin is alive. */
   | "beacon"
   | "same"
   | "older"
@@ -15,7 +15,7 @@ export type HeadOrder =
   /** The same epoch with a different nonce: the origin has started this epoch twice, and must claim a later epoch. */
   | "nonceConflict";
 
-/** @param floor the mark of the newest head that was accepted before this process started; used if there is no state yet */
+/** @param floor the version of the newest head that was accepted before this process started; used if `state` is undefined */
 export function orderOf(head: Head, state: LogState | undefined, floor: HeadMark | undefined): HeadOrder {
   const known = state?.head.head.mark ?? floor;
   if (known === undefined) return "newer";

@@ -13,9 +13,9 @@ export class Change {
   readonly service: ServiceName;
   readonly origin: ClusterId;
   readonly startMs: number;
-  /** The version of the origin's log, and the nonce of its epoch. */
+  /** The log version that contains the change in the exporting cluster (`origin`), and the nonce of that version's epoch. */
   signed: { readonly version: Version; readonly nonce: string } | undefined;
-  /** Only for a change of this cluster. */
+  /** When the change was signed, and when each peer acknowledged it. Set only for changes that this cluster made. */
   flush: Flush | undefined;
   /** Time of the step `resolve`, while its result is not yet written to the Kubernetes API. */
   unwrittenSinceMs: number | undefined;
@@ -39,8 +39,8 @@ export class Change {
   addStep(name: string, endMs: number, error?: string): void {
     if (this.#steps.at(-1)?.name === name || this.#steps.length >= MAX_STEPS) this.#steps.pop();
     const failure = error !== undefined && { error: error.slice(0, MAX_ERROR_LENGTH) };
-    // A write begins at the end of the previous write, or of the first step. Other steps can happen before the write returns,
-    // because a watch can report the new ClusterSet IP sooner.
+    // A write step begins where the previous write ended, or else where the first step ended. Other steps are ignored, because
+    // they can overlap a write: a watch can report the new ClusterSet IP before the write returns.
     const previous = name.startsWith("write")
       ? (this.#steps.findLast((step) => step.name.startsWith("write")) ?? this.#steps[0])
       : this.#steps.at(-1);
@@ -60,7 +60,7 @@ export class Change {
     };
   }
 
-  /** Derives the trace id from the signed head. Every cluster calculates the same id, so the protocol needs no field for it. */
+  /** Derives the trace id from the signed version. All clusters calculate the same id, so it does not have to be sent. */
   #identify(): Pick<ChangeTrace, "signed"> {
     if (this.signed === undefined) return {};
     const { version, nonce } = this.signed;

@@ -14,7 +14,7 @@ export async function openSpanSender(
     tracesUrl(environment.OTEL_EXPORTER_OTLP_ENDPOINT);
   if (url === "" || sample === 0 || environment.OTEL_SDK_DISABLED?.toLowerCase() === "true") return undefined;
   if (!isHttpUrl(url)) {
-    // A webhook may add these variables to every pod, so a wrong value must not prevent the start.
+    // Only warn: an admission webhook may add the OTEL_* variables to every pod, so a wrong value must not stop the daemon.
     options.log.warn(
       "tracing is off: the endpoint in OTEL_EXPORTER_OTLP_* must be an http or https URL without a password",
     );

@@ -19,7 +19,7 @@ const PRIVATE_KEY = /PRIVATE KEY$/;
 /** Blocks that are ignored. Any other unknown label is an error, because it may be misspelt. */
 const OTHER_LABEL = /(^| )(PUBLIC KEY|PARAMETERS|CRL|CERTIFICATE REQUEST)$/;
 
-/** @returns one or more certificates in the order of the file, or a problem text that follows the file's name in a message */
+/** @returns the certificates in the order of the file, or an error text to append to the file's name, such as "is empty" */
 export function parseCertificates(text: string): readonly X509Certificate[] | string {
   const blocks = parseBlocks(text);
   if (typeof blocks === "string") return blocks;
@@ -35,7 +35,7 @@ export function parseCertificates(text: string): readonly X509Certificate[] | st
     : without('certificate ("-----BEGIN CERTIFICATE-----")', text, blocks);
 }
 
-/** @returns the first private key of the file, or a problem text that follows the file's name in a message */
+/** @returns the first private key of the file, or an error text to append to the file's name, such as "is empty" */
 export function parsePrivateKey(text: string): KeyObject | string {
   const blocks = parseBlocks(text);
   if (typeof blocks === "string") return blocks;
@@ -122,7 +122,7 @@ function without(wanted: string, text: string, blocks: readonly PemBlock[]): str
     : `has no PEM ${wanted}`;
 }
 
-/** Detects DER. A certificate starts with 0x30 and a length byte that is invalid in UTF-8. A short key contains zero bytes. */
+/** Detects DER that was read as UTF-8. A certificate starts with "0" (0x30) and an invalid byte. A short key has zero bytes. */
 function isBinary(text: string): boolean {
   return text.startsWith("0\uFFFD") || text.includes("\0");
 }

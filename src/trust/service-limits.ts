@@ -5,7 +5,7 @@ import type { ServiceExportState } from "../model/record.ts";
 interface ServiceLimitsOptions {
   readonly self: ClusterId;
   readonly limitOf: (cluster: ClusterId) => number;
-  /** Whether a ServiceImport or a derived Service exists for the service, used or not. */
+  /** Whether the service has a ServiceImport or a derived Service (which holds its ClusterIP), even an unused one. */
   readonly isImported: (service: ServiceName) => boolean;
   /** Whether the namespace of the service exists in this cluster. If not, the service is not imported and does not count. */
   readonly namespaceExists: (service: ServiceName) => boolean;
@@ -74,7 +74,7 @@ export class ServiceLimits {
    * @returns refused services that can be imported now
    */
   takeFreed(): readonly ServiceName[] {
-    // Wait for a second call: when a service is withdrawn, a write that creates its object may still be in progress.
+    // Free only services that were already unused at the previous call: a write that creates an object may still be running.
     for (const service of this.#unusedBefore) {
       if (!this.#unused.has(service) || this.#options.isImported(service)) continue;
       this.#charge(service, undefined);

@@ -5,7 +5,7 @@ import { checkEncoding } from "./encoding.ts";
 export const PAYLOAD_MAX_BYTES = 64 * 1024;
 
 /**
- * Parses a message, and drops unknown fields, because they would need many times their size in memory.
+ * Parses a message. Drops unknown fields, because a parsed unknown field needs many times more memory than its encoding.
  * @throws Error if the message is invalid or exceeds a limit
  */
 export function readMessage<Desc extends DescMessage>(

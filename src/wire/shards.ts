@@ -22,10 +22,10 @@ export function placeEndpoints(
 }
 
 /**
- * Distributes endpoints over records by a binary trie over SHA-256(address). A leaf is split if it has more than
- * {@link SHARD_MAX_ENDPOINTS} endpoints, or is too large for a record. The leaves depend only on the endpoints, so all replicas
- * create the same records, and a change of one endpoint affects one or two of them.
- * @returns payloads by path, which consists of the digits 0 and 1
+ * Distributes endpoints over records. Each record is a leaf of a binary trie over SHA-256(address). A leaf is split if it has
+ * more than {@link SHARD_MAX_ENDPOINTS} endpoints, or is too large for a record. The leaves depend only on the endpoints, so all
+ * replicas create the same records. A change of one endpoint affects one or two records.
+ * @returns the payload of each leaf by its path in the trie, such as "011"
  */
 export function encodeLeaves(
   endpoints: readonly PlacedEndpoint[],

@@ -4,7 +4,7 @@ import { MARKS, shorten } from "../operate/text.ts";
 export const GROUPS = ["cluster", "daemon", "peers", "dns", "services"] as const;
 export type Group = (typeof GROUPS)[number];
 
-/** A command for the user: `repair` removes the cause of a finding. If there is no such command, `next` shows the cause. */
+/** A command to suggest to the user: `repair` fixes the problem. If no command can fix it, `next` helps to find the cause. */
 export type Remedy = { readonly repair: string } | { readonly next: string };
 
 /** The result of one check. The field names are a public interface. */

@@ -17,7 +17,7 @@ With -o wide, each connection has a row of its own, with its cause.
 
 ${COMMON_HELP}`;
 
-/** A matrix with more clusters is wider than a terminal. */
+/** With more clusters, counts are printed instead of the matrix, which would be wider than a terminal. */
 const MAX_COLUMNS = 10;
 
 export const run: Run = defineCommand({

@@ -93,7 +93,7 @@ export class CertificateController {
     const isRequested = tls?.metadata.annotations?.[ANNOTATIONS.request] === "renew";
     const isDue = isRequested || !this.#isCurrent(decode(tls), authority);
     const files = isDue && canIssue ? await this.#issue(authority, decode(tls)) : decode(tls);
-    // A request that cannot be fulfilled stays pending.
+    // Saving removes the request annotation. Do not save if a requested renewal is impossible, so that the request stays pending.
     if (canIssue || !isRequested) await this.#saveCertificate(tls, files, authority);
     return canIssue
       ? undefined
@@ -206,7 +206,7 @@ export class CertificateController {
   }
 }
 
-/** A damaged CA is not replaced automatically, because a new CA would disconnect the cluster. */
+/** Throws if a CA is damaged. It is not replaced automatically, because peers would not trust a new CA. */
 function checkAuthority(files: Files): void {
   for (const name of files["next.crt"] === undefined ? ["ca"] : ["ca", "next"]) {
     const certificate = firstCertificate(files[`${name}.crt`]);

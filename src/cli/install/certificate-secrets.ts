@@ -11,7 +11,7 @@ export const TLS_SECRET = "causeway-tls";
 export const ANNOTATIONS = {
   /** The controller writes only Secrets that have its cluster's id here. */
   cluster: "causeway.dev/cluster",
-  /** The controller removes a {@link SecretRequest} in the write that fulfils it. */
+  /** Holds a {@link SecretRequest}. The controller removes the annotation in the same write that fulfils the request. */
   request: "causeway.dev/request",
   fingerprint: "causeway.dev/ca-fingerprint",
   nextFingerprint: "causeway.dev/next-ca-fingerprint",

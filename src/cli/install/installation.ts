@@ -75,7 +75,7 @@ export function parseSettings(configMap: ConfigMap): Document {
   );
 }
 
-/** Returns the beginning of the URI in the certificates, which all clusters of a clusterset share. */
+/** Returns the prefix of the SPIFFE ID that is the same in the certificates of all clusters of a clusterset. */
 export function clustersetUri(settings: Document): string {
   return `spiffe://${text(settings.get("trustDomain")) || "causeway.dev"}/clusterset/${text(settings.get("clusterset")) || "default"}`;
 }

@@ -118,7 +118,10 @@ export async function run(args: string[]): Promise<number> {
   return 0;
 }
 
-/** The daemon must run until the cluster has left. It must stop before the imports are deleted, or it would create them again. */
+/**
+ * The order matters. The daemon must run until the cluster has left the clusterset. It must stop before the imports are deleted,
+ * or it would create them again.
+ */
 async function planSteps(
   api: ObjectApi,
   cluster: string | undefined,
@@ -216,7 +219,7 @@ async function deleteImports(api: ObjectApi): Promise<void> {
   }
 }
 
-/** Without the saved settings, the next `install` would replace an internal load balancer or a node port by a public load balancer. */
+/** Saves the Service's settings for the next `install`, which would otherwise create a public load balancer by default. */
 async function saveGossipService(api: ObjectApi): Promise<void> {
   const service = await api.get(`/api/v1/namespaces/${NAMESPACE}/services/causeway-gossip`);
   if (service === undefined) return;

@@ -13,7 +13,7 @@ export interface RunningProbe {
   readonly client: ProbeClient;
 }
 
-/** The field names are a public interface. */
+/** The result of one test case. The field names appear in the command's output, so they must not change. */
 export interface CaseResult {
   readonly test: TestName;
   readonly from: string;

@@ -39,7 +39,7 @@ export const run: Run = defineCommand({
     const run = NAME_PREFIX + randomBytes(4).toString("hex");
     const namespace = parseNamespace("--namespace", values.namespace ?? run);
     if (session.options.contexts.length < 2) throw usageError("--contexts must name at least two clusters");
-    // This reports a wrong path early, and removes the report of an earlier run.
+    // Empty the file now, so that a wrong path fails before the tests run, and no report of an earlier run remains.
     if (values.junit !== undefined) await writeFile(values.junit, "");
     const clusters = await identifyClusters(session);
     const networks = new Set(clusters.flatMap(({ self }) => self.network || []));

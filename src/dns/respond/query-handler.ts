@@ -6,7 +6,7 @@ import { RateLimiter, type RateLimitSettings } from "./rate-limit.ts";
 import { type ReplySettings, Responder } from "./responder.ts";
 
 export interface HandlerSettings {
-  /** Index of the thread's table reader and of its counters. */
+  /** Number of this thread. It selects the thread's own part of the shared buffers `table` and `counters`. */
   readonly index: number;
   readonly table: SharedArrayBuffer;
   readonly counters: SharedArrayBuffer;

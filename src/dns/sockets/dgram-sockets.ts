@@ -75,9 +75,9 @@ export class DgramSockets {
 }
 
 /**
- * Checks that the port is free, by binding it without `reusePort` and closing it again. A bind with `reusePort` would not
- * report another process on the port.
- * @returns the actual port
+ * Checks that the port is free, by binding it without `reusePort` and closing it again. A bind with `reusePort` could succeed
+ * although another process uses the port.
+ * @returns the port; if `address.port` is 0, the port that the kernel chose
  */
 function findFreePort(address: HostPort, options: ListenOptions): number {
   const socket = open(address, options);

@@ -1,30 +1,30 @@
 import { ENTRY_KEY, ENTRY_KEY_LENGTH } from "./entry.ts";
 import { RECENT_AT_BYTES, RECENT_BYTES, RecentQueries } from "./recent-queries.ts";
 
-/**
- * A hash table in shared memory with the answers of each name. One thread writes it, and others read it without locks.
- *
- * A reader sees either the old or the new answers of a name, because memory is reclaimed by epochs:
- * - The writer writes an entry to unused memory, then stores its offset in a slot with one atomic operation. The entry never
- *   changes. A change writes another entry, and stores its offset in the same slot.
- * - A reader publishes the current epoch before it reads a slot, and clears it when it has copied the answers. The writer
- *   increments the epoch after each batch of changes. It reuses the memory of an entry that was removed in epoch `e` only
- *   when every reader is idle or began after `e`, so that none can still read it.
- * - Atomic operations take longer than the rest of a look-up, so a reader publishes the epoch once for many look-ups. The
- *   look-ups themselves use ordinary reads. These are safe for two reasons: processors read aligned words atomically, and a
- *   reader finds an entry only through its slot, which the writer sets after it has written the entry.
- * - Slots use open addressing with linear probing, {@link MAX_PROBES} probes at most. There are two arrays of slots: when one
- *   has too many deleted slots, the writer copies all names to the other, and switches to it with one atomic operation.
- *
- * Entries are appended to segments. A segment without current entries is reused. When too many bytes are unused, the writer
- * moves the entries out of the segment with the most unused bytes.
- */
+// A hash table in shared memory with the answers of each name. One thread writes it, and others read it without locks.
+//
+// A reader sees either the old or the new answers of a name, because memory is reclaimed by epochs:
+// - The writer writes an entry to unused memory, then stores its offset in a slot with one atomic operation. The entry never
+//   changes. A change writes another entry, and stores its offset in the same slot.
+// - A reader publishes the current epoch before it reads a slot, and clears it when it has copied the answers. The writer
+//   increments the epoch after each batch of changes. It reuses the memory of an entry that was removed in epoch `e` only
+//   when every reader is idle or began after `e`, so that none can still read it.
+// - Atomic operations take longer than the rest of a look-up, so a reader publishes the epoch once for many look-ups. The
+//   look-ups themselves use ordinary reads. These are safe for two reasons: processors read aligned words atomically, and a
+//   reader finds an entry only through its slot, which the writer sets after it has written the entry.
+// - Slots use open addressing with linear probing, `MAX_PROBES` probes at most. There are two arrays of slots: when one
+//   has too many deleted slots, the writer copies all names to the other, and switches to it with one atomic operation.
+//
+// Entries are appended to segments. A segment without current entries is reused. When too many bytes are unused, the writer
+// moves the entries out of the segment with the most unused bytes.
+
+// Indexes of the 32-bit words at the start of the table.
 export const SEED = 0;
 export const EPOCH = 1;
 export const SERIAL = 2;
 export const FLAGS = 3;
 export const SLOT_MASK = 4;
-/** Index of the word with the offset of the current array of slots. */
+/** Index of the 32-bit word that says where the current array of slots begins. */
 export const SLOTS = 5;
 /** Each reader publishes its epoch in one 32-bit word. These words are on separate cache lines. */
 const FIRST_READER_WORD = 16;

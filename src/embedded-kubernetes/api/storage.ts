@@ -194,7 +194,7 @@ export class Storage {
     );
   }
 
-  /** All objects, which another server can {@link restore}. */
+  /** Returns a snapshot of all objects, which another server can load with {@link restore}. */
   state(): StoredState {
     const objects = [...this.revisions.all()].map(([resource, object]) => ({ resource, object }));
     return { revision: this.revisions.revision, objects };

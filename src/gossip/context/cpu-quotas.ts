@@ -3,9 +3,9 @@ import type { ClusterId } from "../../model/names.ts";
 import { TokenBucket } from "../../runtime/token-bucket.ts";
 import type { GossipLimits } from "./limits.ts";
 
-/** Rate limits for the CPU time that one cluster can cost this process. */
+/** Rate limits on the work that one peer cluster can cause in this process. */
 export interface CpuQuota {
-  /** Bytes of received frames without records. */
+  /** Bytes of received control frames, which are all frames that contain no records. */
   readonly control: TokenBucket;
   /** Signatures and certificates to check. */
   readonly checks: TokenBucket;

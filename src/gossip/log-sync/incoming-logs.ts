@@ -39,7 +39,7 @@ type LogRefusal =
   | "Equivocation"
   | "Rollback";
 
-/** For this time after a session begins, the heads that the peer relays may be old ones from its store. */
+/** For this time after a session begins, the peer may relay old heads (signed summaries of logs) from its store. */
 const RELAY_CATCHES_UP_MS = 60_000;
 
 const DATE_REFUSALS: ReadonlySet<HeadRefusal> = new Set(["CertificateExpired", "CertificateNotYetValid"]);
@@ -87,16 +87,16 @@ export class IncomingLogs {
   }
 
   /**
-   * Verifies the signature of a head, and checks that its origin is a member.
-   * @param isRebuilt whether the peer sent only a beacon and a signature, and the rest of the head is from the stored head
+   * Verifies the signature of a head, and checks that its origin (the cluster that signed it) is a member.
+   * @param isRebuilt whether the peer sent only a beacon and a signature, and the other fields were copied from the stored head
    */
   verify(signed: SignedHead, isRebuilt = false): VerifiedHead | NackReason {
     if (this.session.phase === "ended") return "other"; // An earlier head of the same frame ended the session.
     const mayCheck = (): boolean => this.session.mayCheck();
     const result = this.logs.heads.verify(signed, this.#context.wallMs, { mayCheck });
     if (result.kind === "verified") return this.#checkOrigin(result.head);
-    // If the local clock is wrong, valid certificates seem expired. Process a head of this cluster's own log anyway, because
-    // peers send it only once.
+    // If the local clock is wrong, valid certificates seem expired. If the head belongs to this cluster's own log, process it
+    // anyway, because peers send such a head only once.
     if (DATE_REFUSALS.has(result.reason)) this.logs.verifyOwnHead(signed, mayCheck);
     // Do not blame the peer for a wrong signature of a rebuilt head. The peer's head and the stored one are compared only by a
     // 4-byte hash (`baseOf`), which may be equal for two different heads.
@@ -149,7 +149,7 @@ export class IncomingLogs {
   }
 
   /**
-   * Sends a head to its origin. Used when two processes of the origin began the same epoch: the origin must claim a later one.
+   * Sends a head back to its origin. The origin then sees that two of its processes used the same epoch, and claims a later one.
    */
   forwardToOrigin(verified: VerifiedHead): void {
     const { membership, liveness } = this.#parts;
@@ -161,8 +161,8 @@ export class IncomingLogs {
   recordRefusal(log: LogId, reason: LogRefusal, message: string): void {
     if (reason === "RootMismatch") this.#context.counters.event("rootMismatch");
     if (reason === "OverQuota") this.#parts.store.recordTooLarge(log.origin, message);
-    // A wrong root is not recorded for a relay, because the origin may have signed two contents for one version. The tree sync
-    // that follows shows which cluster caused the mismatch.
+    // Do not blame a relaying peer for a wrong root hash: the origin may have signed two contents for one version. The comparison
+    // of hash trees that follows shows which cluster caused the mismatch.
     if (reason !== "RootMismatch" || log.origin === this.session.cluster)
       this.#parts.violations.addRefusal(this.session, log, reason, message);
   }

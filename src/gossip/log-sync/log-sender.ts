@@ -8,14 +8,17 @@ import { baseOf, type VerifiedHead } from "../../wire/heads.ts";
 import { type Deltas, deltaChunk, endOfChunk } from "./deltas.ts";
 import { TreeSyncSender } from "./tree-sync-sender.ts";
 
-/** The next message for one log. Heads and beacons of several logs share a frame. */
+/**
+ * The next message for one log. A head is the signed summary of a log: its version and root hash. A beacon is a counter in the
+ * head that rises with each signature.
+ */
 export type LogMessage =
   | { readonly kind: "head"; readonly head: VerifiedHead }
   /** The peer has this head with an earlier beacon. */
   | { readonly kind: "beacon"; readonly head: VerifiedHead }
   | { readonly kind: "records"; readonly frame: Delta | BucketHashes; readonly head: VerifiedHead };
 
-/** The records cannot be sent yet: credit is missing, or they are too large for the session stream. */
+/** The records cannot be sent yet: the peer has granted no flow control credit, or they are too large for this stream. */
 interface Blocked {
   readonly kind: "blocked";
   readonly by: "credit" | "size";
@@ -23,7 +26,7 @@ interface Blocked {
 
 export interface SendLimits {
   readonly hasCredit: boolean;
-  /** Maximum size of the records on this stream. More records are sent on the bulk stream. */
+  /** Maximum size of the records that may be sent on this stream. Larger transfers use the bulk stream. */
   readonly maxBytes: number;
   /** Charges the peer's CPU quota for collecting records, even if they are not sent. */
   spend(sizeBytes: number): void;
@@ -39,7 +42,7 @@ interface LogSenderLimits {
 /** Estimated share of a log that is read to compare hash trees. The peer's CPU quota is charged for this share. */
 const TREE_SYNC_SHARE = 1 / 8;
 
-/** A delta that is sent in chunks. It contains the state at its start: later changes of the log follow in another delta. */
+/** A delta that is sent in chunks. If the log changes during the transfer, those changes follow in another delta. */
 interface Transfer {
   readonly state: LogState;
   readonly from: HeadMark | undefined;
@@ -70,7 +73,7 @@ export class LogSender {
   #sentBase: BinaryText | undefined;
   #transfer: Transfer | undefined;
   #treeSync: TreeSyncSender | undefined;
-  /** Whether the peer requested the log. Records are then sent even if the prefixes of the root hashes are equal. */
+  /** Whether the peer requested the log. Records are then sent even if the peer's root hash suggests that it has them. */
   #needsRecords = false;
   #needsTreeSync = false;
   /** Hash of the certificate of the last head that was sent. */
@@ -168,8 +171,8 @@ export class LogSender {
     const order = compareVersions(mark, peer.mark);
     if (order < 0) return undefined;
     if (order === 0 && mark.nonce === peer.mark.nonce) {
-      // If the peer requested records that it already has, its head may differ. Then send the whole head, because a beacon is
-      // valid only for the same head.
+      // A peer that requests records that it already has may hold a different head. A beacon is valid only for the same head, so
+      // send the whole head in that case.
       const kind = this.#needsRecords ? "head" : "beacon";
       return mark.beacon > peer.mark.beacon ? this.#sendHead(state, kind) : undefined;
     }

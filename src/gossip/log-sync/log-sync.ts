@@ -24,8 +24,9 @@ import { SendScheduler } from "./send-scheduler.ts";
 import { type SyncFrame, SyncStream } from "./sync-stream.ts";
 
 /**
- * Synchronises logs with one peer, in both directions. A frame is built only when its stream is ready to send, so that it contains
- * the newest state. The order of sending is: credit, acks and requests, heads, records.
+ * Synchronises logs with one peer, in both directions. A frame is built only when its stream is ready to send, so that it
+ * contains the newest state. Flow control credit is sent first, then acks and requests, then heads (signed summaries of logs),
+ * then records.
  */
 export class LogSync {
   readonly acks: PendingAcks;
@@ -37,7 +38,10 @@ export class LogSync {
   readonly #incoming: IncomingLogs;
   readonly #peerLimits: ReceiveLimits;
   readonly #streams: { readonly session: SyncStream; bulk?: SyncStream };
-  /** When to send the first digest (a hash of all logs). The delay lets both sides first receive logs from their origins. */
+  /**
+   * When to send the first digest (a hash of all logs). It is delayed so that both sides can first get each log directly from the
+   * cluster that wrote it.
+   */
   #firstDigestMs: number;
 
   constructor(context: Context, incoming: IncomingLogs, peerLimits: ReceiveLimits) {
@@ -63,13 +67,13 @@ export class LogSync {
     this.acks.send({ ...NO_WANT, log, ...held, ...flag }, log, "follow");
   }
 
-  /** Reports a later state of a log to the peer, which can then request the records. */
+  /** Reports to the peer that this replica has a newer state of a log. The peer can then request the records. */
   announce(log: LogId): void {
     const state = this.#incoming.logs.get(log);
     if (state !== undefined && this.heads.isNewer(state.head)) this.acks.acknowledge(heldOf(log, state));
   }
 
-  /** Sends the newest beacon of a log if the peer has the same records. Otherwise reports the newest version to the peer. */
+  /** If the peer has the newest records of a log, sends only the beacon (a signed sign of life). Otherwise calls `announce`. */
   pushBeacon(log: LogId): void {
     const held = this.scheduler.heldOf(log)?.mark;
     const newest = this.#incoming.logs.get(log)?.head.head.mark;
@@ -189,7 +193,7 @@ export class LogSync {
     this.scheduler.receiveWant(want);
   }
 
-  /** Whether the peer has the newest records. A peer that still requests the log could not verify the head. */
+  /** Whether the peer has the newest records. If such a peer still requests the log, it could not verify the head's signature. */
   #hasNewestRecords(held: Held | undefined): boolean {
     const newest = held && this.#incoming.logs.get(held.log)?.head.head.mark;
     return newest !== undefined && compareVersions(newest, held!.mark) === 0;

@@ -37,22 +37,22 @@ const PHASES: Readonly<Record<MemberRecord["state"], Phase>> = {
 };
 
 /**
- * Epochs count restarts, so only an attacker with this cluster's key signs an epoch this high. This cluster does not claim an
- * epoch after such a one, because too few epoch numbers would remain.
+ * The epoch grows by one at each restart, so an epoch this high can only come from an attacker with this cluster's key. This
+ * cluster does not respond by claiming a higher epoch, because too few epoch numbers would remain.
  */
 const EPOCH_STOLEN = VERSION_END / 2n;
 
-/** The age of tombstones is measured in steps of `tombstoneMs` divided by this number. */
+/** The age of tombstones (records of deletions) is measured in steps of `tombstoneMs` divided by this number. */
 const TOMBSTONE_AGE_STEPS = 60;
 
 /**
- * Numbers and signs this cluster's own log. Each flush assigns the next `seq` to all changes since the previous flush. Without
- * changes, the head is signed again with a later beacon, as proof that the cluster is alive.
+ * Numbers and signs this cluster's own log. A flush assigns the next `seq` to all changes since the previous flush, and signs a
+ * head: a summary of the log. Without changes, the head is signed again with a higher `beacon` counter, as a sign of life.
  *
- * The epoch is taken by compare-and-swap in the Kubernetes API. If a peer holds a head of this cluster that is later than the
- * log, the cluster takes an epoch after that of the head (as in RFC 2328, section 13.4).
+ * An epoch is the period in which one process numbers the changes. It is claimed by compare-and-swap in the Kubernetes API. If a
+ * peer holds a newer head of this cluster than the log has, the leader claims a higher epoch (as in RFC 2328, section 13.4).
  *
- * Only the leader numbers changes. A new leader takes the next epoch and continues the log. A replica that is no longer the
+ * Only the leader numbers changes. A new leader claims the next epoch and continues the log. A replica that is no longer the
  * leader still signs beacons until it sees a later epoch, so that an outage of the Kubernetes API does not make the cluster
  * unreachable.
  */

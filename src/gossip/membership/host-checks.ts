@@ -112,8 +112,8 @@ export class HostChecks {
   }
 
   /**
-   * Whether a check may start. The peer must have an address, because only a new connection distinguishes a failed host from a
-   * NAT that lost its state.
+   * Whether a check may start. The peer must have an address to dial: on an existing connection, a NAT that lost its state looks
+   * the same as a failed host.
    */
   #isEligible(peer: Peer): boolean {
     const { nowMs, limits } = this.#context;

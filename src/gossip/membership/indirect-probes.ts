@@ -28,7 +28,7 @@ interface Probe {
   readonly target: ClusterId;
   /** Relays that have not answered. */
   readonly pending: Set<Session>;
-  /** Whether the probe belongs to a host check. The failure of such a probe does not change the peer's state. */
+  /** Whether the probe belongs to a host check (`host-checks.ts`). If such a probe fails, the peer's state does not change. */
   readonly isEarly: boolean;
   readonly sentAtMs: number;
   readonly timeout: Timer;
@@ -43,7 +43,7 @@ interface RelayedProbe {
 
 /** Maximum number of probes that are relayed at the same time. Further requests are answered without contacting the target. */
 const RELAYED_MAX_COUNT = 512;
-/** Maximum number of relays after the first one in an overlay. With 1,000 clusters, any two are three or four sessions apart. */
+/** Maximum number of further relays if the clusters are not a full mesh. Even 1,000 clusters are only 3 or 4 hops apart. */
 const OVERLAY_HOPS = 8;
 /** Scheduled probes start in groups of this size, with a pause in between: a new daemon may discover hundreds of clusters. */
 const SCHEDULED_AT_ONCE = 2;
@@ -51,8 +51,8 @@ const SCHEDULED_EVERY_MS = 100;
 const UNSIGNED = { signature: new Uint8Array(0), leafSha256: new Uint8Array(0) };
 
 /**
- * Indirect probes, as in SWIM: relays probe a target that this cluster cannot reach. The target signs a nonce, so a relay cannot
- * forge the target's answer.
+ * Indirect probes, as in SWIM: other peers (relays) probe a target that this cluster cannot reach. The target signs a nonce, so a
+ * relay cannot forge the target's answer.
  */
 export class IndirectProbes {
   readonly #context: Context;
@@ -91,7 +91,7 @@ export class IndirectProbes {
     if (relays.length > 0 && !this.isProbing(target)) this.#send(target, relays, false);
   }
 
-  /** Probes a connected peer on its own sessions and through relays. */
+  /** Sends the probe of a host check to a connected peer, both directly and through relays. */
   probeEarly({ cluster, sessions }: Peer): void {
     const relays = this.#relays.choose(cluster, this.#context.limits.probeRelays);
     this.#send(cluster, [...sessions.open, ...relays], true);

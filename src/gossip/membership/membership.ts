@@ -70,7 +70,7 @@ export class Membership {
     }));
   }
 
-  /** Whether the cluster is known, or may be added. A pinned cluster may always be added. */
+  /** Whether the cluster is known, or may be added. The member limit does not apply to a cluster with `spec.pinned`. */
   hasRoomFor(cluster: ClusterId): boolean {
     const isFull = this.#peers.size + 1 >= this.#context.limits.members;
     return !isFull || this.#peers.has(cluster) || this.#policyOf(cluster).pinned;
@@ -106,14 +106,14 @@ export class Membership {
     if (to === "revoked")
       for (const session of peer.sessions.all)
         session.end("notAdmitted", "Revoked by spec.revoked of its ClusterSetMember");
-    // Close silent sessions, because the peer is dialed again only when it has no session.
+    // The peer no longer answers on its sessions. Close them, because the peer is dialed again only when it has no session.
     if (to === "unreachable" || to === "relayed")
       for (const session of peer.sessions.open) session.end("other", cause);
     if (to === "unreachable") this.#parts?.failureReports.report(peer);
     this.changed();
   }
 
-  /** Number of peers with which a session is wanted and missing. */
+  /** Counts the peers that should have a session with this replica, but have none. */
   countDisconnected(wantedSessions: WantedSessions): number {
     let count = 0;
     for (const { cluster, isActive, sessions } of this.#peers.values())

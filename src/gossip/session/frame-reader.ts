@@ -25,7 +25,7 @@ export class FrameReader {
   }
 
   read(bytes: Uint8Array): Frame | InvalidFrame {
-    // Deltas are limited by flow control.
+    // Deltas (frames with records) need no rate limit, because flow control limits them.
     if (!isDelta(bytes) && !this.#takeRate(bytes.length)) {
       const { controlFramesPerSecond, controlBytesPerSecond } = this.#context.limits;
       const limit = `${controlFramesPerSecond} frames or ${controlBytesPerSecond} bytes per second`;

@@ -57,14 +57,14 @@ function readTrafficRestriction(
   return defined({
     kind,
     endsAtMs: timeMs(expiresAt),
-    // The record that is sent to the peers allows only printable ASCII.
+    // The reason is sent to the peers, and the protocol allows only printable ASCII.
     reason: text(reason)
       .replace(/[^ -~]/g, "?")
       .slice(0, MAX_REASON),
   });
 }
 
-/** An empty list grants nothing; an absent one grants everything. */
+/** An empty list grants nothing. For an absent list, the daemon's setting `grants` or the default applies. */
 function readGrants({ namespaces, addresses, maxServices }: JsonObject): Grants {
   const strings = (list: JsonValue | undefined) =>
     list === undefined || list === null ? undefined : items(list).map(text);

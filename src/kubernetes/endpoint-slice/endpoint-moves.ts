@@ -109,7 +109,7 @@ export class Pauses {
     this.#queue = queue;
   }
 
-  /** Whether the pause of a service is over. Starts a pause if there is none, and enqueues the service for its end. */
+  /** Whether the pause of a service is over. Starts a pause if there is none, and requeues the service for when it ends. */
   isOver(service: ServiceName): boolean {
     const nowMs = this.#clock.now();
     const endMs = this.#endMs.get(service) ?? nowMs + PAUSE_MS;
@@ -133,7 +133,7 @@ export class MovedSlices {
     this.#pauses = pauses;
   }
 
-  /** @returns the value of the annotation by slice */
+  /** @returns the value that the annotation should have, by slice name */
   plan(
     service: ServiceName,
     plans: readonly SlicePlan[],

@@ -4,8 +4,8 @@ import { readEndpointPorts } from "../objects/decode-endpoints.ts";
 import { fields, isSameJson, parseJson } from "../objects/json.ts";
 
 /**
- * Ports and conditions as the origin cluster reported them. They differ from those in the slice if ports were renamed or
- * endpoints demoted. After a restart, the daemon reads the reported values from this annotation.
+ * Ports and conditions as the origin (the exporting cluster) reported them. The slice has other values if the daemon renamed
+ * ports or marked endpoints as not ready. An annotation of the slice stores the reported values, for use after a restart.
  */
 interface OriginValues {
   /** Absent if the slice has the reported ports. */
@@ -18,7 +18,7 @@ const READY = 1;
 const SERVING = 2;
 const TERMINATING = 4;
 
-/** The annotation of a planned slice; undefined if the slice has the values of its origin. */
+/** Returns the annotation for a planned slice; undefined if the slice has the reported values and needs no annotation. */
 export function originText(plan: SlicePlan): string | undefined {
   const conditions = plan.endpoints.every(hasOriginConditions)
     ? undefined
@@ -37,8 +37,8 @@ export function isSameOrigin(text: string | undefined, plan: SlicePlan): boolean
 }
 
 /**
- * Reads the annotation. If an edit has made the annotation invalid, serving endpoints count as ready. They may be marked as not
- * ready only because they were demoted, and an edit must not leave a service without endpoints.
+ * Reads the annotation. If an edit has made it invalid, serving endpoints count as ready. The daemon itself may have marked them
+ * as not ready, and an edit must not leave a service without endpoints.
  * @param endpoints the endpoints of the slice, in the same order
  */
 export function readOrigin(

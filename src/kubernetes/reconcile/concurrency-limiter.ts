@@ -46,7 +46,7 @@ export class ConcurrencyLimiter {
   /** Current limit of concurrent runs. It is not an integer, because it grows in small steps. */
   #limit: number;
   #highestInARow = 0;
-  /** Number of runs that started although a higher priority was ready. This count selects which lower priority is next. */
+  /** Number of runs that started to prevent starvation. This count makes the lower priorities take turns. */
   #lowerRuns = 0;
   #lastQueue = 0;
   #startsThisTurn = 0;

@@ -8,11 +8,11 @@ interface OwnWrite extends Observed {
   readonly atMs: number;
 }
 
-/** Maximum number of remembered writes: more objects than Causeway writes within {@link TIMEOUT_MS}. */
+/** Maximum number of remembered writes. Causeway writes fewer objects than this within {@link TIMEOUT_MS}. */
 const MAX_WRITES = 50_000;
 /**
- * Maximum time to wait until the cache shows a write. A write that is still missing will never appear: another client deleted the
- * object before the watch reported it, or the watch is broken. The resource version in the next write still protects the object.
+ * Maximum time to wait until the informer cache has a write. A write may never appear there: another client deleted the object
+ * first, or the watch is broken. Continuing is safe, because a write with an outdated resource version fails with a conflict.
  */
 const TIMEOUT_MS = 3_000;
 

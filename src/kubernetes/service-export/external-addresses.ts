@@ -37,9 +37,9 @@ export function findExternalAddresses(input: ExternalAddressesInput): ExternalAd
 }
 
 /**
- * Selects a few nodes, which is enough because every node forwards to all pods. Nodes are selected by the hash of their name, so
- * that new nodes rarely change the selection. Nodes that the cluster autoscaler is about to delete are used only if there are no
- * others.
+ * Selects a few nodes for node port traffic. A few are enough, because every node forwards to all pods. Nodes are selected by the
+ * hash of their name, so that new nodes rarely change the selection. Nodes that the cluster autoscaler is about to delete are
+ * used only if there are no others.
  */
 export function someNodes(nodes: Iterable<NodeObject>): readonly NodeObject[] {
   const usable = [...nodes].filter(({ nodePortAddresses }) => nodePortAddresses.length > 0);

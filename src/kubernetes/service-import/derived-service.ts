@@ -49,18 +49,18 @@ export function isDerivedName(key: string): boolean {
   return key.slice(key.indexOf("/") + 1).startsWith("derived-");
 }
 
-/** The imported service that a derived Service belongs to. */
+/** Returns the imported service that a derived Service belongs to. */
 export function importOf(derived: ServiceObject | undefined): ServiceName | undefined {
   const service = derived?.isManaged ? derived.meta.annotations[IMPORT_ANNOTATION] : undefined;
   return service !== undefined && isServiceName(service) ? service : undefined;
 }
 
-/** Writes the derived Services: one for each import with a ClusterSet IP. */
+/** Writes the derived Services. Each import of type ClusterSetIP has one: its ClusterIPs are the addresses of the import. */
 export class DerivedServices {
   readonly #context: ControllerContext;
   readonly #clusterSetIps: ClusterSetIps;
   readonly #queue: WorkQueue;
-  /** Monotonic time in ms since which a service waits until its former addresses are released. */
+  /** When each service began to wait for the release of its former addresses (monotonic). */
   readonly #requestedSinceMs = new Map<ServiceName, number>();
 
   constructor(context: ControllerContext, clusterSetIps: ClusterSetIps, queue: WorkQueue) {

@@ -44,12 +44,12 @@ interface ImportResult {
   readonly conflict?: ImportError | undefined;
 }
 
-/** Delay of the next run while the resolver has not yet processed the ClusterIPs of a new derived Service. */
+/** Requeue delay while the resolver has not yet processed the ClusterIPs of a new derived Service. */
 const RESOLVE_MS = 100;
 /** The prefix of the names of imported EndpointSlices. */
 const SLICE_PREFIX = "causeway-";
 
-/** Writes the ServiceImport, derived Service and EndpointSlices of each service in the table of imported services. */
+/** Writes the ServiceImport, the EndpointSlices and the derived Service (which holds the ClusterIPs) of each imported service. */
 export class ServiceImportController {
   readonly queue: WorkQueue;
   readonly errors: ImportErrors;
@@ -155,7 +155,7 @@ export class ServiceImportController {
       this.enqueueAll((service) => namespaceOf(service) === namespace);
   }
 
-  /** Whether an object of an import is missing. Creating a missing object is not rate-limited. */
+  /** Whether an object of an import is missing. The queue does not rate-limit the run for such an import. */
   #isIncomplete(service: ServiceName): boolean {
     const { imports, sliceIndex } = this.#context.informers;
     const imported = this.#context.resolver.table.get(service);
@@ -277,7 +277,7 @@ export class ServiceImportController {
     return { owner: { apiVersion, kind: SERVICE_IMPORTS.kind, name, uid } };
   }
 
-  /** Deletes the objects of a service that is no longer imported, once all clusters that may export it have synced. */
+  /** Deletes the objects of a service that is no longer imported, as soon as `#mayRemove` allows it. */
   async #remove(service: ServiceName, signal: AbortSignal): Promise<ReconcileResult> {
     const outcome = this.#createOutcome(service);
     const isAllowed = this.#mayRemove(service);
@@ -293,8 +293,8 @@ export class ServiceImportController {
   }
 
   /**
-   * Whether the objects of an import may be deleted: all clusters that these objects name must have synced. If the objects name
-   * no cluster, all members must have synced.
+   * Whether the objects of an import may be deleted. Each exporting cluster that the objects name must have sent its exports
+   * since this daemon started ("synced"). If the objects name no cluster, all members must have synced.
    */
   #mayRemove(service: ServiceName): boolean {
     const { informers, syncedClusters } = this.#context;

@@ -7,7 +7,7 @@ interface PrecedenceChange {
   readonly message: string;
 }
 
-/** Finds a new exporter that wins conflicts, because it claims an older export than the previous winner. */
+/** Detects that a cluster has just begun to export the service, but claims the oldest export and therefore wins conflicts. */
 export function findPrecedenceChange(
   before: ImportedService,
   after: ImportedService,

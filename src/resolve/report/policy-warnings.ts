@@ -109,7 +109,7 @@ function knownText(names: readonly string[]): string {
   return `known are ${[...names].sort(byText).slice(0, MAX_NAMES).join(", ")}`;
 }
 
-/** Warns of tiers that can never have a cluster, because earlier tiers match all clusters of the tier. */
+/** Warns of tiers that are always empty: a cluster belongs to the first tier that matches it, and earlier tiers match first. */
 function warnOfHiddenTiers(
   { tiers }: FailoverRules,
   candidates: readonly TierCandidate[],
@@ -126,7 +126,7 @@ function warnOfHiddenTiers(
   });
 }
 
-/** Returns representative clusters of a tier. If earlier tiers match all of them, this tier can never have a cluster. */
+/** Returns an example of each kind of cluster that a tier matches. If earlier tiers match them all, the tier stays empty. */
 function exampleMatches(
   tier: TierRule,
   candidates: readonly TierCandidate[],

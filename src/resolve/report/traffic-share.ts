@@ -9,7 +9,7 @@ import { type PlannedEndpoint, planSlices, type SlicePlan } from "../slices/plan
 /** Title of {@link ActiveTier} while only terminating endpoints serve. */
 export const TERMINATING = "terminating endpoints";
 
-/** A {@link SliceContext} that produces no topology hints. The effect of hints depends on the node of the client. */
+/** A {@link SliceContext} that produces no topology hints. Shares ignore hints, because their effect differs for each client. */
 const NO_HINTS = { region: "", nodeZones: [], existing: new Set<string>() };
 
 /** Part of new connections that each cluster receives, 0 to 1. Clusters without traffic are absent. */
@@ -61,7 +61,7 @@ function findTargets(plans: readonly SlicePlan[], family: IpFamily, name: string
   return ready.length > 0 ? ready : clustersOf(isDraining);
 }
 
-/** Where clients send the traffic of a service, with a policy or without. */
+/** Returns the routes that the traffic of a service really takes. Also works for a service without a failover policy. */
 export function effectiveRoutes(imported: ImportedService): readonly TrafficRoute[] {
   const { type, failover, clusters } = imported;
   const routes = hasDefaultRoutes(imported) ? defaultRoutes(imported) : failover!.routes;

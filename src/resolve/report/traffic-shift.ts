@@ -12,7 +12,7 @@ import {
 } from "./policy-changes.ts";
 import { effectiveRoutes, TERMINATING } from "./traffic-share.ts";
 
-/** Traffic of a service that moved to other clusters, or that uses a last resort now. */
+/** A change of where the traffic of a service goes: to other clusters, or to a last resort such as terminating endpoints. */
 export interface Shift {
   /** `away`: to fewer or more distant clusters. `back`: to more or nearer clusters. `nothing`: no endpoint is left. */
   readonly direction: "away" | "back" | "nothing";
@@ -29,7 +29,7 @@ interface Moment {
 const NOTHING = "nothing";
 const RECOVERED = "enough of its endpoints are ready again";
 
-/** Compares where the traffic of a service goes, with a policy or without. */
+/** Finds out whether the traffic of a service has moved. Also works for a service without a failover policy. */
 export function findShift(before: ImportedService, after: ImportedService): Shift | undefined {
   const wasServed = isServed(before);
   if (!isServed(after))
@@ -48,7 +48,7 @@ export function findShift(before: ImportedService, after: ImportedService): Shif
   return findShiftByPolicy(was!, is!) ?? findShiftByPort(was!, is!);
 }
 
-/** Whether the traffic of a service without a policy has certainly not moved. This quick check does not read all endpoints. */
+/** Quick check for a service without a policy: true means that its traffic has not moved. Reads only samples of the endpoints. */
 function isSameOutline(before: ImportedService, after: ImportedService): boolean {
   if (before.failover !== undefined || after.failover !== undefined) return false;
   return outlineOf(before) === outlineOf(after);
@@ -105,7 +105,10 @@ function averageTier({ clusters, failover }: ImportedService, used: ReadonlySet<
   return found.length === 0 ? Number.POSITIVE_INFINITY : sum / found.length;
 }
 
-/** Describes a spill: several tiers share the traffic. Every rollout causes a short spill, so callers report only long ones. */
+/**
+ * Describes a spill: several tiers (groups of clusters, nearest first) share the traffic. Every rollout causes a short spill, so
+ * callers report only long ones.
+ */
 export function describeSharing(before: ImportedService, after: ImportedService): Shift {
   const cause = causeOf(after) || "nearer clusters have too few ready endpoints";
   return { direction: "away", from: routeText(before), to: routeText(after), cause };
@@ -204,7 +207,7 @@ function recoveredText(clusters: readonly ClusterId[]): string {
   return `${clusters.join(", ")} ${clusters.length === 1 ? "has" : "have"} recovered`;
 }
 
-/** Clusters of the active tier that receive traffic for a port, in any family. */
+/** Clusters of the active tier that receive traffic for a port, in any IP family. */
 function receiversOf(routes: readonly TrafficRoute[], port: string | undefined): ReadonlySet<ClusterId> {
   const best = rankOf(nearestRoute(routes, port)?.active);
   const nearest = routes.filter((route) => hasPort(route, port) && rankOf(route.active) === best);
@@ -216,7 +219,7 @@ function receiversOf(routes: readonly TrafficRoute[], port: string | undefined):
   );
 }
 
-/** Whether the same clusters receive the traffic in both routes. False for a last resort other than terminating endpoints. */
+/** Whether both routes use the same clusters. Always false if a route falls back to unreachable or restricted clusters. */
 function isSameUse(a: TrafficRoute | undefined, b: TrafficRoute): boolean {
   return a !== undefined && isTrusted(a) && isTrusted(b) && isSameSet(usedBy(a), usedBy(b));
 }
@@ -238,7 +241,7 @@ function usedClusters(routes: readonly TrafficRoute[]): ReadonlySet<ClusterId> {
   return new Set(clusters.flatMap(({ cluster, reachedRatio }) => (reachedRatio > 0 ? cluster : [])));
 }
 
-/** Clusters that no longer export the service, and were nearer than the active tier. */
+/** Returns a message for each cluster that no longer exports the service and was nearer than the tier with the index `rank`. */
 function listEndedExports(before: ImportedService, after: ImportedService, rank: number): readonly string[] {
   const exporters = new Set(after.clusters.map(({ cluster }) => cluster));
   return before.clusters.flatMap(({ cluster, policyTier }) =>
@@ -256,8 +259,8 @@ function commonPorts(before: ImportedService, after: ImportedService): readonly 
 }
 
 /**
- * Selects one route for a port, which has a route for each IP family. The route with the nearest active tier wins, then the
- * route with the most clusters. A pod failure changes the routes one after the other, and must be reported only once.
+ * A port has one route for each IP family. Selects the route with the nearest active tier, then the one with the most clusters.
+ * Only one route is compared, because a pod failure changes the routes at different times, and must be reported only once.
  */
 function nearestRoute(routes: readonly TrafficRoute[], port: string | undefined): TrafficRoute | undefined {
   const [nearest] = routes

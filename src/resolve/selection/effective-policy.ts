@@ -28,7 +28,7 @@ export const NO_POLICY: EffectivePolicy = {
   passedOver: [],
 };
 
-/** The tier of all clusters if no policy orders them. */
+/** Without a policy that orders the clusters, all of them are in this tier. */
 export const ONE_TIER = { index: 0, title: "every cluster" } as const;
 
 interface PolicyInput {

@@ -16,7 +16,7 @@ export function isNodeLocal({
   return type === "ClusterSetIP" && internalTrafficPolicy === "Local";
 }
 
-/** Replaces the tiers of a policy by the endpoints of this cluster, because a node-local service sends all traffic to them. */
+/** Changes a route so that all traffic goes to this cluster. A node-local service ignores the tiers of its failover policy. */
 export function routeWithinNode(
   route: TrafficRoute,
   own: ClusterId | undefined,

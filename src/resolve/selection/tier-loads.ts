@@ -1,4 +1,4 @@
-/** Numbers of endpoints, multiplied by the weight of their cluster. */
+/** Endpoint counts of a tier (the clusters with the same priority). Each endpoint counts with the weight of its cluster. */
 export interface TierHealth {
   readonly total: number;
   readonly ready: number;

@@ -53,7 +53,7 @@ export interface LocalTarget {
   readonly ports: Readonly<Record<string, number | string>>;
 }
 
-/** A derived Service to be written. The API server sets its ClusterIPs and ipFamilies. */
+/** A derived Service to be written. It holds the IPs of an import. The API server sets its ClusterIPs and ipFamilies. */
 export interface DesiredService {
   readonly namespace: string;
   readonly name: string;
@@ -68,7 +68,7 @@ export interface DesiredService {
   readonly target?: LocalTarget;
 }
 
-/** Builds the ServiceImport. Without `ips`, a ClusterSetIP import has no `ipFamilies` either: readers pair the two lists. */
+/** Builds the ServiceImport. While a ClusterSetIP import has no `ips`, `ipFamilies` is empty too: clients match them by index. */
 export function desiredImport(imported: ImportedService): DesiredImport {
   const { service, type, ips } = imported;
   const isComplete = type === "Headless" || ips.length > 0;

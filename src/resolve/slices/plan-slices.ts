@@ -44,7 +44,7 @@ export interface SlicePlan {
   readonly endpoints: readonly PlannedEndpoint[];
   /** Ports as the exporting cluster reports them, if they differ from `ports`. */
   readonly originPorts?: readonly EndpointPort[];
-  /** The record of the exporting cluster, to restore it after a restart. Only the first slice of each cluster has it. */
+  /** What the cluster exported, so that it can be restored after a restart. Only the first slice of each cluster has it. */
   readonly record?: Pick<ServiceExportState, "record" | "version" | "countsFromMs" | "behind" | "refused">;
 }
 
@@ -53,7 +53,7 @@ export interface SliceContext {
   readonly region: string;
   /** Zones of this cluster's nodes. */
   readonly nodeZones: readonly string[];
-  /** Names of the slices that exist. They keep their endpoints if possible. */
+  /** Names of the existing slices. If possible, endpoints stay in the slices in which they are. */
   readonly existing: ReadonlySet<string>;
   /**
    * Whether the derived Service has a selector. Kubernetes then writes slices for the local endpoints, so kube-proxy must
@@ -142,12 +142,12 @@ function planFamily(
   });
 }
 
-/** With this maximum, the number of a slice (`slot * MAX_CHUNK_NUMBER + chunk`) has at most nine digits. */
+/** A slot is the range of slice numbers of one group. With this maximum, a slice number has at most nine digits. */
 const MAX_SLOTS = 100_000;
 
 /**
- * Assigns each group a slot: a range of slice numbers. The slot depends only on the key of the group. Otherwise, adding or
- * removing a group would move other groups to different slices, and their endpoints would be missing between two writes.
+ * Assigns each group a slot. The slot depends only on the key of the group. Otherwise, adding or removing a group would move
+ * other groups to different slices, and their endpoints would be missing between two writes.
  * @param groups in the order of their keys
  */
 function assignSlots(groups: readonly SliceGroup[]): readonly (readonly [slot: number, group: SliceGroup])[] {
@@ -165,7 +165,7 @@ function assignSlots(groups: readonly SliceGroup[]): readonly (readonly [slot: n
 
 const ROLE_RANKS = { lastResort: 1, reserve: 2, idle: 3 } as const;
 
-/** Groups endpoints by their ports. An endpoint stays in its slice if all its ports are demoted in the same way. */
+/** Groups endpoints by their ports. An endpoint that is marked as not ready for all its ports stays in the same group. */
 function groupEndpoints(
   imported: ImportedService,
   cluster: ImportedCluster,
@@ -214,8 +214,8 @@ function planEndpoint(
 }
 
 /**
- * Plans a slice without endpoints, which stores the record of the cluster. For an expired cluster, the slice gets a new name.
- * The old slices then keep their endpoints until they are deleted, which happens after all writes.
+ * Plans a slice without endpoints, which only stores `record`. If the cluster has been unreachable for too long (`expired`), the
+ * slice gets a new name. The old slices then keep their endpoints until they are deleted, which happens after all writes.
  */
 function planEmptySlice(
   imported: ImportedService,

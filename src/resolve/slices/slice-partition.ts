@@ -6,11 +6,11 @@ import { hashText } from "../selection/hash.ts";
  */
 export const MAX_ENDPOINTS_PER_SLICE = 100;
 /**
- * Two chunks are joined if they have at most this many items. The number is low, so that chunks are not split and joined
- * repeatedly.
+ * Two chunks (the contents of two slices) are joined if together they have at most this many items. The number is far below the
+ * maximum, so that chunks are not split and joined repeatedly.
  */
 const JOIN_AT_MOST = 50;
-/** Maximum depth of the binary tree, which can then have 4096 leaves. */
+/** Chunks are the leaves of a binary tree over the hashes of the items. This maximum depth allows 4096 leaves. */
 const MAX_DEPTH = 12;
 /** A full leaf at the maximum depth cannot be split. Its additional chunks are numbered from here on. */
 const FIRST_OVERFLOW = 2 ** (MAX_DEPTH + 1);
@@ -71,11 +71,11 @@ export function cutIntoChunks<T>(
 }
 
 /**
- * Returns the number of the chunk at a node: walk up the tree while the node is a left child, then subtract 1 from the node.
- * So after a split, the left half keeps the number of the whole chunk. The walks of two chunks share no node, so numbers are
- * unique.
+ * Returns the number of the chunk at a node. Walks up the tree while the node is a left child, and returns that node minus 1.
+ * After a split, the left half therefore keeps the number of the whole chunk. The walks of two chunks share no node, so numbers
+ * are unique.
  *
- * The walk stops early at a node whose number an existing slice has, because early releases used such numbers.
+ * The walk stops early if it reaches the number of an existing slice. This keeps the numbers that older releases assigned.
  */
 function numberOf(node: number, existing: ReadonlySet<number>): number {
   let first = node;

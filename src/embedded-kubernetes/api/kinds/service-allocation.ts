@@ -165,7 +165,7 @@ function allocationsOf(service: Service | undefined): readonly string[] {
   return [...clusterIPs.filter((ip) => ip !== "None"), ...nodePorts];
 }
 
-/** Keeps the allocated values that an update omits. With the policy SingleStack, the second of two families is released. */
+/** Keeps the allocated values that an update omits. A change from dual-stack to SingleStack releases the second cluster IP. */
 function keepAllocations(spec: ServiceSpec, old: ServiceSpec | undefined): ServiceSpec {
   const isOther = spec.clusterIP !== old?.clusterIP;
   const single = spec.clusterIP && isOther ? [spec.clusterIP] : undefined;

@@ -1,9 +1,7 @@
 import type { KubeObject } from "../objects.ts";
 
-/**
- * Types of built-in kinds, with the fields that the server and its controllers use. Stored objects can have
- * more fields.
- */
+// Types of built-in kinds, with the fields that the server and its controllers use. Stored objects can have more fields.
+
 export interface Condition {
   readonly type: string;
   readonly status: "True" | "False" | "Unknown";
