@@ -2,7 +2,7 @@ import { Console } from "node:console";
 import { stringify } from "yaml";
 import { CLI_COMMAND } from "../runtime/command-names.ts";
 
-/** All commands write through this console, which ignores a closed pipe. It does not filter the text. */
+/** The console of all commands. It ignores a closed pipe. Unlike {@link print}, it does not replace control characters. */
 export const terminal = new Console(process.stdout, process.stderr);
 
 /** Text from a cluster could use these characters to move the cursor or to reorder a line. */

@@ -66,7 +66,7 @@ function portConflicts({ dns, gossip, http, status }: Config): readonly string[]
 function isSamePort({ key, address: a }: Listener, { key: otherKey, address: b }: Listener): boolean {
   if (a.port === 0 || a.port !== b.port) return false; // With port 0, the system chooses a free port.
   if (a.host === b.host) return key !== "http.listen" || otherKey !== "status.listen"; // One HTTP server can serve both settings.
-  // In dns.listen, "::" accepts only IPv6 if there is also an IPv4 address: the DNS server then sets IPV6_V6ONLY.
+  // Only dns.listen has several addresses. If one of them is IPv4, the DNS server binds "::" to IPv6 only (IPV6_V6ONLY).
   const isIpv6Only = key === otherKey;
   return includesHost(a.host, b.host, isIpv6Only) || includesHost(b.host, a.host, isIpv6Only);
 }

@@ -74,7 +74,7 @@ export class Replica {
     await this.#elector?.release();
   }
 
-  /** Adds the name of the leader to this cluster's own `MemberView`, and sets the verdict `left` if the cluster has left. */
+  /** Completes this cluster's own `MemberView`: sets `sequencer` to the leader's name, and `verdict` to `left` if it has left. */
   describe(own: MemberView): MemberView {
     const { holder, cause } = this.status ?? {};
     const hasLeft = own.record?.state === "left";

@@ -31,7 +31,7 @@ export interface DemoOptions {
   readonly isSeparate?: boolean;
   /** Replicas of each cluster's daemon. Default: 1. */
   readonly replicas?: number;
-  /** Ids of the clusters that have `replicas` replicas; other clusters have one. Default: all clusters. */
+  /** Ids of the clusters to which `replicas` applies. Other clusters have one replica. Default: all clusters. */
   readonly replicated?: readonly string[];
   /** Whether a user can cut links between clusters by deleting files in `links/`. */
   readonly hasLinks?: boolean;

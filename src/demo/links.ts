@@ -112,7 +112,7 @@ export class Links implements AsyncDisposable {
     return ids.indexOf(one) < ids.indexOf(other) ? `${one}-${other}` : `${other}-${one}`;
   }
 
-  /** Finds the cluster whose daemon opened an accepted socket. */
+  /** Returns the id of the cluster whose daemon opened this connection to the proxy. */
   #findDialer({ remotePort = 0, localPort = 0 }: Socket): string | undefined {
     const { targets, pidsOf } = this.#options;
     const pid = findSocketOwner(

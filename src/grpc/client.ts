@@ -49,7 +49,7 @@ export class GrpcClient implements Transport, AsyncDisposable {
     return dial.link;
   }
 
-  /** Removes a dial whose link has ended. */
+  /** Called when the link of a dial has ended. */
   removeDial(dial: Dial): void {
     this.#dials.delete(dial);
     if (this.#dials.size === 0) this.#closing?.abort();

@@ -1,4 +1,4 @@
-/** Limits of the connections between clusters. */
+/** Limits of the connections between clusters. A link is one gRPC stream, and a frame is one message in it. */
 export const GRPC_LIMITS = {
   /** Maximum size of a frame. A larger one ends its stream. */
   maxFrameBytes: 1_048_576,
@@ -8,9 +8,9 @@ export const GRPC_LIMITS = {
   queueMarkBytes: 262_144,
   /** Maximum size of a link's send queue. A link that exceeds it is ended. */
   maxQueuedBytes: 8_388_608,
-  /** Maximum number of HTTP/2 data chunks in which one frame may arrive. A usual chunk has 20 KiB. */
+  /** Maximum number of HTTP/2 data chunks in which one frame may arrive. Each chunk uses memory until the frame is complete. */
   maxPiecesPerFrame: 4_096,
-  /** Time limit from the start of a dial to an accepted stream, with name resolution. */
+  /** Time limit from the start of a dial until the peer accepts the stream. It includes the DNS lookup. */
   dialTimeoutMs: 5_000,
   /** Time limit from an accepted TCP connection to a verified identity. */
   handshakeTimeoutMs: 5_000,
@@ -28,7 +28,7 @@ export const GRPC_LIMITS = {
   maxStreamsPerConnection: 16,
   /** Time after which a connection without a stream is closed. */
   idleMs: 10_000,
-  /** Maximum time for which a closed link may send its queue. */
+  /** Maximum time to send the queued frames after a link is closed. */
   lingerMs: 2_000,
   /** Interval at which credential files are read and open links are verified again. */
   pollMs: 10_000,

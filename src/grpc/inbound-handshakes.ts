@@ -45,7 +45,7 @@ export class InboundHandshakes {
   readonly #refused: RefusedConnections;
   readonly #limiter: HandshakeLimiter<Connection>;
   readonly #openLinks: OpenLinks;
-  /** The connection whose events are being processed. It is in the async context, because Node and grpc-js do not pass it on. */
+  /** The connection to which the current event belongs. Node and grpc-js do not pass it to their callbacks. */
   readonly context = new AsyncLocalStorage<Connection | undefined>();
   readonly #connections = new Set<Connection>();
   readonly #listener: NetServer;
@@ -56,7 +56,7 @@ export class InboundHandshakes {
   #isStartingQueued = false;
   #unidentified: InboundStatus["unidentified"] = { count: 0, last: undefined };
 
-  /** @param http2 receives verified connections, and also refused connections on which the peer must receive the reason */
+  /** @param http2 the gRPC server. It receives verified connections, and some refused ones so that it can send the reason */
   constructor(options: InboundOptions, http2: ConnectionInjector) {
     const { credentials, clock, log, limits, expiredLinks } = options;
     this.#options = options;
@@ -127,7 +127,7 @@ export class InboundHandshakes {
     for (const connection of this.#connections) connection.destroy();
   }
 
-  /** Counts and logs a refusal. @param named the peer's cluster id, if its refused certificate still proves the id */
+  /** Counts and logs a refusal. @param named the cluster id in a refused certificate, if that id can be trusted */
   recordRefusal(connection: Connection, reason: string, message: string, named?: ClusterId): void {
     connection.isRefused = true;
     const { remoteAddress, group, verified } = connection;
@@ -158,9 +158,9 @@ export class InboundHandshakes {
     const server = createTlsServer({
       ALPNProtocols: ALPN_PROTOCOLS,
       requestCert: true,
-      // `identifyPeer` verifies the certificate, so that a refusal is logged with cluster, address and reason.
+      // Node must not reject certificates. `identifyPeer` does that, so that the log has the cluster, address and reason.
       rejectUnauthorized: false,
-      handshakeTimeout: 2 * limits.handshakeTimeoutMs, // Later than the deadline of the connection.
+      handshakeTimeout: 2 * limits.handshakeTimeoutMs, // The deadline that `#accept` sets must expire first.
     });
     useCredentials(server, credentials.current);
     server.on("secureConnection", (socket) => this.#onSecure(socket));
@@ -237,7 +237,7 @@ export class InboundHandshakes {
     else this.refuse(connection, "TooManyConnections", `More than ${limits.maxConnections} connections`);
   }
 
-  /** Closes the oldest connection of a cluster that has too many. After a restart of the peer, old connections are dead. */
+  /** If a cluster has too many connections, closes the oldest one. It is probably left over from before a restart of the peer. */
   #closeOldest(cluster: ClusterId): void {
     const { maxConnectionsPerCluster } = this.#options.limits;
     const same = [...this.#connections].filter(

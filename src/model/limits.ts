@@ -3,9 +3,9 @@
  * Importing clusters refuse records that exceed them.
  */
 export const MAX_ENDPOINTS_PER_SERVICE = 10_000;
-/** Several endpoints have the same address if their pods use the host network of one node. */
+/** Maximum endpoints with the same address. Pods that use the host network of one node share its address. */
 export const MAX_ENDPOINTS_PER_ADDRESS = 32;
-/** Each distinct list of ports needs separate EndpointSlices in all importing clusters. */
+/** Maximum distinct port lists among the endpoints. Each list needs separate EndpointSlices in every importing cluster. */
 export const MAX_PORT_LISTS_PER_SERVICE = 64;
 /** This limit cannot be raised: older versions of the daemon refuse records with more ports. */
 export const MAX_PORTS_PER_SERVICE = 100;

@@ -18,7 +18,7 @@ export type PeerState =
   | "left"
   | "revoked";
 
-/** Data that a cluster publishes about itself, as one record in its log. */
+/** Data that a cluster publishes about itself to all other clusters. */
 export interface MemberRecord {
   readonly cluster: ClusterId;
   /** uid of the kube-system namespace. It differs if a cluster was rebuilt, or if two clusters use the same id. */
@@ -45,7 +45,10 @@ export interface TrafficRestriction {
   readonly reason: string;
 }
 
-/** Identifies a head: the signed summary of a cluster's log (proto/README.md). Heads older than the accepted one are refused. */
+/**
+ * Identifies a head. A head is the signed summary of a cluster's log, which has all records that the cluster publishes
+ * (proto/README.md, "Terms"). Heads older than the accepted one are refused.
+ */
 export interface HeadMark {
   readonly epoch: bigint;
   /** Random bytes in hexadecimal, different for each epoch. */
@@ -75,7 +78,7 @@ export function isRecent(atMs: number, nowMs: number): boolean {
   return nowMs - atMs <= RECENT_REFUSAL_MS;
 }
 
-/** Refusal reasons that also appear in {@link MemberView.withheld} while their cause exists. */
+/** Reasons for refusing exports. {@link MemberView.withheld} lists such a reason for as long as its cause exists. */
 const WITHHELD_REASONS: ReadonlySet<string> = new Set([
   "AddressNotGranted",
   "NamespaceNotGranted",
@@ -120,7 +123,7 @@ function lastConnectedMs({
   return verdict === "relayed" ? undefined : lastHeardMs;
 }
 
-/** Removes refusals whose cause is gone. `refusals` still counts them. */
+/** Removes refusals whose cause is gone from `lastRefusal` and `latestRefusals`. The counts in `refusals` stay. */
 export function withoutPast(member: MemberView): MemberView {
   const { lastRefusal, latestRefusals, ...rest } = member;
   const latest = new Map([...(latestRefusals ?? [])].filter(([, refusal]) => !isOver(refusal, member)));
@@ -137,7 +140,7 @@ export interface Withheld {
   /** A constant for conditions, such as `NamespaceNotGranted` or `OverQuota`. */
   readonly reason: string;
   readonly count: number;
-  /** Names one of the withheld exports, and explains how to import it. */
+  /** Names one of the exports that are not imported, and explains how to import it. */
   readonly message: string;
 }
 
@@ -169,12 +172,12 @@ export interface MemberView {
    */
   readonly trustedFromMs?: number;
   readonly rttMs?: number;
-  /** When data or a valid beacon was received last (wall clock). */
+  /** When the last data or signed proof of life of the member was received (wall clock). */
   readonly lastHeardMs?: number;
-  /** `sentSeq`: newest seq of this cluster's log. `ackedSeq`: newest seq that the member has acknowledged. */
+  /** Sequence numbers of this cluster's changes: the newest one (`sentSeq`), and the newest that the member has acknowledged. */
   readonly sentSeq?: bigint;
   readonly ackedSeq?: bigint;
-  /** How long the acknowledgement of the newest seq has been outstanding, for a connected member. 0 if none is outstanding. */
+  /** How long this cluster has waited for a connected member to acknowledge `sentSeq`. 0 if it does not wait. */
   readonly lagMs: number;
   readonly services: number;
   readonly endpoints: number;
@@ -187,7 +190,7 @@ export interface MemberView {
   readonly certificateNotAfterMs?: number;
   readonly protocol?: number;
   readonly dialProblem?: DialProblem;
-  /** Only for this cluster: name of the replica that is the leader. */
+  /** Only for this cluster: name of the leader replica. "Sequencer" is another word for the leader. */
   readonly sequencer?: string;
   /** Only for this cluster: the CAs that issue its certificates, as PEM. */
   readonly trustBundle?: string;
@@ -200,7 +203,7 @@ export interface MemberView {
 /** Highest value of `maxServices`: one cluster cannot export more services. */
 export const MAX_GRANTED_SERVICES = 10_000;
 
-/** What a cluster may export to this one. An absent field is taken from the grants with the next lower precedence. */
+/** What a cluster may export to this one. If several grants apply, the next one in precedence supplies each absent field. */
 export interface Grants {
   readonly namespaces?: readonly string[];
   readonly addresses?: readonly string[];
@@ -224,11 +227,11 @@ export interface MemberPolicy {
     /** When an earlier process started to leave (wall clock). */
     readonly sinceMs?: number;
   };
-  /** No export of the cluster counts as older than this time (wall clock). */
+  /** In a conflict, the oldest export wins. Exports of this member count as created at this time or later (wall clock). */
   readonly admittedAtMs?: number;
   /** Labels of the ClusterSetMember, for the selectors of FailoverPolicies. */
   readonly labels?: Labels;
-  /** Heads of lower epochs are refused. This cluster itself must not use a lower epoch. */
+  /** Lowest accepted {@link HeadMark.epoch} of the member. For this cluster: the lowest epoch that it may use. */
   readonly minEpoch?: bigint;
   /** Certificates that were issued earlier are refused (wall clock). */
   readonly certificatesNotBeforeMs?: number;

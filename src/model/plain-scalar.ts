@@ -25,7 +25,7 @@ export function writtenText(value: unknown): string | undefined {
   return typeof value === "string" ? value : undefined;
 }
 
-/** @returns the YAML value of a number or boolean as text: "1.1" for `1.10`. Older versions used this text */
+/** Returns the YAML value of a number or boolean as text: "1.1" for `1.10`. Older daemons read settings this way. */
 export function yamlText(value: unknown): string | undefined {
   if (!(value instanceof PlainScalar)) return undefined;
   return Number.isFinite(value.value) || typeof value.value === "boolean" ? String(value.value) : undefined;

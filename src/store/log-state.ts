@@ -5,7 +5,10 @@ import { type Held, type LogId, PREFIX_BYTES } from "../wire/frames.ts";
 import type { Head, VerifiedHead } from "../wire/heads.ts";
 import { HashTree, type LogRecord } from "./hash-tree.ts";
 
-/** An accepted log: a signed head, and the records that match the root hash in that head. Immutable. */
+/**
+ * An accepted log: all records of one cluster (the origin), and their signed summary (the head). Immutable. proto/README.md,
+ * "Terms", defines epoch, seq, beacon, cursor and delta.
+ */
 export interface LogState {
   readonly head: VerifiedHead;
   readonly tree: HashTree;
@@ -16,7 +19,10 @@ export interface LogState {
 export interface LogQuota {
   readonly records: number;
   readonly sizeBytes: number;
-  /** Above this number, all tombstones are removed. Peers that are behind then need a tree sync. */
+  /**
+   * Maximum number of tombstones (markers of deleted records). Above it, all are removed. Peers with an older version then
+   * cannot receive a delta, and must compare hash trees.
+   */
   readonly tombstones: number;
   /** Limit for one bucket of the tree. An attacker could choose keys that all belong to one bucket, to make changes slow. */
   readonly bucketRecords: number;
@@ -24,7 +30,7 @@ export interface LogQuota {
 
 export type Merge =
   | { readonly kind: "applied"; readonly state: LogState }
-  /** The delta does not begin at a version that the stored state includes. */
+  /** The delta cannot be applied, because the stored state lacks the version at which it starts. */
   | { readonly kind: "gap" }
   | { readonly kind: "rootMismatch" }
   | { readonly kind: "overQuota"; readonly message: string };
@@ -36,9 +42,10 @@ export function compareMarks(a: HeadMark, b: HeadMark): number {
 }
 
 /**
- * Replaces the head of a log whose records are unchanged. Records may have changed and changed back between the two heads, so
- * deltas from older versions would be incomplete, and `floor` rises to the new head. `floor` stays if no version lies between the
- * two heads, as after a beacon or a change of the leader.
+ * Replaces the head of a log whose records are unchanged.
+ *
+ * If versions between the two heads were skipped, `floor` rises to the new head. A record may have changed and changed back in
+ * those versions, and a delta would miss that change.
  */
 export function adoptHead(state: LogState, head: VerifiedHead): LogState {
   const { mark, continues } = head.head;
@@ -76,7 +83,7 @@ export function deltaAfter(state: LogState, cursor: HeadMark): LogRecord[] | und
 
 const heldHeads = new WeakMap<VerifiedHead, Held>();
 
-/** Describes a state to peers. The result is cached, because it is sent to many of them. */
+/** Returns the summary that informs peers which version of a log is stored here. It is cached, because many peers receive it. */
 export function heldOf(log: LogId, { head }: LogState): Held {
   const known = heldHeads.get(head);
   if (known !== undefined) return known;

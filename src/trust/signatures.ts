@@ -14,7 +14,7 @@ import {
   verifySignature,
 } from "./identity.ts";
 
-/** Distinguishes signatures of heads from signatures of other messages. */
+/** A head is the signed summary of a cluster's records. This prefix distinguishes heads from other signed messages. */
 const PREFIX = Buffer.from("causeway/head/v1\0");
 /** Maximum number of cached certificate chains, of about 1 KiB each. Each of 2,000 members can have an old and a new one. */
 const CERTIFICATES_MAX_COUNT = 4_096;
@@ -51,7 +51,7 @@ interface HeadVerifierOptions {
   readonly verifier: Verifier;
   /** `spec.certificatesNotBefore` of the ClusterSetMember (wall clock). Certificates that were issued earlier are refused. */
   readonly notBeforeMsOf?: (cluster: ClusterId) => number | undefined;
-  /** The simulator shares one cache between all clusters. */
+  /** Replaces the verifier's own cache. The simulator uses this to share one cache between all clusters. */
   readonly known?: KnownHeads | undefined;
 }
 
@@ -105,12 +105,12 @@ function probeText({ asker, nonce }: ProbeQuestion): Uint8Array {
   return Buffer.concat([Buffer.from(`causeway/probe/v1\0${asker}\0`), nonce]);
 }
 
-/** Creates a cache with `maxSize` instead of `max`, because with `max`, the library allocates memory for all entries at once. */
+/** Creates an LRU cache. It uses `maxSize`, because with `max` the library allocates memory for all entries at once. */
 function cacheOf<Value extends object>(maxCount: number): LRUCache<string, Value> {
   return new LRUCache({ maxSize: maxCount, sizeCalculation: () => 1 });
 }
 
-/** Verifies that heads are signed by their origin. The certificates must be added first, by {@link learn}. */
+/** Verifies that a head is signed by the cluster that it names. The certificate must be added first, by {@link learn}. */
 export class HeadVerifier {
   readonly #clusterset: string;
   readonly #verifier: Verifier;

@@ -36,11 +36,11 @@ import { KEY_MAX_BYTES, KEY_MIN_BYTES } from "./keys.ts";
 import { decodeMember, INSTANCE_UID } from "./member-record.ts";
 import { inverse, PAYLOAD_MAX_BYTES, parseMessage, readMessage } from "./payload.ts";
 
-/** This version sends batches of 64 KiB plus one record. Other versions may send larger batches. */
+/** Maximum size of the records in a delta. This version of the daemon sends 64 KiB plus one record; others may send more. */
 const BATCH_MAX_BYTES = 512 * 1024;
-/** Limit for unknown fields in a batch. They can be compressed to almost nothing, but take time to read. */
+/** Maximum size of unknown protobuf fields in a batch. A peer can compress them to a few bytes, but parsing them takes time. */
 const BATCH_UNKNOWN_MAX_BYTES = 4 * 1024;
-/** Limit for unknown fields in a frame. It is higher than for a batch, because a frame of an unknown kind has no other fields. */
+/** Maximum size of unknown protobuf fields in a frame. It is higher, because a new kind of frame is one large unknown field. */
 const FRAME_UNKNOWN_MAX_BYTES = 64 * 1024;
 const HOPS_MAX = 15;
 const BASE_BYTES = 4;
@@ -212,10 +212,7 @@ function readBatch(invalid: FieldError, { batch, inflatedBytes }: Wire.Delta): W
   }
 }
 
-/**
- * Decompresses a batch into a buffer of the declared size. By default zlib allocates 16 KiB, although most batches have a single
- * record.
- */
+/** Decompresses a batch. `chunkSize` avoids zlib's default buffer of 16 KiB, because most batches have only one record. */
 function inflated(batch: Uint8Array, sizeBytes: number): Uint8Array {
   const chunkSize = Math.min(Math.max(sizeBytes, zlib.Z_MIN_CHUNK), zlib.Z_DEFAULT_CHUNK);
   return inflateRawSync(batch, { maxOutputLength: sizeBytes, chunkSize });

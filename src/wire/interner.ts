@@ -1,7 +1,7 @@
 import type { EndpointPort } from "../model/record.ts";
 import { InternTable } from "../runtime/intern-table.ts";
 
-/** Maximum number of entries in each table, which is more than the zones, nodes, port lists and labels of a cluster. */
+/** Maximum number of entries in each table. A cluster has fewer distinct zones, nodes, port lists and labels than this. */
 const MAX_ENTRIES = 16_384;
 /** Values with a longer key are not interned: they are rarely equal, and a peer could send them to fill the memory. */
 const MAX_KEY_LENGTH = 256;

@@ -10,7 +10,10 @@ const DAY_MS = 86_400_000;
 const CERTIFICATE_WARNING_MS = 7 * DAY_MS;
 const CA_WARNING_MS = 60 * DAY_MS;
 
-/** Lists the daemon's problems, expiring certificates and drains. A group without a failure gets a summary with the result `ok`. */
+/**
+ * Returns findings for the daemon's problems, expiring certificates and drained clusters. Each group of checks (`peers`, `dns`,
+ * …) that has no failure gets one `ok` finding.
+ */
 export function checkStatus(status: StatusDocument, commands: CommandsToCopy): readonly Finding[] {
   const found = [
     ...problemFindings(status, commands),

@@ -9,7 +9,7 @@ import { ObjectApi } from "../install/object-api.ts";
 import type { KubeObject } from "../kubectl.ts";
 import { listAtMost } from "./list-at-most.ts";
 
-/** The fields of Cluster API's Cluster that the joiner reads. */
+/** A Cluster of Cluster API, with the fields that the joiner reads. The joiner adds Clusters to the clusterset. */
 export interface Cluster extends KubeObject {
   readonly metadata: KubeObject["metadata"] & { readonly uid?: string; readonly deletionTimestamp?: string };
   readonly spec?: {

@@ -10,9 +10,9 @@ export interface Expectation {
   /** The cluster or zone that fails, in the syntax of `/whatif?without=`. If absent, no traffic is expected to move. */
   readonly loss?: string;
   readonly peer?: { readonly id: string; readonly state: "draining" | "relayed" | "unreachable" };
-  /** An isolated cluster must keep endpoints for all services. Where its traffic goes is not compared. */
+  /** Set if the observer loses all peers. It must keep endpoints for all services. Where its traffic goes is not checked. */
   readonly isIsolated?: true;
-  /** A lost cluster cannot be watched during the failure. Only its recovery is checked. */
+  /** Set if the observer itself fails. It cannot be queried during the failure, so only its recovery is checked. */
   readonly isLost?: true;
 }
 

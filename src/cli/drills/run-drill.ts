@@ -15,7 +15,7 @@ import {
 import type { Injector } from "./injectors.ts";
 import type { Drill, Expectation } from "./plan.ts";
 
-/** The health of each outcome, and whether the game day ends with it. */
+/** The outcomes of a drill. After an outcome with `isFinal`, `causeway game-day` runs no more drills. */
 export const OUTCOMES = {
   "as predicted": { health: "ok", isFinal: false },
   "only predicted": { health: "ok", isFinal: false },
@@ -133,7 +133,10 @@ class HarmError extends Error {
   }
 }
 
-/** Compares the clusters while the injector is still starting, because a slow program can affect clients before it ends. */
+/**
+ * Causes the failure, and compares the clusters with the prediction. The comparison does not wait for `injector.start`, because
+ * clients may be affected before that call returns.
+ */
 async function causeAndWatch(
   session: Session,
   observed: readonly Observed[],
@@ -167,7 +170,7 @@ async function causeAndWatch(
   }
 }
 
-/** @throws HarmError, or an error if the cluster does not answer: a drill must not continue while its effect is unknown */
+/** @throws HarmError if clients are affected. Also throws if the cluster does not answer, because the effect is then unknown */
 async function compareNow(observed: Observed): Promise<readonly string[]> {
   if (observed.isLost) return [];
   const withCluster = (text: string) => `${observed.observer.id}: ${text}`;
@@ -175,7 +178,7 @@ async function compareNow(observed: Observed): Promise<readonly string[]> {
   try {
     now = await takeSnapshot(observed.observer);
   } catch (error) {
-    // The injector may restart the daemon with the expired certificate.
+    // An error is expected in the certificate drill: the injector may restart the daemon of the isolated cluster.
     if (observed.isIsolated) return [oneLine(error)];
     throw error;
   }

@@ -140,7 +140,7 @@ class Collector {
       await this.#save(`${home}/previous.log`, () => daemon.kubectl.run([...logs, "--previous"]));
   }
 
-  /** Services with problems come first. */
+  /** Saves `/explain` for up to `MAX_EXPLANATIONS` services, starting with those that have problems. */
   async #saveExplanations(): Promise<void> {
     const { problems, imports } = await this.#daemon.status();
     const names = new Set([

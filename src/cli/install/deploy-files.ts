@@ -4,7 +4,7 @@ import { parseAllDocuments } from "yaml";
 import type { KubeObject } from "../kubectl.ts";
 import { usageError } from "../options.ts";
 
-/** Folder with the manifests: `deploy` of a clone, or its copy in the package. */
+/** Folder with the manifests: `deploy/` in the Git repository or in the npm package. */
 export const DEPLOY_FOLDER = fileURLToPath(new URL("../../../deploy/", import.meta.url));
 
 export const CRD_FILES: readonly string[] = readdirSync(`${DEPLOY_FOLDER}crds`)

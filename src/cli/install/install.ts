@@ -136,7 +136,7 @@ function parseIssuer(values: Values): InstallOptions["issuer"] {
   return { kind, name };
 }
 
-/** Whether the object is another project's CRD that the cluster already has. The installed version may be newer. */
+/** Whether the object is another project's CRD that the cluster already has. Such a CRD is kept, because it may be newer. */
 function isSharedCrd({ kind, metadata: { name } }: KubeObject, { crds }: Installation): boolean {
   return kind === "CustomResourceDefinition" && crds.has(name) && !name.endsWith(".causeway.dev");
 }
@@ -169,12 +169,12 @@ async function configureDns(kubectl: Kubectl): Promise<void> {
 async function waitForDaemon(kubectl: Kubectl, timeoutSeconds: number): Promise<void> {
   const namespace = `--namespace=${NAMESPACE}`;
   try {
-    // Wait at least 1 s: for kubectl, `--timeout=0s` means no time limit.
     await kubectl.run([
       "rollout",
       "status",
       "deployment/causeway",
       namespace,
+      // Wait at least 1 s: for kubectl, `--timeout=0s` means no time limit.
       `--timeout=${Math.max(timeoutSeconds, 1)}s`,
     ]);
   } catch (cause) {

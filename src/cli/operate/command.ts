@@ -89,7 +89,10 @@ function readSessionOptions(values: Values<typeof COMMON_OPTIONS>, signal: Abort
   };
 }
 
-/** Aborts at a process signal or when standard output closes, so that the command can clean up. A repeated signal ends the process. */
+/**
+ * Returns an AbortSignal that fires on SIGINT, SIGTERM, SIGHUP or an error of standard output, so that the command can clean up.
+ * If the same signal arrives a second time, it ends the process.
+ */
 function watchInterruptions(): Disposable & { readonly signal: AbortSignal } {
   const interrupted = new AbortController();
   const abort = () => interrupted.abort();

@@ -33,7 +33,7 @@ import {
 import { restoreFromApi } from "./restore-from-api.ts";
 import { SyncedClusters } from "./synced-clusters.ts";
 
-/** How long peers wait for this cluster's next daemon before they treat its endpoints as unreachable. */
+/** How long peers wait for this daemon to restart. After this time, they treat this cluster as unreachable. */
 const RESTART_TIMEOUT_MS = 60_000;
 /** Interval at which the round-trip time and lag of each peer are read. The ClusterSetMembers are updated less often. */
 const MEMBERS_INTERVAL_MS = 5_000;
@@ -125,7 +125,7 @@ export class Pipeline {
       { services: this.#resolver.table.size },
       "DNS ready: imported services restored from the Kubernetes API",
     );
-    // Gossip verifies restored heads and the first peers, so it must know the CAs in the ClusterSetMembers.
+    // Load the CAs of the ClusterSetMembers first: gossip needs them to verify restored signatures and the first peers.
     await this.#applyMemberConnections();
     const parts = {
       store: this.#store,
@@ -135,7 +135,7 @@ export class Pipeline {
     this.#watchGossip(await openGossip({ ...this.#options, ...parts }, stack), stack);
     void this.#applyMemberConnections();
     this.#onMembersChanged();
-    await this.#resolver.settled(); // Before the leader writes, the table must include the current peer states.
+    await this.#resolver.settled(); // The leader must write imports that reflect the current peer states.
     stack.use(replica.join(client, log, () => this.#onRoleChanged()));
     this.#clusterIdClaim.check();
     await Promise.race([this.#clusterIdClaim.confirmed, untilAborted(signal)]);
@@ -181,7 +181,7 @@ export class Pipeline {
         this.#enqueueNamespace(change.namespace);
         break;
       case "ownAddresses":
-        // Endpoints of other clusters at an address of this cluster are refused, so resolve the affected services again.
+        // The resolver refuses imported endpoints that have an address of this cluster. These addresses have changed.
         if (change.addresses === undefined) this.#resolver.enqueueAll();
         else this.#resolver.enqueueWithAddress(change.addresses);
         break;
@@ -230,7 +230,7 @@ export class Pipeline {
 
   async #indexBacklog(): Promise<void> {
     await inSlices((untilMs) => this.#store.indexMore(() => performance.now() >= untilMs));
-    this.#onMembersChanged(); // More clusters have synced.
+    this.#onMembersChanged(); // A cluster counts as synced only after the store has indexed its records.
   }
 
   #onResolved(changes: ResolvedChanges, before: Table): void {
@@ -250,7 +250,7 @@ export class Pipeline {
   }
 
   #onRoleChanged(): void {
-    delete this.#options.components.claimProblem; // An earlier error is outdated: the new leader claims an epoch again.
+    delete this.#options.components.claimProblem; // The error belongs to the previous leader term.
     this.#gossip?.handle({ kind: "role" });
     this.#controllers?.leaderChanged();
     this.#updateMemberObjects();
@@ -329,7 +329,7 @@ export class Pipeline {
     stack.defer(() => clearInterval(timer));
   }
 
-  /** Logs, at level debug, a stage that changes of these services have reached. */
+  /** Writes a debug line that names the services and the stage of the pipeline that their changes have reached. */
   #logStage(services: Iterable<ServiceName>, stage: string): void {
     const { log } = this.#options.components;
     if (log.isLevelEnabled("debug")) log.debug({ services: [...services].slice(0, MAX_LOGGED) }, stage);

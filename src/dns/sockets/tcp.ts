@@ -35,7 +35,7 @@ export const openTcp: OpenBackend<TcpOptions> = async (address, queries, options
   await once(server, "listening");
   // A failed `accept`, for example for lack of file descriptors, must not end the listener.
   server.on("error", () => queries.counters.drop("connections"));
-  // Sweep in `setImmediate`, so that bytes that arrived while this thread was busy are read first.
+  // Check timeouts in `setImmediate`, after pending input is read. Otherwise a busy thread would close active connections.
   const sweeper = setInterval(() => setImmediate(() => connections.sweep(performance.now())), SWEEP_MS);
   return {
     address: { host: address.host, port: portOf(server, address.port) },
@@ -214,7 +214,7 @@ class Connection implements OpenConnection {
     }
   }
 
-  /** Continues to read, or closes the connection, when all complete queries are answered. */
+  /** Called when all complete queries are answered. Continues to read, or closes the connection. */
   #continueOrClose(): void {
     if (this.#framing.state === "open") this.#socket.resume();
     else if (this.#framing.state === "ending") this.#socket.end();

@@ -1,13 +1,13 @@
-/** Offset and size of the counters in the shared memory of the DNS table, between the readers' epochs and the slots. */
+/** Offset and size of the counters of {@link RecentQueries} in the shared memory of the DNS table. */
 export const RECENT_AT_BYTES = 8_192;
 export const RECENT_BYTES = 65_536;
 export const AGE_INTERVAL_MS = 60_000;
 const REMEMBERED_INTERVALS = 5;
 
 /**
- * Remembers which names were queried in the last four to five minutes. The hash of a name selects a byte, which counts down
- * once a minute. The result only affects the order of writes to the Kubernetes API, so collisions and races between threads
- * are harmless.
+ * Remembers which names were queried in the last four to five minutes. The hash of a name selects a counter. A query sets the
+ * counter to 5, and it decreases once a minute. Hash collisions and races between threads are harmless: the result only affects
+ * the order of writes to the Kubernetes API.
  */
 export class RecentQueries {
   readonly #remaining: Uint8Array;
@@ -18,7 +18,7 @@ export class RecentQueries {
 
   record(hash: number): void {
     const at = hash & (RECENT_BYTES - 1);
-    // An unnecessary write would invalidate the cache line in all other threads.
+    // Write only if the value changes: each write invalidates the CPU cache line in all other threads.
     if (this.#remaining[at] !== REMEMBERED_INTERVALS) this.#remaining[at] = REMEMBERED_INTERVALS;
   }
 

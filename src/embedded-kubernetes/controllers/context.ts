@@ -74,7 +74,7 @@ export function watchChildren<T extends KubeObject>(
   );
 }
 
-/** Merges conditions. `lastTransitionTime` changes only with the status. */
+/** Merges conditions. `lastTransitionTime` changes only if the condition's `status` changes. */
 export function mergeConditions(
   present: readonly Condition[] = [],
   updates: readonly Condition[],

@@ -29,7 +29,10 @@ type LinkUse =
   | { readonly kind: "session"; readonly session: Session }
   | { readonly kind: "bulk"; readonly stream: BulkStream };
 
-/** Dials and accepts all links of this process. Passes the events of each link to its session or bulk stream. */
+/**
+ * Dials and accepts all links (gRPC streams) of this process. Each link carries a session with a peer, or a bulk stream, which is
+ * a session's second stream for large transfers.
+ */
 export class Links {
   readonly seeds: Seeds;
   readonly peerDialRules: DialRules<Peer>;
@@ -37,7 +40,7 @@ export class Links {
   readonly #context: Context;
   readonly #parts: LinksParts;
   readonly #uses = new Map<LinkId, LinkUse>();
-  /** Whether this cluster is configured with local addresses, as in the demo. If so, local addresses of peers are dialed too. */
+  /** Whether the configuration has local addresses such as 127.0.0.1, as in the demo. If so, peers may announce them too. */
   readonly #usesLocalAddresses: boolean;
   /** The frame that announces the shutdown. Set by {@link stop}, and sent to every peer that connects afterwards. */
   #goAway: GoAway | undefined;
@@ -55,7 +58,7 @@ export class Links {
     return this.#goAway === undefined && state !== "revoked" && banMs <= 0;
   }
 
-  /** Whether an announced address may be dialed. Local addresses are refused: they lead to this machine, and not to the peer. */
+  /** Whether an address that a peer announced may be dialed. A local address would lead to this machine instead of the peer. */
   mayDialAddress(cluster: ClusterId, address: string): boolean {
     return (
       this.#usesLocalAddresses ||

@@ -29,8 +29,8 @@ export interface SeedView {
 }
 
 /**
- * Addresses from the configuration and from ClusterSetMembers. Once the cluster at an address is known, the address is dialed as
- * one of that peer's addresses.
+ * Dials the seeds: the addresses from the configuration and from ClusterSetMembers. After a cluster has answered at a seed, the
+ * dialer of that peer takes over the address.
  */
 export class Seeds {
   readonly #context: Context;
@@ -89,7 +89,7 @@ export class Seeds {
     for (const { dialer } of this.#seeds) dialer.update();
   }
 
-  /** Forgets failures: while this process was paused, no connection could succeed. */
+  /** Resets the back-off after this process was paused. Dials that failed during the pause say nothing about the peers. */
   resetAfterPause(): void {
     for (const { dialer } of this.#seeds) dialer.reset();
   }

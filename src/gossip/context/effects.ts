@@ -3,7 +3,7 @@ import type { ClusterId, ServiceName } from "../../model/names.ts";
 import type { Version } from "../../model/record.ts";
 import type { Channel, Delivery, DialTarget, LinkEnd, LinkPeer } from "./transport.ts";
 
-/** Identifies a link in events and effects. */
+/** Identifies a link: a gRPC stream to another daemon. */
 export type LinkId = number;
 
 /** The time of an event: `nowMs` is monotonic, for intervals. `wallMs` is the wall clock, for stored or displayed times. */
@@ -12,14 +12,14 @@ export interface Instant {
   readonly wallMs: number;
 }
 
-/** An epoch of this cluster's own log, claimed by compare-and-swap in the Kubernetes API. */
+/** An epoch numbers the periods in which one leader signs this cluster's changes. The leader claims it in the Kubernetes API. */
 export interface EpochClaim {
   readonly epoch: bigint;
   /** 16 random bytes, hex. */
   readonly nonce: string;
 }
 
-/** Input of the core. */
+/** Input of `Core`, the gossip protocol without I/O. The driver does the I/O, and sends these events. */
 export type GossipEvent =
   /** The clock has reached {@link Core.nextWakeMs}. */
   | { readonly kind: "wake" }
@@ -32,9 +32,9 @@ export type GossipEvent =
   | { readonly kind: "writable"; readonly link: LinkId }
   | { readonly kind: "delivery"; readonly link: LinkId; readonly delivery: Delivery }
   | { readonly kind: "closed"; readonly link: LinkId; readonly end: LinkEnd }
-  /** The store has changes of this cluster's exports that are not signed. */
+  /** This cluster's exports changed in the store. The changes are not signed yet. */
   | { readonly kind: "published" }
-  /** All exports that existed when this process started are in the store. From now on, the log is sent to peers. */
+  /** All exports that existed when this process started are in the store. From now on, they are sent to peers. */
   | { readonly kind: "complete" }
   | { readonly kind: "claimed"; readonly claim: EpochClaim }
   | { readonly kind: "claimFailed"; readonly message: string }
@@ -79,7 +79,7 @@ export type Effect =
   | { readonly kind: "membersChanged" }
   /** The current state of these services is signed. */
   | { readonly kind: "signed"; readonly services: readonly ServiceName[] }
-  /** A peer holds this cluster's log up to this version. */
+  /** A peer has received this cluster's changes up to this version. */
   | { readonly kind: "acknowledged"; readonly peer: ClusterId; readonly version: Version }
   | Note;
 

@@ -36,7 +36,7 @@ export class Timer {
   }
 }
 
-/** The timers of one core. After each event, the core calls {@link runDue} and then reads {@link nextMs}. */
+/** The timers of the gossip protocol. After each event, `Core` calls {@link runDue} and then reads {@link nextMs}. */
 export class TimerQueue {
   readonly #deadlines = new DeadlineHeap<Timer>();
 

@@ -27,7 +27,10 @@ interface ReplicatedLogsParts {
   readonly knownHeads?: KnownHeads;
 }
 
-/** The stored logs of all origins, and the verification of their heads. */
+/**
+ * Gives access to the stored logs. A log has all records of one cluster, which is called its origin. A head is the signed summary
+ * of a log (proto/README.md, "Terms").
+ */
 export class ReplicatedLogs {
   readonly own: LogId;
   readonly deltas: Deltas;
@@ -51,7 +54,7 @@ export class ReplicatedLogs {
       notBeforeMsOf: (cluster) => policyOf(cluster).certificatesNotBeforeMs,
       known: knownHeads,
     });
-    // In the simulator, the store may have logs before this process starts.
+    // Load the logs that the store already has. This happens only in the simulator.
     for (const { head } of this.#states()) {
       this.heads.learn(head.certificate, context.wallMs);
       this.#sightings.remember(head.head.cluster, undefined);
@@ -78,7 +81,7 @@ export class ReplicatedLogs {
     return this.#states().map((state) => heldOf({ origin: state.head.head.cluster, scope: "" }, state));
   }
 
-  /** A hash of all stored logs without their beacons. */
+  /** Returns a hash of all stored logs. It omits the beacon of each head, a counter that rises even if no record changes. */
   digest(): Uint8Array {
     const states = this.#states().sort((a, b) => byText(a.head.head.cluster, b.head.head.cluster));
     const parts = states.map(({ head: { head } }) => {
@@ -90,7 +93,7 @@ export class ReplicatedLogs {
     return toBytes(sha256(Buffer.concat(parts))).subarray(0, HELD_DIGEST_BYTES);
   }
 
-  /** The newest head of an origin. After a restart, this may be a restored head without records. */
+  /** Returns the newest head of a cluster's log. After a restart, this may be a head that was restored without its records. */
   newestHeadOf(cluster: ClusterId): VerifiedHead | undefined {
     const held = this.#store.logOf(cluster)?.head;
     const proof = held === undefined ? this.#store.proofOf(cluster) : undefined;
@@ -104,7 +107,7 @@ export class ReplicatedLogs {
     return result.kind === "verified" && result.head.head.cluster === cluster ? result.head : undefined;
   }
 
-  /** Returns the fields of a hello that contain the newest head of the peer's own log. */
+  /** Returns the `Hello` fields that send the peer the newest stored head of its own log. */
   headFor({ cluster, leaf }: LinkPeer): Pick<Hello, "yourHead" | "yourCertificate"> {
     const head = this.newestHeadOf(cluster);
     if (head === undefined) return {};
@@ -113,7 +116,7 @@ export class ReplicatedLogs {
     return { yourHead: signed, ...(isOther && { yourCertificate: certificate }) };
   }
 
-  /** Returns the field of a hello that informs a new cluster that it is joining an existing clusterset. */
+  /** Returns the `Hello` field that informs a new cluster that the clusterset already exists. */
   newMemberFlagFor(cluster: ClusterId): Pick<Hello, "isNewMember"> {
     const isNew = cluster !== this.own.origin && this.#sightings.isNewMember(cluster, this.#context.wallMs);
     return isNew ? { isNewMember: true } : {};
@@ -139,7 +142,7 @@ export class ReplicatedLogs {
     if (result.kind === "verified" && this.isOwn(result.head.head)) this.receiveOwnHead(result.head);
   }
 
-  /** Handles a head of this cluster's own log that another cluster sent: passes it to {@link OwnLog} and the other replicas. */
+  /** Handles a peer's copy of a head of this cluster's log. Passes it to {@link OwnLog} and to the other replicas. */
   receiveOwnHead(verified: VerifiedHead): void {
     this.#parts.ownLog.receiveOwnHead(verified.head);
     this.#parts.replicas.forwardOwnHead(verified);

@@ -32,8 +32,8 @@ interface FailureReportsParts {
 }
 
 /**
- * Sends and receives signed reports that the connection to a cluster failed. A report does not change the state of a peer: after
- * reports from three clusters, this cluster probes the peer itself.
+ * Sends and receives signed reports (`Loss`) that the connection to a cluster failed. A report does not change the state of a
+ * peer. After reports from three clusters, this cluster probes the peer itself.
  */
 export class FailureReports {
   readonly #context: Context;
@@ -45,14 +45,14 @@ export class FailureReports {
     this.#parts = parts;
   }
 
-  /** Reports that a neighbour became unreachable. Does nothing in a full mesh, where every cluster detects the failure itself. */
+  /** Reports that a directly connected peer became unreachable. Does nothing in a full mesh, where every cluster detects this. */
   report({ cluster, sessions }: Peer): void {
     if (this.#parts.wantedSessions.isMesh || sessions.lastHeardMs === undefined) return;
     const loss = this.#sign(cluster);
     if (loss !== undefined) this.#add(loss, undefined);
   }
 
-  /** Reports to all other clusters of a full mesh that the host of a cluster has failed, see `HostChecks`. */
+  /** In a full mesh, reports to all other clusters that the machine of a cluster's daemon has failed. See `HostChecks`. */
   reportFailedHost(cluster: ClusterId): void {
     const loss = this.#sign(cluster);
     if (loss === undefined) return;
@@ -61,7 +61,7 @@ export class FailureReports {
       if (session.cluster !== cluster && !session.isWithReplica) session.send(frame);
   }
 
-  /** Handles received reports in an overlay. In a full mesh, `HostChecks` handles them. */
+  /** Handles received reports if the clusters do not form a full mesh. In a full mesh, `HostChecks` handles them. */
   receive(from: Session, losses: readonly Loss[]): void {
     const { heads } = this.#parts.logs;
     for (const loss of losses)
@@ -69,7 +69,7 @@ export class FailureReports {
         this.#add(loss, from);
   }
 
-  /** Removes the reports about a cluster, because a newer head of the cluster arrived. */
+  /** Removes the reports about a cluster. Called when newer signed data of the cluster proves that it is alive. */
   clear(cluster: ClusterId): void {
     this.#reports.delete(cluster);
   }

@@ -22,7 +22,7 @@ export interface ImportSums {
 /** Caches the counts for each shard of the table, because reading every import at each scrape would take tens of milliseconds. */
 const cache = new WeakMap<Shard, ImportSums>();
 
-/** @param refusals errors of the API server, for imports that it rejects */
+/** @param refusals the error message for each import that the API server rejects */
 export function sumImports(table: Table, refusals: Iterable<readonly [ServiceName, string]>): ImportSums {
   const sums = noSums();
   for (const shard of table.shards) addAll(sums, sumsOf(shard));

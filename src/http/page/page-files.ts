@@ -32,7 +32,7 @@ async function locate(name: string): Promise<URL | undefined> {
   return (await readdir(FOLDER)).includes(name) ? new URL(name, FOLDER) : undefined;
 }
 
-/** The import map is the only inline script. With Trusted Types, the browser refuses to parse any string as HTML. */
+/** Builds the Content-Security-Policy. The import map is the only inline script, and no script may parse strings as HTML. */
 function securityPolicyOf(html: string): string {
   const importMap = /<script type="importmap">(.*?)<\/script>/.exec(html)?.[1] ?? "";
   return [

@@ -63,7 +63,7 @@ function poolOptions(purpose: Purpose, tls: TlsMaterial, limits: ClientLimits) {
     pipelining: 1,
     allowH2: isHttp2,
     h2Options: { pingInterval: limits.pingMs },
-    // The client has its own timeouts, which use its clock.
+    // Disable undici's timeouts. `KubeClient` has its own, which use the injected clock.
     headersTimeout: 0,
     bodyTimeout: 0,
     keepAliveTimeout: IDLE_CONNECTION_MS,

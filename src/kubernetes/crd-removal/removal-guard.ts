@@ -25,7 +25,7 @@ export function removalCause(crd: CrdState, informer: InformerState, createdAtMs
 /** Whether an object that is gone stays in effect. */
 export type RemovalResult =
   | { readonly kind: "deleted" }
-  /** The CRD was created again, but the object was not created again within the grace period. */
+  /** The CRD exists again, and the grace period has ended before the object was applied again. */
   | { readonly kind: "lapsed" }
   | Retained;
 
@@ -49,7 +49,7 @@ export class RemovalGuard {
   readonly #crds: Pick<Crds, "readState">;
   readonly #informer: Pick<AnyInformer, "kind" | "state">;
   readonly #clock: Clock;
-  /** The CRD that replaced the deleted one, and since when the informer is synced with it. */
+  /** The CRD that replaced the deleted one. `sinceMs` is the start of the grace period (monotonic). */
   #newCrd: { readonly uid: string; readonly sinceMs: number } | undefined;
 
   constructor(crds: Pick<Crds, "readState">, informer: Pick<AnyInformer, "kind" | "state">, clock: Clock) {

@@ -54,7 +54,7 @@ export type ChangeHandler<T> = (key: string, next: T | undefined, previous: T | 
 const FORBIDDEN_LISTS = 3;
 /** Maximum number of changes that a list reports in one turn of the event loop, so that other work is not blocked. */
 const CHANGES_PER_TURN = 500;
-/** An event that arrives within this time after a watch starts is an old event, which the previous watch has missed. */
+/** An event that arrives within this time after a watch starts counts as an event that the previous watch missed. */
 const REPLAY_MS = 250;
 
 /**
@@ -319,7 +319,7 @@ export class Informer<T> implements Lister<T>, AsyncDisposable {
       if (session.end !== undefined) return session.end;
       if (response.status === 200) return session.ended(clock.now());
       const end = endOfResponse(response);
-      // Without permission to watch, list again after each back-off, so that the cache is still updated.
+      // If only the watch is forbidden, list again after each back-off, so that the cache is still updated.
       return end.reason === "forbidden" ? { ...end, relist: true } : end;
     } catch (cause) {
       if (session.end === undefined) throw cause;

@@ -55,11 +55,11 @@ interface InformersOptions {
   readonly random: Random;
   readonly log: Logger;
   readonly limits?: Partial<WatchLimits>;
-  /** The `ObjectWriter`, which receives each change before all handlers to track which of its writes the caches include. */
+  /** The `ObjectWriter`. It receives each change before the handlers, so that it knows which of its writes are in the caches. */
   readonly writer?: { observe(kind: KindRef, key: string, meta: ObjectMeta): void };
 }
 
-/** The members of an informer that do not depend on the type of its objects. */
+/** The properties and methods of an informer that do not depend on the type of its objects. */
 export type AnyInformer = Pick<
   Informer<unknown>,
   "kind" | "state" | "size" | "stats" | "onState" | "retryNow" | "waitForSync" | typeof Symbol.asyncDispose

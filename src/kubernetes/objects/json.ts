@@ -1,6 +1,6 @@
 import type { JsonObject, JsonValue, StringMap } from "./types.ts";
 
-/** Functions that read JSON of unknown shape, and compare it. A value of another type reads as empty or undefined. */
+/** These functions read and compare JSON of unknown shape. A value of the wrong type gives undefined or an empty result. */
 
 export function fields(value: unknown): JsonObject {
   return isJsonObject(value) ? value : {};

@@ -11,12 +11,12 @@ export const QUEUE_LIMITS = {
   maxBackoffMs: 30_000,
   initialRefusalMs: 30_000,
   /**
-   * The maximum back-off of a refused write is this time multiplied by the number of waiting keys. The result is at least twice
-   * `initialRefusalMs` and at most `maxRefusalMs`. So a few keys are retried soon, and many keys do not overload the API server.
+   * Maximum back-off of a refused write, per key in the queue: with 2,000 keys, it is 120 s. So many keys do not overload the API
+   * server. The result is at least twice `initialRefusalMs` and at most `maxRefusalMs`.
    */
   refusalSpacingMs: 60,
   maxRefusalMs: 600_000,
-  /** On shutdown, how long runs may continue before their signal aborts them. */
+  /** On shutdown, how long running reconciles may continue before they are aborted. */
   drainMs: 2_000,
 };
 

@@ -67,7 +67,7 @@ export class ServiceEntryController {
     for (const service of this.#keysByService.values()) this.queue.add(service, { priority: "background" });
   }
 
-  /** @param priorities services without an entry have the default priority */
+  /** @param priorities a service that is not in this map has the default priority */
   servicesResolved(services: Iterable<ServiceName>, priorities?: ReadonlyMap<ServiceName, Priority>): void {
     for (const service of services)
       this.queue.add(service, { priority: priorities?.get(service) ?? "default" });
@@ -132,8 +132,8 @@ export class ServiceEntryController {
     if (local.namespaceState(namespaceOf(service)) !== "present") return undefined;
     const found = [...this.#keysByService.keysOf(service)].flatMap((key) => this.#entries.get(key) ?? []);
     const imported = this.#context.resolver.table.get(service);
-    // Keep the ServiceEntries while the ServiceImport exists: it stays until all clusters that may export the service have
-    // synced.
+    // Keep the ServiceEntries while the ServiceImport exists. After a restart, the service may be missing only because the
+    // exporting cluster has not synced yet.
     if (imported === undefined && informers.imports.get(service)?.isManaged) return undefined;
     const specs = imported && serviceEntrySpecs(imported, cluster, this.#dnsZone);
     if (specs === undefined || specs.size === 0) {
@@ -147,8 +147,8 @@ export class ServiceEntryController {
     }
     const derived = informers.services.get(derivedKey(service));
     if (!derived?.isManaged) return undefined;
-    // Write in reverse order, so that a moving port is added to its new ServiceEntry before it is removed from the first one.
-    // Delete unused ServiceEntries last.
+    // A port can move from the first ServiceEntry to a later one. Write in reverse order and delete unused ServiceEntries last,
+    // so that the port is always in one of them.
     for (const [name, spec] of [...specs].reverse())
       await this.#write(name, spec, derived.meta, outcome, signal);
     const unused = found.filter(({ meta }) => !specs.has(meta.name));
@@ -156,7 +156,7 @@ export class ServiceEntryController {
     return undefined;
   }
 
-  /** @param owner the derived Service: the ServiceEntry must not outlive its ClusterIP, even if the daemon is removed */
+  /** @param owner the Service that has the ClusterSet IP. Kubernetes deletes the ServiceEntry with it, even without the daemon */
   async #write(
     name: string,
     spec: ServiceEntrySpec,

@@ -85,7 +85,7 @@ function workloadOf({ cluster, endpoint, address, weight }: WeightedEndpoint): W
   };
 }
 
-/** The name of the Service's port is not used: it may be empty, or longer than Istio allows. */
+/** Converts a port, and names it `port-<number>`. Its name in the Service may be empty, or longer than Istio allows. */
 function portOf(port: Port): ServiceEntrySpec["ports"][number] {
   const protocol = protocolOf(port);
   return { name: `port-${port.port}`, number: port.port, ...(protocol !== undefined && { protocol }) };

@@ -31,9 +31,9 @@ export class ServiceExportController implements Disposable {
   /** The last known ServiceExport of each published record. */
   readonly #published = new Map<ServiceName, ServiceExportObject>();
   readonly #retained = new Map<string, Retained>();
-  /** Monotonic time in ms since which the EndpointSlices of a Service lack its new port names. */
+  /** For each Service whose EndpointSlices do not have its new port names yet: when this was first seen (monotonic). */
   readonly #portsAheadSinceMs = new Map<string, number>();
-  /** States from before the restart, until the service is published again. */
+  /** What this cluster exported before the restart. An entry is removed when its service is published again. */
   readonly #restored = new Map<ServiceName, ServiceExportState>();
   /** Restored services whose ServiceExport is missing for a reason that is not known yet. */
   readonly #unsettled = new Set<ServiceName>();
@@ -71,7 +71,7 @@ export class ServiceExportController implements Disposable {
     return this.#decisions.get(key);
   }
 
-  /** Whether the record of a service is published. If its ServiceExport is missing, it stays published until the cause is known. */
+  /** Whether a service is published. A service stays published until the daemon knows why its ServiceExport is missing. */
   isPublished(key: string): boolean {
     return isServiceName(key) && this.#published.has(key);
   }
@@ -172,7 +172,7 @@ export class ServiceExportController implements Disposable {
     const decision = this.#decide(exported, key);
     this.#logDecision(key, decision, wasExported);
     this.#decisions.set(key, decision);
-    // The key may be invalid as a service name: a ServiceExport can have a longer name than a Service.
+    // A ServiceExport can have a longer name than a Service, so its key is not always a valid service name.
     if (isServiceName(key)) {
       if (decision.kind !== "export") this.#retract(key);
       this.#settle(key);
@@ -288,7 +288,7 @@ export class ServiceExportController implements Disposable {
     this.#reportRetention(service, retained);
     this.#retained.set(service, retained);
     if (this.#decide(last, service).kind !== "export") this.#context.store.retract(service);
-    this.#unsettled.delete(service); // The record is published: `onExportsComplete` need not wait for the end of the retention.
+    this.#unsettled.delete(service); // A retained service must not delay `onExportsComplete`.
     this.#completeIfSettled();
     this.queue.add(service, { afterMs: retained.afterMs });
   }

@@ -14,8 +14,8 @@ import type { WritableObject } from "../reconcile/object-writer.ts";
 import { portJson } from "./import-object.ts";
 
 /**
- * Fields that the API server sets at creation. Updates keep their values: the API server refuses changed values, or allocates
- * other addresses.
+ * Fields that the API server sets at creation. An update must send the same values. Otherwise the API server refuses the update,
+ * or allocates other addresses.
  */
 const ALLOCATED_FIELDS = ["clusterIP", "clusterIPs", "ipFamilies", "ipFamilyPolicy"] as const;
 
@@ -52,8 +52,8 @@ export interface DerivedOptions {
 }
 
 /**
- * Builds the derived Service to write. It has a ClusterIP of each IP family of the cluster, and no owner reference.
- * @param observed the existing Service: its addresses, and labels and annotations of other controllers, are kept
+ * Builds the derived Service: the Service that gives an import its ClusterIPs, one per IP family. It has no owner reference.
+ * @param observed the existing Service. Its addresses are kept, and so are the labels and annotations of other controllers
  */
 export function derivedObject(
   desired: DesiredService,
@@ -87,7 +87,7 @@ export function hasSelector({ spec, target }: ServiceObject): boolean {
   return target !== undefined || Object.keys(fields(spec?.selector)).length > 0;
 }
 
-/** Whether a derived Service already has the selector of `target`. The API server may have refused the selector. */
+/** Whether a derived Service already selects the local pods in `target`. The API server may have refused the selector. */
 export function isSelecting({ spec }: ServiceObject, target: LocalTarget | undefined): boolean {
   return target !== undefined && isSameJson(spec?.selector, target.selector);
 }
@@ -100,7 +100,7 @@ export function refusedDistributionOf(observed: ServiceObject | undefined): stri
 
 const LEFT_OUT_PREFIX = "trafficDistribution=";
 
-/** Builds a Service to write: the observed Service without its selector, and with the time at which it became unused. */
+/** Marks a derived Service as unused: removes its selector, and records the time `since` in an annotation. */
 export function unusedObject(observed: ServiceObject, since: string): WritableObject {
   const { namespace, name, labels, annotations } = observed.meta;
   return {
@@ -118,8 +118,8 @@ function derivedMetadata(
   return {
     labels: {
       ...omit(observed?.meta.labels, [SOURCE_SERVICE_LABEL, OWN_ENDPOINTS_LABEL]),
-      // If there is a selector, omit this label: the built-in EndpointSlice controller would copy it to its own slices, and these
-      // would look like imported slices.
+      // A Service with a selector must not have SOURCE_SERVICE_LABEL. Kubernetes would copy the label to the EndpointSlices that
+      // it creates, and they would look like imported slices.
       ...(desired.target === undefined ? desired.labels : omit(desired.labels, [SOURCE_SERVICE_LABEL])),
     },
     annotations: {

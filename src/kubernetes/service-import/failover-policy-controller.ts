@@ -16,7 +16,7 @@ import { DONE, ReconcileOutcome, type ReconcileResult, STALE } from "../reconcil
 import { WorkQueue } from "../reconcile/workqueue.ts";
 import type { FailoverPolicyIndex } from "./failover-policy-index.ts";
 
-/** Minimum interval between two writes of a status: the shares of traffic in it change with every pod. */
+/** Minimum interval between two writes of a status. The status contains traffic shares, which change whenever a pod changes. */
 const REWRITE_MS = 2_000;
 /**
  * Delay between a change of an imported service and the status update of its policies. The status is computed from all services
@@ -138,7 +138,7 @@ function targetText({ target }: FailoverPolicy): string {
   return target.kind === "import" ? nameOf(target.service) : selectorText(target.selector);
 }
 
-/** @param observed the service in the present status */
+/** @param observed the entry of this service in the policy's current status */
 function serviceJson(
   { name, active, clusters }: ServiceReport,
   observed: JsonObject | undefined,
@@ -150,7 +150,7 @@ function serviceJson(
     reserve,
     ...(leftOut > 0 && { leftOut }),
   }));
-  // `since` changes with the set of clusters that get traffic, not with their shares: these change with every pod.
+  // `since` changes only if a cluster starts or stops receiving traffic. A change of the percentages does not count.
   const isSame = observed !== undefined && clustersInUse(observed.clusters) === clustersInUse(shares);
   const since = (isSame && textOrNone(observed.since)) || timestamp(nowMs);
   return { name, active: clip(active), since, clusters: shares };

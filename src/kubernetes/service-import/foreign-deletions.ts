@@ -7,8 +7,8 @@ import type { ControllerContext } from "../reconcile/controller-context.ts";
 import { importOf } from "./derived-service.ts";
 
 /**
- * Delay of a report. The deletion of a whole namespace is not reported, but the watch event of the namespace may arrive after the
- * events of its objects.
+ * Delay before a deletion is reported. Objects that are deleted with their namespace must not be reported, and the watch event of
+ * the namespace may arrive late.
  */
 const NAMESPACE_DELAY_MS = 1_000;
 const MAX_REPORTED = 20;
@@ -56,8 +56,8 @@ export class ForeignDeletions {
 
   async #check(service: string | undefined, kind: string, meta: ObjectMeta): Promise<void> {
     const { clock, groupedLog, isLeader, writer } = this.#context;
-    // Ignore deletions by Causeway, which only the leader knows. Check the owners too, because the garbage collector deletes
-    // slices together with their owner.
+    // Ignore objects that Causeway deleted itself; only the leader knows which these are. Also ignore objects whose owner
+    // Causeway deleted, because the garbage collector deletes them.
     if (!isLeader() || [meta, ...meta.owners].some(({ uid }) => writer.hasDeleted(uid))) return;
     if (service === undefined || !isServiceName(service) || !this.#isImported(service)) return;
     const atMs = clock.wall();

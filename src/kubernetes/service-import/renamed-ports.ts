@@ -2,7 +2,7 @@ import type { Port } from "../../model/record.ts";
 import type { SlicePlan } from "../../resolve/slices/plan-slices.ts";
 import type { ServicePort } from "../objects/types.ts";
 
-/** For each port of a derived Service that has to be renamed: its old name, by the new `<protocol>/<name>`. */
+/** Maps the new `<protocol>/<name>` of each renamed port to the name that the derived Service still has. */
 type FormerNames = ReadonlyMap<string, string>;
 
 export function formerNames(ports: readonly ServicePort[], wanted: readonly Port[]): FormerNames {
@@ -14,7 +14,7 @@ export function formerNames(ports: readonly ServicePort[], wanted: readonly Port
   return names;
 }
 
-/** Adds a second entry for each renamed port to a planned slice, with the former name. */
+/** Lists each renamed port in a planned EndpointSlice under both names, because kube-proxy finds endpoints by port name. */
 export function withFormerNames(plan: SlicePlan, names: FormerNames): SlicePlan {
   const taken = new Set(plan.ports.map(({ name }) => name));
   const more = plan.ports.flatMap((port) => {

@@ -144,7 +144,7 @@ function droppedText(dropped: readonly DroppedPort[]): string {
   return texts.map((text) => `; ${text}`).join("");
 }
 
-/** Replaces PreferClose, the former name of PreferSameZone (KEP-3015), so that both names are equal. */
+/** Treats PreferClose as PreferSameZone: it is the former name of the same value (KEP-3015). */
 function distributionOf({ trafficDistribution }: ServiceRecord): string | undefined {
   return trafficDistribution === "PreferClose" ? "PreferSameZone" : trafficDistribution;
 }

@@ -85,7 +85,7 @@ export function listCauses(imported: ImportedService, route: TrafficRoute): read
   return causes;
 }
 
-/** Explains why clusters that are not eligible receive traffic: the others have too few ready endpoints. */
+/** Explains why a cluster that should be avoided still receives traffic: the other clusters have too few ready endpoints. */
 function explainIneligibleInUse({ clusters }: ImportedService, tier: TierState): readonly string[] {
   const used = new Set(tier.clusters.flatMap(({ cluster, chosen }) => (chosen > 0 ? cluster : [])));
   return clusters.flatMap(({ cluster, eligibility }) =>
@@ -95,7 +95,7 @@ function explainIneligibleInUse({ clusters }: ImportedService, tier: TierState):
   );
 }
 
-/** Lists the clusters that are preferred to the active tier, but have no endpoints. `route.tiers` omits such clusters. */
+/** Returns a message for each cluster that ranks above the clusters in use but has no endpoints. `route.tiers` omits these. */
 function listEmptyClusters(
   { clusters, failover }: ImportedService,
   { active, tiers }: TrafficRoute,
@@ -163,7 +163,7 @@ export interface ClusterShare {
   readonly cluster: ClusterId;
   /** Part of new connections, 0 to 1. */
   readonly reachedRatio: number;
-  /** Numbers of endpoints, as in {@link TierCluster}. */
+  /** `reserve` and `leftOut` count endpoints: see {@link TierCluster}. */
   readonly reserve: number;
   readonly leftOut: number;
 }

@@ -5,7 +5,7 @@ import { assignRoles, type Candidate } from "./endpoint-roles.ts";
 import { isNodeLocal, routeWithinNode } from "./node-local.ts";
 import { listPortGroups } from "./port-groups.ts";
 
-/** Whether {@link defaultRoutes} must calculate the routes, because no policy orders the clusters. */
+/** Whether a service uses {@link defaultRoutes}. It does if no failover policy orders its clusters. */
 export function hasDefaultRoutes({ type, failover, trafficDistribution }: ImportedService): boolean {
   if (failover === undefined) return true;
   return failover.source.kind === "members" && type !== "Headless" && asksForZones(trafficDistribution);
@@ -30,7 +30,7 @@ export function defaultRoutes(imported: ImportedService): readonly TrafficRoute[
     });
 }
 
-/** Index of the nearest tier that has an exporter of the service. */
+/** Returns the lowest tier index among the exporting clusters. A tier is a group of clusters; a lower index is preferred. */
 export function nearestTier(imported: ImportedService): number {
   const isDefault = hasDefaultRoutes(imported);
   const tiers = imported.clusters.map((cluster) =>

@@ -1,4 +1,4 @@
-/** FNV-1a with the finalizer of MurmurHash3, because the upper bits of FNV-1a alone differ too little. */
+/** Hashes a text with FNV-1a. The finalizer of MurmurHash3 follows, because FNV-1a gives similar texts similar upper bits. */
 export function hashText(text: string): number {
   let hash = 0x811c9dc5;
   for (let at = 0; at < text.length; at += 1) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);

@@ -1,6 +1,6 @@
 /**
- * Upper limits in ms of the bands of round trip times. Clusters in the same band count as equally near. Below the first limit,
- * the load of a machine matters more than the distance.
+ * Round trip times are grouped into ranges, called bands. These are their upper limits in ms. Clusters in one band count as
+ * equally near. Differences below 5 ms come from the load of a machine more than from distance.
  */
 const UPPER_MS = [5, 10, 20, 50, 100, 200, 500] as const;
 /** A cluster changes its band only if its round trip is this far outside the band, so that small variations move no traffic. */

@@ -15,7 +15,7 @@ export class Table {
     0,
   );
 
-  /** Unchanged shards are the same objects in the next table, so readers can cache results for each. */
+  /** The services, split by the hash of their name. `with` reuses unchanged shards, so callers can cache a result per shard. */
   readonly shards: readonly Shard[];
   readonly size: number;
 

@@ -59,7 +59,7 @@ function withDefaults(spec: ServiceSpec): ServiceSpec {
   };
 }
 
-/** Sets the default `ipMode: VIP` of addresses. */
+/** Returns `status.loadBalancer`, with the default `ipMode: VIP` in each ingress that has an IP. */
 function loadBalancerOf({ status }: Service): NonNullable<Service["status"]>["loadBalancer"] {
   const { ingress, ...rest } = status?.loadBalancer ?? {};
   if (!ingress) return rest;

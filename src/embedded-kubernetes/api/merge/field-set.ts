@@ -53,7 +53,10 @@ export function without(a: FieldSet, b: FieldSet): FieldSet {
   );
 }
 
-/** Returns the paths of the last apply that have no owner now: neither the path nor any path below it is in `owned`. */
+/**
+ * Returns the paths in `last` (the previous apply) that have no owner now. A path is owned if it or a path below it is in
+ * `owned`.
+ */
 export function abandoned(last: FieldSet, owned: FieldSet): FieldSet {
   return fieldSet(
     last.self && !owned.self && owned.children.size === 0,
