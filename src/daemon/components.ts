@@ -43,6 +43,6 @@ export interface Components {
   grants?: ImportGrants;
   grpc?: GrpcServer;
   replica?: Replica;
-  /** Why the last claim of an epoch failed. Without an epoch, this cluster cannot publish changes. */
+  /** Why the leader could not reserve an epoch in the Kubernetes API. It needs this number to publish changes. */
   claimProblem?: string;
 }

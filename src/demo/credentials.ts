@@ -74,7 +74,7 @@ export function writeCredentials(home: string, { caPem, api, daemon, expired, to
   writeFileSync(files.expiredKey, expired.keyPem, secret);
 }
 
-/** @returns undefined if the credentials of any cluster are missing, invalid or expire soon */
+/** @returns undefined if the credentials of any cluster are missing, invalid or expire soon, or if the CAs differ */
 export function readCredentials(homes: readonly string[], nowMs: number): readonly Credentials[] | undefined {
   const found = homes.flatMap((home) => readFrom(home) ?? []);
   const isComplete = found.length === homes.length && new Set(found.map(({ caPem }) => caPem)).size === 1;

@@ -11,7 +11,7 @@ import type { OwnMember } from "./membership/own-member.ts";
 import type { RefusalLog } from "./membership/refusals.ts";
 
 export interface Publication {
-  /** Whether the current state of the service is in a signed head. */
+  /** Whether the current state of the service is in this cluster's signed log, so that peers can receive it. */
   readonly isSigned: boolean;
   /** Number of connected peers that have acknowledged that state. */
   readonly ackedBy: number;

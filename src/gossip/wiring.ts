@@ -49,7 +49,7 @@ export interface CoreOptions {
   readonly limits: GossipLimits;
   /** Default: `auto`. */
   readonly topology?: TopologyPreset;
-  /** Cache of verified heads, which the cores in a simulation share. */
+  /** Cache of verified heads (signed summaries of logs). In a simulation, all simulated daemons share it. */
   readonly knownHeads?: KnownHeads;
 }
 

@@ -8,7 +8,7 @@ export type TcpEnds = Pick<Socket, "localAddress" | "localPort" | "remoteAddress
 const ESTABLISHED = "01";
 
 /**
- * Reads in progress, by file. Concurrent callers share one read, because a file lists all connections of the network
+ * Reads in progress, by file. Concurrent callers can share one read, because the file has all connections of the network
  * namespace.
  */
 const reads = new Map<string, Promise<string>>();

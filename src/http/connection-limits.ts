@@ -21,8 +21,8 @@ export const CONNECTION_LIMITS: ConnectionLimits = {
 
 /**
  * Limits the connections of an HTTP server without refusing new ones, so that the kubelet's probes are always answered. At a
- * limit, the longest-idle connection of one client is closed. That client is the new connection's if it exceeds
- * `maxConnectionsPerSource`, and otherwise the client with the most connections.
+ * limit, the longest-idle connection of one client is closed. Above `maxConnectionsPerSource`, this is the client that has just
+ * connected. Above `maxConnections`, it is the client with the most connections.
  */
 export function limitConnections(server: Server, limits: ConnectionLimits = CONNECTION_LIMITS): void {
   const open = new OpenConnections<HttpConnection>();

@@ -32,7 +32,7 @@ export function addPageFiles(server: FastifyInstance): void {
 }
 
 export function addPageData(server: FastifyInstance, sources: { status(): StatusFacts }): void {
-  // Only `causeway ui` has the views of other clusters.
+  // A daemon shows only its own cluster, so the list is empty. `causeway ui` serves this path with one view for each cluster.
   server.get("/page/views", PAGE_ROUTE, () => []);
   server.get<{ Querystring: Record<string, unknown> }>(
     "/page/overview",

@@ -2,7 +2,8 @@ import { compareAtAddress, sortEndpoints } from "./address.ts";
 import type { Endpoint, EndpointPort } from "./record.ts";
 
 /**
- * Merges endpoints from several EndpointSlices. Pods in the host network of one node have the same address and different ports.
+ * Merges endpoints from several EndpointSlices. An address can have several endpoints, because pods in the host network of one
+ * node share it.
  */
 export class EndpointSet {
   readonly #byAddress = new Map<string, Endpoint[]>();

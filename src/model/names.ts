@@ -60,8 +60,8 @@ export function nameOf(service: ServiceName): string {
 }
 
 /**
- * Whether a namespace belongs to the platform. Other clusters can export into it only if it is granted by its full name, as in
- * the fix of CVE-2026-66788 in Submariner Lighthouse.
+ * Whether a namespace belongs to Kubernetes or OpenShift. Services in such a namespace are imported only if `spec.grants` of the
+ * ClusterSetMember has its full name. Submariner Lighthouse fixed CVE-2026-66788 in the same way.
  */
 export function isPlatformNamespace(namespace: string): boolean {
   return namespace.startsWith("kube-") || namespace.startsWith("openshift");

@@ -1,6 +1,6 @@
 /**
- * Labels of imported EndpointSlices (KEP-1645): the name of the ServiceImport, and the cluster that the endpoints belong to.
- * Derived Services without a selector also have {@link SOURCE_SERVICE_LABEL}.
+ * Labels of imported EndpointSlices (KEP-1645): the name of the ServiceImport, and the cluster that the endpoints belong to. A
+ * derived Service is the Service that Causeway creates for an import. If it has no selector, it also has the first label.
  */
 export const SOURCE_SERVICE_LABEL = "multicluster.kubernetes.io/service-name";
 export const SOURCE_CLUSTER_LABEL = "multicluster.kubernetes.io/source-cluster";
@@ -41,7 +41,7 @@ export const IMPORT_ANNOTATION = "causeway.dev/import";
 export const UNUSED_SINCE_ANNOTATION = "causeway.dev/unused-since";
 /** On the first EndpointSlice of each source cluster: the exported record without endpoints, to restore it after a restart. */
 export const RECORD_ANNOTATION = "causeway.dev/record";
-/** On an EndpointSlice whose ports or conditions were changed: the ports or conditions that the source cluster reports. */
+/** On an EndpointSlice in which Causeway changed ports or conditions: the original values from the source cluster. */
 export const ORIGIN_ANNOTATION = "causeway.dev/owner";
 /** On an EndpointSlice while endpoints move to it from another slice: see `src/kubernetes/endpoint-slice/endpoint-moves.ts`. */
 export const MOVED_ANNOTATION = "causeway.dev/moved";

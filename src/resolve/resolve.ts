@@ -49,9 +49,9 @@ export interface ResolveInput {
   readonly states: readonly ServiceExportState[];
   readonly self: ClusterFacts;
   readonly factsOf: (cluster: ClusterId) => ClusterFacts;
-  /** `spec.admittedAt` of the ClusterSetMember (wall clock, ms). No export of the cluster counts as older. */
+  /** `spec.admittedAt` of the ClusterSetMember (wall clock, ms). Earlier creation times of exports are raised to this time. */
   readonly admittedAtMsOf: (cluster: ClusterId) => number | undefined;
-  /** ClusterIPs of the derived Service; empty if it has none yet. */
+  /** ClusterIPs of the derived Service, which Causeway creates for the import; empty if it has none yet. */
   readonly clusterIps: readonly string[];
   /** Families of the existing ServiceImport. */
   readonly familiesInUse?: readonly IpFamily[];
@@ -107,7 +107,7 @@ export function resolveService(input: ResolveInput): ImportedService | undefined
   };
 }
 
-/** Reports a service whose endpoints are all in networks that this cluster cannot reach. */
+/** Returns a problem if all endpoints of the service are in networks that this cluster cannot reach. */
 function networkProblem(
   { self, factsOf }: ResolveInput,
   clusters: readonly ImportedCluster[],
@@ -163,8 +163,8 @@ function selectFrom(
     isolatedMsSince: input.isolatedMsSince,
     recoveryDelay: policy.rules.recoveryDelay,
     flapsOf(cluster: ClusterId) {
-      // If the policy always prefers this cluster, the derived Service has a selector, and Kubernetes writes the
-      // EndpointSlices of the local endpoints. A recovery delay would have no effect on those slices.
+      // Ignore this cluster's recent failures (flaps) if the policy always prefers this cluster. Kubernetes then writes the
+      // EndpointSlices of the local endpoints, so Causeway cannot delay their return after a failure.
       if (isOwnPreferred && cluster === self.cluster) return [];
       const flaps = failover?.flapsOf(cluster);
       return [flaps?.cluster, flaps?.service].filter((each) => each !== undefined);
@@ -261,5 +261,6 @@ function importEndpoints(
     const hasFailedProbes = endpoint.ready && isUnresponsive(unresponsive, endpoint.address, ports);
     endpoints.push(hasFailedProbes ? { ...imported, unresponsive: true } : imported);
   }
-  return { endpoints: endpoints.slice(), refused }; // The copy has no spare capacity, which saves memory.
+  // Copy the array to save memory: V8 reserves extra space in an array that grew by `push`.
+  return { endpoints: endpoints.slice(), refused };
 }

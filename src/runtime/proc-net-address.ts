@@ -13,7 +13,7 @@ export function procNetAddress(address = "", port = 0): string | undefined {
   return `${bytes.toString("hex").toUpperCase()}${procNetPort(port)}`;
 }
 
-/** Formats the end of such an address, for example `:14B5`. */
+/** Formats a port as in the socket tables of `/proc/net`, for example `:14B5`. */
 export function procNetPort(port: number): string {
   return `:${port.toString(16).toUpperCase().padStart(4, "0")}`;
 }

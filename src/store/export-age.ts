@@ -8,16 +8,16 @@ import { UNKNOWN_AGE_MS } from "../model/record.ts";
 const TOLERANCE_MS = 60_000;
 /** Clusters that connect within this time after this cluster's first contact count as founders of the clusterset. */
 const FORMATION_MS = 10_000;
-/** A longer time without any log counts as a pause. It must exceed the largest interval between two beacons of a cluster. */
+/** Receiving no log for longer than this counts as a pause. The value must exceed the interval of beacons (signs of life). */
 const PAUSE_MS = 120_000;
 
-/** Maximum number of origins that peers can mention. It is higher than the number of members. */
+/** Limit for {@link LogSightings.mention}, in origins (exporting clusters). No clusterset has this many members. */
 const MAX_ORIGINS = 4_096;
 
-/** What this cluster knows when a new state of a log arrives, to check the creation times of the exports (wall clock). */
+/** Data for checking the creation times of the exports in a received log. All times are wall clock. */
 export interface Evidence {
   readonly nowMs: number;
-  /** The latest time at which the new exports of this state did not exist yet. Absent if that time is unknown. */
+  /** The last time at which the newly received exports were known not to exist. Undefined if there is no such time. */
   readonly absentAtMs?: number;
   /**
    * Whether this is the origin's first log since this process restarted. Then `absentAtMs` applies only to services that were
@@ -74,7 +74,7 @@ export class LogSightings {
   }
 
   /**
-   * Records that a later head of the origin is accepted.
+   * Records that a later head (signed summary of the log) of the origin is accepted.
    * @param isCurrent whether this is the newest head that the origin has signed, and not an old one from a relay
    */
   accept(origin: ClusterId, nowMs: number, isCurrent: boolean): Evidence {

@@ -10,7 +10,7 @@ import { mergeShards, replaceShard, reuseEqual } from "./endpoint-lists.ts";
 import { countsFrom, type Evidence } from "./export-age.ts";
 import { type RecordRefusal, WithheldRecords } from "./withheld.ts";
 
-/** Limits for each origin. Records above a limit stay in the log, but are not shown: the index does not return them. */
+/** Limits for each origin (exporting cluster). Records above a limit stay in the origin's log, but are not imported. */
 export interface IndexQuota {
   readonly services: number;
   readonly endpointsPerService: number;
@@ -19,7 +19,7 @@ export interface IndexQuota {
 type ServiceKey = RecordKey & { readonly kind: "service" | "endpoints" };
 
 interface Shard {
-  /** Path in the trie of shards: see `wire/shards.ts`. */
+  /** Identifies the shard: one of the records among which the endpoints of a service are split. See `wire/shards.ts`. */
   readonly path: string;
   readonly record: WireRecord;
   readonly endpointCount: number;
@@ -27,8 +27,8 @@ interface Shard {
 }
 
 /**
- * The valid records of one export. There is one object for each service of each cluster, so it must be small. It has no maps, and
- * all fields exist from the start, because V8 needs the least memory for such objects.
+ * The valid records of one export. Each service of each cluster has an entry, so entries must be small. They have no maps, and
+ * all fields are initialized: V8 needs extra memory for fields that are added later.
  */
 class Entry {
   service: WireRecord | undefined = undefined;

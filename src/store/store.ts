@@ -16,9 +16,9 @@ import { OwnExports } from "./own-exports.ts";
 import { type IndexListener, ServiceIndex } from "./service-index.ts";
 
 export interface StoreLimits extends LogQuota, IndexQuota {
-  /** Maximum size of all logs together. Above this size, only the logs of pinned clusters may grow. */
+  /** Maximum size of all logs together. Above it, a log may grow only if its ClusterSetMember has `spec.pinned`. */
   readonly totalBytes: number;
-  /** Maximum number of changes of one log that are indexed immediately, see {@link Store.onBacklog}. */
+  /** Maximum number of changes of one log that are applied to the index of services immediately, see {@link Store.onBacklog}. */
   readonly changesAtOnce: number;
 }
 
@@ -33,20 +33,23 @@ export const STORE_LIMITS: StoreLimits = {
   changesAtOnce: 512, // Indexing them takes a few milliseconds.
 };
 
-/** The newest accepted head of an origin before the last restart of this process. */
+/** The newest head (signed summary of a log) that was accepted before this process started. Older heads are refused. */
 interface Floor {
   readonly mark: HeadMark;
   readonly proof: HeadProof | undefined;
 }
 
-/** The signed log of each cluster, including this one, and an index of the services in these logs. */
+/**
+ * Stores the signed log of each cluster, including this one. A log has the records of one cluster, which is called its origin. An
+ * index of the services in these logs provides the exports to the rest of the daemon.
+ */
 export class Store {
   readonly self: ClusterId;
   readonly limits: StoreLimits;
   readonly #index: ServiceIndex;
   readonly #own: OwnExports;
   readonly #logs = new Map<ClusterId, LogState>();
-  /** Logs whose certificates were revoked. Their services are shown until the origin sends a new log. */
+  /** Logs whose certificates were revoked. Their services stay in the index until the origin sends a new log. */
   readonly #distrusted = new Map<ClusterId, LogState>();
   readonly #floors = new Map<ClusterId, Floor>();
   readonly #backlog = new Backlog();
@@ -95,7 +98,7 @@ export class Store {
   // Exports of this cluster, see `OwnExports`.
 
   /**
-   * @param nowMs wall clock, used to raise a creation time that peers would not accept, see `export-age.ts`
+   * @param nowMs wall clock, which replaces a creation time that peers would consider too early, see `export-age.ts`
    * @throws DaemonError RECORD_INVALID if peers would refuse the record
    */
   publish(state: ServiceExportState, nowMs?: number): void {
@@ -106,12 +109,12 @@ export class Store {
     this.#own.retract(service);
   }
 
-  /** Shows the exports that were restored from the Kubernetes API, until the origin's first log is accepted. */
+  /** Adds exports that were restored from the Kubernetes API to the index. They stay until the origin's first log is accepted. */
   restore(origin: ClusterId, states: readonly ServiceExportState[]): void {
     if (!this.#logs.has(origin)) this.#index.restore(origin, states);
   }
 
-  /** The version of this cluster's log that first contained the current export. Undefined before the flush. */
+  /** The version of this cluster's log that first contained the current export. Undefined before {@link flushOwn}. */
   publishedVersion(service: ServiceName): Version | undefined {
     if (!this.#own.records.isLogged(service)) return undefined;
     return this.#index.of(this.self)?.versionOf(service) ?? this.markOf(this.self);
@@ -151,7 +154,7 @@ export class Store {
     this.#own.complete();
   }
 
-  /** Records that this cluster joins an existing clusterset. The creation times of its exports are raised to this moment. */
+  /** Records that this cluster joins an existing clusterset. Its exports then count as created now, not earlier. */
   join(nowMs: number): void {
     this.#own.join(nowMs);
   }
@@ -166,7 +169,7 @@ export class Store {
     return services;
   }
 
-  /** Replaces the head of this cluster's log, with the same records: a beacon, or a new epoch. */
+  /** Replaces the head of this cluster's log and keeps the records. Used for a sign of life (beacon), or for a new leader. */
   renewOwn(head: VerifiedHead): void {
     const before = this.#logs.get(this.self);
     if (before !== undefined) this.#setLog(this.self, { ...before, head });
@@ -226,9 +229,9 @@ export class Store {
   }
 
   /**
-   * Stores a later state of an origin's log and indexes its services, immediately or in steps: see {@link onBacklog}. If another
-   * replica wrote this cluster's own log, the exports that this replica has published stay visible.
-   * @param refused called for each record that is not shown
+   * Stores a later state of an origin's log and indexes its services, immediately or in steps: see {@link onBacklog}. The log may
+   * be this cluster's own, written by another replica. The exports that this replica has published then stay in the index.
+   * @param refused called for each record that is left out of the index
    * @param evidence used to check the creation times of exports. Without it, the times that the origin reports are used
    * @returns whether the member record of the origin changed
    */

@@ -12,7 +12,7 @@ interface Entry {
   readonly refusal: RecordRefusal;
 }
 
-/** Records of one origin that stay in its log but are left out of the index, each with the reason. */
+/** Records of one cluster that were refused, each with the reason. They stay in that cluster's log, but are not imported. */
 export class WithheldRecords {
   #entries: Map<BinaryText, Entry> | undefined;
   #summary: readonly Withheld[] | undefined;

@@ -45,7 +45,7 @@ for (const message of file_gossip.messages) {
  * Checks the size of a message, including nested ones, before the parser allocates memory. Protobuf allows singular fields to
  * occur several times, and the parser creates an object for each. Here a singular field may occur only once, and repeated fields
  * have limits.
- * @param unknownMaxBytes how many bytes the unknown fields may have more than the known fields
+ * @param unknownMaxBytes the unknown fields may be as large as the known fields plus this number of bytes
  * @throws Error with the invalid field
  */
 export function checkEncoding(

@@ -18,7 +18,7 @@ export interface Held {
   readonly rootPrefix: BinaryText;
 }
 
-/** The exact bytes that an origin has signed. */
+/** A head is the summary of a log: its version and root hash. The origin, the cluster that writes the log, signs these bytes. */
 export interface SignedHead {
   readonly head: Uint8Array;
   readonly signature: Uint8Array;
@@ -30,7 +30,10 @@ export interface CertificateChain {
   readonly intermediates: readonly Uint8Array[];
 }
 
-/** A later beacon and a new signature for a head that the receiver already has. It proves that the origin is alive. */
+/**
+ * Proves that the origin is alive. The origin has increased the counter `beacon` in a head, and has signed the head again. The
+ * receiver already has the rest of this head.
+ */
 export interface Beacon {
   readonly log: LogId;
   readonly version: Version;
@@ -48,7 +51,7 @@ export interface WireRecord {
 
 export interface ReceiveLimits {
   readonly frameBytes: number;
-  /** Maximum size of a delta, whose chunks are stored until the last one has arrived. */
+  /** Maximum size of a {@link Delta} with all its chunks. The receiver buffers the chunks until the last one has arrived. */
   readonly stagingBytes: number;
   /** Maximum size of the delta frames that may be sent on each stream without waiting for a credit. */
   readonly creditBytes: number;
@@ -72,7 +75,8 @@ export interface Hello {
   readonly yourHead?: SignedHead;
   readonly yourCertificate?: CertificateChain;
   /**
-   * Whether the receiver joins an existing clusterset. If so, it raises the creation times of its exports to the current time.
+   * Whether the receiver joins an existing clusterset. If so, its exports count as created now, so that they do not win conflicts
+   * against existing exports.
    */
   readonly isNewMember?: true;
 }
@@ -91,10 +95,10 @@ export interface Delta {
   readonly to: Version;
   readonly chunk: number;
   readonly records: readonly WireRecord[];
-  /** In a repair (tree sync): records that the receiver must delete, as the first 8 bytes of their key hashes. */
+  /** In a repair (a sync by comparing hash trees): the records to delete, as the first 8 bytes of their key hashes. */
   readonly dropped: readonly BinaryText[];
   readonly repair: boolean;
-  /** In a repair: buckets that are complete after this chunk. */
+  /** In a repair: buckets (leaves of the hash tree) that are complete after this chunk. */
   readonly completedBuckets: readonly number[];
   readonly head?: SignedHead;
 }
@@ -281,7 +285,7 @@ export const HELD_DIGEST_BYTES = 16;
 
 export const FRAME_MAX_BYTES = 1024 * 1024;
 
-/** Maximum size of all {@link WantedBucket.held} in one Want. Further buckets are requested whole. */
+/** Maximum total size of the {@link WantedBucket.held} fields in one Want. Above it, buckets are requested without `held`. */
 export const WANT_LISTS_MAX_BYTES = 64 * 1024;
 
 export function logKey({ origin, scope }: LogId): string {

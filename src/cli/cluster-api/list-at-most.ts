@@ -3,7 +3,8 @@ import { DaemonError } from "../../model/errors.ts";
 import type { ObjectApi } from "../install/object-api.ts";
 
 /**
- * Lists objects with a single request. The client limits its duration and size, so one cluster cannot block the joiner or exhaust its memory.
+ * Lists objects with a single request. The client limits the duration and size of the response, so one cluster cannot block this
+ * process or exhaust its memory.
  * @returns undefined if the server does not have the kind
  * @throws DaemonError if there are more than `max` objects
  */

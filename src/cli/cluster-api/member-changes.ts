@@ -3,7 +3,7 @@ import { findMember, type JoiningCluster, planMembers } from "../install/join-pl
 import type { Member } from "../install/members.ts";
 import { type Cluster, isDeleting, isPaused } from "./management-cluster.ts";
 
-/** The joiner deletes only members with this label. Its value is the namespace of the Clusters. */
+/** `causeway joiner` deletes only ClusterSetMembers with this label. Its value is the namespace of the Cluster API Clusters. */
 const JOINER_LABEL = "causeway.dev/joiner";
 const DRAIN_REASON = "Cluster API is deleting the cluster";
 
@@ -56,7 +56,7 @@ function planDeparture(
     const wasDeleted = member.spec?.drain?.reason === DRAIN_REASON;
     return wasDeleted || expired.has(member.metadata.name) ? { kind: "remove", member } : undefined;
   }
-  // `clusterctl move` pauses the Clusters before it deletes them from the old management cluster.
+  // Do not drain a paused Cluster: `clusterctl move` pauses and deletes the object, but the cluster keeps running.
   if (isPaused(cluster) || !isDeleting(cluster) || member.spec?.drain !== undefined) return undefined;
   return { kind: "drain", member: { ...member, spec: { ...member.spec, drain: { reason: DRAIN_REASON } } } };
 }
@@ -78,7 +78,7 @@ function planAcceptance(
       message: `ClusterSetMember ${name} was created for a cluster with another CA: delete it, or rename the Cluster`,
     };
   const spec = { ...planned.spec };
-  // A new Cluster can have the name of one that was just deleted.
+  // End the drain of a deleted Cluster: a new Cluster now has its name.
   if (spec.drain?.reason === DRAIN_REASON) delete spec.drain;
   if (options.isPodCidrsOnly && isPeer)
     spec.grants = {

@@ -36,7 +36,7 @@ export function snapshotOf({ self, peers, imports }: StatusDocument): Snapshot {
   return { self, peers, services };
 }
 
-/** Lists the services that have lost all endpoints since the drill began, or have only a last resort now. */
+/** Returns a message for each service that has lost all endpoints during the drill, or has only last-resort endpoints left. */
 export function findHarm({ before, isIsolated }: Prediction, now: Snapshot): readonly string[] {
   return [...before.services].flatMap(([service, was]) => {
     if (was.shares.length === 0) return [];
@@ -49,7 +49,7 @@ export function findHarm({ before, isIsolated }: Prediction, now: Snapshot): rea
   });
 }
 
-/** Lists the differences between the prediction and a cluster's state during the failure. */
+/** Returns a message for each difference between the prediction and a cluster's state during the failure. */
 export function findDifferences(
   { before, forecast, peer, isIsolated }: Prediction,
   now: Snapshot,
@@ -68,7 +68,7 @@ export function findDifferences(
     : [`${peer.id}: expected ${peer.state}, got ${state}`, ...differences];
 }
 
-/** Lists what has not returned to its state before the drill. */
+/** Returns a message for each service or peer that has not returned to its state before the drill. */
 export function findLeftovers({ before, forecast, peer }: Prediction, now: Snapshot): readonly string[] {
   const leftovers = compareTraffic(before, now);
   for (const { service } of forecast?.reduced ?? []) {

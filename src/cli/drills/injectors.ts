@@ -58,7 +58,7 @@ export function programInjector(program: string, fault: Fault, timeoutMs: number
   };
 }
 
-/** Runs the program in its own process group, so that Ctrl-C cannot interrupt `stop`, and the signal also kills its children. */
+/** Runs the program in its own process group. So Ctrl-C cannot interrupt `stop`, and an abort also kills child processes. */
 async function runProgram(program: string, args: readonly string[], signal: AbortSignal): Promise<void> {
   const child = spawn(program, args, { detached: true, stdio: ["ignore", process.stderr, process.stderr] });
   await once(child, "spawn");

@@ -39,7 +39,7 @@ export const DAEMON_SELECTOR = "app.kubernetes.io/name=causeway";
 export const DAEMON_CONTAINER = "causeway";
 const MAX_LOCAL_REPLICAS = 8;
 
-/** Lists the replicas, ready ones first. Among them the leader is first: only the leader knows which peers acknowledged the exports. */
+/** Lists the replicas, ready ones first. The leader comes first among them: only it knows which peers received the exports. */
 export async function findReplicas(kubectl: Kubectl, namespace: string): Promise<readonly Replica[]> {
   const path = `/api/v1/namespaces/${namespace}/pods?labelSelector=${DAEMON_SELECTOR}`;
   const pods = (await readApi<{ readonly items: readonly Pod[] }>(kubectl, path)).items.filter(isDaemon);

@@ -14,7 +14,7 @@ type ProbeOptions = Omit<ProbeSpec, "cluster" | "image"> & {
   readonly image: string | undefined;
 };
 
-/** The objects of one run in one cluster. */
+/** The test pod and test Services that one run of `causeway verify` creates in one cluster. */
 export class Probe {
   readonly cluster: Cluster;
   readonly ownService: ServiceName;

@@ -28,12 +28,12 @@ export class KernelDrops {
 }
 
 /**
- * Counts the queries that the kernel dropped because a receive buffer was full. The threads cannot detect this overload.
+ * Counts the queries that the kernel dropped because a receive buffer was full. The DNS threads never see these queries.
  * @param addresses local addresses of the sockets, with their ports
  * @returns 0 on a system without `/proc`
  */
 export function countKernelDrops(addresses: readonly HostPort[]): number {
-  // A wildcard address has a socket for each address of the host, so only its port is compared.
+  // For a wildcard address, the server opens a socket on each address of the host. So compare only the port.
   const ends = addresses.flatMap((address) =>
     needsHosts(address) ? procNetPort(address.port) : (procNetAddress(address.host, address.port) ?? []),
   );

@@ -103,8 +103,8 @@ export class Catalog {
 
   /**
    * Retries one service for which the table had no room, if the table has more room now.
-   * @param force retry the service that has waited longest even if the usage is unchanged, because readers may have released
-   *   memory
+   * @param force retry the service that has waited longest even if the usage is unchanged. The threads that read the table may
+   *   have released memory.
    * @returns whether a service was retried
    */
   retry(force = false): boolean {
@@ -119,7 +119,7 @@ export class Catalog {
 
   /**
    * Ends a batch of changes.
-   * @param nowSeconds wall clock. The serial is at least this time, so that it also increases across restarts.
+   * @param nowSeconds wall clock. The SOA serial is at least this time, so that it also increases across restarts.
    */
   publish(nowSeconds: number): void {
     this.#table.setIncomplete(this.#unplaced.size > 0);

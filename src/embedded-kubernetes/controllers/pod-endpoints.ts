@@ -59,7 +59,7 @@ function endpointOf(
     addresses: [ip],
     conditions: { ready, serving, terminating },
     ...hints,
-    // Only the Service that the pod names in `spec.subdomain` uses the hostname.
+    // The endpoint has the hostname only if `spec.subdomain` of the pod is the name of this Service.
     ...(hostname && subdomain === metadata.name ? { hostname } : {}),
     ...(nodeName ? { nodeName } : {}),
     targetRef: { kind: "Pod", namespace, name, uid },

@@ -8,7 +8,7 @@ const LOCAL_NAME = /(^|\.)localhost\.?$/i;
 
 /**
  * Whether a `host:port` leads to this machine or its network segment instead of another cluster: a loopback, link-local,
- * unspecified, multicast or metadata address, or a name of one.
+ * unspecified, multicast or cloud metadata address, `localhost`, or a numeric name.
  */
 export function isLocalAddress(hostPort: string): boolean {
   const [, v6, name = ""] = HOST.exec(hostPort) ?? [];

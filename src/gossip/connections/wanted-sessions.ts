@@ -8,7 +8,7 @@ import type { Sessions } from "../session/sessions.ts";
 
 /** Neighbours are chosen again after this time, because round-trip times change. */
 const REVIEW_MS = 10_000;
-/** Maximum number of sessions closed per update, so that the change from a full mesh to an overlay is gradual. */
+/** Maximum number of sessions closed per update, so that a full mesh shrinks gradually to a few neighbours per cluster. */
 const CLOSED_AT_ONCE = 4;
 /** Minimum age of a session before it is closed as unwanted. A new cluster needs this time to learn which clusters exist. */
 const KEPT_MS = 3_000;

@@ -19,7 +19,7 @@ type GossipOccurrence =
   | "sessionEnded"
   | "flush"
   | "headAccepted"
-  /** The records of a delta did not match the root in its head. */
+  /** Received records did not match the root hash that their cluster signed. */
   | "rootMismatch"
   /** A log was received by comparing hash trees. */
   | "repair";

@@ -41,7 +41,7 @@ interface Target {
   readonly to: Version;
 }
 
-/** The chunks of a delta that have arrived. */
+/** The chunks received so far of a delta: the records that changed between two versions of a log. */
 interface Staging extends Target {
   readonly from: Delta["from"];
   nextChunk: number;
@@ -57,8 +57,8 @@ const NACKED_MAX_COUNT = 4_096;
 const TOO_MANY_BYTES = "The sessions with this cluster have too many unverified records in total";
 
 /**
- * Receives logs on one session. Records are staged and compared with the signed head before any of them is stored, so a stored
- * log is always a state that its origin signed.
+ * Receives logs on one session. A log has the records of one cluster, its origin. The origin signs a head, which has the root
+ * hash of these records. Received records are buffered ("staged"), and are stored only if they match the head.
  */
 export class LogReceiver {
   readonly #context: Context;
@@ -129,7 +129,7 @@ export class LogReceiver {
     this.#staging.delete(channel);
   }
 
-  /** Requests postponed logs again, and logs whose tree sync made no progress. */
+  /** Repeats the request for each postponed log, and for each log whose tree sync (comparison of hash trees) has stalled. */
   tick(): void {
     for (const log of this.#postponed.values()) this.request(log);
     this.#postponed.clear();
@@ -153,7 +153,7 @@ export class LogReceiver {
     } else if (state?.tree.root() === head.root) {
       this.#adopt(log, state, verified);
     } else {
-      // Pass a head of this cluster to `OwnLog` without waiting for the records: the replica that sent it may not have them.
+      // Process a head of this cluster's own log at once. Its records may never arrive: the sending replica may lack them.
       if (logs.isOwn(head)) this.#incoming.receiveSignOfLife(verified);
       this.request(log);
     }

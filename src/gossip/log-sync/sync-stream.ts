@@ -27,12 +27,12 @@ export function isSyncFrame(frame: Frame): frame is SyncFrame {
 }
 
 /**
- * A delta costs at least 1/32 of its decompressed size in credit, because decompression takes CPU time. Real records have a
- * compression ratio of at most 15, so they are not affected.
+ * A delta (frame of records) uses flow-control credit of at least 1/32 of its decompressed size, because decompression takes CPU
+ * time. Real records have a compression ratio of at most 15, so they are not affected.
  */
 const COMPRESSION_RATIO_MAX = 32;
 
-/** Decoding a delta without records takes as long as decoding this many bytes of records. */
+/** Minimum cost of a delta in the CPU quota. Decoding an empty delta takes as long as decoding this many bytes of records. */
 const DELTA_MIN_BYTES = 4 * 1024;
 
 /** Maximum number of certificates in one frame. Each certificate has at most 8 KiB. */
@@ -41,13 +41,13 @@ const CERTIFICATES_PER_FRAME = 32;
 /** One stream of a session: its flow control, and the frames that are sent next. */
 export class SyncStream {
   readonly credit: Credit;
-  /** The next frames, in this order: certificates, the heads signed with them, and at most one frame of records. */
+  /** The next frames, in this order: certificates, heads (signed summaries of logs), and at most one frame of records. */
   readonly queue: SyncFrame[] = [];
   readonly #window: Window;
   readonly #quota: CpuQuota;
   /**
    * Hashes of the leaf certificates sent on this stream. Each stream sends the certificates that its heads need, because a
-   * certificate on the other stream may arrive too late.
+   * certificate sent on the session's other stream may arrive after the head.
    */
   readonly #sentLeaves: Set<BinaryText | undefined>;
 
@@ -97,7 +97,7 @@ export class SyncStream {
       this.queue.push({ kind: "trust", certificates: certificates.slice(at, at + CERTIFICATES_PER_FRAME) });
   }
 
-  /** Sends a certificate again before the next head signed with it: the peer may not have trusted it the first time. */
+  /** Marks a certificate as not sent, so that it is sent again with its next head. The peer may have refused it earlier. */
   repeatCertificate(leaf: BinaryText): void {
     this.#sentLeaves.delete(leaf);
   }

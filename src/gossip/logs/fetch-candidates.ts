@@ -3,7 +3,7 @@ import { compareVersions } from "../../model/record.ts";
 import type { Held } from "../../wire/frames.ts";
 import type { Session } from "../session/session.ts";
 
-/** Minimum time between two requests to a peer that did not send the state which it reported. */
+/** A peer may report a state of a log and then not send it. It gets the next request only after this time. */
 const RETRY_MS = 10_000;
 
 interface Request {

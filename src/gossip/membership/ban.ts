@@ -1,6 +1,6 @@
 import type { GossipLimits } from "../context/limits.ts";
 
-/** Bans one peer after repeated violations, because each violation costs a handshake or a signature check. */
+/** Bans one peer after repeated protocol violations, because each costs this daemon a handshake or a signature check. */
 export class Ban {
   readonly #limits: GossipLimits;
   #violationsAtMs: readonly number[] = [];

@@ -19,7 +19,8 @@ export interface PeerAssessment {
 
 /**
  * How a relayed message proves that a peer is alive.
- * - `beacon`: a head that is newer than the last one. A relay could replay an old head.
+ * - `beacon`: a head (the peer's signed summary of its log) that is newer than the last one received. A relay could have delayed
+ *   it.
  * - `nonce`: the peer's signature over a random number that this cluster chose. A relay cannot replay it.
  */
 export type LifeProof = "beacon" | "nonce";
@@ -43,7 +44,7 @@ type Phase =
       readonly kind: "suspect";
       readonly cause: string;
       readonly untilMs: number;
-      /** Whether a host check found the failure, before the peer counted as silent. */
+      /** Whether `HostChecks` found that the peer's host is down, before the peer had missed enough heartbeats to be silent. */
       readonly isEarly?: true;
       readonly suspectedAtMs: number;
       readonly suspectedBy: ReadonlySet<ClusterId>;
@@ -63,8 +64,8 @@ const DIAL_ROUND_TRIPS = 4;
 
 /**
  * Decides whether one peer is alive, as SWIM does with the suspicion timeouts of Lifeguard. Only this cluster's own evidence
- * changes the state. Other clusters can only shorten a timeout, or relay what the peer signed. Policies and the peer's
- * announcement that it leaves take precedence over this state; {@link Peer} applies them.
+ * changes the state. Other clusters can only shorten a timeout, or relay what the peer signed. {@link Peer} overrides this state
+ * if the peer is revoked or has left the clusterset.
  */
 export class FailureDetector {
   readonly #limits: GossipLimits;
@@ -146,7 +147,7 @@ export class FailureDetector {
     if (this.#phase.kind === "connected") this.#probe("connected", cause, nowMs);
   }
 
-  /** Suspects a peer that has failed a host check. The suspicion timeout is long enough for a new connection. */
+  /** Suspects a peer whose host seems to be down (see `HostChecks`). The suspicion timeout leaves time for a new connection. */
   hostFailed(cause: string, suspectedBy: ReadonlySet<ClusterId>, rttMs: number, nowMs: number): void {
     if (!this.isConnected && !this.isProbing) return;
     const untilMs = nowMs + Math.max(this.#suspicionTimeoutMs(suspectedBy), DIAL_ROUND_TRIPS * rttMs);
@@ -207,7 +208,7 @@ export class FailureDetector {
         this.#phase = { kind: "unreachable", cause: phase.cause };
         break;
       case "unknown": {
-        // The timeout grows with the number of clusters, which may have been smaller when it began.
+        // Compute the deadline again: `unknownMs` grows with the number of clusters, and more clusters may be known now.
         const untilMs = phase.sinceMs + this.#timeouts.unknownMs;
         const cause = "No contact since this daemon started";
         this.#phase = nowMs < untilMs ? { ...phase, untilMs } : { kind: "unreachable", cause };

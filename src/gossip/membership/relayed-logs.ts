@@ -9,7 +9,7 @@ import type { Session } from "../session/session.ts";
 import type { Peer } from "./peer.ts";
 import type { Relays } from "./relays.ts";
 
-/** Requests a log from relays if its origin does not send it directly. */
+/** Requests a cluster's log from other peers (relays) if that cluster, the log's origin, does not send it directly. */
 export class RelayedLogs {
   readonly #context: Context;
   readonly #store: Store;
@@ -30,8 +30,8 @@ export class RelayedLogs {
   }
 
   /**
-   * Follows the peer's log through relays if there is no session with the peer. In an overlay this is not necessary, because
-   * neighbours send all logs.
+   * Subscribes to the peer's log at relays if there is no session with the peer. Only a full mesh needs this: in other
+   * topologies, neighbours forward all logs.
    */
   update({ cluster, isActive, sessions }: Peer): void {
     const isNeeded = sessions.open.length === 0 && isActive && this.#wantedSessions.isMesh;

@@ -138,7 +138,7 @@ export class Session {
     return this.#logSync?.receiver;
   }
 
-  /** The state of a log that the peer holds; undefined if the peer has not reported it. */
+  /** The version of a log that the peer has stored; undefined if the peer has not reported it. */
   heldOf(log: LogId): Held | undefined {
     return this.#logSync?.scheduler.heldOf(log);
   }
@@ -271,7 +271,7 @@ export class Session {
     }
   }
 
-  /** Handles failure reports. In a full mesh, only the peer's own reports count, so their signatures need no check. */
+  /** Handles failure reports (`losses`). In a full mesh, relayed reports are ignored, so no signature needs to be checked. */
   #receiveLosses(losses: readonly Loss[]): void {
     const { wantedSessions, failureReports, hostChecks } = this.#parts;
     if (!wantedSessions.isMesh) {

@@ -4,7 +4,7 @@ import { renderHistogram } from "./histogram.ts";
 import { COUNTERS, GAUGES, HISTOGRAMS } from "./metric-list.ts";
 import type { GaugeFacts, MetricSpec } from "./metric-spec.ts";
 
-/** All metrics, including those of the Node process. A scrape resets the daemon's series, so that deleted peers disappear. */
+/** Creates all metrics, including those of Node.js. Each scrape rebuilds the series, so that those of deleted peers disappear. */
 export function createMetrics(read: () => { readonly facts: GaugeFacts; readonly counters: CounterFacts }) {
   const registry = new Registry();
   collectDefaultMetrics({ register: registry });

@@ -58,16 +58,16 @@ export interface SelfFacts {
   readonly network: string;
   readonly version: string;
   readonly startedAtMs: number;
-  /** Whether this replica is the leader. */
+  /** Whether this replica is the leader. /status calls the leader "sequencer". */
   readonly sequencer: boolean;
   readonly replica: ReplicaFacts;
   readonly isolated: boolean;
   readonly certificateNotAfterMs?: number;
-  /** When the first CA in the chain of the certificate expires. */
+  /** The earliest expiry time of the CAs in the chain of the certificate. */
   readonly caNotAfterMs?: number;
   /** Why the present certificate files are not in use, or will be refused by other clusters. */
   readonly certificateProblems: readonly string[];
-  /** Why no epoch could be claimed. Other clusters get no changes until one is claimed. */
+  /** Why the leader could not reserve an epoch in the Kubernetes API. It needs this number to publish changes. */
   readonly numberingProblem?: string;
   /** Whether revocations and limits of clusters are unknown, because the ClusterSetMember CRD was missing at the start. */
   readonly memberPoliciesLost: boolean;
@@ -92,7 +92,7 @@ export interface ExportFacts {
   readonly service: ServiceName;
   readonly valid: boolean;
   readonly conflict: boolean;
-  /** Whether the service stays exported although its ServiceExport was deleted, because the CRD was deleted too. */
+  /** Whether the ServiceExport was deleted together with its CRD. The service then stays exported. */
   readonly held: boolean;
   /** If `held`: when the service stops being exported. Absent until the CRD is back. */
   readonly heldUntilMs?: number;
@@ -177,12 +177,12 @@ export interface KindFacts {
   /** Whether the daemon works without this kind. */
   readonly optional: boolean;
   readonly objects: number;
-  /** Objects that were deleted with their CRD and stay in force; absent if there are none. */
+  /** Objects that were deleted together with their CRD, and that the daemon still uses; absent if there are none. */
   readonly held?: {
     readonly count: number;
     /** Whether the daemon creates these objects again when the CRD is back. */
     readonly remade?: true;
-    /** When these objects stop being in force; absent until the CRD is back. */
+    /** When the daemon stops using these objects; absent until the CRD is back. */
     readonly endsAtMs?: number;
   };
   /** The last detected fault of the watch, such as a missed event. */
@@ -206,7 +206,7 @@ export interface QueueFacts {
 
 /**
  * The JSON document of `/status`. Times are in RFC 3339, 64-bit numbers are decimal strings.
- * @param reports one for each import. They take most of the time, so a caller can calculate them in slices.
+ * @param reports one for each import. They are slow to build, so a caller can build them first without blocking the event loop.
  */
 export function buildStatus(
   facts: StatusFacts,

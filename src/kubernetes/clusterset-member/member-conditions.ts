@@ -55,8 +55,8 @@ const MESSAGES_IF_TRUE: Readonly<Record<RefusalCondition, string>> = {
 };
 
 /**
- * Builds the conditions that report withheld exports and recently refused messages. Older refusals are left out: a refused peer
- * keeps retrying, so a problem that still exists causes new refusals.
+ * Builds the conditions that report refused exports (`withheld`) and recently refused messages. Older refusals are left out: a
+ * refused peer keeps retrying, so a problem that still exists causes new refusals.
  */
 export function memberConditions(
   { latestRefusals, withheld = [], notices = [] }: MemberView,
@@ -88,7 +88,7 @@ function typeOf(reason: string): RefusalCondition {
 
 /** Type of a condition that a ClusterSetMember has until its cluster joins. */
 export const JOINED = "Joined";
-/** If there are more clusters than this, the message does not list them. */
+/** Maximum number of clusters in the message of {@link notJoinedCondition}. If there are more, it names none. */
 const MAX_NAMED = 10;
 
 /**

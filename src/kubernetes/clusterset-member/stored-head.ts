@@ -23,7 +23,7 @@ function base64(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("base64");
 }
 
-/** Decodes a proof without verifying it: the peers that receive the proof verify it. */
+/** Decodes a proof: the head (summary) of a log with its signature and certificates. Peers verify it when they receive it. */
 export function readProof(value: JsonValue | undefined): HeadProof | undefined {
   const { head, signature, certificates } = fields(value);
   const [headBytes, signatureBytes, ...chain] = [head, signature, ...items(certificates)].map((each) =>

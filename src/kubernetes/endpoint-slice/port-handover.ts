@@ -13,7 +13,7 @@ export class PortHandover {
   readonly #planned: ReadonlyMap<string, ReadonlySet<string>>;
   readonly #written: Map<string, ReadonlySet<string>>;
 
-  /** @param observed the slices of the import for which the cache includes Causeway's last write */
+  /** @param observed the slices of the import whose cached state is up to date */
   constructor(plans: readonly SlicePlan[], observed: readonly EndpointSliceObject[]) {
     this.#planned = new Map(plans.map((plan) => [plan.name, portsInUse(plan)]));
     this.#written = new Map(
@@ -45,9 +45,9 @@ export class PortHandover {
 }
 
 /**
- * Adds the ports from {@link PortHandover.portsToKeep} to a planned slice. They are also added to the record in the slice's
- * annotation, which a restarted daemon reads. The kept ports need usable endpoints: if the plan demotes all endpoints, the
- * endpoints get the conditions that their origin reports instead.
+ * Adds the ports from {@link PortHandover.portsToKeep} to a planned slice. They are also added to the copy of the export in the
+ * slice's annotation, which a restarted daemon reads. The kept ports need usable endpoints. So if the plan has none, the
+ * endpoints get the conditions that the exporting cluster reports.
  * @param ports the ports of the import
  */
 export function withKeptPorts(

@@ -47,11 +47,11 @@ interface SlicesWritten {
   readonly missingPorts: ReadonlySet<string>;
   /** False if a write has to be repeated soon. Writes that the API server refused do not count. */
   readonly isSettled: boolean;
-  /** Slices that keep endpoints which other slices lose: see {@link repeatMoved}. */
+  /** Slices to which endpoints are moving from other slices: see {@link repeatMoved}. */
   readonly receiving: readonly ReceivingSlice[];
 }
 
-/** A slice with the annotation `leaving`, as the API server has it. */
+/** A slice whose {@link MOVED_ANNOTATION} is `leaving`, as the API server has it. */
 interface ReceivingSlice {
   readonly plan: SlicePlan;
   readonly object: WritableObject;
@@ -63,8 +63,8 @@ interface Run {
   readonly service: ServiceName;
   readonly planned: PlannedSlices;
   /**
-   * Names of the slices for which the cache included Causeway's last write when this run started. Only these slices are written.
-   * Any other slice waits for the next run, because `moves` was computed without it.
+   * Names of the slices whose cached state was up to date when this run started. Only these slices are written. Any other slice
+   * waits for the next run, because `moves` was computed without it.
    */
   readonly current: ReadonlySet<string>;
   readonly handover: PortHandover;
@@ -78,12 +78,13 @@ interface Run {
 }
 
 /**
- * Writes the planned EndpointSlices of an import, and deletes all others. Slices of clusters that have not synced yet are kept.
+ * Writes the planned EndpointSlices of an import, and deletes all others. A cluster's slices are kept until its exports are
+ * known.
  *
- * Slices with ready endpoints are written first, then slices without; deletions are last. So an endpoint is demoted, and a port
- * loses its last endpoint, only after the replacement is written, even if the API server is slow or refuses writes. There are two
- * exceptions:
- * - An endpoint that its origin reports as not ready is updated at once if its ports have other endpoints.
+ * Slices with ready endpoints are written first, then slices without; deletions are last. So the replacement is written before an
+ * endpoint is marked as not ready or a port loses its last endpoint, even if the API server is slow or refuses writes. There are
+ * two exceptions:
+ * - An endpoint that the exporting cluster reports as not ready is updated at once if its ports have other endpoints.
  * - Slices of a cluster that no longer exports the service are deleted even if other writes were refused.
  * @param owner undefined if the import is removed
  */
@@ -139,8 +140,8 @@ function isCurrent(key: string, { informers, writer }: SliceContext): boolean {
 }
 
 /**
- * Step 2 of {@link EndpointMoves}: writes the annotation value `left` to each slice that keeps moving endpoints, once the other
- * slices have lost these endpoints.
+ * Step 2 of {@link EndpointMoves}: sets {@link MOVED_ANNOTATION} to `left` on each slice to which endpoints have moved. This
+ * happens only after the endpoints are removed from their old slices.
  * @param written the result of {@link writeSlices}
  */
 export async function repeatMoved(
@@ -248,7 +249,7 @@ function usability({ endpoints }: SlicePlan): number {
   return endpoints.some(({ serving }) => serving) ? 1 : UNUSABLE;
 }
 
-/** Whether the plan marks an endpoint as not ready although its origin reports the endpoint as ready. */
+/** Whether the plan marks an endpoint as not ready although the exporting cluster reports it as ready. */
 function isDemoting({ endpoints }: SlicePlan): boolean {
   return endpoints.some(({ endpoint, ready }) => endpoint.ready && !ready);
 }

@@ -1,6 +1,6 @@
 const NO_KEYS: ReadonlySet<string> = new Set();
 
-/** Keys of cached objects by a value of these objects, like an index of client-go's `Indexer`. */
+/** Maps a value to the keys of the cached objects that have this value, like an index of client-go's `Indexer`. */
 export class KeyIndex<Value extends string = string> {
   readonly #keys = new Map<Value, Set<string>>();
 

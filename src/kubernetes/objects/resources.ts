@@ -64,7 +64,7 @@ export function resourceName(kind: KindRef): string {
   return kind.group === "" ? kind.plural : `${kind.plural}.${kind.group}`;
 }
 
-/** `multicluster.x-k8s.io/v1beta1`, `v1`. */
+/** Returns an `apiVersion` such as `multicluster.x-k8s.io/v1beta1` or `v1`. */
 export function apiVersionOf(kind: KindRef, version: string): string {
   return kind.group === "" ? version : `${kind.group}/${version}`;
 }

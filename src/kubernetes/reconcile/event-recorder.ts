@@ -19,7 +19,7 @@ interface EventRecorderOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
-  /** Events wait while this limiter has urgent keys, so that they do not slow down a failover. */
+  /** Events wait while the work queues of this limiter have urgent items, so that Events do not slow down a failover. */
   readonly limiter?: ConcurrencyLimiter;
   /**
    * Whether this replica may record Events. Only the leader may, because all replicas detect the same changes and would record

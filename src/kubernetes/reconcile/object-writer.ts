@@ -36,11 +36,11 @@ export interface Observed {
 interface ObjectWriterOptions {
   readonly client: KubeClient;
   readonly clock: Clock;
-  /** The writer adapts the limit to the server's responses. */
+  /** The writer lowers the concurrency limit after HTTP 429, and raises it after a successful write. */
   readonly limiter?: ConcurrencyLimiter;
   /** Whether this replica may write. Only the leader may. Default: always true. */
   readonly mayWrite?: () => boolean;
-  /** Called once for each edit war. The uid is empty if the other controller deleted the object. */
+  /** Called once when another controller keeps undoing the writes to an object. The uid is empty if it deleted the object. */
   readonly onEditConflict?: (target: EventTarget, message: string) => void;
 }
 
@@ -56,7 +56,7 @@ interface WriteRequest {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Maximum number of remembered deletions. The watch reports a deletion before Causeway has sent this many more. */
+/** Maximum number of remembered deletions. It is large enough to remember each deletion until its watch event arrives. */
 const MAX_DELETED_UIDS = 10_000;
 
 const METHODS = { create: "POST", update: "PUT", patch: "PATCH", delete: "DELETE" } as const;

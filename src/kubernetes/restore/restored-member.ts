@@ -4,7 +4,7 @@ import { readHead, readProof } from "../clusterset-member/stored-head.ts";
 import { defined, fields, integer, items, text, textOrNone, timeMs } from "../objects/json.ts";
 import type { ClusterSetMemberObject } from "../objects/types.ts";
 
-/** All verdicts except `unknown`, which is in the status until the cluster joins for the first time. */
+/** Peer states in `status.verdict` of a cluster that has joined. Before the first join, the value is `unknown`. */
 const VERDICTS: ReadonlySet<string> = new Set<PeerState>([
   "connected",
   "relayed",

@@ -37,7 +37,7 @@ export interface ExportInput {
     ports: readonly Port[],
     endpoints: readonly Endpoint[],
   ) => ExternalAddresses | undefined;
-  /** The record exported until now. If a limit is exceeded, the entries of this record have precedence over new entries. */
+  /** The record exported until now. If a limit is exceeded, its ports, labels and annotations are preferred to new ones. */
   readonly before?: ServiceRecord | undefined;
 }
 
@@ -171,7 +171,7 @@ function readPolicies(service: ServiceObject): Policies {
   };
 }
 
-/** Accepts values that a later version of Kubernetes may define. */
+/** Checks only the syntax of `trafficDistribution`, because later versions of Kubernetes may define more values. */
 function isDistribution(text: string | undefined): text is string {
   return text !== undefined && /^[!-~]{1,63}$/.test(text);
 }

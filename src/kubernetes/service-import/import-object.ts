@@ -12,7 +12,7 @@ import { fields, isSameJson, items, omit, parseJson, pick, textOrNone } from "..
 import type { JsonObject, ServiceImportObject, StringMap } from "../objects/types.ts";
 import type { WritableObject } from "../reconcile/object-writer.ts";
 
-/** The fields of `spec` that the daemon writes. Fields of a newer CRD are kept. */
+/** The fields of `spec` that the daemon writes. Other fields, such as those of a newer CRD, are kept. */
 const SPEC_FIELDS = [
   "type",
   "ports",
@@ -78,7 +78,7 @@ function readExportedKeys(observed: ServiceImportObject | undefined): {
   readonly labels: readonly string[];
   readonly annotations: readonly string[];
 } {
-  // If the annotation was edited and is invalid, the exported labels and annotations stay on the object.
+  // An invalid annotation yields no keys. Labels and annotations that were exported earlier then stay on the object.
   const exported = fields(parseJson(observed?.meta.annotations[EXPORTED_ANNOTATION] ?? "{}"));
   const keys = (value: unknown) => items(value).filter((key) => typeof key === "string");
   return { labels: keys(exported.labels), annotations: keys(exported.annotations) };

@@ -14,9 +14,9 @@ import { hasSelector } from "./derived-object.ts";
 import { derivedKey } from "./derived-service.ts";
 
 /**
- * If a FailoverPolicy prefers the endpoints of this cluster, the derived Service gets the selector of the exported Service.
- * Kubernetes then maintains the EndpointSlices of these endpoints, so failover from them works even while no daemon runs. When
- * the derived Service loses its selector, {@link LocalSelector.removeBuiltInSlices} deletes these slices.
+ * Gives the derived Service (the Service that Causeway creates for an import) the selector of the exported Service, if a
+ * FailoverPolicy prefers this cluster. Kubernetes then writes the EndpointSlices of the local pods, so failover to other clusters
+ * works even while no daemon runs. These slices are called "built-in". Those that Causeway writes are called "imported".
  */
 export class LocalSelector {
   readonly #context: ControllerContext;
@@ -40,8 +40,8 @@ export class LocalSelector {
     const { sliceIndex } = this.#context.informers;
     const builtIn = sliceIndex.ofService(derivedKey(imported.service)).filter(isBuiltIn);
     if (builtIn.length === 0) return false;
-    // If kube-proxy already ignores the imported slices (HEADLESS_LABEL), do not switch back, even if the slices of Kubernetes
-    // lack a new pod.
+    // HEADLESS_LABEL means that kube-proxy already ignores the imported slices. Keep it so, even if the built-in slices do not
+    // have a new pod yet.
     const own = this.#importedSlices(imported.service);
     return own.some(({ meta }) => HEADLESS_LABEL in meta.labels) || isCovered(imported, builtIn);
   }
@@ -80,7 +80,7 @@ export class LocalSelector {
     const { informers, writer } = this.#context;
     const key = derivedKey(service);
     const derived = informers.services.get(key);
-    // While the Service has a selector, Kubernetes would write the slices again. Removing the selector causes the next run.
+    // While the Service has a selector, Kubernetes would write the slices again. Removing the selector triggers a new reconcile.
     if (derived === undefined || hasSelector(derived)) return;
     const left = this.builtInSlices(service).filter(({ meta }) => !meta.deleting);
     if (left.length === 0) return;

@@ -43,8 +43,8 @@ export class ServiceImportWriter {
   }
 
   /**
-   * Returns the existing ServiceImport. If its label `causeway.dev/managed-by` was removed, it still counts as managed if it has
-   * the addresses of the derived Service.
+   * Returns the existing ServiceImport. An import without the label `causeway.dev/managed-by` still counts as managed if its IPs
+   * are ClusterIPs of the derived Service (the Service that Causeway creates for the import).
    */
   find(service: ServiceName): ServiceImportObject | undefined {
     const { imports, services } = this.#context.informers;

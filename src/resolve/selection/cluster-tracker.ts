@@ -78,7 +78,7 @@ export class ClusterTracker {
     return this.#facts.get(cluster) ?? this.#createFacts({ cluster, self, verdict: "unknown", sinceMs });
   }
 
-  /** Returns the next time at which a cluster's endpoints expire or its traffic restriction ends. The caller needs a timer for it. */
+  /** Returns the next time at which an unreachable cluster's endpoints are removed, or its drain or maintenance ends. */
   nextChangeMs(cluster: ClusterId, nowMs: number): number | undefined {
     const { verdict, sinceMs, restriction } = this.factsOf(cluster);
     const expiresMs = sinceMs + this.#options.expireAfterMs + this.isolatedMs(sinceMs, nowMs);

@@ -5,14 +5,14 @@ interface Interval {
 }
 
 /**
- * Above this number, the two oldest intervals are merged. The time between them then also counts as isolation, so endpoints can
- * only expire later, never too early.
+ * Above this number, the two oldest intervals are merged. The time between them then also counts as isolation. This is safe: it
+ * can only delay the removal of an unreachable cluster's endpoints.
  */
 const MAX_INTERVALS = 64;
 
 /**
- * Records when this cluster was isolated: when it could reach at most half of the members. That time does not count towards
- * the expiry of other clusters' endpoints, because those clusters may be healthy.
+ * Records when this cluster was isolated: when it could reach at most half of the members. The endpoints of an unreachable
+ * cluster are removed after a timeout. Time in isolation does not count towards it, because that cluster may be healthy.
  */
 export class IsolationLog {
   readonly #intervals: Interval[] = [];

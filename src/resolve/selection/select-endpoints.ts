@@ -57,7 +57,7 @@ export function selectEndpoints(candidates: readonly Candidate[], context: Selec
     const selected =
       type === "Headless" ? selectHeadless(candidate, at, groups, rules) : demote(imported, at, groups);
     return {
-      // No other cluster can take over from node-local endpoints, so they are never demoted.
+      // With `internalTrafficPolicy: Local`, the local endpoints always stay in use: no other cluster can replace them.
       ...(context.isNodeLocal && imported.own ? imported : selected),
       ...(eligibility.kind !== "serving" && { eligibility }),
       ...(!isPlain && { policyTier, weight }),
@@ -70,7 +70,7 @@ function isPlainCandidate({ eligibility: { kind }, weight }: Candidate): boolean
   return (kind === "serving" || kind === "unreachable" || kind === "expired") && weight === DEFAULT_WEIGHT;
 }
 
-/** Some endpoints of a cluster, and the demotions that apply only to these endpoints. */
+/** Some endpoints of a cluster, and their own demotions. A demotion makes an endpoint a fallback, or takes it out of use. */
 interface DemotedPart {
   readonly endpoints: readonly ImportedEndpoint[];
   readonly demotions: readonly Demotion[];
@@ -99,7 +99,7 @@ function demote(imported: ImportedCluster, at: number, groups: readonly Assigned
   return demotions.length > 0 ? { ...imported, demotions } : imported;
 }
 
-/** Sets the demotions of each endpoint. Equal demotions share one array, because {@link portSplitter} caches by reference. */
+/** Sets the demotions of each endpoint. Equal lists share one array, which {@link portSplitter} uses as a cache key. */
 function demoteParts(
   endpoints: readonly ImportedEndpoint[],
   parts: readonly DemotedPart[],
@@ -120,8 +120,8 @@ function demoteParts(
 }
 
 /**
- * Selects the endpoints that DNS returns. In the EndpointSlices, all endpoints keep the reported conditions, and only expired
- * endpoints are removed.
+ * Selects the endpoints that DNS returns. In the EndpointSlices, all endpoints keep the reported conditions. They are removed
+ * only if their cluster has been unreachable for too long.
  */
 function selectHeadless(
   { imported, eligibility, policyTier, weight }: Candidate,
@@ -181,8 +181,8 @@ function describeFailover(
 }
 
 /**
- * Whether the policy sends traffic to all ready endpoints of this cluster, regardless of the state of other clusters. If so,
- * the derived Service can have a selector.
+ * Whether the policy sends traffic to all ready endpoints of this cluster, regardless of the state of other clusters. If so, the
+ * Service that Causeway creates for the import can select the local pods directly.
  */
 export function prefersOwn(
   candidates: readonly Pick<Candidate, "imported" | "policyTier" | "weight">[],

@@ -28,7 +28,7 @@ interface HintContext {
   readonly nodeZones: readonly string[];
 }
 
-/** Creates hints for all endpoints of a family that will be ready, by address. */
+/** Creates topology hints, by address, for the endpoints of one IP family that will be written as ready. */
 export function createHints(
   imported: ImportedService,
   family: IpFamily,
@@ -60,8 +60,8 @@ function joinHints(some: readonly string[] = [], more: readonly string[]): reado
 }
 
 /**
- * Whether endpoints may have topology hints. A policy takes precedence: if it shares traffic between endpoints, hints would send
- * the traffic of each zone only to the nearest endpoints.
+ * Whether endpoints may have topology hints. They may not if a failover policy splits the traffic between clusters, or uses only
+ * some endpoints of a cluster. Hints would override that choice.
  */
 function mayHint(failover: Failover | undefined, family: IpFamily): boolean {
   if (failover === undefined || failover.source.kind === "members") return true;

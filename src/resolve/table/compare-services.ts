@@ -4,7 +4,7 @@ import { haveSameEndpoints, renew } from "./compact-endpoints.ts";
 /** Fields that {@link isSame} skips: version and time have no effect on traffic, and endpoints are compared separately. */
 const IGNORED: ReadonlySet<string> = new Set(["version", "sinceMs", "endpoints"]);
 
-/** Whether two versions of a service have the same effect, so that nothing needs to be written, compiled or logged. */
+/** Whether two versions of a service have the same effect, so that objects, DNS answers and logs need no update. */
 export function isSameService(a: ImportedService, b: ImportedService): boolean {
   if (a === b) return true;
   if (a.clusters.length !== b.clusters.length) return false;

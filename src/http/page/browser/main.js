@@ -20,8 +20,9 @@ function App() {
   /** @type {Answer<readonly View[]>} */
   const answer = useRequest("page/views", { intervalMs: POLL_MS });
   const views = answer.value ?? [];
-  // Show the cluster with the most urgent level. Any choice by the user stores the current context in the URL.
+  // Show the cluster whose kubectl context is in the URL. Without one, show the cluster with the most urgent problem.
   const view = views.find(({ context }) => context === choices.context) ?? views.toSorted(byLevel)[0];
+  // Each choice also stores the context in the URL, so that the page stays on this cluster.
   /** @type {Choose} */
   const choose = (changes) => chooseInUrl({ context: view?.context ?? "", ...changes });
   const base = view === undefined ? "" : `views/${views.indexOf(view)}/`;

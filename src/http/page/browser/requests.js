@@ -15,7 +15,7 @@ const DEBOUNCE_MS = 80;
  * Requests a URL. No request is sent while the tab is hidden.
  * @template T
  * @param {string} url
- * @param {{ intervalMs?: number, isText?: boolean }} options without an interval, only a request to a busy daemon is repeated
+ * @param {{ intervalMs?: number, isText?: boolean }} options without `intervalMs`, the request is repeated only after HTTP 503
  * @returns {Answer<T>}
  */
 export function useRequest(url, { intervalMs, isText = false }) {
