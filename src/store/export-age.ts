@@ -49,6 +49,8 @@ export class LogSightings {
   /** When each origin's log was last up to date. The value is undefined if the time is unknown. New members have no entry. */
   readonly #seenMs = new Map<ClusterId, number | undefined>();
   readonly #accepted = new Set<ClusterId>();
+  /** When the first log of each new member was accepted. */
+  readonly #joinedMs = new Map<ClusterId, number>();
   #firstContactMs: number | undefined;
   #newestMs: number | undefined;
   /** The last long period in which no log was received. Clusters may have joined unnoticed in this period. */
@@ -83,6 +85,7 @@ export class LogSightings {
     const isFirst = !this.#accepted.has(origin);
     const absentAtMs = isKnown ? this.#seenMs.get(origin) : this.#newMemberAbsentAt(nowMs);
     this.#accepted.add(origin);
+    if (!isKnown && absentAtMs !== undefined) this.#joinedMs.set(origin, nowMs);
     if (isCurrent || !isKnown) this.#seenMs.set(origin, isCurrent ? nowMs : absentAtMs);
     if (isCurrent) this.#newestMs = nowMs;
     return {
@@ -92,7 +95,10 @@ export class LogSightings {
     };
   }
 
+  /** Stays true for a short time after the cluster's first log, because its follower may connect before its leader does. */
   isNewMember(cluster: ClusterId, nowMs: number): boolean {
+    const joinedMs = this.#joinedMs.get(cluster);
+    if (joinedMs !== undefined) return nowMs - joinedMs <= FORMATION_MS;
     return !this.#seenMs.has(cluster) && this.#firstContactMs !== undefined && !this.isJoining(nowMs);
   }
 

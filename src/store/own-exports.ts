@@ -21,6 +21,8 @@ export class OwnExports {
   /** The original creationTimestamp of each export whose published creation time was raised. */
   readonly #createdAtMs = new Map<ServiceName, number>();
   #isComplete = false;
+  /** Whether another replica wrote the log last. */
+  #isFollower = false;
   #joinedAtMs: number | undefined;
 
   constructor(self: ClusterId, index: ServiceIndex) {
@@ -48,6 +50,19 @@ export class OwnExports {
   join(nowMs: number): void {
     if (this.#joinedAtMs !== undefined) return;
     this.#joinedAtMs = nowMs;
+    this.#applyJoin();
+  }
+
+  /** Call it before this replica writes the log. It applies a join that it recorded as a follower. */
+  lead(): void {
+    if (!this.#isFollower) return;
+    this.#isFollower = false;
+    this.#applyJoin();
+  }
+
+  #applyJoin(): void {
+    const nowMs = this.#joinedAtMs;
+    if (nowMs === undefined || this.#isFollower) return;
     for (const service of this.#index.of(this.#self)?.names() ?? []) {
       const state = this.#published(service);
       if (state === undefined) continue;
@@ -61,7 +76,7 @@ export class OwnExports {
    * a conflict, and a change of the leader would change the winner.
    */
   followLog(): void {
-    this.#joinedAtMs = undefined;
+    this.#isFollower = true;
     for (const service of this.records.unlogged()) {
       const loggedMs = this.#loggedTime(service);
       const state = loggedMs === undefined ? undefined : this.#published(service);
@@ -80,7 +95,7 @@ export class OwnExports {
       ...(this.#isComplete && { absentAtMs: nowMs }),
     });
     const joinedAtMs = this.#joinedAtMs;
-    if (joinedAtMs === undefined) return fromMs;
+    if (joinedAtMs === undefined || this.#isFollower) return fromMs;
     return countsFrom(fromMs, undefined, { nowMs: joinedAtMs, absentAtMs: joinedAtMs });
   }
 

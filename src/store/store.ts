@@ -159,6 +159,11 @@ export class Store {
     this.#own.join(nowMs);
   }
 
+  /** Call it before this replica, as the leader, checks for unflushed changes. */
+  lead(): void {
+    this.#own.lead();
+  }
+
   /** Adds all changes since the last flush to this cluster's log. */
   flushOwn(version: Version, headOf: (tree: HashTree) => VerifiedHead): readonly ServiceName[] {
     const before = this.#logs.get(this.self);

@@ -106,6 +106,14 @@ test("LogSightings.isNewMember returns true only for clusters that join an exist
   );
 });
 
+test("LogSightings.isNewMember stays true for ten seconds after the first log of a new member", () => {
+  const sightings = new LogSightings();
+  sightings.accept(WEST, NOW_MS, true);
+  sightings.accept(NORTH, NOW_MS + HOUR_MS, true);
+  const areNew = [10_000, 10_001].map((ms) => sightings.isNewMember(NORTH, NOW_MS + HOUR_MS + ms));
+  assert.deepEqual(areNew, [true, false]);
+});
+
 test("countsFrom returns whole milliseconds", () => {
   assert.equal(
     countsFrom(0, undefined, { nowMs: 1_893_456_019_075.2, absentAtMs: 1_893_456_000_000 }),

@@ -91,13 +91,16 @@ test("Store.accept takes over the creation time that the leader has raised", () 
   assert.equal(follower.hasUnflushed, false);
 });
 
-test("Store.accept undoes a join that only the follower has recorded", () => {
+test("Store applies a join that only the follower has recorded when the follower becomes the leader", () => {
   const { follower, sendLog, timeOfFollower } = replicas();
   follower.join(NOW_MS);
   sendLog();
   assert.equal(timeOfFollower(), 5);
   follower.publish(exportedAt(5, CART), NOW_MS + 1);
   assert.equal(follower.hasUnflushed, false);
+  follower.lead();
+  assert.equal(follower.hasUnflushed, true);
+  assert.equal(timeOfFollower(), NOW_MS);
 });
 
 test("Store.accept keeps the time of a new export that the leader has not published yet", () => {
