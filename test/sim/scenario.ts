@@ -145,7 +145,10 @@ function settle(simulation: Simulation, scenario: Scenario): void {
   };
   const endMs = simulation.timeline.nowMs + SETTLE_MS;
   do simulation.advance(SETTLE_STEP_MS);
-  while (simulation.timeline.nowMs < endMs && failureOf(check) !== undefined);
+  while (
+    simulation.timeline.nowMs < endMs &&
+    (failureOf(check) !== undefined || running.some(isStillDialing))
+  );
   // Clusters that reconnect compare their logs, so they can receive the last beacon of a failed cluster late.
   while (simulation.timeline.nowMs < endMs + RELAYED_MS && failureOf(checkDetected) !== undefined)
     simulation.advance(SETTLE_STEP_MS);
@@ -155,6 +158,11 @@ function settle(simulation: Simulation, scenario: Scenario): void {
   // Frames on slow paths can arrive after the clusters agree, and are answered.
   simulation.advance(Math.max(lastArrivalMs(scenario) - simulation.timeline.nowMs, 0));
   assertQuiet(simulation);
+}
+
+/** Whether a replica reaches a peer only through the other replica. It is not idle until it has its own session. */
+function isStillDialing({ core }: SimCluster): boolean {
+  return core!.members().some(({ cause }) => cause === "Connected to another replica of this cluster");
 }
 
 /** Returns the time at which the last frame on a slow path has arrived. */

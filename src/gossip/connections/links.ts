@@ -181,8 +181,14 @@ export class Links {
   }
 
   #beginBulk(link: LinkId, cluster: ClusterId, session?: Session): BulkStream {
-    const { self, sessions } = this.#parts;
-    const stream = new BulkStream(this.#context, { self, sessions, links: this }, link, cluster, session);
+    const { self, sessions, membership } = this.#parts;
+    const stream = new BulkStream(
+      this.#context,
+      { self, sessions, membership, links: this },
+      link,
+      cluster,
+      session,
+    );
     this.#uses.set(link, { kind: "bulk", stream });
     return stream;
   }

@@ -31,7 +31,7 @@ export class PeerSessions {
     return heardMs;
   }
 
-  /** When the last byte arrived on a session that ended before it opened. */
+  /** When the last byte arrived on a session or bulk stream that ended before it opened. */
   get lastAttemptMs(): number {
     return this.#lastAttemptMs;
   }
@@ -43,6 +43,10 @@ export class PeerSessions {
 
   add(session: Session): void {
     this.#all = [...this.#all, session];
+  }
+
+  bulkStreamRefused(nowMs: number): void {
+    this.#lastAttemptMs = nowMs;
   }
 
   /** Marks a session that one side closes on purpose. Its end does not count as a failure. */

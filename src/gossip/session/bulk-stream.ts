@@ -5,6 +5,7 @@ import type { Links } from "../connections/links.ts";
 import type { Context } from "../context/context.ts";
 import type { LinkId } from "../context/effects.ts";
 import type { Timer } from "../context/timer-queue.ts";
+import type { Membership } from "../membership/membership.ts";
 import type { Self } from "../membership/own-member.ts";
 import type { Session } from "./session.ts";
 import type { Sessions } from "./sessions.ts";
@@ -13,6 +14,7 @@ interface BulkStreamParts {
   readonly self: Self;
   readonly sessions: Sessions;
   readonly links: Links;
+  readonly membership: Membership;
 }
 
 /**
@@ -64,11 +66,12 @@ export class BulkStream {
   }
 
   #receiveHello(bytes: Uint8Array): void {
-    const { sessions, links } = this.#parts;
+    const { sessions, links, membership } = this.#parts;
     const replica = replicaIn(bytes, this.#cluster);
     const session = sessions.with(this.#cluster).find(({ hello }) => hello && hello.replica === replica);
     const isOther = this.#session !== undefined && this.#session !== session;
     if (session === undefined || isOther) {
+      membership.get(this.#cluster)?.sessions.bulkStreamRefused(this.#context.nowMs);
       links.close(this.#link, "This stream belongs to no open session");
       return;
     }
