@@ -103,8 +103,8 @@ export class Catalog {
 
   /**
    * Retries one service for which the table had no room, if the table has more room now.
-   * @param force retry the service that has waited longest even if the usage is unchanged. The threads that read the table may
-   *   have released memory.
+   * @param force retry the service that has waited longest even if the usage is unchanged. `usage` does not show when
+   *   replaced answers become free, which happens after the DNS threads have stopped reading them.
    * @returns whether a service was retried
    */
   retry(force = false): boolean {

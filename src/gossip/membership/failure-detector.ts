@@ -44,7 +44,7 @@ type Phase =
       readonly kind: "suspect";
       readonly cause: string;
       readonly untilMs: number;
-      /** Whether `HostChecks` found that the peer's host is down, before the peer had missed enough heartbeats to be silent. */
+      /** Whether `HostChecks` found that the peer's host is down, before the heartbeat timeout had expired. */
       readonly isEarly?: true;
       readonly suspectedAtMs: number;
       readonly suspectedBy: ReadonlySet<ClusterId>;
@@ -120,10 +120,7 @@ export class FailureDetector {
     this.#phase = { kind: "connected" };
   }
 
-  /**
-   * Call it when the last session failed. The suspicion timeout begins now. For a peer that is only silent, the timeout begins
-   * when the probes fail.
-   */
+  /** Call it when the last session failed. The suspicion timeout begins now. */
   disconnected(cause: string, nowMs: number): void {
     if (this.#phase.kind === "connected") this.#probe("connected", cause, nowMs, nowMs);
   }
@@ -143,6 +140,7 @@ export class FailureDetector {
     return true;
   }
 
+  /** Call it when the heartbeat timeout has expired. The suspicion timeout begins later, when the probes fail. */
   silent(cause: string, nowMs: number): void {
     if (this.#phase.kind === "connected") this.#probe("connected", cause, nowMs);
   }

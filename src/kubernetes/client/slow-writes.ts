@@ -14,8 +14,8 @@ interface SlowWrite {
 }
 
 /**
- * Distinguishes a write that an admission webhook delays from a write to a failed server. While a write waits, the server is
- * probed. If the probe fails, the write is aborted.
+ * Distinguishes a write that an admission webhook delays from a write to a failed server. A slow write is reported to
+ * the `HealthMonitor`, which then probes the server. If the probe fails, the write is aborted.
  */
 export class SlowWrites {
   readonly #options: SlowWritesOptions;

@@ -31,14 +31,13 @@ type DerivedResult =
 
 /** Grace period before an unused ClusterIP is released, so that cached DNS answers expire first. */
 const UNUSED_MS = 60_000;
-/**
- * Maximum time during which the former addresses of a deleted Service are requested again.
- *
- * The first request is delayed by {@link REALLOCATE_RETRY_MS}, because the API server releases the addresses one by one. A
- * request in between would get the first address but not the second. The first address would then stay allocated for minutes,
- * until the server repairs its allocations (kubernetes pkg/registry/core/service/ipallocator).
- */
+/** Maximum time during which the former addresses of a deleted Service are requested again. */
 const REALLOCATE_MS = 5_000;
+/**
+ * Delay before each of these requests. The API server releases the two addresses of a dual-stack Service one after the other. A
+ * request that comes too early fails, and leaves the first address allocated for minutes (kubernetes
+ * pkg/registry/core/service/ipallocator).
+ */
 const REALLOCATE_RETRY_MS = 250;
 
 export function derivedKey(service: ServiceName): string {

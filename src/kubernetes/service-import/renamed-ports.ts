@@ -2,7 +2,7 @@ import type { Port } from "../../model/record.ts";
 import type { SlicePlan } from "../../resolve/slices/plan-slices.ts";
 import type { ServicePort } from "../objects/types.ts";
 
-/** Maps the new `<protocol>/<name>` of each renamed port to the name that the derived Service still has. */
+/** The old name of each renamed port, by protocol and new name: `TCP/web` → `http`. */
 type FormerNames = ReadonlyMap<string, string>;
 
 export function formerNames(ports: readonly ServicePort[], wanted: readonly Port[]): FormerNames {

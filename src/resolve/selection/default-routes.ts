@@ -5,7 +5,10 @@ import { assignRoles, type Candidate } from "./endpoint-roles.ts";
 import { isNodeLocal, routeWithinNode } from "./node-local.ts";
 import { listPortGroups } from "./port-groups.ts";
 
-/** Whether a service uses {@link defaultRoutes}. It does if no failover policy orders its clusters. */
+/**
+ * Whether a service uses {@link defaultRoutes}. That is true without a FailoverPolicy. If a ClusterSetMember drains or weights a
+ * cluster (source `members`), it is true only for a service with topology hints.
+ */
 export function hasDefaultRoutes({ type, failover, trafficDistribution }: ImportedService): boolean {
   if (failover === undefined) return true;
   return failover.source.kind === "members" && type !== "Headless" && asksForZones(trafficDistribution);
@@ -40,8 +43,8 @@ export function nearestTier(imported: ImportedService): number {
 }
 
 /**
- * Returns the tier that models the topology hints of `trafficDistribution`. Traffic stays in this cluster while this cluster
- * has ready endpoints. Otherwise the zone of the client decides which other cluster is used.
+ * Approximates how kube-proxy follows the topology hints of `trafficDistribution`: first this cluster, then clusters in the same
+ * region, then all others.
  */
 function defaultTier(
   { own, nearness }: ImportedCluster,

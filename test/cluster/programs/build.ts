@@ -107,7 +107,7 @@ const GROUPS = {
 export async function buildProgram(
   file: Buildable,
   kubernetes: string | undefined,
-  tell: (text: string) => void,
+  report: (text: string) => void,
   signal: AbortSignal,
 ): Promise<string> {
   const group = Object.values(GROUPS).find(({ name }) => name === file) ?? GROUPS.kubernetes;
@@ -117,7 +117,7 @@ export async function buildProgram(
     .update(JSON.stringify([sources, group.packages, version]))
     .digest("hex");
   const folder = await cached(`${group.name}-${key.slice(0, 16)}`, async (into) => {
-    tell(
+    report(
       `Building ${group.name}${version === undefined ? "" : ` ${version}`} from Go modules. This is done once.`,
     );
     if (version === undefined) await compile(group, group.module, into, signal);
@@ -140,8 +140,8 @@ export async function downloadModule(module: string, folder: string): Promise<st
 }
 
 /** Builds CoreDNS for the comparisons of answers and speed. @returns its path */
-export function buildCoreDns(tell: (text: string) => void, signal: AbortSignal): Promise<string> {
-  return buildProgram("coredns-optimized", undefined, tell, signal);
+export function buildCoreDns(report: (text: string) => void, signal: AbortSignal): Promise<string> {
+  return buildProgram("coredns-optimized", undefined, report, signal);
 }
 
 /** Contents of the files that determine the result of the build. */

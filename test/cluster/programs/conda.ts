@@ -15,20 +15,20 @@ const DEFAULT_VERSION = "1.34";
  */
 export async function installKubernetes(
   version = DEFAULT_VERSION,
-  tell: (text: string) => void,
+  report: (text: string) => void,
   signal: AbortSignal,
 ): Promise<string | undefined> {
   if (!isOnPath("micromamba")) return undefined;
   try {
     const folder = await cached(`conda-kubernetes-${version}`, async (into) => {
-      tell(`Installing Kubernetes ${version} from conda-forge. This is done once.`);
+      report(`Installing Kubernetes ${version} from conda-forge. This is done once.`);
       const packages = ["server", "client"].map((part) => `kubernetes-${part}=${version}`);
       await createEnvironment(into, packages, signal);
     });
     return join(folder, "bin");
   } catch (error) {
     if (!(error instanceof HarnessError)) throw error;
-    tell(`Kubernetes ${version} cannot be installed from conda-forge: ${error.message}`);
+    report(`Kubernetes ${version} cannot be installed from conda-forge: ${error.message}`);
     return undefined;
   }
 }

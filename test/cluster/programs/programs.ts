@@ -68,23 +68,23 @@ const PROGRAMS: Readonly<Record<Exclude<keyof Programs, "node">, Program>> = {
 /**
  * Takes each program from the first place that has a version that is new enough: the folder that the user named, `PATH`, or the
  * cache. The cache is filled with ready programs from conda-forge or with programs built from Go modules.
- * @param tell receives a sentence for each program that is used or rejected
+ * @param report receives a sentence for each program that is used or rejected
  * @throws HarnessError
  */
 export async function findPrograms(
   options: ProgramOptions,
-  tell: (text: string) => void,
+  report: (text: string) => void,
   signal: AbortSignal,
 ): Promise<Programs> {
   const found: Partial<Record<keyof Programs, string>> = {};
   const taken: string[] = [];
   for (const key of Object.keys(PROGRAMS) as (keyof typeof PROGRAMS)[]) {
-    const { path, version } = await findProgram(key, options, tell, signal);
+    const { path, version } = await findProgram(key, options, report, signal);
     found[key] = path;
     taken.push(`${PROGRAMS[key].file} ${version} (${path})`);
   }
-  found.node = await buildProgram("node", undefined, tell, signal);
-  tell(`Programs:\n  ${taken.join("\n  ")}`);
+  found.node = await buildProgram("node", undefined, report, signal);
+  report(`Programs:\n  ${taken.join("\n  ")}`);
   return found as Programs;
 }
 
@@ -92,12 +92,12 @@ export async function findPrograms(
 export async function findProgram(
   key: keyof typeof PROGRAMS,
   options: ProgramOptions,
-  tell: (text: string) => void,
+  report: (text: string) => void,
   signal: AbortSignal,
 ): Promise<Found> {
   const folders = [options.folder ?? [], (process.env.PATH ?? "").split(delimiter)].flat();
   const program = PROGRAMS[key];
-  return (await search(program, folders, options, tell)) ?? obtain(program, options, tell, signal);
+  return (await search(program, folders, options, report)) ?? obtain(program, options, report, signal);
 }
 
 interface Found {
@@ -109,7 +109,7 @@ async function search(
   program: Program,
   folders: readonly string[],
   options: ProgramOptions,
-  tell: (text: string) => void,
+  report: (text: string) => void,
 ): Promise<Found | undefined> {
   for (const folder of folders) {
     const path = join(folder, program.file);
@@ -117,7 +117,7 @@ async function search(
     const version = await versionOf(path, program.versionArgs);
     const objection = objectionTo(program, version, options);
     if (objection === undefined) return { path, version };
-    tell(`${path} is not used: ${objection}.`);
+    report(`${path} is not used: ${objection}.`);
   }
   return undefined;
 }
@@ -125,13 +125,15 @@ async function search(
 async function obtain(
   program: Program,
   options: ProgramOptions,
-  tell: (text: string) => void,
+  report: (text: string) => void,
   signal: AbortSignal,
 ): Promise<Found> {
-  const folder = program.isKubernetes ? await installKubernetes(options.kubernetes, tell, signal) : undefined;
+  const folder = program.isKubernetes
+    ? await installKubernetes(options.kubernetes, report, signal)
+    : undefined;
   const path =
     folder === undefined
-      ? await buildProgram(program.file, options.kubernetes, tell, signal)
+      ? await buildProgram(program.file, options.kubernetes, report, signal)
       : join(folder, program.file);
   const version = await versionOf(path, program.versionArgs);
   const objection = objectionTo(program, version, options);
