@@ -64,7 +64,10 @@ export class ControllerManager implements AsyncDisposable {
 
   /** A new leader reconciles everything: the previous one may have stopped in the middle of its work. */
   leaderChanged(): void {
-    if (!this.#context.isLeader()) return;
+    if (this.#context.isLeader()) this.enqueueAll();
+  }
+
+  enqueueAll(): void {
     const { exportStatus, imports, members, properties, policies } = this;
     for (const controller of [exportStatus, imports, members, properties, policies]) controller.enqueueAll();
     this.serviceEntries?.enqueueAll();

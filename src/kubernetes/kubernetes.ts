@@ -107,7 +107,13 @@ export class Kubernetes implements AsyncDisposable {
     });
     const informers = new Informers({ client, clock, random, log, limits: watchLimits, writer });
     this.informers = informers;
-    const crds = new Crds({ client, metadata: informers.crds, clock });
+    const crds = new Crds({
+      client,
+      metadata: informers.crds,
+      clock,
+      signal: this.#closed.signal,
+      onSchemaRecovered: () => this.controllers?.enqueueAll(),
+    });
     retryAbsentKinds(informers, clock, this.#closed.signal);
     // Handlers are called in the order in which they are added: first these caches, then the daemon, then the controllers.
     this.retained = new RetainedKinds({ informers, crds, clock, groupedLog });

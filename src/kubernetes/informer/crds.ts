@@ -22,6 +22,10 @@ interface CrdsOptions {
   /** Cached metadata of the CRDs, which shows when a schema must be read again. */
   readonly metadata: Lister<CrdMetadata>;
   readonly clock: Clock;
+  /** Ends the retries. */
+  readonly signal: AbortSignal;
+  /** Called when a schema was read after a transient failure. Objects that were written without it may lack fields. */
+  onSchemaRecovered(): void;
 }
 
 interface CachedSchema {
@@ -33,6 +37,8 @@ interface CachedSchema {
 
 /** How long to wait before a schema is read again after a failure. */
 const RETRY_MS = 60_000;
+/** The same for a transient failure. After this time, the schema is read again even if no caller requests it. */
+const TRANSIENT_RETRY_MS = 30_000;
 
 export class Crds {
   readonly #options: CrdsOptions;
@@ -68,12 +74,23 @@ export class Crds {
     const read: CachedSchema = {
       version,
       expiresMs: Number.POSITIVE_INFINITY,
-      schema: this.#readSchema(kind).catch(() => undefined),
+      schema: this.#readSchema(kind).catch(() => {
+        void this.#retry(kind, read);
+        return undefined;
+      }),
     };
     this.#schemas.set(name, read);
     const schema = await read.schema;
     if (schema === undefined) read.expiresMs = clock.now() + RETRY_MS;
     return schema;
+  }
+
+  async #retry(kind: KindRef, failed: CachedSchema): Promise<void> {
+    const { clock, signal } = this.#options;
+    await clock.sleep(TRANSIENT_RETRY_MS, signal);
+    if (signal.aborted) return;
+    failed.expiresMs = Number.NEGATIVE_INFINITY;
+    if ((await this.schemaOf(kind)) !== undefined) this.#options.onSchemaRecovered();
   }
 
   async #readState(name: string): Promise<CrdState> {
@@ -90,10 +107,12 @@ export class Crds {
     return { kind: "installed", uid: text(uid), createdAtMs: timeMs(creationTimestamp) ?? 0 };
   }
 
+  /** @throws if the failure is transient */
   async #readSchema(kind: KindRef): Promise<KindSchema | undefined> {
     const { client } = this.#options;
     const path = objectPath(CRDS, client.versions.inUse(CRDS), resourceName(kind));
     const { status, body } = await client.request({ method: "GET", path });
+    if (isTransient(status)) throw unreadable(resourceName(kind), status, body);
     return status === 200 ? readKindSchema(body, client.versions.inUse(kind)) : undefined;
   }
 }
@@ -139,10 +158,14 @@ function readKindSchema(crd: unknown, version: string): KindSchema | undefined {
 
 const NO_FIELDS: CrdSchema = { fields: new Map() };
 
+function isTransient(status: number): boolean {
+  return status >= 500 || status === 429;
+}
+
 function unreadable(name: string, status: number, body: unknown): DaemonError {
   const { message } = fields(body);
   return new DaemonError(
-    status >= 500 || status === 429 ? "API_UNAVAILABLE" : "API_REFUSED",
+    isTransient(status) ? "API_UNAVAILABLE" : "API_REFUSED",
     `Cannot read the CRD ${name}: HTTP ${status} ${text(message)}; expected 200 or 404`,
   );
 }

@@ -33,7 +33,13 @@ function setUp(schema: Record<string, never> | object = {}) {
     clock,
     api,
     readCount: () => readCount,
-    crds: new Crds({ client: api, metadata: NO_METADATA, clock }),
+    crds: new Crds({
+      client: api,
+      metadata: NO_METADATA,
+      clock,
+      signal: new AbortController().signal,
+      onSchemaRecovered: () => {},
+    }),
   };
 }
 

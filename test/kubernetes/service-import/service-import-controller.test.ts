@@ -1126,6 +1126,20 @@ test("ServiceImportWriter omits endpointSliceObjects if the CRD cannot be read",
   assert.equal(fields(world.import?.spec).trafficDistribution, "PreferClose");
 });
 
+test("ServiceImportController adds endpointSliceObjects when an overloaded server returns the CRD", async () => {
+  await using world = await World.begun((api) => {
+    api.fault = ({ verb, resource }) =>
+      verb === "get" && resource === CRDS ? status(503, "ServiceUnavailable", "busy") : undefined;
+  });
+  world.setExport(makeState(WEST));
+  await world.settle();
+  await world.clock.advance(130_000);
+  assert.equal(fields(world.import?.status).endpointSliceObjects, undefined);
+  world.api.fault = () => undefined;
+  await world.clock.advance(31_000);
+  assert.equal(fields(world.import?.status).endpointSliceObjects, "Present");
+});
+
 test("ServiceImportController reconciles everything once ServiceImports can be listed", async () => {
   await using world = await importing();
   const definition = world.api.get(CRDS, IMPORTS) ?? {};
