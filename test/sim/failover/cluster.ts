@@ -59,6 +59,10 @@ export class FailoverCluster {
     for (const name of [EXPORTS, IMPORTS, MEMBERS]) this.api.put(CRDS, crd(name));
   }
 
+  get sinceLastWriteMs(): number {
+    return this.#clock.now() - this.#writtenMs;
+  }
+
   get client(): KubeClient {
     const { api } = this;
     return {
@@ -153,7 +157,7 @@ export class FailoverCluster {
 
   /** Checks that Cilium has exactly the endpoints of the slices. */
   checkCilium(service: ServiceName): void {
-    if (this.#clock.now() - this.#writtenMs < CILIUM_MS) return;
+    if (this.sinceLastWriteMs < CILIUM_MS) return;
     const derived = text(fields(this.derivedOf(service)?.metadata).name);
     const expected = [...backendsIn(this.api, derived)].sort();
     for (const cilium of this.#ciliums)

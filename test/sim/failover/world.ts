@@ -354,6 +354,8 @@ export class FailoverWorld implements AsyncDisposable {
 
   /** Checks that a restart without other changes neither changes DNS answers nor writes anything. */
   async #replaceDaemon(daemon: FailoverDaemon): Promise<void> {
+    // Some writes follow seconds after a change. Wait for them, so that they do not count as writes of the restart.
+    if (this.#cluster.sinceLastWriteMs < SETTLE_MS / 2) await this.#clock.advance(SETTLE_MS);
     const before = this.#listAnswers(daemon);
     const { writes } = this.#cluster;
     this.steps.push("restart without other changes");
