@@ -78,7 +78,7 @@ export class OwnExports {
   followLog(): void {
     this.#isFollower = true;
     for (const service of this.records.unlogged()) {
-      const loggedMs = this.#loggedTime(service);
+      const loggedMs = this.records.has(service) ? this.#loggedTime(service) : undefined;
       const state = loggedMs === undefined ? undefined : this.#published(service);
       if (loggedMs === undefined || state === undefined) continue;
       const createdAtMs = this.#createdAtOf(state);

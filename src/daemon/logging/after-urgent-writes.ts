@@ -1,8 +1,6 @@
-import type { ConcurrencyLimiter } from "../../kubernetes/reconcile/concurrency-limiter.ts";
+import { type ConcurrencyLimiter, URGENT_WAIT } from "../../kubernetes/reconcile/concurrency-limiter.ts";
 import type { Clock } from "../../runtime/clock.ts";
 
-const MAX_DELAY_MS = 5_000;
-const CHECK_INTERVAL_MS = 100;
 /** Above this number of waiting tasks, the oldest ones run at once. */
 const MAX_WAITING = 10_000;
 /** Number of delayed tasks that run in one turn of the event loop. */
@@ -23,8 +21,8 @@ export class AfterUrgentWrites implements Disposable {
 
   run(task: () => void): void {
     if (this.#timer === undefined && this.#limiter.hasUrgentKeys) {
-      this.#latestMs = this.#clock.now() + MAX_DELAY_MS;
-      this.#checkAfter(CHECK_INTERVAL_MS);
+      this.#latestMs = this.#clock.now() + URGENT_WAIT.maxMs;
+      this.#checkAfter(URGENT_WAIT.intervalMs);
     }
     this.#waiting.push(task);
     if (this.#timer === undefined || this.#waiting.length > MAX_WAITING) this.#runOldest(TASKS_PER_TURN);
@@ -42,7 +40,7 @@ export class AfterUrgentWrites implements Disposable {
       const mustWait = this.#limiter.hasUrgentKeys && this.#clock.now() < this.#latestMs;
       if (!mustWait) this.#runOldest(TASKS_PER_TURN);
       if (this.#waiting.length === 0) this.#timer = undefined;
-      else this.#checkAfter(mustWait ? CHECK_INTERVAL_MS : 0);
+      else this.#checkAfter(mustWait ? URGENT_WAIT.intervalMs : 0);
     });
   }
 

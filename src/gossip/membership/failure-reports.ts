@@ -92,7 +92,8 @@ export class FailureReports {
 
   #add(loss: Loss, from: Session | undefined): void {
     const { cluster, reporter } = loss;
-    if (!this.#reports.has(cluster) && this.#isFull()) return;
+    this.#removeExpired();
+    if (this.#reports.size >= CLUSTERS_MAX_COUNT && !this.#reports.has(cluster)) return;
     const reports = this.#current(cluster) ?? {
       byReporter: new Map<ClusterId, Loss>(),
       atMs: this.#context.nowMs,
@@ -107,10 +108,12 @@ export class FailureReports {
     this.#parts.membership.get(cluster)?.reportedLost();
   }
 
-  #isFull(): boolean {
-    if (this.#reports.size < CLUSTERS_MAX_COUNT) return false;
-    for (const cluster of this.#reports.keys()) if (this.#current(cluster) === undefined) this.clear(cluster);
-    return this.#reports.size >= CLUSTERS_MAX_COUNT;
+  /** The map is in the order of insertion, so the expired reports come first. */
+  #removeExpired(): void {
+    for (const cluster of this.#reports.keys()) {
+      if (this.#current(cluster) !== undefined) return;
+      this.#reports.delete(cluster);
+    }
   }
 
   #current(cluster: ClusterId): Reports | undefined {

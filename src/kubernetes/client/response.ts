@@ -7,6 +7,11 @@ export interface ApiResponse {
   readonly retryAfterMs?: number;
 }
 
+/** Whether the cause of an error status is the server or the credentials, and not the object. */
+export function isTransient(status: number): boolean {
+  return status === 401 || status === 408 || status === 429 || status >= 500;
+}
+
 export interface BodyParser {
   push(chunk: Buffer): void;
   end(): unknown;

@@ -1,6 +1,7 @@
 import { DaemonError } from "../../model/errors.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import type { KubeClient } from "../client/client.ts";
+import { isTransient } from "../client/response.ts";
 import { type CrdSchema, readCrdSchema } from "../objects/crd-schema.ts";
 import { fields, items, text, textOrNone, timeMs } from "../objects/json.ts";
 import { CRDS, type KindRef, objectPath, resourceName } from "../objects/resources.ts";
@@ -158,14 +159,10 @@ function readKindSchema(crd: unknown, version: string): KindSchema | undefined {
 
 const NO_FIELDS: CrdSchema = { fields: new Map() };
 
-function isTransient(status: number): boolean {
-  return status >= 500 || status === 429;
-}
-
 function unreadable(name: string, status: number, body: unknown): DaemonError {
   const { message } = fields(body);
   return new DaemonError(
-    isTransient(status) ? "API_UNAVAILABLE" : "API_REFUSED",
+    status >= 500 || status === 429 ? "API_UNAVAILABLE" : "API_REFUSED",
     `Cannot read the CRD ${name}: HTTP ${status} ${text(message)}; expected 200 or 404`,
   );
 }

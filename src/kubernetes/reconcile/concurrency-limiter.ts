@@ -11,6 +11,9 @@ export type Priority = "critical" | "urgent" | "default" | "background";
 export const PRIORITIES: readonly Priority[] = ["critical", "urgent", "default", "background"];
 export const URGENT_PRIORITIES: readonly Priority[] = ["critical", "urgent"];
 
+/** Events and log lines wait at most this long for urgent writes, and check at this interval whether these have ended. */
+export const URGENT_WAIT = { maxMs: 5_000, intervalMs: 100 } as const;
+
 /** The part of a work queue that the limiter uses. */
 interface LimitedQueue {
   /**

@@ -56,6 +56,7 @@ export class EditWarThrottle {
   recordWrite(id: string, body: unknown): void {
     const before = this.#lastWrites.get(id);
     const digest = before && digestOf(body);
+    // The first write has no digest, so the second always counts as a repeat. It uses one of the free repeats.
     const isRepeat = before !== undefined && (before.digest ?? digest) === digest;
     const nowMs = this.#clock.now();
     const startMs = Math.max(nowMs, before?.repeatsEndMs ?? 0);

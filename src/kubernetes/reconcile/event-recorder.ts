@@ -4,7 +4,7 @@ import type { Clock } from "../../runtime/clock.ts";
 import type { Random } from "../../runtime/random.ts";
 import type { KubeClient } from "../client/client.ts";
 import { collectionPath, EVENTS, objectKey, objectPath } from "../objects/resources.ts";
-import type { ConcurrencyLimiter } from "./concurrency-limiter.ts";
+import { type ConcurrencyLimiter, URGENT_WAIT } from "./concurrency-limiter.ts";
 
 export interface EventTarget {
   readonly apiVersion: string;
@@ -42,9 +42,6 @@ const COMPONENT = "causeway";
  * and must not delay all others.
  */
 const MAX_SENDERS = 4;
-/** Maximum time for which the Events of a namespace wait for urgent writes. */
-const MAX_DELAY_MS = 5_000;
-const DELAY_STEP_MS = 100;
 
 interface PendingEvent {
   readonly target: EventTarget;
@@ -134,10 +131,10 @@ export class EventRecorder implements AsyncDisposable {
     await Promise.resolve();
     const { clock } = this.#options;
     const { signal } = this.#closed;
-    const latestMs = clock.now() + MAX_DELAY_MS;
+    const latestMs = clock.now() + URGENT_WAIT.maxMs;
     for (const [id, event] of events) {
       while (this.#options.limiter?.hasUrgentKeys && clock.now() < latestMs && !signal.aborted)
-        await clock.sleep(DELAY_STEP_MS, signal);
+        await clock.sleep(URGENT_WAIT.intervalMs, signal);
       if (signal.aborted) break;
       events.delete(id);
       this.#waitingCount -= 1;

@@ -1,4 +1,4 @@
-import type { ApiResponse } from "../client/response.ts";
+import { type ApiResponse, isTransient } from "../client/response.ts";
 import { fields, items, text } from "../objects/json.ts";
 
 export type WriteResult =
@@ -45,11 +45,6 @@ export function readFailure({
     terminal: status === 403 && causes.some(({ reason }) => reason === "NamespaceTerminating"),
     fields: causes.map(({ field }) => text(field)).filter((field) => field !== ""),
   };
-}
-
-/** Whether the cause is the server or the credentials, and not the object. */
-function isTransient(status: number): boolean {
-  return status === 401 || status === 408 || status === 429 || status >= 500;
 }
 
 /**
