@@ -2,6 +2,8 @@ import { isDeepStrictEqual } from "node:util";
 import { ENDPOINT_SLICES, ENDPOINTS, NODES, PODS, SERVICES } from "../api/kinds/resources.ts";
 import type { EndpointSubset, Endpoints, Service, SliceEndpoint } from "../api/kinds/service-types.ts";
 import type { StringMap } from "../api/kinds/types.ts";
+import type { KubeObject } from "../api/objects.ts";
+import type { ObjectEvent } from "../api/storage.ts";
 import { familyOf } from "../api/validation/addresses.ts";
 import { type Context, keyOf, ownedBy, parseKey, watchOwn } from "./context.ts";
 import { type EndpointGroup, findEndpoints, hasSelector, selects } from "./pod-endpoints.ts";
@@ -34,14 +36,23 @@ export function startEndpointSlices(context: Context): void {
       for (const { metadata } of storage.list(SERVICES)) enqueue(keyOf(metadata));
     }),
   );
-  parts.use(
-    storage.subscribe(ENDPOINT_SLICES, ({ object, previous = object }) => {
-      for (const { namespace, labels = {} } of [object.metadata, previous.metadata]) {
-        const [name, manager] = [labels[SERVICE_NAME], labels[MANAGED_BY]];
-        if (name && (manager === CONTROLLER || manager === MIRRORING)) enqueue(keyOf({ namespace, name }));
-      }
-    }),
-  );
+  /** Names of this controller's slices, by the key of their Service. A list for each Service would take quadratic time. */
+  const sliceNames = new Map<string, Set<string>>();
+  parts.use(storage.subscribe(ENDPOINT_SLICES, onSliceChanged, { initial: true }));
+
+  function onSliceChanged({ type, object, previous }: ObjectEvent): void {
+    const { name } = object.metadata;
+    const before = previous && serviceKeyOf(previous);
+    if (before !== undefined) {
+      sliceNames.get(before)?.delete(name);
+      if (sliceNames.get(before)?.size === 0) sliceNames.delete(before);
+      enqueue(before);
+    }
+    const key = type === "DELETED" ? undefined : serviceKeyOf(object);
+    if (key === undefined) return;
+    sliceNames.set(key, (sliceNames.get(key) ?? new Set()).add(name));
+    enqueue(key);
+  }
 
   function reconcile(key: string): undefined {
     const service = storage.get(SERVICES, parseKey(key));
@@ -61,8 +72,12 @@ export function startEndpointSlices(context: Context): void {
   /** Writes the slices of a Service. Reuses existing slices in name order, so that unchanged ones need no write. */
   function writeSlices(service: Service, groups: readonly EndpointGroup[], manager: string): void {
     const { namespace, name } = service.metadata;
-    const labelSelector = `${SERVICE_NAME}=${name},${MANAGED_BY}=${manager}`;
-    const left = new Set(storage.list(ENDPOINT_SLICES, { namespace, labelSelector }));
+    const left = new Set(
+      [...(sliceNames.get(keyOf(service.metadata)) ?? [])]
+        .sort()
+        .flatMap((slice) => storage.get(ENDPOINT_SLICES, { namespace, name: slice }) ?? [])
+        .filter(({ metadata }) => metadata.labels?.[MANAGED_BY] === manager),
+    );
     const labels = { ...labelsOf(service), [SERVICE_NAME]: name, [MANAGED_BY]: manager };
     for (const { addressType, ports, endpoints } of groups.flatMap(chunksOf)) {
       const slice = [...left].find((other) => other.addressType === addressType);
@@ -97,6 +112,12 @@ export function startEndpointSlices(context: Context): void {
     else if (!isDeepStrictEqual(present.subsets ?? [], subsets))
       storage.update(ENDPOINTS, { ...present, subsets });
   }
+}
+
+/** Returns the key of a slice's Service; undefined for a slice of another manager. */
+function serviceKeyOf({ metadata: { namespace, labels = {} } }: KubeObject): string | undefined {
+  const [name, manager] = [labels[SERVICE_NAME], labels[MANAGED_BY]];
+  return name && (manager === CONTROLLER || manager === MIRRORING) ? keyOf({ namespace, name }) : undefined;
 }
 
 /** Returns the labels of the Service. For a headless Service, adds the label that makes kube-proxy ignore the slices. */

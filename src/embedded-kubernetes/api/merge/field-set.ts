@@ -24,6 +24,7 @@ export function fieldSet(self: boolean, children: Iterable<readonly [string, Fie
 }
 
 export function union(...sets: readonly FieldSet[]): FieldSet {
+  if (sets.length < 2) return sets[0] ?? EMPTY;
   const steps = new Set(sets.flatMap(({ children }) => [...children.keys()]));
   return {
     self: sets.some(({ self }) => self),
@@ -34,6 +35,7 @@ export function union(...sets: readonly FieldSet[]): FieldSet {
 }
 
 export function difference(a: FieldSet, b: FieldSet): FieldSet {
+  if (isEmptySet(b)) return a;
   return fieldSet(
     a.self && !b.self,
     [...a.children].map(([step, child]) => [step, difference(child, b.children.get(step) ?? EMPTY)]),
@@ -47,6 +49,7 @@ export function intersection(a: FieldSet, b: FieldSet): FieldSet {
 /** Removes the paths of `b` and everything below them. */
 export function without(a: FieldSet, b: FieldSet): FieldSet {
   if (b.self) return EMPTY;
+  if (isEmptySet(b)) return a;
   return fieldSet(
     a.self,
     [...a.children].map(([step, child]) => [step, without(child, b.children.get(step) ?? EMPTY)]),

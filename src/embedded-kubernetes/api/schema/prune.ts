@@ -40,6 +40,7 @@ function isNullDropped({ type, nullable, default: value }: Schema): boolean {
 
 /** Sets the defaults of missing fields whose parent exists (Kubernetes, "Defaulting and Nullable"). */
 export function applyDefaults(value: Json, schema: Schema): Json {
+  if (!hasDefaults(schema)) return value;
   const { items, properties = {} } = schema;
   if (Array.isArray(value)) return items ? value.map((item) => applyDefaults(item, items)) : value;
   if (!isObject(value)) return value;
@@ -53,4 +54,15 @@ export function applyDefaults(value: Json, schema: Schema): Json {
     if (field) result.set(name, applyDefaults(child, field));
   }
   return Object.fromEntries(result);
+}
+
+const schemasWithDefaults = new WeakMap<Schema, boolean>();
+
+/** Whether any field below this schema has a default. */
+function hasDefaults(schema: Schema): boolean {
+  return schemasWithDefaults.getOrInsertComputed(schema, ({ items, properties = {}, additionalProperties }) =>
+    [items, additionalProperties, ...Object.values(properties)].some(
+      (field) => typeof field === "object" && (field.default !== undefined || hasDefaults(field)),
+    ),
+  );
 }
