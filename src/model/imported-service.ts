@@ -90,7 +90,7 @@ export type Eligibility =
    */
   | { readonly kind: "responsive" | "frozen"; readonly sinceMs: number }
   | { readonly kind: "unreachable" | "expired"; readonly sinceMs: number }
-  /** The cluster failed recently, and gets no traffic until `untilMs`. */
+  /** The cluster failed recently, and is only a last resort until `untilMs`. */
   | { readonly kind: "recovering"; readonly untilMs: number; readonly flapCount: number }
   /** The cluster is reachable, but its endpoints do not respond to probes. */
   | { readonly kind: "unresponsive" }

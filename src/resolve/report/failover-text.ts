@@ -27,7 +27,7 @@ export function eligibilityText(eligibility: Eligibility | undefined): string {
     case "expired":
       return `has been unreachable since ${timeText(eligibility.sinceMs)}, so its endpoints are kept only while no others are ready`;
     case "recovering":
-      return `failed ${eligibility.flapCount === 1 ? "once" : `${eligibility.flapCount} times`} recently and gets no traffic until ${timeText(eligibility.untilMs)}`;
+      return `failed ${eligibility.flapCount === 1 ? "once" : `${eligibility.flapCount} times`} recently and is only a last resort until ${timeText(eligibility.untilMs)}`;
     case "unresponsive":
       return "is reachable, but its endpoints do not respond to this cluster";
     case "draining":
