@@ -22,6 +22,11 @@ const BENCHES: readonly {
     about: "start time and memory, compared with another checkout: --beside DIR",
     isLong: true,
   },
+  {
+    name: "demo",
+    about: "start time and memory of `npm start`, compared with another checkout: --beside DIR",
+    isLong: true,
+  },
   { name: "page", about: "CPU time and bytes for an open status page, with 10,000 imports" },
   { name: "status", about: "the command `causeway status` with 50 clusters and 10,000 services" },
   { name: "parts", about: "memory that the daemon's modules need when they are loaded" },

@@ -1,3 +1,4 @@
+import { get } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import { NAMESPACES } from "../embedded-kubernetes/api/kinds/resources.ts";
 import type { Condition } from "../embedded-kubernetes/api/kinds/types.ts";
@@ -40,13 +41,22 @@ export async function untilDaemonsReady({ clusters }: Demo, signal: AbortSignal)
 async function waitForDaemon(cluster: RunningCluster, signal: AbortSignal): Promise<void> {
   const deadline = performance.now() + READY_TIMEOUT_MS;
   while (!signal.aborted) {
-    const answer = await fetch(`http://${DEMO_HOST}:${cluster.ports.http}/readyz`).catch(() => undefined);
-    if (answer?.ok) return;
+    if (await isReady(cluster)) return;
     if (!cluster.daemon.isRunning || performance.now() > deadline) {
       throw new Error(`The daemon of ${cluster.id} did not become ready. Log: ${cluster.logFile}`);
     }
     await sleep(CHECK_INTERVAL_MS);
   }
+}
+
+/** Uses `node:http`, because `fetch` would load a large library and slow down the start. */
+function isReady({ ports }: RunningCluster): Promise<boolean> {
+  return new Promise((resolve) => {
+    const options = { agent: false, signal: AbortSignal.timeout(READY_TIMEOUT_MS) };
+    get(`http://${DEMO_HOST}:${ports.http}/readyz`, options, (response) =>
+      resolve(response.resume().statusCode === 200),
+    ).on("error", () => resolve(false));
+  });
 }
 
 /** Whether each valid export is imported in all clusters that have its namespace. */

@@ -7,5 +7,6 @@ test("DaemonProcess starts Node with the same flags as the command causeway daem
   const script = readFileSync(new URL("../../src/cli/causeway", import.meta.url), "utf8");
   for (const [name, value] of Object.entries(NODE_ENVIRONMENT))
     assert.ok(script.includes(`export ${name}=${value}\n`));
-  assert.ok(script.includes(` ${NODE_FLAGS.join(" ")} "$code/main.$extension"`));
+  assert.ok(script.includes(` ${NODE_FLAGS.join(" ")} "$@"`));
+  assert.match(script, /daemon\) run_with_small_heap /);
 });
