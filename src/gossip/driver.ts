@@ -34,14 +34,14 @@ export class Gossip implements AsyncDisposable {
   readonly #notes: NoteLog;
   readonly #links = new Map<LinkId, Link>();
   readonly #events: GossipEvent[] = [];
-  readonly #stopped = new AbortController();
+  #isStopped = false;
   #isHandling = false;
   /** Whether the restart was announced. Peers then end their sessions, so changes of peer states are not logged. */
   #isRestarting = false;
   #onMembersChanged: () => void = () => {};
   #onSigned: SignedListener = () => {};
   #onAcknowledged: (peer: ClusterId, version: Version) => void = () => {};
-  #sleep: { readonly untilMs: number; readonly abort: AbortController } | undefined;
+  #wake: { readonly atMs: number; readonly timer: Disposable } | undefined;
 
   constructor(options: GossipOptions) {
     this.#options = options;
@@ -102,8 +102,8 @@ export class Gossip implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.announceRestart(this.#options.limits.restartMaxMs);
-    this.#stopped.abort();
-    this.#sleep?.abort.abort();
+    this.#isStopped = true;
+    this.#wake?.timer[Symbol.dispose]();
     await this.#options.clock.sleep(CLOSE_DELAY_MS);
     for (const link of this.#links.values()) link.close("This process stops");
   }
@@ -130,7 +130,7 @@ export class Gossip implements AsyncDisposable {
     this.#isHandling = true;
     try {
       for (let event = this.#events.shift(); event !== undefined; event = this.#events.shift()) {
-        if (!this.#stopped.signal.aborted) this.#perform(this.#core.handle(event, this.#instant()));
+        if (!this.#isStopped) this.#perform(this.#core.handle(event, this.#instant()));
       }
       this.#planWake();
     } catch (bug) {
@@ -143,18 +143,16 @@ export class Gossip implements AsyncDisposable {
 
   #planWake(): void {
     const wakeMs = this.#core.nextWakeMs;
-    if (wakeMs === undefined || this.#stopped.signal.aborted) return;
-    if (this.#sleep !== undefined && this.#sleep.untilMs <= wakeMs) return;
-    this.#sleep?.abort.abort();
-    const abort = new AbortController();
-    this.#sleep = { untilMs: wakeMs, abort };
+    if (wakeMs === undefined || this.#isStopped) return;
+    if (this.#wake !== undefined && this.#wake.atMs <= wakeMs) return;
+    this.#wake?.timer[Symbol.dispose]();
     const { clock } = this.#options;
     // Round up to whole milliseconds, which timers use: the core must not wake before the planned time.
-    void clock.sleep(Math.ceil(wakeMs - clock.now()), abort.signal).then(() => {
-      if (abort.signal.aborted) return;
-      this.#sleep = undefined;
+    const timer = clock.setTimer(Math.max(Math.ceil(wakeMs - clock.now()), 0), () => {
+      this.#wake = undefined;
       this.handle({ kind: "wake" });
     });
+    this.#wake = { atMs: wakeMs, timer };
   }
 
   #perform(effects: readonly Effect[]): void {

@@ -3,12 +3,14 @@ interface Entry<T> {
   readonly atMs: number;
   /** Items with the same time keep the order in which they were set, so that a simulation can be repeated. */
   readonly order: number;
+  /** Position in the heap. */
+  index: number;
 }
 
 /** A priority queue of items by time, earliest first. Each item has one time. */
 export class DeadlineHeap<T> {
   readonly #heap: Entry<T>[] = [];
-  readonly #indexes = new Map<T, number>();
+  readonly #entries = new Map<T, Entry<T>>();
   #order = 0;
 
   get size(): number {
@@ -22,21 +24,23 @@ export class DeadlineHeap<T> {
   /** Adds the item, or changes its time. O(log n). */
   set(item: T, atMs: number): void {
     this.delete(item);
-    this.#indexes.set(item, this.#heap.length);
-    this.#heap.push({ item, atMs, order: this.#order });
+    const entry = { item, atMs, order: this.#order, index: this.#heap.length };
     this.#order += 1;
-    this.#moveUp(this.#heap.length - 1);
+    this.#entries.set(item, entry);
+    this.#heap.push(entry);
+    this.#moveUp(entry);
   }
 
   delete(item: T): void {
-    const index = this.#indexes.get(item);
-    if (index === undefined) return;
-    this.#indexes.delete(item);
-    const last = this.#heap.pop()!;
-    if (index === this.#heap.length) return;
-    this.#put(index, last);
-    this.#moveUp(index);
-    this.#moveDown(index);
+    const entry = this.#entries.get(item);
+    if (entry === undefined) return;
+    this.#entries.delete(item);
+    const last = this.#heap.at(-1)!;
+    this.#swap(entry, last);
+    this.#heap.pop();
+    if (last === entry) return;
+    this.#moveUp(last);
+    this.#moveDown(last);
   }
 
   takeDue(nowMs: number): T | undefined {
@@ -48,44 +52,36 @@ export class DeadlineHeap<T> {
 
   clear(): void {
     this.#heap.length = 0;
-    this.#indexes.clear();
+    this.#entries.clear();
   }
 
-  #moveUp(from: number): void {
-    let index = from;
-    while (index > 0) {
-      const parent = (index - 1) >> 1;
-      if (!this.#isBefore(index, parent)) return;
-      this.#swap(index, parent);
-      index = parent;
+  #moveUp(entry: Entry<T>): void {
+    while (entry.index > 0) {
+      const parent = this.#heap[(entry.index - 1) >> 1]!;
+      if (!isBefore(entry, parent)) return;
+      this.#swap(entry, parent);
     }
   }
 
-  #moveDown(from: number): void {
-    let index = from;
-    for (;;) {
-      let first = index;
-      for (const child of [2 * index + 1, 2 * index + 2])
-        if (child < this.#heap.length && this.#isBefore(child, first)) first = child;
-      if (first === index) return;
-      this.#swap(index, first);
-      index = first;
+  #moveDown(entry: Entry<T>): void {
+    while (2 * entry.index + 1 < this.#heap.length) {
+      const left = this.#heap[2 * entry.index + 1]!;
+      const right = this.#heap[2 * entry.index + 2];
+      const child = right !== undefined && isBefore(right, left) ? right : left;
+      if (!isBefore(child, entry)) return;
+      this.#swap(entry, child);
     }
   }
 
-  #isBefore(index: number, other: number): boolean {
-    const [a, b] = [this.#heap[index]!, this.#heap[other]!];
-    return a.atMs === b.atMs ? a.order < b.order : a.atMs < b.atMs;
+  #swap(a: Entry<T>, b: Entry<T>): void {
+    const { index } = a;
+    a.index = b.index;
+    b.index = index;
+    this.#heap[a.index] = a;
+    this.#heap[b.index] = b;
   }
+}
 
-  #swap(a: number, b: number): void {
-    const entry = this.#heap[a]!;
-    this.#put(a, this.#heap[b]!);
-    this.#put(b, entry);
-  }
-
-  #put(index: number, entry: Entry<T>): void {
-    this.#heap[index] = entry;
-    this.#indexes.set(entry.item, index);
-  }
+function isBefore<T>(a: Entry<T>, b: Entry<T>): boolean {
+  return a.atMs === b.atMs ? a.order < b.order : a.atMs < b.atMs;
 }
