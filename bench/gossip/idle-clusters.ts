@@ -7,18 +7,19 @@ import { LRUCache } from "lru-cache";
 import { createAuthority } from "../../src/certificates/authority.ts";
 import type { Demo } from "../../src/demo/demo.ts";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
-import { GOSSIP_LIMITS } from "../../src/gossip/context/limits.ts";
+import { GOSSIP_LIMITS, heartbeatMs } from "../../src/gossip/context/limits.ts";
 import type { Channel, Link, LinkListener, LinkPeer } from "../../src/gossip/context/transport.ts";
 import type { VerifiedHead } from "../../src/wire/heads.ts";
 import type { Peer } from "../../test/support/grpc-peer.ts";
 import { GossipNode } from "./gossip-node.ts";
 import { NAMES } from "./simulated-clusters.ts";
 
-// Clusters without exports that run the daemon's own gossip, all in one thread. They connect to the daemons over gRPC, and to each
-// other in memory: 2,000 TLS connections would take the CPU from the daemon that is measured. For the same reason, they verify
-// each head once for all of them, and send their own heartbeats and beacons half as often. They watch the daemons as usual.
+// Clusters without exports that run the daemon's own gossip, all in one thread. Each connects to all daemons over gRPC, so the
+// daemons have a full mesh. What these clusters do among themselves must not take the CPU from the daemon that is measured: they
+// connect to each other in memory and only within groups, and verify each head once for all of them.
 
-const LIMITS = { heartbeatMs: 2 * GOSSIP_LIMITS.heartbeatMs, beaconMs: 2 * GOSSIP_LIMITS.beaconMs };
+/** With the demo's three clusters, one group makes a full mesh of 16. */
+const GROUP_SIZE = 13;
 
 /** The thread counts as quiet if its event loop is busy for less than this share of the time. */
 const QUIET_UTILIZATION = 0.6;
@@ -26,7 +27,8 @@ const QUIET_UTILIZATION = 0.6;
 interface Options {
   readonly count: number;
   readonly caFiles: readonly string[];
-  readonly daemons: readonly string[];
+  /** Gossip address by cluster id. */
+  readonly daemons: Readonly<Record<string, string>>;
 }
 
 /** Adds clusters to the demo's clusterset, and resolves when the mesh is complete. */
@@ -34,7 +36,7 @@ export async function addIdleClusters({ clusters }: Demo, count: number): Promis
   const options: Options = {
     count,
     caFiles: clusters.map(({ configFile }) => `${dirname(configFile)}/ca.crt`),
-    daemons: clusters.map(({ ports }) => `${DEMO_HOST}:${ports.gossip}`),
+    daemons: Object.fromEntries(clusters.map(({ id, ports }) => [id, `${DEMO_HOST}:${ports.gossip}`])),
   };
   const worker = new Worker(new URL(import.meta.url), { workerData: options });
   await once(worker, "message");
@@ -51,18 +53,25 @@ async function run({ count, caFiles, daemons }: Options): Promise<void> {
   const otherCaPem = readFileSync(caFiles[0]!, "utf8");
   for (const file of caFiles) appendFileSync(file, authority.certificatePem);
   const knownHeads = new LRUCache<string, VerifiedHead>({ max: 10_000 });
+  const addresses = Object.values(daemons);
+  // With `members: 1`, a cluster accepts only pinned peers. Its heartbeats have the interval of the full mesh.
+  const limits = { members: 1, heartbeatMs: heartbeatMs(GOSSIP_LIMITS, count + addresses.length - 1, true) };
   const nodes = new Map<string, GossipNode>();
   for (let index = 0; index < count; index += 1) {
+    const first = index - (index % GROUP_SIZE);
+    const group = Array.from({ length: GROUP_SIZE }, (_, at) => `idle-${first + at}`);
+    const seeds = [...addresses, ...[...nodes.keys()].slice(first)];
     const node = await GossipNode.start({
       cluster: `idle-${index}`,
       clusterset: NAMES.clusterset,
       authority,
       otherCaPem,
-      seeds: [...daemons, ...nodes.keys()],
+      seeds,
       isReachable: true,
       publish: () => {},
       knownHeads,
-      limits: LIMITS,
+      limits,
+      policyOf: (cluster) => ({ pinned: cluster in daemons || group.includes(cluster), revoked: false }),
       dial: (from, { address, channel }, listener) => {
         const to = nodes.get(address);
         return to && connectInMemory(from, to, channel, listener);
@@ -70,7 +79,7 @@ async function run({ count, caFiles, daemons }: Options): Promise<void> {
     });
     nodes.set(node.peer.address, node);
     const connected = () => node.gossip.view.members().filter(({ verdict }) => verdict === "connected");
-    await node.until(() => connected().length === nodes.size + daemons.length);
+    await node.until(() => connected().length === seeds.length + 1);
     await untilQuiet(100);
   }
   await untilQuiet(5_000);
