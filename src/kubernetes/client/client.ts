@@ -220,7 +220,7 @@ class HttpKubeClient implements KubeClient {
   }
 
   async #sendWithCredentials(request: HttpRequest): Promise<ApiResponse> {
-    const credential = await this.#getCredential(request.signal);
+    const credential = this.#parts.credentials.recent ?? (await this.#getCredential(request.signal));
     const response = await this.#send(request, credential);
     if (response.status !== 401) return response;
     this.#parts.credentials.expire(credential);

@@ -34,6 +34,7 @@ export interface Credential {
 
 /** Interval at which certificate and token files are read again, because a mounted Secret may change. */
 const REREAD_MS = 60_000;
+const RECENT_MS = 100;
 
 /** Credentials for one API server. They are renewed when they expire. */
 export class Credentials {
@@ -43,6 +44,7 @@ export class Credentials {
   #tls: TlsMaterial | undefined;
   #readAtMs = 0;
   #pending: Promise<Credential> | undefined;
+  #recent: { readonly credential: Credential; readonly untilMs: number } | undefined;
 
   constructor(account: Account, clock: Clock) {
     this.#account = account;
@@ -61,6 +63,14 @@ export class Credentials {
     return this.#pending;
   }
 
+  /** The result of {@link current}, if it is only a moment old. It saves the time limit for each request of a burst. */
+  get recent(): Credential | undefined {
+    const recent = this.#recent;
+    const isValid =
+      recent?.credential.authenticate === this.#authenticate && this.#clock.now() < recent.untilMs;
+    return isValid ? recent.credential : undefined;
+  }
+
   /** Must be called when the server rejects a credential. Has no effect if a newer credential is in use already. */
   expire(refused: Credential): void {
     if (refused.authenticate !== this.#authenticate) return;
@@ -71,13 +81,16 @@ export class Credentials {
   /** Makes the next request read the certificate files again. Call this method after a connection has failed. */
   reread(): void {
     this.#readAtMs = Number.NEGATIVE_INFINITY;
+    this.#recent = undefined;
   }
 
   async #read(): Promise<Credential> {
     try {
       const authenticate = this.#authenticate;
       const { headers, cert, key } = await authenticate();
-      return { headers, tls: await this.#material({ cert, key }), authenticate };
+      const credential = { headers, tls: await this.#material({ cert, key }), authenticate };
+      this.#recent = { credential, untilMs: this.#clock.now() + RECENT_MS };
+      return credential;
     } catch (cause) {
       const who = `user "${this.#account.user.name}" of ${this.#account.source}`;
       throw new DaemonError("API_UNAVAILABLE", `Cannot get credentials of ${who}: ${messageOf(cause)}`, {

@@ -63,12 +63,11 @@ export function isAsPlanned(
   moved?: string,
   altered?: AlteredContents,
 ): boolean {
-  const content = sliceContent(plan);
   return (
     meta.annotations[MOVED_ANNOTATION] === moved &&
+    isSameOrigin(meta.annotations[ORIGIN_ANNOTATION], plan) &&
     OWN_LABELS.every((label) => meta.labels[label] === plan.labels[label]) &&
     isSameRecord(meta.annotations[RECORD_ANNOTATION], plan.record) &&
-    isSameOrigin(meta.annotations[ORIGIN_ANNOTATION], plan) &&
-    digest === (altered?.digestOf(content) ?? sliceDigest(content))
+    digest === (altered?.digestOf(sliceContent(plan)) ?? sliceDigest(sliceContent(plan)))
   );
 }
