@@ -1,3 +1,4 @@
+import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import type { Demo, RunningCluster } from "../../src/demo/demo.ts";
@@ -14,8 +15,8 @@ import { flappingCost } from "./flapping.ts";
 // East and west export the same services. North imports them with a policy that prefers west. West fails: its daemon stops, and
 // all packets to it are dropped. The bench measures when the EndpointSlices in north's API server change; kube-proxy needs up to a
 // second more. Among three clusters, it also makes west's endpoints unready one by one, and stops the daemons of both peers.
-// Options: `--clusters 3,16,64` for the sizes of the clusterset, `--deaths 2` for the failures in each. It needs `unshare`,
-// iproute2 and iptables.
+// Options: `--clusters 3,16,64` for the sizes of the clusterset, `--deaths 2` for the failures in each. `--beside DIR` repeats
+// one failure with the daemons of another checkout. It needs `unshare`, iproute2 and iptables.
 
 const SERVICES = Number(process.env.SERVICES ?? 500);
 const DEMO_CLUSTERS = 3;
@@ -191,7 +192,8 @@ function emptyServices({ api }: RunningCluster): number {
   return [...usable.values()].filter((isUsable) => !isUsable).length;
 }
 
-async function measure(demo: Demo, clusterCount: number, deaths: number): Promise<void> {
+/** @returns the time until the last service has moved, in the slowest failure */
+async function measure(demo: Demo, clusterCount: number, deaths: number): Promise<number> {
   console.log(`${clusterCount} clusters, ${SERVICES} services`);
   const [west, north] = [clusterOf(demo, "west"), clusterOf(demo, "north")];
   await prepare(demo);
@@ -206,10 +208,18 @@ async function measure(demo: Demo, clusterCount: number, deaths: number): Promis
   }
   const atMost = clusterCount >= 5 && clusterCount <= 16 ? 4 : 5;
   printFigure(`last service, slowest of ${deaths} deaths`, Math.max(...times) / 1_000, " s", { atMost });
-  if (clusterCount > DEMO_CLUSTERS) return;
-  await comeBack(west, north);
-  await readinessLost(west, north);
-  await allSilent(demo);
+  if (clusterCount === DEMO_CLUSTERS) {
+    await comeBack(west, north);
+    await readinessLost(west, north);
+    await allSilent(demo);
+  }
+  return Math.max(...times);
+}
+
+async function measureOnce(demo: Demo, clusterCount: number): Promise<number> {
+  await prepare(demo);
+  await using _others = await addIdleClusters(demo, clusterCount - DEMO_CLUSTERS);
+  return await silentDeath(clusterOf(demo, "west"), clusterOf(demo, "north"));
 }
 
 async function flapping(): Promise<void> {
@@ -221,10 +231,26 @@ async function flapping(): Promise<void> {
 }
 
 const { values } = parseArgs({
-  options: { clusters: { type: "string", default: "3,16,64" }, deaths: { type: "string", default: "2" } },
+  options: {
+    clusters: { type: "string", default: "3,16,64" },
+    deaths: { type: "string", default: "2" },
+    beside: { type: "string" },
+  },
 });
 const sizes = values.clusters.split(",").map((text) => integer("--clusters", text, DEMO_CLUSTERS, 64));
 const deathCount = integer("--deaths", values.deaths, 1, 100);
 enterOwnNetwork();
-for (const size of sizes) await withDemo({}, (demo) => measure(demo, size, deathCount));
+for (const size of sizes) {
+  const ownMs = await withDemo({}, (demo) => measure(demo, size, deathCount));
+  if (values.beside === undefined) continue;
+  const program = resolve(values.beside, "src/main.ts");
+  console.log(`the same with ${program}`);
+  const otherMs = await withDemo(
+    {},
+    (demo) => measureOnce(demo, size),
+    1,
+    () => program,
+  );
+  printFigure("ratio of the times", ownMs / otherMs, "", { atMost: 0.5 });
+}
 if (sizes.includes(DEMO_CLUSTERS)) await flapping();
