@@ -23,7 +23,7 @@ const BENCHES: readonly {
     isLong: true,
   },
   {
-    name: "demo",
+    name: "demo-start",
     about: "start time and memory of `npm start`, compared with another checkout: --beside DIR",
     isLong: true,
   },

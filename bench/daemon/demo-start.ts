@@ -9,7 +9,7 @@ import { percentile } from "../support/demo.ts";
 import { printFigure } from "../support/goal.ts";
 
 // Compares the start time and the memory of `npm start` with those of another checkout, in which `npm ci` has run:
-// `npm run bench -- demo --beside DIR [--rounds 5]`. It replaces what earlier demos have left in `.causeway` of both checkouts.
+// `npm run bench -- demo-start --beside DIR [--rounds 5]`. It replaces what earlier demos have left in `.causeway` of both checkouts.
 
 const REST_MS = 5_000;
 const FIGURES = {
@@ -23,7 +23,7 @@ const { beside = "", rounds } = parseArgs({
   options: { beside: { type: "string" }, rounds: { type: "string", default: "5" } },
 }).values;
 if (beside === "" || !existsSync(resolve(beside, "src/demo/main.ts")) || !/^[1-9]\d*$/.test(rounds)) {
-  console.error("Usage: npm run bench -- demo --beside CHECKOUT [--rounds N]");
+  console.error("Usage: npm run bench -- demo-start --beside CHECKOUT [--rounds N]");
   process.exit(2);
 }
 
