@@ -33,11 +33,6 @@ interface Check {
 export const POLL_MS = 100;
 /** A check ends without a result after this time. */
 export const CHECK_MAX_MS = 3_000;
-/**
- * After reports from this many clusters, this cluster sends none itself. Each report goes to all clusters, so 64 clusters would
- * otherwise exchange 4,000 of them. Twice the number that a cluster needs allows for reports that are delayed.
- */
-const ENOUGH_REPORTS = 2 * CONFIRMATIONS_MAX;
 
 /**
  * Detects a failed host in a full mesh before the peer has missed three heartbeats. A check begins at the first late heartbeat,
@@ -89,8 +84,7 @@ export class HostChecks {
     if (delivery !== "retransmitting") {
       this.#end(check);
     } else if (check.pending.delete(session) && check.pending.size === 0) {
-      if (check.confirmedBy.size < ENOUGH_REPORTS)
-        this.#parts.failureReports.reportFailedHost(session.cluster);
+      this.#parts.failureReports.reportFailedHost(session.cluster);
       this.#suspectIfConfirmed(check);
     }
   }

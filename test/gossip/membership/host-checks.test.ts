@@ -34,21 +34,6 @@ test("HostChecks reports a host that acknowledges nothing, and suspects it after
   assert.deepEqual(statesOf(east), ["connected", "suspect", "unreachable"]);
 });
 
-for (const [received, sent] of [
-  [5, 1],
-  [6, 0],
-] as const) {
-  test(`HostChecks sends ${sent} reports after it has received ${received}, and suspects the host`, () => {
-    const { east, north, others } = connect("retransmitting");
-    const all = [...others, ...["a", "b", "c"].map((id) => east.accept(parseClusterId(id)).greet())];
-    advanceAlive(east, all, 1_500);
-    for (const other of all.slice(0, received)) report(other);
-    advanceAlive(east, all, 500);
-    assert.equal(north.receivedOf("losses").length, sent);
-    assert.deepEqual(statesOf(east), ["connected", "suspect"]);
-  });
-}
-
 for (const delivery of ["acknowledged", "pending", "unknown"] as const) {
   test(`HostChecks keeps the usual timeouts despite reports if the delivery is ${delivery}`, () => {
     const { east, north, others, advance } = connect(delivery);
