@@ -36,7 +36,7 @@ export function startEndpointSlices(context: Context): void {
       for (const { metadata } of storage.list(SERVICES)) enqueue(keyOf(metadata));
     }),
   );
-  /** Names of this controller's slices, by the key of their Service. A list for each Service would take quadratic time. */
+  /** Names of this controller's slices, by the key of their Service. Listing the namespace each time would be too slow. */
   const sliceNames = new Map<string, Set<string>>();
   parts.use(storage.subscribe(ENDPOINT_SLICES, onSliceChanged, { initial: true }));
 

@@ -1,6 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ENDPOINTS, PODS, SERVICES } from "../../../src/embedded-kubernetes/api/kinds/resources.ts";
+import {
+  ENDPOINT_SLICES,
+  ENDPOINTS,
+  PODS,
+  SERVICES,
+} from "../../../src/embedded-kubernetes/api/kinds/resources.ts";
 import { POD_CHANGE_MS, TestCluster } from "./test-cluster.ts";
 
 const MANAGED_BY = "endpointslice.kubernetes.io/managed-by";
@@ -51,6 +56,21 @@ test("startEndpointSlices updates slices when pods start and stop", async () => 
   assert.deepEqual(
     cluster.slices("cart").map(({ endpoints }) => endpoints),
     [[]],
+  );
+});
+
+test("startEndpointSlices keeps its slices after a restart, and replaces a deleted one", async () => {
+  await using cluster = await startWithCart();
+  const before = cluster.slices("cart");
+  await cluster.stopControllers();
+  await cluster.startControllers();
+  await cluster.settle();
+  assert.deepEqual(cluster.slices("cart"), before);
+  cluster.storage.delete(ENDPOINT_SLICES, before[0]!.metadata);
+  await cluster.settle();
+  assert.deepEqual(
+    cluster.slices("cart").map(({ endpoints }) => endpoints),
+    [before[0]!.endpoints],
   );
 });
 

@@ -60,9 +60,10 @@ const schemasWithDefaults = new WeakMap<Schema, boolean>();
 
 /** Whether any field below this schema has a default. */
 function hasDefaults(schema: Schema): boolean {
-  return schemasWithDefaults.getOrInsertComputed(schema, ({ items, properties = {}, additionalProperties }) =>
-    [items, additionalProperties, ...Object.values(properties)].some(
-      (field) => typeof field === "object" && (field.default !== undefined || hasDefaults(field)),
+  return schemasWithDefaults.getOrInsertComputed(schema, ({ items, properties, additionalProperties }) =>
+    [items, additionalProperties, ...Object.values(properties ?? {})].some(
+      (field) =>
+        typeof field === "object" && field !== null && (field.default !== undefined || hasDefaults(field)),
     ),
   );
 }
