@@ -9,12 +9,12 @@ import { percentile } from "../support/demo.ts";
 import { printFigure } from "../support/goal.ts";
 
 // Compares the start time and the memory of `npm start` with those of another checkout, in which `npm ci` has run:
-// `npm run bench -- demo-start --beside DIR [--rounds 5]`. It replaces what earlier demos have left in `.causeway` of both checkouts.
+// `npm run bench -- demo-start --beside DIR [--rounds 5]`. In both checkouts, it deletes a state that `--keep-state` saved.
 
 const REST_MS = 5_000;
 const FIGURES = {
   readyMs: "time until the demo is ready, ms",
-  memoryMib: "memory of all its processes 5 s later (PSS), MiB",
+  memoryMib: "memory of all its processes 5 s later, MiB",
 } as const;
 type Figure = keyof typeof FIGURES;
 type Sample = Record<Figure, number>;
@@ -27,9 +27,9 @@ if (beside === "" || !existsSync(resolve(beside, "src/demo/main.ts")) || !/^[1-9
   process.exit(2);
 }
 
-/** Adds the memory of a process and its descendants. PSS counts a shared page once in total. */
+/** Adds the memory of a process and its descendants. Mapped files do not count, because this process shares them too. */
 function treeMemoryMib(pid: number): number {
-  const kib = Number(/^Pss:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/smaps_rollup`, "utf8"))?.[1]);
+  const kib = Number(/^Pss_Anon:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/smaps_rollup`, "utf8"))?.[1]);
   const children = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").match(/\d+/g) ?? [];
   return children.reduce((sum, child) => sum + treeMemoryMib(Number(child)), kib / 1_024);
 }
@@ -44,8 +44,11 @@ async function runDemo(checkout: string): Promise<Sample> {
     if (!line.startsWith("Ready after")) continue;
     const readyMs = performance.now() - startMs;
     await sleep(REST_MS);
-    sample = { readyMs, memoryMib: treeMemoryMib(npm.pid!) };
-    npm.kill("SIGTERM");
+    try {
+      sample = { readyMs, memoryMib: treeMemoryMib(npm.pid!) };
+    } finally {
+      npm.kill("SIGTERM");
+    }
   }
   await exited;
   if (sample === undefined) throw new Error(`The demo in ${checkout} ended before it was ready`);

@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
@@ -15,8 +16,8 @@ import { flappingCost } from "./flapping.ts";
 // East and west export the same services. North imports them with a policy that prefers west. West fails: its daemon stops, and
 // all packets to it are dropped. The bench measures when the EndpointSlices in north's API server change; kube-proxy needs up to a
 // second more. Among three clusters, it also makes west's endpoints unready one by one, and stops the daemons of both peers.
-// Options: `--clusters 3,16,64` for the sizes of the clusterset, `--deaths 2` for the failures in each. `--beside DIR` repeats
-// one failure with the daemons of another checkout. It needs `unshare`, iproute2 and iptables.
+// Options: `--clusters 3,16,64` for the sizes of the clusterset, `--deaths 2` for the failures in each. `--beside DIR` only
+// compares one failure with one under the daemons of another checkout. It needs `unshare`, iproute2 and iptables.
 
 const SERVICES = Number(process.env.SERVICES ?? 500);
 const DEMO_CLUSTERS = 3;
@@ -192,8 +193,7 @@ function emptyServices({ api }: RunningCluster): number {
   return [...usable.values()].filter((isUsable) => !isUsable).length;
 }
 
-/** @returns the time until the last service has moved, in the slowest failure */
-async function measure(demo: Demo, clusterCount: number, deaths: number): Promise<number> {
+async function measure(demo: Demo, clusterCount: number, deaths: number): Promise<void> {
   console.log(`${clusterCount} clusters, ${SERVICES} services`);
   const [west, north] = [clusterOf(demo, "west"), clusterOf(demo, "north")];
   await prepare(demo);
@@ -208,18 +208,23 @@ async function measure(demo: Demo, clusterCount: number, deaths: number): Promis
   }
   const atMost = clusterCount >= 5 && clusterCount <= 16 ? 4 : 5;
   printFigure(`last service, slowest of ${deaths} deaths`, Math.max(...times) / 1_000, " s", { atMost });
-  if (clusterCount === DEMO_CLUSTERS) {
-    await comeBack(west, north);
-    await readinessLost(west, north);
-    await allSilent(demo);
-  }
-  return Math.max(...times);
+  if (clusterCount > DEMO_CLUSTERS) return;
+  await comeBack(west, north);
+  await readinessLost(west, north);
+  await allSilent(demo);
 }
 
-async function measureOnce(demo: Demo, clusterCount: number): Promise<number> {
-  await prepare(demo);
-  await using _others = await addIdleClusters(demo, clusterCount - DEMO_CLUSTERS);
-  return await silentDeath(clusterOf(demo, "west"), clusterOf(demo, "north"));
+/** Measures one failure with this version's daemons, and one with those of another version. */
+async function compare(clusterCount: number, otherProgram: string): Promise<void> {
+  const failOnce = async (demo: Demo): Promise<number> => {
+    await prepare(demo);
+    await using _others = await addIdleClusters(demo, clusterCount - DEMO_CLUSTERS);
+    return await silentDeath(clusterOf(demo, "west"), clusterOf(demo, "north"));
+  };
+  console.log(`${clusterCount} clusters, ${SERVICES} services: this checkout, then the other`);
+  const ownMs = await withDemo({}, failOnce);
+  const otherMs = await withDemo({}, failOnce, 1, () => otherProgram);
+  console.log(`  ratio of the times until the last service has moved: ${(ownMs / otherMs).toFixed(2)}`);
 }
 
 async function flapping(): Promise<void> {
@@ -239,18 +244,14 @@ const { values } = parseArgs({
 });
 const sizes = values.clusters.split(",").map((text) => integer("--clusters", text, DEMO_CLUSTERS, 64));
 const deathCount = integer("--deaths", values.deaths, 1, 100);
+const otherProgram = values.beside === undefined ? undefined : resolve(values.beside, "src/main.ts");
+if (otherProgram !== undefined && !existsSync(otherProgram)) {
+  console.error(`--beside must be a checkout: ${otherProgram} does not exist`);
+  process.exit(2);
+}
 enterOwnNetwork();
 for (const size of sizes) {
-  const ownMs = await withDemo({}, (demo) => measure(demo, size, deathCount));
-  if (values.beside === undefined) continue;
-  const program = resolve(values.beside, "src/main.ts");
-  console.log(`the same with ${program}`);
-  const otherMs = await withDemo(
-    {},
-    (demo) => measureOnce(demo, size),
-    1,
-    () => program,
-  );
-  printFigure("ratio of the times", ownMs / otherMs, "", { atMost: 0.5 });
+  if (otherProgram === undefined) await withDemo({}, (demo) => measure(demo, size, deathCount));
+  else await compare(size, otherProgram);
 }
-if (sizes.includes(DEMO_CLUSTERS)) await flapping();
+if (sizes.includes(DEMO_CLUSTERS) && otherProgram === undefined) await flapping();

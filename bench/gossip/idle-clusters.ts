@@ -18,7 +18,7 @@ import { NAMES } from "./simulated-clusters.ts";
 // daemons have a full mesh. What these clusters do among themselves must not take the CPU from the daemon that is measured: they
 // connect to each other in memory and only within groups, and verify each head once for all of them.
 
-/** With the demo's three clusters, one group makes a full mesh of 16. */
+/** With the demo's three clusters, one group makes a full mesh of 16. In a larger one, `heartbeatMs` would be multiplied. */
 const GROUP_SIZE = 13;
 
 /** The thread counts as quiet if its event loop is busy for less than this share of the time. */
@@ -54,8 +54,10 @@ async function run({ count, caFiles, daemons }: Options): Promise<void> {
   for (const file of caFiles) appendFileSync(file, authority.certificatePem);
   const knownHeads = new LRUCache<string, VerifiedHead>({ max: 10_000 });
   const addresses = Object.values(daemons);
-  // With `members: 1`, a cluster accepts only pinned peers. Its heartbeats have the interval of the full mesh.
-  const limits = { members: 1, heartbeatMs: heartbeatMs(GOSSIP_LIMITS, count + addresses.length - 1, true) };
+  const limits = {
+    members: 1, // A cluster then accepts only pinned peers.
+    heartbeatMs: heartbeatMs(GOSSIP_LIMITS, count + addresses.length - 1, true), // As in the full mesh.
+  };
   const nodes = new Map<string, GossipNode>();
   for (let index = 0; index < count; index += 1) {
     const first = index - (index % GROUP_SIZE);
