@@ -13,7 +13,7 @@ export type TierRule =
   /** Selects clusters by the labels of their ClusterSetMembers in this cluster. */
   | { readonly kind: "labels"; readonly selector: LabelSelector };
 
-/** How long a cluster gets no traffic after a failure. The delay grows with each recent failure. */
+/** How long a cluster is only a last resort after a failure. The delay grows with each recent failure. */
 export interface RecoveryDelay {
   readonly initialMs: number;
   /** At least `initialMs`. 0 for both: no delay. */

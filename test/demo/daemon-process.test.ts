@@ -8,5 +8,5 @@ test("DaemonProcess starts Node with the same flags as the command causeway daem
   for (const [name, value] of Object.entries(NODE_ENVIRONMENT))
     assert.ok(script.includes(`export ${name}=${value}\n`));
   assert.ok(script.includes(` ${NODE_FLAGS.join(" ")} "$@"`));
-  assert.match(script, /daemon\) run_with_small_heap /);
+  for (const main of ["main", "demo/main"]) assert.ok(script.includes(`run_with_small_heap "$code/${main}.`));
 });

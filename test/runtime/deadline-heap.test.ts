@@ -16,6 +16,7 @@ test("DeadlineHeap.takeDue returns items in the order of a sorted list after any
       for (const { kind, item, atMs } of steps) {
         if (kind === "set") {
           deadlines.set(item, atMs);
+          model.delete(item); // Among equal times, the item that was set first comes first.
           model.set(item, atMs);
         } else if (kind === "delete") {
           deadlines.delete(item);
@@ -24,7 +25,7 @@ test("DeadlineHeap.takeDue returns items in the order of a sorted list after any
           const taken = deadlines.takeDue(atMs);
           const earliest = model.size === 0 ? undefined : Math.min(...model.values());
           if (earliest === undefined || earliest > atMs) assert.equal(taken, undefined);
-          else assert.equal(model.get(taken ?? -1), earliest);
+          else assert.equal(taken, [...model].find(([, dueMs]) => dueMs === earliest)?.[0]);
           model.delete(taken ?? -1);
         }
         assert.equal(deadlines.size, model.size);

@@ -34,6 +34,7 @@ export interface Credential {
 
 /** Interval at which certificate and token files are read again, because a mounted Secret may change. */
 const REREAD_MS = 60_000;
+/** For this time, requests use a credential without checking whether it needs to be renewed. */
 const RECENT_MS = 100;
 
 /** Credentials for one API server. They are renewed when they expire. */
@@ -63,7 +64,7 @@ export class Credentials {
     return this.#pending;
   }
 
-  /** The result of {@link current}, if it is only a moment old. It saves the time limit for each request of a burst. */
+  /** The last credential, if it is less than {@link RECENT_MS} old. A request that gets it needs no timer to wait for one. */
   get recent(): Credential | undefined {
     const recent = this.#recent;
     const isValid =

@@ -56,6 +56,18 @@ test("Credentials reads a token file again when its token is rejected, and only 
   assert.equal(api.requests.length, 2);
 });
 
+test("KubeClient.request sends nothing after an abort or after closing, even with a recent credential", async () => {
+  await using api = await FakeApi.start();
+  api.answer = (exchange) => exchange.json(200, {});
+  const kubeconfig = await api.kubeconfig({ token: "inline" });
+  const client = await connectKubernetes({ kubeconfig, clock: new VirtualClock(), log: silentLog });
+  assert.equal(await statusOf(client), 200);
+  await assert.rejects(client.request({ ...get, signal: AbortSignal.abort(new Error("enough")) }), /enough/);
+  await client[Symbol.asyncDispose]();
+  await assert.rejects(client.request(get), /is closed/);
+  assert.equal(api.requests.length, 1);
+});
+
 test("Credentials runs an exec plugin once for many requests, and again when its token is rejected", async () => {
   await using api = await FakeApi.start();
   let accepted = "t1";
