@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { closeSync, openSync } from "node:fs";
+import { closeSync, openSync, readdirSync } from "node:fs";
+import { getCompileCacheDir } from "node:module";
 import { fileURLToPath } from "node:url";
 import { MODULE_EXTENSION } from "../runtime/command-names.ts";
 
@@ -15,6 +16,18 @@ export const NODE_ENVIRONMENT = { MALLOC_ARENA_MAX: "1" } as const;
 export const THIS_PROGRAM = fileURLToPath(new URL(`../main${MODULE_EXTENSION}`, import.meta.url));
 /** Time from SIGTERM to SIGKILL. A daemon normally ends within 5 s of SIGTERM. */
 const STOP_TIMEOUT_MS = 10_000;
+
+/**
+ * If the compile cache is empty, fills it by loading the daemon's modules in another process. Each daemon would otherwise compile
+ * the same code at the same time. A failure only makes the daemons start more slowly.
+ */
+export async function compileDaemon(signal: AbortSignal): Promise<void> {
+  const cache = getCompileCacheDir();
+  if (cache === undefined || readdirSync(cache).length > 0) return;
+  const modules = fileURLToPath(new URL(`../daemon/daemon${MODULE_EXTENSION}`, import.meta.url));
+  const child = spawn(process.execPath, [...NODE_FLAGS, modules], { stdio: "ignore", signal });
+  await once(child, "exit").catch(() => {});
+}
 
 export interface DaemonProcessOptions {
   readonly configFile: string;

@@ -38,6 +38,8 @@ export interface DemoOptions {
   readonly settings?: ExtraSettings;
   /** Returns the path of the `main.ts` for the next start of a cluster's daemon. Default: this version. */
   readonly programOf?: (cluster: string) => string | undefined;
+  /** The daemons start after this promise has resolved. */
+  readonly daemonCompiled?: Promise<void>;
   readonly onDaemonExit: (
     daemon: { readonly id: string; readonly configFile: string },
     exit: DaemonExit,
@@ -81,6 +83,7 @@ export async function startDemo(options: DemoOptions): Promise<Demo> {
   );
   const kubeconfig = `${folder}/kubeconfig`;
   writeFileSync(kubeconfig, mergeKubeconfigs(clusters, apis), { mode: 0o600 });
+  await options.daemonCompiled;
   const daemons: DaemonProcess[] = [];
   parts.defer(async () => {
     await Promise.all(daemons.map((daemon) => daemon[Symbol.asyncDispose]()));

@@ -51,9 +51,7 @@ export class Links implements AsyncDisposable {
     const { folder, targets } = this.#options;
     rmSync(folder, { recursive: true, force: true });
     mkdirSync(folder, { recursive: true });
-    const ids = [...new Set(targets.map(({ id }) => id))];
-    for (const [at, one] of ids.entries())
-      for (const other of ids.slice(at + 1)) writeFileSync(`${folder}/${one}-${other}`, "");
+    for (const file of this.#linkFiles()) writeFileSync(file, "");
     const watcher = watch(folder, () => {
       for (const connection of this.#connections) this.#update(connection);
     });
@@ -96,7 +94,8 @@ export class Links implements AsyncDisposable {
   #update(connection: Connection): void {
     const { ends, to } = connection;
     const [one, other] = ends;
-    connection.from ??= this.#findDialer(one);
+    // Finding the dialer is slow, and needless while no link is cut.
+    if (!this.#linkFiles().every((file) => existsSync(file))) connection.from ??= this.#findDialer(one);
     const { from } = connection;
     const isOpen =
       from === undefined || from === to || existsSync(`${this.#options.folder}/${this.#linkOf(from, to)}`);
@@ -105,6 +104,12 @@ export class Links implements AsyncDisposable {
     if (!isOpen) return;
     one.pipe(other);
     other.pipe(one);
+  }
+
+  #linkFiles(): readonly string[] {
+    const { folder, targets } = this.#options;
+    const ids = [...new Set(targets.map(({ id }) => id))];
+    return ids.flatMap((one, at) => ids.slice(at + 1).map((other) => `${folder}/${one}-${other}`));
   }
 
   #linkOf(one: string, other: string): string {

@@ -1,8 +1,7 @@
 import { DaemonError } from "../model/errors.ts";
 import { DAEMON_COMMAND } from "../runtime/command-names.ts";
 import { exitOnBrokenPipe } from "./broken-pipe.ts";
-import type { DaemonExit } from "./daemon-process.ts";
-import { startDemo } from "./demo.ts";
+import { compileDaemon, type DaemonExit } from "./daemon-process.ts";
 import { DEMO_HELP, readDemoOptions } from "./options.ts";
 import { untilDaemonsReady, untilReady } from "./ready.ts";
 import { joinWalkthrough, shownPath, walkthrough } from "./walkthrough.ts";
@@ -21,17 +20,20 @@ async function main(): Promise<number> {
     return 0;
   }
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => stop.abort());
-  const startedAt = performance.now();
   print("Starting three clusters …");
+  using _stopAtEnd = { [Symbol.dispose]: () => stop.abort() };
+  const daemonCompiled = compileDaemon(stop.signal);
+  const { startDemo } = await import("./demo.ts"); // Imported here, so that it loads while the daemon is compiled.
   await using demo = await startDemo({
     ...options,
+    daemonCompiled,
     folder: FOLDER,
     hasLinks: true,
     onDaemonExit: (daemon, exit) => print(exitLine(daemon, exit)),
   });
   await (options.isSeparate ? untilDaemonsReady : untilReady)(demo, stop.signal);
   if (!stop.signal.aborted) {
-    const seconds = (performance.now() - startedAt) / 1_000;
+    const seconds = performance.now() / 1_000;
     print(options.isSeparate ? joinWalkthrough(demo, seconds) : walkthrough(demo, seconds));
     await new Promise((resolve) => stop.signal.addEventListener("abort", resolve));
   }
