@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { closeSync, openSync, readdirSync } from "node:fs";
+import { closeSync, openSync, writeFileSync } from "node:fs";
 import { getCompileCacheDir } from "node:module";
 import { fileURLToPath } from "node:url";
 import { MODULE_EXTENSION } from "../runtime/command-names.ts";
@@ -18,15 +18,19 @@ export const THIS_PROGRAM = fileURLToPath(new URL(`../main${MODULE_EXTENSION}`, 
 const STOP_TIMEOUT_MS = 10_000;
 
 /**
- * If the compile cache is empty, fills it by loading the daemon's modules in another process. Each daemon would otherwise compile
- * the same code at the same time. A failure only makes the daemons start more slowly.
+ * At the first start, fills the compile cache by loading the daemon's modules in another process. Each daemon would otherwise
+ * compile the same code at the same time. Never rejects.
  */
 export async function compileDaemon(signal: AbortSignal): Promise<void> {
   const cache = getCompileCacheDir();
-  if (cache === undefined || readdirSync(cache).length > 0) return;
+  if (cache === undefined) return;
   const modules = fileURLToPath(new URL(`../daemon/daemon${MODULE_EXTENSION}`, import.meta.url));
-  const child = spawn(process.execPath, [...NODE_FLAGS, modules], { stdio: "ignore", signal });
-  await once(child, "exit").catch(() => {});
+  try {
+    writeFileSync(`${cache}/daemon-compiled`, "", { flag: "wx" });
+    await once(spawn(process.execPath, [...NODE_FLAGS, modules], { stdio: "ignore", signal }), "exit");
+  } catch {
+    // Ignore the error: this is not the first start, the cache cannot be written, or the demo stops.
+  }
 }
 
 export interface DaemonProcessOptions {

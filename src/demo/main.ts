@@ -19,11 +19,11 @@ async function main(): Promise<number> {
     process.stdout.write(DEMO_HELP);
     return 0;
   }
-  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => stop.abort());
-  print("Starting three clusters …");
-  using _stopAtEnd = { [Symbol.dispose]: () => stop.abort() };
+  using _stopAtEnd = { [Symbol.dispose]: () => stop.abort() }; // Ends the compile process if the start fails.
   const daemonCompiled = compileDaemon(stop.signal);
   const { startDemo } = await import("./demo.ts"); // Imported here, so that it loads while the daemon is compiled.
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => stop.abort());
+  print("Starting three clusters …");
   await using demo = await startDemo({
     ...options,
     daemonCompiled,
