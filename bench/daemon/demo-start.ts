@@ -27,7 +27,10 @@ if (beside === "" || !existsSync(resolve(beside, "src/demo/main.ts")) || !/^[1-9
   process.exit(2);
 }
 
-/** Adds the memory of a process and its descendants. Mapped files do not count, because this process shares them too. */
+/**
+ * Adds the memory of a process and its descendants. Excludes mapped files: the checkout whose Node also runs this benchmark would
+ * seem smaller.
+ */
 function treeMemoryMib(pid: number): number {
   const kib = Number(/^Pss_Anon:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/smaps_rollup`, "utf8"))?.[1]);
   const children = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").match(/\d+/g) ?? [];

@@ -16,8 +16,8 @@ import { flappingCost } from "./flapping.ts";
 // East and west export the same services. North imports them with a policy that prefers west. West fails: its daemon stops, and
 // all packets to it are dropped. The bench measures when the EndpointSlices in north's API server change; kube-proxy needs up to a
 // second more. Among three clusters, it also makes west's endpoints unready one by one, and stops the daemons of both peers.
-// Options: `--clusters 3,16,64` for the sizes of the clusterset, `--deaths 2` for the failures in each. `--beside DIR` only
-// compares one failure with one under the daemons of another checkout. It needs `unshare`, iproute2 and iptables.
+// Options: `--clusters 3,16,64` for the sizes of the clusterset, `--deaths 2` for the failures in each. `--beside DIR` measures
+// one failure with each checkout's daemons, and nothing else. The bench needs `unshare`, iproute2 and iptables.
 
 const SERVICES = Number(process.env.SERVICES ?? 500);
 const DEMO_CLUSTERS = 3;

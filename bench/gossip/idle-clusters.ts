@@ -18,7 +18,10 @@ import { NAMES } from "./simulated-clusters.ts";
 // daemons have a full mesh. What these clusters do among themselves must not take the CPU from the daemon that is measured: they
 // connect to each other in memory and only within groups, and verify each head once for all of them.
 
-/** With the demo's three clusters, one group makes a full mesh of 16. In a larger one, `heartbeatMs` would be multiplied. */
+/**
+ * With the demo's three clusters, one group makes a full mesh of 16. With more than 16 sessions, a cluster would multiply
+ * `heartbeatMs` a second time.
+ */
 const GROUP_SIZE = 13;
 
 /** The thread counts as quiet if its event loop is busy for less than this share of the time. */

@@ -64,7 +64,7 @@ export class Credentials {
     return this.#pending;
   }
 
-  /** The last credential, if it is less than {@link RECENT_MS} old. A request that gets it needs no timer to wait for one. */
+  /** The last credential, if it is less than {@link RECENT_MS} old. A request can then skip {@link current} and its timeout. */
   get recent(): Credential | undefined {
     const recent = this.#recent;
     const isValid =
