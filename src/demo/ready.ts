@@ -1,8 +1,8 @@
-import { get } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import { NAMESPACES } from "../embedded-kubernetes/api/kinds/resources.ts";
 import type { Condition } from "../embedded-kubernetes/api/kinds/types.ts";
 import type { KubeObject, ResourceName } from "../embedded-kubernetes/api/objects.ts";
+import { httpGet } from "../runtime/http-get.ts";
 import type { Demo, RunningCluster } from "./demo.ts";
 import { DEMO_HOST } from "./ports.ts";
 
@@ -41,22 +41,15 @@ export async function untilDaemonsReady({ clusters }: Demo, signal: AbortSignal)
 async function waitForDaemon(cluster: RunningCluster, signal: AbortSignal): Promise<void> {
   const deadline = performance.now() + READY_TIMEOUT_MS;
   while (!signal.aborted) {
-    if (await isReady(cluster)) return;
+    // `fetch` would load a large library, and slow down the start.
+    const url = `http://${DEMO_HOST}:${cluster.ports.http}/readyz`;
+    const answer = await httpGet(url, AbortSignal.timeout(READY_TIMEOUT_MS)).catch(() => undefined);
+    if (answer?.status === 200) return;
     if (!cluster.daemon.isRunning || performance.now() > deadline) {
       throw new Error(`The daemon of ${cluster.id} did not become ready. Log: ${cluster.logFile}`);
     }
     await sleep(CHECK_INTERVAL_MS);
   }
-}
-
-/** Uses `node:http`, because `fetch` would load a large library and slow down the start. */
-function isReady({ ports }: RunningCluster): Promise<boolean> {
-  return new Promise((resolve) => {
-    const options = { agent: false, signal: AbortSignal.timeout(READY_TIMEOUT_MS) };
-    get(`http://${DEMO_HOST}:${ports.http}/readyz`, options, (response) =>
-      resolve(response.resume().statusCode === 200),
-    ).on("error", () => resolve(false));
-  });
 }
 
 /** Whether each valid export is imported in all clusters that have its namespace. */

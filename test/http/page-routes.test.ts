@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { globSync, readFileSync } from "node:fs";
 import { test } from "node:test";
-import { httpGet } from "../../src/cli/operate/http-get.ts";
 import { type Upstream, Views } from "../../src/http/page/views.ts";
 import { serveUi } from "../../src/http/ui-server.ts";
+import { httpGet } from "../../src/runtime/http-get.ts";
 import { serveSources, upstreamAt } from "./sources.ts";
 
 const LOG = { failed: assert.ifError };

@@ -1,8 +1,7 @@
-import { httpGet } from "../../src/cli/operate/http-get.ts";
 import type { Upstream } from "../../src/http/page/views.ts";
-
 import { type HttpSources, serveHttp } from "../../src/http/server.ts";
 import { explain } from "../../src/resolve/report/explain.ts";
+import { httpGet } from "../../src/runtime/http-get.ts";
 import { CART, EAST, makeEndpoint, makeState, resolve } from "../resolve/builders.ts";
 import { facts } from "./facts.ts";
 

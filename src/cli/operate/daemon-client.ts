@@ -1,7 +1,7 @@
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import { DaemonError, messageOf } from "../../model/errors.ts";
+import { type HttpResponse, httpGet } from "../../runtime/http-get.ts";
 import type { Kubectl } from "../kubectl.ts";
-import { type HttpResponse, httpGet } from "./http-get.ts";
 import { forwardPort, type Tunnel } from "./port-forward.ts";
 import { findReplicas, type Replica } from "./replicas.ts";
 import { durationText } from "./text.ts";

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { messageOf } from "../../model/errors.ts";
 import { parseClusterId } from "../../model/names.ts";
-import { httpGet } from "../operate/http-get.ts";
+import { httpGet } from "../../runtime/http-get.ts";
 import { CONTROL_PORT, NAME_PREFIX, SERVICE_PORT } from "./probe-objects.ts";
 
 export const HELP = `Runs in the pods that causeway verify creates. It responds with the id of its cluster, and resolves and connects to
