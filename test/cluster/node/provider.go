@@ -268,6 +268,18 @@ func (p *provider) end(ended *pod, grace time.Duration) {
 	ended.hasEnded = true
 	ended.mutex.Unlock()
 	p.report(ended)
+	p.remove(ended)
+}
+
+// remove deletes an ended pod from the API server, as a kubelet does. If that fails, Virtual Kubelet deletes the pod at the end of its
+// grace period.
+func (p *provider) remove(ended *pod) {
+	ended.mutex.Lock()
+	namespace, name, uid := ended.object.Namespace, ended.object.Name, ended.object.UID
+	ended.mutex.Unlock()
+	options := metav1.NewDeleteOptions(0)
+	options.Preconditions = &metav1.Preconditions{UID: &uid}
+	_ = p.client.CoreV1().Pods(namespace).Delete(context.Background(), name, *options)
 }
 
 // close ends all pods at once: the node is gone.
