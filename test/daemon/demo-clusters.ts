@@ -9,7 +9,7 @@ import { DEMO_HOST } from "../../src/demo/ports.ts";
 import { type Query, queryDns } from "../../src/dns/dns-client.ts";
 import type { buildStatus } from "../../src/http/status/status.ts";
 import { startDemoOnFreePorts } from "../support/start-demo.ts";
-import { HANGS_AFTER_MS } from "../support/until.ts";
+import { HANGS_AFTER_MS, nextPoll } from "../support/until.ts";
 import { EXPORTS } from "./kinds.ts";
 
 export type Status = ReturnType<typeof buildStatus>;
@@ -120,16 +120,16 @@ function showAnswer(answer: object): string {
 
 /** Repeats the check until it passes. */
 export async function eventually(what: string, holds: () => Promise<boolean> | boolean): Promise<void> {
-  const end = performance.now() + HANGS_AFTER_MS;
+  const startMs = performance.now();
   let last: unknown;
-  while (performance.now() < end) {
+  while (performance.now() - startMs < HANGS_AFTER_MS) {
     try {
       if (await holds()) return;
       last = undefined;
     } catch (error) {
       last = error;
     }
-    await new Promise((resolve) => setTimeout(resolve, 20));
+    await nextPoll(startMs, 20);
   }
   assert.fail(`not within ${HANGS_AFTER_MS} ms: ${what}${last instanceof Error ? ` (${last.message})` : ""}`);
 }

@@ -18,6 +18,7 @@ import {
   ENDPOINT_SLICES,
   type KindRef,
   NAMESPACES,
+  objectKey,
   resourceName,
   SERVICE_EXPORTS,
   SERVICE_IMPORTS,
@@ -28,7 +29,7 @@ import { derivedServiceName } from "../../src/resolve/slices/object-names.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
 import { EAST, makeEndpoint, makeState, NORTH, WEST } from "../resolve/builders.ts";
 import { silentLog } from "../support/silent-log.ts";
-import { HANGS_AFTER_MS } from "../support/until.ts";
+import { HANGS_AFTER_MS, nextPoll } from "../support/until.ts";
 import { Clusterset } from "./clusterset.ts";
 import type { Json } from "./memory-api.ts";
 import { RestApi } from "./rest-api.ts";
@@ -174,7 +175,8 @@ class Scene extends Clusterset implements AsyncDisposable {
       const before = this.writeCount;
       await sleep(300);
       assert.equal(this.writeCount, before);
-      for (const { depth } of this.kubernetes.status().queues) assert.equal(depth, 0);
+      const busy = this.kubernetes.status().queues.filter(({ depth }) => depth > 0);
+      assert.deepEqual(busy, []);
     });
   }
 
@@ -186,20 +188,25 @@ class Scene extends Clusterset implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
     await server?.faults.clear();
+    // A real API server needs seconds to empty a namespace. Until then, the next test would restore records from these slices.
+    for (const { metadata } of await this.slices())
+      await api
+        .remove(ENDPOINT_SLICES, objectKey(namespaceOf(this.service), text(fields(metadata).name)))
+        .catch(() => {});
     await api.remove(NAMESPACES, namespaceOf(this.service)).catch(() => {});
   }
 }
 
 /** Repeats a check until it no longer throws. */
 async function eventually(check: () => Promise<void>): Promise<void> {
-  const endMs = performance.now() + HANGS_AFTER_MS;
+  const startMs = performance.now();
   for (;;) {
     try {
       return await check();
     } catch (cause) {
-      if (performance.now() > endMs) throw cause;
+      if (performance.now() - startMs > HANGS_AFTER_MS) throw cause;
     }
-    await sleep(10);
+    await nextPoll(startMs, 10);
   }
 }
 
