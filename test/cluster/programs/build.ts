@@ -20,20 +20,25 @@ const PARALLELISM = 2;
 const BUILD_TIMEOUT_MS = 60 * 60_000;
 
 const OPTIMIZED_FLAGS: readonly string[] = ["-p", String(PARALLELISM), "-trimpath"];
-/** These flags shorten the build: no inlining or debug information, and no optimization of the large Kubernetes libraries. */
+/**
+ * These flags shorten the build: no debug information, inlining only in the runtime and in cryptography, and no optimization of the
+ * large Kubernetes libraries.
+ */
 export const GO_FLAGS: readonly string[] = [
   ...OPTIMIZED_FLAGS,
   "-gcflags=all=-l -dwarf=false",
   "-gcflags=k8s.io/...=-N -l -dwarf=false",
-  "-gcflags=std=-dwarf=false",
+  "-gcflags=runtime=-dwarf=false",
+  "-gcflags=internal/...=-dwarf=false",
+  "-gcflags=crypto/...=-dwarf=false",
 ];
 export const GO_ENVIRONMENT: NodeJS.ProcessEnv = {
   ...process.env,
   CGO_ENABLED: "0",
   GOWORK: "off",
-  GOMAXPROCS: String(PARALLELISM),
-  // The compiler is faster with fewer garbage collections.
-  GOGC: "800",
+  // A compiler needs the least CPU time with one thread and few garbage collections.
+  GOMAXPROCS: "1",
+  GOGC: "400",
   GOMEMLIMIT: "2GiB",
 };
 
