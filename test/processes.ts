@@ -6,8 +6,7 @@ import { basename } from "node:path";
  * compiling the modules would take longer than most tests. The slowest groups start first.
  */
 const PROCESSES = [
-  "sim/seeds-001",
-  "sim/seeds-051",
+  "sim/seeds",
   "sim",
   "dns",
   "kubernetes",

@@ -18,6 +18,7 @@ export interface Round extends ClustersOptions {
  * - `bare`: tests that install Causeway themselves. Each file gets new clusters.
  * - `situations`: outages as `causeway status`, the page, alerts and logs show them. They need three clusters.
  * - `api`: tests of the embedded API server and of the Kubernetes controllers, which must pass with a real API server, too.
+ * - `quickApi`: the tests of `api` without those of kubectl.
  */
 export type SuiteName =
   | "clusters"
@@ -27,7 +28,8 @@ export type SuiteName =
   | "replicas"
   | "bare"
   | "situations"
-  | "api";
+  | "api"
+  | "quickApi";
 
 export interface Options {
   /** Rounds to run, one after the other. `npm run cluster` runs only the first. */
@@ -63,7 +65,8 @@ Usage: npm run test:cluster -- [options] [test files]   runs the tests against t
   --quick          run only the tests that can run in parallel; takes a few minutes
   --replicas       start a replica of the daemon on every node, and run the tests of replicas
   --situations     test what status, page, alerts and logs show during outages, with three clusters; needs chromium and prometheus
-  --api            start only one API server, and run the tests of the embedded API server against it
+  --api            start only one API server, and run the tests of the embedded API server and of the Kubernetes
+                   controllers against it; with --quick, without the tests of kubectl
   --all            run the tests in all combinations: 2 and 3 clusters, each family, both orders
   --times N        run the tests N times for each combination (default 1)
   --no-daemons     install the CRDs and roles, but start no daemons
@@ -152,7 +155,8 @@ function allRounds(like: Round): Options["rounds"] {
 }
 
 function apiRound(like: Round): Round {
-  return { ...like, clusterCount: 1, ...FAMILIES.dual, withDaemons: false, suites: "api" };
+  const suites = like.suites === "quick" ? "quickApi" : "api";
+  return { ...like, clusterCount: 1, ...FAMILIES.dual, withDaemons: false, suites };
 }
 
 /** Describes a round for messages: `3 clusters, IPv4 and IPv6, reversed`. */

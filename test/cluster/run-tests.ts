@@ -74,7 +74,7 @@ async function runTogether(
     env: {
       ...process.env,
       [FACTS_VARIABLE]: factsFile,
-      ...(suites === "api" && {
+      ...((suites === "api" || suites === "quickApi") && {
         CAUSEWAY_TEST_KUBECONFIG: facts.kubeconfig,
         TEST_KUBECONFIG: facts.kubeconfig,
         KUBECTL: facts.kubectl,
@@ -93,6 +93,12 @@ const OWN_CLUSTERS: readonly SuiteName[] = ["families", "replicas"];
 /** Files that cover the public conformance suite. */
 const CONFORMANCE = ["imports", "slices", "connectivity", "names"];
 
+/** Files that use the API server in `CAUSEWAY_TEST_KUBECONFIG`. */
+const API_FILES = [
+  "../embedded-kubernetes/api/{apply,custom-resources,lists,objects,services,watch}.test.ts",
+  "../kubernetes/kubernetes.test.ts",
+];
+
 /** Splits the tests into runs that each start their own clusters. */
 export function planRuns(options: Options): readonly (readonly [Round, Options])[] {
   return options.rounds.flatMap((round): (readonly [Round, Options])[] => {
@@ -110,13 +116,8 @@ function filesOf(suites: SuiteName): readonly string[] {
   if (suites === "quick") return find([...PARALLEL_FILES].map((name) => `services/${name}`));
   if (suites === "situations") return find(["situations/*.cluster.ts"]);
   if (OWN_CLUSTERS.includes(suites)) return find([`*/${suites}.cluster.ts`]);
-  if (suites === "api") {
-    return find([
-      "../embedded-kubernetes/api/*.test.ts",
-      "../clients/api/*.kubectl.ts",
-      "../kubernetes/kubernetes.test.ts",
-    ]);
-  }
+  if (suites === "quickApi") return find(API_FILES);
+  if (suites === "api") return find([...API_FILES, "../clients/api/*.kubectl.ts"]);
   return find(["!(situations)/*.cluster.ts"]).filter(
     (file) => !OWN_CLUSTERS.some((name) => file.endsWith(`/${name}.cluster.ts`)),
   );
