@@ -62,11 +62,11 @@ Usage: npm run test:cluster -- [options] [test files]   runs the tests against t
   --families F     ipv4, dual (IPv4 and IPv6), or mixed (the first cluster is dual, the others are ipv4) (default ipv4)
   --reverse        reverse the order of the clusters; tests export from the first one
   --conformance    run only the tests that cover the public conformance suite
-  --quick          run only the tests that can run in parallel; takes a few minutes
+  --quick          run only the tests that can run in parallel, and no tests of kubectl; takes a few minutes
   --replicas       start a replica of the daemon on every node, and run the tests of replicas
   --situations     test what status, page, alerts and logs show during outages, with three clusters; needs chromium and prometheus
   --api            start only one API server, and run the tests of the embedded API server and of the Kubernetes
-                   controllers against it; with --quick, without the tests of kubectl
+                   controllers against it
   --all            run the tests in all combinations: 2 and 3 clusters, each family, both orders
   --times N        run the tests N times for each combination (default 1)
   --no-daemons     install the CRDs and roles, but start no daemons

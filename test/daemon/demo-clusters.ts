@@ -2,14 +2,16 @@ import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { demoClusters } from "../../src/demo/clusters.ts";
 import type { ExtraSettings } from "../../src/demo/daemon-config.ts";
 import type { Demo, DemoOptions, RunningCluster } from "../../src/demo/demo.ts";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
 import { type Query, queryDns } from "../../src/dns/dns-client.ts";
 import type { buildStatus } from "../../src/http/status/status.ts";
+import { waitForNextPoll } from "../support/next-poll.ts";
 import { startDemoOnFreePorts } from "../support/start-demo.ts";
-import { HANGS_AFTER_MS, nextPoll } from "../support/until.ts";
+import { HANGS_AFTER_MS } from "../support/until.ts";
 import { EXPORTS } from "./kinds.ts";
 
 export type Status = ReturnType<typeof buildStatus>;
@@ -118,8 +120,19 @@ function showAnswer(answer: object): string {
   return fields.target === undefined ? String(fields.data) : `${fields.port} ${fields.target}`;
 }
 
+type Check = () => Promise<boolean> | boolean;
+
 /** Repeats the check until it passes. */
-export async function eventually(what: string, holds: () => Promise<boolean> | boolean): Promise<void> {
+export function eventually(what: string, holds: Check): Promise<void> {
+  return poll(what, holds, waitForNextPoll);
+}
+
+/** Repeats the check every 20 ms until it passes. Use it for a check that also records short changes. */
+export function sampleUntil(what: string, holds: Check): Promise<void> {
+  return poll(what, holds, () => sleep(20));
+}
+
+async function poll(what: string, holds: Check, wait: (startMs: number) => Promise<void>): Promise<void> {
   const startMs = performance.now();
   let last: unknown;
   while (performance.now() - startMs < HANGS_AFTER_MS) {
@@ -129,7 +142,7 @@ export async function eventually(what: string, holds: () => Promise<boolean> | b
     } catch (error) {
       last = error;
     }
-    await nextPoll(startMs, 20);
+    await wait(startMs);
   }
   assert.fail(`not within ${HANGS_AFTER_MS} ms: ${what}${last instanceof Error ? ` (${last.message})` : ""}`);
 }

@@ -8,6 +8,7 @@ import {
   exportService,
   openDemoClusters,
   ready,
+  sampleUntil,
   status,
   unexportService,
   verdictOf,
@@ -63,7 +64,7 @@ describe("two replicas of a daemon", () => {
     const living = IDS.flatMap(replicasOf).filter(({ ports }) => ports.dns !== lost.ports.dns);
     const others = living.filter(({ id }) => id !== lost.id);
     const changed = new Set<string>();
-    await eventually(what, async () => {
+    await sampleUntil(what, async () => {
       for (const replica of living) {
         const answer = await answersOf(replica);
         if (answer !== answers.get(replica.id)) changed.add(`${replica.id}: ${answer}`);

@@ -11,6 +11,7 @@ import {
   exportService,
   openDemoClusters,
   ready,
+  sampleUntil,
   status,
   unexportService,
   verdictOf,
@@ -89,7 +90,7 @@ describe("a daemon", () => {
     const seen = new Set<string | undefined>();
     const writes = await writesDuring(north, async () => {
       await restarted(north);
-      await eventually("north is connected to both again", async () => {
+      await sampleUntil("north is connected to both again", async () => {
         seen.add(await verdictOf(east, "north"));
         return (
           (await verdictOf(north, "east")) === "connected" && (await verdictOf(north, "west")) === "connected"
@@ -183,7 +184,7 @@ describe("a daemon", () => {
       return heard.size > 0;
     });
     await north.api.faults.up();
-    await eventually("it answers", async () => {
+    await sampleUntil("it answers", async () => {
       const answers = await answersOf(north);
       for (const answer of answers) if (!before.includes(answer)) heard.add(answer);
       return answers.join() === before.join();

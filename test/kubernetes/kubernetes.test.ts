@@ -28,8 +28,9 @@ import { nameOf, namespaceOf, parseServiceName, type ServiceName } from "../../s
 import { derivedServiceName } from "../../src/resolve/slices/object-names.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
 import { EAST, makeEndpoint, makeState, NORTH, WEST } from "../resolve/builders.ts";
+import { waitForNextPoll } from "../support/next-poll.ts";
 import { silentLog } from "../support/silent-log.ts";
-import { HANGS_AFTER_MS, nextPoll } from "../support/until.ts";
+import { HANGS_AFTER_MS } from "../support/until.ts";
 import { Clusterset } from "./clusterset.ts";
 import type { Json } from "./memory-api.ts";
 import { RestApi } from "./rest-api.ts";
@@ -206,7 +207,7 @@ async function eventually(check: () => Promise<void>): Promise<void> {
     } catch (cause) {
       if (performance.now() - startMs > HANGS_AFTER_MS) throw cause;
     }
-    await nextPoll(startMs, 10);
+    await waitForNextPoll(startMs);
   }
 }
 

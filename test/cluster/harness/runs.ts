@@ -20,7 +20,13 @@ export function runPrefix(): string {
 
 /** Removes the namespaces and files of runs that were killed. Their processes have ended with them. */
 export async function removeLeftovers(): Promise<void> {
-  for (const name of leftoversIn(NAMESPACES)) await run("ip", ["netns", "delete", name]);
+  for (const name of leftoversIn(NAMESPACES)) {
+    try {
+      await run("ip", ["netns", "delete", name]);
+    } catch (error) {
+      if (existsSync(`${NAMESPACES}/${name}`)) throw error; // Otherwise another run has removed it.
+    }
+  }
   for (const folder of [NAMESPACE_FILES, tmpdir()]) {
     for (const name of leftoversIn(folder)) rmSync(`${folder}/${name}`, { recursive: true, force: true });
   }

@@ -155,8 +155,8 @@ func (p *provider) release(ended *pod) {
 	}
 }
 
-// report sends the status of a pod to the API server. One that is being deleted is reported once it no longer runs here: the API server
-// then forgets it, and a new pod may have its name.
+// report sends the status of a pod to the API server. One that is being deleted is reported only after it has ended: Virtual Kubelet may
+// then delete it, and a new pod may have its name.
 func (p *provider) report(changed *pod) {
 	changed.mutex.Lock()
 	defer changed.mutex.Unlock()
@@ -271,8 +271,7 @@ func (p *provider) end(ended *pod, grace time.Duration) {
 	p.remove(ended)
 }
 
-// remove deletes an ended pod from the API server, as a kubelet does. If that fails, Virtual Kubelet deletes the pod at the end of its
-// grace period.
+// remove deletes an ended pod from the API server. If that fails, Virtual Kubelet deletes the pod at the end of its grace period.
 func (p *provider) remove(ended *pod) {
 	ended.mutex.Lock()
 	namespace, name, uid := ended.object.Namespace, ended.object.Name, ended.object.UID

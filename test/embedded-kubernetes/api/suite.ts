@@ -26,7 +26,7 @@ export const SERVICE_CIDRS = ["10.96.0.0/16", "fd00:96::/112"];
 
 /**
  * Connects to an API server for the tests of one file: an embedded one, or the one in CAUSEWAY_TEST_KUBECONFIG, whose Services must
- * be dual-stack with IPv4 as the primary family.
+ * be dual-stack with IPv4 as the primary family. Add each file that calls this to `API_FILES` in test/cluster/run-tests.ts.
  * @param prepare creates objects before the first test
  */
 export function useSuite(prepare: (suite: Suite) => Promise<void> = async () => {}): Suite {
