@@ -4,6 +4,8 @@ import { findProgram } from "../cluster/programs/programs.ts";
 
 const RUN_TIMEOUT_MS = 60_000;
 const MAX_OUTPUT_BYTES = 16 * 1024 * 1024;
+/** With fewer garbage collections, a program in Go starts faster. */
+const GOGC = "400";
 
 export interface Outcome {
   readonly code: number;
@@ -20,7 +22,7 @@ export class Kubectl {
   constructor(program: string, kubeconfig: string, home: string) {
     this.#program = program;
     const { PATH } = process.env;
-    this.#environment = { PATH, HOME: home, KUBECONFIG: kubeconfig, KUBECACHEDIR: `${home}/cache` };
+    this.#environment = { PATH, HOME: home, KUBECONFIG: kubeconfig, KUBECACHEDIR: `${home}/cache`, GOGC };
   }
 
   /** Returns another client, such as Helm, with the same kubeconfig and home folder. */
