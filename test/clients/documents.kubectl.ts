@@ -1,15 +1,65 @@
-import { readFileSync } from "node:fs";
-import { test } from "node:test";
-import { adaptTo, commandsOf } from "./documents.ts";
-import { EXPORT_KUBECONFIG, expectPrintedCommandsSucceed, useDemoWithShell } from "./printed-commands.ts";
+import assert from "node:assert/strict";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { after, before, describe, test } from "node:test";
+import type { Demo } from "../../src/demo/demo.ts";
+import { untilReady } from "../../src/demo/ready.ts";
+import { walkthrough } from "../../src/demo/walkthrough.ts";
+import { startDemoOnFreePorts } from "../support/start-demo.ts";
+import { until } from "../support/until.ts";
+import { adaptTo, commandsOf, runInShell } from "./documents.ts";
+import { findKubectl } from "./kubectl.ts";
 
 const README = readFileSync(new URL("../../README.md", import.meta.url), "utf8");
+const FIRST_PORT_BASE = 13_300;
+const EXPORT_KUBECONFIG = "export KUBECONFIG=.causeway/kubeconfig\n";
 
-const { demo, run } = await useDemoWithShell(1);
+/** Returns the commands that the demo prints. They are the indented lines of its output. */
+function printedCommands(demo: Demo): string {
+  const lines = walkthrough(demo, 1).split("\n");
+  return lines
+    .filter((line) => line.startsWith("  "))
+    .map((line) => line.replace(/^ {2}export KUBECONFIG=.*/, EXPORT_KUBECONFIG.trim()))
+    .join("\n");
+}
 
-test("every command that the demo prints succeeds", () => expectPrintedCommandsSucceed({ demo, run }));
+for (const replicas of [1, 2])
+  describe(`with ${replicas === 1 ? "one replica" : "two replicas"} of each daemon`, () => {
+    const folder = mkdtempSync(`${tmpdir()}/causeway-documents-`);
+    let demo: Demo;
+    let kubectl: string;
 
-test("every command of README.md's demo succeeds", async () => {
-  await run(adaptTo(demo, commandsOf(README, "## Try it").replace("npm ci && npm start\n", "")));
-  await run(adaptTo(demo, EXPORT_KUBECONFIG + commandsOf(README, "## Break it")));
-});
+    before(async () => {
+      kubectl = await findKubectl();
+      demo = await startDemoOnFreePorts(FIRST_PORT_BASE, {
+        folder: `${folder}/.causeway`,
+        replicas,
+        hasLinks: true,
+      });
+      await untilReady(demo, new AbortController().signal);
+    });
+    after(async () => {
+      await demo[Symbol.asyncDispose]();
+      rmSync(folder, { recursive: true });
+    });
+
+    test("every command that the demo prints succeeds", async () => {
+      const pidOfWest = () => demo.clusters.find(({ id }) => id === "west")?.daemon.pid;
+      const before = pidOfWest();
+      const printed = await runInShell(folder, kubectl, printedCommands(demo));
+      assert.match(printed, /^west +unreachable/m);
+      // The last command restarts the daemon: the next commands need its new process id.
+      await until("west's daemon has restarted", () => pidOfWest() !== before);
+    });
+
+    if (replicas === 1)
+      test("every command of README.md's demo succeeds", async () => {
+        await runInShell(
+          folder,
+          kubectl,
+          adaptTo(demo, commandsOf(README, "## Try it").replace("npm ci && npm start\n", "")),
+        );
+        const commands = EXPORT_KUBECONFIG + commandsOf(README, "## Break it");
+        await runInShell(folder, kubectl, adaptTo(demo, commands));
+      });
+  });
