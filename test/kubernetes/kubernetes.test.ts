@@ -16,8 +16,9 @@ import {
 import { nameOf, namespaceOf, parseServiceName } from "../../src/model/names.ts";
 import { derivedServiceName } from "../../src/resolve/slices/object-names.ts";
 import { EAST, makeEndpoint, makeState, NORTH, WEST } from "../resolve/builders.ts";
+import { eventually } from "../support/eventually.ts";
 import type { Json } from "./memory-api.ts";
-import { api, definitions, eventually, OTHER, Scene, server } from "./scene.ts";
+import { api, definitions, OTHER, Scene, server } from "./scene.ts";
 import { conditionOf, HEAD, memberView } from "./world.ts";
 
 // These tests run informers and controllers together with an API server. Tests that need faults run only with the embedded one.

@@ -23,9 +23,8 @@ import { nameOf, namespaceOf, parseServiceName, type ServiceName } from "../../s
 import { derivedServiceName } from "../../src/resolve/slices/object-names.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
 import { makeEndpoint, makeState, WEST } from "../resolve/builders.ts";
-import { waitForNextPoll } from "../support/next-poll.ts";
+import { eventually } from "../support/eventually.ts";
 import { silentLog } from "../support/silent-log.ts";
-import { HANGS_AFTER_MS } from "../support/until.ts";
 import { Clusterset } from "./clusterset.ts";
 import type { Json } from "./memory-api.ts";
 import { RestApi } from "./rest-api.ts";
@@ -189,18 +188,5 @@ export class Scene extends Clusterset implements AsyncDisposable {
         .remove(ENDPOINT_SLICES, objectKey(namespaceOf(this.service), text(fields(metadata).name)))
         .catch(() => {});
     await api.remove(NAMESPACES, namespaceOf(this.service)).catch(() => {});
-  }
-}
-
-/** Repeats a check until it no longer throws. */
-export async function eventually(check: () => Promise<void>): Promise<void> {
-  const startMs = performance.now();
-  for (;;) {
-    try {
-      return await check();
-    } catch (cause) {
-      if (performance.now() - startMs > HANGS_AFTER_MS) throw cause;
-    }
-    await waitForNextPoll(startMs);
   }
 }

@@ -25,6 +25,13 @@ export function startEndpointSlices(context: Context): void {
   const enqueue = queue.register("endpointslices", reconcile);
   watchOwn(context, SERVICES, enqueue);
   watchOwn(context, ENDPOINTS, enqueue);
+  /** Endpoints are deleted with their Service. Those that a user wrote before the Service exists must stay. */
+  const deletedServices = new Set<string>();
+  parts.use(
+    storage.subscribe(SERVICES, ({ type, object }) => {
+      if (type === "DELETED") deletedServices.add(keyOf(object.metadata));
+    }),
+  );
   parts.use(
     storage.subscribe(PODS, ({ object, previous = object }) => {
       for (const service of storage.list(SERVICES, { namespace: object.metadata.namespace }))
@@ -57,8 +64,9 @@ export function startEndpointSlices(context: Context): void {
   function reconcile(key: string): undefined {
     const service = storage.get(SERVICES, parseKey(key));
     const endpoints = storage.get(ENDPOINTS, parseKey(key));
+    const wasDeleted = deletedServices.delete(key);
     if (service === undefined) {
-      if (endpoints) storage.delete(ENDPOINTS, endpoints.metadata);
+      if (wasDeleted && endpoints) storage.delete(ENDPOINTS, endpoints.metadata);
     } else if (hasSelector(service)) {
       const groups = findEndpoints(context, service);
       writeSlices(service, groups, CONTROLLER);
@@ -138,7 +146,8 @@ function subsetOf({ ports, endpoints }: EndpointGroup): readonly EndpointSubset[
       .filter(({ conditions }) => conditions?.ready === isReady && !conditions.terminating)
       .map(({ addresses: [ip = ""], nodeName = "", targetRef = {} }) => ({ ip, nodeName, targetRef }));
   const [addresses, notReadyAddresses] = [addressesOf(true), addressesOf(false)];
-  return addresses.length + notReadyAddresses.length > 0 ? [{ addresses, notReadyAddresses, ports }] : [];
+  const lists = Object.entries({ addresses, notReadyAddresses }).filter(([, list]) => list.length > 0);
+  return lists.length > 0 ? [{ ...Object.fromEntries(lists), ports }] : [];
 }
 
 function groupsOf({

@@ -3,6 +3,9 @@ import { type Context, timestamp } from "./context.ts";
 
 export const ZONE_LABEL = "topology.kubernetes.io/zone";
 const REGION_LABEL = "topology.kubernetes.io/region";
+const PLATFORM_LABELS = { "kubernetes.io/arch": "amd64", "kubernetes.io/os": "linux" };
+/** Nothing enforces these limits. `kubectl describe node` divides by them. */
+const CAPACITY = { cpu: "8", memory: "32Gi", pods: "110" };
 
 export interface NodeSpec {
   readonly name: string;
@@ -16,7 +19,7 @@ export function createNodes({ storage, clock }: Context, nodes: readonly NodeSpe
   for (const { name, zone, region, address } of nodes) {
     if (storage.get(NODES, { name }) !== undefined) continue;
     const labels = { "kubernetes.io/hostname": name, [ZONE_LABEL]: zone, [REGION_LABEL]: region };
-    const created = storage.create(NODES, { metadata: { name, labels } });
+    const created = storage.create(NODES, { metadata: { name, labels: { ...PLATFORM_LABELS, ...labels } } });
     const ready = {
       type: "Ready",
       status: "True",
@@ -26,6 +29,7 @@ export function createNodes({ storage, clock }: Context, nodes: readonly NodeSpe
     const addresses = [{ type: "Hostname", address: name }];
     if (address) addresses.unshift({ type: "InternalIP", address });
     const nodeInfo = { kubeletVersion: "v1.36.0", osImage: "Causeway demo" };
-    storage.updateStatus(NODES, { ...created, status: { addresses, conditions: [ready], nodeInfo } });
+    const status = { addresses, conditions: [ready], nodeInfo, capacity: CAPACITY, allocatable: CAPACITY };
+    storage.updateStatus(NODES, { ...created, status });
   }
 }

@@ -138,6 +138,32 @@ test("kubectl get shows endpoint slices of both families", async () => {
   }
 });
 
+test("kubectl get shows the ports and endpoints of an empty slice as unset", async () => {
+  const slice = {
+    apiVersion: "discovery.k8s.io/v1",
+    kind: "EndpointSlice",
+    addressType: "IPv4",
+    endpoints: [],
+  };
+  await kubectl.ok("apply -n default -f -", [], {
+    input: JSON.stringify({ ...slice, metadata: { name: "empty" } }),
+  });
+  const [, row] = rows(await kubectl.ok("get endpointslice empty -n default"));
+  assert.deepEqual(row?.slice(2, 4), ["<unset>", "<unset>"]);
+});
+
+test("kubectl get events -o wide shows their source", async () => {
+  const [header, row] = (
+    await kubectl.ok("get events -n shop -o wide --field-selector reason=ScalingReplicaSet")
+  ).split("\n");
+  assert.match(header ?? "", /OBJECT +SUBOBJECT +SOURCE +MESSAGE +FIRST SEEN +COUNT +NAME/);
+  assert.match(row ?? "", / deployment-controller +Scaled /);
+});
+
+test("kubectl describe node shows the share of its capacity that pods request", async () => {
+  assert.match(await kubectl.ok("describe node east-1"), /^ +cpu +\S+ \(\d+%\)/m);
+});
+
 test("kubectl get selects by labels and fields, in all namespaces and in an order", async () => {
   const names = await kubectl.ok(
     "get pods -A -o name --field-selector spec.nodeName=east-1 --sort-by=.metadata.name",

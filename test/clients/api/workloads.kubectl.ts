@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
+import { eventually } from "../../support/eventually.ts";
 import { rows, useKubectl } from "../cluster.ts";
 
 const kubectl = await useKubectl(async (kubectl) => {
@@ -54,6 +55,10 @@ test("kubectl scale changes the number of pods, --current-replicas guards it", a
   assert.match(
     await kubectl.fails("scale deployment scaled -n shop --current-replicas=9 --replicas=1"),
     /Expected replicas to be 9, was 3/,
+  );
+  assert.match(
+    await kubectl.fails('patch deployment scaled -n shop -p {"spec":{"replicas":-1}}'),
+    /spec\.replicas: Invalid value: -1: must be greater than or equal to 0/,
   );
   await kubectl.ok("scale deployment scaled -n shop --replicas=0");
   await kubectl.ok("wait --for=delete pod -l app=scaled -n shop --timeout=30s");
@@ -184,4 +189,39 @@ test("kubectl delete namespace empties it and waits", async () => {
   assert.match(await kubectl.ok("delete namespace gone --timeout=30s"), /^namespace "gone" deleted/);
   assert.match(await kubectl.fails("get namespace gone"), /namespaces "gone" not found/);
   assert.equal(await kubectl.ok("get pods -A -o name -l app=web"), "");
+});
+
+test("a pod with hostNetwork has the address of its node", async () => {
+  await kubectl.ok('run agent -n shop --image=example/agent:1 --overrides={"spec":{"hostNetwork":true}}');
+  await kubectl.ok("wait pod/agent -n shop --for=condition=Ready --timeout=30s");
+  const { spec, status } = JSON.parse(await kubectl.ok("get pod agent -n shop -o json"));
+  const address = await kubectl.ok(`get node ${spec.nodeName} -o jsonpath={.status.addresses[0].address}`);
+  assert.deepEqual([status.podIP, status.hostIP], [address, address]);
+});
+
+test("the Endpoints of a Service without a selector are mirrored to a slice for each family", async () => {
+  const metadata = { name: "by-hand", namespace: "shop" };
+  const subsets = [{ addresses: [{ ip: "10.9.0.1" }, { ip: "fd00:9::1" }], ports: [{ port: 8080 }] }];
+  // The Endpoints come first: they must stay until their Service exists.
+  for (const object of [
+    { kind: "Endpoints", subsets },
+    { kind: "Service", spec: { ports: [{ port: 80 }] } },
+  ])
+    await kubectl.ok("apply -f -", [], { input: JSON.stringify({ apiVersion: "v1", metadata, ...object }) });
+  const labels =
+    "kubernetes.io/service-name=by-hand,endpointslice.kubernetes.io/managed-by=endpointslicemirroring-controller.k8s.io";
+  const slices = async () => {
+    const table = await kubectl.ok(`get endpointslices -n shop -l ${labels} --sort-by=.addressType`);
+    return rows(table)
+      .slice(1)
+      .map((row) => row.slice(1, 4));
+  };
+  await eventually(async () =>
+    assert.deepEqual(await slices(), [
+      ["IPv4", "8080", "10.9.0.1"],
+      ["IPv6", "8080", "fd00:9::1"],
+    ]),
+  );
+  await kubectl.ok("delete endpoints by-hand -n shop");
+  await eventually(async () => assert.deepEqual(await slices(), []));
 });

@@ -152,8 +152,11 @@ async function bodyOf({ message }: ApiRequest): Promise<JsonObject> {
 
 /** @throws StatusError UnsupportedMediaType */
 async function patchOf({ message }: ApiRequest, { definition }: Served): Promise<Patch> {
-  const kind = PATCH_KINDS[message.headers["content-type"]?.split(";")[0] ?? ""];
-  if (!kind || (kind === "strategic" && definition.custom)) throw unsupported(Object.keys(PATCH_KINDS));
+  const kinds = new Map(
+    Object.entries(PATCH_KINDS).filter(([, kind]) => kind !== "strategic" || !definition.custom),
+  );
+  const kind = kinds.get(message.headers["content-type"]?.split(";")[0] ?? "");
+  if (!kind) throw unsupported([...kinds.keys(), "application/apply-patch+yaml"]);
   return { kind, body: parse(await readBytes(message), message) };
 }
 

@@ -37,7 +37,8 @@ const podRules: KindRules = {
 /** Rejects a selector that does not match the template, because controllers would create pods endlessly. */
 const workloadRules: KindRules = {
   validate: ({ spec }: Deployment, errors) => {
-    const { selector, template } = spec;
+    const { selector, template, replicas = 0 } = spec;
+    if (replicas < 0) errors.invalid("spec.replicas", replicas, "must be greater than or equal to 0");
     if (!selector) errors.required("spec.selector");
     else if (!matchesSelector(template?.metadata?.labels, selector) || matchesSelector({}, selector)) {
       const error = "`selector` does not match template `labels`";

@@ -7,6 +7,7 @@ import type { ConfigMap, EventObject, Lease, Namespace, Node, StringMap } from "
 import type { Deployment, ReplicaSet, StatefulSet } from "./workload-types.ts";
 
 const NONE = "<none>";
+const UNSET = "<unset>";
 const SHOWN_ENDPOINTS = 3;
 
 const column = (name: string, cell: Column["cell"]): Column => ({ name, type: "string", priority: 0, cell });
@@ -48,10 +49,16 @@ const COLUMNS: Readonly<Record<string, readonly Column[]>> = {
     NAME,
     column("AddressType", ({ addressType }: EndpointSlice) => addressType),
     column("Ports", ({ ports }: EndpointSlice) =>
-      shortList((ports ?? []).map(({ name, port }) => port ?? name ?? "*")),
+      shortList(
+        (ports ?? []).map(({ name, port }) => port ?? name ?? "*"),
+        UNSET,
+      ),
     ),
     column("Endpoints", ({ endpoints }: EndpointSlice) =>
-      shortList((endpoints ?? []).flatMap(({ addresses }) => addresses)),
+      shortList(
+        (endpoints ?? []).flatMap(({ addresses }) => addresses),
+        UNSET,
+      ),
     ),
     AGE,
   ],
@@ -65,7 +72,12 @@ const COLUMNS: Readonly<Record<string, readonly Column[]>> = {
       "Object",
       ({ involvedObject: { kind = "", name } }: EventObject) => `${kind.toLowerCase()}/${name}`,
     ),
+    wide("Subobject", () => ""),
+    wide("Source", ({ source }: EventObject) => source?.component ?? ""),
     column("Message", ({ message }: EventObject) => (message ?? "").trim()),
+    wide("First Seen", (event: EventObject, nowMs) =>
+      ageText(event.firstTimestamp ?? event.eventTime, nowMs),
+    ),
     wide("Count", ({ count }: EventObject) => count ?? 1),
     wide("Name", ({ metadata }) => metadata.name),
   ],
@@ -139,10 +151,9 @@ export function builtinColumns(kind: string): readonly Column[] {
 }
 
 function nodeStatus({ spec, status }: Node): string {
-  const isReady = status?.conditions?.some(
-    (condition) => condition.type === "Ready" && condition.status === "True",
-  );
-  return `${isReady ? "Ready" : "NotReady"}${spec?.unschedulable ? ",SchedulingDisabled" : ""}`;
+  const ready = status?.conditions?.find(({ type }) => type === "Ready");
+  const text = ready?.status === "True" ? "Ready" : "NotReady";
+  return `${ready ? text : "Unknown"}${spec?.unschedulable ? ",SchedulingDisabled" : ""}`;
 }
 
 function nodeAddress({ status }: Node, type: string): string {
@@ -169,10 +180,10 @@ function endpointsText({ subsets = [] }: Endpoints): string {
 }
 
 /** Formats a list such as `80,443,8080 + 2 more...`. */
-function shortList(items: readonly (string | number)[]): string {
+function shortList(items: readonly (string | number)[], empty = NONE): string {
   const more = items.length - SHOWN_ENDPOINTS;
   const shown = items.slice(0, SHOWN_ENDPOINTS).join(",");
-  return more > 0 ? `${shown} + ${more} more...` : shown || NONE;
+  return more > 0 ? `${shown} + ${more} more...` : shown || empty;
 }
 
 function mapText(map: StringMap = {}): string {

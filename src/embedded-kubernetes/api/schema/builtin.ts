@@ -47,7 +47,14 @@ const OBJECT_META = closed({
   uid: TEXT,
 });
 
-export const COMMON_FIELDS = { apiVersion: TEXT, kind: TEXT, metadata: OBJECT_META };
+export const COMMON_FIELDS = {
+  apiVersion: { ...TEXT, description: "API group and version of the object." },
+  kind: { ...TEXT, description: "Type of the object." },
+  metadata: {
+    ...OBJECT_META,
+    description: "Name, namespace, labels, annotations, and fields that the server sets.",
+  },
+};
 
 const SERVICE_SPEC = closed({
   allocateLoadBalancerNodePorts: FLAG,
