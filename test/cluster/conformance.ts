@@ -29,11 +29,12 @@ export async function runConformance(
   try {
     const suite = join(folder, "suite.test");
     await buildSuite(files[0] ?? DEFAULT_VERSION, folder, suite, signal);
+    mkdirSync(REPORTS, { recursive: true });
+    const allReports = mkdtempSync(resolve(REPORTS, `${new Date().toISOString().slice(0, 10)}-`));
     let worst = 0;
     for (let time = 1; time <= times; time += 1) {
-      const reports = resolve(REPORTS, String(time));
-      rmSync(reports, { recursive: true, force: true });
-      mkdirSync(reports, { recursive: true });
+      const reports = join(allReports, String(time));
+      mkdirSync(reports);
       const args = [
         "-test.timeout=60m",
         "-ginkgo.v",
