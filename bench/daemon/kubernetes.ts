@@ -4,7 +4,7 @@ import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { startClusters } from "../../test/cluster/harness/clusters.ts";
-import { removeLeftovers } from "../../test/cluster/harness/runs.ts";
+import { Run, removeLeftovers } from "../../test/cluster/harness/runs.ts";
 import { findPrograms } from "../../test/cluster/programs/programs.ts";
 import { requireMachine } from "../../test/cluster/programs/requirements.ts";
 import { writes } from "../../test/cluster/support/audit.ts";
@@ -209,9 +209,10 @@ const options = {
   withDaemons: true,
   isBare: false,
   isReplicated: false,
-  logs: undefined,
 } as const;
-await using running = await startClusters(
+await using harness = new Run();
+const running = await startClusters(
+  harness,
   options,
   programs,
   (text) => stop.abort(new Error(text)),

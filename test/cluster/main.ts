@@ -1,13 +1,14 @@
 /** Entry point of `npm run test:cluster`, `npm run cluster` and `npm run test:conformance`. See `HELP` in options.ts. */
 import { once } from "node:events";
+import { basename, join, resolve } from "node:path";
 import { runConformance } from "./conformance.ts";
 import { HarnessError } from "./errors.ts";
 import { type Clusters, startClusters } from "./harness/clusters.ts";
-import { removeLeftovers } from "./harness/runs.ts";
+import { Run, removeLeftovers } from "./harness/runs.ts";
 import { howToUse } from "./how-to-use.ts";
 import { log, seconds } from "./log.ts";
-import { describeRound, HELP, type Options, type Round, readOptions } from "./options.ts";
-import { findPrograms } from "./programs/programs.ts";
+import { describeRound, FAILURE_LOGS, HELP, type Options, type Round, readOptions } from "./options.ts";
+import { findPrograms, type Programs } from "./programs/programs.ts";
 import { requireMachine } from "./programs/requirements.ts";
 import { planRuns, runTests } from "./run-tests.ts";
 
@@ -24,36 +25,72 @@ const USES: Readonly<Record<string, Use>> = {
   conformance: runConformance,
 };
 
-async function main(use: Use, argv: readonly string[], stop: AbortController): Promise<number> {
+async function main(use: Use, argv: readonly string[], signal: AbortSignal): Promise<number> {
   const options = readOptions(argv);
   if (options === undefined) {
     process.stdout.write(HELP);
     return 0;
   }
   if (!options.isInstallOnly) requireMachine();
-  const programs = await findPrograms(options.programs, log, stop.signal);
+  const programs = await findPrograms(options.programs, log, signal);
   if (options.isInstallOnly) return 0;
   await removeLeftovers();
   let worst = 0;
   const runs = use === runTests ? planRuns(options) : [[options.rounds[0]!, options] as const];
   for (const [round, runOptions] of runs) {
-    const startedMs = performance.now();
-    log(`Starting ${describeRound(round)}.`);
-    let hasStarted = false;
-    let hasLostProgram = false;
-    const onUnexpectedExit = (text: string) => {
-      if (!hasStarted) stop.abort(new HarnessError(text));
-      else log(`${text}\nThe other programs keep running.`);
-      hasLostProgram = true;
-    };
-    await using clusters = await startClusters(round, programs, onUnexpectedExit, stop.signal);
-    hasStarted = true;
-    log(`Started in ${seconds(startedMs)}.`);
-    worst = Math.max(worst, await use(clusters, round, runOptions, stop.signal), hasLostProgram ? FAILED : 0);
-    if (worst > 0 && options.isKeptOnFailure)
-      await runUntilInterrupted(clusters, round, options, stop.signal);
+    worst = Math.max(worst, await runRound(use, round, runOptions, programs, signal));
   }
   return worst;
+}
+
+/** Starts the clusters of a round, uses them, and removes them. @returns exit status */
+async function runRound(
+  use: Use,
+  round: Round,
+  options: Options,
+  programs: Programs,
+  signal: AbortSignal,
+): Promise<number> {
+  signal.throwIfAborted();
+  await using run = new Run();
+  let hasFailed = false;
+  run.parts.defer(() => saveLogs(run, options, hasFailed));
+  const startedMs = performance.now();
+  log(`Starting ${describeRound(round)}.`);
+  let clusters: Clusters | undefined;
+  const failedStart = new AbortController();
+  const onUnexpectedExit = (text: string) => {
+    hasFailed = true;
+    if (clusters === undefined && !failedStart.signal.aborted) failedStart.abort(new HarnessError(text));
+    else log(`${text}\nThe other programs keep running.`);
+  };
+  let status: number;
+  try {
+    const starting = AbortSignal.any([signal, failedStart.signal]);
+    clusters = await startClusters(run, round, programs, onUnexpectedExit, starting);
+    failedStart.signal.throwIfAborted();
+    log(`Started in ${seconds(startedMs)}.`);
+    status = await use(clusters, round, options, signal);
+  } catch (error) {
+    signal.throwIfAborted();
+    status = reportFailure(failedStart.signal.reason ?? error);
+  }
+  hasFailed ||= status > 0;
+  if (!hasFailed) return 0;
+  if (options.isKeptOnFailure) {
+    if (clusters === undefined)
+      log(`What has started runs until Ctrl-C. Logs and kubeconfigs: ${run.folder}`);
+    else process.stdout.write(howToUse(clusters.facts, clusters.factsFile, round.isBare));
+    await untilInterrupted(signal);
+  }
+  return Math.max(status, FAILED);
+}
+
+function saveLogs(run: Run, { logs }: Options, hasFailed: boolean): void {
+  if (logs === undefined && !hasFailed) return;
+  const folder = resolve(logs ?? join(FAILURE_LOGS, basename(run.folder)));
+  run.copyLogs(folder);
+  log(`The logs are in ${folder}.`);
 }
 
 async function runUntilInterrupted(
@@ -63,9 +100,14 @@ async function runUntilInterrupted(
   signal: AbortSignal,
 ): Promise<number> {
   process.stdout.write(howToUse(facts, factsFile, round.isBare));
-  await once(signal, "abort");
-  if (signal.reason instanceof Interrupted) return 0;
-  throw signal.reason;
+  await untilInterrupted(signal);
+  return 0;
+}
+
+async function untilInterrupted(signal: AbortSignal): Promise<void> {
+  // Keeps the process alive if no program has started.
+  using _timer = setInterval(() => {}, 60_000);
+  if (!signal.aborted) await once(signal, "abort");
 }
 
 function useNamed(mode: string | undefined): Use {
@@ -90,7 +132,7 @@ function interruptible(): AbortController {
 const [mode, ...argv] = process.argv.slice(2);
 const stop = interruptible();
 try {
-  process.exitCode = await main(useNamed(mode), argv, stop);
+  process.exitCode = await main(useNamed(mode), argv, stop.signal);
 } catch (error) {
   process.exitCode = reportFailure(stop.signal.aborted ? stop.signal.reason : error);
 }

@@ -41,10 +41,14 @@ export interface Options {
   readonly programs: ProgramOptions;
   /** Whether to install the programs into the cache without starting anything. */
   readonly isInstallOnly: boolean;
-  /** Whether clusters keep running until Ctrl-C after a test has failed. */
+  /** Whether clusters keep running until Ctrl-C after a test or a program has failed. */
   readonly isKeptOnFailure: boolean;
+  /** Folder into which the logs are copied at the end, also without a failure. */
+  readonly logs: string | undefined;
 }
 
+/** After a failure without `--logs`, the logs are copied to a new folder in this one. */
+export const FAILURE_LOGS = ".causeway/cluster-logs";
 const MAX_TIMES = 1_000;
 
 export const HELP = `Starts real Kubernetes clusters on this machine, without containers, with a Causeway daemon in each.
@@ -56,7 +60,7 @@ Usage: npm run test:cluster -- [options] [test files]   runs the tests against t
 
   --install        only install the programs, into the cache
   --programs DIR   search for programs in this folder first, then in PATH, then in the cache
-  --kubernetes V   version of Kubernetes, such as 1.34, or 1.33.4 to build one that conda-forge lacks
+  --kubernetes V   version of Kubernetes, 1.25 or newer, such as 1.34, or 1.37.3 to build one that conda-forge lacks
   --keep           after a failure, leave the clusters running until Ctrl-C
   --clusters N     number of clusters, 1 to ${MAX_CLUSTERS} (default 2)
   --families F     ipv4, dual (IPv4 and IPv6), or mixed (the first cluster is dual, the others are ipv4) (default ipv4)
@@ -71,7 +75,7 @@ Usage: npm run test:cluster -- [options] [test files]   runs the tests against t
   --times N        run the tests N times for each combination (default 1)
   --no-daemons     install the CRDs and roles, but start no daemons
   --bare           start clusters without Causeway, and run the tests that install its image (*.bare.ts)
-  --logs FOLDER    copy the logs to this folder at the end
+  --logs FOLDER    copy the logs to this folder at the end (default: only after a failure, to ${FAILURE_LOGS})
   --help           print this text
 `;
 
@@ -96,7 +100,6 @@ export function readOptions(argv: readonly string[]): Options | undefined {
     reverse: values.reverse,
     withDaemons: !values["no-daemons"] && !values.bare,
     isBare: values.bare,
-    logs: values.logs,
     isReplicated: values.replicas,
     suites: suitesOf(values),
   };
@@ -108,6 +111,7 @@ export function readOptions(argv: readonly string[]): Options | undefined {
     programs: { folder: values.programs, kubernetes: readVersion(values.kubernetes) },
     isInstallOnly: values.install,
     isKeptOnFailure: values.keep,
+    logs: values.logs,
   };
 }
 

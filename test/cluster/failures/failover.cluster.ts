@@ -11,6 +11,7 @@ import { unplug } from "../support/packets.ts";
 import { Scene } from "../support/scene.ts";
 import { openClusters, type TestCluster } from "../support/test-cluster.ts";
 import { isOf, Traffic, type TrafficStats } from "../support/traffic.ts";
+import { needsKubernetes } from "../support/versions.ts";
 import { waitFor } from "../wait.ts";
 
 const { clusters } = openClusters();
@@ -210,7 +211,7 @@ test("traffic moves to the reserve when the local pods are gone, and returns wit
   assert.ok(during.TCP!.lastLostMs < 5_000);
 });
 
-test("traffic moves to the reserve while the local daemon is stopped", async (t) => {
+test("traffic moves to the reserve while the local daemon is stopped", needsKubernetes("1.26"), async (t) => {
   using _stopped = own.daemon.stopped();
   // This test does not use names: without the daemon, the resolver returns cached addresses.
   const outage = { begin: () => scaledToZero(own), best: own, fallback: other, targets: AT_ADDRESSES };

@@ -10,6 +10,7 @@ import { endpointsOf } from "../support/objects.ts";
 import { blackholeApiConnections } from "../support/packets.ts";
 import { Scene } from "../support/scene.ts";
 import { openClusters, type TestCluster } from "../support/test-cluster.ts";
+import { needsKubernetes } from "../support/versions.ts";
 import { waitFor } from "../wait.ts";
 
 const { clusters } = openClusters();
@@ -160,17 +161,22 @@ test("a daemon lists again if the API server's history was compacted while it wa
   await changes.waitUntilApplied(await changes.make(), NOTICED_WITHIN_MS);
 });
 
-test("a daemon applies all changes after the API server has throttled it (429)", async () => {
-  await using changes = await Changes.prepare();
-  let addresses: readonly string[];
-  {
-    await using _full = await throttleDaemon(importer);
-    addresses = await changes.make();
-    await changes.waitUntilAnswered(addresses);
-    await sleep(OUTAGE_MS);
-  }
-  await changes.waitUntilApplied(addresses, NOTICED_WITHIN_MS);
-});
+// Older API servers have no priority level without a share.
+test(
+  "a daemon applies all changes after the API server has throttled it (429)",
+  needsKubernetes("1.30"),
+  async () => {
+    await using changes = await Changes.prepare();
+    let addresses: readonly string[];
+    {
+      await using _full = await throttleDaemon(importer);
+      addresses = await changes.make();
+      await changes.waitUntilAnswered(addresses);
+      await sleep(OUTAGE_MS);
+    }
+    await changes.waitUntilApplied(addresses, NOTICED_WITHIN_MS);
+  },
+);
 
 test("a daemon without permission to watch still applies changes, and reports it until the permission returns", async () => {
   await using changes = await Changes.prepare();

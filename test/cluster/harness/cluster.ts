@@ -10,10 +10,6 @@ import { openPortForwards } from "./relay/port-forwards.ts";
 import { Site, type SiteOptions } from "./site.ts";
 import type { ClusterPlan } from "./topology.ts";
 
-export interface Cluster extends AsyncDisposable {
-  readonly facts: ClusterFacts;
-}
-
 export interface ClusterOptions extends Omit<SiteOptions, "caPem"> {
   readonly clusters: readonly ClusterPlan[];
   /** Issues the daemons' certificates. */
@@ -26,40 +22,35 @@ export interface ClusterOptions extends Omit<SiteOptions, "caPem"> {
 }
 
 /** Starts a cluster: API server and controllers, Causeway's manifests, nodes, DNS, and the daemon. */
-export async function startCluster(options: ClusterOptions, signal: AbortSignal): Promise<Cluster> {
+export async function startCluster(options: ClusterOptions, signal: AbortSignal): Promise<ClusterFacts> {
   const { plan, withDaemon, isBare, isReplicated, namespaceOf } = options;
   const authority = await createAuthority(`Kubernetes of ${plan.id}`);
   const site = new Site({ ...options, caPem: authority.certificatePem });
-  await using parts = new AsyncDisposableStack();
-  const forwards = parts.use(await openPortForwards(site, signal));
-  parts.use(await startControlPlane(site, authority, signal));
+  const forwards = await openPortForwards(site, signal);
+  await startControlPlane(site, authority, signal);
   if (!isBare) await installCauseway(site);
-  parts.use(await startNodes(site, signal));
+  await startNodes(site, signal);
   const api = { url: forwards.apiUrl, caPem: site.caPem, token: site.tokenOf("admin") };
   if (isBare) {
     const otherNodes = options.clusters.flatMap((other) => (other === plan ? [] : other.nodes));
-    parts.use(new LoadBalancers(plan, api, otherNodes.map(namespaceOf)));
+    site.parts.use(new LoadBalancers(plan, api, otherNodes.map(namespaceOf)));
     await deployCoreDns(site, signal);
-  } else parts.use(await startCoreDns(site, signal));
-  if (withDaemon) parts.use(await startDaemon(site, { ...options, httpUrl: forwards.httpUrl }, signal));
+  } else await startCoreDns(site, signal);
+  if (withDaemon) await startDaemon(site, { ...options, httpUrl: forwards.httpUrl }, signal);
   const replicas = replicaFacts(site, isReplicated);
-  const opened = parts.move();
   return {
-    facts: {
-      id: plan.id,
-      kubeconfig: site.outsideKubeconfig,
-      api,
-      serviceCidrs: plan.serviceCidrs,
-      podCidrs: plan.podCidrs,
-      nodes: plan.nodes.map((node) => ({ name: node.name, zone: node.zone, namespace: namespaceOf(node) })),
-      coreDns: site.address,
-      coreDnsMulticluster: { address: site.address, port: COREDNS_MULTICLUSTER_PORT },
-      daemonDns: replicas[0]!.dns,
-      httpUrl: forwards.httpUrl,
-      folder: site.folder,
-      pidFiles: { daemon: replicas[0]!.pidFile, apiServer: site.pidFile("kube-apiserver") },
-      replicas,
-    },
-    [Symbol.asyncDispose]: () => opened.disposeAsync(),
+    id: plan.id,
+    kubeconfig: site.outsideKubeconfig,
+    api,
+    serviceCidrs: plan.serviceCidrs,
+    podCidrs: plan.podCidrs,
+    nodes: plan.nodes.map((node) => ({ name: node.name, zone: node.zone, namespace: namespaceOf(node) })),
+    coreDns: site.address,
+    coreDnsMulticluster: { address: site.address, port: COREDNS_MULTICLUSTER_PORT },
+    daemonDns: replicas[0]!.dns,
+    httpUrl: forwards.httpUrl,
+    folder: site.folder,
+    pidFiles: { daemon: replicas[0]!.pidFile, apiServer: site.pidFile("kube-apiserver") },
+    replicas,
   };
 }

@@ -1,17 +1,16 @@
-import { cpSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createAuthority } from "../../../src/certificates/authority.ts";
-import type { Programs } from "../programs/programs.ts";
-import { type Cluster, startCluster } from "./cluster.ts";
-import type { Facts } from "./facts.ts";
+import { type Programs, versionOf } from "../programs/programs.ts";
+import { startCluster } from "./cluster.ts";
+import type { ClusterFacts, Facts } from "./facts.ts";
 import { buildImages } from "./images.ts";
 import { mergeKubeconfigs } from "./kubeconfig.ts";
 import { createNetwork } from "./network.ts";
-import { runPrefix } from "./runs.ts";
+import type { Run } from "./runs.ts";
 import { type ClusterPlan, planClusters, type TopologyOptions } from "./topology.ts";
 
-export interface Clusters extends AsyncDisposable {
+export interface Clusters {
   readonly facts: Facts;
   /** Path of the file with the {@link Facts}. */
   readonly factsFile: string;
@@ -26,34 +25,27 @@ export interface ClustersOptions extends TopologyOptions {
   readonly isBare: boolean;
   /** Whether a replica of the daemon runs on every node. */
   readonly isReplicated: boolean;
-  /** Folder into which the logs are copied at the end. */
-  readonly logs: string | undefined;
 }
 
 /**
- * Starts all clusters. Disposal removes everything except the copied logs.
+ * Starts all clusters. What has started stays until the disposal of the run, also after an error.
  * @param onUnexpectedExit called with a message if a program of a cluster ends by itself
  */
 export async function startClusters(
+  { prefix, folder, parts }: Run,
   options: ClustersOptions,
   programs: Programs,
   onUnexpectedExit: (text: string) => void,
   signal: AbortSignal,
 ): Promise<Clusters> {
-  await using parts = new AsyncDisposableStack();
   const plans = planClusters(options);
-  const prefix = runPrefix();
-  const folder = mkdtempSync(join(tmpdir(), `${prefix}-`));
-  parts.defer(() => rmSync(folder, { recursive: true, force: true }));
-  const { logs } = options;
-  if (logs !== undefined) parts.defer(() => copyLogs(folder, logs));
   const images = join(folder, "images");
   if (options.isBare) await buildImages(images, programs);
   const network = parts.use(await createNetwork(prefix, plans));
   const clusterset = await createAuthority("Causeway cluster tests");
   const clusters = await startAll(
     plans,
-    (plan, failed) =>
+    (plan, own, failed) =>
       startCluster(
         {
           plan,
@@ -67,14 +59,16 @@ export async function startClusters(
           withDaemon: options.withDaemons,
           isReplicated: options.isReplicated,
           onUnexpectedExit,
+          parts: own,
         },
         AbortSignal.any([signal, failed]),
       ),
     parts,
   );
   const facts: Facts = {
-    clusters: clusters.map((cluster) => cluster.facts),
+    clusters,
     families: options.families,
+    kubernetes: await versionOf(programs.kubeApiserver, ["--version"]),
     kubectl: programs.kubectl,
     images,
     kubeconfig: join(folder, "kubeconfig"),
@@ -84,38 +78,27 @@ export async function startClusters(
   });
   const factsFile = join(folder, "facts.json");
   writeFileSync(factsFile, JSON.stringify(facts));
-  const opened = parts.move();
-  return { facts, factsFile, [Symbol.asyncDispose]: () => opened.disposeAsync() };
+  return { facts, factsFile };
 }
 
-/**
- * Starts all clusters in parallel. If one fails to start, the others are aborted. Disposal of `parts` closes the started
- * clusters in parallel.
- */
+/** Starts all clusters in parallel. If one fails, the others stop starting. Disposal of `parts` ends all of them in parallel. */
 async function startAll(
   plans: readonly ClusterPlan[],
-  start: (plan: ClusterPlan, failed: AbortSignal) => Promise<Cluster>,
+  start: (plan: ClusterPlan, parts: AsyncDisposableStack, failed: AbortSignal) => Promise<ClusterFacts>,
   parts: AsyncDisposableStack,
-): Promise<readonly Cluster[]> {
+): Promise<readonly ClusterFacts[]> {
+  const clusters = plans.map((plan) => ({ plan, own: new AsyncDisposableStack() }));
+  parts.defer(async () => {
+    await Promise.all(clusters.map(({ own }) => own.disposeAsync()));
+  });
   const failure = new AbortController();
   const outcomes = await Promise.all(
-    plans.map((plan) =>
-      start(plan, failure.signal).catch((error: unknown) => {
+    clusters.map(({ plan, own }) =>
+      start(plan, own, failure.signal).catch((error: unknown) => {
         failure.abort(error);
       }),
     ),
   );
-  const started = outcomes.filter((outcome) => outcome !== undefined);
-  parts.defer(async () => {
-    await Promise.all(started.map((cluster) => cluster[Symbol.asyncDispose]()));
-  });
   failure.signal.throwIfAborted();
-  return started;
-}
-
-function copyLogs(from: string, to: string): void {
-  const files = readdirSync(from, { recursive: true, encoding: "utf8" });
-  for (const file of files.filter((each) => each.endsWith(".log") && !each.includes("etcd/"))) {
-    cpSync(join(from, file), join(to, file));
-  }
+  return outcomes.filter((outcome) => outcome !== undefined);
 }

@@ -25,8 +25,8 @@ export async function startControlPlane(
   site: Site,
   authority: Authority,
   signal: AbortSignal,
-): Promise<AsyncDisposable> {
-  await using parts = new AsyncDisposableStack();
+): Promise<void> {
+  const { parts } = site;
   parts.use(startEtcd(site));
   const keys = writeServiceAccountKeys(site);
   parts.use(await startApiServer(site, authority, keys));
@@ -37,7 +37,6 @@ export async function startControlPlane(
   );
   parts.use(startControllerManager(site, keys));
   parts.use(startScheduler(site));
-  return parts.move();
 }
 
 function startEtcd(site: Site): AsyncDisposable {
@@ -102,7 +101,7 @@ async function startApiServer(site: Site, authority: Authority, keys: KeyFiles):
   });
 }
 
-/** Starts all controllers except `node-ipam-controller`, because the plan already contains the pod ranges of the nodes. */
+/** Starts the default controllers. They allocate no pod ranges: the plan already contains those of the nodes. */
 function startControllerManager(site: Site, keys: KeyFiles): AsyncDisposable {
   return site.start(
     site.programs.kubeControllerManager,
@@ -110,7 +109,6 @@ function startControllerManager(site: Site, keys: KeyFiles): AsyncDisposable {
       `--kubeconfig=${site.writeKubeconfig("controllerManager")}`,
       "--bind-address=127.0.0.1",
       "--leader-elect=false",
-      "--controllers=*,-node-ipam-controller",
       "--use-service-account-credentials",
       `--service-account-private-key-file=${keys.privateKey}`,
       `--root-ca-file=${site.write("ca.crt", site.caPem)}`,

@@ -14,16 +14,14 @@ const READY_WITHIN_MS = 60_000;
  * Starts the DNS server that the pods of a cluster use. It answers `cluster.local` from the API server, and forwards
  * `clusterset.local` to the cluster's daemon, which can start later.
  */
-export async function startCoreDns(site: Site, signal: AbortSignal): Promise<AsyncDisposable> {
+export async function startCoreDns(site: Site, signal: AbortSignal): Promise<void> {
   await site.apply("coredns-role", role());
-  await using parts = new AsyncDisposableStack();
   const config = site.write("Corefile", corefile(site, site.writeKubeconfig("coredns")));
-  parts.use(site.start(site.programs.coredns, [`-conf=${config}`], { name: "coredns" }));
+  site.parts.use(site.start(site.programs.coredns, [`-conf=${config}`], { name: "coredns" }));
   await waitFor(`the CoreDNS of ${site.plan.id}`, () => checkReady(site), {
     timeoutMs: READY_WITHIN_MS,
     signal,
   });
-  return parts.move();
 }
 
 /** Runs CoreDNS as a Deployment that reads the ConfigMap `kube-system/coredns`. It does not forward `clusterset.local`. */

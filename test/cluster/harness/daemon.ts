@@ -64,17 +64,11 @@ function pidFile(site: Site, node: NodePlan): string {
  * Starts the daemon of a cluster and waits until it is ready. The daemon uses its ServiceAccount, which has only the permissions
  * of deploy/rbac.yaml.
  */
-export async function startDaemon(
-  site: Site,
-  options: DaemonOptions,
-  signal: AbortSignal,
-): Promise<AsyncDisposable> {
-  await using parts = new AsyncDisposableStack();
+export async function startDaemon(site: Site, options: DaemonOptions, signal: AbortSignal): Promise<void> {
   const nodes = daemonNodes(site.plan, options.isReplicated);
   const shared = await sharedSettings(site, nodes, options);
   if (options.isReplicated) await installReplicas(site, nodes);
-  for (const node of nodes) parts.use(await startReplica(site, node, shared, options.httpUrl, signal));
-  return parts.move();
+  for (const node of nodes) await startReplica(site, node, shared, options.httpUrl, signal);
 }
 
 async function startReplica(
@@ -83,13 +77,12 @@ async function startReplica(
   { peers, ...settings }: SharedSettings,
   httpUrl: string,
   signal: AbortSignal,
-): Promise<AsyncDisposable> {
+): Promise<void> {
   const config = site.write(
     `daemon-${node.name}.yaml`,
     stringify({ ...settings, ...ownSettings(node, peers) }),
   );
-  await using parts = new AsyncDisposableStack();
-  const daemon = parts.use(
+  const daemon = site.parts.use(
     new Supervised({
       start: (onUnexpectedExit) =>
         site.start(process.execPath, [...NODE_FLAGS, MAIN, "--config", config], {
@@ -114,7 +107,6 @@ async function startReplica(
     if (!(cause instanceof HarnessError)) throw cause;
     throw new HarnessError(`${cause.message}; ${daemon.tail()}`, { cause });
   }
-  return parts.move();
 }
 
 /** Whether a replica has synced. Until then, it answers DNS queries with SERVFAIL. */

@@ -60,6 +60,8 @@ export interface Facts {
   readonly clusters: readonly ClusterFacts[];
   /** IP families of the first cluster. The others may have fewer. */
   readonly families: readonly Family[];
+  /** Version of the API servers, such as `1.34.3`. */
+  readonly kubernetes: string;
   readonly kubectl: string;
   /** Folder with the images that the nodes can run. It exists only with `--bare`. */
   readonly images: string;

@@ -7,12 +7,11 @@ import type { NodePlan } from "./topology.ts";
 const READY_WITHIN_MS = 90_000;
 
 /** Starts the nodes of a cluster, each with a kube-proxy and the node program, and waits until all are ready. */
-export async function startNodes(site: Site, signal: AbortSignal): Promise<AsyncDisposable> {
-  await using parts = new AsyncDisposableStack();
+export async function startNodes(site: Site, signal: AbortSignal): Promise<void> {
   const { nodes } = site.plan;
   for (const node of nodes) {
-    parts.use(startNode(site, node));
-    parts.use(startKubeProxy(site, node));
+    site.parts.use(startNode(site, node));
+    site.parts.use(startKubeProxy(site, node));
   }
   const wait = { timeoutMs: READY_WITHIN_MS, signal };
   await waitFor(
@@ -28,7 +27,6 @@ export async function startNodes(site: Site, signal: AbortSignal): Promise<Async
     wait,
   );
   await waitFor("the service account of new namespaces", () => site.kubectl(["get", "sa", "default"]), wait);
-  return parts.move();
 }
 
 /** Starts the node program. It accepts all clients, because only programs in the test's network can reach it. */

@@ -1,5 +1,6 @@
-import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { run } from "../commands.ts";
 
 /**
@@ -10,12 +11,29 @@ export const NAMESPACE_FILES = "/etc/netns";
 /** Index of the start time among the fields after the process name in /proc/PID/stat (proc_pid_stat(5), field 22). */
 const START_TIME = 19;
 
-/**
- * Prefix of all names of this run, so that two runs at the same time do not collide. It contains the process id and the start
- * time of the process, because process ids are reused.
- */
-export function runPrefix(): string {
-  return `cw${process.pid.toString(36)}.${startTimeOf(process.pid)}`;
+/** Owns the files, network namespaces and programs of a set of clusters. Disposal removes them. */
+export class Run implements AsyncDisposable {
+  /**
+   * Prefix of all names, so that two runs at the same time do not collide. It contains the process id and the start time of the
+   * process, because process ids are reused.
+   */
+  readonly prefix: string = `cw${process.pid.toString(36)}.${startTimeOf(process.pid)}`;
+  readonly folder: string = mkdtempSync(join(tmpdir(), `${this.prefix}-`));
+  readonly parts: AsyncDisposableStack = new AsyncDisposableStack();
+
+  constructor() {
+    this.parts.defer(() => rmSync(this.folder, { recursive: true, force: true }));
+  }
+
+  copyLogs(to: string): void {
+    const files = readdirSync(this.folder, { recursive: true, encoding: "utf8" });
+    for (const file of files.filter((each) => each.endsWith(".log") && !each.includes("etcd/")))
+      cpSync(join(this.folder, file), join(to, file));
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.parts.disposeAsync();
+  }
 }
 
 /** Removes the namespaces and files of runs that were killed. Their processes have ended with them. */

@@ -33,6 +33,8 @@ export interface SiteOptions {
   readonly caPem: string;
   readonly namespaceOf: (node: NodePlan) => string;
   readonly onUnexpectedExit: (text: string) => void;
+  /** Owns everything that runs in the cluster, so a failed start leaves the started programs to the caller. */
+  readonly parts: AsyncDisposableStack;
 }
 
 export interface StartOptions extends Pick<ProcessSpec, "environment" | "stopSignal"> {
@@ -52,6 +54,7 @@ export class Site {
   readonly caPem: string;
   /** Called with a message if a program ends by itself. */
   readonly onUnexpectedExit: (text: string) => void;
+  readonly parts: AsyncDisposableStack;
   readonly #options: SiteOptions;
   readonly #tokens = new Map<User, string>();
 
@@ -62,6 +65,7 @@ export class Site {
     this.images = options.images;
     this.caPem = options.caPem;
     this.onUnexpectedExit = options.onUnexpectedExit;
+    this.parts = options.parts;
     this.#options = options;
     mkdirSync(this.folder, { recursive: true, mode: 0o700 });
     for (const user of Object.keys(USERS) as User[])

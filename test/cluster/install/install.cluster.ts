@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { openClusters } from "../support/test-cluster.ts";
+import { hasKubernetes } from "../support/versions.ts";
 import { waitFor } from "../wait.ts";
 
 const { clusters } = openClusters();
@@ -19,7 +20,9 @@ test("the API server accepts every field of the daemon's manifests, and its pods
     const manifests = files.map((file) =>
       readFileSync(new URL(`../../../deploy/${file}`, import.meta.url), "utf8"),
     );
-    const input = manifests.join("---\n").replaceAll("namespace: causeway-system", `namespace: ${NAMESPACE}`);
+    const all = manifests.join("---\n").replaceAll("namespace: causeway-system", `namespace: ${NAMESPACE}`);
+    // deploy/manual/requirements.md names this change for Kubernetes 1.25.
+    const input = hasKubernetes("1.26") ? all : all.replace(/^ *unhealthyPodEvictionPolicy:.*\n/m, "");
     await cluster.kubectl.ok("apply --server-side --validate=strict -f -", [], { input });
     const pods = await waitFor(
       "both pods were admitted",

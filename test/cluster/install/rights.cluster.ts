@@ -6,6 +6,7 @@ import { type AuditEvent, auditEvents } from "../support/audit.ts";
 import { HELLO, HELLO_PORTS } from "../support/hello.ts";
 import { Scene } from "../support/scene.ts";
 import { openClusters } from "../support/test-cluster.ts";
+import { hasKubernetes } from "../support/versions.ts";
 
 const { clusters } = openClusters();
 const [first, second] = [clusters[0]!, clusters[1]!];
@@ -22,6 +23,7 @@ const OWN_MEMBER = `/apis/causeway.dev/v1alpha1/clustersetmembers/${first.id}`;
 const UNSEEN: ReadonlySet<string> = new Set([
   "create endpointslices/restricted.discovery.k8s.io", // Only OpenShift requires it, and the daemon sends no such request.
   "get leases.coordination.k8s.io", // Used if two replicas try to get the Lease at the same time.
+  ...(hasKubernetes("1.33") ? [] : ["watch servicecidrs.networking.k8s.io"]), // Older versions lack this kind.
 ]);
 /** A derived Service is deleted one minute after its service is no longer imported. */
 const ALL_SEEN_WITHIN_MS = 90_000;
@@ -76,8 +78,10 @@ async function doEverything(scene: Scene): Promise<void> {
     await second.api.merge(scene.path("services", HELLO), { spec: { ports } });
     await scene.condition(second, "Conflict", status);
   }
-  await first.api.merge(scene.path("services", HELLO), { spec: { trafficDistribution: "PreferClose" } });
-  await scene.imported(second, ({ spec }) => spec.trafficDistribution === "PreferClose");
+  await first.api.merge(scene.path("services", HELLO), {
+    spec: { sessionAffinity: "None", sessionAffinityConfig: null },
+  });
+  await scene.imported(second, ({ spec }) => spec.sessionAffinity === "None");
   // Kubernetes creates an EndpointSlice for the selector, which the daemon deletes.
   const { name } = (await scene.derived(second))!.metadata;
   await second.api.merge(scene.path("services", name), { spec: { selector: { app: HELLO } } });

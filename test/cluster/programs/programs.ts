@@ -34,12 +34,11 @@ interface Program {
   readonly isKubernetes: boolean;
 }
 
-const API = "older versions lack protection of ClusterIPs";
-const kubernetes = (file: Buildable, oldest = "1.30.0", because = API): Program => ({
+const kubernetes = (file: Buildable): Program => ({
   file,
   versionArgs: file === "kubectl" ? ["version", "--client"] : ["--version"],
-  oldest,
-  because,
+  oldest: "1.25.0",
+  because: "older versions lack the validation rules of the CRDs",
   isKubernetes: true,
 });
 
@@ -48,7 +47,7 @@ const PROGRAMS: Readonly<Record<Exclude<keyof Programs, "node">, Program>> = {
   kubeControllerManager: kubernetes("kube-controller-manager"),
   kubeScheduler: kubernetes("kube-scheduler"),
   kubeProxy: kubernetes("kube-proxy"),
-  kubectl: kubernetes("kubectl"),
+  kubectl: { ...kubernetes("kubectl"), oldest: "1.30.0", because: "the README names it as the oldest" },
   etcd: {
     file: "etcd",
     versionArgs: ["--version"],
@@ -76,6 +75,8 @@ export async function findPrograms(
   report: (text: string) => void,
   signal: AbortSignal,
 ): Promise<Programs> {
+  const tooOld = options.kubernetes && objectionToAge(PROGRAMS.kubeApiserver, options.kubernetes);
+  if (tooOld) throw new HarnessError(`This Kubernetes cannot be used: ${tooOld}.`, { isUsageError: true });
   const found: Partial<Record<keyof Programs, string>> = {};
   const taken: string[] = [];
   for (const key of Object.keys(PROGRAMS) as (keyof typeof PROGRAMS)[]) {
@@ -144,12 +145,14 @@ async function obtain(
 /** @returns why a version cannot be used, as the second half of a sentence */
 function objectionTo(program: Program, version: string, options: ProgramOptions): string | undefined {
   if (version === "") return "it does not print its version";
-  if (compareVersions(version, program.oldest) < 0)
-    return `it is ${version}, and ${program.oldest} is needed, since ${program.because}`;
   const { kubernetes: wanted } = options;
-  if (program.isKubernetes && wanted !== undefined && !`${version}.`.startsWith(`${wanted}.`))
-    return `it is ${version}, and ${wanted} is wanted`;
-  return undefined;
+  if (!program.isKubernetes || wanted === undefined) return objectionToAge(program, version);
+  return `${version}.`.startsWith(`${wanted}.`) ? undefined : `it is ${version}, and ${wanted} is wanted`;
+}
+
+function objectionToAge({ oldest, because }: Program, version: string): string | undefined {
+  if (compareVersions(version, oldest) >= 0) return undefined;
+  return `it is ${version}, and ${oldest} is needed, since ${because}`;
 }
 
 /** @returns `1.34.3`, or an empty text when the program does not run */

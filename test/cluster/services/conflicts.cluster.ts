@@ -4,10 +4,11 @@
  * and Conflict Resolution"; the reasons are in kubernetes-sigs/mcs-api pkg/apis/v1beta1/serviceexport.go).
  */
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { type TestOptions, test } from "node:test";
 import { HELLO, HELLO_PORTS, headlessService, helloService } from "../support/hello.ts";
 import { Scene } from "../support/scene.ts";
 import { openClusters } from "../support/test-cluster.ts";
+import { needsKubernetes } from "../support/versions.ts";
 
 const { clusters } = openClusters();
 const [first, second] = [clusters[0]!, clusters[1]!];
@@ -20,6 +21,7 @@ interface Difference {
   /** Patch for the spec of the younger export or of its Service. `undo` reverts it. */
   readonly change: object;
   readonly undo: object;
+  readonly options?: TestOptions;
 }
 
 const DIFFERENCES: readonly Difference[] = [
@@ -54,6 +56,7 @@ const DIFFERENCES: readonly Difference[] = [
   {
     reason: "TrafficDistributionConflict",
     field: "trafficDistribution",
+    options: needsKubernetes("1.31"),
     resource: "services",
     change: { trafficDistribution: "PreferClose" },
     undo: { trafficDistribution: null },
@@ -89,8 +92,8 @@ test("each conflict is reported to both exporters while it exists, and the impor
   await using scene = await Scene.open(clusters);
   await exportFromBoth(scene);
   await conflicts(scene, "False", "NoConflicts");
-  for (const { reason, field, resource, change, undo } of DIFFERENCES) {
-    await t.test(reason, async () => {
+  for (const { reason, field, resource, change, undo, options } of DIFFERENCES) {
+    await t.test(reason, options, async () => {
       await second.api.merge(scene.path(resource, HELLO), { spec: change });
       for (const { message } of await conflicts(scene, "True", reason)) {
         assert.ok(message.startsWith(field), message);

@@ -9,6 +9,7 @@ import { HELLO_PORTS, headlessService, helloService } from "../support/hello.ts"
 import type { ServiceImport, ServicePort } from "../support/objects.ts";
 import { Scene } from "../support/scene.ts";
 import { openClusters } from "../support/test-cluster.ts";
+import { needsKubernetes } from "../support/versions.ts";
 
 const { clusters, isDualStack } = openClusters();
 const [first, second] = [clusters[0]!, clusters[1]!];
@@ -97,7 +98,7 @@ test("a ServiceImport has the traffic settings and ports of the exported Service
     ...HELLO_PORTS,
     { name: "web", port: 80, protocol: "TCP", appProtocol: "kubernetes.io/h2c" },
   ];
-  const service = helloService({ ports, trafficDistribution: "PreferClose" });
+  const service = helloService({ ports });
   await scene.deploy(first, { service });
   await scene.export(first);
   for (const cluster of clusters) {
@@ -105,10 +106,21 @@ test("a ServiceImport has the traffic settings and ports of the exported Service
     assert.equal(imported.spec.sessionAffinity, "ClientIP");
     assert.deepEqual(imported.spec.sessionAffinityConfig, { clientIP: { timeoutSeconds: 10 } });
     assert.equal(imported.spec.internalTrafficPolicy, "Cluster");
-    assert.equal(imported.spec.trafficDistribution, "PreferClose");
     assert.deepEqual(portsOf(imported), ports);
   }
 });
+
+test(
+  "a ServiceImport has the trafficDistribution of the exported Service",
+  needsKubernetes("1.31"),
+  async () => {
+    await using scene = await Scene.open(clusters);
+    await scene.deploy(first, { service: helloService({ trafficDistribution: "PreferClose" }) });
+    await scene.export(first);
+    for (const cluster of clusters)
+      assert.equal((await scene.imported(cluster)).spec.trafficDistribution, "PreferClose");
+  },
+);
 
 test("a ClusterSetIP import gets the IPs of all its families at the same time", async () => {
   await using scene = await Scene.open(clusters);

@@ -5,6 +5,7 @@ import { HELLO, headlessService, helloService } from "../support/hello.ts";
 import { endpointsOf, type Service } from "../support/objects.ts";
 import { Scene } from "../support/scene.ts";
 import { openClusters } from "../support/test-cluster.ts";
+import { needsKubernetes } from "../support/versions.ts";
 
 const { clusters } = openClusters();
 const [exporter, importer] = [clusters[0]!, clusters.at(-1)!];
@@ -71,37 +72,44 @@ for (const type of ["NodePort", "LoadBalancer"]) {
   });
 }
 
-test("the ports and policies of an import follow changes of the exported Service", async () => {
+test("the ports and policies of an import follow changes of the exported Service", async (t) => {
   await using scene = await Scene.open(clusters);
   const [address] = await scene.deploy(exporter);
   await scene.export(exporter);
   await scene.connected(importer, `pod ip ${address}`, scene.name);
   const ports = [{ name: "other", port: 4242, targetPort: 42, protocol: "TCP" }];
   await exporter.api.merge(scene.path("services", HELLO), {
-    spec: { ports, sessionAffinity: "None", sessionAffinityConfig: null, trafficDistribution: "PreferClose" },
+    spec: { ports, sessionAffinity: "None", sessionAffinityConfig: null },
   });
-  const { spec } = await scene.imported(importer, (found) => found.spec.trafficDistribution !== undefined);
+  const { spec } = await scene.imported(importer, (found) => found.spec.sessionAffinity === "None");
   assert.deepEqual(spec.ports, [{ name: "other", port: 4242, protocol: "TCP" }]);
-  assert.equal(spec.sessionAffinity, "None");
   await scene.connected(importer, `pod ip ${address}`, scene.name, 4242);
   assert.doesNotMatch(await scene.connect(importer, scene.name), /pod ip/);
+  await t.test("trafficDistribution", needsKubernetes("1.31"), async () => {
+    await exporter.api.merge(scene.path("services", HELLO), { spec: { trafficDistribution: "PreferClose" } });
+    await scene.imported(importer, (found) => found.spec.trafficDistribution === "PreferClose");
+  });
 });
 
-test("with trafficDistribution, every ready endpoint has hints for zones of the importing cluster", async () => {
-  await using scene = await Scene.open(clusters);
-  const service = helloService({ trafficDistribution: "PreferClose", ipFamilyPolicy: "SingleStack" });
-  await scene.deploy(exporter, { service, replicas: 2 });
-  await scene.export(exporter);
-  for (const cluster of [exporter, importer]) {
-    const slices = await scene.slices(cluster, exporter, 2);
-    const hints = endpointsOf(slices).map(
-      (endpoint) => endpoint.hints?.forZones?.map(({ name }) => name) ?? [],
-    );
-    assert.ok(hints.every((zones) => zones.length > 0) || hints.every((zones) => zones.length === 0));
-    const zones = new Set(cluster.facts.nodes.map(({ zone }) => zone));
-    assert.deepEqual(new Set(hints.flat()), zones);
-  }
-});
+test(
+  "with trafficDistribution, every ready endpoint has hints for zones of the importing cluster",
+  needsKubernetes("1.31"),
+  async () => {
+    await using scene = await Scene.open(clusters);
+    const service = helloService({ trafficDistribution: "PreferClose", ipFamilyPolicy: "SingleStack" });
+    await scene.deploy(exporter, { service, replicas: 2 });
+    await scene.export(exporter);
+    for (const cluster of [exporter, importer]) {
+      const slices = await scene.slices(cluster, exporter, 2);
+      const hints = endpointsOf(slices).map(
+        (endpoint) => endpoint.hints?.forZones?.map(({ name }) => name) ?? [],
+      );
+      assert.ok(hints.every((zones) => zones.length > 0) || hints.every((zones) => zones.length === 0));
+      const zones = new Set(cluster.facts.nodes.map(({ zone }) => zone));
+      assert.deepEqual(new Set(hints.flat()), zones);
+    }
+  },
+);
 
 test("an unnamed port is imported unchanged, and has no SRV record (KEP-1645, DNS)", async () => {
   await using scene = await Scene.open(clusters);

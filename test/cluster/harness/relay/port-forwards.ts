@@ -12,7 +12,7 @@ const LOOPBACK = "127.0.0.1";
 const READY_WITHIN_MS = 30_000;
 
 /** Loopback ports that are forwarded into the network namespaces of a cluster. */
-export interface PortForwards extends AsyncDisposable {
+export interface PortForwards {
   /** The API server: `https://127.0.0.1:PORT`. */
   readonly apiUrl: string;
   /** The daemon's HTTP port: `http://127.0.0.1:PORT`. */
@@ -21,7 +21,7 @@ export interface PortForwards extends AsyncDisposable {
 
 /** Opens a port for the API server and one for the daemon, and writes a kubeconfig for use outside of the namespaces. */
 export async function openPortForwards(site: Site, signal: AbortSignal): Promise<PortForwards> {
-  await using parts = new AsyncDisposableStack();
+  const { parts } = site;
   const api = join(site.folder, "api.socket");
   const http = join(site.folder, "http.socket");
   const inside = (socket: string, port: number) => `${socket}=${hostPort(site.address, port)}`;
@@ -38,10 +38,5 @@ export async function openPortForwards(site: Site, signal: AbortSignal): Promise
   const httpRelay = parts.use(await startRelay({ host: LOOPBACK, port: 0 }, { path: http }));
   const apiUrl = `https://${LOOPBACK}:${apiRelay.port}`;
   site.write("outside.kubeconfig", site.kubeconfigFor(site.tokenOf("admin"), apiUrl));
-  const opened = parts.move();
-  return {
-    apiUrl,
-    httpUrl: `http://${LOOPBACK}:${httpRelay.port}`,
-    [Symbol.asyncDispose]: () => opened.disposeAsync(),
-  };
+  return { apiUrl, httpUrl: `http://${LOOPBACK}:${httpRelay.port}` };
 }
