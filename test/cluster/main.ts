@@ -57,32 +57,39 @@ async function runRound(
   run.parts.defer(() => saveLogs(run, options, hasFailed));
   const startedMs = performance.now();
   log(`Starting ${describeRound(round)}.`);
-  let clusters: Clusters | undefined;
+  let isStarting = true;
   const failedStart = new AbortController();
+  const starting = AbortSignal.any([signal, failedStart.signal]);
   const onUnexpectedExit = (text: string) => {
     hasFailed = true;
-    if (clusters === undefined && !failedStart.signal.aborted) failedStart.abort(new HarnessError(text));
+    if (isStarting && !starting.aborted) failedStart.abort(new HarnessError(text));
     else log(`${text}\nThe other programs keep running.`);
   };
-  let status: number;
+  let clusters: Clusters;
   try {
-    const starting = AbortSignal.any([signal, failedStart.signal]);
-    clusters = await startClusters(run, round, programs, onUnexpectedExit, starting);
-    failedStart.signal.throwIfAborted();
-    log(`Started in ${seconds(startedMs)}.`);
-    status = await use(clusters, round, options, signal);
+    clusters = await startClusters(run, round, programs, onUnexpectedExit, starting).finally(() => {
+      isStarting = false;
+    });
+    starting.throwIfAborted();
   } catch (error) {
     signal.throwIfAborted();
-    status = reportFailure(failedStart.signal.reason ?? error);
+    hasFailed = true;
+    const cause: unknown = failedStart.signal.reason ?? error;
+    if (!options.isKeptOnFailure) throw cause;
+    reportFailure(cause);
+    log(`The started programs run until Ctrl-C. Logs and kubeconfigs: ${run.folder}`);
+    await untilInterrupted(signal);
+    return FAILED;
   }
+  log(`Started in ${seconds(startedMs)}.`);
+  const status = await use(clusters, round, options, signal).catch((error: unknown) => {
+    // An interrupted run may have had failures, too.
+    hasFailed ||= !(error instanceof HarnessError && error.isUsageError);
+    throw error;
+  });
   hasFailed ||= status > 0;
   if (!hasFailed) return 0;
-  if (options.isKeptOnFailure) {
-    if (clusters === undefined)
-      log(`What has started runs until Ctrl-C. Logs and kubeconfigs: ${run.folder}`);
-    else process.stdout.write(howToUse(clusters.facts, clusters.factsFile, round.isBare));
-    await untilInterrupted(signal);
-  }
+  if (options.isKeptOnFailure) await runUntilInterrupted(clusters, round, options, signal);
   return Math.max(status, FAILED);
 }
 

@@ -12,7 +12,7 @@ import { HELLO, helloService } from "../support/hello.ts";
 import type { ServiceImport } from "../support/objects.ts";
 import { Scene } from "../support/scene.ts";
 import { openClusters } from "../support/test-cluster.ts";
-import { needsKubernetes } from "../support/versions.ts";
+import { hasKubernetes } from "../support/versions.ts";
 
 const { clusters } = openClusters();
 const [exporter, importer] = [clusters[0]!, clusters.at(-1)!];
@@ -77,7 +77,7 @@ function toFirstRelease({ spec }: Definition): void {
   }
 }
 
-test("the daemon supports the first v1alpha1 CRDs, and does not rewrite objects because of missing fields", async (t) => {
+test("the daemon supports the first v1alpha1 CRDs, and does not rewrite objects because of missing fields", async () => {
   await using scene = await Scene.open(clusters);
   await define(IMPORTS, toFirstRelease);
   await define(EXPORTS, toFirstRelease);
@@ -89,9 +89,8 @@ test("the daemon supports the first v1alpha1 CRDs, and does not rewrite objects 
     return (found?.spec.ips?.length ?? 0) > 0 ? found : undefined;
   });
   assert.equal(imported.spec.trafficDistribution, undefined);
-  await t.test("the derived Service has trafficDistribution", needsKubernetes("1.31"), async () => {
+  if (hasKubernetes("1.31"))
     assert.equal((await scene.derived(importer))?.spec.trafficDistribution, "PreferClose");
-  });
   await scene.connected(importer, `pod ip ${address}`, scene.name);
   const sinceMs = Date.now();
   await scene.stays(3_000, "nothing is written again", async () =>

@@ -161,7 +161,7 @@ test("a daemon lists again if the API server's history was compacted while it wa
   await changes.waitUntilApplied(await changes.make(), NOTICED_WITHIN_MS);
 });
 
-// Older API servers have no priority level without a share.
+// Older API servers do not allow `nominalConcurrencyShares: 0`.
 test(
   "a daemon applies all changes after the API server has throttled it (429)",
   needsKubernetes("1.30"),

@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createAuthority } from "../../../src/certificates/authority.ts";
-import { type Programs, versionOf } from "../programs/programs.ts";
+import type { Programs } from "../programs/programs.ts";
 import { startCluster } from "./cluster.ts";
 import type { ClusterFacts, Facts } from "./facts.ts";
 import { buildImages } from "./images.ts";
@@ -28,7 +28,7 @@ export interface ClustersOptions extends TopologyOptions {
 }
 
 /**
- * Starts all clusters. What has started stays until the disposal of the run, also after an error.
+ * Starts all clusters. The started programs run until the disposal of the run, also after an error.
  * @param onUnexpectedExit called with a message if a program of a cluster ends by itself
  */
 export async function startClusters(
@@ -68,7 +68,7 @@ export async function startClusters(
   const facts: Facts = {
     clusters,
     families: options.families,
-    kubernetes: await versionOf(programs.kubeApiserver, ["--version"]),
+    kubernetes: programs.kubernetesVersion,
     kubectl: programs.kubectl,
     images,
     kubeconfig: join(folder, "kubeconfig"),

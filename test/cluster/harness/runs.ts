@@ -1,4 +1,4 @@
-import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { cpSync, existsSync, globSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { run } from "../commands.ts";
@@ -26,8 +26,8 @@ export class Run implements AsyncDisposable {
   }
 
   copyLogs(to: string): void {
-    const files = readdirSync(this.folder, { recursive: true, encoding: "utf8" });
-    for (const file of files.filter((each) => each.endsWith(".log") && !each.includes("etcd/")))
+    // Unlike a recursive `readdirSync`, this does not follow the links that tests make to the checkout.
+    for (const file of globSync("**/*.log", { cwd: this.folder, exclude: ["*/etcd/**"] }))
       cpSync(join(this.folder, file), join(to, file));
   }
 

@@ -16,6 +16,8 @@ export interface Programs {
   readonly coredns: string;
   /** Our own node program, see node/main.go. */
   readonly node: string;
+  /** Version of kube-apiserver, such as `1.34.3`. */
+  readonly kubernetesVersion: string;
 }
 
 export interface ProgramOptions {
@@ -42,7 +44,7 @@ const kubernetes = (file: Buildable): Program => ({
   isKubernetes: true,
 });
 
-const PROGRAMS: Readonly<Record<Exclude<keyof Programs, "node">, Program>> = {
+const PROGRAMS: Readonly<Record<Exclude<keyof Programs, "node" | "kubernetesVersion">, Program>> = {
   kubeApiserver: kubernetes("kube-apiserver"),
   kubeControllerManager: kubernetes("kube-controller-manager"),
   kubeScheduler: kubernetes("kube-scheduler"),
@@ -82,6 +84,7 @@ export async function findPrograms(
   for (const key of Object.keys(PROGRAMS) as (keyof typeof PROGRAMS)[]) {
     const { path, version } = await findProgram(key, options, report, signal);
     found[key] = path;
+    if (key === "kubeApiserver") found.kubernetesVersion = version;
     taken.push(`${PROGRAMS[key].file} ${version} (${path})`);
   }
   found.node = await buildProgram("node", undefined, report, signal);
