@@ -195,7 +195,8 @@ test("a pod with hostNetwork has the address of its node", async () => {
   await kubectl.ok('run agent -n shop --image=example/agent:1 --overrides={"spec":{"hostNetwork":true}}');
   await kubectl.ok("wait pod/agent -n shop --for=condition=Ready --timeout=30s");
   const { spec, status } = JSON.parse(await kubectl.ok("get pod agent -n shop -o json"));
-  const address = await kubectl.ok(`get node ${spec.nodeName} -o jsonpath={.status.addresses[0].address}`);
+  const path = '{.status.addresses[?(@.type=="InternalIP")].address}';
+  const [address] = (await kubectl.ok(`get node ${spec.nodeName} -o jsonpath=${path}`)).split(" ");
   assert.deepEqual([status.podIP, status.hostIP], [address, address]);
 });
 
