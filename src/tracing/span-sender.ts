@@ -155,7 +155,6 @@ function createExporter({ url, log }: SpanSenderOptions): SpanExporter {
           log.warn({ collector, detail: error.message }, "failed to send spans; they are dropped");
         if (!error && isFailing) log.info({ collector }, "collector accepts spans again");
         isFailing = error !== undefined;
-        // oxlint-disable-next-line typescript/no-unsafe-enum-assignment -- The SDK and the exporter each have a copy of this enum.
         done(result);
       }),
     shutdown: () => exporter.shutdown(),
