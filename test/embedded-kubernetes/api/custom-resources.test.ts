@@ -141,3 +141,13 @@ test("delete of a CustomResourceDefinition deletes its objects and ends their wa
   await uninstall(suite.api, short);
   assert.deepEqual(describeEvents(await stream.end()), ["ADDED last", "DELETED last"]);
 });
+
+test("patch of type strategic is refused with the types that are accepted", async () => {
+  await create("strategic", { size: 1 });
+  const { code, body } = await suite.api.patch(`${path()}/strategic`, "strategic", { spec: { size: 2 } });
+  assert.equal(code, 415);
+  assert.match(
+    String(at(body, "message")),
+    /include: application\/json-patch\+json, application\/merge-patch\+json, application\/apply-patch\+yaml$/,
+  );
+});

@@ -4,11 +4,14 @@ import type { JsonObject } from "../objects.ts";
 import type { Registry } from "../registry.ts";
 
 const ROOT = "/openapi/v3";
-/** Strategic merge patches are not listed, because kubectl uses its own schemas of built-in kinds for them. */
-const PATCH_TYPES = [
-  "application/apply-patch+yaml",
+/**
+ * The patches that every kind accepts. The documents omit strategic merge patches, because kubectl uses its own schemas of built-in
+ * kinds for them.
+ */
+export const PATCH_TYPES: readonly string[] = [
   "application/json-patch+json",
   "application/merge-patch+json",
+  "application/apply-patch+yaml",
 ];
 
 /** An empty OpenAPI v2 document in protobuf, which kubectl requests for kinds that are not in v3. */

@@ -1,5 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { parse as parseYaml } from "yaml";
+import { PATCH_TYPES } from "../discovery/openapi.ts";
 import { badRequest, methodNotAllowed, noSuchResource } from "../errors.ts";
 import { resourceOf } from "../kinds/definition.ts";
 import { type Patch, patchObject } from "../merge/patch.ts";
@@ -19,11 +20,12 @@ import type { ApiRequest, ResourceRequest } from "./request.ts";
 
 const MAX_BODY_BYTES = 3 * 1024 * 1024;
 const PROTOBUF = "application/vnd.kubernetes.protobuf";
-const PATCH_KINDS: Readonly<Record<string, Patch["kind"]>> = {
-  "application/json-patch+json": "json",
-  "application/merge-patch+json": "merge",
-  "application/strategic-merge-patch+json": "strategic",
-};
+const STRATEGIC = "application/strategic-merge-patch+json";
+const PATCH_KINDS = new Map<string, Patch["kind"]>([
+  ["application/json-patch+json", "json"],
+  ["application/merge-patch+json", "merge"],
+  [STRATEGIC, "strategic"],
+]);
 
 export interface Call {
   readonly api: Storage;
@@ -152,11 +154,9 @@ async function bodyOf({ message }: ApiRequest): Promise<JsonObject> {
 
 /** @throws StatusError UnsupportedMediaType */
 async function patchOf({ message }: ApiRequest, { definition }: Served): Promise<Patch> {
-  const kinds = new Map(
-    Object.entries(PATCH_KINDS).filter(([, kind]) => kind !== "strategic" || !definition.custom),
-  );
-  const kind = kinds.get(message.headers["content-type"]?.split(";")[0] ?? "");
-  if (!kind) throw unsupported([...kinds.keys(), "application/apply-patch+yaml"]);
+  const kind = PATCH_KINDS.get(message.headers["content-type"]?.split(";")[0] ?? "");
+  if (!kind || (kind === "strategic" && definition.custom))
+    throw unsupported(definition.custom ? PATCH_TYPES : [...PATCH_TYPES, STRATEGIC]);
   return { kind, body: parse(await readBytes(message), message) };
 }
 

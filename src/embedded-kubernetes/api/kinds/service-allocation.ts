@@ -169,8 +169,8 @@ function allocationsOf(service: Service | undefined): readonly string[] {
 function keepAllocations(spec: ServiceSpec, old: ServiceSpec | undefined): ServiceSpec {
   const isOther = spec.clusterIP !== old?.clusterIP;
   const single = spec.clusterIP && isOther ? [spec.clusterIP] : undefined;
-  const listed = spec.clusterIPs?.length ? spec.clusterIPs : undefined;
-  const clusterIPs = String(listed) === String(old?.clusterIPs) ? (single ?? listed) : (listed ?? single);
+  const hasNewList = spec.clusterIPs?.length && String(spec.clusterIPs) !== String(old?.clusterIPs);
+  const clusterIPs = hasNewList ? spec.clusterIPs : single;
   if (!old || old.type === "ExternalName") return { ...spec, ...(clusterIPs ? { clusterIPs } : {}) };
   const ipFamilyPolicy = spec.ipFamilyPolicy ?? old.ipFamilyPolicy;
   const isReleased = ipFamilyPolicy === "SingleStack" && old.ipFamilyPolicy !== "SingleStack";
