@@ -1,4 +1,4 @@
-# docker build -f deploy/Dockerfile -t REGISTRY/causeway:0.1.0 .
+# docker build -f deploy/Dockerfile -t REGISTRY/causeway:VERSION .
 # `npm run release` builds the image without Docker: see release/README.md.
 FROM node:24-trixie-slim AS build
 RUN apt-get update && apt-get install -y --no-install-recommends binutils libatomic1

@@ -33,7 +33,7 @@ export async function loadProgram(folder: string): Promise<Program> {
   return { Core: withFormerNames(core.Core), Store: watched(store.Store) };
 }
 
-/** The names that limits had in version 0.1.0. */
+/** The names that limits had in the first release. */
 const FORMER_LIMITS = {
   suspicionTimeoutMs: "holdMs",
   suspicionTimeoutMinMs: "holdMinMs",
