@@ -170,7 +170,7 @@ export class Core {
         replicas.setAddresses(event.addresses);
         break;
       case "ownAddresses":
-        this.#parts.ownMember.setAddresses(event.addresses);
+        this.#parts.ownMember.setAddresses(event.addresses, event.checkAddresses);
         this.#updateOwnMember();
         break;
       case "memberAddresses":

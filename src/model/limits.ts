@@ -21,3 +21,6 @@ export const MAX_EXPORTED_ANNOTATION_BYTES = 8_192;
  * time to recreate the objects: Argo CD 3 to 4 minutes, Flux usually 10.
  */
 export const CRD_REMOVAL_GRACE_MS = 11 * 60_000;
+
+/** Maximum number of addresses that a cluster publishes for the path check. */
+export const MAX_CHECK_ADDRESSES = 8;

@@ -34,6 +34,8 @@ export interface MemberRecord {
   /** Weight of its endpoints relative to those of other clusters. If absent, {@link DEFAULT_WEIGHT} applies. */
   readonly weight?: number;
   readonly duty?: TrafficRestriction;
+  /** `IP:port` at which the pods of its daemon answer path checks. Absent if they do not. */
+  readonly checkAddresses?: readonly string[];
 }
 
 /** An admin's request that traffic avoids a cluster, although it stays a member. */

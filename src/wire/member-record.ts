@@ -1,5 +1,6 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { MAX_WEIGHT } from "../model/failover.ts";
+import { MAX_CHECK_ADDRESSES } from "../model/limits.ts";
 import type { MemberRecord, TrafficRestriction } from "../model/member.ts";
 import type { ClusterId } from "../model/names.ts";
 import { toPrintable } from "../model/printable.ts";
@@ -43,6 +44,7 @@ export function encodeMember(record: MemberRecord): Uint8Array {
     create(MemberPayloadSchema, {
       ...record,
       addresses: [...record.addresses],
+      checkAddresses: [...(record.checkAddresses ?? [])],
       state: STATE_TO_WIRE[record.state],
       duty: duty && { ...duty, kind: DUTY_TO_WIRE[duty.kind], endsAtMs: BigInt(duty.endsAtMs ?? 0) },
     }),
@@ -68,6 +70,7 @@ export function decodeMember(payload: Uint8Array, cluster: ClusterId): MemberRec
     softwareVersion,
     ...(wire.weight !== undefined && { weight: wire.weight }),
     ...(wire.duty && { duty: decodeDuty(invalid, wire.duty) }),
+    ...(wire.checkAddresses.length > 0 && { checkAddresses: wire.checkAddresses }),
   };
   checkMember(invalid, record);
   return record;
@@ -82,11 +85,8 @@ function decodeDuty(invalid: FieldError, wire: WireDuty): TrafficRestriction {
 
 function checkMember(invalid: FieldError, record: MemberRecord): void {
   checkText(invalid, "instanceUid", record.instanceUid, 64, INSTANCE_UID);
-  checkCount(invalid, "addresses", record.addresses.length, ADDRESSES_MAX_COUNT);
-  for (const address of record.addresses) {
-    if (!isDialAddress(address)) throw invalid("addresses", "host:port each", address);
-  }
-  checkDistinct(invalid, "addresses", record.addresses);
+  checkAddresses(invalid, "addresses", record.addresses, ADDRESSES_MAX_COUNT);
+  checkAddresses(invalid, "checkAddresses", record.checkAddresses ?? [], MAX_CHECK_ADDRESSES);
   checkText(invalid, "region", record.region, 63, PLACE);
   checkText(invalid, "zone", record.zone, 63, PLACE);
   checkText(invalid, "network", record.network, 63, PLACE);
@@ -95,6 +95,19 @@ function checkMember(invalid: FieldError, record: MemberRecord): void {
   checkInteger(invalid, "weight", record.weight ?? 0, 0, MAX_WEIGHT);
   checkInteger(invalid, "duty.endsAtMs", record.duty?.endsAtMs ?? 0, 0, Number.MAX_SAFE_INTEGER);
   checkText(invalid, "duty.reason", record.duty?.reason ?? "", DUTY_REASON_MAX_LENGTH);
+}
+
+function checkAddresses(
+  invalid: FieldError,
+  field: string,
+  addresses: readonly string[],
+  maxCount: number,
+): void {
+  checkCount(invalid, field, addresses.length, maxCount);
+  for (const address of addresses) {
+    if (!isDialAddress(address)) throw invalid(field, "host:port each", address);
+  }
+  checkDistinct(invalid, field, addresses);
 }
 
 function errorFor(cluster: ClusterId): FieldError {

@@ -111,6 +111,7 @@ export const memberRecord: fc.Arbitrary<MemberRecord> = record({
   state: fc.constantFrom("alive" as const, "leaving" as const, "left" as const),
   drainSeconds: fc.integer({ min: 0, max: 86_400 }),
   softwareVersion: fc.stringMatching(/^[ -~]{0,20}$/),
+  checkAddresses: optional(fc.subarray(["10.1.0.7:7301", "[fd00::7]:7301"], { minLength: 1 })),
   weight: optional(fc.integer({ min: 0, max: 1_000 })),
   duty: optional(
     record({

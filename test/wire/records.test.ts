@@ -304,6 +304,8 @@ const MEMBER: MemberRecord = {
 };
 
 const BAD_MEMBERS: readonly { readonly field: string; readonly change: Partial<MemberRecord> }[] = [
+  { field: "checkAddresses", change: { checkAddresses: ["10.1.0.7"] } },
+  { field: "checkAddresses", change: { checkAddresses: ["10.1.0.7:7301", "10.1.0.7:7301"] } },
   { field: "instanceUid", change: { instanceUid: "" } },
   { field: "addresses", change: { addresses: ["no-port"] } },
   { field: "addresses", change: { addresses: ["host:70000"] } },

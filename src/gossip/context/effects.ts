@@ -43,7 +43,11 @@ export type GossipEvent =
   /** The addresses of this cluster's replicas changed. */
   | { readonly kind: "replicaAddresses"; readonly addresses: readonly string[] }
   /** The addresses at which other clusters reach this one changed. */
-  | { readonly kind: "ownAddresses"; readonly addresses: readonly string[] }
+  | {
+      readonly kind: "ownAddresses";
+      readonly addresses: readonly string[];
+      readonly checkAddresses?: readonly string[];
+    }
   /** The addresses in ClusterSetMembers changed. */
   | { readonly kind: "memberAddresses"; readonly members: ReadonlyMap<ClusterId, readonly string[]> }
   /** This process is about to stop, and another one will replace it. */

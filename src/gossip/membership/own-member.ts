@@ -12,6 +12,8 @@ export interface Self {
   readonly replica: string;
   /** `host:port` that other clusters dial; empty if no cluster can dial this one. */
   readonly addresses: readonly string[];
+  /** As in {@link MemberRecord}. */
+  readonly checkAddresses?: readonly string[];
   readonly region: string;
   readonly zone: string;
   readonly network: string;
@@ -49,8 +51,8 @@ export class OwnMember {
   }
 
   /** Takes effect with the next {@link update}. */
-  setAddresses(addresses: readonly string[]): void {
-    this.#self = { ...this.#self, addresses };
+  setAddresses(addresses: readonly string[], checkAddresses: readonly string[] = []): void {
+    this.#self = { ...this.#self, addresses, checkAddresses };
   }
 
   /** Called every second, because drain times and traffic restrictions expire. @returns whether the record changed */
@@ -63,6 +65,7 @@ export class OwnMember {
 
   #recordAt(policy: MemberPolicy, at: Instant): MemberRecord {
     const { cluster, instanceUid, addresses, region, zone, network, softwareVersion } = this.#self;
+    const { checkAddresses = [] } = this.#self;
     const { weight, duty } = policy;
     const isRestricted = duty !== undefined && (duty.endsAtMs ?? Number.POSITIVE_INFINITY) > at.wallMs;
     return {
@@ -76,6 +79,7 @@ export class OwnMember {
       softwareVersion,
       ...(weight !== undefined && { weight }),
       ...(isRestricted && { duty }),
+      ...(checkAddresses.length > 0 && { checkAddresses }),
     };
   }
 

@@ -1523,6 +1523,13 @@ export declare type MemberPayload = Message<"causeway.gossip.v1.MemberPayload"> 
    * @generated from field: causeway.gossip.v1.Duty duty = 11;
    */
   duty?: Duty | undefined;
+
+  /**
+   * `IP:port` at which the pods of its daemon answer path checks. Empty if they do not.
+   *
+   * @generated from field: repeated string check_addresses = 12;
+   */
+  checkAddresses: string[];
 };
 
 /**
@@ -1940,6 +1947,33 @@ export declare type PortSet = Message<"causeway.gossip.v1.PortSet"> & {
  * Use `create(PortSetSchema)` to create a new message.
  */
 export declare const PortSetSchema: GenMessage<PortSet>;
+
+/**
+ * The response to a path check. It is sent on a TCP connection of its own, not in a Frame.
+ *
+ * @generated from message causeway.gossip.v1.PathProof
+ */
+export declare type PathProof = Message<"causeway.gossip.v1.PathProof"> & {
+  /**
+   * The certificate of the responding cluster.
+   *
+   * @generated from field: causeway.gossip.v1.Certificate certificate = 1;
+   */
+  certificate?: Certificate | undefined;
+
+  /**
+   * Over ASCII `causeway/path/v1`, a zero byte, and the 16 bytes of the request.
+   *
+   * @generated from field: bytes signature = 2;
+   */
+  signature: Uint8Array;
+};
+
+/**
+ * Describes the message causeway.gossip.v1.PathProof.
+ * Use `create(PathProofSchema)` to create a new message.
+ */
+export declare const PathProofSchema: GenMessage<PathProof>;
 
 /**
  * State of an origin.
