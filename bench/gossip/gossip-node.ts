@@ -57,7 +57,7 @@ export class GossipNode implements AsyncDisposable {
       authority,
       trust: [{ authority: { certificatePem: otherCaPem + authority.certificatePem }, clusters: ["*"] }],
       accept: (...link) =>
-        gossip?.accept(...link) ?? { kind: "refused", reason: "NotReady", message: "Not ready yet" },
+        gossip?.accept(...link) ?? { kind: "refused", reason: "NotAdmitted", message: "Not ready yet" },
     });
     const store = new Store(cluster);
     publish(store);

@@ -1,5 +1,6 @@
 import { messageOf } from "../model/errors.ts";
 import type { ClusterId, ServiceName } from "../model/names.ts";
+import type { ProblemCode } from "../model/problems.ts";
 import type { Version } from "../model/record.ts";
 import type { Clock } from "../runtime/clock.ts";
 import type { Effect, EpochClaim, GossipEvent, Instant, LinkId } from "./context/effects.ts";
@@ -96,7 +97,7 @@ export class Gossip implements AsyncDisposable {
    * Records that another part of the daemon refused data or a connection of a cluster.
    * @param reason a constant text without names or numbers, because refusals are counted by reason
    */
-  refused(cluster: ClusterId, reason: string, message: string): void {
+  refused(cluster: ClusterId, reason: ProblemCode, message: string): void {
     this.#handleLater({ kind: "refused", cluster, reason, message });
   }
 

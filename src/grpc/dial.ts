@@ -12,6 +12,7 @@ import type {
 import { DaemonError } from "../model/errors.ts";
 import { formatHostPort, type HostPort } from "../model/host-port.ts";
 import { quote, toPrintable } from "../model/printable.ts";
+import type { ProblemCode } from "../model/problems.ts";
 import { isoTime } from "../trust/certificate.ts";
 import { asBuffer } from "../wire/binary.ts";
 import type { GrpcClient } from "./client.ts";
@@ -88,7 +89,7 @@ export class Dial {
 
   /** Called when grpc-js opens the HTTP/2 stream. */
   addStream(stream: ClientHttp2Stream): void {
-    const refuse = (reason: string, message: string) => this.#refuse(reason, message);
+    const refuse = (reason: ProblemCode, message: string) => this.#refuse(reason, message);
     this.#hasStream = true;
     stream.once("response", (headers) => {
       const encoding = headers["grpc-encoding"] ?? "identity";
@@ -161,7 +162,7 @@ export class Dial {
     return { kind: "refused", reason: "WrongCluster", message };
   }
 
-  #refuse(reason: string, message: string): void {
+  #refuse(reason: ProblemCode, message: string): void {
     this.#refusal ??= { kind: "refused", reason, message };
     this.#end(this.#refusal);
     this.#abort();

@@ -11,6 +11,7 @@ import type {
   LinkPeer,
 } from "../gossip/context/transport.ts";
 import { DaemonError } from "../model/errors.ts";
+import type { ProblemCode } from "../model/problems.ts";
 import type { Clock } from "../runtime/clock.ts";
 import { fairReads } from "./fair-reads.ts";
 import type { GrpcLimits } from "./grpc-limits.ts";
@@ -145,7 +146,7 @@ export function limitPieces(
   call: Pick<FrameStream, "on">,
   stream: Http2Stream,
   maxPieces: number,
-  onExceeded: (reason: string, message: string) => void,
+  onExceeded: (reason: ProblemCode, message: string) => void,
 ): void {
   let count = 0;
   call.on("data", () => {

@@ -7,6 +7,7 @@ import { DaemonError } from "../model/errors.ts";
 import { formatHostPort, type HostPort } from "../model/host-port.ts";
 import type { Refusal } from "../model/member.ts";
 import type { ClusterId } from "../model/names.ts";
+import type { ProblemCode } from "../model/problems.ts";
 import type { Clock } from "../runtime/clock.ts";
 import { describeConnectionError } from "./connection-errors.ts";
 import type { GrpcLimits } from "./grpc-limits.ts";
@@ -24,7 +25,7 @@ export interface InboundOptions {
   readonly limits: GrpcLimits;
   readonly expiredLinks: ExpiredLinks;
   /** Called when a connection of a cluster is refused, if the certificate proves which cluster it is. */
-  readonly onRefused?: ((cluster: ClusterId, reason: string, message: string) => void) | undefined;
+  readonly onRefused?: ((cluster: ClusterId, reason: ProblemCode, message: string) => void) | undefined;
 }
 
 export interface InboundStatus {
@@ -128,7 +129,7 @@ export class InboundHandshakes {
   }
 
   /** Counts and logs a refusal. @param named the cluster id in a refused certificate, if that id can be trusted */
-  recordRefusal(connection: Connection, reason: string, message: string, named?: ClusterId): void {
+  recordRefusal(connection: Connection, reason: ProblemCode, message: string, named?: ClusterId): void {
     connection.isRefused = true;
     const { remoteAddress, group, verified } = connection;
     const cluster = verified?.peer.cluster ?? named;
@@ -139,7 +140,7 @@ export class InboundHandshakes {
   }
 
   /** Records a refusal and closes the connection. */
-  refuse(connection: Connection, reason: string, message: string, named?: ClusterId): void {
+  refuse(connection: Connection, reason: ProblemCode, message: string, named?: ClusterId): void {
     if (connection.isClosed) return;
     this.recordRefusal(connection, reason, message, named);
     connection.destroy({ kind: "refused", reason, message });

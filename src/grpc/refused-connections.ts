@@ -3,6 +3,7 @@ import type { Logger } from "pino";
 import type { Refusal } from "../model/member.ts";
 import type { ClusterId } from "../model/names.ts";
 import { toPrintable } from "../model/printable.ts";
+import type { ProblemCode } from "../model/problems.ts";
 import type { Clock } from "../runtime/clock.ts";
 
 interface RefusedClient {
@@ -55,7 +56,7 @@ export class RefusedConnections {
   }
 
   /** @param text may contain names and errors that the client chose */
-  add(reason: string, text: string, { remoteAddress, group, cluster }: RefusedClient): void {
+  add(reason: ProblemCode, text: string, { remoteAddress, group, cluster }: RefusedClient): void {
     const message = toPrintable(text);
     this.#counts.set(reason, (this.#counts.get(reason) ?? 0) + 1);
     this.#last = { reason, message, atMs: this.#clock.wall() };

@@ -1,3 +1,4 @@
+import { isProblemCode, type ProblemCode } from "../model/problems.ts";
 import type { ControllerManager } from "./controller-manager.ts";
 import type { RetainedKinds, RetainedSummary } from "./crd-removal/retained-kinds.ts";
 import type { InformerState, Lister } from "./informer/lister.ts";
@@ -73,7 +74,7 @@ export interface PolicyCounts {
 interface PolicyWarning {
   /** `<namespace>/<name>` */
   readonly policy: string;
-  readonly reason: string;
+  readonly reason: ProblemCode;
   readonly message: string;
 }
 
@@ -89,6 +90,6 @@ function warningsOf({
   conditions,
 }: FailoverPolicyObject): readonly PolicyWarning[] {
   return conditions.flatMap(({ type, reason, message }) =>
-    type === "Accepted" && reason !== "Accepted" ? { policy: `${namespace}/${name}`, reason, message } : [],
+    type === "Accepted" && isProblemCode(reason) ? { policy: `${namespace}/${name}`, reason, message } : [],
   );
 }

@@ -1,4 +1,5 @@
 import type { ClusterId } from "./names.ts";
+import { PROBLEMS, type ProblemCode } from "./problems.ts";
 import type { Labels } from "./selector.ts";
 
 /**
@@ -68,7 +69,7 @@ export interface HeadProof {
 
 export interface Refusal {
   /** A constant for metrics and conditions, such as `BadCertificate` or `DuplicateClusterId`. */
-  readonly reason: string;
+  readonly reason: ProblemCode;
   readonly message: string;
   readonly atMs: number;
 }
@@ -80,40 +81,14 @@ export function isRecent(atMs: number, nowMs: number): boolean {
   return nowMs - atMs <= RECENT_REFUSAL_MS;
 }
 
-/** Reasons for refusing exports. {@link MemberView.withheld} lists such a reason for as long as its cause exists. */
-const WITHHELD_REASONS: ReadonlySet<string> = new Set([
-  "AddressNotGranted",
-  "NamespaceNotGranted",
-  "OverQuota",
-  "RecordInvalid",
-  "TooManyServices",
-]);
-/** Reasons that prevent a connection. A later connection proves that the cause is gone. */
-const CONNECTION_REASONS: ReadonlySet<string> = new Set([
-  "BadCertificate",
-  "CertificateExpired",
-  "CertificateNotYetValid",
-  "CertificateTooOld",
-  "HandshakeFailed",
-  "HandshakeOvertaken",
-  "HandshakeTimeout",
-  "NoCertificate",
-  "NoStream",
-  "RefusedByPeer",
-  "Revoked",
-  "ShutOut",
-  "TooManyConnections",
-  "TooManyMembers",
-  "UntrustedAuthority",
-  "WrongClusterset",
-]);
-
+/** Whether the cause of a refusal is gone. */
 export function isOver(
   { reason, atMs }: Pick<Refusal, "reason" | "atMs">,
   member: Pick<MemberView, "verdict" | "sinceMs" | "lastHeardMs" | "withheld">,
 ): boolean {
-  if (WITHHELD_REASONS.has(reason)) return !member.withheld?.some((each) => each.reason === reason);
-  return CONNECTION_REASONS.has(reason) && (lastConnectedMs(member) ?? 0) > atMs;
+  const { endsWith } = PROBLEMS[reason];
+  if (endsWith === "exports") return !member.withheld?.some((each) => each.reason === reason);
+  return endsWith === "connection" && (lastConnectedMs(member) ?? 0) > atMs;
 }
 
 function lastConnectedMs({
@@ -140,7 +115,7 @@ export function withoutPast(member: MemberView): MemberView {
 
 export interface Withheld {
   /** A constant for conditions, such as `NamespaceNotGranted` or `OverQuota`. */
-  readonly reason: string;
+  readonly reason: ProblemCode;
   readonly count: number;
   /** Names one of the exports that are not imported, and explains how to import it. */
   readonly message: string;
@@ -148,7 +123,7 @@ export interface Withheld {
 
 /** A warning that a cluster will soon reach a limit. */
 export interface Notice {
-  readonly reason: string;
+  readonly reason: ProblemCode;
   readonly message: string;
 }
 

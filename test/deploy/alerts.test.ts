@@ -3,8 +3,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { DASHBOARDS } from "../../deploy/dashboards/generate.ts";
 import { COUNTERS, GAUGES, HISTOGRAMS } from "../../src/http/metrics/metric-list.ts";
-import { ALERT_RUNBOOKS, runbookOf } from "../../src/http/status/runbooks.ts";
-import { CODES, severityOf } from "../../src/http/status/severities.ts";
+import { kindOf, PROBLEMS, runbookOf } from "../../src/model/problems.ts";
 import { causeway } from "../support/run-command.ts";
 import { ALERTS, MONITORING_MANIFESTS } from "./alerts.ts";
 import { DASHBOARD_QUERIES, readDashboard } from "./dashboard-queries.ts";
@@ -31,16 +30,19 @@ test("alerts and dashboards use only metrics and labels that the daemon has", ()
 });
 
 test("alerts have the severity and the runbook of the problem in /status, and no problem has two of them", () => {
-  const codes = [...ALERT_RUNBOOKS.keys()];
+  const codes = Object.keys(PROBLEMS).filter((code) => kindOf(code).runbook?.includes("/Causeway"));
   for (const code of codes) {
     const alert = ALERTS.find(({ annotations }) => annotations.runbook_url === runbookOf(code));
-    assert.equal(alert?.labels.severity, severityOf(code), code);
+    assert.equal(alert?.labels.severity, kindOf(code).severity, code);
   }
   for (const { expr, labels } of ALERTS) {
     const [, severity, others = ""] = /severity="(\w+)", code!~"([^"]*)"/.exec(expr) ?? [];
     if (severity === undefined) continue;
     assert.equal(labels.severity, severity);
-    assert.deepEqual(others.split("|").sort(), codes.filter((code) => severityOf(code) === severity).sort());
+    assert.deepEqual(
+      others.split("|").sort(),
+      codes.filter((code) => kindOf(code).severity === severity).sort(),
+    );
   }
 });
 
@@ -62,7 +64,7 @@ test("the dashboards are current: npm run generate:dashboards", () => {
 test("each alert and each critical problem has a runbook of one screen, with four parts", () => {
   for (const { alert, annotations } of ALERTS)
     assert.ok(RUNBOOKS.get(annotations.runbook_url)?.startsWith(`# ${alert}\n`), alert);
-  for (const code of [...CODES.critical, ...CODES.warning]) assert.ok(RUNBOOKS.has(runbookOf(code)), code);
+  for (const code of Object.keys(PROBLEMS)) assert.ok(RUNBOOKS.has(runbookOf(code)), code);
   for (const [path, text] of RUNBOOKS) {
     assert.deepEqual(text.match(/(?<=^## ).*/gm), ["Meaning", "Impact", "Diagnosis", "Mitigation"], path);
     assert.ok(text.split("\n").length <= 40, path);

@@ -3,16 +3,18 @@ import { test } from "node:test";
 import { pino } from "pino";
 import { RefusedConnections } from "../../src/grpc/refused-connections.ts";
 import { parseClusterId } from "../../src/model/names.ts";
+import type { ProblemCode } from "../../src/model/problems.ts";
 import { VirtualClock } from "../support/virtual-clock.ts";
 
 test("RefusedConnections.add counts all refusals, and logs each reason of a peer once a minute", async () => {
   const clock = new VirtualClock();
-  const lines: { readonly reason: string; readonly peer?: string; readonly suppressedCount: number }[] = [];
+  const lines: { readonly reason: ProblemCode; readonly peer?: string; readonly suppressedCount: number }[] =
+    [];
   const refused = new RefusedConnections(
     pino({}, { write: (line: string) => lines.push(JSON.parse(line)) }),
     clock,
   );
-  const refuse = (reason: string, cluster: string) =>
+  const refuse = (reason: ProblemCode, cluster: string) =>
     refused.add(reason, "Because", {
       remoteAddress: "10.0.0.1:1",
       group: "10.0.0.1",

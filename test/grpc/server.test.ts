@@ -25,7 +25,7 @@ for (const { what, listen, code, pattern } of [
   test(`GrpcServer.start rejects ${what}`, async () => {
     await using peer = await startPeer({ cluster: "east", authority });
     const options = { credentials: peer.credentials, clock: systemClock, log: silentLog };
-    const accept = () => ({ kind: "refused", reason: "Never", message: "never" }) as const;
+    const accept = () => ({ kind: "refused", reason: "NotAdmitted", message: "never" }) as const;
     await assert.rejects(
       GrpcServer.start({ ...options, accept, listen: listen ?? peer.server.address }),
       (error) => {

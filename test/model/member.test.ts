@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type MemberView, withoutPast } from "../../src/model/member.ts";
+import type { ProblemCode } from "../../src/model/problems.ts";
 import { memberView } from "../kubernetes/world.ts";
 import { WEST } from "../resolve/builders.ts";
 
@@ -9,7 +10,7 @@ const NOW_MS = Date.UTC(2026, 10, 1);
 /** Returns the reason of the last refusal, and then the reasons of all refusals, as `withoutPast` leaves them. */
 function reasonsOf(
   view: Partial<MemberView>,
-  ...reasons: readonly string[]
+  ...reasons: readonly ProblemCode[]
 ): readonly (string | undefined)[] {
   const refusals = reasons.map((reason, at) => ({ reason, message: "no", atMs: NOW_MS + at }));
   const { lastRefusal, latestRefusals } = withoutPast(
@@ -23,13 +24,13 @@ function reasonsOf(
 }
 
 test("withoutPast removes refusals of records that are accepted now", () => {
-  const withheld = [{ reason: "NamespaceNotGranted", count: 1, message: "no" }];
+  const withheld = [{ reason: "NamespaceNotGranted" as const, count: 1, message: "no" }];
   assert.deepEqual(reasonsOf({ withheld }, "Equivocation", "NamespaceNotGranted"), [
     "NamespaceNotGranted",
     "Equivocation",
     "NamespaceNotGranted",
   ]);
-  const lasting = [
+  const lasting: readonly ProblemCode[] = [
     "NamespaceNotGranted",
     "AddressNotGranted",
     "OverQuota",
@@ -41,7 +42,7 @@ test("withoutPast removes refusals of records that are accepted now", () => {
 });
 
 test("withoutPast removes refused connections once there is a session", () => {
-  const reasons = [
+  const reasons: readonly ProblemCode[] = [
     "BadCertificate",
     "CertificateExpired",
     "HandshakeFailed",

@@ -43,7 +43,7 @@ export async function startGossipMember(options: GossipMemberOptions): Promise<G
   const accept: Accept = (peer, channel, link) =>
     running.gossip?.accept(peer, channel, tamper(link)) ?? {
       kind: "refused",
-      reason: "Starting",
+      reason: "NotAdmitted",
       message: "",
     };
   const peer = parts.use(await startPeer({ ...options, accept }));

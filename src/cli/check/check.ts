@@ -1,3 +1,4 @@
+import { GROUPS } from "../../model/problems.ts";
 import { COMMON_HELP, defineCommand, type Run } from "../operate/command.ts";
 import { parseChoices, parsePort } from "../operate/flags.ts";
 import { type Health, worstOf } from "../operate/health.ts";
@@ -6,7 +7,7 @@ import { MARKS } from "../operate/text.ts";
 import { parseChoice, usageError } from "../options.ts";
 import { checkCluster } from "./cluster-checks.ts";
 import { CommandsToCopy } from "./commands-to-copy.ts";
-import { type Finding, findingLines, GROUPS, healthOfFindings } from "./finding.ts";
+import { type Finding, findingLines, healthOfFindings } from "./finding.ts";
 import { checkFromPod } from "./in-cluster.ts";
 
 export const HELP = `Checks an installation. Each finding ends with the command that repairs it, or else with the one that shows its cause.

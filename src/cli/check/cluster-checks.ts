@@ -1,10 +1,11 @@
+import type { Group } from "../../model/problems.ts";
 import { type Kubectl, type KubeObject, MIN_KUBERNETES_MINOR, readApi } from "../kubectl.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import { DAEMON_SELECTOR, findReplicas, type Replica } from "../operate/replicas.ts";
 import { oneLine } from "../operate/session.ts";
 import { countText } from "../operate/text.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
-import { type Finding, type Group, passed, type Remedy } from "./finding.ts";
+import { type Finding, passed, type Remedy } from "./finding.ts";
 import { checkStatus } from "./status-checks.ts";
 
 interface Member extends KubeObject {

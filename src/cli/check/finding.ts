@@ -1,8 +1,6 @@
+import { GROUPS, type Group } from "../../model/problems.ts";
 import { type Health, worstOf } from "../operate/health.ts";
 import { MARKS, shorten } from "../operate/text.ts";
-
-export const GROUPS = ["cluster", "daemon", "peers", "dns", "services"] as const;
-export type Group = (typeof GROUPS)[number];
 
 /** A command to suggest to the user: `repair` fixes the problem. If no command can fix it, `next` helps to find the cause. */
 export type Remedy = { readonly repair: string } | { readonly next: string };

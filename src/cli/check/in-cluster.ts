@@ -1,13 +1,11 @@
 import { lookup, Resolver } from "node:dns/promises";
-import { runbookOf } from "../../http/status/runbooks.ts";
-import { severityOf } from "../../http/status/severities.ts";
 import { formatHostPort } from "../../model/host-port.ts";
+import { type Group, kindOf, runbookOf } from "../../model/problems.ts";
 import { httpGet } from "../../runtime/http-get.ts";
 import { bodyOf } from "../operate/daemon-client.ts";
 import { oneLine, type SessionOptions } from "../operate/session.ts";
 import { countText } from "../operate/text.ts";
-import { type Finding, type Group, passed, type Remedy } from "./finding.ts";
-import { groupOf } from "./problem-remedies.ts";
+import { type Finding, passed, type Remedy } from "./finding.ts";
 
 /** This name exists in every clusterset (KEP-1645). */
 const VERSION_NAME = "dns-version.clusterset.local";
@@ -71,9 +69,9 @@ export function metricFindings(metrics: string, next: string): readonly Finding[
   const samples = metrics.matchAll(/^causeway_problems\{[^}]*?\bcode="([^"]+)"[^}]*\} ([1-9]\d*)$/gm);
   const counts = new Map(samples.map(([, code = "", count]) => [code, Number(count)]));
   return [...counts].map(([code, count]) => ({
-    group: groupOf(code),
+    group: kindOf(code).group,
     code,
-    result: severityOf(code),
+    result: kindOf(code).severity,
     message: `the daemon reports ${countText(count, "problem")} with this code`,
     runbook: runbookOf(code),
     next,

@@ -1,22 +1,9 @@
-import { runbookOf } from "../../http/status/runbooks.ts";
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import { isServiceName, nameOf, namespaceOf, type ServiceName } from "../../model/names.ts";
+import { kindOf, runbookOf } from "../../model/problems.ts";
 import type { Problem } from "../inspect/status-report.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
-import type { Finding, Group, Remedy } from "./finding.ts";
-
-const GROUP_BY_CODE: readonly (readonly [RegExp, Group])[] = [
-  [/Dns/, "dns"],
-  [/Kind|^(ApiUnavailable|ObjectsHeld|OtherController|RevocationsLost|WatchUnreliable)$/, "cluster"],
-  [/^(NoSequencer|NotNumbered|CertificateExpires|CertificateProblem)$|ClusterId/, "daemon"],
-  [/^(Isolated$|Peer)/, "peers"],
-];
-
-/** @param object absent if only the code is known, as in the metrics */
-export function groupOf(code: string, object?: string): Group {
-  const isService = object === undefined || object.includes("/") || object === "failover.default";
-  return GROUP_BY_CODE.find(([pattern]) => pattern.test(code))?.[1] ?? (isService ? "services" : "peers");
-}
+import type { Finding, Remedy } from "./finding.ts";
 
 /** Converts the daemon's problems to findings. Each finding has a command that repairs the problem or shows its cause. */
 export function problemFindings(
@@ -32,7 +19,7 @@ export function problemFindings(
   return problems.map((problem) => {
     const { severity, code, object, message } = problem;
     return {
-      group: groupOf(code, object),
+      group: kindOf(code).group,
       code,
       result: severity,
       message: `${object}: ${message}`,

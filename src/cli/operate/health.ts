@@ -1,4 +1,4 @@
-import type { Severity } from "../../http/status/severities.ts";
+import type { Severity } from "../../model/problems.ts";
 
 /** Exit statuses of the commands for operators, as in the convention of Nagios plugins. */
 export const EXIT_STATUS = { ok: 0, warning: 1, critical: 2, unknown: 3 } as const;

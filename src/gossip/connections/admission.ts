@@ -1,5 +1,6 @@
 import type { MemberPolicy } from "../../model/member.ts";
 import type { ClusterId } from "../../model/names.ts";
+import type { ProblemCode } from "../../model/problems.ts";
 import { isTooOld, tooOldMessage } from "../../trust/signatures.ts";
 import { equalBytes } from "../../wire/binary.ts";
 import type { GoAwayReason, Hello } from "../../wire/frames.ts";
@@ -11,7 +12,7 @@ import { PROTOCOL, type Session } from "../session/session.ts";
 
 export interface Rejection {
   /** Constant reason for metrics and conditions. Absent if the rejection is harmless, as when a daemon dials itself. */
-  readonly refusal?: string;
+  readonly refusal?: ProblemCode;
   readonly goAway: GoAwayReason;
   readonly message: string;
 }
@@ -110,6 +111,6 @@ export class Admission {
   }
 }
 
-function reject(goAway: GoAwayReason, refusal: string, message: string): Rejection {
+function reject(goAway: GoAwayReason, refusal: ProblemCode, message: string): Rejection {
   return { goAway, refusal, message };
 }

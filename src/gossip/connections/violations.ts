@@ -1,3 +1,4 @@
+import type { ProblemCode } from "../../model/problems.ts";
 import type { LogId } from "../../wire/frames.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { RefusalLog } from "../membership/refusals.ts";
@@ -28,7 +29,7 @@ export class Violations {
    * Records that data from a peer was refused.
    * @param log undefined if no valid signature proves which cluster wrote the data
    */
-  addRefusal(session: Session, log: LogId | undefined, reason: string, message: string): void {
+  addRefusal(session: Session, log: LogId | undefined, reason: ProblemCode, message: string): void {
     const isFaultOfOrigin = log !== undefined && !CAUSED_BY_SENDER.has(reason);
     this.#refusals.add(isFaultOfOrigin ? log.origin : session.cluster, reason, message);
     if (log === undefined && FORGERIES.has(reason)) this.#countAgainst(session, message);

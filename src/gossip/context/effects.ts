@@ -1,5 +1,6 @@
 import type { MemberRecord, PeerState } from "../../model/member.ts";
 import type { ClusterId, ServiceName } from "../../model/names.ts";
+import type { ProblemCode } from "../../model/problems.ts";
 import type { Version } from "../../model/record.ts";
 import type { Channel, Delivery, DialTarget, LinkEnd, LinkPeer } from "./transport.ts";
 
@@ -58,7 +59,7 @@ export type GossipEvent =
   | {
       readonly kind: "refused";
       readonly cluster: ClusterId;
-      readonly reason: string;
+      readonly reason: ProblemCode;
       readonly message: string;
     }
   /** The ClusterSetMember of a cluster was deleted. The cluster may join again. */

@@ -1,4 +1,5 @@
 import type { ClusterId } from "../../model/names.ts";
+import type { ProblemCode } from "../../model/problems.ts";
 
 /** The two streams of a session. They use separate connections, so that large transfers do not delay heartbeats. */
 export type Channel = "session" | "bulk";
@@ -49,7 +50,7 @@ export interface LinkListener {
 /** One side refused the other's certificate, or the way in which the other side used the connection. */
 export interface LinkRefusal {
   readonly kind: "refused";
-  readonly reason: string;
+  readonly reason: ProblemCode;
   readonly message: string;
 }
 

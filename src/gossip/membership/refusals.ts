@@ -1,6 +1,7 @@
 import type { Refusal } from "../../model/member.ts";
 import type { ClusterId } from "../../model/names.ts";
 import { toPrintable } from "../../model/printable.ts";
+import type { ProblemCode } from "../../model/problems.ts";
 import type { Context } from "../context/context.ts";
 import type { Membership } from "./membership.ts";
 
@@ -43,7 +44,7 @@ export class Refusals {
    * @param message may contain text that the peer chose
    * @param atMs wall clock
    */
-  add(reason: string, message: string, atMs: number): void {
+  add(reason: ProblemCode, message: string, atMs: number): void {
     const refusal = { reason, message: toPrintable(message), atMs };
     this.#last = refusal;
     const count = this.#counts.get(reason);
@@ -77,7 +78,7 @@ export class RefusalLog {
     this.#membership = membership;
   }
 
-  add(cluster: ClusterId, reason: string, message: string): void {
+  add(cluster: ClusterId, reason: ProblemCode, message: string): void {
     const refusals =
       cluster === this.#self ? this.own : (this.#membership.get(cluster)?.refusals ?? this.unidentified);
     refusals.add(reason, message, this.#context.wallMs);
@@ -90,12 +91,12 @@ export class RefusalLog {
     this.#context.outbox.add({ kind: "membersChanged" });
   }
 
-  addUnidentified(address: string, reason: string, message: string): void {
+  addUnidentified(address: string, reason: ProblemCode, message: string): void {
     this.unidentified.add(reason, `${address}: ${message}`, this.#context.wallMs);
     this.#log(address, reason, message);
   }
 
-  #log(peer: string, reason: string, message: string): boolean {
+  #log(peer: string, reason: ProblemCode, message: string): boolean {
     const { nowMs, outbox } = this.#context;
     const key = `${peer} ${reason}`;
     const loggedAtMs = this.#loggedAtMs.get(key);

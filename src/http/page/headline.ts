@@ -1,4 +1,4 @@
-import type { Severity } from "../status/severities.ts";
+import { type Effect, kindOf, type Severity } from "../../model/problems.ts";
 import type { showPeers, showSelf } from "../status/status.ts";
 import type { ProblemGroup } from "./problem-groups.ts";
 
@@ -56,35 +56,18 @@ function titleOf(worst: ProblemGroup, { self, problems }: HeadlineFacts): string
   return `${worst.title}: ${objectsOf(worst)}`;
 }
 
+const EFFECTS: Readonly<Record<Effect, (cluster: string, objects: string) => string>> = {
+  unreachable: (cluster, objects) => `Clients in ${cluster} cannot reach ${objects}.`,
+  mayFail: (cluster, objects) => `Requests from ${cluster} to ${objects} may fail.`,
+  namesMayFail: (cluster) => `DNS queries for imported services may fail in ${cluster}.`,
+  outdatedHere: (cluster) => `Clients in ${cluster} keep their last endpoints, which may be outdated.`,
+  outdatedElsewhere: (cluster) => `Other clusters may use outdated endpoints of ${cluster}.`,
+  late: (cluster) => `Changes in ${cluster} may take effect late.`,
+};
+
 function effectOf(group: ProblemGroup, cluster: string): string | undefined {
-  switch (group.code) {
-    case "NothingReady":
-      return `Clients in ${cluster} cannot reach ${objectsOf(group)}.`;
-    case "LastResort":
-    case "OnlyTerminating":
-    case "ImportRefused":
-    case "Pending":
-    case "IPFamilyNotSupported":
-      return `Requests from ${cluster} to ${objectsOf(group)} may fail.`;
-    case "DnsSelfCheckFailed":
-    case "DnsNotSynced":
-    case "DnsTableFull":
-    case "ClusterDnsNotForwarding":
-      return `DNS queries for imported services may fail in ${cluster}.`;
-    case "Isolated":
-    case "ApiUnavailable":
-    case "NoSequencer":
-      return `Clients in ${cluster} keep their last endpoints, which may be outdated.`;
-    case "PeerLags":
-    case "NotNumbered":
-    case "DuplicateClusterId":
-      return `Other clusters may use outdated endpoints of ${cluster}.`;
-    case "KindNotWatched":
-    case "WatchUnreliable":
-      return `Changes in ${cluster} may take effect late.`;
-    default:
-      return undefined;
-  }
+  const { effect } = kindOf(group.code);
+  return effect && EFFECTS[effect](cluster, objectsOf(group));
 }
 
 /** Describes unusual states that the title does not name. */

@@ -1,9 +1,9 @@
 import type { ImportedService } from "../../model/imported-service.ts";
 import { byText } from "../../model/names.ts";
+import type { Severity } from "../../model/problems.ts";
 import { samplesOf } from "../../resolve/table/compact-endpoints.ts";
 import { mapInSlices } from "../status/map-in-slices.ts";
 import { findProblems, importProblems, type Problem } from "../status/problems.ts";
-import type { Severity } from "../status/severities.ts";
 import { type ImportFacts, type StatusFacts, showPeers, showSelf } from "../status/status.ts";
 import { destinationOf, listIneligible, type Traffic, trafficOf } from "../status/traffic.ts";
 import { type Headline, type Level, writeHeadline } from "./headline.ts";

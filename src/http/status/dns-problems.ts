@@ -1,5 +1,5 @@
+import { PROBLEMS } from "../../model/problems.ts";
 import type { Problem } from "./problems.ts";
-import { severityOf } from "./severities.ts";
 
 /** A service with records that DNS omits. */
 export interface DnsOmissionFacts {
@@ -17,6 +17,6 @@ export function dnsProblems(omissions: readonly DnsOmissionFacts[]): readonly Pr
         "ones with fewer pods"
       : `DNS omits ${recordCount} records of this service: a name has at most 1,000 addresses, and an answer 64 KiB. The nearest ` +
         "endpoints are kept, and each pod keeps its own name";
-    return { severity: severityOf(code), code, object: service, message };
+    return { severity: PROBLEMS[code].severity, code, object: service, message };
   });
 }

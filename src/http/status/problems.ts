@@ -1,15 +1,21 @@
 import { CRD_REMOVAL_GRACE_MS } from "../../model/limits.ts";
 import { isOver, isRecent, type MemberView, type PeerState, type Refusal } from "../../model/member.ts";
+import {
+  bySeverity,
+  kindOf,
+  type ProblemCode,
+  type ProblemCodes,
+  type Severity,
+} from "../../model/problems.ts";
 import { endpointsCondition } from "../../resolve/report/endpoints-condition.ts";
 import { dnsProblems } from "./dns-problems.ts";
-import { bySeverity, type Severity, severityOf } from "./severities.ts";
 import type { ExportFacts, ImportFacts, KindFacts, SeedFacts, StatusFacts } from "./status.ts";
 import { showTime } from "./time.ts";
 
 export interface Problem {
   readonly severity: Severity;
   /** A constant that alerts and scripts can rely on. */
-  readonly code: string;
+  readonly code: ProblemCodes;
   /** A cluster, service, kind or address. */
   readonly object: string;
   readonly message: string;
@@ -57,8 +63,8 @@ export function findProblems(
   return problems.sort(bySeverity);
 }
 
-function problemOf(code: string, object: string, message: string): Problem {
-  return { severity: severityOf(code), code, object, message };
+function problemOf(code: ProblemCodes, object: string, message: string): Problem {
+  return { severity: kindOf(code).severity, code, object, message };
 }
 
 interface OwnFacts extends Pick<StatusFacts, "self" | "members" | "api" | "nowMs"> {
@@ -68,7 +74,7 @@ interface OwnFacts extends Pick<StatusFacts, "self" | "members" | "api" | "nowMs
 /** Problems of this daemon itself, not of its peers or services. */
 export function findOwnProblems({ self, members, dns, api, nowMs }: OwnFacts): readonly Problem[] {
   const found: Problem[] = [];
-  const add = (code: string, message: string) => found.push(problemOf(code, self.cluster, message));
+  const add = (code: ProblemCode, message: string) => found.push(problemOf(code, self.cluster, message));
   if (!api.available) {
     add(
       "ApiUnavailable",
@@ -187,8 +193,7 @@ function exportProblems(fact: ExportFacts): readonly Problem[] {
     const message = `Its ServiceExport was deleted with its CRD and stays in force until ${endOfRetention(fact.heldUntilMs)}; apply it again`;
     return [problemOf("ExportHeld", fact.service, message)];
   }
-  if (fact.valid && !fact.conflict) return [];
-  return [problemOf(fact.reason, fact.service, fact.message)];
+  return fact.reason === "" ? [] : [problemOf(fact.reason, fact.service, fact.message)];
 }
 
 function endOfRetention(endsAtMs: number | undefined): string {

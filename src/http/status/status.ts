@@ -2,6 +2,7 @@ import type { Failover } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedService, LocalRestriction } from "../../model/imported-service.ts";
 import type { DialProblem, MemberView, Refusal } from "../../model/member.ts";
 import { byText, type ServiceName } from "../../model/names.ts";
+import type { ProblemCode, ProblemCodes } from "../../model/problems.ts";
 import { eligibilityText } from "../../resolve/report/failover-text.ts";
 import { serviceText } from "../../resolve/report/policy-status.ts";
 import type { PolicyWarning } from "../../resolve/report/policy-warnings.ts";
@@ -32,7 +33,7 @@ export interface StatusFacts {
   readonly defaultPolicyWarnings: readonly PolicyWarning[];
   /** Problems with objects of this cluster, such as those of another multi-cluster controller. */
   readonly clusterWarnings?: readonly {
-    readonly reason: string;
+    readonly reason: ProblemCode;
     readonly object: string;
     readonly message: string;
   }[];
@@ -97,7 +98,7 @@ export interface ExportFacts {
   /** If `held`: when the service stops being exported. Absent until the CRD is back. */
   readonly heldUntilMs?: number;
   /** Why the service is not exported, or what conflicts; empty otherwise. */
-  readonly reason: string;
+  readonly reason: ProblemCodes | "";
   readonly message: string;
   /** Whether other clusters can get the latest version of the export. */
   readonly published: boolean;
@@ -115,7 +116,7 @@ export interface PolicyFacts {
   /** Why a policy is rejected, or which settings have no effect. `policy` is `namespace/name`. */
   readonly warnings?: readonly {
     readonly policy: string;
-    readonly reason: string;
+    readonly reason: ProblemCode;
     readonly message: string;
   }[];
 }

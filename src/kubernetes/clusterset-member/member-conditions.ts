@@ -1,51 +1,9 @@
 import { isRecent, type MemberView } from "../../model/member.ts";
+import { PROBLEMS, type RefusalCondition } from "../../model/problems.ts";
 import { parseTrustBundle } from "../../trust/identity.ts";
 import { type DesiredCondition, timestamp } from "../objects/conditions.ts";
 import { fields, text, timeMs } from "../objects/json.ts";
 import type { JsonObject } from "../objects/types.ts";
-
-/** Condition types of a ClusterSetMember that report refusals: `False` while something is refused. */
-type RefusalCondition = "Trusted" | "WithinLimits" | "Granted" | "Understood";
-
-/** Condition type by the reason of a refusal or notice. All other reasons belong to `Understood`. */
-const CONDITION_TYPES: Readonly<Record<string, RefusalCondition>> = {
-  BadCertificate: "Trusted",
-  BadSignature: "Trusted",
-  CertificateExpired: "Trusted",
-  CertificateNotYetValid: "Trusted",
-  CertificateTooOld: "Trusted",
-  CertificateUnknown: "Trusted",
-  DuplicateClusterId: "Trusted",
-  EpochTooLow: "Trusted",
-  Equivocation: "Trusted",
-  KeyStolen: "Trusted",
-  Revoked: "Trusted",
-  Rollback: "Trusted",
-  ShutOut: "Trusted",
-  UntrustedAuthority: "Trusted",
-  WrongCertificate: "Trusted",
-  WrongCluster: "Trusted",
-  WrongClusterset: "Trusted",
-
-  FrameTooLarge: "WithinLimits",
-  NoStream: "WithinLimits",
-  OverQuota: "WithinLimits",
-  ReadsTooSlowly: "WithinLimits",
-  TooManyConnections: "WithinLimits",
-  TooManyFrames: "WithinLimits",
-  TooManyHeads: "WithinLimits",
-  TooManyMembers: "WithinLimits",
-  TooManyOrigins: "WithinLimits",
-  TooManyPieces: "WithinLimits",
-  TooManyServices: "WithinLimits",
-  TooManySignatures: "WithinLimits",
-  TooManyStreams: "WithinLimits",
-
-  AddressNotGranted: "Granted",
-  NamespaceNotGranted: "Granted",
-
-  NearServiceLimit: "WithinLimits",
-};
 
 const MESSAGES_IF_TRUE: Readonly<Record<RefusalCondition, string>> = {
   Trusted: "Its certificates and signatures are accepted",
@@ -67,9 +25,9 @@ export function memberConditions(
     .map(({ reason, message, atMs }) => ({ reason, message: `${message} (${timestamp(atMs)})` }));
   const problems = [...withheld, ...recent].sort((a, b) => (a.reason < b.reason ? -1 : 1));
   return (Object.keys(MESSAGES_IF_TRUE) as RefusalCondition[]).map((type) => {
-    const found = problems.filter(({ reason }) => typeOf(reason) === type);
+    const found = problems.filter(({ reason }) => PROBLEMS[reason].condition === type);
     if (found.length === 0) {
-      const notice = notices.find(({ reason }) => typeOf(reason) === type);
+      const notice = notices.find(({ reason }) => PROBLEMS[reason].condition === type);
       return {
         type,
         status: "True",
@@ -80,10 +38,6 @@ export function memberConditions(
     const messages = found.map(({ message }) => message);
     return { type, status: "False", reason: [...reasons].join(","), message: messages.join("; ") };
   });
-}
-
-function typeOf(reason: string): RefusalCondition {
-  return CONDITION_TYPES[reason] ?? "Understood";
 }
 
 /** Type of a condition that a ClusterSetMember has until its cluster joins. */

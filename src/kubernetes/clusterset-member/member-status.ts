@@ -5,6 +5,7 @@ import {
   type MemberView,
   type PeerState,
 } from "../../model/member.ts";
+import { isProblemCode } from "../../model/problems.ts";
 import { eligibilityText } from "../../resolve/report/failover-text.ts";
 import { trafficRestrictionOf, weightOf } from "../../resolve/selection/drain-and-weight.ts";
 import {
@@ -201,7 +202,10 @@ function isRevocationOver(observed: JsonObject, object: ClusterSetMemberObject |
 /** Whether the cause of the last refusal in the status is gone. The refusal may be from before a restart. */
 function isRefusalOver(observed: JsonObject, view: MemberView): boolean {
   const { reason, at } = fields(observed.lastRefusal);
-  return view.verdict !== "unknown" && isOver({ reason: text(reason), atMs: timeMs(at) ?? 0 }, view);
+  const code = text(reason);
+  return (
+    view.verdict !== "unknown" && isProblemCode(code) && isOver({ reason: code, atMs: timeMs(at) ?? 0 }, view)
+  );
 }
 
 /** Text for `status.traffic` while this cluster leaves. Empty for other clusters: their status reports leaving as a drain. */

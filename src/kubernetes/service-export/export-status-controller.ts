@@ -1,5 +1,6 @@
 import type { MemberView } from "../../model/member.ts";
 import { isServiceName, type ServiceName } from "../../model/names.ts";
+import type { ProblemCodes } from "../../model/problems.ts";
 import { conflictCondition } from "../../resolve/slices/desired-import-and-service.ts";
 import type { Retained } from "../crd-removal/removal-guard.ts";
 import {
@@ -26,7 +27,7 @@ export interface ExportFact {
   /** Wall-clock time in ms at which the service is withdrawn if no ServiceExport was applied again. Absent without the CRD. */
   readonly heldUntilMs?: number;
   /** Why the service is not exported, or the reason of its conflict; else empty. */
-  readonly reason: string;
+  readonly reason: ProblemCodes | "";
   readonly message: string;
   /** Whether the leader has signed the record, so that peers can receive it. */
   readonly published: boolean;
@@ -179,7 +180,7 @@ export class ExportStatusController {
       valid: true,
       conflict,
       held: false,
-      reason: conflict ? reason : "",
+      reason: conflict ? (reason as ProblemCodes) : "",
       message,
       published,
     };

@@ -38,7 +38,7 @@ test("Seeds does not dial the address of this cluster again", () => {
 test("Seeds records an untrusted certificate with the address", () => {
   const east = new TestCore({ seeds: ["seed:1"] });
   east.advance(300);
-  const end = { kind: "refused" as const, reason: "UntrustedAuthority", message: "unknown issuer" };
+  const end = { kind: "refused" as const, reason: "UntrustedAuthority" as const, message: "unknown issuer" };
   east.handle({ kind: "closed", link: east.dials[0]!.link, end });
   assert.deepEqual([...east.core.unidentifiedRefusals.counts], [["UntrustedAuthority", 1]]);
   assert.match(east.core.unidentifiedRefusals.last!.message, /^seed:1: /);

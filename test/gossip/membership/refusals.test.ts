@@ -6,7 +6,7 @@ import { TestCore, WEST } from "../test-core.ts";
 test("RefusalLog.add records that another cluster answered at a peer's address", () => {
   const east = new TestCore({ restoredMembers: [restoredWest("connected")] });
   east.advance(300);
-  const end = { kind: "refused" as const, reason: "WrongCluster", message: "It is north" };
+  const end = { kind: "refused" as const, reason: "WrongCluster" as const, message: "It is north" };
   east.handle({ kind: "closed", link: east.dials[0]!.link, end });
   assert.equal(east.member(WEST).refusals.get("WrongCluster"), 1);
 });

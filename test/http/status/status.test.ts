@@ -25,7 +25,7 @@ test("buildStatus returns no problem for a healthy daemon", () => {
 });
 
 test("buildStatus sorts problems by severity, then by effect on clients", () => {
-  const lastRefusal = { reason: "HandshakeTimeout", message: "no answer", atMs: NOW_MS };
+  const lastRefusal = { reason: "HandshakeTimeout" as const, message: "no answer", atMs: NOW_MS };
   const { problems } = buildStatus(
     facts({
       self: { ...facts().self, isolated: true },
@@ -401,7 +401,11 @@ const problemCases: readonly {
   },
 ];
 test("buildStatus omits a refusal after ten minutes", () => {
-  const lastRefusal = { reason: "WrongCluster", message: "speaks for north", atMs: NOW_MS - 11 * 60_000 };
+  const lastRefusal = {
+    reason: "WrongCluster" as const,
+    message: "speaks for north",
+    atMs: NOW_MS - 11 * 60_000,
+  };
   assert.deepEqual(problemCodes({ members: [member("west", { lastRefusal })] }), []);
 });
 
@@ -416,7 +420,7 @@ test("buildStatus omits the refusal of a relayed head once its origin is connect
 });
 
 test("buildStatus omits a failed connection if a member connected later", () => {
-  const last = { reason: "HandshakeTimeout", message: "no identity", atMs: NOW_MS - 5_000 };
+  const last = { reason: "HandshakeTimeout" as const, message: "no identity", atMs: NOW_MS - 5_000 };
   const codesWhenConnected = (sinceMs: number) =>
     problemCodes({ strangers: { refused: 1, last }, members: [member("west", { sinceMs })] });
   assert.deepEqual(codesWhenConnected(NOW_MS - 9_000), ["HandshakeTimeout unverified cluster"]);

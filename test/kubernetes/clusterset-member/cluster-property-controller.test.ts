@@ -95,10 +95,10 @@ test("ClusterPropertyController deletes the clusterset property when the cluster
 });
 
 const NOW_MS = Date.UTC(2026, 0, 1);
-const OBJECTION = { reason: "DuplicateClusterId", message: "", atMs: NOW_MS };
+const OBJECTION = { reason: "DuplicateClusterId" as const, message: "", atMs: NOW_MS };
 const REFUSED = memberView(EAST, { latestRefusals: new Map([[OBJECTION.reason, OBJECTION]]) });
 
-const BY_PEER = { reason: "RefusedByPeer", message: "", atMs: NOW_MS };
+const BY_PEER = { reason: "RefusedByPeer" as const, message: "", atMs: NOW_MS };
 const REFUSING = memberView(WEST, {
   verdict: "unreachable",
   latestRefusals: new Map([[BY_PEER.reason, BY_PEER]]),

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fields, items, text } from "../../../src/kubernetes/objects/json.ts";
-import type { MemberRecord } from "../../../src/model/member.ts";
+import type { MemberRecord, Refusal } from "../../../src/model/member.ts";
+import type { ProblemCode } from "../../../src/model/problems.ts";
 import { EAST, NORTH, WEST } from "../../resolve/builders.ts";
 import { type Json, status } from "../memory-api.ts";
 import { CRDS, conditionOf, HEAD, MEMBERS, memberView, World } from "../world.ts";
@@ -170,7 +171,7 @@ test("ClusterSetMemberController writes new refusal reasons within seconds, but 
   await using world = await startWithMembers();
   world.api.writes.length = 0;
   for (let at = 0; at < 200; at += 1) {
-    const lastRefusal = {
+    const lastRefusal: Refusal = {
       reason: at % 2 === 0 ? "WrongCluster" : "BadCertificate",
       message: "no",
       atMs: world.clock.wall(),
@@ -193,14 +194,14 @@ function failedConditions(world: World): readonly string[] {
 
 test("ClusterSetMemberController shows refusals in conditions until they stop", async () => {
   await using world = await startWithMembers();
-  const refusal = (reason: string) => ({ reason, message: "no", atMs: world.clock.wall() });
+  const refusal = (reason: ProblemCode) => ({ reason, message: "no", atMs: world.clock.wall() });
   const latestRefusals = new Map(
-    ["TooManyFrames", "BadSignature", "SomethingNew"].map((reason) => [reason, refusal(reason)]),
+    (["TooManyFrames", "BadSignature", "FrameInvalid"] as const).map((reason) => [reason, refusal(reason)]),
   );
   const members = [memberView(EAST, { head: HEAD }), { ...WEST_VIEW, latestRefusals }];
   world.controllers.membersChanged(members);
   await world.settle(5_000);
-  const all = ["Trusted BadSignature", "WithinLimits TooManyFrames", "Understood SomethingNew"];
+  const all = ["Trusted BadSignature", "WithinLimits TooManyFrames", "Understood FrameInvalid"];
   assert.deepEqual(failedConditions(world), all);
   await world.settle(590_000);
   world.controllers.membersChanged(members);
@@ -214,7 +215,9 @@ test("ClusterSetMemberController shows refusals in conditions until they stop", 
 
 test("ClusterSetMemberController shows withheld exports in conditions while they are withheld", async () => {
   await using world = await startWithMembers();
-  const withheld = [{ reason: "NamespaceNotGranted", count: 2, message: "2 services are not imported" }];
+  const withheld = [
+    { reason: "NamespaceNotGranted" as const, count: 2, message: "2 services are not imported" },
+  ];
   const members = [memberView(EAST, { head: HEAD }), { ...WEST_VIEW, withheld }];
   world.controllers.membersChanged(members);
   await world.settle(3_600_000);
@@ -560,8 +563,8 @@ test("ClusterSetMemberController shows that this cluster is isolated, if the CRD
 
 test("ClusterSetMemberController removes the last refusal when its cause is gone, also after a restart", async () => {
   await using world = await startWithMembers();
-  const lastRefusal = { reason: "NamespaceNotGranted", message: "no", atMs: world.clock.wall() };
-  const withheld = [{ reason: "NamespaceNotGranted", count: 1, message: "no" }];
+  const lastRefusal = { reason: "NamespaceNotGranted" as const, message: "no", atMs: world.clock.wall() };
+  const withheld = [{ reason: "NamespaceNotGranted" as const, count: 1, message: "no" }];
   const east = memberView(EAST, { head: HEAD });
   world.controllers.membersChanged([east, { ...WEST_VIEW, lastRefusal, withheld }]);
   await world.settle(10_000);

@@ -30,7 +30,7 @@ test("memberStatus keeps fields without a new value, and truncates long ones", (
   };
   const view = memberView(WEST, {
     cause: "c".repeat(5_000),
-    lastRefusal: { reason: "R".repeat(300), message: "m".repeat(5_000), atMs: 0 },
+    lastRefusal: { reason: "BadCertificate", message: "m".repeat(5_000), atMs: 0 },
   });
   const status = memberStatus(view, observed, 0);
   assert.deepEqual(

@@ -242,7 +242,7 @@ export class SimCluster implements Host {
   }
 
   accept(from: LinkPeer, channel: Channel, link: SimLink): ReturnType<Host["accept"]> {
-    if (this.#daemon === undefined) return { kind: "refused", reason: "NotListening", message: "" };
+    if (this.#daemon === undefined) return { kind: "refused", reason: "NotAdmitted", message: "" };
     return this.#daemon.accept(from, channel, link);
   }
 

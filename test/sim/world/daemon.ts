@@ -90,7 +90,7 @@ export class Daemon {
   accept(peer: LinkPeer, channel: Channel, link: SimLink): ReturnType<Host["accept"]> {
     const objection = this.core.admit(peer);
     if (objection !== undefined)
-      return { kind: "refused", reason: objection.refusal ?? "", message: objection.message };
+      return { kind: "refused", reason: objection.refusal ?? "NotAdmitted", message: objection.message };
     const id = this.core.newLink();
     this.#links.set(id, link);
     this.#after(0, () => this.handle({ kind: "accepted", link: id, peer, channel }));

@@ -7,6 +7,7 @@ import type {
   LinkListener,
   LinkPeer,
 } from "../../../src/gossip/context/transport.ts";
+import type { ProblemCode } from "../../../src/model/problems.ts";
 import type { Random } from "../../../src/runtime/random.ts";
 import { Acknowledgements, resentAfterMs } from "./tcp.ts";
 import type { Timeline } from "./timeline.ts";
@@ -37,7 +38,7 @@ export interface Host {
     from: LinkPeer,
     channel: Channel,
     link: SimLink,
-  ): LinkListener | { readonly kind: "refused"; readonly reason: string; readonly message: string };
+  ): LinkListener | { readonly kind: "refused"; readonly reason: ProblemCode; readonly message: string };
   /** The host's certificate in the TLS handshake. */
   identity(): Pick<LinkPeer, "cluster" | "leaf" | "notAfterMs">;
   /** Whether the host accepts a peer's certificate. The host checks the validity with its own clock. */

@@ -1,0 +1,240 @@
+/**
+ * The catalogue of problems. To add one: detect it, add a row to {@link PROBLEMS}, write a runbook if it is critical, and run
+ * `npm run generate:problems`. Exit statuses, the page, the alerts and the manual follow the row.
+ */
+
+/**
+ * - `critical`: clients fail now or soon, or a key is in the wrong hands.
+ * - `warning`: something does not work as intended, but no connection is known to fail because of it.
+ * - `info`: worth knowing, and often intended.
+ */
+export const SEVERITIES = ["critical", "warning", "info"] as const;
+export type Severity = (typeof SEVERITIES)[number];
+
+/** The parts of an installation, as `causeway check` lists them. */
+export const GROUPS = ["cluster", "daemon", "peers", "dns", "services"] as const;
+export type Group = (typeof GROUPS)[number];
+
+/** What clients notice. The page has a sentence for each. */
+export type Effect =
+  | "unreachable"
+  | "mayFail"
+  | "namesMayFail"
+  | "outdatedHere"
+  | "outdatedElsewhere"
+  | "late";
+
+/** Condition types of a ClusterSetMember that report refusals: `False` while something is refused. */
+export type RefusalCondition = "Trusted" | "WithinLimits" | "Granted" | "Understood";
+
+export interface ProblemKind {
+  readonly severity: Severity;
+  readonly group: Group;
+  readonly title: string;
+  readonly effect?: Effect;
+  /** Path in `deploy/runbooks`, without `.md`. A runbook whose name starts with `Causeway` belongs to the alert of that name. */
+  readonly runbook?: string;
+  /** Only for refusals of a peer: the condition of its ClusterSetMember that reports them. */
+  readonly condition?: RefusalCondition;
+  /**
+   * Only for refusals: what proves that the cause is gone. `connection`: the peer has connected since. `exports`: the peer no
+   * longer has the refused exports. Without a proof, a refusal ends when it has not recurred for some minutes.
+   */
+  readonly endsWith?: "connection" | "exports";
+}
+
+type Details = Omit<ProblemKind, "severity" | "group" | "title">;
+
+function critical(group: Group, title: string, runbook: string, details?: Details): ProblemKind {
+  return { severity: "critical", group, title, runbook, ...details };
+}
+
+function warning(group: Group, title: string, details?: Details): ProblemKind {
+  return { severity: "warning", group, title, ...details };
+}
+
+function info(group: Group, title: string): ProblemKind {
+  return { severity: "info", group, title };
+}
+
+/** This cluster refused a connection or data of a peer. */
+function refusal(condition: RefusalCondition, title: string, endsWith?: Details["endsWith"]): ProblemKind {
+  return warning("peers", title, { condition, ...(endsWith && { endsWith }) });
+}
+
+/** By code. /status lists problems by severity, and then in this order: put those with the largest effect on clients first. */
+export const PROBLEMS = {
+  NothingReady: critical("services", "No endpoints", "services/CausewayServiceHasNobody", {
+    effect: "unreachable",
+  }),
+  DnsSelfCheckFailed: critical("dns", "DNS does not answer", "dns/CausewayDnsDown", {
+    effect: "namesMayFail",
+  }),
+  DnsNotSynced: critical("dns", "DNS is not ready", "problems/DnsNotSynced", { effect: "namesMayFail" }),
+  DnsTableFull: critical("dns", "DNS table full", "problems/DnsTableFull", { effect: "namesMayFail" }),
+  Isolated: critical("peers", "Cut off from the clusterset", "peers/CausewayIsolated", {
+    effect: "outdatedHere",
+  }),
+  ApiUnavailable: critical("cluster", "The Kubernetes API does not answer", "problems/ApiUnavailable", {
+    effect: "outdatedHere",
+  }),
+  NoSequencer: critical("daemon", "No replica is the leader", "daemon/CausewayNoSequencer", {
+    effect: "outdatedHere",
+  }),
+  NotNumbered: critical("daemon", "Changes are not published", "problems/NotNumbered", {
+    effect: "outdatedElsewhere",
+  }),
+  DuplicateClusterId: critical("daemon", "Duplicate cluster id", "problems/DuplicateClusterId", {
+    effect: "outdatedElsewhere",
+    condition: "Trusted",
+  }),
+  KeyStolen: critical("daemon", "This cluster's key was stolen", "certificates/KeyStolen", {
+    condition: "Trusted",
+  }),
+  RevocationsLost: critical("cluster", "Revocations lost", "problems/RevocationsLost"),
+  CertificateExpires: critical(
+    "daemon",
+    "The certificate needs renewal",
+    "certificates/CausewayCertificateEnds",
+  ),
+
+  ClusterDnsNotForwarding: warning("dns", "The cluster's DNS does not forward the zone", {
+    effect: "namesMayFail",
+  }),
+  LastResort: warning("services", "Only a last resort is left", {
+    effect: "mayFail",
+    runbook: "services/CausewayOnLastResort",
+  }),
+  OnlyTerminating: warning("services", "Only terminating endpoints", {
+    effect: "mayFail",
+    runbook: "services/CausewayOnLastResort",
+  }),
+  ImportRefused: warning("services", "Import refused", { effect: "mayFail" }),
+  ServiceEntryNotWritten: warning("services", "Istio's ServiceEntry is not written"),
+  Pending: warning("services", "Waiting for an address", { effect: "mayFail" }),
+  IPFamilyNotSupported: warning("services", "IP family not supported", { effect: "mayFail" }),
+  PeerSilent: warning("peers", "Cluster does not answer", { runbook: "peers/CausewayPeerSilent" }),
+  PeerNotConnected: warning("peers", "Peer not connected"),
+  PeerLags: warning("peers", "Peer lags", { effect: "outdatedElsewhere", runbook: "peers/CausewayPeerLags" }),
+  PeerNotFound: warning("peers", "Peer not found"),
+  ExportHeld: warning("services", "A ServiceExport was deleted with its CRD"),
+  ObjectsHeld: warning("cluster", "Objects were deleted with their CRD"),
+  KindForbidden: warning("cluster", "Permission missing"),
+  KindAbsent: warning("cluster", "CRD missing"),
+  KindUnknown: warning("cluster", "Objects are not listed yet"),
+  KindNotWatched: warning("cluster", "Cannot watch the Kubernetes API", { effect: "late" }),
+  WatchUnreliable: warning("cluster", "Unreliable watch of the Kubernetes API", { effect: "late" }),
+  ObjectDeleted: warning("services", "Deleted by another client"),
+  CertificateProblem: warning("daemon", "The certificate files cannot be used"),
+  ClusterIdChanged: warning("daemon", "Cluster id changed"),
+  OtherController: warning("cluster", "Another controller imports services"),
+
+  // ServiceExports of this cluster.
+  NoService: warning("services", "An export has no Service"),
+  InvalidServiceType: warning("services", "This type of Service cannot be exported"),
+  InvalidExport: warning("services", "Invalid export"),
+
+  // FailoverPolicies and `failover.default`.
+  Invalid: warning("services", "Invalid policy"),
+  UnknownCluster: warning("services", "A policy names an unknown cluster"),
+  UnknownRegion: warning("services", "A policy names an unknown region"),
+  NoMemberSelected: warning("services", "A policy's selector matches no cluster"),
+  TierNeverUsed: warning("services", "A policy has a tier that is never used"),
+  NoPortToProbe: warning("services", "A policy has no port to probe"),
+  NodeLocalTraffic: warning("services", "A policy cannot move node-local traffic"),
+  WithoutEffect: warning("services", "A setting of a policy has no effect"),
+
+  // Refusals of a peer.
+  BadCertificate: refusal("Trusted", "Invalid certificate", "connection"),
+  BadSignature: refusal("Trusted", "Invalid signature"),
+  CertificateExpired: refusal("Trusted", "Certificate expired", "connection"),
+  CertificateNotYetValid: refusal("Trusted", "Certificate not yet valid", "connection"),
+  CertificateTooOld: refusal("Trusted", "Certificate too old", "connection"),
+  CertificateUnknown: refusal("Trusted", "Relayed data has an unknown certificate"),
+  EpochTooLow: refusal("Trusted", "Epoch below the configured minimum"),
+  Equivocation: refusal("Trusted", "Two different states with one version"),
+  Revoked: refusal("Trusted", "A revoked cluster connects", "connection"),
+  Rollback: refusal("Trusted", "A state is older than the accepted one"),
+  ShutOut: refusal("Trusted", "Banned after repeated violations", "connection"),
+  UntrustedAuthority: refusal("Trusted", "Untrusted CA", "connection"),
+  WrongCertificate: refusal("Trusted", "Hello and connection have different certificates"),
+  WrongCluster: refusal("Trusted", "Data names another cluster than its certificate"),
+  WrongClusterset: refusal("Trusted", "Peer of another clusterset", "connection"),
+  FrameTooLarge: refusal("WithinLimits", "Frame too large"),
+  NoStream: refusal("WithinLimits", "Connection without a stream", "connection"),
+  OverQuota: refusal("WithinLimits", "Exports exceed a limit", "exports"),
+  ReadsTooSlowly: refusal("WithinLimits", "Peer reads too slowly"),
+  TooManyConnections: refusal("WithinLimits", "Too many connections", "connection"),
+  TooManyFrames: refusal("WithinLimits", "Too many frames"),
+  TooManyHeads: refusal("WithinLimits", "Too many changes per second"),
+  TooManyMembers: refusal("WithinLimits", "Too many members", "connection"),
+  TooManyOrigins: refusal("WithinLimits", "A peer relays too many clusters"),
+  TooManyPieces: refusal("WithinLimits", "Frame in too many pieces"),
+  TooManyServices: refusal("WithinLimits", "Too many services", "exports"),
+  TooManySignatures: refusal("WithinLimits", "Too many signatures"),
+  TooManyStreams: refusal("WithinLimits", "Too many streams"),
+  NearServiceLimit: refusal("WithinLimits", "Near the limit of services"),
+  AddressNotGranted: refusal("Granted", "Address not granted", "exports"),
+  NamespaceNotGranted: refusal("Granted", "Namespace not granted", "exports"),
+  CompressedFrames: refusal("Understood", "Peer compresses its frames"),
+  FrameInvalid: refusal("Understood", "Invalid frame"),
+  HandshakeFailed: refusal("Understood", "TLS handshake failed", "connection"),
+  HandshakeOvertaken: refusal("Understood", "TLS handshake made way for newer ones", "connection"),
+  HandshakeTimeout: refusal("Understood", "TLS handshake timed out", "connection"),
+  HeadInvalid: refusal("Understood", "Invalid summary of a log"),
+  NoHttp2: refusal("Understood", "Peer does not use HTTP/2"),
+  NotAdmitted: refusal("Understood", "Peer not admitted"),
+  NoCertificate: refusal("Understood", "Peer has no certificate", "connection"),
+  ProtocolUnsupported: refusal("Understood", "Protocol version not supported"),
+  ProtocolViolation: refusal("Understood", "Protocol violation"),
+  RecordInvalid: refusal("Understood", "Invalid record", "exports"),
+  RefusedByPeer: refusal("Understood", "The peer refuses this cluster", "connection"),
+  RepairFailed: refusal("Understood", "A log could not be brought up to date"),
+  RootMismatch: refusal("Understood", "Records do not match their signature"),
+
+  NodeLocalElsewhere: info("services", "A node-local service runs only in other clusters"),
+  NamespaceMissing: info("services", "Namespace missing"),
+  DnsRecordsOmitted: info("dns", "DNS records omitted"),
+  OptionalKindAbsent: info("cluster", "Optional API not installed"),
+
+  // Exports of several clusters differ. The oldest export decides.
+  PortConflict: info("services", "Port conflict"),
+  TypeConflict: info("services", "Type conflict"),
+  SessionAffinityConflict: info("services", "Session affinity conflict"),
+  SessionAffinityConfigConflict: info("services", "Session affinity timeout conflict"),
+  LabelsConflict: info("services", "Labels conflict"),
+  AnnotationsConflict: info("services", "Annotations conflict"),
+  InternalTrafficPolicyConflict: info("services", "Internal traffic policy conflict"),
+  TrafficDistributionConflict: info("services", "Traffic distribution conflict"),
+  IPFamilyConflict: info("services", "IP family conflict"),
+} satisfies Record<string, ProblemKind>;
+
+export type ProblemCode = keyof typeof PROBLEMS;
+/** An export with several conflicts has their codes as a list with commas. */
+export type ProblemCodes = ProblemCode | `${ProblemCode},${string}`;
+
+const RANKS: ReadonlyMap<string, number> = new Map(Object.keys(PROBLEMS).map((code, rank) => [code, rank]));
+
+export function isProblemCode(code: string): code is ProblemCode {
+  return RANKS.has(code);
+}
+
+/**
+ * Looks up a code that the compiler has not checked: a list of conflicts, or the code of a newer daemon that a command has read.
+ * A code that this version does not know is a warning.
+ */
+export function kindOf(codes: string): ProblemKind {
+  const code = codes.split(",", 1)[0]!;
+  return isProblemCode(code) ? PROBLEMS[code] : warning("services", code);
+}
+
+/** Returns the path of the runbook for a problem code, from the root of the repository. */
+export function runbookOf(code: string): string {
+  return `deploy/runbooks/${kindOf(code).runbook ?? "problems/CausewayWarning"}.md`;
+}
+
+export function bySeverity(a: { readonly code: string }, b: { readonly code: string }): number {
+  const level = (code: string) => SEVERITIES.indexOf(kindOf(code).severity);
+  const rank = (code: string) => RANKS.get(code) ?? RANKS.size;
+  return level(a.code) - level(b.code) || rank(a.code) - rank(b.code);
+}
