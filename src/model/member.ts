@@ -37,6 +37,8 @@ export interface MemberRecord {
   readonly duty?: TrafficRestriction;
   /** `IP:port` at which the pods of its daemon answer path checks. Absent if they do not. */
   readonly checkAddresses?: readonly string[];
+  /** Whether the cluster reports which services it does not import. Absent for versions that cannot. */
+  readonly reportsImports?: boolean;
 }
 
 /** An admin's request that traffic avoids a cluster, although it stays a member. */

@@ -1,17 +1,19 @@
+import type { ImportReport } from "../model/import-report.ts";
 import type { MemberRecord } from "../model/member.ts";
 import type { ServiceName } from "../model/names.ts";
 import type { ServiceExportState, Version } from "../model/record.ts";
 import { type BinaryText, toBinary } from "../wire/binary.ts";
 import { encodeEndpoints } from "../wire/endpoints-record.ts";
 import type { WireRecord } from "../wire/frames.ts";
-import { endpointsKey, type KeyBinary, memberKey, parseKey, serviceKey } from "../wire/keys.ts";
+import { encodeImports } from "../wire/imports-record.ts";
+import { endpointsKey, IMPORTS_KEY, type KeyBinary, memberKey, parseKey, serviceKey } from "../wire/keys.ts";
 import { encodeMember } from "../wire/member-record.ts";
 import { encodeService } from "../wire/service-record.ts";
 import { type LogRecord, logRecord, type RecordChange } from "./hash-tree.ts";
 
-/** Payloads by key: all records of one service, or the member record. */
+/** Payloads by key: all records of one service, the member record, or the import report. */
 type Group = ReadonlyMap<KeyBinary, BinaryText>;
-type GroupName = ServiceName | "member";
+type GroupName = ServiceName | "member" | "imports";
 
 const EMPTY: Group = new Map();
 
@@ -47,6 +49,13 @@ export class OwnRecords {
     this.#setWanted("member", new Map([[memberKey(record.cluster), toBinary(encodeMember(record))]]));
   }
 
+  /** @param report undefined keeps the report that is in the log */
+  setImportReport(report: ImportReport | undefined): void {
+    if (report === undefined) this.#wanted.delete("imports");
+    else this.#wanted.set("imports", new Map([[IMPORTS_KEY, toBinary(encodeImports(report))]]));
+    this.#updateDirty("imports");
+  }
+
   /** Call it when another replica has changed the log. @returns the changed services */
   logged(changes: readonly RecordChange[]): readonly ServiceName[] {
     const names = new Set<GroupName>();
@@ -61,7 +70,7 @@ export class OwnRecords {
       else this.#logged.delete(name);
     }
     for (const name of names) this.#updateDirty(name);
-    return [...names].filter((name): name is ServiceName => name !== "member");
+    return [...names].filter(isService);
   }
 
   /**
@@ -82,7 +91,7 @@ export class OwnRecords {
       }
       if (wanted.size > 0) this.#logged.set(name, wanted);
       else this.#logged.delete(name);
-      if (name !== "member") services.push(name);
+      if (isService(name)) services.push(name);
     }
     this.#dirty.clear();
     return { records, services };
@@ -90,7 +99,7 @@ export class OwnRecords {
 
   /** The services whose records differ from those in the log. */
   unlogged(): readonly ServiceName[] {
-    return [...this.#dirty].filter((name): name is ServiceName => name !== "member");
+    return [...this.#dirty].filter(isService);
   }
 
   loggedServiceRecord(service: ServiceName): BinaryText | undefined {
@@ -113,9 +122,14 @@ export class OwnRecords {
 
   #updateDirty(name: GroupName): void {
     const isLogged = isSame(this.#wanted.get(name) ?? EMPTY, this.#logged.get(name) ?? EMPTY);
-    if (isLogged) this.#dirty.delete(name);
+    const isKept = name === "imports" && !this.#wanted.has(name);
+    if (isLogged || isKept) this.#dirty.delete(name);
     else this.#dirty.add(name);
   }
+}
+
+function isService(name: GroupName): name is ServiceName {
+  return name !== "member" && name !== "imports";
 }
 
 function asChange(
@@ -142,6 +156,6 @@ function isSame(a: Group, b: Group): boolean {
 /** @returns undefined for a record of an unknown kind, which a newer replica wrote. Such records stay in the log */
 function groupOf(key: KeyBinary): GroupName | undefined {
   const parsed = parseKey(key);
-  if (parsed.kind === "member") return "member";
+  if (parsed.kind === "member" || parsed.kind === "imports") return parsed.kind;
   return parsed.kind === "unknown" ? undefined : parsed.service;
 }

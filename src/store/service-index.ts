@@ -131,7 +131,7 @@ export class ServiceIndex {
     try {
       const key = parseKey(record.key);
       if (key.kind === "member") return checkMember(key.cluster, origin, record);
-      if (key.kind === "unknown") return undefined;
+      if (key.kind === "imports" || key.kind === "unknown") return undefined;
       const services = this.#originOf(origin);
       if (record.payload === undefined) services.remove(key);
       else {

@@ -1,4 +1,5 @@
 import { DaemonError } from "../model/errors.ts";
+import type { ImportReport } from "../model/import-report.ts";
 import type { HeadMark, HeadProof, MemberRecord, Withheld } from "../model/member.ts";
 import type { ClusterId, ServiceName } from "../model/names.ts";
 import type { ServiceExportState, Version } from "../model/record.ts";
@@ -144,6 +145,12 @@ export class Store {
 
   setMember(record: MemberRecord): void {
     this.#own.records.setMember(record);
+  }
+
+  /** @param report undefined keeps the report that is in the log, which another replica may have written */
+  setImportReport(report: ImportReport | undefined): void {
+    this.#own.records.setImportReport(report);
+    if (this.hasUnflushed) this.#own.onPublished();
   }
 
   /**

@@ -50,4 +50,5 @@ export const LIST_LIMITS: Readonly<Record<string, number>> = {
   "EndpointsPayload.sharing": SHARD_MAX_ENDPOINTS,
   "SharingEndpoint.ports": MAX_PORTS_PER_SERVICE,
   "PortSet.ports": MAX_PORTS_PER_SERVICE,
+  "ImportsPayload.exceptions": 4_096,
 } satisfies Readonly<Record<ListField, number>>;

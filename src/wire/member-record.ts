@@ -69,6 +69,7 @@ export function decodeMember(payload: Uint8Array, cluster: ClusterId): MemberRec
     drainSeconds,
     softwareVersion,
     ...(wire.weight !== undefined && { weight: wire.weight }),
+    ...(wire.reportsImports && { reportsImports: true }),
     ...(wire.duty && { duty: decodeDuty(invalid, wire.duty) }),
     ...(wire.checkAddresses.length > 0 && { checkAddresses: wire.checkAddresses }),
   };

@@ -77,6 +77,7 @@ export class OwnMember {
       network,
       ...this.#stageAt(policy, at),
       softwareVersion,
+      reportsImports: true,
       ...(weight !== undefined && { weight }),
       ...(isRestricted && { duty }),
       ...(checkAddresses.length > 0 && { checkAddresses }),

@@ -873,8 +873,8 @@ export declare type Record = Message<"causeway.gossip.v1.Record"> & {
   key: Uint8Array;
 
   /**
-   * A MemberPayload, ServicePayload or EndpointsPayload, or of a kind that is not known yet. Relays do not decode it. At most
-   * 64 KiB.
+   * A MemberPayload, ServicePayload, EndpointsPayload or ImportsPayload, or of a kind that is not known yet. Relays do not
+   * decode it. At most 64 KiB.
    *
    * @generated from field: bytes payload = 2;
    */
@@ -1530,6 +1530,14 @@ export declare type MemberPayload = Message<"causeway.gossip.v1.MemberPayload"> 
    * @generated from field: repeated string check_addresses = 12;
    */
   checkAddresses: string[];
+
+  /**
+   * The leader keeps the ImportsPayload of this log up to date. Without this, that record is ignored: it stays in the log
+   * when a version that does not know it takes over.
+   *
+   * @generated from field: bool reports_imports = 13;
+   */
+  reportsImports: boolean;
 };
 
 /**
@@ -1976,6 +1984,83 @@ export declare type PathProof = Message<"causeway.gossip.v1.PathProof"> & {
 export declare const PathProofSchema: GenMessage<PathProof>;
 
 /**
+ * Payload of the record of kind 4 (imports), whose namespace, name and shard are empty: the services that the origin does not
+ * import.
+ *
+ * @generated from message causeway.gossip.v1.ImportsPayload
+ */
+export declare type ImportsPayload = Message<"causeway.gossip.v1.ImportsPayload"> & {
+  /**
+   * The origin imports every service of these clusters that no exception matches. First 4 bytes of SHA-256(cluster id) each,
+   * ascending.
+   *
+   * @generated from field: bytes exporters = 1;
+   */
+  exporters: Uint8Array;
+
+  /**
+   * If several match a service, the most specific one applies.
+   *
+   * @generated from field: repeated causeway.gossip.v1.ImportException exceptions = 2;
+   */
+  exceptions: ImportException[];
+};
+
+/**
+ * Describes the message causeway.gossip.v1.ImportsPayload.
+ * Use `create(ImportsPayloadSchema)` to create a new message.
+ */
+export declare const ImportsPayloadSchema: GenMessage<ImportsPayload>;
+
+/**
+ * Services that a cluster does not import as they are exported.
+ *
+ * @generated from message causeway.gossip.v1.ImportException
+ */
+export declare type ImportException = Message<"causeway.gossip.v1.ImportException"> & {
+  /**
+   * Cluster id of the exporter; empty for all exporters.
+   *
+   * @generated from field: string exporter = 1;
+   */
+  exporter: string;
+
+  /**
+   * Namespace of the services; empty for all namespaces.
+   *
+   * @generated from field: string namespace = 2;
+   */
+  namespace: string;
+
+  /**
+   * Name of the service; empty for all services.
+   *
+   * @generated from field: string name = 3;
+   */
+  name: string;
+
+  /**
+   * The reason. An unknown one counts as UNSPECIFIED.
+   *
+   * @generated from field: causeway.gossip.v1.ImportExceptionReason reason = 4;
+   */
+  reason: ImportExceptionReason;
+
+  /**
+   * Describes the reason for people. Receivers use the first 400 characters.
+   *
+   * @generated from field: string detail = 5;
+   */
+  detail: string;
+};
+
+/**
+ * Describes the message causeway.gossip.v1.ImportException.
+ * Use `create(ImportExceptionSchema)` to create a new message.
+ */
+export declare const ImportExceptionSchema: GenMessage<ImportException>;
+
+/**
  * State of an origin.
  *
  * @generated from enum causeway.gossip.v1.Phase
@@ -2357,6 +2442,81 @@ export enum Protocol {
  * Describes the enum causeway.gossip.v1.Protocol.
  */
 export declare const ProtocolSchema: GenEnum<Protocol>;
+
+/**
+ * Why a cluster does not import a service, or imports it only in part.
+ *
+ * @generated from enum causeway.gossip.v1.ImportExceptionReason
+ */
+export enum ImportExceptionReason {
+  /**
+   * Not imported, for another reason.
+   *
+   * @generated from enum value: IMPORT_EXCEPTION_REASON_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED = 0,
+
+  /**
+   * The namespace does not exist, or is being deleted.
+   *
+   * @generated from enum value: IMPORT_EXCEPTION_REASON_NAMESPACE_MISSING = 1;
+   */
+  NAMESPACE_MISSING = 1,
+
+  /**
+   * The exporter may not export into the namespace.
+   *
+   * @generated from enum value: IMPORT_EXCEPTION_REASON_NAMESPACE_NOT_GRANTED = 2;
+   */
+  NAMESPACE_NOT_GRANTED = 2,
+
+  /**
+   * The exporter has reached its limit of services.
+   *
+   * @generated from enum value: IMPORT_EXCEPTION_REASON_TOO_MANY_SERVICES = 3;
+   */
+  TOO_MANY_SERVICES = 3,
+
+  /**
+   * The import has no address, or its objects cannot be written.
+   *
+   * @generated from enum value: IMPORT_EXCEPTION_REASON_IMPORT_NOT_READY = 4;
+   */
+  IMPORT_NOT_READY = 4,
+
+  /**
+   * No endpoint of the exporter is used.
+   *
+   * @generated from enum value: IMPORT_EXCEPTION_REASON_ENDPOINTS_REFUSED = 5;
+   */
+  ENDPOINTS_REFUSED = 5,
+
+  /**
+   * The service is imported without some endpoints of the exporter.
+   *
+   * @generated from enum value: IMPORT_EXCEPTION_REASON_SOME_ENDPOINTS_REFUSED = 6;
+   */
+  SOME_ENDPOINTS_REFUSED = 6,
+
+  /**
+   * Some records of the exporter are refused, so the services may or may not be imported.
+   *
+   * @generated from enum value: IMPORT_EXCEPTION_REASON_RECORDS_REFUSED = 7;
+   */
+  RECORDS_REFUSED = 7,
+
+  /**
+   * Not all exceptions of the namespace are listed, so the services may or may not be imported.
+   *
+   * @generated from enum value: IMPORT_EXCEPTION_REASON_TOO_MANY_EXCEPTIONS = 8;
+   */
+  TOO_MANY_EXCEPTIONS = 8,
+}
+
+/**
+ * Describes the enum causeway.gossip.v1.ImportExceptionReason.
+ */
+export declare const ImportExceptionReasonSchema: GenEnum<ImportExceptionReason>;
 
 /**
  * The service on a daemon's gossip port, over mutual TLS 1.3.

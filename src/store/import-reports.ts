@@ -1,0 +1,41 @@
+import { DaemonError } from "../model/errors.ts";
+import type { ReceivedReport } from "../model/import-report.ts";
+import type { ClusterId } from "../model/names.ts";
+import { toBytes } from "../wire/binary.ts";
+import { decodeImports } from "../wire/imports-record.ts";
+import { hashKey, IMPORTS_KEY } from "../wire/keys.ts";
+import type { LogRecord } from "./hash-tree.ts";
+import type { Store } from "./store.ts";
+
+const KEY_HASH = hashKey(IMPORTS_KEY);
+
+/** Reads from the log of each cluster what it reports about the services that this cluster exports. */
+export class ImportReports {
+  readonly #store: Pick<Store, "self" | "logOf">;
+  readonly #decoded = new WeakMap<LogRecord, ReceivedReport | undefined>();
+
+  constructor(store: Pick<Store, "self" | "logOf">) {
+    this.#store = store;
+  }
+
+  /**
+   * Returns the same object until the record changes. The report may be outdated unless the importer's member record has
+   * `reportsImports`: after a downgrade, the older version leaves the last report in the log.
+   * @returns undefined if the log has no valid report
+   */
+  of(importer: ClusterId): ReceivedReport | undefined {
+    const record = this.#store.logOf(importer)?.tree.get(KEY_HASH);
+    if (record?.payload === undefined) return undefined;
+    if (!this.#decoded.has(record)) this.#decoded.set(record, this.#decode(toBytes(record.payload)));
+    return this.#decoded.get(record);
+  }
+
+  #decode(payload: Uint8Array): ReceivedReport | undefined {
+    try {
+      return decodeImports(payload, this.#store.self);
+    } catch (cause) {
+      if (cause instanceof DaemonError) return undefined;
+      throw cause;
+    }
+  }
+}
