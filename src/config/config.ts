@@ -187,6 +187,12 @@ const SETTINGS = {
       help: "Address of /status and of all other routes that list services. It may be the same as http.listen.",
       fallback: { host: "127.0.0.1", port: 8310 },
     }),
+    allowedHosts: list({
+      help: "Further host names that status.listen answers on a loopback address, for a proxy in the pod. Addresses, localhost and names of Services are always answered.",
+      form: "DNS names in lower case, or *; several with commas",
+      fallback: [],
+      isValid: (name) => name === "*" || isDomain(name),
+    }),
   },
   failover: {
     default: failoverRules({

@@ -106,6 +106,7 @@ export async function openHttp(components: Components, stack: AsyncDisposableSta
   const http = await serveHttp({
     probes: toBindAddress(config.http.listen),
     status: toBindAddress(config.status.listen),
+    allowedHosts: config.status.allowedHosts,
     sources: {
       notReady: () => findReasonsNotReady(components),
       notes: () => findReadinessNotes(components),

@@ -1,6 +1,7 @@
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { type OpenConnection, OpenConnections } from "../runtime/open-connections.ts";
+import { TokenBucket } from "../runtime/token-bucket.ts";
 
 export interface ConnectionLimits {
   readonly maxConnections: number;
@@ -10,6 +11,8 @@ export interface ConnectionLimits {
   readonly graceMs: number;
   /** Hard limit: above this number, connections are closed regardless of `graceMs`. */
   readonly maxConnectionsInGrace: number;
+  /** Rate of requests that arrive before the previous one on their connection is answered, for all connections together. */
+  readonly pipelinedPerSecond: number;
 }
 
 export const CONNECTION_LIMITS: ConnectionLimits = {
@@ -17,28 +20,53 @@ export const CONNECTION_LIMITS: ConnectionLimits = {
   maxConnectionsPerSource: 64,
   graceMs: 1_000,
   maxConnectionsInGrace: 1_024,
+  pipelinedPerSecond: 100,
 };
 
 /**
  * Limits the connections of an HTTP server without refusing new ones, so that the kubelet's probes are always answered. At a
  * limit, the longest-idle connection of one client is closed. Above `maxConnectionsPerSource`, this is the client that has just
- * connected. Above `maxConnections`, it is the client with the most connections.
+ * connected. Above `maxConnections`, it is the client with the most connections. A connection that pipelines too many
+ * requests is closed, too.
  */
 export function limitConnections(server: Server, limits: ConnectionLimits = CONNECTION_LIMITS): void {
   const open = new OpenConnections<HttpConnection>();
   const bySocket = new WeakMap<Socket, HttpConnection>();
+  const pipelined = new TokenBucket(limits.pipelinedPerSecond, limits.pipelinedPerSecond, performance.now());
   server.on("connection", (socket: Socket) => {
     const connection = new HttpConnection(socket);
     bySocket.set(socket, connection);
     open.add(connection);
     socket.once("close", () => open.delete(connection));
     makeRoom(open, connection, limits);
+    guardParser(socket, (chunk) => {
+      const count = countRequests(chunk) - (connection.isBusy ? 0 : 1);
+      return count <= 0 || pipelined.take(performance.now(), count);
+    });
   });
   server.prependListener("request", ({ socket }: IncomingMessage, response: ServerResponse) => {
     const connection = bySocket.get(socket);
     connection?.begin();
     response.once("close", () => connection?.end());
   });
+}
+
+/**
+ * Checks received data before Node's HTTP parser reads it, and closes the connection if the check fails. The parser cannot be
+ * stopped within a chunk, which can hold thousands of requests.
+ */
+function guardParser(socket: Socket, isAllowed: (chunk: Buffer) => boolean): void {
+  const parsers = socket.listeners("data");
+  socket.removeAllListeners("data").on("data", (chunk: Buffer<ArrayBuffer>) => {
+    if (!isAllowed(chunk)) socket.destroy();
+    else for (const parse of parsers) parse.call(socket, chunk);
+  });
+}
+
+const END_OF_HEADERS = "\r\n\r\n";
+
+function countRequests(chunk: Buffer): number {
+  return chunk.toString("latin1").split(END_OF_HEADERS).length - 1;
 }
 
 function makeRoom(

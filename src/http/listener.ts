@@ -13,6 +13,11 @@ export interface ErrorLog {
   failed(error: unknown, url: string): void;
 }
 
+/** A request cannot be served now. The response has status 503. */
+export class BusyError extends Error {}
+
+const RETRY_AFTER_SECONDS = 2;
+
 const LIMITS = {
   connectionTimeout: 10_000,
   requestTimeout: 5_000,
@@ -40,6 +45,10 @@ export function createListener(log: ErrorLog): FastifyInstance {
       .send("Only GET and HEAD are supported\n");
   });
   server.setErrorHandler((error, request, reply) => {
+    if (error instanceof BusyError) {
+      reply.header("retry-after", RETRY_AFTER_SECONDS);
+      return sendError(reply, 503, `${error.message}: retry in a few seconds`);
+    }
     log.failed(error, request.url);
     return reply.code(500).type("text/plain").send("Internal error\n");
   });

@@ -1,5 +1,6 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { sendError } from "./listener.ts";
+import type { RequestQueue } from "./request-queue.ts";
 import type { StatusFacts } from "./status/status.ts";
 
 // The code in page/ is imported on demand, so that the page costs the daemon nothing until it is requested.
@@ -31,13 +32,18 @@ export function addPageFiles(server: FastifyInstance): void {
     });
 }
 
-export function addPageData(server: FastifyInstance, sources: { status(): StatusFacts }): void {
+export function addPageData(
+  server: FastifyInstance,
+  sources: { status(): StatusFacts },
+  queue: RequestQueue,
+): void {
   // A daemon shows only its own cluster, so the list is empty. `causeway ui` serves this path with one view for each cluster.
   server.get("/page/views", PAGE_ROUTE, () => []);
   server.get<{ Querystring: Record<string, unknown> }>(
     "/page/overview",
     PAGE_ROUTE,
-    async ({ query }, reply) => {
+    async (request, reply) => {
+      const { query } = request;
       const { search = "" } = query;
       const [offset, limit] = [Number(query.offset ?? 0), Number(query.limit ?? MAX_SERVICES)];
       if (typeof search !== "string" || search.length > MAX_SEARCH_LENGTH)
@@ -52,7 +58,7 @@ export function addPageData(server: FastifyInstance, sources: { status(): Status
           `offset and limit must be integers from 0, and limit at most ${MAX_SERVICES}`,
         );
       const { buildOverview } = await import("./page/overview.ts");
-      return buildOverview(sources.status(), { search, offset, limit });
+      return queue.runFor(request, () => buildOverview(sources.status(), { search, offset, limit }));
     },
   );
 }

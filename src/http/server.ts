@@ -11,8 +11,10 @@ import {
 } from "../resolve/what-if.ts";
 import { type ServiceTrace, traceText } from "../tracing/service-trace.ts";
 import { chooseType } from "./accept.ts";
-import { createListener, type ErrorLog, type HttpAddress, listen, sendError } from "./listener.ts";
+import { isAllowedHost } from "./allowed-hosts.ts";
+import { BusyError, createListener, type ErrorLog, type HttpAddress, listen, sendError } from "./listener.ts";
 import { addPageData, addPageFiles } from "./page-routes.ts";
+import { RequestQueue, shareNext } from "./request-queue.ts";
 import { escapeStrings, toJson } from "./status/safe-text.ts";
 import type { StatusFacts } from "./status/status.ts";
 
@@ -40,6 +42,8 @@ export interface HttpOptions {
   readonly probes: HttpAddress;
   /** For administrators: the page, `/status`, `/explain`, `/whatif`. Can be the same address as `probes`. */
   readonly status: HttpAddress;
+  /** Further values of the header `Host` that `status` accepts; see {@link isAllowedHost}. */
+  readonly allowedHosts?: readonly string[];
   readonly sources: HttpSources;
 }
 
@@ -50,93 +54,104 @@ export interface HttpServer extends AsyncDisposable {
 }
 
 /** @throws DaemonError PORT_TAKEN, or CONFIG_INVALID if an address cannot be used */
-export async function serveHttp({ probes, status, sources }: HttpOptions): Promise<HttpServer> {
+export async function serveHttp(options: HttpOptions): Promise<HttpServer> {
+  const { probes, status, sources } = options;
   await using parts = new AsyncDisposableStack();
   const isShared = probes.host === status.host && probes.port === status.port;
   const first = createListener(sources);
   parts.defer(() => first.close());
   addProbes(first, sources);
-  if (isShared) addStatus(first, sources);
+  if (isShared) addStatus(first, options);
   const probesAt = await listen(first, probes);
-  const statusAt = isShared ? probesAt : await openStatus(parts, status, sources);
+  const statusAt = isShared ? probesAt : await openStatus(parts, options);
   const opened = parts.move();
   return { probes: probesAt, status: statusAt, [Symbol.asyncDispose]: () => opened.disposeAsync() };
 }
 
-async function openStatus(
-  parts: AsyncDisposableStack,
-  address: HttpAddress,
-  sources: HttpSources,
-): Promise<HttpAddress> {
-  const server = createListener(sources);
+async function openStatus(parts: AsyncDisposableStack, options: HttpOptions): Promise<HttpAddress> {
+  const server = createListener(options.sources);
   parts.defer(() => server.close());
-  addStatus(server, sources);
-  return listen(server, address);
+  addStatus(server, options);
+  return listen(server, options.status);
 }
 
+/** `/readyz` and `/metrics` each have their own queue, so that neither waits for another route. */
 function addProbes(server: FastifyInstance, sources: HttpSources): void {
+  const readiness = shareNext(new RequestQueue(), () => renderReadiness(sources));
+  const metrics = shareNext(new RequestQueue(), async () => {
+    const { contentType, text } = await sources.metrics();
+    return { contentType, body: Buffer.from(text) };
+  });
   server.get("/livez", (_request, reply) => reply.type("text/plain").send("ok\n"));
-  server.get("/readyz", (_request, reply) => {
-    const reasons = sources.notReady();
-    const lines = [
-      ...reasons.map((reason) => `- ${reason}\n`),
-      ...sources.notes().map((note) => `note: ${note}\n`),
-    ];
-    const isReady = reasons.length === 0;
-    reply.code(isReady ? 200 : 503).type("text/plain");
-    return reply.send(`${isReady ? "ok" : "not ready:"}\n${lines.join("")}`);
+  server.get("/readyz", async (_request, reply) => {
+    const { code, text } = await readiness();
+    return reply.code(code).type("text/plain").send(text);
   });
   server.get("/metrics", async (_request, reply) => {
-    const { contentType, text } = await sources.metrics();
-    return reply.header("content-type", contentType).send(text);
+    const { contentType, body } = await metrics();
+    return reply.header("content-type", contentType).send(body);
   });
 }
 
-function addStatus(server: FastifyInstance, sources: HttpSources): void {
-  addStatusDocument(server, sources);
-  addExplain(server, sources);
-  addForecast(server, sources);
-  addTrace(server, sources);
-  addPageFiles(server);
-  addPageData(server, sources);
+function renderReadiness(sources: HttpSources): { readonly code: number; readonly text: string } {
+  const reasons = sources.notReady();
+  const lines = [
+    ...reasons.map((reason) => `- ${reason}\n`),
+    ...sources.notes().map((note) => `note: ${note}\n`),
+  ];
+  const isReady = reasons.length === 0;
+  return { code: isReady ? 200 : 503, text: `${isReady ? "ok" : "not ready:"}\n${lines.join("")}` };
 }
 
-/** Adds `/status`. Responses are built one after the other, because a large one takes much memory and time. */
-function addStatusDocument(server: FastifyInstance, sources: HttpSources): void {
-  let previous: Promise<unknown> = Promise.resolve();
+function addStatus(server: FastifyInstance, { sources, allowedHosts = [] }: HttpOptions): void {
+  const queue = new RequestQueue();
+  // The hook applies only to the routes of this scope: probes and metrics accept every host.
+  void server.register(async (scope) => {
+    scope.addHook("onRequest", async ({ hostname, socket }, reply) => {
+      if (isAllowedHost(hostname, socket.localAddress ?? "127.0.0.1", allowedHosts)) return;
+      await sendError(
+        reply,
+        403,
+        "This host name is not served: use localhost, or add it to status.allowedHosts",
+      );
+    });
+    addStatusDocument(scope, sources, queue);
+    addExplain(scope, sources, queue);
+    addForecast(scope, sources, queue);
+    addTrace(scope, sources, queue);
+  });
+  addPageFiles(server);
+  addPageData(server, sources, queue);
+}
+
+function addStatusDocument(server: FastifyInstance, sources: HttpSources, queue: RequestQueue): void {
   server.get("/status", async (request, reply) => {
     const type = negotiateType(request, reply);
-    const closed = createCloseSignal(reply);
-    const body = previous.then(async () => {
-      const { renderStatus } = await import("./status/render-status.ts");
-      return closed.aborted ? "" : renderStatus(sources.status(), type);
-    });
-    previous = body.then(
-      () => {},
-      () => {},
-    );
-    return reply.send(await body);
+    const { renderStatus } = await import("./status/render-status.ts");
+    return queue.runFor(request, () => renderStatus(sources.status(), type));
   });
 }
 
-function addExplain(server: FastifyInstance, sources: HttpSources): void {
+function addExplain(server: FastifyInstance, sources: HttpSources, queue: RequestQueue): void {
   server.get<{ Params: { namespace: string; service: string } }>(
     "/explain/:namespace/:service",
-    (request, reply) => {
+    async (request, reply) => {
       const key = `${request.params.namespace}/${request.params.service}`;
       if (!isServiceName(key)) return sendError(reply, 404, `${key} is not a valid service name`);
-      const explained = sources.explain(key);
-      if (explained === undefined) return sendError(reply, 404, sources.whyNotImported(key));
-      return send(request, reply, explained, explanationText);
+      const body = await queue.runFor(request, () => {
+        const explained = sources.explain(key);
+        return explained && render(request, reply, explained, explanationText);
+      });
+      return body ?? sendError(reply, 404, sources.whyNotImported(key));
     },
   );
 }
 
 /**
- * Adds `/whatif?without=west&without=zone:eu-a`. Only one request is processed at a time, because each request resolves every
- * service again.
+ * Adds `/whatif?without=west&without=zone:eu-a`. A forecast resolves every service again, which can take seconds. It runs outside
+ * the queue, so that other routes do not wait for it, and only one runs at a time.
  */
-function addForecast(server: FastifyInstance, sources: HttpSources): void {
+function addForecast(server: FastifyInstance, sources: HttpSources, queue: RequestQueue): void {
   let isBusy = false;
   server.get<{ Querystring: { without?: string | string[] } }>("/whatif", async (request, reply) => {
     const without = [request.query.without ?? []].flat();
@@ -145,35 +160,33 @@ function addForecast(server: FastifyInstance, sources: HttpSources): void {
       const usage = `Use /whatif?without=CLUSTER, region:NAME or zone:NAME, up to ${MAX_LOSSES} times`;
       return sendError(reply, 400, usage);
     }
-    const unknown = unknownLoss(losses, sources.known());
+    const unknown = await queue.runFor(request, () => unknownLoss(losses, sources.known()));
     if (unknown !== undefined) return sendError(reply, 400, unknown);
-    if (isBusy) {
-      reply.header("retry-after", FORECAST_RETRY_SECONDS);
-      return sendError(reply, 503, "Another forecast is running: retry in a few seconds");
-    }
+    if (isBusy) throw new BusyError("Another forecast is running");
     isBusy = true;
     try {
       const forecast = await sources.whatIf(losses, createCloseSignal(reply));
       if (forecast === undefined) return sendError(reply, 503, "The forecast was cancelled");
-      return send(request, reply, { without, ...forecast }, forecastText);
+      return render(request, reply, { without, ...forecast }, forecastText);
     } finally {
       isBusy = false;
     }
   });
 }
 
-function addTrace(server: FastifyInstance, sources: HttpSources): void {
+function addTrace(server: FastifyInstance, sources: HttpSources, queue: RequestQueue): void {
   server.get<{ Params: { namespace: string; service: string } }>(
     "/trace/:namespace/:service",
-    (request, reply) => {
+    async (request, reply) => {
       const key = `${request.params.namespace}/${request.params.service}`;
       if (!isServiceName(key)) return sendError(reply, 404, `${key} is not a valid service name`);
-      const trace = sources.trace(key);
+      const trace = await queue.runFor(request, () => sources.trace(key));
       if (trace === undefined)
         return sendError(reply, 503, "The daemon has not listed the Kubernetes API yet");
-      const isKnown = trace.changes.length > 0 || sources.explain(key) !== undefined;
+      const isKnown =
+        trace.changes.length > 0 || (await queue.runFor(request, () => sources.explain(key))) !== undefined;
       return isKnown
-        ? send(request, reply, trace, traceText)
+        ? render(request, reply, trace, traceText)
         : sendError(reply, 404, sources.whyNotImported(key));
     },
   );
@@ -186,8 +199,6 @@ function createCloseSignal({ raw }: FastifyReply): AbortSignal {
   return closed.signal;
 }
 
-const FORECAST_RETRY_SECONDS = 2;
-
 const MAX_LOSSES = 16;
 
 /** Chooses JSON or text, and sets the headers of the response. */
@@ -197,12 +208,12 @@ function negotiateType({ headers }: FastifyRequest, reply: FastifyReply): "appli
   return type;
 }
 
-function send<T>(
+function render<T>(
   request: FastifyRequest,
   reply: FastifyReply,
   value: T,
   toText: (value: T) => string,
-): FastifyReply {
+): string {
   const isText = negotiateType(request, reply) === "text/plain";
-  return reply.send(isText ? toText(escapeStrings(value)) : `${toJson(value)}\n`);
+  return isText ? toText(escapeStrings(value)) : `${toJson(value)}\n`;
 }

@@ -12,6 +12,7 @@ import { serveHttp } from "../../src/http/server.ts";
 import { facts } from "./facts.ts";
 
 const LIMITS: ConnectionLimits = {
+  ...CONNECTION_LIMITS,
   maxConnections: 12,
   maxConnectionsPerSource: 4,
   graceMs: 0,

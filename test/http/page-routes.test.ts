@@ -37,7 +37,7 @@ test("the daemon imports the code of the page only on demand", () => {
   assert.deepEqual(importers, ["http/ui-server.ts"]);
 });
 
-test("the page refuses other host names than those of loopback, and /status still accepts them", async () => {
+test("the page refuses other host names than those of loopback", async () => {
   await using daemon = await serveSources();
   await using ui = await serveUi([upstreamAt(daemon.url, "east")], 0, LOG);
   for (const url of [
@@ -49,7 +49,6 @@ test("the page refuses other host names than those of loopback, and /status stil
     assert.equal((await get(url, "[::1]:1")).status, 200, url);
     assert.equal((await get(url, "127.0.0.1.rebind.example")).status, 403, url);
   }
-  assert.equal((await get(`${daemon.url}status`, "causeway.example")).status, 200);
 });
 
 test("/page/overview rejects invalid ranges and searches", async () => {
