@@ -1,4 +1,6 @@
-import { integer, listenAddresses, oneOf, ranges, zones } from "./setting-types.ts";
+import { isIP } from "node:net";
+import { parseHostPort } from "../model/host-port.ts";
+import { integer, isDialAddress, list, listenAddresses, oneOf, ranges, zones } from "./setting-types.ts";
 
 export const DNS_SETTINGS = {
   listen: listenAddresses({
@@ -39,6 +41,19 @@ export const DNS_SETTINGS = {
     max: 1_232,
     fallback: 1_232,
   }),
+  forwardingCheck: {
+    mode: oneOf({
+      help: "Whether the daemon checks that the cluster's DNS forwards its zones. Turn it off if no pod uses these names.",
+      values: ["on", "off"],
+      fallback: "on",
+    }),
+    servers: list({
+      help: "DNS servers that the pods of this cluster query. If unset, those of the daemon's own pod; outside a pod, nothing is checked.",
+      form: "IP address:port with a port from 1 to 65535; several with commas",
+      isValid: (address) => isDialAddress(address) && isIP(parseHostPort(address)?.host ?? "") > 0,
+      fallback: [],
+    }),
+  },
   rateLimit: {
     repliesPerSecond: integer({
       help: "Maximum number of equal UDP answers per second to one client network; 0 means no limit. Exempt the resolvers that send the queries of a whole cluster.",

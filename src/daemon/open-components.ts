@@ -1,7 +1,6 @@
 import { networkInterfaces } from "node:os";
 import type { Logger } from "pino";
 import type { Config } from "../config/config.ts";
-import { ClusterDnsCheck } from "../dns/cluster-dns-check.ts";
 import { serviceNameServers } from "../dns/name-servers.ts";
 import type { DnsOptions } from "../dns/options.ts";
 import { RequestRate } from "../dns/respond/request-rate.ts";
@@ -26,6 +25,7 @@ import {
   whyNotImported,
 } from "./facts/status-facts.ts";
 import { ProblemLog } from "./logging/problem-log.ts";
+import { openClusterDnsChecks } from "./open-cluster-dns-checks.ts";
 
 const LOOPBACK = ["127.0.0.0/8", "::1/128"];
 const PROBLEM_CHECK_INTERVAL_MS = 5_000;
@@ -68,10 +68,7 @@ export async function openDns(components: Components, stack: AsyncDisposableStac
     new SelfCheck({ addresses: dns.addresses, zone: dns.zones[0] ?? "", clock: systemClock }),
   );
   components.dnsLoad = stack.use(new RequestRate(systemClock, () => dns.threadCounts()));
-  const isPod = process.env.KUBERNETES_SERVICE_HOST !== undefined;
-  components.clusterDnsChecks = (isPod ? dns.zones : []).map((zone) =>
-    stack.use(new ClusterDnsCheck({ zone, clock: systemClock, log })),
-  );
+  components.clusterDnsChecks = openClusterDnsChecks(components, dns, stack);
   return dns;
 }
 

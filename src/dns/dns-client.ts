@@ -9,24 +9,27 @@ export interface Query {
   readonly server: HostPort;
   readonly transport: "udp" | "tcp";
   readonly name: string;
-  readonly type: "A" | "AAAA" | "SRV" | "TXT" | "SOA" | "NS";
+  readonly type: "A" | "AAAA" | "SRV" | "TXT" | "SOA" | "NS" | "PTR";
   readonly timeoutMs: number;
+  /** Sets the flag RD, as a stub resolver does. */
+  readonly isRecursive?: boolean;
 }
 
-interface Reply {
+export interface Reply {
   /** Response code (RFC 6895, section 2.3). */
   readonly rcode: number;
   readonly answers: readonly Packet["answers"][number][];
+  readonly authorities: readonly Packet["authorities"][number][];
 }
 
 /** Sends one query to a DNS server. @throws errors of the network and of the decoder */
 export async function queryDns(query: Query): Promise<Reply> {
   const packet = query.transport === "udp" ? await queryUdp(query) : await queryTcp(query);
   if (packet.errors.length > 0) throw packet.errors[0]!;
-  return { rcode: packet.header.rcode, answers: packet.answers };
+  return { rcode: packet.header.rcode, answers: packet.answers, authorities: packet.authorities };
 }
 
-function queryUdp({ server, name, type, timeoutMs }: Query): Promise<Packet> {
+function queryUdp({ server, name, type, timeoutMs, isRecursive = false }: Query): Promise<Packet> {
   const client = UDPClient({
     dns: server.host,
     port: server.port,
@@ -34,13 +37,14 @@ function queryUdp({ server, name, type, timeoutMs }: Query): Promise<Packet> {
     timeout: timeoutMs,
     retryOverTCP: false,
   });
-  return client(name, type, undefined, { recursive: false });
+  return client(name, type, undefined, { recursive: isRecursive });
 }
 
 /** Uses only the encoder and decoder of the library, because its TCP client supports neither time limits nor IPv6. */
-async function queryTcp({ server, name, type, timeoutMs }: Query): Promise<Packet> {
+async function queryTcp({ server, name, type, timeoutMs, isRecursive }: Query): Promise<Packet> {
   const query = new Packet();
   query.header.id = Packet.uuid();
+  query.header.rd = isRecursive ? 1 : 0;
   query.questions.push(new Packet.Question({ name, type: Packet.TYPE[type], class: Packet.CLASS.IN }));
   const message = query.toBuffer();
   const socket = connect(server.port, server.host);

@@ -197,6 +197,7 @@ function newest(a: Refusal | undefined, b: Refusal | undefined): Refusal | undef
 
 function gatherDns({ dns, selfCheck, dnsLoad, clusterDnsChecks = [] }: Components): DnsFacts {
   const stats = dns?.stats();
+  const forwarding = clusterDnsChecks.map(({ result }) => result);
   return {
     listening: (dns?.addresses ?? []).map(formatHostPort),
     zones: dns?.zones ?? [],
@@ -207,7 +208,8 @@ function gatherDns({ dns, selfCheck, dnsLoad, clusterDnsChecks = [] }: Component
     load: dnsLoad?.load ?? { queriesPerSecond: 0 },
     omissions: dns?.omissions() ?? [],
     dropped: Object.values(stats?.counts.dropped ?? {}).reduce((sum, count) => sum + count, 0),
-    notForwarded: clusterDnsChecks.flatMap(({ failingZone }) => failingZone ?? []),
+    forwarding,
+    notForwarded: forwarding.filter(({ reason }) => reason !== "").map(({ zone }) => zone),
     selfCheck: gatherSelfCheck(selfCheck),
   };
 }

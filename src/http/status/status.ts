@@ -1,3 +1,4 @@
+import type { ZoneForwarding } from "../../model/zone-forwarding.ts";
 import type { Failover } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedService, LocalRestriction } from "../../model/imported-service.ts";
 import type { DialProblem, MemberView, Refusal } from "../../model/member.ts";
@@ -154,6 +155,8 @@ export interface DnsFacts {
   readonly load: { readonly queriesPerSecond: number; readonly p99Ms?: number };
   /** Result of the daemon's own queries over UDP and TCP. */
   readonly selfCheck: { readonly ok: boolean; readonly message: string };
+  /** Results of the queries through the cluster's DNS. Empty if they are off, or the daemon does not run in a pod. */
+  readonly forwarding?: readonly ZoneForwarding[];
   /** Zones that the DNS server of the cluster does not forward to the daemon. */
   readonly notForwarded?: readonly string[];
   /** Services with records that DNS omits. */

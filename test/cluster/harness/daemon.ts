@@ -80,7 +80,7 @@ async function startReplica(
 ): Promise<void> {
   const config = site.write(
     `daemon-${node.name}.yaml`,
-    stringify({ ...settings, ...ownSettings(node, peers) }),
+    stringify({ ...settings, ...ownSettings(node, peers, site.address) }),
   );
   const daemon = site.parts.use(
     new Supervised({
@@ -189,11 +189,11 @@ async function sharedSettings(
 }
 
 /** Settings of one replica: its name and its addresses. */
-function ownSettings({ name, addresses }: NodePlan, peers: readonly string[]): object {
+function ownSettings({ name, addresses }: NodePlan, peers: readonly string[], podDns: string): object {
   const at = (port: number) => hostPort(addresses[0]!, port);
   return {
     replica: { name },
-    dns: { listen: [at(DAEMON_DNS_PORT)] },
+    dns: { listen: [at(DAEMON_DNS_PORT)], forwardingCheck: { servers: [hostPort(podDns, 53)] } },
     http: { listen: at(DAEMON_HTTP_PORT) },
     status: { listen: at(DAEMON_HTTP_PORT) },
     gossip: { listen: at(GOSSIP_PORT), advertise: [at(GOSSIP_PORT)], peers },

@@ -85,6 +85,7 @@ test("buildStatus sorts exports and imports by name", () => {
   );
 });
 
+const FAILING_ZONE = { zone: "clusterset.local", servers: ["10.96.0.10:53"], reason: "no reply" };
 const base = facts();
 const problemCases: readonly {
   readonly what: string;
@@ -115,8 +116,13 @@ const problemCases: readonly {
   },
   {
     what: "a zone that the cluster's DNS does not forward",
-    given: { dns: { ...facts().dns, notForwarded: ["clusterset.local"] } },
+    given: { dns: { ...facts().dns, forwarding: [{ ...FAILING_ZONE, state: "broken" }] } },
     found: "ClusterDnsNotForwarding clusterset.local",
+  },
+  {
+    what: "a zone that the cluster's DNS does not forward yet",
+    given: { dns: { ...facts().dns, forwarding: [{ ...FAILING_ZONE, state: "unverified" }] } },
+    found: "ClusterDnsNotVerified clusterset.local",
   },
   {
     what: "an unknown cluster in the default failover policy",

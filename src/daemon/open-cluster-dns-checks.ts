@@ -1,0 +1,59 @@
+import { readFileSync } from "node:fs";
+import type { Config } from "../config/config.ts";
+import { ClusterDnsCheck } from "../dns/cluster-dns-check.ts";
+import { clusterNameServers, PodResolver } from "../dns/pod-resolver.ts";
+import type { DnsServer } from "../dns/server.ts";
+import { type HostPort, parseHostPort } from "../model/host-port.ts";
+import { systemClock } from "../runtime/clock.ts";
+import type { Components } from "./components.ts";
+
+/** Starts one check for each zone, or none if the daemon cannot resolve as a pod does. */
+export function openClusterDnsChecks(
+  components: Components,
+  dns: DnsServer,
+  stack: AsyncDisposableStack,
+): readonly ClusterDnsCheck[] {
+  const { config, log, signal } = components;
+  const servers = findServersToCheck(config, process.env, readResolvConf);
+  if (servers.length === 0) return [];
+  const options = {
+    resolver: new PodResolver(servers),
+    isServing: () => dns.isSynced && !signal.aborted && !dns.omissions().some((each) => each.isTableFull),
+    firstImportAtMs: () => findFirstImportAtMs(components),
+    clock: systemClock,
+    log,
+  };
+  return dns.zones.map((zone) => stack.use(new ClusterDnsCheck({ ...options, zone })));
+}
+
+/**
+ * The servers of resolv.conf count only if the daemon serves the cluster in which it runs. With a kubeconfig, as in the demo, it
+ * serves another one.
+ */
+export function findServersToCheck(
+  { dns, kubernetes }: Pick<Config, "dns" | "kubernetes">,
+  environment: NodeJS.ProcessEnv,
+  resolvConf: () => string,
+): readonly HostPort[] {
+  const { mode, servers } = dns.forwardingCheck;
+  if (mode === "off") return [];
+  if (servers.length > 0) return servers.flatMap((server) => parseHostPort(server) ?? []);
+  const isInCluster =
+    Boolean(environment.KUBERNETES_SERVICE_HOST) && kubernetes.kubeconfig === "" && kubernetes.context === "";
+  return isInCluster ? clusterNameServers(resolvConf()) : [];
+}
+
+function readResolvConf(): string {
+  try {
+    return readFileSync("/etc/resolv.conf", "utf8");
+  } catch {
+    return ""; // Without the file, the cluster's DNS servers are unknown.
+  }
+}
+
+function findFirstImportAtMs({ kubernetes }: Components): number | undefined {
+  let firstMs: number | undefined;
+  for (const { isManaged, meta } of kubernetes?.informers.imports.values() ?? [])
+    if (isManaged) firstMs = Math.min(firstMs ?? Number.POSITIVE_INFINITY, meta.createdAtMs ?? 0);
+  return firstMs;
+}
