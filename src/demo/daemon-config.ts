@@ -18,7 +18,10 @@ export interface ExtraSettings {
     readonly hubs?: readonly string[];
   };
   readonly replica?: { readonly leaseMs?: number; readonly renewMs?: number; readonly retryMs?: number };
-  readonly dns?: { readonly backend?: "auto" | "dgram" | "ffi" };
+  readonly dns?: {
+    readonly backend?: "auto" | "dgram" | "ffi";
+    readonly forwardingCheck?: { readonly servers: readonly string[] };
+  };
   readonly log?: { readonly level?: string };
   readonly tracing?: { readonly endpoint: string; readonly sample: number };
   /** Network by cluster id. Default: all clusters are in the same network. */

@@ -73,7 +73,8 @@ export class ClusterDnsCheck implements Disposable {
     if (this.#closed.signal.aborted || !isServing()) return;
     const failures = results.filter((result) => result.kind !== "forwarded");
     const haveAllFailed = failures.length === results.length;
-    const failure = failures.find(({ kind }) => kind === "wrong") ?? (haveAllFailed ? failures[0] : undefined);
+    const failure =
+      failures.find(({ kind }) => kind === "wrong") ?? (haveAllFailed ? failures[0] : undefined);
     if (failure === undefined) return this.#recordSuccess();
     this.#goodRounds = 0;
     this.#failedRounds += 1;

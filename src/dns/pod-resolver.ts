@@ -59,7 +59,8 @@ export class PodResolver {
         kind: "wrong",
         reason: `${formatHostPort(server)} ${what}`,
       });
-      if (isFailure(rcode)) return wrong(`answers ${RCODE_NAMES.get(rcode) ?? `with response code ${rcode}`}`);
+      if (isFailure(rcode))
+        return wrong(`answers ${RCODE_NAMES.get(rcode) ?? `with response code ${rcode}`}`);
       if (authorities.some((record) => record.name.toLowerCase() === zone)) return { kind: "forwarded" };
       // Some proxies remove the SOA record. Behind them, a name that exists is the only evidence.
       const isBare = answers.length + authorities.length === 0;

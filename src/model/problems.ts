@@ -67,6 +67,12 @@ export const PROBLEMS = {
   NothingReady: critical("services", "No endpoints", "services/CausewayServiceHasNobody", {
     effect: "unreachable",
   }),
+  ClusterDnsNotForwarding: critical(
+    "dns",
+    "The cluster's DNS does not forward the zone",
+    "dns/CausewayDnsNotForwarded",
+    { effect: "namesMayFail" },
+  ),
   DnsSelfCheckFailed: critical("dns", "DNS does not answer", "dns/CausewayDnsDown", {
     effect: "namesMayFail",
   }),
@@ -98,7 +104,7 @@ export const PROBLEMS = {
     "certificates/CausewayCertificateEnds",
   ),
 
-  ClusterDnsNotForwarding: warning("dns", "The cluster's DNS does not forward the zone", {
+  ClusterDnsNotVerified: warning("dns", "Forwarding by the cluster's DNS is not verified", {
     effect: "namesMayFail",
   }),
   LastResort: warning("services", "Only a last resort is left", {

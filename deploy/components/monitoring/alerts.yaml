@@ -150,6 +150,14 @@ spec:
             summary: The clusterset has run {{ $value }} minor versions of Causeway for a day
             description: An upgrade was probably not finished. `kubectl causeway status` shows the version of each cluster.
             runbook_url: deploy/runbooks/peers/CausewayVersionSkew.md
+        - alert: CausewayDnsNotForwarded
+          expr: max by (cluster) (causeway_problems{code="ClusterDnsNotForwarding"}) > 0
+          for: 1m
+          labels: { severity: critical }
+          annotations:
+            summary: The cluster's DNS does not forward clusterset.local to the daemon
+            description: Pods cannot resolve the names of imported services. `kubectl causeway check --fix dns` shows what is missing, and repairs it.
+            runbook_url: deploy/runbooks/dns/CausewayDnsNotForwarded.md
         - alert: CausewayDnsDown
           expr: min by (cluster, pod, instance) (causeway_dns_self_check) == 0
           for: 1m
@@ -209,7 +217,7 @@ spec:
             description: Other clusters refuse the certificates of an expired CA. Each of them must accept the new CA before it is used.
             runbook_url: deploy/runbooks/certificates/CausewayCaExpires.md
         - alert: CausewayProblem
-          expr: max by (cluster, code) (causeway_problems{severity="critical", code!~"NothingReady|Isolated|NoSequencer|DnsSelfCheckFailed|CertificateExpires"}) > 0
+          expr: max by (cluster, code) (causeway_problems{severity="critical", code!~"NothingReady|Isolated|NoSequencer|DnsSelfCheckFailed|ClusterDnsNotForwarding|CertificateExpires"}) > 0
           for: 2m
           labels: { severity: critical }
           annotations:

@@ -96,6 +96,7 @@ function ownRemedy({ code, object }: Problem, self: string, commands: CommandsTo
     case "DnsSelfCheckFailed":
       return { repair: commands.restart };
     case "ClusterDnsNotForwarding":
+    case "ClusterDnsNotVerified":
       return { repair: commands.operate("check", "--fix", "dns") };
     case "ApiUnavailable":
     case "WatchUnreliable":

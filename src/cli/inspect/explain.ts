@@ -1,5 +1,6 @@
 import { escapeStrings } from "../../http/status/safe-text.ts";
 import type { ServiceName } from "../../model/names.ts";
+import type { ProblemCode } from "../../model/problems.ts";
 import { type Explanation, explanationText } from "../../resolve/report/explain.ts";
 import { COMMON_HELP, defineCommand, type Run } from "../operate/command.ts";
 import { type DaemonClient, parseResponse } from "../operate/daemon-client.ts";
@@ -22,6 +23,12 @@ type Report = { readonly health: Health; readonly problems: readonly Problem[] }
   | { readonly notImported: string }
 );
 
+/** These problems concern the names of all services. */
+const FORWARDING_CODES: ReadonlySet<string> = new Set<ProblemCode>([
+  "ClusterDnsNotForwarding",
+  "ClusterDnsNotVerified",
+]);
+
 export const run: Run = defineCommand({
   options: { namespace: { type: "string", short: "n" } },
   operand: "service",
@@ -38,7 +45,9 @@ export const run: Run = defineCommand({
 
 /** The health comes from the problems in the status, so that this command and `status` agree. */
 async function readReport(daemon: DaemonClient, service: ServiceName): Promise<Report> {
-  const problems = (await daemon.status()).problems.filter(({ object }) => object === service);
+  const problems = (await daemon.status()).problems.filter(
+    ({ code, object }) => object === service || FORWARDING_CODES.has(code),
+  );
   const response = await daemon.get(`/explain/${service}`);
   if (response.status === 404) return { health: "critical", problems, notImported: response.body.trim() };
   const explanation = parseResponse(response) as Explanation;

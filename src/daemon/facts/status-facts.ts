@@ -124,6 +124,9 @@ export function explainService(components: Components, service: ServiceName): Ex
   return explain(imported, {
     apiErrors: refusal === undefined ? [] : [refusal],
     notGranted: explainMissingGrants(components, service),
+    brokenZones: (components.clusterDnsChecks ?? []).flatMap(({ result }) =>
+      result.state === "broken" ? [result.zone] : [],
+    ),
   });
 }
 

@@ -1,4 +1,5 @@
 import { PROBLEMS } from "../../model/problems.ts";
+import type { ZoneForwarding } from "../../model/zone-forwarding.ts";
 import type { Problem } from "./problems.ts";
 
 /** A service with records that DNS omits. */
@@ -19,4 +20,14 @@ export function dnsProblems(omissions: readonly DnsOmissionFacts[]): readonly Pr
         "endpoints are kept, and each pod keeps its own name";
     return { severity: PROBLEMS[code].severity, code, object: service, message };
   });
+}
+
+export function forwardingProblems({ zone, state, reason }: ZoneForwarding): readonly Problem[] {
+  if (state === "pending" || state === "verified") return [];
+  const code = state === "broken" ? "ClusterDnsNotForwarding" : "ClusterDnsNotVerified";
+  const message =
+    state === "broken"
+      ? `Pods cannot resolve names in ${zone}, because the cluster's DNS does not forward this zone to the daemon: ${reason}`
+      : `Queries for ${zone} through the cluster's DNS do not reach the daemon yet: ${reason}. CoreDNS can take two minutes to load a change`;
+  return [{ severity: PROBLEMS[code].severity, code, object: zone, message }];
 }

@@ -8,7 +8,7 @@ import {
   type Severity,
 } from "../../model/problems.ts";
 import { endpointsCondition } from "../../resolve/report/endpoints-condition.ts";
-import { dnsProblems } from "./dns-problems.ts";
+import { dnsProblems, forwardingProblems } from "./dns-problems.ts";
 import type { ExportFacts, ImportFacts, KindFacts, SeedFacts, StatusFacts } from "./status.ts";
 import { showTime } from "./time.ts";
 
@@ -48,13 +48,7 @@ export function findProblems(
     ),
     ...refusalProblems("unverified cluster", lastUnverifiedRefusal(facts), facts.nowMs),
     ...dnsProblems(facts.dns.omissions),
-    ...(facts.dns.notForwarded ?? []).map((zone) =>
-      problemOf(
-        "ClusterDnsNotForwarding",
-        zone,
-        "Pods cannot resolve names in this zone, because the cluster's DNS server does not forward it to the daemon; see deploy/manual/dns.md",
-      ),
-    ),
+    ...(facts.dns.forwarding ?? []).flatMap(forwardingProblems),
     ...facts.exports.flatMap(exportProblems),
     ...ofImports,
     ...facts.api.kinds.flatMap((kind) => kindProblems(kind, facts.api.available)),

@@ -1,9 +1,9 @@
-import type { ZoneForwarding } from "../../model/zone-forwarding.ts";
 import type { Failover } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedService, LocalRestriction } from "../../model/imported-service.ts";
 import type { DialProblem, MemberView, Refusal } from "../../model/member.ts";
 import { byText, type ServiceName } from "../../model/names.ts";
 import type { ProblemCode, ProblemCodes } from "../../model/problems.ts";
+import type { ZoneForwarding } from "../../model/zone-forwarding.ts";
 import { eligibilityText } from "../../resolve/report/failover-text.ts";
 import { serviceText } from "../../resolve/report/policy-status.ts";
 import type { PolicyWarning } from "../../resolve/report/policy-warnings.ts";

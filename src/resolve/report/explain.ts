@@ -69,10 +69,13 @@ export function explain(
   {
     apiErrors = [],
     notGranted = [],
+    brokenZones = [],
   }: {
     /** Errors of the Kubernetes API for this service. */
     readonly apiErrors?: readonly string[];
     readonly notGranted?: readonly string[];
+    /** Zones that the cluster's DNS does not forward to the daemon. */
+    readonly brokenZones?: readonly string[];
   } = {},
 ): Explanation {
   const { service, type, ips, conflicts, problem, namespaceExists } = imported;
@@ -98,7 +101,14 @@ export function explain(
     notGranted,
     conflicts: conflicts.map(({ message }) => message),
     problems: namespaceExists
-      ? [...(problem === undefined ? [] : [problem.message]), ...apiErrors]
+      ? [
+          ...(problem === undefined ? [] : [problem.message]),
+          ...apiErrors,
+          ...brokenZones.map(
+            (zone) =>
+              `Its name in ${zone} does not resolve in pods: the cluster's DNS does not forward the zone`,
+          ),
+        ]
       : [`Namespace ${namespaceOf(service)} does not exist in this cluster; create it to import the service`],
   };
 }

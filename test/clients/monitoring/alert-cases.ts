@@ -194,6 +194,11 @@ export const ALERT_CASES: readonly AlertCase[] = [
     fires: ["VersionSkew", 1_440, "The clusterset has run 2 minor versions of Causeway for a day"],
   },
   {
+    title: "the cluster's DNS has lost its block",
+    series: problem("ClusterDnsNotForwarding", "critical"),
+    fires: ["DnsNotForwarded", 1, "The cluster's DNS does not forward clusterset.local to the daemon"],
+  },
+  {
     title: "DNS of one replica does not answer",
     series: { causeway_dns_self_check: always(0), ...problem("DnsSelfCheckFailed", "critical") },
     isOneReplica: true,
