@@ -14,6 +14,7 @@ import type { Prober } from "../probe/prober.ts";
 import type { Shift } from "../resolve/report/traffic-shift.ts";
 import type { ChangeRecorder } from "../tracing/change-recorder.ts";
 import type { ImportGrants } from "../trust/import-grants.ts";
+import type { WithdrawnImports } from "./facts/withdrawn-imports.ts";
 import type { Replica } from "./replica.ts";
 import type { Resolver } from "./resolver.ts";
 
@@ -41,6 +42,7 @@ export interface Components {
   prober?: Prober;
   gossip?: Gossip;
   grants?: ImportGrants;
+  withdrawnImports?: WithdrawnImports;
   grpc?: GrpcServer;
   replica?: Replica;
   /** Why the leader could not reserve an epoch in the Kubernetes API. It needs this number to publish changes. */

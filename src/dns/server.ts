@@ -13,6 +13,7 @@ import { createCounterBuffer, type DnsCounts, readCounters } from "./respond/cou
 import { hostsOfInterfaces } from "./sockets/host-addresses.ts";
 import { countKernelDrops, KernelDrops } from "./sockets/kernel-drops.ts";
 import { Catalog, type DnsOmission } from "./table/catalog.ts";
+import { DeniedNames } from "./table/denied-names.ts";
 import { AGE_INTERVAL_MS, RecentQueries } from "./table/recent-queries.ts";
 import { type TableUsage, TableWriter } from "./table/table-writer.ts";
 import { threadCount, WorkerPool } from "./workers/worker-pool.ts";
@@ -66,6 +67,7 @@ export class DnsServer implements AsyncDisposable {
   };
   #onServed: (service: ServiceName) => void = () => {};
   readonly #recentQueries: RecentQueries;
+  readonly #deniedNames: DeniedNames;
   readonly #aging = setInterval(() => this.#recentQueries.age(), AGE_INTERVAL_MS).unref();
   #next: NodeJS.Immediate | undefined;
   #retry: NodeJS.Timeout | undefined;
@@ -79,6 +81,7 @@ export class DnsServer implements AsyncDisposable {
     this.#parts = parts;
     this.zones = zones;
     this.#recentQueries = new RecentQueries(parts.table.buffer);
+    this.#deniedNames = new DeniedNames(parts.table.buffer);
     this.#publish();
   }
 
@@ -165,9 +168,23 @@ export class DnsServer implements AsyncDisposable {
    * positive.
    */
   wasQueried(service: ServiceName): boolean {
-    return this.zones.some((zone) => {
+    return this.#hashesOf(service).some((hash) => this.#recentQueries.has(hash));
+  }
+
+  /** Starts to record queries for the name of a service that no longer exists. */
+  watchDenials(service: ServiceName): void {
+    for (const hash of this.#hashesOf(service)) this.#deniedNames.watch(hash);
+  }
+
+  /** When the name last got NXDOMAIN since {@link watchDenials} (wall clock, to the second), or 0. */
+  lastDeniedAtMs(service: ServiceName): number {
+    return Math.max(0, ...this.#hashesOf(service).map((hash) => this.#deniedNames.lastAtMs(hash)));
+  }
+
+  #hashesOf(service: ServiceName): readonly number[] {
+    return this.zones.flatMap((zone) => {
       const name = wireName(`${nameOf(service)}.${namespaceOf(service)}.svc.${zone}`);
-      return name !== undefined && this.#recentQueries.has(hashName(name, this.#parts.seed));
+      return name === undefined ? [] : hashName(name, this.#parts.seed);
     });
   }
 

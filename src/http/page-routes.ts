@@ -1,4 +1,5 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
+import { readDocumentPage } from "../runtime/documents.ts";
 import { sendError } from "./listener.ts";
 import type { RequestQueue } from "./request-queue.ts";
 import type { StatusFacts } from "./status/status.ts";
@@ -30,6 +31,12 @@ export function addPageFiles(server: FastifyInstance): void {
       if (file === undefined) return sendError(reply, 404, "The page has no such file");
       return reply.headers(file.headers).send(file.body);
     });
+  // The page links to the runbooks of this version, so that they open without a clone or access to the internet.
+  server.get<{ Params: { "*": string } }>("/docs/*", PAGE_ROUTE, async ({ params }, reply) => {
+    const text = await readDocumentPage(params["*"]);
+    if (text === undefined) return sendError(reply, 404, "The manual has no such page");
+    return reply.type("text/plain; charset=utf-8").send(text);
+  });
 }
 
 export function addPageData(

@@ -86,10 +86,12 @@ export function isRecent(atMs: number, nowMs: number): boolean {
 /** Whether the cause of a refusal is gone. */
 export function isOver(
   { reason, atMs }: Pick<Refusal, "reason" | "atMs">,
-  member: Pick<MemberView, "verdict" | "sinceMs" | "lastHeardMs" | "withheld">,
+  member: Pick<MemberView, "verdict" | "sinceMs" | "lastHeardMs" | "withheld" | "certificateNotAfterMs">,
 ): boolean {
   const { endsWith } = PROBLEMS[reason];
   if (endsWith === "exports") return !member.withheld?.some((each) => each.reason === reason);
+  // A session can be replaced without a change of the peer's state. Its certificate then shows the renewal.
+  if (reason === "CertificateExpired" && (member.certificateNotAfterMs ?? 0) > atMs) return true;
   return endsWith === "connection" && (lastConnectedMs(member) ?? 0) > atMs;
 }
 

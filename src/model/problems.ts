@@ -22,6 +22,7 @@ export type Effect =
   | "namesMayFail"
   | "outdatedHere"
   | "outdatedElsewhere"
+  | "withdrawn"
   | "late";
 
 /** Condition types of a ClusterSetMember that report refusals: `False` while something is refused. */
@@ -73,14 +74,30 @@ export const PROBLEMS = {
     "dns/CausewayDnsNotForwarded",
     { effect: "namesMayFail" },
   ),
+  NoReachableEndpoint: critical(
+    "services",
+    "No endpoint is known to answer",
+    "problems/NoReachableEndpoint",
+    { effect: "mayFail" },
+  ),
+  ImportWithdrawn: critical(
+    "services",
+    "Clients use a service that is no longer imported",
+    "problems/ImportWithdrawn",
+    { effect: "unreachable" },
+  ),
+  ImportRefused: critical("services", "Import refused", "problems/ImportRefused", { effect: "mayFail" }),
+  ClusterLeft: critical("daemon", "This cluster has left the clusterset", "problems/ClusterLeft", {
+    effect: "withdrawn",
+  }),
+  ClusterLeaving: critical("daemon", "This cluster is leaving the clusterset", "problems/ClusterLeft", {
+    effect: "withdrawn",
+  }),
   DnsSelfCheckFailed: critical("dns", "DNS does not answer", "dns/CausewayDnsDown", {
     effect: "namesMayFail",
   }),
   DnsNotSynced: critical("dns", "DNS is not ready", "problems/DnsNotSynced", { effect: "namesMayFail" }),
   DnsTableFull: critical("dns", "DNS table full", "problems/DnsTableFull", { effect: "namesMayFail" }),
-  Isolated: critical("peers", "Cut off from the clusterset", "peers/CausewayIsolated", {
-    effect: "outdatedHere",
-  }),
   ApiUnavailable: critical("cluster", "The Kubernetes API does not answer", "problems/ApiUnavailable", {
     effect: "outdatedHere",
   }),
@@ -107,6 +124,11 @@ export const PROBLEMS = {
   ClusterDnsNotVerified: warning("dns", "Forwarding by the cluster's DNS is not verified", {
     effect: "namesMayFail",
   }),
+  Isolated: warning("peers", "Cut off from the clusterset", {
+    effect: "outdatedHere",
+    runbook: "peers/CausewayIsolated",
+  }),
+  Starting: warning("daemon", "The daemon is starting", { effect: "namesMayFail" }),
   LastResort: warning("services", "Only a last resort is left", {
     effect: "mayFail",
     runbook: "services/CausewayOnLastResort",
@@ -115,7 +137,6 @@ export const PROBLEMS = {
     effect: "mayFail",
     runbook: "services/CausewayOnLastResort",
   }),
-  ImportRefused: warning("services", "Import refused", { effect: "mayFail" }),
   ServiceEntryNotWritten: warning("services", "Istio's ServiceEntry is not written"),
   Pending: warning("services", "Waiting for an address", { effect: "mayFail" }),
   IPFamilyNotSupported: warning("services", "IP family not supported", { effect: "mayFail" }),

@@ -40,6 +40,18 @@ test("DnsServer.wasQueried is true for up to five minutes after a query for the 
   assert.equal(server.wasQueried(cart.service), false);
 });
 
+test("DnsServer.lastDeniedAtMs is the time of the last NXDOMAIN for a watched name", async () => {
+  await using server = await DnsServer.start({ listen: [ANY_PORT], log: silentLog });
+  await using udp = await UdpClient.open(server.addresses[0]!);
+  await server.markSynced();
+  await udp.ask(CART);
+  server.watchDenials(cart.service);
+  assert.equal(server.lastDeniedAtMs(cart.service), 0);
+  const beforeMs = Date.now();
+  assert.equal(decode(await udp.ask(CART)).rcode, "NXDOMAIN");
+  assert.ok(server.lastDeniedAtMs(cart.service) > beforeMs - 1_000);
+});
+
 for (const [why, options] of [
   ["an address of another machine", { listen: [{ host: "192.0.2.1", port: 0 }] }],
   ["an invalid zone", { listen: [ANY_PORT], zones: ["a..b"] }],

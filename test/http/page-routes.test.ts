@@ -3,6 +3,7 @@ import { globSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { type Upstream, Views } from "../../src/http/page/views.ts";
 import { serveUi } from "../../src/http/ui-server.ts";
+import { PROBLEMS, runbookOf } from "../../src/model/problems.ts";
 import { httpGet } from "../../src/runtime/http-get.ts";
 import { serveSources, upstreamAt } from "./sources.ts";
 
@@ -27,6 +28,17 @@ test("the status listener serves the files of the page with a security policy, a
     );
   for (const name of ["tsconfig.json", "missing.js", "..%2Fbrowser%2Fmain.js"])
     assert.equal((await get(`${daemon.url}page/${name}`)).status, 404, name);
+});
+
+test("the status listener serves the runbook of every problem as text, and no file outside the manual", async () => {
+  await using daemon = await serveSources();
+  for (const path of new Set(Object.keys(PROBLEMS).map(runbookOf))) {
+    const { headers, body } = await get(`${daemon.url}docs/${path}`);
+    assert.equal(headers["content-type"], "text/plain; charset=utf-8");
+    assert.match(body, /^## Mitigation$/m, path);
+  }
+  for (const path of ["package.json", "deploy/rbac.yaml", "deploy/..%2FREADME.md"])
+    assert.equal((await get(`${daemon.url}docs/${path}`)).status, 404, path);
 });
 
 test("the daemon imports the code of the page only on demand", () => {

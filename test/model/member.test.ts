@@ -59,3 +59,14 @@ test("withoutPast removes refused connections once there is a session", () => {
   assert.deepEqual(reasonsOf({ ...lost, lastHeardMs: NOW_MS + 8_000 }, ...reasons), [undefined]);
   assert.equal(reasonsOf({ ...lost, lastHeardMs: NOW_MS - 1 }, ...reasons).length, 7);
 });
+
+test("withoutPast removes an expired certificate once a session has a valid one", () => {
+  const connected = { verdict: "connected", sinceMs: NOW_MS - 9_000 } as const;
+  assert.deepEqual(reasonsOf({ ...connected, certificateNotAfterMs: NOW_MS + 9_000 }, "CertificateExpired"), [
+    undefined,
+  ]);
+  assert.equal(
+    reasonsOf({ ...connected, certificateNotAfterMs: NOW_MS - 1 }, "CertificateExpired").length,
+    2,
+  );
+});

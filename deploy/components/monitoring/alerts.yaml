@@ -109,7 +109,7 @@ spec:
         - alert: CausewayIsolated
           expr: max by (cluster) (causeway_isolated) == 1
           for: 2m
-          labels: { severity: critical }
+          labels: { severity: warning }
           annotations:
             summary: At most half of the clusterset is reachable from here
             description: Services keep their last endpoints. Check the network and the certificate of this cluster first; `kubectl get csm` shows when it began.
@@ -217,7 +217,7 @@ spec:
             description: Other clusters refuse the certificates of an expired CA. Each of them must accept the new CA before it is used.
             runbook_url: deploy/runbooks/certificates/CausewayCaExpires.md
         - alert: CausewayProblem
-          expr: max by (cluster, code) (causeway_problems{severity="critical", code!~"NothingReady|Isolated|NoSequencer|DnsSelfCheckFailed|ClusterDnsNotForwarding|CertificateExpires"}) > 0
+          expr: max by (cluster, code) (causeway_problems{severity="critical", code!~"NothingReady|NoSequencer|DnsSelfCheckFailed|ClusterDnsNotForwarding|CertificateExpires"}) > 0
           for: 2m
           labels: { severity: critical }
           annotations:
@@ -225,7 +225,7 @@ spec:
             description: Run `kubectl causeway status` to see the cause. If the cluster's API server is down (ApiUnavailable), repair that first, and do not restart the daemon.
             runbook_url: deploy/runbooks/problems/CausewayProblem.md
         - alert: CausewayWarning
-          expr: max by (cluster, code) (causeway_problems{severity="warning", code!~"LastResort|OnlyTerminating|PeerSilent|PeerLags"}) > 0
+          expr: max by (cluster, code) (causeway_problems{severity="warning", code!~"Isolated|LastResort|OnlyTerminating|PeerSilent|PeerLags"}) > 0
           for: 1h
           labels: { severity: warning }
           annotations:

@@ -103,6 +103,11 @@ function ownRemedy({ code, object }: Problem, self: string, commands: CommandsTo
       return { next: commands.kubectl("get", "--raw=/readyz?verbose") };
     case "NoSequencer":
       return { next: commands.inDaemonNamespace("describe", "lease", "causeway-sequencer") };
+    case "ClusterLeaving":
+    case "ClusterLeft":
+      return {
+        repair: commands.kubectl("patch", "csm", self, "--type", "merge", "-p", '{"spec":{"leave":null}}'),
+      };
     case "NotNumbered":
     case "DuplicateClusterId":
     case "ClusterIdChanged":

@@ -36,7 +36,7 @@ function listMissingKinds({ kinds }: KubernetesStatus): readonly string[] {
 /** Problems that do not make the daemon unready. */
 export function findReadinessNotes(components: Components): readonly string[] {
   const problems = listOwnProblems(components).filter(
-    ({ code, severity }) => severity === "critical" && code !== "DnsNotSynced",
+    ({ code, severity }) => (severity === "critical" && code !== "DnsNotSynced") || code === "Isolated",
   );
   return [
     ...describeKinds(components),

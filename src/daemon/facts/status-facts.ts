@@ -84,6 +84,7 @@ function gatherExceptImports(components: Components): Omit<StatusFacts, "imports
     seeds: components.gossip?.view.seeds ?? [],
     strangers: gatherUnverifiedClusters(components),
     exports: gatherExports(components),
+    withdrawnImports: components.withdrawnImports?.inUse() ?? [],
     clusterWarnings: findClusterWarnings(components),
     defaultPolicyWarnings: findDefaultPolicyWarnings(components),
     policies: kubernetes ? countPolicies(kubernetes.informers.policies) : { inEffect: 0, idle: 0 },
@@ -165,7 +166,11 @@ function gatherSelf(components: Components): SelfFacts {
     sequencer: replica?.isLeader ?? false,
     replica: {
       name: replica?.name ?? "",
-      ...(replica?.status ?? { cause: "The Kubernetes API has not been listed yet", sinceMs: startedAtMs }),
+      ...(replica?.status ?? {
+        cause: "The Kubernetes API has not been listed yet",
+        sinceMs: startedAtMs,
+        isCandidate: false,
+      }),
       siblings: gossip?.view.replicas() ?? [],
     },
     isolated: gossip?.view.isIsolated ?? false,

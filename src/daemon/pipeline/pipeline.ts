@@ -19,6 +19,7 @@ import type { SpanSender } from "../../tracing/span-sender.ts";
 import { ImportGrants } from "../../trust/import-grants.ts";
 import { maxServicesFor } from "../../trust/service-limits.ts";
 import { listMembers } from "../facts/status-facts.ts";
+import { WithdrawnImports } from "../facts/withdrawn-imports.ts";
 import { logImports } from "../logging/import-log.ts";
 import { ResolutionLog } from "../logging/resolution-log.ts";
 import { type ResolvedChanges, Resolver } from "../resolver.ts";
@@ -87,6 +88,7 @@ export class Pipeline {
     });
     this.#restoredMembers = restoreFromApi(kubernetes, this.#store, self, log);
     this.#resolver = this.#createResolver();
+    components.withdrawnImports = new WithdrawnImports(options.dns, systemClock);
     components.changes = this.#changes;
     components.grants = this.#grants;
     components.prober = this.#prober;
@@ -237,6 +239,7 @@ export class Pipeline {
     const { kubernetes, dns } = this.#options;
     this.#changes.resolved(changes.keys());
     dns.update(changes);
+    this.#options.components.withdrawnImports?.update(changes, before);
     this.#logStage(changes.keys(), "services resolved");
     const priorities = Array.from(
       servicesWithLostEndpoints(changes, before),

@@ -211,6 +211,7 @@ export class Responder {
   #deny(packet: Uint8Array, out: Uint8Array): number {
     const zone = this.#findZone();
     if (zone === undefined || this.#table.incomplete) return this.#failNotFound(packet, out);
+    this.#table.deniedNames.record(this.#question.hash);
     return this.#negative(packet, out, zone, RCODE_NXDOMAIN, this.#settings.negativeTtlSeconds, NO_EDE);
   }
 

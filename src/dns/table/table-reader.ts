@@ -1,5 +1,6 @@
+import { DENIED_AT_BYTES, DENIED_BYTES, DeniedNames } from "./denied-names.ts";
 import { ENTRY_KEY, ENTRY_KEY_LENGTH } from "./entry.ts";
-import { RECENT_AT_BYTES, RECENT_BYTES, RecentQueries } from "./recent-queries.ts";
+import { RecentQueries } from "./recent-queries.ts";
 
 // A hash table in shared memory with the answers of each name. One thread writes it, and others read it without locks.
 //
@@ -30,7 +31,7 @@ export const SLOTS = 5;
 const FIRST_READER_WORD = 16;
 const READER_STRIDE_WORDS = 16;
 export const MAX_READERS = 64;
-export const SLOTS_AT_BYTES = RECENT_AT_BYTES + RECENT_BYTES;
+export const SLOTS_AT_BYTES = DENIED_AT_BYTES + DENIED_BYTES;
 
 export const FLAG_SYNCED = 1;
 export const FLAG_INCOMPLETE = 2;
@@ -49,6 +50,7 @@ export class TableReader {
   readonly #slotMask: number;
   readonly seed: number;
   readonly recentQueries: RecentQueries;
+  readonly deniedNames: DeniedNames;
   #words: Int32Array;
   #depth = 0;
   /** The whole table. Read an entry only between `enter` and `leave`. */
@@ -61,6 +63,7 @@ export class TableReader {
     this.bytes = new Uint8Array(buffer, 0, buffer.byteLength);
     this.#slotMask = this.#words[SLOT_MASK]!;
     this.recentQueries = new RecentQueries(buffer);
+    this.deniedNames = new DeniedNames(buffer);
     this.seed = this.#words[SEED]!;
   }
 

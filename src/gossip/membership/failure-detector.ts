@@ -131,12 +131,12 @@ export class FailureDetector {
   }
 
   /**
-   * Call it when other clusters report that their connection to the peer failed.
+   * Call it when other clusters or replicas report that their connection to the peer failed.
    * @returns whether to probe the peer: true if it is reached only through relays
    */
-  reportedLost(nowMs: number): boolean {
+  reportedLost(cause: string, nowMs: number): boolean {
     if (this.#phase.kind !== "relayed") return false;
-    this.#probe("relayed", "No direct connection, and other clusters report that theirs failed", nowMs);
+    this.#probe("relayed", cause, nowMs);
     return true;
   }
 

@@ -176,6 +176,8 @@ export class Peer {
   }
 
   recordAlive(instanceUid: string): void {
+    // The cluster was rebuilt. Its new instance was refused only while the old one still counted as alive.
+    if (this.#instanceUid !== instanceUid) this.refusals.clear(new Set(["DuplicateClusterId"]));
     this.#instanceUid = instanceUid;
     this.#provedAliveMs = this.#context.nowMs;
   }
@@ -206,14 +208,14 @@ export class Peer {
   replicaConnectionChanged(isConnected: boolean): void {
     // If the peer's host seems to have failed, stay suspicious even if another replica of this cluster is still connected: that
     // replica may not have detected the failure yet.
-    if (!isConnected) this.reportedLost();
+    if (!isConnected) this.reportedLost("another replica of this cluster lost its connection");
     else if (!this.#detector.isSuspectedEarly) this.onIndirectSignOfLife("nonce");
     this.#update();
   }
 
   /** Call it when other clusters reported the peer as lost. Probes the peer if this cluster has no session with it. */
-  reportedLost(): void {
-    if (!this.#detector.reportedLost(this.#context.nowMs)) return;
+  reportedLost(report = "other clusters report that theirs failed"): void {
+    if (!this.#detector.reportedLost(`No direct connection, and ${report}`, this.#context.nowMs)) return;
     this.#parts.probes.probe(this.cluster);
     this.#update();
   }

@@ -43,16 +43,17 @@ export function writeHeadline(facts: HeadlineFacts): Headline {
   return { level: worst?.severity ?? "warning", title, sentences: [...effects, ...notes] };
 }
 
-/** The title prefers PeerSilent to other warnings, because a peer that does not answer is their likely cause. */
+/** The title prefers peers that do not answer to the problems that they are likely to cause. */
 function titleOf(worst: ProblemGroup, { self, problems }: HeadlineFacts): string {
   const silent = problems.find(({ code }) => code === "PeerSilent");
   if (worst.code === "NothingReady")
     return worst.count === 1
       ? `${objectsOf(worst)} has no endpoints`
       : `${countOf(worst.count, "service")} have no endpoints`;
-  if (worst.code === "Isolated") return `${self.cluster} is cut off from the clusterset`;
-  if (worst.severity !== "critical" && silent !== undefined)
-    return `${objectsOf(silent)} ${silent.count === 1 ? "does" : "do"} not answer`;
+  if (silent !== undefined && (worst.severity !== "critical" || worst.code === "NoReachableEndpoint"))
+    return self.isolated && silent.count > 1
+      ? `${self.cluster} is cut off from the clusterset`
+      : `${objectsOf(silent)} ${silent.count === 1 ? "does" : "do"} not answer`;
   return `${worst.title}: ${objectsOf(worst)}`;
 }
 
@@ -62,6 +63,7 @@ const EFFECTS: Readonly<Record<Effect, (cluster: string, objects: string) => str
   namesMayFail: (cluster) => `DNS queries for imported services may fail in ${cluster}.`,
   outdatedHere: (cluster) => `Clients in ${cluster} keep their last endpoints, which may be outdated.`,
   outdatedElsewhere: (cluster) => `Other clusters may use outdated endpoints of ${cluster}.`,
+  withdrawn: (cluster) => `Other clusters lose the services of ${cluster}.`,
   late: (cluster) => `Changes in ${cluster} may take effect late.`,
 };
 
@@ -83,7 +85,9 @@ function listNotes({ self, peers, problems, services }: HeadlineFacts): readonly
     ...(services.moved > 0
       ? [`Traffic of ${countOf(services.moved, "service")} has moved to other clusters.`]
       : []),
-    ...(problems[0]?.severity === "critical" ? describe(inState("unreachable"), "unreachable") : []),
+    ...(problems[0]?.severity === "critical" || self.isolated
+      ? describe(inState("unreachable"), "unreachable")
+      : []),
     ...describe(restricted("draining"), "draining"),
     ...describe(restricted("maintenance"), "in maintenance"),
     ...describe(inState("relayed"), "connected only through other clusters"),

@@ -1,6 +1,5 @@
 import type { ImportedService } from "../../model/imported-service.ts";
 import { byText } from "../../model/names.ts";
-import type { Severity } from "../../model/problems.ts";
 import { samplesOf } from "../../resolve/table/compact-endpoints.ts";
 import { mapInSlices } from "../status/map-in-slices.ts";
 import { findProblems, importProblems, type Problem } from "../status/problems.ts";
@@ -42,6 +41,7 @@ export interface OverviewQuery {
 /** States of a service, in the order in which the page lists them. */
 const STATES = {
   unavailable: { level: "critical", state: "No endpoints" },
+  failing: { level: "critical", state: "Last resort, not answering" },
   refused: { level: "warning", state: "Import incomplete" },
   nothing: { level: "warning", state: "Partly unavailable" },
   last_resort: { level: "warning", state: "Last resort" },
@@ -120,13 +120,14 @@ function summarize(fact: ImportFacts): Summary {
   const zones = imported.clusters.flatMap((cluster) =>
     samplesOf(cluster).flatMap(({ endpoint }) => endpoint.zone || cluster.zone || []),
   );
-  const state = isRefused ? "refused" : stateOf(problems[0]?.severity, imported);
+  const state = isRefused ? "refused" : stateOf(problems[0], imported);
   return { ...fact, state, problems, zones: [...new Set(zones)] };
 }
 
-function stateOf(severity: Severity | undefined, imported: ImportedService): State {
-  if (severity === "critical") return "unavailable";
-  if (severity === "info") return "unused";
+function stateOf(problem: Problem | undefined, imported: ImportedService): State {
+  if (problem?.code === "NoReachableEndpoint") return "failing";
+  if (problem?.severity === "critical") return "unavailable";
+  if (problem?.severity === "info") return "unused";
   const destination = destinationOf(imported);
   return destination === "nearest" && listIneligible(imported).length > 0 ? "reduced" : destination;
 }
@@ -157,6 +158,7 @@ function toRow({ imported, state, problems }: Summary): ServiceRow {
     service,
     address: type === "Headless" ? "headless" : ips.join(", "),
     ...STATES[state],
+    ...(problems[0]?.severity === "critical" && { level: "critical" }),
     shares,
     because,
   };

@@ -1,5 +1,6 @@
 import { CRD_REMOVAL_GRACE_MS } from "../../model/limits.ts";
 import { isOver, isRecent, type MemberView, type PeerState, type Refusal } from "../../model/member.ts";
+import { listText } from "../../model/printable.ts";
 import {
   bySeverity,
   kindOf,
@@ -7,9 +8,17 @@ import {
   type ProblemCodes,
   type Severity,
 } from "../../model/problems.ts";
+import { usesOnlyFailedEndpoints } from "../../resolve/report/availability.ts";
 import { endpointsCondition } from "../../resolve/report/endpoints-condition.ts";
 import { dnsProblems, forwardingProblems } from "./dns-problems.ts";
-import type { ExportFacts, ImportFacts, KindFacts, SeedFacts, StatusFacts } from "./status.ts";
+import type {
+  ExportFacts,
+  ImportFacts,
+  KindFacts,
+  SeedFacts,
+  StatusFacts,
+  WithdrawnImport,
+} from "./status.ts";
 import { showTime } from "./time.ts";
 
 export interface Problem {
@@ -29,6 +38,8 @@ const HANDSHAKE_REPEAT_MS = 60_000;
 const DAY_MS = 86_400_000;
 /** With the default settings, a leader is elected within this time. */
 const ELECTION_TIMEOUT_MS = 15_000;
+/** A start without errors counts as slow, not as failed, for this time. */
+const START_TIMEOUT_MS = 300_000;
 
 /** @param ofImports results of {@link importProblems}. The caller provides them, so that it can cache them */
 export function findProblems(
@@ -50,6 +61,7 @@ export function findProblems(
     ...dnsProblems(facts.dns.omissions),
     ...(facts.dns.forwarding ?? []).flatMap(forwardingProblems),
     ...facts.exports.flatMap(exportProblems),
+    ...(facts.withdrawnImports ?? []).map((withdrawn) => withdrawnProblem(withdrawn, facts.members)),
     ...ofImports,
     ...facts.api.kinds.flatMap((kind) => kindProblems(kind, facts.api.available)),
     ...facts.api.kinds.flatMap((kind) => watchFaultProblems(kind, facts.nowMs)),
@@ -69,14 +81,22 @@ interface OwnFacts extends Pick<StatusFacts, "self" | "members" | "api" | "nowMs
 export function findOwnProblems({ self, members, dns, api, nowMs }: OwnFacts): readonly Problem[] {
   const found: Problem[] = [];
   const add = (code: ProblemCode, message: string) => found.push(problemOf(code, self.cluster, message));
-  if (!api.available) {
+  const hasApiFailed = !api.available && api.server !== ""; // Without a server, no request has been sent yet.
+  const isStarting =
+    nowMs - self.startedAtMs < START_TIMEOUT_MS &&
+    !hasApiFailed &&
+    api.kinds.every(({ state, problem }) => state !== "unknown" || problem === undefined);
+  if (hasApiFailed) {
     add(
       "ApiUnavailable",
       `The Kubernetes API does not answer: ${api.lastError}. DNS still answers; objects and exports of this cluster are updated when the API is back`,
     );
   }
   if (!dns.synced)
-    add("DnsNotSynced", "DNS answers SERVFAIL until the first lists from the Kubernetes API are complete");
+    add(
+      isStarting ? "Starting" : "DnsNotSynced",
+      "DNS answers SERVFAIL until the first lists from the Kubernetes API are complete",
+    );
   if (dns.synced && !dns.selfCheck.ok) add("DnsSelfCheckFailed", dns.selfCheck.message);
   if (self.isolated) {
     add(
@@ -85,8 +105,24 @@ export function findOwnProblems({ self, members, dns, api, nowMs }: OwnFacts): r
         "Either this cluster is cut off, or the others have failed",
     );
   }
-  const { holder, cause, sinceMs } = self.replica;
-  if (holder === undefined && api.available && nowMs - sinceMs > ELECTION_TIMEOUT_MS) {
+  const own = members.find((each) => each.self);
+  const state = own?.record?.state ?? "alive";
+  if (state !== "alive") {
+    const undo = `kubectl patch csm ${self.cluster} --type merge -p '{"spec":{"leave":null}}'`;
+    if (state === "left")
+      add(
+        "ClusterLeft",
+        `This cluster has left the clusterset, and no other cluster imports its exports. To join again: ${undo}`,
+      );
+    else
+      add(
+        "ClusterLeaving",
+        `This cluster is leaving the clusterset, and other clusters will stop importing its exports. To stay: ${undo}`,
+      );
+  }
+  const { holder, cause, sinceMs, isCandidate = true } = self.replica;
+  const isElectionOverdue = (isCandidate || !isStarting) && nowMs - sinceMs > ELECTION_TIMEOUT_MS;
+  if (holder === undefined && api.available && isElectionOverdue) {
     add("NoSequencer", `No replica publishes changes or writes to the Kubernetes API: ${cause}`);
   }
   if (self.numberingProblem !== undefined) {
@@ -99,7 +135,7 @@ export function findOwnProblems({ self, members, dns, api, nowMs }: OwnFacts): r
         "apply deploy/crds, then revoke the clusters again",
     );
   }
-  for (const { reason, message, atMs } of members.find((each) => each.self)?.latestRefusals?.values() ?? [])
+  for (const { reason, message, atMs } of own?.latestRefusals?.values() ?? [])
     if (isRecent(atMs, nowMs)) add(reason, message);
   const leftMs = (self.certificateNotAfterMs ?? Number.POSITIVE_INFINITY) - nowMs;
   if (leftMs < DAY_MS)
@@ -169,9 +205,7 @@ function lastUnverifiedRefusal({
   members,
 }: Pick<StatusFacts, "strangers" | "members">): Refusal | undefined {
   const { last } = strangers;
-  const hasConnected = members.some(
-    ({ self, verdict, sinceMs }) => !self && last !== undefined && isOver(last, { verdict, sinceMs }),
-  );
+  const hasConnected = members.some((member) => !member.self && last !== undefined && isOver(last, member));
   return hasConnected ? undefined : last;
 }
 
@@ -205,7 +239,25 @@ export function importProblems({ imported, refusal }: ImportFacts): readonly Pro
   const { problem } = imported;
   if (problem !== undefined) return [problemOf(problem.reason, object, problem.message)];
   const { reason, message } = endpointsCondition(imported);
-  return reason === "EndpointsReady" ? [] : [problemOf(reason, object, message)];
+  if (reason === "EndpointsReady") return [];
+  const isFailing = reason === "LastResort" && usesOnlyFailedEndpoints(imported);
+  return [problemOf(isFailing ? "NoReachableEndpoint" : reason, object, message)];
+}
+
+function withdrawnProblem(
+  { service, atMs, exporters, isNamespaceDeleted }: WithdrawnImport,
+  members: readonly MemberView[],
+): Problem {
+  const causeOf = (exporter: string): string => {
+    const member = members.find(({ cluster }) => cluster === exporter);
+    if (member === undefined) return `${exporter} is no longer a member`;
+    if (member.verdict === "left") return `${exporter} has left the clusterset`;
+    if (member.verdict === "revoked") return `${exporter} is revoked here`;
+    return `${exporter} no longer exports it${member.withheld?.length ? ", or may not export it here" : ""}`;
+  };
+  const cause = isNamespaceDeleted ? "its namespace was deleted here" : listText(exporters.map(causeOf), 3);
+  const message = `Clients still look up its name, which has not existed since ${showTime(atMs)}: ${cause}`;
+  return problemOf("ImportWithdrawn", service, message);
 }
 
 function kindProblems(kind: KindFacts, isAvailable: boolean): readonly Problem[] {

@@ -17,8 +17,8 @@ export function statusText({ self, problems, peers, exports, imports }: StatusDo
       peers.map(({ cluster, verdict, services, endpoints, rttMs, cause }) => [
         cluster,
         verdict,
-        `${services} services`,
-        `${endpoints} endpoints`,
+        `${services} ${services === 1 ? "service" : "services"}`,
+        `${endpoints} ${endpoints === 1 ? "endpoint" : "endpoints"}`,
         rttMs === undefined ? "-" : `${rttMs} ms`,
         cause,
       ]),

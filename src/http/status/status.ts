@@ -27,6 +27,8 @@ export interface StatusFacts {
   readonly strangers: { readonly refused: number; readonly last?: Refusal };
   readonly exports: readonly ExportFacts[];
   readonly imports: readonly ImportFacts[];
+  /** Services that are no longer imported, although clients still look up their names. */
+  readonly withdrawnImports?: readonly WithdrawnImport[];
   /** Returns the Kubernetes objects of an import. They are looked up on demand, because the metrics do not need them. */
   readonly objectsOf: (service: ServiceName) => ObjectFacts;
   readonly policies: PolicyFacts;
@@ -82,6 +84,8 @@ export interface ReplicaFacts {
   /** Why this replica is the leader, or why there is none. */
   readonly cause: string;
   readonly sinceMs: number;
+  /** False until this replica has started far enough to take part in the election. */
+  readonly isCandidate?: boolean;
   /** Connected replicas of this cluster. */
   readonly siblings: readonly {
     readonly replica: string;
@@ -126,6 +130,15 @@ export interface ImportFacts {
   readonly imported: ImportedService;
   /** Error of the API server when it rejects an object of this import. */
   readonly refusal?: string;
+}
+
+export interface WithdrawnImport {
+  readonly service: ServiceName;
+  /** When the import ended (wall clock). */
+  readonly atMs: number;
+  /** The clusters that exported the service last. */
+  readonly exporters: readonly string[];
+  readonly isNamespaceDeleted: boolean;
 }
 
 /** Objects of an import in the Kubernetes API. */
@@ -347,12 +360,16 @@ function showCluster(cluster: ImportedCluster) {
     nearness: TIER_NAMES[cluster.nearness],
     standing: cluster.eligibility && eligibilityText(cluster.eligibility),
     exportedAt: showTime(cluster.record.exportedAtMs),
-    endpoints: cluster.endpoints.length,
-    ready: countReady(cluster),
+    ...countEndpoints(cluster),
     version: cluster.version && { epoch: String(cluster.version.epoch), seq: String(cluster.version.seq) },
   };
 }
 
-function countReady(cluster: ImportedCluster): number {
-  return cluster.endpoints.filter(({ endpoint }) => endpoint.ready).length;
+/** Counts in the IP family with the most endpoints, so that a pod with two addresses counts once. */
+function countEndpoints(cluster: ImportedCluster): { readonly endpoints: number; readonly ready: number } {
+  const families = [...Map.groupBy(cluster.endpoints, ({ endpoint }) => endpoint.family).values()];
+  return {
+    endpoints: Math.max(0, ...families.map(({ length }) => length)),
+    ready: Math.max(0, ...families.map((all) => all.filter(({ endpoint }) => endpoint.ready).length)),
+  };
 }

@@ -377,7 +377,7 @@ export class LeaderElector implements AsyncDisposable {
 
   #whyAvailable(before: LeaseObject | undefined): string {
     const name = podNameOf(holderOf(before));
-    if (before === undefined) return "There was no Lease";
+    if (before === undefined) return "This replica is the first leader";
     if (name === "") return "The previous leader released the Lease";
     if (name === this.#options.name) return "This replica held the Lease before";
     return `${name} had not renewed the Lease for ${this.#observed.durationMs / 1_000} s`;

@@ -1,9 +1,10 @@
+import type { TierCluster } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
 import { type Endpoint, isDraining } from "../../model/record.ts";
 import { isNodeLocal, NODE_LOCAL } from "../selection/node-local.ts";
 import { samplesOf } from "../table/compact-endpoints.ts";
 import { eligibilityText, emptyText, readyText, sourceText } from "./failover-text.ts";
-import { reachOf } from "./traffic-share.ts";
+import { effectiveRoutes, reachOf, TERMINATING } from "./traffic-share.ts";
 
 const MAX_NAMED = 5;
 
@@ -20,6 +21,20 @@ export function availabilityOf(imported: ImportedService): Availability {
 
 export function isServed(imported: ImportedService): boolean {
   return availabilityOf(imported) !== "nothing";
+}
+
+/** Whether all traffic of some port goes to clusters that are unreachable, or whose endpoints do not respond to probes. */
+export function usesOnlyFailedEndpoints(imported: ImportedService): boolean {
+  const hasFailed = ({ cluster, ready }: TierCluster): boolean => {
+    const kind = imported.clusters.find((each) => each.cluster === cluster)?.eligibility?.kind;
+    return ready === 0 || kind === "unreachable" || kind === "expired" || kind === "unresponsive";
+  };
+  return effectiveRoutes(imported).some(({ active, tiers }) => {
+    const used = tiers.flatMap(({ clusters }) => clusters).filter(({ reachedRatio }) => reachedRatio > 0);
+    return (
+      active.kind === "lastResort" && active.title !== TERMINATING && used.length > 0 && used.every(hasFailed)
+    );
+  });
 }
 
 /** Quick check for the usual case: no policy applies, no cluster is drained or failing, and all endpoints are ready. */

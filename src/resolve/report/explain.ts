@@ -2,6 +2,7 @@ import type { ImportedCluster, ImportedEndpoint, ImportedService } from "../../m
 import { type ClusterId, namespaceOf } from "../../model/names.ts";
 import { type ExternalAddresses, isDraining, type PodCount } from "../../model/record.ts";
 import { isEligible } from "../selection/cluster-eligibility.ts";
+import { ONE_TIER } from "../selection/effective-policy.ts";
 import { isNodeLocal, NODE_LOCAL, OWN_NODE } from "../selection/node-local.ts";
 import { orderText } from "../selection/tier-order.ts";
 import { type PlannedEndpoint, planSlices } from "../slices/plan-slices.ts";
@@ -169,7 +170,7 @@ function throughText(externalAddresses: ExternalAddresses | undefined, { ready, 
 
 function tierText({ own, policyTier }: ImportedCluster, imported: ImportedService): string {
   if (isNodeLocal(imported)) return own ? OWN_NODE : "not on nodes of this cluster";
-  if (imported.failover === undefined) return "every cluster";
+  if (imported.failover === undefined) return ONE_TIER.title;
   return policyTier?.title ?? "in no tier";
 }
 
@@ -278,7 +279,7 @@ function clusterLines({
   const weightText = weight === undefined ? "" : `, weight ${weight}`;
   return [
     "",
-    `${cluster}: ${verdict}, ${tier}${weightText}${endpoints.length === 0 ? ", no endpoints" : ""}`,
+    `${cluster}: ${verdict}${tier === ONE_TIER.title ? "" : `, ${tier}`}${weightText}${endpoints.length === 0 ? ", no endpoints" : ""}`,
     ...(through === undefined ? [] : [`  reached through the ${through}`]),
     ...endpoints.map(({ address, ports, zone, decision, because }) => {
       const port = ports === undefined ? "" : ` port ${ports.join(", ")}`;

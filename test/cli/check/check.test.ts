@@ -35,7 +35,7 @@ test("metricFindings has one finding for each problem code that a replica report
   );
   assert.deepEqual(
     findings.map(({ group, code, result }) => [group, code, result]),
-    [["peers", "Isolated", "critical"]],
+    [["peers", "Isolated", "warning"]],
   );
 });
 

@@ -164,7 +164,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
   },
   {
     title: "the cluster is isolated",
-    series: { causeway_isolated: always(1), ...problem("Isolated", "critical") },
+    series: { causeway_isolated: always(1), ...problem("Isolated", "warning") },
     fires: ["Isolated", 2, "At most half of the clusterset is reachable from here"],
   },
   {
@@ -256,7 +256,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
   },
   {
     title: "an import is refused",
-    series: problem("ImportRefused", "warning"),
-    fires: ["Warning", 60, "The daemon has reported ImportRefused for an hour", { code: "ImportRefused" }],
+    series: problem("NoService", "warning"),
+    fires: ["Warning", 60, "The daemon has reported NoService for an hour", { code: "NoService" }],
   },
 ];

@@ -22,6 +22,11 @@ test("Admission.admitHello rejects another cluster with a peer's id while that p
   east.advance(61_000);
   east.accept(WEST, "twin-r2").greet({ instanceUid: "uid-twin" });
   assert.equal(east.member(WEST).verdict, "connected");
+  assert.equal(
+    east.member(WEST).lastRefusal,
+    undefined,
+    "the refusal ends when the new instance is accepted",
+  );
 });
 
 test("Admission.admitHello rejects another cluster with this cluster's id, and records the refusal", () => {

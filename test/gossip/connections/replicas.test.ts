@@ -239,6 +239,7 @@ test("Replicas.isConnectedTo keeps a peer connected until the other replica lose
   replica.send({ kind: "heard", clusters: [] });
   east.advance(8_000);
   assert.equal(east.member(WEST).verdict, "unreachable");
+  assert.match(east.member(WEST).cause, /another replica of this cluster lost its connection/);
 });
 
 test("Replicas.forget reports the end of the connection, and ignores reports of the other replica for a while", () => {

@@ -101,9 +101,10 @@ test("createMetrics counts imports by state and distance, and problems by code",
     .filter((line) => /^causeway_(problems|imports|import_traffic|failover_pol)/.test(line));
   assert.deepEqual(found, [
     'causeway_problems{code="NothingReady",severity="critical"} 2',
-    'causeway_problems{code="LastResort",severity="warning"} 2',
+    'causeway_problems{code="LastResort",severity="warning"} 1',
     'causeway_problems{code="NodeLocalElsewhere",severity="info"} 1',
     'causeway_problems{code="NamespaceMissing",severity="info"} 1',
+    'causeway_problems{code="NoReachableEndpoint",severity="critical"} 1',
     'causeway_problems{code="OnlyTerminating",severity="warning"} 1',
     'causeway_imports{type="ClusterSetIP",state="nothing_ready"} 2',
     'causeway_imports{type="ClusterSetIP",state="ready"} 5',

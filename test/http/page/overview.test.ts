@@ -57,7 +57,7 @@ test("buildOverview notices the start and end of a refusal, although the service
   const levels = [];
   for (const fact of [cart, { ...cart, refusal: "exceeded quota" }, cart])
     levels.push((await overviewOf({ imports: [fact] })).headline.level);
-  assert.deepEqual(levels, ["ok", "warning", "ok"]);
+  assert.deepEqual(levels, ["ok", "critical", "ok"]);
 });
 
 test("buildOverview searches all services, but returns only a range of them and examples of their problems", async () => {
@@ -69,7 +69,7 @@ test("buildOverview searches all services, but returns only a range of them and 
   assert.deepEqual(
     problems.map(({ code, count, examples }) => [code, count, examples.length]),
     [
-      ["LastResort", 10, 3],
+      ["NoReachableEndpoint", 10, 3],
       ["PeerSilent", 1, 1],
     ],
   );

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { buildStatus, type StatusFacts } from "../../../src/http/status/status.ts";
-import { parseServiceName } from "../../../src/model/names.ts";
+import { parseClusterId, parseServiceName } from "../../../src/model/names.ts";
 import { exporter, facts, imported, member, NOW_MS } from "../facts.ts";
 
 function problemCodes(overrides: Partial<StatusFacts>): readonly string[] {
@@ -41,7 +41,7 @@ test("buildStatus sorts problems by severity, then by effect on clients", () => 
     problems.map(({ severity, code }) => `${severity} ${code}`),
     [
       "critical NothingReady",
-      "critical Isolated",
+      "warning Isolated",
       "warning PeerSilent",
       "warning HandshakeTimeout",
       "info NamespaceMissing",
@@ -197,6 +197,11 @@ const problemCases: readonly {
   {
     what: "DNS before the first lists",
     given: { dns: { ...base.dns, synced: false } },
+    found: "Starting east",
+  },
+  {
+    what: "a start that has taken over five minutes",
+    given: { dns: { ...base.dns, synced: false }, self: { ...base.self, startedAtMs: NOW_MS - 301_000 } },
     found: "DnsNotSynced east",
   },
   {
@@ -438,3 +443,60 @@ for (const { what, given, found } of problemCases) {
     assert.deepEqual(problemCodes(given), [found]);
   });
 }
+
+test("buildStatus reports no critical problem during a slow start", () => {
+  const replica = { name: "a", cause: "", sinceMs: NOW_MS - 90_000, isCandidate: false, siblings: [] };
+  for (const available of [false, true]) {
+    const starting = {
+      self: { ...base.self, replica },
+      dns: { ...base.dns, synced: false },
+      api: { ...base.api, available, server: available ? base.api.server : "" },
+    };
+    assert.deepEqual(problemCodes(starting), ["Starting east"]);
+  }
+});
+
+test("buildStatus forgets a failed connection once a member has connected, even if that member is lost later", () => {
+  const last = { reason: "UntrustedAuthority", message: "unknown CA", atMs: NOW_MS - 60_000 } as const;
+  const west = member("west", { verdict: "unreachable", sinceMs: NOW_MS, lastHeardMs: NOW_MS - 5_000 });
+  assert.deepEqual(problemCodes({ strangers: { refused: 1, last }, members: [west] }), ["PeerSilent west"]);
+});
+
+test("buildStatus names the cluster whose departure took away a name that clients use", () => {
+  const withdrawnImports = [
+    { service: parseServiceName("shop/cart"), atMs: NOW_MS, exporters: ["west"], isNamespaceDeleted: false },
+  ];
+  const { problems } = buildStatus(
+    facts({ withdrawnImports, members: [member("west", { verdict: "left" })] }),
+  );
+  assert.deepEqual(
+    problems.map(({ severity, code }) => `${severity} ${code}`),
+    ["critical ImportWithdrawn"],
+  );
+  assert.match(problems[0]!.message, /west has left the clusterset$/);
+});
+
+test("buildStatus reports as critical that this cluster leaves or has left, with the command that undoes it", () => {
+  for (const [state, code] of [
+    ["leaving", "ClusterLeaving"],
+    ["left", "ClusterLeft"],
+  ] as const) {
+    const own = member("east", {
+      self: true,
+      record: {
+        cluster: parseClusterId("east"),
+        instanceUid: "",
+        addresses: [],
+        region: "",
+        zone: "",
+        network: "",
+        drainSeconds: 0,
+        softwareVersion: "",
+        state,
+      },
+    });
+    const [problem] = buildStatus(facts({ members: [own] })).problems;
+    assert.deepEqual([problem?.severity, problem?.code], ["critical", code]);
+    assert.ok(problem?.message.endsWith(`kubectl patch csm east --type merge -p '{"spec":{"leave":null}}'`));
+  }
+});

@@ -148,7 +148,7 @@ electionTest("makes the first replica leader at once, and keeps it", async (scen
   assert.deepEqual(scene.changes, ["a true"]);
   assert.equal(scene.leaseHolder, "a_process1");
   assert.deepEqual([a.status.holder, b.status.holder], ["a", "a"]);
-  assert.equal(a.status.cause, "There was no Lease");
+  assert.equal(a.status.cause, "This replica is the first leader");
   assert.equal(b.status.cause, "a holds the Lease");
 });
 

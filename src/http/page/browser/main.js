@@ -53,9 +53,14 @@ function App() {
  * @param {boolean} isCurrent
  * @param {Choose} choose
  */
-function viewButton({ context, level, title }, isCurrent, choose) {
+function viewButton({ context, cluster, level, title }, isCurrent, choose) {
   const onClick = () => choose({ context, offset: 0 });
-  return h("button", { title, "aria-pressed": isCurrent, onClick }, icon(level), context);
+  return h(
+    "button",
+    { title: `${title} (context ${context})`, "aria-pressed": isCurrent, onClick },
+    icon(level),
+    cluster ?? context,
+  );
 }
 
 /** @param {{ base: string, view: View | undefined, views: readonly View[], choices: Choices, choose: Choose }} props */

@@ -49,7 +49,12 @@ function problemRow({ code, severity, title, count, examples, command, runbook }
           ),
       ),
       count > examples.length && note(`and ${numberText(count - examples.length)} more`),
-      h("footer", null, h(Command, { command, flags }), note(`Runbook: ${runbook}`)),
+      h(
+        "footer",
+        null,
+        h(Command, { command, flags }),
+        h("a", { href: `docs/${runbook}`, target: "_blank" }, "Runbook"),
+      ),
     ),
   );
 }

@@ -1,0 +1,45 @@
+import { LRUCache } from "lru-cache";
+import type { DnsServer } from "../../dns/server.ts";
+import type { WithdrawnImport } from "../../http/status/status.ts";
+import type { ServiceName } from "../../model/names.ts";
+import type { Table } from "../../resolve/table/table.ts";
+import type { Clock } from "../../runtime/clock.ts";
+import type { ResolvedChanges } from "../resolver.ts";
+
+/** Queries this soon after the end of an import are no sign of a client: tools wait for the name to disappear. */
+const GRACE_MS = 8_000;
+/** A name counts as in use for this time after a query. */
+const IN_USE_MS = 30_000;
+const MAX_REMEMBERED = 200;
+
+/** Finds clients that fail because an import has ended: they keep looking up its name. */
+export class WithdrawnImports {
+  readonly #dns: Pick<DnsServer, "watchDenials" | "lastDeniedAtMs">;
+  readonly #clock: Clock;
+  readonly #withdrawn = new LRUCache<ServiceName, WithdrawnImport>({ max: MAX_REMEMBERED });
+
+  constructor(dns: Pick<DnsServer, "watchDenials" | "lastDeniedAtMs">, clock: Clock) {
+    this.#dns = dns;
+    this.#clock = clock;
+  }
+
+  update(changes: ResolvedChanges, before: Table): void {
+    for (const [service, after] of changes) {
+      const was = before.get(service);
+      if (after?.namespaceExists) this.#withdrawn.delete(service);
+      else if (was?.namespaceExists) {
+        const exporters = was.clusters.map(({ cluster }) => cluster);
+        const isNamespaceDeleted = after !== undefined;
+        this.#withdrawn.set(service, { service, atMs: this.#clock.wall(), exporters, isNamespaceDeleted });
+        this.#dns.watchDenials(service);
+      }
+    }
+  }
+
+  inUse(): readonly WithdrawnImport[] {
+    const sinceMs = this.#clock.wall() - IN_USE_MS;
+    return [...this.#withdrawn.values()].filter(
+      ({ service, atMs }) => this.#dns.lastDeniedAtMs(service) > Math.max(sinceMs, atMs + GRACE_MS),
+    );
+  }
+}
