@@ -1,23 +1,14 @@
 import { suggestion } from "../config/suggest.ts";
 import { VERSION } from "../daemon/version.ts";
-import { DaemonError } from "../model/errors.ts";
-import { usageError } from "./options.ts";
+import { findOption } from "./arguments.ts";
+import { EXIT_STATUS } from "./exit-status.ts";
+import { COMMON_OPTIONS, type Command } from "./operate/command.ts";
 import { print, printError } from "./output.ts";
-
-/** The exports of a command's module. */
-export interface Command {
-  readonly HELP: string;
-  /** @returns the exit status */
-  readonly run: (args: string[]) => Promise<number> | number;
-}
 
 interface Entry {
   readonly summary: string;
-  readonly load: () => Promise<Command>;
+  readonly load: () => Promise<{ readonly command: Command }>;
 }
-
-const EXIT_FAILED = 1;
-const EXIT_USAGE = 2;
 
 /** All commands except `demo` and `daemon`, which the shell script `causeway` starts with their own Node.js options. */
 const COMMANDS: Readonly<Record<string, Entry>> = {
@@ -87,33 +78,47 @@ ${Object.entries(COMMANDS)
 causeway COMMAND --help describes a command. Installed with npm, kubectl finds the same commands as \`kubectl causeway\`.`;
 
 /**
- * Runs the command that the first argument names, and prints its error if it fails.
+ * Runs the command that the arguments name. As with kubectl, the common options may stand before its name.
  * @returns the exit status
  */
-export async function runCommand([name = "help", ...args]: readonly string[]): Promise<number> {
-  try {
-    return await dispatch(name, args);
-  } catch (thrown) {
-    const error = thrown instanceof Error ? thrown : new Error(String(thrown));
-    if ("code" in error && String(error.code).startsWith("ERR_PARSE_ARGS_")) {
-      printError(`${error.message}\ncauseway ${name} --help lists the options.`);
-      return EXIT_USAGE;
+export async function runCommand(words: readonly string[]): Promise<number> {
+  const { name = "help", args } = splitCommand(words);
+  if (["version", "--version"].includes(name)) print(VERSION);
+  else if (["help", "--help", "-h"].includes(name)) print((await loadCommand(args[0] ?? ""))?.help ?? HELP);
+  else {
+    const command = await loadCommand(name);
+    if (command === undefined) {
+      printError(describeUnknown(name));
+      return EXIT_STATUS.task.wrongUse;
     }
-    printError(error instanceof DaemonError ? error.message : String(error.stack));
-    return error instanceof DaemonError && error.code === "CONFIG_INVALID" ? EXIT_USAGE : EXIT_FAILED;
+    if (!args.includes("--help") && !args.includes("-h")) return command.run(args);
+    print(command.help);
+  }
+  return 0;
+}
+
+export async function loadCommand(name: string): Promise<Command | undefined> {
+  return Object.hasOwn(COMMANDS, name) ? (await COMMANDS[name]!.load()).command : undefined;
+}
+
+/** Separates the command's name from its arguments. The name is the first word that does not belong to a common option. */
+export function splitCommand(words: readonly string[]): {
+  readonly name: string | undefined;
+  readonly args: readonly string[];
+} {
+  let at = 0;
+  for (;;) {
+    const word = words[at] ?? "";
+    const flag = /^(--[^=]+|-.)/.exec(word)?.[0] ?? "";
+    if (findOption(COMMON_OPTIONS, flag) === undefined)
+      return { name: words[at], args: words.toSpliced(at, 1) };
+    at += word === flag ? 2 : 1;
   }
 }
 
-async function dispatch(name: string, args: string[]): Promise<number> {
-  if (["help", "--help", "-h"].includes(name)) print(HELP);
-  else if (["version", "--version"].includes(name)) print(VERSION);
-  else {
-    const entry = Object.hasOwn(COMMANDS, name) ? COMMANDS[name] : undefined;
-    if (entry === undefined)
-      throw usageError(`Command "${name}" ${suggestion(name, ["demo", "daemon", ...Object.keys(COMMANDS)])}`);
-    const command = await entry.load();
-    if (!args.includes("--help") && !args.includes("-h")) return command.run(args);
-    print(command.HELP.trimEnd());
-  }
-  return 0;
+function describeUnknown(name: string): string {
+  if (name === "demo" || name === "daemon")
+    return `Options must follow the command ${name}: see causeway ${name} --help`;
+  if (name.startsWith("-")) return `Option ${name} must follow the name of the command (see --help)`;
+  return `Command "${name}" ${suggestion(name, ["demo", "daemon", ...Object.keys(COMMANDS)])}`;
 }

@@ -1,5 +1,11 @@
-import { execFile } from "node:child_process";
-import { DaemonError } from "../model/errors.ts";
+import { mkdtempDisposableSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { delimiter } from "node:path";
+import { DaemonError, messageOf } from "../model/errors.ts";
+import { KubectlProcess } from "./kubectl-process.ts";
+import { KubectlProxy } from "./kubectl-proxy.ts";
+import { ObjectApi } from "./object-api.ts";
+import { hasTerminal } from "./output.ts";
 
 export interface KubeObject {
   readonly apiVersion: string;
@@ -14,37 +20,112 @@ export interface KubeObject {
   readonly [field: string]: unknown;
 }
 
+export interface KubectlOptions {
+  /** Time limit of each call. */
+  readonly timeoutMs?: number;
+  readonly kubeconfig?: string | undefined;
+}
+
+/** A process of kubectl that listens at `address` until it is disposed of. */
+export interface KubectlServer {
+  readonly process: KubectlProcess;
+  readonly address: string;
+}
+
+/** The default namespace of the daemon. */
 export const NAMESPACE = "causeway-system";
 /** Minor version of the oldest supported Kubernetes release. */
 export const MIN_KUBERNETES_MINOR = 25;
-const MAX_OUTPUT_BYTES = 64 * 1024 * 1024;
 const DEFAULT_TIMEOUT_MS = 120_000;
 const FIELD_MANAGER = "causeway-cli";
 
-/** Runs kubectl for one context, with the logins, proxies and permissions of the user. */
-export class Kubectl {
-  readonly context: string;
-  readonly #timeoutMs: number;
+const STDIN_FLAG = "--filename=-";
+const LOGIN_FAILED = /getting credentials|interactive mode|You must be logged in/;
 
-  private constructor(context: string, timeoutMs: number) {
-    this.#timeoutMs = timeoutMs;
+/** Calls that read from the terminal run one after the other, so that the user's input reaches the login that asked for it. */
+let terminalQueue: Promise<unknown> = Promise.resolve();
+
+/** Runs kubectl for one context, with the logins, proxies and permissions of the user. */
+export class Kubectl implements AsyncDisposable {
+  readonly context: string;
+  /** Reads and writes objects by their paths. Its first request starts a process, which ends with the disposal of this object. */
+  readonly api: ObjectApi;
+  readonly #timeoutMs: number;
+  readonly #flags: readonly string[];
+  /** Set once a login has failed without the terminal. */
+  #needsTerminal = false;
+
+  /** With an empty `context`, kubectl uses the current one. */
+  constructor(context: string, { timeoutMs = DEFAULT_TIMEOUT_MS, kubeconfig }: KubectlOptions = {}) {
     this.context = context;
+    this.#timeoutMs = timeoutMs;
+    this.#flags = [
+      ...(context === "" ? [] : [`--context=${context}`]),
+      // The flag takes precedence over a wrapper's own default. A list of files works only in KUBECONFIG, which Session sets.
+      ...(kubeconfig === undefined || kubeconfig.includes(delimiter) ? [] : [`--kubeconfig=${kubeconfig}`]),
+    ];
+    this.api = new ObjectApi(new KubectlProxy(this, timeoutMs));
   }
 
-  /** Opens the named context, or the current one. `timeoutMs` limits each call of kubectl. */
-  static async open(context: string | undefined, { timeoutMs = DEFAULT_TIMEOUT_MS } = {}): Promise<Kubectl> {
+  /** Opens the named context, or the current one. */
+  static async open(context: string | undefined, options: KubectlOptions = {}): Promise<Kubectl> {
     return new Kubectl(
-      context ?? (await execute(["config", "current-context"], timeoutMs)).trim(),
-      timeoutMs,
+      context ?? (await new Kubectl("", options).run(["config", "current-context"])).trim(),
+      options,
     );
   }
 
   /**
+   * If the login fails and the user has a terminal, the call is repeated with it: a login plugin may have to ask for a code.
+   * @param input is read by `--filename=-`
    * @returns standard output
    * @throws DaemonError API_REFUSED with kubectl's message
    */
-  run(args: readonly string[], input?: string): Promise<string> {
-    return execute([`--context=${this.context}`, ...args], this.#timeoutMs, input);
+  async run(args: readonly string[], input?: string): Promise<string> {
+    if (!this.#needsTerminal) {
+      try {
+        return await this.#execute(args, false, input);
+      } catch (error) {
+        if (!hasTerminal() || !LOGIN_FAILED.test(messageOf(error))) throw error;
+        this.#needsTerminal = true;
+      }
+    }
+    // Standard input belongs to the login now, so the input must be in a file.
+    using folder = mkdtempDisposableSync(`${tmpdir()}/causeway-`);
+    const file = `${folder.path}/input.json`;
+    writeFileSync(file, input ?? "");
+    const withFile = args.map((arg) => (arg === STDIN_FLAG ? `--filename=${file}` : arg));
+    return await withTerminal(() => this.#execute(withFile, true));
+  }
+
+  /**
+   * Starts `kubectl proxy` or `kubectl port-forward`.
+   * @param listening matches the line that reports the start; its group is the address
+   * @param signal cancels only the start
+   */
+  serve(args: readonly string[], listening: RegExp, signal?: AbortSignal): Promise<KubectlServer> {
+    return this.withTimeLimit(this.#timeoutMs, async (timeout) => {
+      const start = signal === undefined ? timeout : AbortSignal.any([signal, timeout]);
+      start.throwIfAborted();
+      const process = new KubectlProcess([...this.#flags, ...args], { readsTerminal: this.#needsTerminal });
+      const stop = () => process[Symbol.dispose]();
+      start.addEventListener("abort", stop);
+      const address = await process
+        .untilListening(listening)
+        .finally(() => start.removeEventListener("abort", stop));
+      if (address !== undefined) return { process, address };
+      const name = args.find((arg) => !arg.startsWith("-"));
+      throw new DaemonError(
+        "API_REFUSED",
+        `kubectl ${name}: ${timeout.aborted ? `no response within ${this.#timeoutMs / 1_000}s` : process.stderr}`,
+      );
+    });
+  }
+
+  /** Runs work that can lead to a login. If the login needs the terminal, the work waits for its turn, and has no time limit. */
+  withTimeLimit<T>(timeoutMs: number, work: (timeout: AbortSignal) => Promise<T>): Promise<T> {
+    if (!this.#needsTerminal) return work(AbortSignal.timeout(timeoutMs));
+    return withTerminal(() => work(new AbortController().signal));
   }
 
   /** @returns undefined if the object, or its kind, does not exist */
@@ -93,7 +174,27 @@ export class Kubectl {
   async apply(objects: readonly KubeObject[]): Promise<void> {
     const list = JSON.stringify({ apiVersion: "v1", kind: "List", items: objects });
     const options = ["--server-side", "--force-conflicts", `--field-manager=${FIELD_MANAGER}`];
-    await this.run(["apply", ...options, "--filename=-"], list);
+    await this.run(["apply", ...options, STDIN_FLAG], list);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.api[Symbol.asyncDispose]();
+  }
+
+  async #execute(args: readonly string[], readsTerminal: boolean, input?: string): Promise<string> {
+    const all = [...this.#flags, ...args];
+    let hasTimedOut = false;
+    using timer = setTimeout(() => {
+      hasTimedOut = true;
+      process[Symbol.dispose]();
+    }, this.#timeoutMs);
+    const process = new KubectlProcess(all, { readsTerminal, input, onPrompt: () => clearTimeout(timer) });
+    const status = await process.ended;
+    if (status === 0) return process.stdout;
+    const command = `kubectl ${all.join(" ")}`;
+    if (hasTimedOut)
+      throw new DaemonError("API_UNAVAILABLE", `${command}: no answer within ${this.#timeoutMs / 1_000} s`);
+    throw new DaemonError("API_REFUSED", `${command}: ${process.stderr || `exit status ${status}`}`);
   }
 }
 
@@ -106,26 +207,8 @@ export function isUnknownKind(error: unknown): boolean {
   return error instanceof DaemonError && error.message.includes("the server doesn't have a resource type");
 }
 
-function execute(args: readonly string[], timeoutMs: number, input?: string): Promise<string> {
-  return new Promise((resolve, reject) => {
-    const options = { encoding: "utf8", maxBuffer: MAX_OUTPUT_BYTES, timeout: timeoutMs } as const;
-    const child = execFile("kubectl", [...args], options, (error, stdout, stderr) => {
-      if (error === null) resolve(stdout);
-      else if (error.code === "ENOENT")
-        reject(new DaemonError("CONFIG_INVALID", "This command needs kubectl in PATH"));
-      else if (error.killed)
-        reject(
-          new DaemonError(
-            "API_UNAVAILABLE",
-            `kubectl ${args.join(" ")}: no answer within ${timeoutMs / 1_000} s`,
-          ),
-        );
-      else {
-        const message = `kubectl ${args.join(" ")}: ${stderr.trim() || error.message}`;
-        reject(new DaemonError("API_REFUSED", message, { cause: error }));
-      }
-    });
-    child.stdin?.on("error", () => {}); // kubectl can end without reading its input: the callback above gets its exit status.
-    child.stdin?.end(input);
-  });
+function withTerminal<T>(work: () => Promise<T>): Promise<T> {
+  const result = terminalQueue.then(work);
+  terminalQueue = result.catch(() => undefined);
+  return result;
 }

@@ -1,19 +1,36 @@
-import { DaemonError } from "../model/errors.ts";
+import { DaemonError, type ErrorCode } from "../model/errors.ts";
 
-const SECONDS_PER_UNIT: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3_600, d: 86_400 };
+const SECONDS_PER_UNIT: Readonly<Record<string, number>> = { ms: 0.001, s: 1, m: 60, h: 3_600, d: 86_400 };
+const DURATION_PART = /(\d+(?:\.\d+)?)(ms|[smhd])/gy;
 
-/** Creates an error for wrong use of a command. The exit status is 2, or 3 in commands that use `defineCommand`. */
-export function usageError(message: string): DaemonError {
-  return new DaemonError("CONFIG_INVALID", message);
+/** An error with further lines for the user, such as the commands to run next. */
+export class CommandError extends DaemonError {
+  readonly details: readonly string[];
+
+  constructor(code: ErrorCode, message: string, details: readonly string[]) {
+    super(code, message);
+    this.details = details;
+  }
 }
 
-/** Parses a duration such as `90s`, `5m`, `2h` or `1d`. A number without a unit means seconds. */
+/** Creates an error for wrong use of a command, or for a change that it refuses. */
+export function usageError(message: string, ...details: readonly string[]): DaemonError {
+  return new CommandError("CONFIG_INVALID", message, details);
+}
+
+/** Parses a duration such as `90s`, `1h30m`, `1.5h` or `1d`, and rounds it up to seconds. A number without a unit means seconds. */
 export function parseSeconds(flag: string, text: string, maxSeconds = 86_400): number {
-  const [, count, unit = "s"] = /^(\d+)([smhd])?$/.exec(text) ?? [];
-  const seconds = Number(count) * (SECONDS_PER_UNIT[unit] ?? 1);
-  if (seconds <= maxSeconds) return seconds;
+  const duration = /^\d+$/.test(text) ? `${text}s` : text;
+  const parts = [...duration.matchAll(DURATION_PART)];
+  const ms = parts.reduce(
+    (sum, [, count, unit = ""]) => sum + 1_000 * Number(count) * SECONDS_PER_UNIT[unit]!,
+    0,
+  );
+  const seconds = Math.ceil(Math.round(ms) / 1_000);
+  if (text !== "" && parts.map(([part]) => part).join("") === duration && seconds <= maxSeconds)
+    return seconds;
   throw usageError(
-    `${flag} must be a duration such as 90s or 5m, at most ${maxSeconds}s: got ${JSON.stringify(text)}`,
+    `${flag} must be a duration such as 90s or 1h30m, at most ${maxSeconds}s: got ${JSON.stringify(text)}`,
   );
 }
 

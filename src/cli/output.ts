@@ -1,6 +1,5 @@
 import { Console } from "node:console";
-import { stringify } from "yaml";
-import { CLI_COMMAND } from "../runtime/command-names.ts";
+import { isatty } from "node:tty";
 
 /** The console of all commands. It ignores a closed pipe. Unlike {@link print}, it does not replace control characters. */
 export const terminal = new Console(process.stdout, process.stderr);
@@ -16,15 +15,14 @@ export function printError(text: string): void {
   terminal.error(text.replaceAll(CONTROL_CHARACTERS, "?"));
 }
 
-/** Prints a YAML stream that kubectl, which reads YAML 1.1, can apply. */
-export function printObjects(objects: readonly object[]): void {
-  const options = { version: "1.1", aliasDuplicateObjects: false, lineWidth: 0 } as const;
-  for (const object of objects) print(`---\n${stringify(object, options).trimEnd()}`);
+/** Shows the text of a login plugin, which may end without a line break. */
+export function printPrompt(text: string): void {
+  process.stderr.write(text.replaceAll(CONTROL_CHARACTERS, "?"));
 }
 
-/** Prints the command of Causeway that the user types next. */
-export function printNext(purpose: string, args: readonly string[]): void {
-  print(`\nNext, ${purpose}:\n  ${CLI_COMMAND} ${args.map(shellWord).join(" ")}`);
+/** Whether a user can answer a question. */
+export function hasTerminal(): boolean {
+  return isatty(0);
 }
 
 /** Quotes a text if a shell would not read it as one literal word. */

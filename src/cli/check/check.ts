@@ -1,8 +1,8 @@
 import { GROUPS } from "../../model/problems.ts";
-import { COMMON_HELP, defineCommand, type Run } from "../operate/command.ts";
+import { type Command, defineCommand } from "../operate/command.ts";
 import { parseChoices, parsePort } from "../operate/flags.ts";
 import { type Health, worstOf } from "../operate/health.ts";
-import { type Answer, answerLines, type Session } from "../operate/session.ts";
+import { type Answer, answerLines, describeUnhealthy, type Session } from "../operate/session.ts";
 import { MARKS } from "../operate/text.ts";
 import { parseChoice, usageError } from "../options.ts";
 import { checkCluster } from "./cluster-checks.ts";
@@ -10,7 +10,7 @@ import { CommandsToCopy } from "./commands-to-copy.ts";
 import { type Finding, findingLines, healthOfFindings } from "./finding.ts";
 import { checkFromPod } from "./in-cluster.ts";
 
-export const HELP = `Checks an installation. Each finding ends with the command that repairs it, or else with the one that shows its cause.
+const HELP = `Checks an installation. Each finding ends with the command that repairs it, or else with the one that shows its cause.
 
 Usage: causeway check [OPTION …]
 
@@ -20,22 +20,21 @@ Usage: causeway check [OPTION …]
   --wait                   repeat until the checks pass, at most for --timeout
   --fail-on LEVEL          warning (default), or critical for exit status 0 despite warnings
   --in-cluster             check from a pod, without kubectl or permissions, as helm test does; implies --wait
-  --http-port PORT         with --in-cluster: port of the daemon's http.listen (default 8300)
-
-${COMMON_HELP}`;
+  --http-port PORT         with --in-cluster: port of the daemon's http.listen (default 8300)`;
 
 interface Report {
   readonly health: Health;
   readonly findings: readonly Finding[];
 }
 
-export const run: Run = defineCommand({
+export const command: Command = defineCommand({
+  help: HELP,
   options: {
-    only: { type: "string" },
-    fix: { type: "string" },
+    only: { type: "list", completion: GROUPS },
+    fix: { type: "string", completion: ["dns"] },
     yes: { type: "boolean", default: false },
     wait: { type: "boolean" },
-    "fail-on": { type: "string", default: "warning" },
+    "fail-on": { type: "string", default: "warning", completion: ["warning", "critical"] },
     "in-cluster": { type: "boolean" },
     "http-port": { type: "string", default: "8300" },
   },
@@ -56,7 +55,9 @@ export const run: Run = defineCommand({
           );
     const passes = (reports: readonly Answer<Report>[]) =>
       reports.every(({ health }) => health === "ok" || (health === "warning" && failOn === "critical"));
-    const clusters = await (values.wait || isInPod ? session.poll(read, passes) : read());
+    const missingOf = (reports: readonly Answer<Report>[]) =>
+      passes(reports) ? undefined : describeUnhealthy(reports);
+    const clusters = await (values.wait || isInPod ? session.waitFor(read, missingOf) : read());
     const health = worstOf(clusters.map((cluster) => cluster.health));
     await session.output.result("check", { health, clusters }, () =>
       answerLines(clusters, ({ context, health, findings }) => [

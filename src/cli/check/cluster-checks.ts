@@ -70,7 +70,7 @@ export async function checkCluster(
       }),
     ),
     run("peers", () => checkMemberSpecs(kubectl, commands)),
-    // Import `cluster-dns.ts` on demand: it loads a Kubernetes client, which the demo and the other groups do not need.
+    // Import `cluster-dns.ts` on demand: it reads the manifests, which the demo and the other groups do not need.
     hasPods
       ? run("dns", async () => (await import("./cluster-dns.ts")).checkClusterDns(daemon, commands))
       : [],

@@ -1,19 +1,17 @@
-import { createInterface } from "node:readline/promises";
 import { applyClusterDns, type DnsChange, planClusterDns } from "../install/cluster-dns.ts";
-import { ObjectApi } from "../install/object-api.ts";
 import type { Service } from "../install/object-types.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import type { Session } from "../operate/session.ts";
 import { usageError } from "../options.ts";
+import { hasTerminal } from "../output.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
 import { type Finding, passed } from "./finding.ts";
 
 /** Checks the settings of the cluster's DNS server. `causeway verify` tests their effect. */
 export async function checkClusterDns(
-  { context, namespace }: DaemonClient,
+  { kubectl: { api }, namespace }: DaemonClient,
   commands: CommandsToCopy,
 ): Promise<Finding> {
-  await using api = await ObjectApi.open(context);
   const failure = { group: "dns", code: "ClusterDns", result: "critical" } as const;
   const address = (await api.get<Service>(`/api/v1/namespaces/${namespace}/services/causeway-dns`))?.spec
     .clusterIP;
@@ -42,11 +40,10 @@ export async function checkClusterDns(
 /** Shows the change that makes CoreDNS forward the zone, and makes it after a confirmation. */
 export async function fixClusterDns(
   session: Session,
-  { context, namespace }: DaemonClient,
+  { context, kubectl: { api }, namespace }: DaemonClient,
   isConfirmed: boolean,
 ): Promise<void> {
-  const { output, signal } = session;
-  await using api = await ObjectApi.open(context);
+  const { output } = session;
   const plan = await planClusterDns(api, namespace);
   if (plan.changes.length === 0)
     return output.progress(`${context}: no change that this command can make`, "");
@@ -55,7 +52,7 @@ export async function fixClusterDns(
       `${context}: ConfigMap kube-system/${change.name}, key ${change.key}`,
       ...diffLines(change),
     );
-  if (!isConfirmed && !(await confirm(signal))) return output.progress("Not changed.", "");
+  if (!isConfirmed && !(await confirm(session))) return output.progress("Not changed.", "");
   await applyClusterDns(api, plan);
   output.progress(
     "Changed. CoreDNS can take two minutes to load it.",
@@ -74,8 +71,7 @@ function diffLines({ before, after }: DnsChange): readonly string[] {
   return [...removed.map((line) => `- ${line}`), ...added.map((line) => `+ ${line}`)];
 }
 
-async function confirm(signal: AbortSignal): Promise<boolean> {
-  if (!process.stdin.isTTY) throw usageError("Nothing was changed: without a terminal, --fix needs --yes");
-  using prompt = createInterface({ input: process.stdin, output: process.stderr });
-  return /^y(es)?$/i.test((await prompt.question("Make this change? [y/N] ", { signal })).trim());
+function confirm(session: Session): Promise<boolean> {
+  if (!hasTerminal()) throw usageError("Nothing was changed: without a terminal, --fix needs --yes");
+  return session.confirm("Make this change?");
 }

@@ -2,6 +2,7 @@ import { lookup, Resolver } from "node:dns/promises";
 import { formatHostPort } from "../../model/host-port.ts";
 import { type Group, kindOf, runbookOf } from "../../model/problems.ts";
 import { httpGet } from "../../runtime/http-get.ts";
+import { NAMESPACE } from "../kubectl.ts";
 import { bodyOf } from "../operate/daemon-client.ts";
 import { oneLine, type SessionOptions } from "../operate/session.ts";
 import { countText } from "../operate/text.ts";
@@ -17,7 +18,7 @@ export async function checkFromPod(
   groups: readonly Group[],
   httpPort: number,
 ): Promise<readonly Finding[]> {
-  const { namespace } = options;
+  const { namespace = NAMESPACE } = options;
   const next = `causeway check --daemon-namespace ${namespace}`;
   const findings = await attempt("daemon", "Replicas", { next }, async () => {
     const replicas = await lookup(`causeway-replicas.${namespace}.svc`, { all: true });

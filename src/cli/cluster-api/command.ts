@@ -1,41 +1,45 @@
-import { parseArgs } from "node:util";
 import { createLogger } from "../../daemon/logging/log.ts";
 import { findNamespace } from "../../kubernetes/client/kubeconfig.ts";
 import { DaemonError } from "../../model/errors.ts";
 import { isDnsLabel } from "../../model/names.ts";
 import { systemClock } from "../../runtime/clock.ts";
-import { ObjectApi } from "../install/object-api.ts";
-import { parseList, parseSeconds, usageError } from "../options.ts";
+import type { Values } from "../arguments.ts";
+import { ObjectApi } from "../object-api.ts";
+import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.ts";
+import type { Health } from "../operate/health.ts";
+import type { Session } from "../operate/session.ts";
+import { parseSeconds, usageError } from "../options.ts";
+import { connectInPod } from "../pod-client.ts";
 import { Joiner } from "./joiner.ts";
 import { ManagementCluster } from "./management-cluster.ts";
 
-export const HELP = `Joins the clusters of Cluster API as they are created, and removes deleted ones. It runs in the management cluster until it is stopped.
+const HELP = `Joins the clusters of Cluster API as they are created, and removes deleted ones. It runs in the management cluster until it is stopped.
 
 Usage: causeway joiner [OPTION …]
 
   --context NAME      context of the management cluster (default: the pod's service account, or the current context)
-  --namespace NAME    namespace of the Clusters (default: that of the pod, or "default")
+  -n, --namespace NAME  namespace of the Clusters (default: that of the pod, or "default")
   --selector LABELS   the Clusters that form the clusterset (default causeway.dev/clusterset=default)
   --namespaces LIST   namespaces into which the clusters may export, such as shop,team-* (default: as with causeway join)
   --pod-cidrs-only    accept only endpoints in spec.clusterNetwork.pods.cidrBlocks of the exporting Cluster
   --no-dns            do not change CoreDNS
-  --interval TIME     time between two checks of all clusters (default 10s)
-`;
+  --interval TIME     time between two checks of all clusters (default 10s)`;
 
-export async function run(args: string[]): Promise<number> {
-  const { values } = parseArgs({
-    args,
-    options: {
-      context: { type: "string" },
-      namespace: { type: "string", default: findNamespace() ?? "default" },
-      selector: { type: "string", default: "causeway.dev/clusterset=default" },
-      namespaces: { type: "string" },
-      "pod-cidrs-only": { type: "boolean", default: false },
-      "no-dns": { type: "boolean", default: false },
-      interval: { type: "string", default: "10s" },
-    },
-  });
-  const { namespace, selector } = values;
+const OPTIONS = {
+  namespace: COMMON_OPTIONS.namespace,
+  selector: { type: "string", default: "causeway.dev/clusterset=default" },
+  namespaces: { type: "list" },
+  "pod-cidrs-only": { type: "boolean", default: false },
+  "no-dns": { type: "boolean", default: false },
+  interval: { type: "string", default: "10s" },
+} as const;
+
+export const command: Command = defineCommand({ kind: "task", help: HELP, options: OPTIONS, run });
+
+async function run({ options, signal }: Session, values: Values<typeof OPTIONS>): Promise<Health> {
+  const { namespace = findNamespace() ?? "default", selector } = values;
+  if (options.contexts.length > 1)
+    throw usageError("The joiner works on one management cluster: name it with --context");
   const intervalSeconds = parseSeconds("--interval", values.interval);
   if (intervalSeconds === 0) throw usageError("--interval must be at least 1s");
   if (selector.trim() === "")
@@ -43,24 +47,22 @@ export async function run(args: string[]): Promise<number> {
   if (!isDnsLabel(namespace))
     throw usageError(`--namespace must be a DNS label: got ${JSON.stringify(namespace)}`);
   const log = await createLogger({ level: "info", format: "auto" });
-  await using api = await ObjectApi.open(values.context);
+  await using api = new ObjectApi(await connectInPod(options.contexts[0], options.kubeconfig));
   const joiner = new Joiner(new ManagementCluster(api, namespace, systemClock, log), systemClock, {
     selector,
-    namespaces: values.namespaces === undefined ? undefined : parseList(values.namespaces),
+    namespaces: values.namespaces,
     isPodCidrsOnly: values["pod-cidrs-only"],
     withDns: !values["no-dns"],
   });
-  const stop = new AbortController();
-  for (const signal of ["SIGTERM", "SIGINT"]) process.once(signal, () => stop.abort());
   log.info({ namespace, selector }, "joiner starting");
-  while (!stop.signal.aborted) {
+  while (!signal.aborted) {
     try {
       await joiner.reconcile();
     } catch (error) {
       if (!(error instanceof DaemonError)) throw error;
       log.warn({ problem: error.message }, "cannot list the Clusters; retrying");
     }
-    await systemClock.sleep(intervalSeconds * 1_000, stop.signal);
+    await systemClock.sleep(intervalSeconds * 1_000, signal);
   }
-  return 0;
+  return "ok";
 }

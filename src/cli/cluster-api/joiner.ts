@@ -15,7 +15,7 @@ import { readAuthorities } from "../install/ca-fingerprints.ts";
 import { applyClusterDns, planClusterDns } from "../install/cluster-dns.ts";
 import type { JoiningCluster } from "../install/join-plan.ts";
 import { isOwnMember, type Member } from "../install/members.ts";
-import type { ObjectApi } from "../install/object-api.ts";
+import type { ObjectApi } from "../object-api.ts";
 import { listAtMost } from "./list-at-most.ts";
 import { type Cluster, isDeleting, isPaused, type ManagementCluster } from "./management-cluster.ts";
 import { type Clusterset, type GrantOptions, type MemberChange, planChanges } from "./member-changes.ts";

@@ -1,6 +1,6 @@
 import { fields, text } from "../../kubernetes/objects/json.ts";
 import { DaemonError } from "../../model/errors.ts";
-import type { ObjectApi } from "../install/object-api.ts";
+import type { ObjectApi } from "../object-api.ts";
 
 /**
  * Lists objects with a single request. The client limits the duration and size of the response, so one cluster cannot block this

@@ -5,8 +5,8 @@ import { timestamp } from "../../kubernetes/objects/conditions.ts";
 import { fields, text } from "../../kubernetes/objects/json.ts";
 import { DaemonError, messageOf } from "../../model/errors.ts";
 import type { Clock } from "../../runtime/clock.ts";
-import { ObjectApi } from "../install/object-api.ts";
 import type { KubeObject } from "../kubectl.ts";
+import { ObjectApi } from "../object-api.ts";
 import { listAtMost } from "./list-at-most.ts";
 
 /** A Cluster of Cluster API, with the fields that the joiner reads. The joiner adds Clusters to the clusterset. */

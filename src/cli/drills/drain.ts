@@ -2,14 +2,14 @@ import { parseClusterId } from "../../model/names.ts";
 import { forecastLines, readForecast } from "../inspect/forecast.ts";
 import { daemonTimeMs } from "../inspect/status-report.ts";
 import { type Cluster, identifyClusters, membersWithoutContext } from "../operate/clusterset.ts";
-import { COMMON_HELP, defineCommand, type Run } from "../operate/command.ts";
+import { type Command, defineCommand } from "../operate/command.ts";
 import { parseDurationMs } from "../operate/flags.ts";
 import { worstOf } from "../operate/health.ts";
 import { answerLines } from "../operate/session.ts";
 import { usageError } from "../options.ts";
 import { drainStateLine, readDrainStates, writeDrain } from "./member-drain.ts";
 
-export const HELP = `Moves traffic away from a cluster. It first predicts the effect in each context, and changes nothing if a service
+const HELP = `Moves traffic away from a cluster. It first predicts the effect in each context, and changes nothing if a service
 has no other cluster to go to.
 
 Usage: causeway drain CLUSTER [--for TIME] [--reason TEXT] [--local] [--force] [--dry-run]
@@ -18,14 +18,13 @@ Usage: causeway drain CLUSTER [--for TIME] [--reason TEXT] [--local] [--force] [
   --reason TEXT            shown to other administrators
   --local                  move only the traffic from the given contexts; this needs no access to CLUSTER
   --force                  drain anyway: services without another cluster keep using CLUSTER as their last resort
-  --dry-run                only predict
-
-${COMMON_HELP}`;
+  --dry-run                only predict`;
 
 const MAX_DRAIN_SECONDS = 365 * 86_400;
 
-export const run: Run = defineCommand({
-  operand: "cluster",
+export const command: Command = defineCommand({
+  help: HELP,
+  operand: { name: "cluster", completion: "clusters" },
   options: {
     for: { type: "string" },
     reason: { type: "string" },

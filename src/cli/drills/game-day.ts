@@ -5,7 +5,7 @@ import { table } from "../../http/status/safe-text.ts";
 import { byText } from "../../model/names.ts";
 import { isReachable, restrictionText } from "../inspect/status-report.ts";
 import { type Cluster, identifyClusters, isMember, membersWithoutContext } from "../operate/clusterset.ts";
-import { COMMON_HELP, defineCommand, type Run } from "../operate/command.ts";
+import { type Command, defineCommand } from "../operate/command.ts";
 import { parseChoices } from "../operate/flags.ts";
 import { worstOf } from "../operate/health.ts";
 import { readNamespaceAnnotation } from "../operate/replicas.ts";
@@ -17,7 +17,7 @@ import { restrictionOf } from "./member-drain.ts";
 import { DRILL_NAMES, type Drill, type DrillName, planDrill, type Scenario } from "./plan.ts";
 import { type DrillResult, failedResult, OUTCOMES, runDrill } from "./run-drill.ts";
 
-export const HELP = `Takes a clusterset through five failures. For each one it predicts the effect, causes the failure, compares, and undoes it.
+const HELP = `Takes a clusterset through five failures. For each one it predicts the effect, causes the failure, compares, and undoes it.
 It stops at once if a client would be left without a service. Without --yes it only predicts.
 
 Usage: causeway game-day --contexts ALL,MEMBERS --cluster ID [--yes] [OPTION …]
@@ -28,23 +28,22 @@ Usage: causeway game-day --contexts ALL,MEMBERS --cluster ID [--yes] [OPTION …
   --zone NAME              the zone that fails (default: the first zone of the cluster)
   --peer ID                the other end of the link that is cut (default: the first connected peer)
   --hold TIME              how long a failure lasts after the predicted state is reached (default 10s)
-  --faults PROGRAM         causes all failures except the drain; the demo needs none. See deploy/manual/game-day.md
-
-${COMMON_HELP}`;
+  --faults PROGRAM         causes all failures except the drain; the demo needs none. See deploy/manual/game-day.md`;
 
 type NamedResult = DrillResult & { readonly drill: DrillName };
 
 const DRAIN_MARGIN_MS = 60_000;
 
-export const run: Run = defineCommand({
+export const command: Command = defineCommand({
+  help: HELP,
   options: {
     cluster: { type: "string" },
     yes: { type: "boolean" },
-    only: { type: "string" },
+    only: { type: "list", completion: DRILL_NAMES },
     zone: { type: "string" },
     peer: { type: "string" },
     hold: { type: "string", default: "10s" },
-    faults: { type: "string" },
+    faults: { type: "string", completion: "files" },
   },
   async run(session, values) {
     const { output } = session;

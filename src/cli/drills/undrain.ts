@@ -1,19 +1,18 @@
 import { parseClusterId } from "../../model/names.ts";
-import { COMMON_HELP, defineCommand, type Run } from "../operate/command.ts";
+import { type Command, defineCommand } from "../operate/command.ts";
 import { worstOf } from "../operate/health.ts";
 import type { Answer } from "../operate/session.ts";
 import { type DrainState, drainStateLine, readDrain, readDrainStates, writeDrain } from "./member-drain.ts";
 
-export const HELP = `Ends the drain of a cluster in each context in which it is set.
+const HELP = `Ends the drain of a cluster in each context in which it is set.
 
 Usage: causeway undrain CLUSTER
 
-The exit status is 1 if the cluster stays drained by a setting in another context, or is in maintenance.
+The exit status is 1 if the cluster stays drained by a setting in another context, or is in maintenance.`;
 
-${COMMON_HELP}`;
-
-export const run: Run = defineCommand({
-  operand: "cluster",
+export const command: Command = defineCommand({
+  help: HELP,
+  operand: { name: "cluster", completion: "clusters" },
   options: {},
   async run(session, _values, operand) {
     const cluster = parseClusterId(operand);

@@ -2,7 +2,7 @@ import { escapeStrings } from "../../http/status/safe-text.ts";
 import type { ServiceName } from "../../model/names.ts";
 import type { ProblemCode } from "../../model/problems.ts";
 import { type Explanation, explanationText } from "../../resolve/report/explain.ts";
-import { COMMON_HELP, defineCommand, type Run } from "../operate/command.ts";
+import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.ts";
 import { type DaemonClient, parseResponse } from "../operate/daemon-client.ts";
 import { parseService } from "../operate/flags.ts";
 import { type Health, healthOf, worstOf } from "../operate/health.ts";
@@ -10,13 +10,11 @@ import { answerLines } from "../operate/session.ts";
 import { MARKS } from "../operate/text.ts";
 import type { Problem } from "./status-report.ts";
 
-export const HELP = `Shows where the traffic of a service goes, and why each endpoint is used or not.
+const HELP = `Shows where the traffic of a service goes, and why each endpoint is used or not.
 
 Usage: causeway explain NAMESPACE/NAME
        causeway explain NAME -n NAMESPACE
-       causeway explain NAME.NAMESPACE.svc.clusterset.local
-
-${COMMON_HELP}`;
+       causeway explain NAME.NAMESPACE.svc.clusterset.local`;
 
 type Report = { readonly health: Health; readonly problems: readonly Problem[] } & (
   | { readonly explanation: Explanation }
@@ -29,9 +27,10 @@ const FORWARDING_CODES: ReadonlySet<string> = new Set<ProblemCode>([
   "ClusterDnsNotVerified",
 ]);
 
-export const run: Run = defineCommand({
-  options: { namespace: { type: "string", short: "n" } },
-  operand: "service",
+export const command: Command = defineCommand({
+  help: HELP,
+  options: { namespace: COMMON_OPTIONS.namespace },
+  operand: { name: "service", completion: "services" },
   async run(session, { namespace }, operand) {
     const service = parseService(operand, namespace);
     const clusters = await session.queryAll((daemon) => readReport(daemon, service));

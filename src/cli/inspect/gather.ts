@@ -3,7 +3,7 @@ import { dirname, join } from "node:path";
 import { escapeLines, toJson } from "../../http/status/safe-text.ts";
 import { isServiceName } from "../../model/names.ts";
 import { MANAGED_BY, MANAGED_BY_LABEL, SOURCE_CLUSTER_LABEL } from "../../model/well-known-labels.ts";
-import { COMMON_HELP, defineCommand, type Run } from "../operate/command.ts";
+import { type Command, defineCommand } from "../operate/command.ts";
 import { bodyOf, type DaemonClient } from "../operate/daemon-client.ts";
 import { type Health, worstOf } from "../operate/health.ts";
 import { DAEMON_CONTAINER, DAEMON_SELECTOR, findReplicas, type Replica } from "../operate/replicas.ts";
@@ -12,23 +12,22 @@ import { countText, MARKS } from "../operate/text.ts";
 import { parseSeconds, usageError } from "../options.ts";
 import { parseRedacted, redactText } from "./redact.ts";
 
-export const HELP = `Saves what a bug report needs: status, explanations, metrics, logs, objects and the Corefile. It never reads a Secret.
+const HELP = `Saves what a bug report needs: status, explanations, metrics, logs, objects and the Corefile. It never reads a Secret.
 
 Usage: causeway gather [--dir FOLDER] [--since TIME]
 
   --dir FOLDER             a new or empty folder (default: causeway-DATE)
   --since TIME             age of the oldest log line (default 24h)
 
-The exit status is 1 if a part is missing, and 3 if a cluster returned nothing.
-
-${COMMON_HELP}`;
+The exit status is 1 if a part is missing, and 3 if a cluster returned nothing.`;
 
 const MAX_EXPLANATIONS = 200;
 const MAX_LOG_LINES = 50_000;
 const MAX_LOG_AGE_SECONDS = 30 * 86_400;
 
-export const run: Run = defineCommand({
-  options: { dir: { type: "string" }, since: { type: "string", default: "24h" } },
+export const command: Command = defineCommand({
+  help: HELP,
+  options: { dir: { type: "string", completion: "files" }, since: { type: "string", default: "24h" } },
   async run(session, values) {
     const sinceSeconds = parseSeconds("--since", values.since, MAX_LOG_AGE_SECONDS);
     const folder = values.dir ?? `causeway-${new Date().toISOString().replace(/[-:]|\.\d+/g, "")}`;

@@ -1,7 +1,7 @@
 import { table } from "../../http/status/safe-text.ts";
 import { byText } from "../../model/names.ts";
 import { isMember } from "../operate/clusterset.ts";
-import { COMMON_HELP, defineCommand, type Run } from "../operate/command.ts";
+import { type Command, defineCommand } from "../operate/command.ts";
 import { worstOf } from "../operate/health.ts";
 import { type Answer, noAnswerLine } from "../operate/session.ts";
 import { durationText, MARKS } from "../operate/text.ts";
@@ -9,18 +9,17 @@ import { daemonTimeMs, isReachable, type Peer, rttText, type StatusReport } from
 
 type View = Pick<StatusReport, "health" | "self" | "peers">;
 
-export const HELP = `Shows which cluster reaches which: one row for each context, one column for each cluster.
+const HELP = `Shows which cluster reaches which: one row for each context, one column for each cluster.
 
 Usage: causeway peers [--contexts A,B,C]
 
-With -o wide, each connection has a row of its own, with its cause.
-
-${COMMON_HELP}`;
+With -o wide, each connection has a row of its own, with its cause.`;
 
 /** With more clusters, counts are printed instead of the matrix, which would be wider than a terminal. */
 const MAX_COLUMNS = 10;
 
-export const run: Run = defineCommand({
+export const command: Command = defineCommand({
+  help: HELP,
   options: {},
   async run(session) {
     const clusters = await session.queryAll(async (daemon): Promise<View> => {

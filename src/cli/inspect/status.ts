@@ -1,8 +1,8 @@
 import { systemClock } from "../../runtime/clock.ts";
-import { COMMON_HELP, defineCommand, type Run } from "../operate/command.ts";
+import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.ts";
 import { parseNamespace } from "../operate/flags.ts";
 import { type Health, worstOf } from "../operate/health.ts";
-import { type Answer, answerLines, type Session } from "../operate/session.ts";
+import { type Answer, answerLines, describeUnhealthy, type Session } from "../operate/session.ts";
 import { usageError } from "../options.ts";
 import { reportStatus, type StatusReport, statusLines } from "./status-report.ts";
 
@@ -10,21 +10,20 @@ type Reports = readonly Answer<StatusReport>[];
 
 const WATCH_INTERVAL_MS = 2_000;
 
-export const HELP = `Shows the problems and the peers of each cluster, the most important first.
+const HELP = `Shows the problems and the peers of each cluster, the most important first.
 
 Usage: causeway status [--services] [-n NAMESPACE] [--wait | --watch]
 
   --services               list the exported and imported services too
   -n, --namespace NAME     list the services of this namespace, and ignore the problems of others
   --wait                   wait until every cluster is healthy, at most for --timeout
-  -w, --watch              print the status again whenever it changes, until Ctrl-C
+  -w, --watch              print the status again whenever it changes, until Ctrl-C`;
 
-${COMMON_HELP}`;
-
-export const run: Run = defineCommand({
+export const command: Command = defineCommand({
+  help: HELP,
   options: {
     services: { type: "boolean", default: false },
-    namespace: { type: "string", short: "n" },
+    namespace: COMMON_OPTIONS.namespace,
     wait: { type: "boolean" },
     watch: { type: "boolean", short: "w" },
   },
@@ -34,10 +33,7 @@ export const run: Run = defineCommand({
     const filter = { namespace, listsServices: values.services || namespace !== undefined };
     const read = () => session.queryAll(async (daemon) => reportStatus(await daemon.status(), filter));
     if (values.watch) return watch(session, read);
-    return print(
-      session,
-      await session.poll(read, (reports) => !values.wait || reports.every(({ health }) => health === "ok")),
-    );
+    return print(session, await (values.wait ? session.waitFor(read, describeUnhealthy) : read()));
   },
 });
 

@@ -1,7 +1,7 @@
 import { table } from "../../http/status/safe-text.ts";
 import { DaemonError } from "../../model/errors.ts";
 import { type ChangeTrace, describeStep, type ServiceTrace } from "../../tracing/service-trace.ts";
-import { COMMON_HELP, defineCommand, type Run } from "../operate/command.ts";
+import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.ts";
 import { parseResponse } from "../operate/daemon-client.ts";
 import { parseNamespace, parseService } from "../operate/flags.ts";
 import { type Health, worstOf } from "../operate/health.ts";
@@ -10,19 +10,18 @@ import { MARKS } from "../operate/text.ts";
 
 type ClusterChange = ChangeTrace & { readonly cluster: string };
 
-export const HELP = `Shows when the last change of a service passed each step, from the export to DNS and the Kubernetes API.
+const HELP = `Shows when the last change of a service passed each step, from the export to DNS and the Kubernetes API.
 
 Usage: causeway trace NAMESPACE/SERVICE [--contexts EXPORTER,IMPORTER]
 
   -n, --namespace NAME     namespace of the service
 
-It needs no collector. The exit status is 1 while a change waits for a step.
+It needs no collector. The exit status is 1 while a change waits for a step.`;
 
-${COMMON_HELP}`;
-
-export const run: Run = defineCommand({
-  options: { namespace: { type: "string", short: "n" } },
-  operand: "SERVICE",
+export const command: Command = defineCommand({
+  help: HELP,
+  options: { namespace: COMMON_OPTIONS.namespace },
+  operand: { name: "service", completion: "services" },
   async run(session, values, operand) {
     const service = parseService(operand, parseNamespace("--namespace", values.namespace));
     const clusters = await session.queryAll(async (daemon) => {

@@ -2,28 +2,27 @@ import { once } from "node:events";
 import type { Upstream } from "../../http/page/views.ts";
 import { serveUi } from "../../http/ui-server.ts";
 import { CLI_COMMAND } from "../../runtime/command-names.ts";
-import { COMMON_HELP, defineCommand, type Run } from "../operate/command.ts";
+import { type Command, defineCommand } from "../operate/command.ts";
 import { parsePort } from "../operate/flags.ts";
 import { oneLine } from "../operate/session.ts";
 
-export const HELP = `Serves a read-only status page of one or more clusters on 127.0.0.1, until Ctrl-C. Then the exit status is 0.
+const HELP = `Serves a read-only status page of one or more clusters on 127.0.0.1, until Ctrl-C. Then the exit status is 0.
 
 Usage: causeway ui [--contexts A,B] [--port PORT]
 
-  --port PORT              default: a free port
+  --port PORT              default: a free port`;
 
-${COMMON_HELP}`;
-
-export const run: Run = defineCommand({
+export const command: Command = defineCommand({
+  help: HELP,
   options: { port: { type: "string" } },
   async run(session, values) {
     const { output, signal } = session;
     const port = values.port === undefined ? 0 : parsePort("--port", values.port);
-    const upstreams = (await session.daemons()).map(
-      (daemon): Upstream => ({
-        context: daemon.context,
-        flags: session.suggest(daemon.context).slice(CLI_COMMAND.length + 1),
-        get: (path, accept) => daemon.get(path, { headers: { accept } }),
+    const upstreams = (await session.contexts()).map(
+      (context): Upstream => ({
+        context,
+        flags: session.suggest(context).slice(CLI_COMMAND.length + 1),
+        get: async (path, accept) => (await session.daemon(context)).get(path, { headers: { accept } }),
       }),
     );
     await using server = await serveUi(upstreams, port, {

@@ -1,23 +1,22 @@
 import { readLoss } from "../../resolve/what-if.ts";
-import { COMMON_HELP, defineCommand, type Run } from "../operate/command.ts";
+import { type Command, defineCommand } from "../operate/command.ts";
 import { parseNames } from "../operate/flags.ts";
 import { worstOf } from "../operate/health.ts";
 import { answerLines } from "../operate/session.ts";
 import { usageError } from "../options.ts";
 import { forecastLines, readForecast } from "./forecast.ts";
 
-export const HELP = `Predicts where traffic would go without some clusters, regions or zones. It changes nothing.
+const HELP = `Predicts where traffic would go without some clusters, regions or zones. It changes nothing.
 
 Usage: causeway whatif --without CLUSTER,region:NAME,zone:NAME
 
-The exit status is 2 if a service would have no endpoints, and 1 if one would have only a last resort.
+The exit status is 2 if a service would have no endpoints, and 1 if one would have only a last resort.`;
 
-${COMMON_HELP}`;
-
-export const run: Run = defineCommand({
-  options: { without: { type: "string", multiple: true } },
+export const command: Command = defineCommand({
+  help: HELP,
+  options: { without: { type: "list" } },
   async run(session, values) {
-    const without = parseNames("--without", values.without?.join(",") ?? "");
+    const without = parseNames("--without", values.without);
     const invalid = without.find((loss) => readLoss(loss) === undefined);
     if (invalid !== undefined)
       throw usageError(

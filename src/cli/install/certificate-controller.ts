@@ -8,10 +8,10 @@ import type { ClusterId } from "../../model/names.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import { parseCertificates, parsePrivateKey } from "../../trust/pem.ts";
 import type { KubeObject } from "../kubectl.ts";
+import type { ObjectApi } from "../object-api.ts";
 import { usageError } from "../options.ts";
 import { fingerprints } from "./ca-fingerprints.ts";
 import { ANNOTATIONS, type Annotations, CA_SECRET, secretPath, TLS_SECRET } from "./certificate-secrets.ts";
-import type { ObjectApi } from "./object-api.ts";
 
 const DAY_MS = 86_400_000;
 const CA_LIFETIME_MS = 3_650 * DAY_MS;

@@ -1,8 +1,8 @@
 import { DaemonError } from "../../model/errors.ts";
-import { NAMESPACE } from "../kubectl.ts";
+import { METADATA_ONLY } from "../object-api.ts";
+import type { DaemonClient } from "../operate/daemon-client.ts";
+import type { Session } from "../operate/session.ts";
 import { usageError } from "../options.ts";
-import { poll } from "../poll.ts";
-import { METADATA_ONLY, type ObjectApi } from "./object-api.ts";
 
 export const CA_SECRET = "causeway-ca";
 export const TLS_SECRET = "causeway-tls";
@@ -24,43 +24,52 @@ export const ANNOTATIONS = {
 export type SecretRequest = "renew" | "rotate" | "finish" | "replace";
 export type Annotations = Readonly<Record<string, string>>;
 
-export function secretPath(name: string, namespace = NAMESPACE): string {
+export function secretPath(name: string, namespace: string): string {
   return `/api/v1/namespaces/${namespace}/secrets/${name}`;
 }
 
 /** @throws DaemonError CONFIG_INVALID if the certificate controller does not manage the Secret */
-export async function readAnnotations(api: ObjectApi, name: string): Promise<Annotations> {
-  const annotations = (await api.get(secretPath(name), METADATA_ONLY))?.metadata.annotations;
+export async function readAnnotations(
+  { kubectl, namespace }: DaemonClient,
+  name: string,
+): Promise<Annotations> {
+  const annotations = (await kubectl.api.get(secretPath(name, namespace), METADATA_ONLY))?.metadata
+    .annotations;
   if (annotations?.[ANNOTATIONS.cluster] !== undefined) return annotations;
   throw usageError(
-    `This cluster has no Secret ${name} from Deployment causeway-certificate. For cert-manager and your own certificates, see deploy/manual/certificates.md`,
+    `This cluster has no Secret ${namespace}/${name} from Deployment causeway-certificate. For cert-manager and your own certificates, see deploy/manual/certificates.md`,
   );
 }
 
 /** Sends a request to the certificate controller, and returns the annotations after the controller has fulfilled it. */
 export async function sendRequest(
-  api: ObjectApi,
+  session: Session,
+  daemon: DaemonClient,
   request: SecretRequest,
-  timeoutSeconds: number,
 ): Promise<Annotations> {
   const name = secretOf(request);
-  await api.patch(
-    secretPath(name),
+  const { kubectl, namespace, context } = daemon;
+  await kubectl.api.patch(
+    secretPath(name, namespace),
     { metadata: { annotations: { [ANNOTATIONS.request]: request } } },
     METADATA_ONLY,
   );
   const isDone = (annotations: Annotations) => annotations[ANNOTATIONS.request] === undefined;
-  const annotations = await poll(() => readAnnotations(api, name), isDone, timeoutSeconds);
+  const annotations = await session.waitFor(
+    () => readAnnotations(daemon, name),
+    (current) =>
+      isDone(current) ? undefined : `the certificate controller to fulfil the request "${request}"`,
+  );
   if (isDone(annotations)) return annotations;
   throw new DaemonError(
     "API_UNAVAILABLE",
-    `The request "${request}" is still pending after ${timeoutSeconds} s: see kubectl -n ${NAMESPACE} logs deployment/causeway-certificate`,
+    `The request "${request}" is still pending after ${session.options.waitTimeoutMs / 1_000} s: see ${session.suggestKubectl(context, "-n", namespace, "logs", "deployment/causeway-certificate")}`,
   );
 }
 
 /** Describes the change that {@link sendRequest} makes, for `--dry-run`. */
-export function describeRequest(request: SecretRequest): string {
-  return `Would annotate Secret ${NAMESPACE}/${secretOf(request)} with ${ANNOTATIONS.request}=${request}`;
+export function describeRequest(request: SecretRequest, namespace: string): string {
+  return `Would annotate Secret ${namespace}/${secretOf(request)} with ${ANNOTATIONS.request}=${request}`;
 }
 
 function secretOf(request: SecretRequest): string {

@@ -1,16 +1,22 @@
-import { parseArgs } from "node:util";
 import type { Logger } from "pino";
 import { configuredClusterId } from "../../config/config.ts";
 import { readConfig } from "../../config/read-config.ts";
 import { createLogger } from "../../daemon/logging/log.ts";
+import type { KubeClient } from "../../kubernetes/client/client.ts";
 import { findNamespace } from "../../kubernetes/client/kubeconfig.ts";
 import { readClusterId } from "../../kubernetes/clusterset-member/read-cluster-id.ts";
 import { DaemonError } from "../../model/errors.ts";
 import type { ClusterId } from "../../model/names.ts";
 import { systemClock } from "../../runtime/clock.ts";
-import { Kubectl, NAMESPACE } from "../kubectl.ts";
-import { parseSeconds, usageError } from "../options.ts";
-import { print, shellWord } from "../output.ts";
+import type { Values } from "../arguments.ts";
+import { NAMESPACE } from "../kubectl.ts";
+import { ObjectApi } from "../object-api.ts";
+import { type Command, defineCommand } from "../operate/command.ts";
+import type { Health } from "../operate/health.ts";
+import type { Session } from "../operate/session.ts";
+import { nextLines } from "../operate/text.ts";
+import { usageError } from "../options.ts";
+import { connectInPod } from "../pod-client.ts";
 import { CertificateController } from "./certificate-controller.ts";
 import {
   ANNOTATIONS,
@@ -19,89 +25,92 @@ import {
   sendRequest,
   TLS_SECRET,
 } from "./certificate-secrets.ts";
-import { ObjectApi } from "./object-api.ts";
 
-export const HELP = `Shows or renews the certificate of a cluster's daemon. The keys are created in the cluster and stay there.
+const HELP = `Shows or renews the certificate of a cluster's daemon. The keys are created in the cluster and stay there.
 
 Usage: causeway certificate [--context NAME] [--renew] [--dry-run]
        causeway certificate --config FILE
 
-  --context NAME   context of kubectl (default: the current one)
   --renew          issue a certificate with a new key now, for example after the key was stolen
-  --timeout TIME   how long to wait for it (default 60s)
   --dry-run        print the change, and do not make it
   --config FILE    run the controller of Deployment causeway-certificate, with the daemon's configuration. It creates the
-                   cluster's CA, issues certificates for 90 days, and renews them after 60
-`;
+                   cluster's CA, issues certificates for 90 days, and renews them after 60`;
 const ID_RETRY_MS = 2_000;
+const OPTIONS = {
+  renew: { type: "boolean" },
+  "dry-run": { type: "boolean" },
+  config: { type: "string", completion: "files" },
+} as const;
 
-export async function run(args: string[]): Promise<number> {
-  const { values } = parseArgs({
-    args,
-    options: {
-      context: { type: "string" },
-      renew: { type: "boolean" },
-      timeout: { type: "string" },
-      "dry-run": { type: "boolean" },
-      config: { type: "string" },
-    },
-  });
+export const command: Command = defineCommand({
+  kind: "task",
+  help: HELP,
+  options: OPTIONS,
+  timeout: "60s",
+  run,
+});
+
+async function run(session: Session, values: Values<typeof OPTIONS>): Promise<Health> {
+  const { output } = session;
   if (values.config !== undefined) {
     if (Object.keys(values).length > 1) throw usageError("--config cannot be combined with other options");
-    await runController(values.config);
-    return 0;
+    await runController(values.config, session.signal);
+    return "ok";
   }
-  const timeoutSeconds = parseSeconds("--timeout", values.timeout ?? "60s");
-  const { context } = await Kubectl.open(values.context);
-  await using api = await ObjectApi.open(context);
-  const before = await readAnnotations(api, TLS_SECRET);
-  if (values.renew && values["dry-run"]) {
-    print(describeRequest("renew"));
-    return 0;
-  }
-  const current = values.renew ? await sendRequest(api, "renew", timeoutSeconds) : before;
-  const { [ANNOTATIONS.cluster]: cluster = "", [ANNOTATIONS.notBefore]: notBefore } = current;
-  print(
-    `The certificate of cluster "${cluster}" is valid from ${notBefore} to ${current[ANNOTATIONS.notAfter]}`,
+  const daemon = await session.daemon();
+  const before = await readAnnotations(daemon, TLS_SECRET);
+  const renewed = values.renew === true && !values["dry-run"];
+  const {
+    [ANNOTATIONS.cluster]: cluster = "",
+    [ANNOTATIONS.notBefore]: notBefore,
+    [ANNOTATIONS.notAfter]: notAfter,
+  } = renewed ? await sendRequest(session, daemon, "renew") : before;
+  await output.result(
+    "certificate",
+    { context: daemon.context, cluster, notBefore, notAfter, renewed },
+    () => [
+      values.renew && !renewed
+        ? describeRequest("renew", daemon.namespace)
+        : `The certificate of cluster "${cluster}" is valid from ${notBefore} to ${notAfter}`,
+    ],
   );
-  if (values.renew) {
-    const patch = JSON.stringify({ spec: { certificatesNotBefore: notBefore } });
-    print(
-      "\nNext, if the old key was stolen, refuse it in every other cluster. The pods have the new key within two minutes:",
+  const patch = JSON.stringify({ spec: { certificatesNotBefore: notBefore } });
+  if (renewed)
+    output.progress(
+      ...nextLines(
+        "if the old key was stolen, refuse it in every other cluster. The pods have the new key within two minutes",
+        session.suggestKubectl("OTHER", "patch", "csm", cluster, "--type", "merge", "-p", patch),
+      ),
     );
-    print(`  kubectl --context OTHER patch csm ${shellWord(cluster)} --type merge -p ${shellWord(patch)}`);
-  }
-  return 0;
+  return "ok";
 }
 
-async function runController(configFile: string): Promise<void> {
-  const command = readConfig(["--config", configFile, "--check-config=settings"], process.env);
-  if (command.kind !== "check") throw new Error("bug: the configuration was not read");
-  const { config } = command;
-  const stop = new AbortController();
-  for (const signal of ["SIGTERM", "SIGINT"]) process.once(signal, () => stop.abort());
+async function runController(configFile: string, signal: AbortSignal): Promise<void> {
+  const parsed = readConfig(["--config", configFile, "--check-config=settings"], process.env);
+  if (parsed.kind !== "check") throw new Error("bug: the configuration was not read");
+  const { config } = parsed;
   const log = await createLogger(config.log);
-  await using api = await ObjectApi.open(config.kubernetes.context, config.kubernetes.kubeconfig);
-  const cluster = configuredClusterId(config) ?? (await waitForClusterId(api, log, stop.signal));
+  await using client = await connectInPod(config.kubernetes.context, config.kubernetes.kubeconfig);
+  const cluster = configuredClusterId(config) ?? (await waitForClusterId(client, log, signal));
   if (cluster === undefined) return;
   log.setBindings({ cluster });
   const { trustDomain, clusterset } = config;
   const namespace = config.namespace || (findNamespace() ?? NAMESPACE);
   log.info({ namespace, clusterset }, "certificate controller starting");
   await new CertificateController({
-    api,
+    api: new ObjectApi(client),
     clock: systemClock,
     log,
     namespace,
     trustDomain,
     clusterset,
     cluster,
-  }).run(stop.signal);
+  }).run(signal);
 }
 
 /** Waits for the ClusterProperty with the cluster id. A tool that installs many clusters may create it after the manifests. */
 async function waitForClusterId(
-  { client }: ObjectApi,
+  client: KubeClient,
   log: Logger,
   signal: AbortSignal,
 ): Promise<ClusterId | undefined> {

@@ -1,7 +1,7 @@
 import { type KubeObject, NAMESPACE } from "../kubectl.ts";
+import type { ObjectApi } from "../object-api.ts";
 import { CONFIG_MAPS_PATH, CUSTOM_KEY, mentionsZone, withBlock, withoutBlock } from "./corefile.ts";
 import { readDeployFile } from "./deploy-files.ts";
-import type { ObjectApi } from "./object-api.ts";
 import type { ConfigMap, Deployment, Service } from "./object-types.ts";
 
 /** A change of one key of a ConfigMap in `kube-system`. */

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { parseAllDocuments } from "yaml";
-import type { KubeObject } from "../kubectl.ts";
+import { type KubeObject, NAMESPACE } from "../kubectl.ts";
 import { usageError } from "../options.ts";
 
 /** Folder with the manifests: `deploy/` in the Git repository or in the npm package. */
@@ -21,9 +21,14 @@ export const INSTALL_FILES: readonly string[] = [
   "certificate-controller.yaml",
 ];
 
-/** @param image replaces the image of all containers */
-export function readDeployFile(name: string, image?: string): string {
-  const text = readFileSync(`${DEPLOY_FOLDER}${name}`, "utf8");
+/**
+ * @param image replaces the image of all containers
+ * @param namespace replaces the daemon's default namespace
+ */
+export function readDeployFile(name: string, image?: string, namespace = NAMESPACE): string {
+  const original = readFileSync(`${DEPLOY_FOLDER}${name}`, "utf8");
+  // The quotes keep a namespace such as 123 or "no" a text.
+  const text = namespace === NAMESPACE ? original : original.replaceAll(`: ${NAMESPACE}`, `: "${namespace}"`);
   if (image === undefined) return text;
   if (!/^\w[\w.:/@-]*\w$/.test(image))
     throw usageError(
@@ -32,9 +37,9 @@ export function readDeployFile(name: string, image?: string): string {
   return text.replaceAll(/(?<=^ +image: )\S+$/gm, image);
 }
 
-export function readManifests(name: string, image?: string): readonly KubeObject[] {
+export function readManifests(name: string, image?: string, namespace?: string): readonly KubeObject[] {
   // kubectl reads YAML 1.1, in which the file mode 0440 is an octal number.
-  return parseAllDocuments(readDeployFile(name, image), { version: "1.1" }).map(
+  return parseAllDocuments(readDeployFile(name, image, namespace), { version: "1.1" }).map(
     (each) => each.toJS() as KubeObject,
   );
 }

@@ -21,6 +21,7 @@ import type { ConfigMap, Service } from "./object-types.ts";
 /** For an undefined option, the existing installation keeps its value. */
 export interface InstallOptions {
   readonly context: string;
+  readonly namespace: string;
   readonly image?: string | undefined;
   readonly clusterId?: string | undefined;
   readonly clusterset?: string | undefined;
@@ -48,7 +49,7 @@ const NODE_PORTS = { min: 30_000, max: 32_767 };
 /** Fills the options and the state of the cluster into the manifests of `deploy/`. */
 export function planInstallation(options: InstallOptions, found: Installation): InstallPlan {
   refuseHelmRelease(findObject(found, "Deployment", "causeway"), "upgrade");
-  refuseOtherNamespace(found.objects.get("ClusterRoleBinding/causeway"));
+  refuseOtherNamespace(found.objects.get("ClusterRoleBinding/causeway"), options.namespace);
   const minor = Number(/^v1\.(\d+)/.exec(found.kubernetesVersion)?.[1]);
   if (minor < MIN_KUBERNETES_MINOR)
     throw usageError(
@@ -56,7 +57,7 @@ export function planInstallation(options: InstallOptions, found: Installation): 
     );
   const image = chooseImage(options, found);
   const documents = chooseFiles(options, found)
-    .flatMap((file) => readManifests(file, image))
+    .flatMap((file) => readManifests(file, image, options.namespace))
     .map((object): Document => new Document(object));
   const find = (kind: string, name: string) =>
     documents.find((each) => each.get("kind") === kind && each.getIn(["metadata", "name"]) === name);

@@ -1,24 +1,25 @@
-import { parseArgs } from "node:util";
 import { NAMED_SETTINGS } from "../../config/config.ts";
-import { DaemonError, messageOf } from "../../model/errors.ts";
+import { messageOf } from "../../model/errors.ts";
 import { MANAGED_BY, MANAGED_BY_LABEL } from "../../model/well-known-labels.ts";
-import { Kubectl, type KubeObject, NAMESPACE } from "../kubectl.ts";
-import { parseChoice, parseList, parseSeconds, usageError } from "../options.ts";
-import { print, printError, printNext, printObjects, shellWord } from "../output.ts";
-import { poll } from "../poll.ts";
+import type { Values } from "../arguments.ts";
+import type { Kubectl, KubeObject } from "../kubectl.ts";
+import { type Command, defineCommand } from "../operate/command.ts";
+import type { DaemonClient } from "../operate/daemon-client.ts";
+import type { Health } from "../operate/health.ts";
+import type { Session } from "../operate/session.ts";
+import { nextLines } from "../operate/text.ts";
+import { CommandError, parseChoice, usageError } from "../options.ts";
 import { fingerprints } from "./ca-fingerprints.ts";
 import { applyClusterDns, planClusterDns } from "./cluster-dns.ts";
 import { CRD_FILES, readManifests } from "./deploy-files.ts";
 import { type InstallOptions, type InstallPlan, planInstallation } from "./install-plan.ts";
 import { type Installation, readInstallation } from "./installation.ts";
 import { isOwnMember, MEMBERS, type Member } from "./members.ts";
-import { ObjectApi } from "./object-api.ts";
 
-export const HELP = `Installs Causeway in a cluster, or updates it. A repeated command keeps the keys, and all settings that it does not name.
+const HELP = `Installs Causeway in a cluster, or updates it. A repeated command keeps the keys, and all settings that it does not name.
 
 Usage: causeway install [OPTION …]
 
-  --context NAME            context of kubectl (default: the current one)
   --image IMAGE             image of the pods (default: that of this release; in a clone, the installed one)
   --cluster-id ID           unique in the clusterset (default: the ClusterProperty, or the name of the context)
   --clusterset NAME         the same in all clusters (default: default)
@@ -32,82 +33,86 @@ Usage: causeway install [OPTION …]
   --issuer NAME             let this ClusterIssuer of cert-manager issue the certificate; Issuer/NAME names an Issuer
   --no-dns                  leave the configuration of the cluster's DNS server as it is
   --no-wait                 do not wait until the daemon is ready
-  --timeout TIME            how long to wait for it (default 5m)
-  --dry-run                 print the manifests, which contain no keys, and change nothing
-`;
+  --dry-run                 print the manifests, which contain no keys, and change nothing`;
+const SERVICE_TYPES = ["LoadBalancer", "NodePort", "ClusterIP"] as const;
 const OPTIONS = {
-  context: { type: "string" },
   image: { type: "string" },
   "cluster-id": { type: "string" },
   clusterset: { type: "string" },
   region: { type: "string" },
   network: { type: "string" },
-  "service-type": { type: "string" },
-  "service-annotation": { type: "string", multiple: true },
-  advertise: { type: "string" },
+  "service-type": { type: "string", completion: SERVICE_TYPES },
+  "service-annotation": { type: "strings" },
+  advertise: { type: "list" },
   "cert-manager": { type: "boolean" },
   issuer: { type: "string" },
   "no-dns": { type: "boolean" },
   "no-wait": { type: "boolean" },
-  timeout: { type: "string", default: "5m" },
   "dry-run": { type: "boolean" },
 } as const;
-const ADDRESS_TIMEOUT_SECONDS = 90;
+const ADDRESS_TIMEOUT_MS = 90_000;
 const IMPORT_CRD = "serviceimports.multicluster.x-k8s.io";
 
-type Values = ReturnType<typeof parseArgs<{ options: typeof OPTIONS }>>["values"];
+export const command: Command = defineCommand({
+  kind: "task",
+  help: HELP,
+  options: OPTIONS,
+  timeout: "5m",
+  run,
+});
 
-export async function run(args: string[]): Promise<number> {
-  const { values } = parseArgs({ args, options: OPTIONS });
+async function run(session: Session, values: Values<typeof OPTIONS>): Promise<Health> {
+  const { output } = session;
   const options = readOptions(values);
-  const timeoutSeconds = parseSeconds("--timeout", values.timeout);
-  const kubectl = await Kubectl.open(values.context, { timeoutMs: (timeoutSeconds + 60) * 1_000 });
-  const found = await readInstallation(kubectl);
-  const plan = planInstallation({ ...options, context: kubectl.context }, found);
+  const daemon = await session.daemon();
+  const { context, namespace, kubectl } = daemon;
+  const found = await readInstallation(kubectl, namespace);
+  const plan = planInstallation({ ...options, context, namespace }, found);
   const objects = [...CRD_FILES.flatMap((file) => readManifests(file)), ...plan.objects];
   if (values["dry-run"]) {
-    printObjects(objects);
+    await output.objects(objects);
     for (const { metadata } of objects.filter((object) => isSharedCrd(object, found)))
-      printError(`! CRD ${metadata.name} exists, and install would keep it: do not replace a newer version`);
+      output.error(
+        `! CRD ${metadata.name} exists, and install would keep it: do not replace a newer version`,
+      );
     if (!values["no-dns"])
-      printError("! The output lacks the change of the cluster's DNS server: see deploy/manual/dns.md");
-    return 0;
+      output.error("! The output lacks the change of the cluster's DNS server: see deploy/manual/dns.md");
+    return "ok";
   }
-  print(`✓ Kubernetes ${found.kubernetesVersion}`);
-  if (found.crds.has(IMPORT_CRD)) await warnOfOtherImports(kubectl);
+  output.progress(`✓ Kubernetes ${found.kubernetesVersion}`);
+  if (found.crds.has(IMPORT_CRD)) await warnOfOtherImports(session, kubectl);
+  session.signal.throwIfAborted();
   await apply(
     kubectl,
     objects.filter((object) => !isSharedCrd(object, found)),
   );
-  print(`✓ CRDs, permissions and daemon applied for cluster "${plan.clusterId}": ${plan.image}`);
+  output.progress(`✓ CRDs, permissions and daemon applied for cluster "${plan.clusterId}": ${plan.image}`);
   // Change DNS before waiting for the daemon, so that CoreDNS reloads while the pods start.
-  if (!values["no-dns"]) await configureDns(kubectl);
+  if (!values["no-dns"]) await configureDns(session, daemon);
   if (!values["no-wait"]) {
-    await waitForDaemon(kubectl, timeoutSeconds);
-    await reportIdentity(kubectl, plan, Math.min(timeoutSeconds, ADDRESS_TIMEOUT_SECONDS));
+    await waitForDaemon(session, daemon);
+    await reportIdentity(session, kubectl, plan);
   }
-  printNext("install the other clusters in the same way, and join them", [
-    "join",
-    "--contexts",
-    `${kubectl.context},OTHER`,
-  ]);
-  return 0;
+  await output.result("install", { context, namespace, cluster: plan.clusterId, image: plan.image }, () =>
+    nextLines(
+      "install the other clusters in the same way, and join them",
+      session.suggest([context, "OTHER"], "join"),
+    ),
+  );
+  return "ok";
 }
 
-function readOptions(values: Values): Omit<InstallOptions, "context"> {
+function readOptions(values: Values<typeof OPTIONS>): Omit<InstallOptions, "context" | "namespace"> {
   const type = values["service-type"];
-  const advertise = checkSetting("--advertise", "gossip.advertise", values.advertise);
+  checkSetting("--advertise", "gossip.advertise", values.advertise?.join(","));
   return {
     image: values.image,
     clusterId: checkSetting("--cluster-id", "clusterId", values["cluster-id"]),
     clusterset: checkSetting("--clusterset", "clusterset", values.clusterset),
     region: checkSetting("--region", "region", values.region),
     network: checkSetting("--network", "network", values.network),
-    advertise: advertise === undefined ? undefined : parseList(advertise),
-    serviceType:
-      type === undefined
-        ? undefined
-        : parseChoice("--service-type", type, ["LoadBalancer", "NodePort", "ClusterIP"]),
+    advertise: values.advertise,
+    serviceType: type === undefined ? undefined : parseChoice("--service-type", type, SERVICE_TYPES),
     serviceAnnotations: Object.fromEntries((values["service-annotation"] ?? []).map(parseAnnotation)),
     issuer: parseIssuer(values),
   };
@@ -127,7 +132,7 @@ function parseAnnotation(text: string): readonly [string, string] {
   return [key, value];
 }
 
-function parseIssuer(values: Values): InstallOptions["issuer"] {
+function parseIssuer(values: Values<typeof OPTIONS>): InstallOptions["issuer"] {
   if (values.issuer === undefined) return values["cert-manager"] ? "own" : undefined;
   const [, kind = "ClusterIssuer", name] =
     /^(?:(Issuer|ClusterIssuer)\/)?([a-z0-9][-a-z0-9.]*)$/.exec(values.issuer) ?? [];
@@ -141,11 +146,11 @@ function isSharedCrd({ kind, metadata: { name } }: KubeObject, { crds }: Install
   return kind === "CustomResourceDefinition" && crds.has(name) && !name.endsWith(".causeway.dev");
 }
 
-async function warnOfOtherImports(kubectl: Kubectl): Promise<void> {
+async function warnOfOtherImports(session: Session, kubectl: Kubectl): Promise<void> {
   const selector = `--selector=${MANAGED_BY_LABEL}!=${MANAGED_BY}`;
   if ((await kubectl.run(["get", IMPORT_CRD, "--all-namespaces", selector, "--output=name"])) !== "")
-    print(
-      `! Another controller writes ServiceImports in this cluster: kubectl get svcim -A ${shellWord(selector)}`,
+    session.output.progress(
+      `! Another controller writes ServiceImports in this cluster: ${session.suggestKubectl(kubectl.context, "get", "svcim", "-A", selector)}`,
     );
 }
 
@@ -155,55 +160,63 @@ async function apply(kubectl: Kubectl, objects: readonly KubeObject[]): Promise<
   await kubectl.apply(objects.filter(({ kind }) => kind === "Deployment"));
 }
 
-async function configureDns(kubectl: Kubectl): Promise<void> {
-  await using api = await ObjectApi.open(kubectl.context);
-  const plan = await planClusterDns(api);
+async function configureDns(
+  { output }: Session,
+  { kubectl: { api }, namespace }: DaemonClient,
+): Promise<void> {
+  const plan = await planClusterDns(api, namespace);
   await applyClusterDns(api, plan);
   for (const { name } of plan.changes)
-    print(`✓ ConfigMap kube-system/${name} forwards clusterset.local; CoreDNS loads it within two minutes`);
-  for (const instruction of plan.instructions) print(`! ${instruction.trimEnd().replaceAll("\n", "\n    ")}`);
+    output.progress(
+      `✓ ConfigMap kube-system/${name} forwards clusterset.local; CoreDNS loads it within two minutes`,
+    );
+  for (const instruction of plan.instructions)
+    output.progress(...`! ${instruction.trimEnd().replaceAll("\n", "\n    ")}`.split("\n"));
   if (plan.changes.length + plan.instructions.length === 0)
-    print("✓ the cluster's DNS server forwards clusterset.local");
+    output.progress("✓ the cluster's DNS server forwards clusterset.local");
 }
 
-async function waitForDaemon(kubectl: Kubectl, timeoutSeconds: number): Promise<void> {
-  const namespace = `--namespace=${NAMESPACE}`;
-  try {
-    await kubectl.run([
-      "rollout",
-      "status",
-      "deployment/causeway",
-      namespace,
-      // Wait at least 1 s: for kubectl, `--timeout=0s` means no time limit.
-      `--timeout=${Math.max(timeoutSeconds, 1)}s`,
-    ]);
-  } catch (cause) {
-    const pods = await kubectl.run(["get", "pods", namespace]);
-    const events = `kubectl --context ${shellWord(kubectl.context)} ${namespace} get events`;
-    throw new DaemonError(
-      "API_UNAVAILABLE",
-      `✗ The daemon is not ready. ${messageOf(cause)}\n${pods}\nNext, find the cause, and repeat the command:\n  ${events}`,
-      { cause },
-    );
-  }
-  print("✓ the daemon is ready");
+async function waitForDaemon(session: Session, { context, kubectl, namespace }: DaemonClient): Promise<void> {
+  const scope = `--namespace=${namespace}`;
+  const isDone = (state: string) => state.includes("successfully rolled out");
+  const state = await session
+    .waitFor(
+      async () =>
+        (await kubectl.run(["rollout", "status", "deployment/causeway", scope, "--watch=false"])).trim(),
+      (text) => (isDone(text) ? undefined : text.replace(/^Waiting for |\.+$/g, "")),
+    )
+    .catch(messageOf);
+  session.signal.throwIfAborted();
+  if (isDone(state)) return session.output.progress("✓ the daemon is ready");
+  throw new CommandError("API_UNAVAILABLE", `✗ The daemon is not ready. ${state}`, [
+    ...(await kubectl.run(["get", "pods", scope])).trimEnd().split("\n"),
+    ...nextLines(
+      "find the cause, and repeat the command",
+      session.suggestKubectl(context, scope, "get", "events"),
+    ),
+  ]);
 }
 
 async function reportIdentity(
+  session: Session,
   kubectl: Kubectl,
   { hasLoadBalancer }: InstallPlan,
-  timeoutSeconds: number,
 ): Promise<void> {
-  const own = await poll(
+  const { output } = session;
+  const own = await session.waitFor(
     async () => (await kubectl.list<Member>(MEMBERS)).find(isOwnMember),
-    (member) => member !== undefined && (!hasLoadBalancer || member.status?.addresses !== undefined),
-    timeoutSeconds,
+    (member) =>
+      member !== undefined && (!hasLoadBalancer || member.status?.addresses !== undefined)
+        ? undefined
+        : "the cluster's address",
+    Math.min(session.options.waitTimeoutMs, ADDRESS_TIMEOUT_MS),
   );
   const { trustBundle, addresses } = own?.status ?? {};
-  if (trustBundle !== undefined) print(`✓ certificate issued by CA ${fingerprints(trustBundle).join(", ")}`);
-  if (addresses !== undefined) print(`✓ address ${addresses.join(", ")}`);
+  if (trustBundle !== undefined)
+    output.progress(`✓ certificate issued by CA ${fingerprints(trustBundle).join(", ")}`);
+  if (addresses !== undefined) output.progress(`✓ address ${addresses.join(", ")}`);
   else
-    print(
+    output.progress(
       "! This cluster has no address yet, so it can only open connections. Without a load balancer, use --service-type NodePort --advertise NODE:30730",
     );
 }

@@ -1,7 +1,8 @@
 import { type Document, isMap, parseDocument } from "yaml";
 import { CLUSTER_ID_PROPERTY } from "../../kubernetes/clusterset-member/cluster-property-controller.ts";
-import { fields, items, text } from "../../kubernetes/objects/json.ts";
-import { type Kubectl, type KubeObject, NAMESPACE, readApi } from "../kubectl.ts";
+import { fields, text } from "../../kubernetes/objects/json.ts";
+import { type Kubectl, type KubeObject, readApi } from "../kubectl.ts";
+import { namespaceOfBinding } from "../operate/daemon-namespace.ts";
 import { usageError } from "../options.ts";
 import { CA_SECRET, TLS_SECRET } from "./certificate-secrets.ts";
 import type { ConfigMap, Deployment, Service } from "./object-types.ts";
@@ -30,7 +31,7 @@ const OBJECTS = [
   "deployment/causeway-certificate",
 ];
 
-export async function readInstallation(kubectl: Kubectl): Promise<Installation> {
+export async function readInstallation(kubectl: Kubectl, namespace: string): Promise<Installation> {
   const version = await readApi<unknown>(kubectl, "/version");
   const crds = await listNames(kubectl, ["customresourcedefinitions"]);
   const optional = [
@@ -38,8 +39,8 @@ export async function readInstallation(kubectl: Kubectl): Promise<Installation> 
     ...(crds.has(PROPERTY_CRD) ? [`${PROPERTY_CRD}/${CLUSTER_ID_PROPERTY}`] : []),
   ];
   const [found, secrets] = await Promise.all([
-    kubectl.getAll([...OBJECTS, ...optional], NAMESPACE),
-    listNames(kubectl, ["secrets", CA_SECRET, TLS_SECRET, `--namespace=${NAMESPACE}`]),
+    kubectl.getAll([...OBJECTS, ...optional], namespace),
+    listNames(kubectl, ["secrets", CA_SECRET, TLS_SECRET, `--namespace=${namespace}`]),
   ]);
   const objects = new Map(found.map((object) => [`${object.kind}/${object.metadata.name}`, object]));
   const propertyId = text(fields(objects.get(`ClusterProperty/${CLUSTER_ID_PROPERTY}`)?.spec).value);
@@ -81,11 +82,11 @@ export function clustersetUri(settings: Document): string {
 }
 
 /** Throws if Causeway is installed in another namespace: that daemon would lose its permissions and its DNS forwarding. */
-export function refuseOtherNamespace(clusterRoleBinding: KubeObject | undefined): void {
-  const namespace = text(fields(items(clusterRoleBinding?.subjects)[0]).namespace);
-  if (namespace !== "" && namespace !== NAMESPACE)
+export function refuseOtherNamespace(clusterRoleBinding: KubeObject | undefined, namespace: string): void {
+  const installed = namespaceOfBinding(clusterRoleBinding) ?? namespace;
+  if (installed !== namespace)
     throw usageError(
-      `ClusterRoleBinding causeway belongs to an installation in namespace ${JSON.stringify(namespace)}, but this command manages only ${NAMESPACE}: use the tool that installed it`,
+      `Causeway is installed in namespace "${installed}", not in "${namespace}": omit --namespace and --daemon-namespace`,
     );
 }
 

@@ -1,15 +1,20 @@
-import { isDeepStrictEqual, parseArgs } from "node:util";
-import { Kubectl, NAMESPACE } from "../kubectl.ts";
-import { parseList, parseSeconds, usageError } from "../options.ts";
-import { print, printNext, printObjects } from "../output.ts";
-import { poll } from "../poll.ts";
+import { isDeepStrictEqual } from "node:util";
+import type { Values } from "../arguments.ts";
+import type { Kubectl } from "../kubectl.ts";
+import { type Command, defineCommand } from "../operate/command.ts";
+import type { DaemonClient } from "../operate/daemon-client.ts";
+import type { Health } from "../operate/health.ts";
+import type { Session } from "../operate/session.ts";
+import { nextLines } from "../operate/text.ts";
+import { usageError } from "../options.ts";
+import { print } from "../output.ts";
 import { fingerprints } from "./ca-fingerprints.ts";
 import { clustersetUri, parseSettings } from "./installation.ts";
 import { checkClusters, findMember, type JoiningCluster, planMembers } from "./join-plan.ts";
 import { MEMBERS, type Member, readIdentity } from "./members.ts";
 import type { ConfigMap } from "./object-types.ts";
 
-export const HELP = `Makes clusters accept each other: each gets a ClusterSetMember with the addresses and CA certificates of the others.
+const HELP = `Makes clusters accept each other: each gets a ClusterSetMember with the addresses and CA certificates of the others.
 Repeat it with all contexts to add a cluster.
 
 Usage: causeway join --contexts EAST,WEST[,…] [OPTION …]
@@ -17,72 +22,102 @@ Usage: causeway join --contexts EAST,WEST[,…] [OPTION …]
   --namespaces LIST  namespaces into which the others may export, such as shop,team-*. Without it, the grants stay as they are:
                      by default every namespace except kube-*, openshift* and Causeway's own
   --replace          accept a cluster whose CA has no key in common with the one that was accepted before
-  --timeout TIME     how long to wait for the connections (default 60s)
-  --dry-run          print the objects for each cluster, and change nothing
-`;
+  --dry-run          print the objects for each cluster, and change nothing`;
+const OPTIONS = {
+  namespaces: { type: "list", completion: "namespaces" },
+  replace: { type: "boolean", default: false },
+  "dry-run": { type: "boolean" },
+} as const;
 /** A member in one of these states is connected, directly or through other clusters. */
 const CONNECTED: ReadonlySet<string> = new Set(["connected", "relayed"]);
 const NAMESPACE_PATTERN = /^(?=.{1,63}$)([a-z0-9]([-a-z0-9]*[a-z0-9])?|([a-z0-9][-a-z0-9]*)?\*)$/;
 
 interface Cluster extends JoiningCluster {
   readonly kubectl: Kubectl;
+  readonly namespace: string;
   readonly hasConfiguredGrants: boolean;
 }
 
-export async function run(args: string[]): Promise<number> {
-  const { values } = parseArgs({
-    args,
-    options: {
-      contexts: { type: "string" },
-      namespaces: { type: "string" },
-      replace: { type: "boolean" },
-      timeout: { type: "string", default: "60s" },
-      "dry-run": { type: "boolean" },
-    },
-  });
-  const contexts = parseList(values.contexts);
-  if (contexts.length < 2) throw usageError("--contexts must name at least two contexts, such as east,west");
-  const timeoutSeconds = parseSeconds("--timeout", values.timeout);
-  const namespaces = values.namespaces === undefined ? undefined : parseNamespaces(values.namespaces);
-  const clusters = await Promise.all(contexts.map((context) => readCluster(context, timeoutSeconds)));
+export const command: Command = defineCommand({
+  kind: "task",
+  help: HELP,
+  options: OPTIONS,
+  timeout: "60s",
+  run,
+});
+
+async function run(session: Session, values: Values<typeof OPTIONS>): Promise<Health> {
+  const { output } = session;
+  if (session.options.contexts.length < 2)
+    throw usageError("--contexts must name at least two contexts, such as east,west");
+  const namespaces = values.namespaces && checkNamespaces(values.namespaces);
+  const contexts = await session.contexts();
+  const clusters = await Promise.all((await session.daemons()).map((daemon) => readCluster(session, daemon)));
   checkClusters(clusters);
-  const options = { namespaces, isReplaceAllowed: values.replace === true, nowMs: Date.now() };
+  const options = { namespaces, isReplaceAllowed: values.replace, nowMs: Date.now() };
   const plans = new Map(clusters.map((here) => [here, planMembers(here, clusters, options)]));
   if (values["dry-run"]) {
-    for (const [{ context }, members] of plans) {
-      print(`# The following objects are for context ${JSON.stringify(context)}.`);
-      printObjects(members);
-    }
-    return 0;
+    await printPlans(session, plans);
+    return "ok";
   }
   for (const { identity } of clusters)
-    print([identity.cluster, ...fingerprints(identity.trustBundle), ...identity.addresses].join("  "));
-  for (const [here, members] of plans) await writeMembers(here, members);
-  const isConnected = await waitUntilConnected(clusters, timeoutSeconds);
-  if (isConnected)
-    printNext("try a service across the clusters", ["verify", "--contexts", contexts.join(",")]);
-  else printNext("find the cause", ["check", "--contexts", contexts.join(",")]);
-  return isConnected ? 0 : 1;
+    output.progress(
+      [identity.cluster, ...fingerprints(identity.trustBundle), ...identity.addresses].join("  "),
+    );
+  for (const [here, members] of plans) {
+    await writeMembers(here, members);
+    const others = members.filter(({ metadata }) => metadata.name !== here.identity.cluster);
+    output.progress(...others.map((member) => describeMember(here, member)));
+  }
+  const connected = await waitUntilConnected(session, clusters);
+  const identities = clusters.map(({ context, identity }) => ({ context, ...identity }));
+  await output.result("join", { connected, clusters: identities }, () =>
+    connected
+      ? nextLines("try a service across the clusters", session.suggest(contexts, "verify"))
+      : nextLines("find the cause", session.suggest(contexts, "check")),
+  );
+  return connected ? "ok" : "critical";
 }
 
-function parseNamespaces(text: string): readonly string[] {
-  const namespaces = parseList(text);
+function checkNamespaces(namespaces: readonly string[]): readonly string[] {
   if (namespaces.length > 0 && namespaces.every((each) => NAMESPACE_PATTERN.test(each))) return namespaces;
   throw usageError(
-    `--namespaces must be names or prefixes, such as shop,team-*: got ${JSON.stringify(text)}`,
+    `--namespaces must be names or prefixes, such as shop,team-*: got ${JSON.stringify(namespaces.join(","))}`,
   );
 }
 
-async function readCluster(context: string, timeoutSeconds: number): Promise<Cluster> {
-  const kubectl = await Kubectl.open(context);
-  const [{ members, ...identity }, configMap] = await Promise.all([
-    readIdentity(kubectl, timeoutSeconds),
-    kubectl.get<ConfigMap>("configmap", "causeway", NAMESPACE),
-  ]);
+async function printPlans(
+  { output }: Session,
+  plans: ReadonlyMap<Cluster, readonly Member[]>,
+): Promise<void> {
+  if (output.isJson)
+    return output.result(
+      "join",
+      { dryRun: true, clusters: [...plans].map(([{ context }, members]) => ({ context, members })) },
+      () => [],
+    );
+  for (const [{ context }, members] of plans) {
+    print(`# The following objects are for context ${JSON.stringify(context)}.`);
+    await output.objects(members);
+  }
+}
+
+async function readCluster(
+  session: Session,
+  { context, kubectl, namespace }: DaemonClient,
+): Promise<Cluster> {
+  const configMap = await kubectl.get<ConfigMap>("configmap", "causeway", namespace);
+  // With `--namespace` in the place of `--namespaces`, the command must not grant all namespaces.
+  if (configMap === undefined && session.options.namespace !== undefined)
+    throw usageError(
+      `Context "${context}" has no daemon in namespace ${namespace}. To limit the exports, use --namespaces`,
+    );
+  const { members, ...identity } = await readIdentity(session, context);
   const settings = configMap && parseSettings(configMap);
   return {
     context,
     kubectl,
+    namespace,
     identity,
     members,
     clusterset: settings && clustersetUri(settings),
@@ -102,12 +137,11 @@ async function writeMembers(here: Cluster, members: readonly Member[]): Promise<
     if (before === undefined) await here.kubectl.apply([member]);
     else if (changed.length > 0)
       await here.kubectl.merge(MEMBERS, name, { spec: Object.fromEntries(changed) });
-    if (name !== here.identity.cluster) print(describeMember(here, member));
   }
 }
 
 function describeMember(
-  { identity: { cluster }, hasConfiguredGrants }: Cluster,
+  { identity: { cluster }, namespace, hasConfiguredGrants }: Cluster,
   { metadata: { name }, spec }: Member,
 ): string {
   if (spec?.revoked)
@@ -116,19 +150,18 @@ function describeMember(
   const namespaces = spec?.grants?.namespaces;
   if (namespaces !== undefined) return `${accepts} these namespaces: ${namespaces.join(", ") || "none"}`;
   if (hasConfiguredGrants) return `${accepts} the namespaces that its configuration grants`;
-  return `${accepts} all namespaces except kube-*, openshift* and ${NAMESPACE}`;
+  return `${accepts} all namespaces except kube-*, openshift* and ${namespace}`;
 }
 
-async function waitUntilConnected(clusters: readonly Cluster[], timeoutSeconds: number): Promise<boolean> {
+async function waitUntilConnected(session: Session, clusters: readonly Cluster[]): Promise<boolean> {
   const startedMs = performance.now();
-  const problems = await poll(
+  const problems = await session.waitFor(
     async () => (await Promise.all(clusters.map((here) => findMissingConnections(here, clusters)))).flat(),
-    (lines) => lines.length === 0,
-    timeoutSeconds,
+    ([first]) => first && `the connections: ${first}`,
   );
-  for (const problem of problems) print(`✗ ${problem}`);
+  session.output.progress(...problems.map((problem) => `✗ ${problem}`));
   if (problems.length === 0)
-    print(`✓ connected after ${Math.round((performance.now() - startedMs) / 1_000)} s`);
+    session.output.progress(`✓ connected after ${Math.round((performance.now() - startedMs) / 1_000)} s`);
   return problems.length === 0;
 }
 

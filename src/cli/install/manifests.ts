@@ -1,37 +1,52 @@
 import { cpSync, existsSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { parseArgs } from "node:util";
 import { messageOf } from "../../model/errors.ts";
+import type { Values } from "../arguments.ts";
+import { type Command, defineCommand } from "../operate/command.ts";
+import type { Health } from "../operate/health.ts";
+import type { Session } from "../operate/session.ts";
 import { parseChoice, usageError } from "../options.ts";
 import { print } from "../output.ts";
-import { DEPLOY_FOLDER, INSTALL_FILES, readDeployFile } from "./deploy-files.ts";
+import { DEPLOY_FOLDER, INSTALL_FILES, readDeployFile, readManifests } from "./deploy-files.ts";
 
-export const HELP = `Prints the manifests of an installation as one YAML stream, or writes all files and the manual to a new folder. The manifests are
+const HELP = `Prints the manifests of an installation as one YAML stream, or writes all files and the manual to a new folder. The manifests are
 the same for every cluster: the id comes from the ClusterProperty cluster.clusterset.k8s.io.
 
 Usage: causeway manifests [--image IMAGE] [--only crds|daemon] [DIR]
 
   --image IMAGE  the image of the pods
-  --only PART    print only the CRDs, or only the rest
-`;
+  --only PART    print only the CRDs, or only the rest`;
+const PARTS = ["crds", "daemon"] as const;
+const OPTIONS = { image: { type: "string" }, only: { type: "string", completion: PARTS } } as const;
 
-export function run(args: string[]): number {
-  const { values, positionals } = parseArgs({
-    args,
-    options: { image: { type: "string" }, only: { type: "string" } },
-    allowPositionals: true,
-  });
-  const [folder, ...extra] = positionals;
-  const only = values.only === undefined ? undefined : parseChoice("--only", values.only, ["crds", "daemon"]);
-  if (extra.length > 0 || (folder !== undefined && only !== undefined))
-    throw usageError("Name either one folder or --only");
+export const command: Command = defineCommand({
+  kind: "task",
+  help: HELP,
+  options: OPTIONS,
+  operand: { name: "folder", isOptional: true, completion: "files" },
+  run,
+});
+
+async function run(
+  { output, options: { namespace } }: Session,
+  values: Values<typeof OPTIONS>,
+  folder: string,
+): Promise<Health> {
+  const only = values.only === undefined ? undefined : parseChoice("--only", values.only, PARTS);
+  if (folder !== "" && only !== undefined) throw usageError("Name either one folder or --only");
+  if (folder !== "" && namespace !== undefined)
+    throw usageError(
+      "--namespace cannot be combined with a folder: set the namespace in its kustomization.yaml",
+    );
   const files = INSTALL_FILES.filter(
     (file) => only === undefined || file.startsWith("crds/") === (only === "crds"),
   );
-  const texts = new Map(files.map((file) => [file, readDeployFile(file, values.image)]));
-  if (folder === undefined) print([...texts.values()].join("---\n").trimEnd());
-  else writeFolder(folder, texts);
-  return 0;
+  const texts = new Map(files.map((file) => [file, readDeployFile(file, values.image, namespace)]));
+  if (folder !== "") writeFolder(folder, texts);
+  else if (output.isJson)
+    await output.objects(files.flatMap((file) => readManifests(file, values.image, namespace)));
+  else print([...texts.values()].join("---\n").trimEnd());
+  return "ok";
 }
 
 function writeFolder(folder: string, texts: ReadonlyMap<string, string>): void {

@@ -1,6 +1,6 @@
-import { isUnknownKind, type Kubectl, type KubeObject } from "../kubectl.ts";
+import { isUnknownKind, type KubeObject } from "../kubectl.ts";
+import type { Session } from "../operate/session.ts";
 import { usageError } from "../options.ts";
-import { poll } from "../poll.ts";
 
 /** The fields of a ClusterSetMember that are needed to join clusters. */
 export interface Member extends KubeObject {
@@ -38,24 +38,25 @@ export const MEMBERS = "clustersetmembers.causeway.dev";
 
 /** Reads a cluster's identity and its ClusterSetMembers. Polls, because a new daemon needs seconds to publish the identity. */
 export async function readIdentity(
-  kubectl: Kubectl,
-  timeoutSeconds: number,
+  session: Session,
+  context: string,
 ): Promise<Identity & { readonly members: readonly Member[] }> {
-  const members = await poll(
-    () => kubectl.list<Member>(MEMBERS),
-    (all) => all.some(isOwnMember),
-    timeoutSeconds,
-  ).catch((error: unknown) => {
-    if (isUnknownKind(error)) return [];
-    throw error;
-  });
+  const members = await session
+    .waitFor(
+      () => session.kubectl(context).list<Member>(MEMBERS),
+      (all) => (all.some(isOwnMember) ? undefined : `the daemon in ${context} to publish its identity`),
+    )
+    .catch((error: unknown) => {
+      if (isUnknownKind(error)) return [];
+      throw error;
+    });
   const own = members.find(isOwnMember);
   if (own === undefined)
-    throw usageError(`No daemon runs in context "${kubectl.context}": run causeway install there first`);
+    throw usageError(`No daemon runs in context "${context}": run causeway install there first`);
   const { addresses = [], trustBundle } = own.status ?? {};
   if (trustBundle === undefined)
     throw usageError(
-      `The daemon in context "${kubectl.context}" publishes no CA: set tls.caFile in its configuration`,
+      `The daemon in context "${context}" publishes no CA: set tls.caFile in its configuration`,
     );
   return { cluster: own.metadata.name, addresses, trustBundle, members };
 }

@@ -1,11 +1,13 @@
-import { parseArgs } from "node:util";
 import { CLUSTERSET_MEMBERS } from "../../kubernetes/objects/resources.ts";
 import { DaemonError } from "../../model/errors.ts";
-import { Kubectl } from "../kubectl.ts";
+import type { Values } from "../arguments.ts";
+import type { ObjectApi } from "../object-api.ts";
 import { isMember } from "../operate/clusterset.ts";
-import { parseList, parseSeconds, usageError } from "../options.ts";
-import { print, printNext } from "../output.ts";
-import { poll } from "../poll.ts";
+import { type Command, defineCommand } from "../operate/command.ts";
+import type { Health } from "../operate/health.ts";
+import type { Session } from "../operate/session.ts";
+import { nextLines } from "../operate/text.ts";
+import { usageError } from "../options.ts";
 import { fingerprints } from "./ca-fingerprints.ts";
 import {
   ANNOTATIONS,
@@ -17,66 +19,80 @@ import {
   sendRequest,
 } from "./certificate-secrets.ts";
 import { isOwnMember, type Member } from "./members.ts";
-import { ObjectApi } from "./object-api.ts";
 
-export const HELP = `Replaces the CA of a cluster. In this order, the other clusters accept its certificate at all times:
+const HELP = `Replaces the CA of a cluster. In this order, the other clusters accept its certificate at all times:
 
   causeway rotate-ca --context east                          publishes a new CA beside the old one
   causeway join --contexts east,west                         makes the others trust both
   causeway rotate-ca --context east --finish --peers west    switches to the new CA
   causeway join --contexts east,west                         ends the trust in the old one
 
-  --context NAME      context of kubectl (default: the current one)
   --finish            issue the certificate from the new CA, and remove the old CA three minutes later
   --peers LIST        contexts of the other clusters; --finish verifies that they trust the new CA
   --yes               finish even if that is not verified for every member
   --compromised       discard a stolen CA at once. The cluster is disconnected until join --replace
   --fingerprint HASH  the CA that --compromised discards, so that a repeated command keeps the new one
-  --timeout TIME      how long to wait until the daemon publishes the change (default 10m)
-  --dry-run           print the change, and do not make it
-`;
+  --dry-run           print the change, and do not make it`;
+const OPTIONS = {
+  finish: { type: "boolean", default: false },
+  peers: { type: "list", completion: "contexts" },
+  yes: { type: "boolean" },
+  compromised: { type: "boolean" },
+  fingerprint: { type: "string" },
+  "dry-run": { type: "boolean", default: false },
+} as const;
 
-export async function run(args: string[]): Promise<number> {
-  const { values } = parseArgs({
-    args,
-    options: {
-      context: { type: "string" },
-      finish: { type: "boolean" },
-      peers: { type: "string" },
-      yes: { type: "boolean" },
-      compromised: { type: "boolean" },
-      fingerprint: { type: "string" },
-      timeout: { type: "string", default: "10m" },
-      "dry-run": { type: "boolean" },
-    },
-  });
+export const command: Command = defineCommand({
+  kind: "task",
+  help: HELP,
+  options: OPTIONS,
+  timeout: "10m",
+  run,
+});
+
+async function run(session: Session, values: Values<typeof OPTIONS>): Promise<Health> {
+  const { output } = session;
+  const { peers = [], "dry-run": dryRun } = values;
   if (values.finish && values.compromised) throw usageError("--finish cannot be combined with --compromised");
   if (values.fingerprint !== undefined && !values.compromised)
     throw usageError("--fingerprint needs --compromised");
-  const timeoutSeconds = parseSeconds("--timeout", values.timeout);
-  const peers = parseList(values.peers);
-  const { context } = await Kubectl.open(values.context);
-  await using api = await ObjectApi.open(context);
-  const before = await readAnnotations(api, CA_SECRET);
+  const daemon = await session.daemon();
+  const { context, namespace, kubectl } = daemon;
+  const before = await readAnnotations(daemon, CA_SECRET);
   const request = values.compromised
     ? planReplacement(before, values.fingerprint)
-    : planRotation(before, values.finish === true);
-  if (request === "finish" && !values.yes) await checkPeers(api, before, peers);
-  if (values["dry-run"]) {
-    print(request === undefined ? "Nothing would change" : describeRequest(request));
-    return 0;
+    : planRotation(before, values.finish);
+  if (values.compromised && request === undefined)
+    output.progress(`✓ ${values.fingerprint} was discarded already`);
+  if (request === "finish" && !values.yes) await checkPeers(session, kubectl.api, before, peers);
+  if (dryRun) {
+    await output.result(
+      "rotate-ca",
+      { context, request, dryRun, fingerprints: authoritiesOf(before) },
+      () => [request === undefined ? "Nothing would change" : describeRequest(request, namespace)],
+    );
+    return "ok";
   }
-  const after = request === undefined ? before : await sendRequest(api, request, timeoutSeconds);
-  await waitUntilPublished(api, authoritiesOf(after), timeoutSeconds);
-  const others = peers.join(",") || "OTHERS";
-  const join = ["join", "--contexts", `${context},${others}`];
-  if (values.compromised) printNext("connect the cluster again", [...join, "--replace"]);
-  else if (values.finish) printNext("end the trust in the old CA", join);
-  else {
-    printNext("make the other clusters trust the new CA", join);
-    printNext("switch to it", ["rotate-ca", "--context", context, "--finish", "--peers", others]);
-  }
-  return 0;
+  const published = authoritiesOf(
+    request === undefined ? before : await sendRequest(session, daemon, request),
+  );
+  await waitUntilPublished(session, kubectl.api, published);
+  await output.result("rotate-ca", { context, request, dryRun, fingerprints: published }, () => [
+    `✓ the cluster publishes ${published.join(" and ")}`,
+  ]);
+  const others = peers.length > 0 ? peers : ["OTHERS"];
+  const join = session.suggest([context, ...others], "join");
+  if (values.compromised) output.progress(...nextLines("connect the cluster again", `${join} --replace`));
+  else if (values.finish) output.progress(...nextLines("end the trust in the old CA", join));
+  else
+    output.progress(
+      ...nextLines("make the other clusters trust the new CA", join),
+      ...nextLines(
+        "switch to it",
+        session.suggest(context, "rotate-ca", "--finish", "--peers", others.join(",")),
+      ),
+    );
+  return "ok";
 }
 
 function authoritiesOf(annotations: Annotations): readonly string[] {
@@ -96,12 +112,12 @@ function planReplacement(annotations: Annotations, stolen = ""): SecretRequest |
     throw usageError(
       `The CA is not replaced yet. That disconnects cluster "${cluster}" until the others trust its new CA. Repeat the command with --fingerprint ${current}`,
     );
-  print(`✓ ${stolen} was discarded already`);
   return undefined;
 }
 
 /** @throws DaemonError CONFIG_INVALID unless every other member is known to trust the new CA */
 async function checkPeers(
+  session: Session,
   api: ObjectApi,
   annotations: Annotations,
   contexts: readonly string[],
@@ -109,8 +125,7 @@ async function checkPeers(
   const { [ANNOTATIONS.cluster]: cluster, [ANNOTATIONS.nextFingerprint]: next = "" } = annotations;
   const verified = new Set([cluster]);
   for (const context of contexts) {
-    await using peer = await ObjectApi.open(context);
-    const members = await peer.list<Member>(CLUSTERSET_MEMBERS);
+    const members = await session.kubectl(context).api.list<Member>(CLUSTERSET_MEMBERS);
     const id = members.find(isOwnMember)?.metadata.name;
     const bundle = members.find(({ metadata }) => metadata.name === cluster)?.spec?.trustBundle;
     if (id !== cluster && (bundle === undefined || !fingerprints(bundle).includes(next)))
@@ -129,19 +144,18 @@ async function checkPeers(
 }
 
 async function waitUntilPublished(
+  session: Session,
   api: ObjectApi,
   wanted: readonly string[],
-  timeoutSeconds: number,
 ): Promise<void> {
   const isPublished = async () => {
     const bundle = (await api.list<Member>(CLUSTERSET_MEMBERS)).find(isOwnMember)?.status?.trustBundle;
     return bundle !== undefined && fingerprints(bundle).join() === wanted.join();
   };
-  if (!(await isPublished())) print("Waiting until the daemon has the change, which can take some minutes");
-  if (!(await poll(isPublished, Boolean, timeoutSeconds)))
+  const missing = "the kubelet to deliver the change to the daemon, which can take some minutes";
+  if (!(await session.waitFor(isPublished, (isDone) => (isDone ? undefined : missing))))
     throw new DaemonError(
       "API_UNAVAILABLE",
-      `The daemon has not published the change within ${timeoutSeconds} s: repeat the command to wait longer`,
+      `The daemon has not published the change within ${session.options.waitTimeoutMs / 1_000} s: repeat the command to wait longer`,
     );
-  print(`✓ the cluster publishes ${wanted.join(" and ")}`);
 }

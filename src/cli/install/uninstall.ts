@@ -1,5 +1,4 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { parseArgs } from "node:util";
 import { findNamespace } from "../../kubernetes/client/kubeconfig.ts";
 import {
   CLUSTERSET_MEMBERS,
@@ -19,29 +18,39 @@ import {
   SLICE_MANAGED_BY,
   SLICE_MANAGED_BY_LABEL,
 } from "../../model/well-known-labels.ts";
-import { Kubectl, NAMESPACE } from "../kubectl.ts";
+import type { Values } from "../arguments.ts";
+import { NAMESPACE } from "../kubectl.ts";
+import { ObjectApi } from "../object-api.ts";
+import { type Command, defineCommand } from "../operate/command.ts";
+import { BINDING_PATH } from "../operate/daemon-namespace.ts";
+import type { Health } from "../operate/health.ts";
+import type { Printer } from "../operate/printer.ts";
+import type { Session } from "../operate/session.ts";
+import { nextLines } from "../operate/text.ts";
 import { parseSeconds, usageError } from "../options.ts";
-import { print, shellWord } from "../output.ts";
-import { poll } from "../poll.ts";
+import { connectInPod } from "../pod-client.ts";
 import { CONFIG_MAPS_PATH, CUSTOM_KEY, mentionsZone, withoutBlock } from "./corefile.ts";
 import { refuseHelmRelease, refuseOtherNamespace, SAVED_SERVICE_ANNOTATION } from "./installation.ts";
 import { isOwnMember, type Member } from "./members.ts";
-import { ObjectApi } from "./object-api.ts";
 import type { ConfigMap } from "./object-types.ts";
 
-export const HELP = `Removes Causeway from a cluster. Traffic moves away from its exports, and the other clusters withdraw them. Then the block in
+const HELP = `Removes Causeway from a cluster. Traffic moves away from its exports, and the other clusters withdraw them. Then the block in
 CoreDNS, the daemon and all imported services are deleted. The keys, settings and ClusterSetMembers stay, so that a later install
 joins again.
 
 Usage: causeway uninstall --yes [OPTION …]
 
-  --context NAME  context of kubectl (default: the current one)
   --drain TIME    time in which traffic moves away (default 60s)
-  --timeout TIME  how long to wait for the daemon to leave after that, and for its pods to end (default 60s each)
   --crds          also delete the CRDs of causeway.dev, with all ClusterSetMembers and FailoverPolicies
   --hook          run in a pod before Helm deletes a release, and leave the release's other objects to Helm
-  --dry-run       print the steps, and change nothing
-`;
+  --dry-run       print the steps, and change nothing`;
+const OPTIONS = {
+  drain: { type: "string", default: "60s" },
+  crds: { type: "boolean", default: false },
+  hook: { type: "boolean", default: false },
+  yes: { type: "boolean" },
+  "dry-run": { type: "boolean", default: false },
+} as const;
 /** Time for the other clusters to receive the record that this cluster has left. */
 const ANNOUNCE_MS = 2_000;
 const PARALLEL_DELETES = 8;
@@ -54,68 +63,66 @@ const IMPORTED = [
 const RBAC = "/apis/rbac.authorization.k8s.io/v1";
 const ACCOUNTS = ["causeway", "causeway-certificate"];
 const CLUSTER_ROLES = [...ACCOUNTS, "causeway-properties", "causeway-istio"];
-const INSTALLED_PATHS = Object.entries({
-  [`/apis/apps/v1/namespaces/${NAMESPACE}/deployments`]: ["causeway-certificate"],
-  [`/apis/policy/v1/namespaces/${NAMESPACE}/poddisruptionbudgets`]: ["causeway"],
-  [`/api/v1/namespaces/${NAMESPACE}/services`]: ["causeway-gossip", "causeway-dns", "causeway-replicas"],
-  [`/api/v1/namespaces/${NAMESPACE}/serviceaccounts`]: ACCOUNTS,
-  [`${RBAC}/namespaces/${NAMESPACE}/rolebindings`]: [...ACCOUNTS, "causeway-nonroot-v2"],
-  [`${RBAC}/namespaces/${NAMESPACE}/roles`]: ACCOUNTS,
-  [`${RBAC}/clusterrolebindings`]: CLUSTER_ROLES,
-  [`${RBAC}/clusterroles`]: [...CLUSTER_ROLES, "causeway-view"],
-}).flatMap(([collection, names]) => names.map((name) => `${collection}/${name}`));
 const CRD_PATHS = [CLUSTERSET_MEMBERS, FAILOVER_POLICIES].map((kind) =>
   objectPath(CRDS, "v1", resourceName(kind)),
 );
 
 interface UninstallOptions {
   readonly drainSeconds: number;
-  readonly timeoutSeconds: number;
+  readonly namespace: string;
   readonly isHook: boolean;
   readonly withCrds: boolean;
 }
 
 type Step = readonly [description: string, perform: () => Promise<unknown>];
 
-export async function run(args: string[]): Promise<number> {
-  const { values } = parseArgs({
-    args,
-    options: {
-      context: { type: "string" },
-      drain: { type: "string", default: "60s" },
-      timeout: { type: "string", default: "60s" },
-      crds: { type: "boolean", default: false },
-      hook: { type: "boolean", default: false },
-      yes: { type: "boolean" },
-      "dry-run": { type: "boolean" },
-    },
-  });
+export const command: Command = defineCommand({
+  kind: "task",
+  help: HELP,
+  options: OPTIONS,
+  timeout: "60s",
+  run,
+});
+
+async function run(session: Session, values: Values<typeof OPTIONS>): Promise<Health> {
+  const { output, options } = session;
+  const { hook: isHook, "dry-run": dryRun } = values;
   const drainSeconds = parseSeconds("--drain", values.drain);
-  const timeoutSeconds = parseSeconds("--timeout", values.timeout);
-  const context = values.hook ? values.context : (await Kubectl.open(values.context)).context;
-  if (!values.yes && !values["dry-run"])
+  const context = isHook ? undefined : await session.context();
+  if (!values.yes && !dryRun)
     throw usageError(
       `This removes Causeway and all imported services from ${context ?? "this cluster"}. Repeat the command with --yes`,
     );
-  await using api = await ObjectApi.open(context);
+  const daemon = isHook ? undefined : await session.daemon();
+  await using api =
+    daemon?.kubectl.api ?? new ObjectApi(await connectInPod(options.contexts[0], options.kubeconfig));
+  const namespace = daemon?.namespace ?? options.namespace ?? findNamespace() ?? NAMESPACE;
   const cluster = (await api.list<Member>(CLUSTERSET_MEMBERS)).find(isOwnMember)?.metadata.name;
-  const steps = await planSteps(api, cluster, {
+  const steps = await planSteps(session, api, cluster, {
     drainSeconds,
-    timeoutSeconds,
-    isHook: values.hook,
+    namespace,
+    isHook,
     withCrds: values.crds,
   });
   for (const [at, [description, perform]] of steps.entries()) {
-    print(`${at + 1}. ${description}`);
-    if (!values["dry-run"]) await perform();
+    session.signal.throwIfAborted();
+    output.progress(`${at + 1}. ${description}`);
+    if (!dryRun) await perform();
   }
-  if (values["dry-run"]) return 0;
-  print("✓ Causeway is removed");
-  if (context === undefined) return 0;
-  print("\nNext, if the cluster will not join again, delete its keys, and its member in each other cluster:");
-  print(`  kubectl --context ${shellWord(context)} delete namespace ${NAMESPACE}`);
-  print(`  kubectl --context OTHER delete csm ${shellWord(cluster ?? "CLUSTER_ID")}`);
-  return 0;
+  await output.result(
+    "uninstall",
+    { context, namespace, cluster, dryRun, steps: steps.map(([text]) => text) },
+    () => (dryRun ? [] : ["✓ Causeway is removed"]),
+  );
+  if (context !== undefined && !dryRun)
+    output.progress(
+      ...nextLines(
+        "if the cluster will not join again, delete its keys, and its member in each other cluster",
+        session.suggestKubectl(context, "delete", "namespace", namespace),
+        session.suggestKubectl("OTHER", "delete", "csm", cluster ?? "CLUSTER_ID"),
+      ),
+    );
+  return "ok";
 }
 
 /**
@@ -123,27 +130,27 @@ export async function run(args: string[]): Promise<number> {
  * or it would create them again.
  */
 async function planSteps(
+  session: Session,
   api: ObjectApi,
   cluster: string | undefined,
   options: UninstallOptions,
 ): Promise<readonly Step[]> {
-  const { isHook, drainSeconds, timeoutSeconds } = options;
-  const namespace = (isHook ? findNamespace() : undefined) ?? NAMESPACE;
+  const { isHook, drainSeconds, namespace } = options;
   const deploymentPath = `/apis/apps/v1/namespaces/${namespace}/deployments/causeway`;
   const deployment = await api.get(deploymentPath);
   if (!isHook) {
     refuseHelmRelease(deployment, "uninstall");
-    refuseOtherNamespace(await api.get(`${RBAC}/clusterrolebindings/causeway`));
+    refuseOtherNamespace(await api.get(BINDING_PATH), namespace);
   }
   const member = cluster && objectPath(CLUSTERSET_MEMBERS, "v1alpha1", cluster);
   const steps: Step[] = [];
   if (member && deployment)
     steps.push([
       `Leave the clusterset, with ${drainSeconds} s for traffic to move away from "${cluster}"`,
-      () => leave(api, member, options),
+      () => leave(session, api, member, drainSeconds),
     ]);
-  steps.push(["Remove Causeway's block from CoreDNS", () => restoreDns(api)]);
-  if (deployment) steps.push(["Stop the daemon", () => stopDaemon(api, deploymentPath, timeoutSeconds)]);
+  steps.push(["Remove Causeway's block from CoreDNS", () => restoreDns(session.output, api)]);
+  if (deployment) steps.push(["Stop the daemon", () => stopDaemon(session, api, deploymentPath)]);
   steps.push(["Delete the imported Services, EndpointSlices and ServiceImports", () => deleteImports(api)]);
   if (member)
     steps.push([
@@ -153,29 +160,32 @@ async function planSteps(
   if (!isHook)
     steps.push([
       "Delete the certificate controller, and Causeway's Services and permissions",
-      () => saveGossipService(api).then(() => deleteAll(api, INSTALLED_PATHS)),
+      () => saveGossipService(api, namespace).then(() => deleteAll(api, installedPaths(namespace))),
     ]);
   if (options.withCrds) steps.push(["Delete the CRDs of causeway.dev", () => deleteAll(api, CRD_PATHS)]);
   return steps;
 }
 
 async function leave(
+  session: Session,
   api: ObjectApi,
   memberPath: string,
-  { drainSeconds, timeoutSeconds }: UninstallOptions,
+  drainSeconds: number,
 ): Promise<void> {
   await api.patch(memberPath, { spec: { leave: { drainSeconds } } });
   const hasLeft = async () =>
     (await api.list<Member>(CLUSTERSET_MEMBERS)).find(isOwnMember)?.status?.verdict === "left";
-  if (await poll(hasLeft, Boolean, drainSeconds + timeoutSeconds)) await sleep(ANNOUNCE_MS);
+  const timeoutMs = drainSeconds * 1_000 + session.options.waitTimeoutMs;
+  if (await session.waitFor(hasLeft, (isDone) => (isDone ? undefined : "the cluster to leave"), timeoutMs))
+    await sleep(ANNOUNCE_MS);
   else
-    print(
+    session.output.progress(
       "! The daemon did not confirm it. The other clusters keep this cluster's exports until you delete its ClusterSetMember there",
     );
 }
 
 /** Removes Causeway's block from CoreDNS. A refused request is only a warning, because the block affects only `clusterset.local`. */
-async function restoreDns(api: ObjectApi): Promise<void> {
+async function restoreDns(output: Printer, api: ObjectApi): Promise<void> {
   const coreDnsPath = `${CONFIG_MAPS_PATH}/coredns`;
   const customPath = `${coreDnsPath}-custom`;
   try {
@@ -190,46 +200,60 @@ async function restoreDns(api: ObjectApi): Promise<void> {
         data: { Corefile: after },
       });
     if (mentionsZone(after))
-      print("! The Corefile has settings for clusterset.local that install did not add: they stay");
+      output.progress("! The Corefile has settings for clusterset.local that install did not add: they stay");
   } catch (error) {
     if (!(error instanceof DaemonError && error.code === "API_REFUSED")) throw error;
-    print(`! Remove the block yourself. ${error.message}`);
+    output.progress(`! Remove the block yourself. ${error.message}`);
   }
 }
 
-async function stopDaemon(api: ObjectApi, path: string, timeoutSeconds: number): Promise<void> {
+async function stopDaemon(session: Session, api: ObjectApi, path: string): Promise<void> {
   await api.delete(path, "Foreground");
-  if (!(await poll(async () => (await api.get(path)) === undefined, Boolean, timeoutSeconds)))
+  if (
+    await session.waitFor(
+      () => api.get(path),
+      (deployment) => deployment && "the daemon's pods to end",
+    )
+  )
     throw new DaemonError(
       "API_UNAVAILABLE",
-      `The daemon's pods have not ended within ${timeoutSeconds} s: repeat the command when they have`,
+      `The daemon's pods have not ended within ${session.options.waitTimeoutMs / 1_000} s: repeat the command when they have`,
     );
 }
 
 async function deleteImports(api: ObjectApi): Promise<void> {
   for (const [kind, selector] of IMPORTED) {
-    const keys = await api.list(kind, selector, ({ metadata }) =>
-      objectKey(metadata.namespace, metadata.name),
+    const paths = await api.list(kind, selector, ({ metadata }, version) =>
+      objectPath(kind, version, objectKey(metadata.namespace, metadata.name)),
     );
-    const version = api.client.versions.inUse(kind);
-    await deleteAll(
-      api,
-      keys.map((key) => objectPath(kind, version, key)),
-    );
+    await deleteAll(api, paths);
   }
 }
 
 /** Saves the Service's settings for the next `install`, which would otherwise create a public load balancer by default. */
-async function saveGossipService(api: ObjectApi): Promise<void> {
-  const service = await api.get(`/api/v1/namespaces/${NAMESPACE}/services/causeway-gossip`);
+async function saveGossipService(api: ObjectApi, namespace: string): Promise<void> {
+  const service = await api.get(`/api/v1/namespaces/${namespace}/services/causeway-gossip`);
   if (service === undefined) return;
   const saved = JSON.stringify({
     metadata: { annotations: service.metadata.annotations },
     spec: service.spec,
   });
-  await api.patch(`/api/v1/namespaces/${NAMESPACE}/configmaps/causeway`, {
+  await api.patch(`/api/v1/namespaces/${namespace}/configmaps/causeway`, {
     metadata: { annotations: { [SAVED_SERVICE_ANNOTATION]: saved } },
   });
+}
+
+function installedPaths(namespace: string): readonly string[] {
+  return Object.entries({
+    [`/apis/apps/v1/namespaces/${namespace}/deployments`]: ["causeway-certificate"],
+    [`/apis/policy/v1/namespaces/${namespace}/poddisruptionbudgets`]: ["causeway"],
+    [`/api/v1/namespaces/${namespace}/services`]: ["causeway-gossip", "causeway-dns", "causeway-replicas"],
+    [`/api/v1/namespaces/${namespace}/serviceaccounts`]: ACCOUNTS,
+    [`${RBAC}/namespaces/${namespace}/rolebindings`]: [...ACCOUNTS, "causeway-nonroot-v2"],
+    [`${RBAC}/namespaces/${namespace}/roles`]: ACCOUNTS,
+    [`${RBAC}/clusterrolebindings`]: CLUSTER_ROLES,
+    [`${RBAC}/clusterroles`]: [...CLUSTER_ROLES, "causeway-view"],
+  }).flatMap(([collection, names]) => names.map((name) => `${collection}/${name}`));
 }
 
 async function deleteAll(api: ObjectApi, paths: readonly string[]): Promise<void> {

@@ -1,108 +1,170 @@
-import { type ParseArgsOptionsConfig, parseArgs } from "node:util";
-import { NAMESPACE } from "../kubectl.ts";
-import { parseChoice, usageError } from "../options.ts";
+import { type Options, parseArguments, type Values } from "../arguments.ts";
+import {
+  type CommandKind,
+  EXIT_STATUS,
+  EXIT_STATUS_HELP,
+  exitStatusOfError,
+  exitStatusOfSignal,
+} from "../exit-status.ts";
+import { CommandError, parseChoice, parseSeconds, usageError } from "../options.ts";
 import { parseDurationMs, parseNames, parseNamespace, parsePort } from "./flags.ts";
-import { EXIT_STATUS, type Health } from "./health.ts";
+import type { Health } from "./health.ts";
 import { FORMATS, Printer } from "./printer.ts";
 import { DEFAULT_STATUS_PORT, oneLine, Session, type SessionOptions } from "./session.ts";
 
-/** @returns the exit status */
-export type Run = (args: readonly string[]) => Promise<number>;
-
-type Values<Options extends ParseArgsOptionsConfig> = ReturnType<
-  typeof parseArgs<{ options: Options }>
->["values"];
-
-interface CommandSpec<Options extends ParseArgsOptionsConfig> {
+export interface Command {
+  readonly help: string;
+  /** Includes the common options. */
   readonly options: Options;
-  /** Name of the command's only positional argument, if it has one. */
-  readonly operand?: string;
-  readonly run: (session: Session, values: Values<Options>, operand: string) => Promise<Health>;
+  readonly operand: Operand | undefined;
+  /** @returns the exit status */
+  readonly run: (args: readonly string[]) => Promise<number>;
 }
 
-const COMMON_OPTIONS = {
-  context: { type: "string" },
-  contexts: { type: "string" },
-  kubeconfig: { type: "string" },
-  output: { type: "string", short: "o", default: "table" },
-  timeout: { type: "string", default: "2m" },
-  "request-timeout": { type: "string", default: "10s" },
-  "daemon-namespace": { type: "string", default: NAMESPACE },
-  "status-port": { type: "string", default: String(DEFAULT_STATUS_PORT) },
-} as const;
+/** The only positional argument of a command. */
+export interface Operand {
+  readonly name: string;
+  readonly isOptional?: true;
+  readonly completion?: readonly string[] | "clusters" | "services" | "files";
+}
 
-export const COMMON_HELP = `Common options:
+interface CommandSpec<Declared extends Options> {
+  /** Selects the exit statuses. Default: `report`. */
+  readonly kind?: CommandKind;
+  /** Describes the command and its own options. */
+  readonly help: string;
+  /** A command about services declares `namespace`. In all others, that option names the daemon's namespace. */
+  readonly options: Declared;
+  readonly operand?: Operand;
+  /** Default of `--timeout`. */
+  readonly timeout?: string;
+  readonly run: (session: Session, values: Values<Declared>, operand: string) => Promise<Health>;
+}
+
+export const COMMON_OPTIONS = {
+  context: { type: "string", completion: "contexts" },
+  contexts: { type: "list", completion: "contexts" },
+  kubeconfig: { type: "string", completion: "files" },
+  namespace: { type: "string", short: "n", completion: "namespaces" },
+  "daemon-namespace": { type: "string", completion: "namespaces" },
+  output: { type: "string", short: "o", completion: FORMATS },
+  timeout: { type: "string" },
+  "request-timeout": { type: "string" },
+  "status-port": { type: "string" },
+} as const satisfies Options;
+
+const DEFAULT_TIMEOUT = "2m";
+/** A task waits longer than a report, because admission webhooks can delay its writes. */
+const DEFAULT_REQUEST_TIMEOUT = { report: "10s", task: "2m" } as const;
+
+/** Builds a command. It adds the common options, the exit statuses, and the handling of errors and signals. */
+export function defineCommand<const Declared extends Options>(spec: CommandSpec<Declared>): Command {
+  const { kind = "report", operand } = spec;
+  const options = { ...COMMON_OPTIONS, ...spec.options };
+  const run = async (args: readonly string[]): Promise<number> => {
+    using interruption = watchInterruptions(kind);
+    const { signal } = interruption;
+    try {
+      const { values, operands } = parseArguments(args, options);
+      checkOperands(operands, operand);
+      const common = values as Values<typeof COMMON_OPTIONS>;
+      const output = new Printer(parseChoice("--output", common.output ?? "table", FORMATS));
+      await using session = new Session({ ...readSessionOptions(spec, common), signal }, output);
+      return EXIT_STATUS[kind][await spec.run(session, values, operands[0] ?? "")];
+    } catch (error) {
+      new Printer("table").error(...(signal.aborted ? ["Interrupted"] : errorLines(error)));
+      return signal.aborted
+        ? exitStatusOfSignal(kind, interruption.signalName)
+        : exitStatusOfError(kind, error);
+    }
+  };
+  return { help: `${spec.help}\n\n${commonHelp(spec)}\n\n${EXIT_STATUS_HELP[kind]}`, options, operand, run };
+}
+
+type Defaults = Pick<CommandSpec<Options>, "kind" | "timeout" | "options">;
+
+function commonHelp({ kind = "report", timeout = DEFAULT_TIMEOUT, options }: Defaults): string {
+  return `Common options (a list may be repeated):
   --context NAME           context of the kubeconfig (default: the current one)
   --contexts A,B           several contexts
   --kubeconfig FILE        default: as in kubectl
+  --daemon-namespace NAME  namespace of the daemon (default: found in each context)${"namespace" in options ? "" : "\n  -n, --namespace NAME     the same"}
   -o, --output FORMAT      ${FORMATS.join(", ")} (default table)
-  --timeout TIME           limit of each wait (default ${COMMON_OPTIONS.timeout.default})
-  --request-timeout TIME   limit of each request (default ${COMMON_OPTIONS["request-timeout"].default}, at most --timeout)
-  --daemon-namespace NAME  default ${NAMESPACE}
-  --status-port PORT       port of the daemon's status.listen (default ${COMMON_OPTIONS["status-port"].default})
-
-Exit status: 0 healthy, 1 something needs a look, 2 clients are affected, 3 no answer or wrong use.`;
-
-/** Adds the common options, the exit statuses and the handling of errors and signals to a command. */
-export function defineCommand<const Options extends ParseArgsOptionsConfig>(spec: CommandSpec<Options>): Run {
-  return async (args) => {
-    using interruption = watchInterruptions();
-    try {
-      const options: ParseArgsOptionsConfig = { ...COMMON_OPTIONS, ...spec.options };
-      const { values, positionals } = parseArgs({
-        args: [...args],
-        options,
-        allowPositionals: spec.operand !== undefined,
-      });
-      const common = values as Values<typeof COMMON_OPTIONS>;
-      if (spec.operand !== undefined && positionals.length !== 1)
-        throw usageError(`Expected one ${spec.operand}: got ${positionals.length} arguments (see --help)`);
-      if (common.kubeconfig !== undefined) process.env.KUBECONFIG = common.kubeconfig;
-      const output = new Printer(parseChoice("--output", common.output, FORMATS));
-      await using session = new Session(readSessionOptions(common, interruption.signal), output);
-      return EXIT_STATUS[await spec.run(session, values as Values<Options>, positionals[0] ?? "")];
-    } catch (error) {
-      // Scripts must not mistake an error of the command, even a wrong option, for a state of the clusterset.
-      new Printer("table").error(interruption.signal.aborted ? "Interrupted" : oneLine(error));
-      return EXIT_STATUS.unknown;
-    }
-  };
+  --timeout TIME           limit of each wait, such as 90s or 1h30m (default ${timeout})
+  --request-timeout TIME   limit of each request (default ${DEFAULT_REQUEST_TIMEOUT[kind]}${kind === "report" ? ", at most --timeout" : ""})
+  --status-port PORT       port of the daemon's status.listen (default ${DEFAULT_STATUS_PORT})`;
 }
 
-function readSessionOptions(values: Values<typeof COMMON_OPTIONS>, signal: AbortSignal): SessionOptions {
+function checkOperands(operands: readonly string[], operand: Operand | undefined): void {
+  if (operand === undefined) {
+    if (operands.length > 0)
+      throw usageError(`Unexpected argument ${JSON.stringify(operands[0])} (see --help)`);
+  } else if (operands.length > 1 || (operands.length === 0 && !operand.isOptional))
+    throw usageError(`Expected one ${operand.name}: got ${operands.length} arguments (see --help)`);
+}
+
+function readSessionOptions(
+  { kind = "report", timeout = DEFAULT_TIMEOUT, options }: Defaults,
+  values: Values<typeof COMMON_OPTIONS>,
+): Omit<SessionOptions, "signal"> {
   const { context, contexts } = values;
   if (context !== undefined && contexts !== undefined)
     throw usageError("--context cannot be combined with --contexts");
   if (context === "") throw usageError("--context must not be empty");
-  const waitTimeoutMs = parseDurationMs("--timeout", values.timeout);
+  const namespace = parseNamespace("--daemon-namespace", values["daemon-namespace"]);
+  const alias = "namespace" in options ? undefined : parseNamespace("--namespace", values.namespace);
+  if (namespace !== undefined && alias !== undefined && namespace !== alias)
+    throw usageError(
+      "--namespace and --daemon-namespace must not differ: in this command, both name the daemon's namespace",
+    );
+  const waitTimeoutMs =
+    kind === "report"
+      ? parseDurationMs("--timeout", values.timeout ?? timeout)
+      : parseSeconds("--timeout", values.timeout ?? timeout) * 1_000;
+  const requestMs = parseDurationMs(
+    "--request-timeout",
+    values["request-timeout"] ?? DEFAULT_REQUEST_TIMEOUT[kind],
+  );
   return {
     contexts: contexts === undefined ? [context] : parseNames("--contexts", contexts),
-    namespace: parseNamespace("--daemon-namespace", values["daemon-namespace"]),
-    statusPort: parsePort("--status-port", values["status-port"]),
-    requestTimeoutMs: Math.min(
-      parseDurationMs("--request-timeout", values["request-timeout"]),
-      waitTimeoutMs,
-    ),
-    kubeconfig: values.kubeconfig,
+    namespace: namespace ?? alias,
+    statusPort: parsePort("--status-port", values["status-port"] ?? String(DEFAULT_STATUS_PORT)),
+    requestTimeoutMs: kind === "report" ? Math.min(requestMs, waitTimeoutMs) : requestMs,
+    kubeconfig: values.kubeconfig || undefined,
     waitTimeoutMs,
-    signal,
   };
 }
 
+/** An error of the language, such as a TypeError, is a bug: its stack belongs in the bug report. */
+function errorLines(error: unknown): readonly string[] {
+  if (error instanceof TypeError || error instanceof ReferenceError) return String(error.stack).split("\n");
+  return [oneLine(error), ...(error instanceof CommandError ? error.details : [])];
+}
+
 /**
- * Returns an AbortSignal that fires on SIGINT, SIGTERM, SIGHUP or an error of standard output, so that the command can clean up.
- * If the same signal arrives a second time, it ends the process.
+ * Returns an AbortSignal that fires on SIGINT, SIGTERM and SIGHUP, so that the command can clean up. If the same signal arrives a
+ * second time, it ends the process. A report also ends when its output is closed. A task continues, so that it is not left half done.
  */
-function watchInterruptions(): Disposable & { readonly signal: AbortSignal } {
+function watchInterruptions(
+  kind: CommandKind,
+): Disposable & { readonly signal: AbortSignal; readonly signalName: NodeJS.Signals } {
   const interrupted = new AbortController();
+  let signalName: NodeJS.Signals = "SIGPIPE";
   const abort = () => interrupted.abort();
+  const onSignal = (name: NodeJS.Signals) => {
+    signalName = name;
+    abort();
+  };
   const names = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
-  for (const name of names) process.once(name, abort);
-  process.stdout.on("error", abort);
+  for (const name of names) process.once(name, onSignal);
+  if (kind === "report") process.stdout.on("error", abort);
   return {
     signal: interrupted.signal,
+    get signalName() {
+      return signalName;
+    },
     [Symbol.dispose]() {
-      for (const name of names) process.off(name, abort);
+      for (const name of names) process.off(name, onSignal);
       process.stdout.off("error", abort);
     },
   };

@@ -1,8 +1,7 @@
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import { DaemonError, messageOf } from "../../model/errors.ts";
 import { type HttpResponse, httpGet } from "../../runtime/http-get.ts";
-import type { Kubectl } from "../kubectl.ts";
-import { forwardPort, type Tunnel } from "./port-forward.ts";
+import type { Kubectl, KubectlServer } from "../kubectl.ts";
 import { findReplicas, type Replica } from "./replicas.ts";
 import { durationText } from "./text.ts";
 
@@ -29,7 +28,7 @@ export class DaemonClient implements AsyncDisposable {
   readonly kubectl: Kubectl;
   readonly #options: DaemonClientOptions;
   /** Port forwardings by `pod:port`. */
-  readonly #tunnels = new Map<string, Promise<Tunnel>>();
+  readonly #tunnels = new Map<string, Promise<KubectlServer>>();
   #lastAnswering: Replica | undefined;
 
   constructor(kubectl: Kubectl, options: DaemonClientOptions) {
@@ -85,15 +84,15 @@ export class DaemonClient implements AsyncDisposable {
     const { port = this.#options.statusPort, headers } = options;
     const { name, origin, isRunning, notReady } = replica;
     if (!isRunning) throw new DaemonError("API_UNAVAILABLE", `${name}: ${notReady}`);
-    const timeout = AbortSignal.timeout(this.#options.timeoutMs);
-    const signal = AbortSignal.any([timeout, this.#options.signal]);
+    const { timeoutMs, signal } = this.#options;
+    let timeout: AbortSignal | undefined;
     try {
-      return await httpGet((origin ?? (await this.#open(name, port, signal)).origin) + path, signal, headers);
+      const base = origin ?? `http://${(await this.#open(name, port)).address}`;
+      timeout = AbortSignal.timeout(timeoutMs);
+      return await httpGet(base + path, AbortSignal.any([timeout, signal]), headers);
     } catch (cause) {
       await this.#close(`${name}:${port}`);
-      const reason = timeout.aborted
-        ? `no response within ${durationText(this.#options.timeoutMs)}`
-        : messageOf(cause);
+      const reason = timeout?.aborted ? `no response within ${durationText(timeoutMs)}` : messageOf(cause);
       throw new DaemonError("API_UNAVAILABLE", `${name}: ${reason}`, { cause });
     }
   }
@@ -108,10 +107,19 @@ export class DaemonClient implements AsyncDisposable {
   }
 
   /** Concurrent requests share a tunnel. A closed tunnel is replaced, for example after the kubelet's idle timeout. */
-  #open(pod: string, port: number, signal: AbortSignal): Promise<Tunnel> {
+  #open(pod: string, port: number): Promise<KubectlServer> {
     const key = `${pod}:${port}`;
-    const start = () => forwardPort({ context: this.context, namespace: this.namespace, pod, port }, signal);
-    const tunnel = this.#tunnels.get(key)?.then((last) => (last.isOpen ? last : start())) ?? start();
+    const args = [
+      `--namespace=${this.namespace}`,
+      "port-forward",
+      "--address=127.0.0.1",
+      `pod/${pod}`,
+      `:${port}`,
+    ];
+    const start = () =>
+      this.kubectl.serve(args, /^Forwarding from (127\.0\.0\.1:\d+) /m, this.#options.signal);
+    const tunnel =
+      this.#tunnels.get(key)?.then((last) => (last.process.isRunning ? last : start())) ?? start();
     this.#tunnels.set(key, tunnel);
     return tunnel;
   }
@@ -119,7 +127,7 @@ export class DaemonClient implements AsyncDisposable {
   async #close(key: string): Promise<void> {
     const tunnel = this.#tunnels.get(key);
     this.#tunnels.delete(key);
-    (await tunnel?.catch(() => undefined))?.[Symbol.dispose]();
+    (await tunnel?.catch(() => undefined))?.process[Symbol.dispose]();
   }
 }
 

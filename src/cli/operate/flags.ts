@@ -1,5 +1,5 @@
 import { isDnsLabel, isServiceName, type ServiceName } from "../../model/names.ts";
-import { parseChoice, parseList, parseSeconds, usageError } from "../options.ts";
+import { parseChoice, parseSeconds, usageError } from "../options.ts";
 
 /** Parses a duration that must not be zero. */
 export function parseDurationMs(flag: string, text: string, maxSeconds?: number): number {
@@ -18,27 +18,26 @@ export function parseNamespace<T extends string | undefined>(flag: string, text:
   throw usageError(`${flag} must be the name of a namespace: got ${JSON.stringify(text)}`);
 }
 
-/** Parses a list that must not be empty. */
-export function parseNames(flag: string, text: string): readonly string[] {
-  const names = parseList(text);
+/** Checks that a list is not empty. */
+export function parseNames(flag: string, names: readonly string[] = []): readonly string[] {
   if (names.length === 0) throw usageError(`${flag} needs at least one name (see --help)`);
   return names;
 }
 
-/** @returns the listed items in the order of `choices`; all choices if `text` is undefined */
+/** @returns the listed items in the order of `choices`; all choices if `names` is undefined */
 export function parseChoices<T extends string>(
   flag: string,
-  text: string | undefined,
+  names: readonly string[] | undefined,
   choices: readonly T[],
 ): readonly T[] {
-  if (text === undefined) return choices;
-  const listed = parseNames(flag, text).map((item) => parseChoice(flag, item, choices));
+  if (names === undefined) return choices;
+  const listed = parseNames(flag, names).map((item) => parseChoice(flag, item, choices));
   return choices.filter((choice) => listed.includes(choice));
 }
 
 /** Parses `shop/cart`, `cart.shop.svc.clusterset.local`, or `cart` with a namespace. */
 export function parseService(text: string, namespace: string | undefined): ServiceName {
-  const key = text.replace(/^([^./]+)\.([^./]+)(\.svc(\..*)?)?$/, "$2/$1");
+  const key = text.toLowerCase().replace(/^([^./]+)\.([^./]+)(\.svc(\..*)?)?$/, "$2/$1");
   const service = key.includes("/") || namespace === undefined ? key : `${namespace}/${key}`;
   if (!isServiceName(service))
     throw usageError(

@@ -1,6 +1,6 @@
 import { styleText } from "node:util";
 import { escapeLines, escapeText, toJson, UNSAFE_CHARACTERS } from "../../http/status/safe-text.ts";
-import { terminal } from "../output.ts";
+import { print, terminal } from "../output.ts";
 import { MARKS } from "./text.ts";
 
 export const FORMATS = ["table", "wide", "json", "yaml"] as const;
@@ -27,6 +27,10 @@ export class Printer {
     return this.#format === "wide";
   }
 
+  get isJson(): boolean {
+    return this.#format === "json";
+  }
+
   get #isText(): boolean {
     return this.#format === "table" || this.#format === "wide";
   }
@@ -38,7 +42,15 @@ export class Printer {
   async result(kind: string, document: object, toLines: () => readonly string[]): Promise<void> {
     const versioned = { schema: `causeway.dev/cli/${kind}/v1`, ...document };
     if (this.#isText) writeLines("log", toLines());
-    else terminal.log(this.#format === "json" ? toJson(versioned) : await toYaml(versioned));
+    else terminal.log(this.isJson ? toJson(versioned) : await toYaml(versioned));
+  }
+
+  /** Prints objects that kubectl can apply: a List with `-o json`, and else a stream in YAML 1.1, which kubectl reads. */
+  async objects(items: readonly object[]): Promise<void> {
+    if (this.isJson) return terminal.log(toJson({ apiVersion: "v1", kind: "List", items }));
+    const { stringify } = await import("yaml");
+    const options = { version: "1.1", aliasDuplicateObjects: false, lineWidth: 0 } as const;
+    for (const item of items) print(`---\n${stringify(item, options).trimEnd()}`);
   }
 
   /** Prints lines while a command works. With JSON and YAML they go to standard error. */

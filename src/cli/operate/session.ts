@@ -1,15 +1,21 @@
+import { createInterface } from "node:readline/promises";
 import { Readable } from "node:stream";
 import { messageOf } from "../../model/errors.ts";
 import { CLI_COMMAND } from "../../runtime/command-names.ts";
-import { Kubectl, NAMESPACE } from "../kubectl.ts";
+import { Kubectl } from "../kubectl.ts";
+import { usageError } from "../options.ts";
 import { poll } from "../poll.ts";
 import { DaemonClient, type DaemonClientOptions } from "./daemon-client.ts";
+import { findDaemonNamespace } from "./daemon-namespace.ts";
+import type { Health } from "./health.ts";
 import type { Printer } from "./printer.ts";
-import { MARKS, shellCommand } from "./text.ts";
+import { durationText, MARKS, shellCommand } from "./text.ts";
 
 export const DEFAULT_STATUS_PORT = 8310;
 
-export interface SessionOptions extends Omit<DaemonClientOptions, "timeoutMs"> {
+export interface SessionOptions extends Omit<DaemonClientOptions, "timeoutMs" | "namespace"> {
+  /** The daemon's namespace, if the user has named it. */
+  readonly namespace: string | undefined;
   /** `undefined` stands for the current context. */
   readonly contexts: readonly (string | undefined)[];
   readonly kubeconfig: string | undefined;
@@ -28,16 +34,23 @@ export type Answer<T> = (T & { readonly context: string; readonly error?: undefi
 
 /** Limits processes and memory: each cluster needs a kubectl process, and its status can have tens of megabytes. */
 const MAX_CONCURRENT_CLUSTERS = 8;
+/** A wait says what it waits for after this time. It says it again when that changes, or after the second time. */
+const WAIT_NOTICE_MS = 3_000;
+const REPEAT_NOTICE_MS = 30_000;
 
 /** One run of a command: its clusters and its output. */
 export class Session implements AsyncDisposable {
   readonly options: SessionOptions;
   readonly output: Printer;
-  #daemons: Promise<readonly DaemonClient[]> | undefined;
+  readonly #parts = new AsyncDisposableStack();
+  readonly #kubectls = new Map<string, Kubectl>();
+  readonly #daemons = new Map<string, Promise<DaemonClient>>();
+  #contexts: Promise<readonly string[]> | undefined;
 
   constructor(options: SessionOptions, output: Printer) {
     this.options = options;
     this.output = output;
+    if (options.kubeconfig !== undefined) this.#parts.use(setKubeconfigVariable(options.kubeconfig));
   }
 
   /** Fires at Ctrl-C, SIGTERM and SIGHUP. */
@@ -45,34 +58,62 @@ export class Session implements AsyncDisposable {
     return this.options.signal;
   }
 
-  /** One client for each context, in the order of `--contexts`. */
-  daemons(): Promise<readonly DaemonClient[]> {
-    const { contexts, requestTimeoutMs: timeoutMs } = this.options;
-    this.#daemons ??= Promise.all(
-      contexts.map(
-        async (context) =>
-          new DaemonClient(await Kubectl.open(context, { timeoutMs }), { ...this.options, timeoutMs }),
-      ),
+  /** The names of the command's contexts, in the order of `--contexts`. */
+  contexts(): Promise<readonly string[]> {
+    const { contexts, kubeconfig, requestTimeoutMs: timeoutMs } = this.options;
+    this.#contexts ??= Promise.all(
+      contexts.map(async (context) => (await Kubectl.open(context, { kubeconfig, timeoutMs })).context),
     );
-    return this.#daemons;
+    return this.#contexts;
+  }
+
+  /** The context of a command that works on one cluster. */
+  async context(): Promise<string> {
+    const [context = "", ...others] = await this.contexts();
+    if (others.length > 0) throw usageError("This command works on one cluster: name it with --context");
+    return context;
+  }
+
+  kubectl(context: string): Kubectl {
+    const { kubeconfig, requestTimeoutMs: timeoutMs } = this.options;
+    return this.#kubectls.getOrInsertComputed(context, () =>
+      this.#parts.use(new Kubectl(context, { kubeconfig, timeoutMs })),
+    );
+  }
+
+  /**
+   * Finds the daemon's namespace in a context. The daemon need not run.
+   * @param context default: the only context of the command
+   * @throws DaemonError if the API server does not answer
+   */
+  async daemon(context?: string): Promise<DaemonClient> {
+    const name = context ?? (await this.context());
+    return this.#daemons.getOrInsertComputed(name, () =>
+      this.#openDaemon(name).catch((error: unknown) => {
+        this.#daemons.delete(name);
+        throw error;
+      }),
+    );
+  }
+
+  /** One client for each context. Unlike {@link queryAll}, it fails if one cluster does not answer. */
+  daemons(): Promise<readonly DaemonClient[]> {
+    return this.#mapContexts((context) => this.daemon(context));
   }
 
   /** Runs a query for each context. An error in one cluster becomes its answer, and does not affect the others. */
   async queryAll<T extends object>(
     query: (daemon: DaemonClient) => Promise<T>,
   ): Promise<readonly Answer<T>[]> {
-    const answerOf = async (daemon: DaemonClient): Promise<Answer<T>> => {
+    const answers = await this.#mapContexts(async (context): Promise<Answer<T>> => {
       try {
-        return { context: daemon.context, ...(await query(daemon)) };
+        return { context, ...(await query(await this.daemon(context))) };
       } catch (error) {
-        return { context: daemon.context, health: "unknown", error: oneLine(error) };
+        return { context, health: "unknown", error: oneLine(error) };
       }
-    };
-    const answers = await Readable.from(await this.daemons())
-      .map(answerOf, { concurrency: MAX_CONCURRENT_CLUSTERS })
-      .toArray();
+    });
     this.signal.throwIfAborted();
-    return answers as Answer<T>[];
+    return answers;
   }
 
   /** Repeats `read` until its result is final or the time is over. @returns the last result */
@@ -86,12 +127,50 @@ export class Session implements AsyncDisposable {
     return last;
   }
 
-  /** Formats another command of this program for the same daemon, for the user to copy. */
-  suggest(context: string, ...words: readonly string[]): string {
+  /**
+   * Like {@link poll}, and reports on standard error what a long wait is waiting for.
+   * @param missingOf returns the end of the sentence "Waiting for …", or undefined if the result is final
+   */
+  waitFor<T>(
+    read: () => Promise<T>,
+    missingOf: (result: T) => string | undefined,
+    timeoutMs = this.options.waitTimeoutMs,
+  ): Promise<T> {
+    const startedMs = performance.now();
+    let shown = { missing: "", atMs: 0 };
+    const isFinal = (result: T) => {
+      const missing = missingOf(result);
+      const waitedMs = performance.now() - startedMs;
+      if (missing === undefined) return true;
+      if (waitedMs - shown.atMs >= (missing === shown.missing ? REPEAT_NOTICE_MS : WAIT_NOTICE_MS)) {
+        this.output.error(
+          `Waiting for ${missing} (${durationText(waitedMs)} of at most ${durationText(timeoutMs)})`,
+        );
+        shown = { missing, atMs: waitedMs };
+      }
+      return false;
+    };
+    return this.poll(read, isFinal, timeoutMs);
+  }
+
+  /** Asks a question that has the answers yes and no. The caller must check `hasTerminal()` first. */
+  async confirm(question: string): Promise<boolean> {
+    // Without `terminal`, Ctrl-C stays a signal. The end of the input, as by Ctrl-D, means no.
+    using prompt = createInterface({ input: process.stdin, output: process.stderr, terminal: false });
+    const closed = new Promise<string>((resolve) => prompt.once("close", () => resolve("")));
+    const answer = await Promise.race([
+      prompt.question(`${question} [y/N] `, { signal: this.signal }),
+      closed,
+    ]);
+    return /^y(es)?$/i.test(answer.trim());
+  }
+
+  /** Formats another command of this program for the user to copy, with the flags that select the same daemons. */
+  suggest(contexts: string | readonly string[], ...words: readonly string[]): string {
     const { namespace, statusPort } = this.options;
     const flags = [
-      ...this.#contextFlags(context),
-      ...(namespace === NAMESPACE ? [] : ["--daemon-namespace", namespace]),
+      ...this.#contextFlags(contexts),
+      ...(namespace === undefined ? [] : ["--daemon-namespace", namespace]),
       ...(statusPort === DEFAULT_STATUS_PORT ? [] : ["--status-port", String(statusPort)]),
     ];
     return `${CLI_COMMAND} ${shellCommand(...words, ...flags)}`;
@@ -101,16 +180,43 @@ export class Session implements AsyncDisposable {
     return shellCommand("kubectl", ...this.#contextFlags(context), ...words);
   }
 
-  /** Includes `--kubeconfig`, because the same context name can mean another cluster in the default kubeconfig. */
-  #contextFlags(context: string): readonly string[] {
-    const { kubeconfig } = this.options;
-    return ["--context", context, ...(kubeconfig === undefined ? [] : ["--kubeconfig", kubeconfig])];
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.allSettled(this.#daemons.values());
+    await this.#parts.disposeAsync();
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    const daemons = (await this.#daemons?.catch(() => undefined)) ?? [];
-    await Promise.all(daemons.map((daemon) => daemon[Symbol.asyncDispose]()));
+  /** Includes `--kubeconfig`, because the same context name can mean another cluster in the default kubeconfig. */
+  #contextFlags(contexts: string | readonly string[]): readonly string[] {
+    const { kubeconfig } = this.options;
+    return [
+      ...(typeof contexts === "string" ? ["--context", contexts] : ["--contexts", contexts.join(",")]),
+      ...(kubeconfig === undefined ? [] : ["--kubeconfig", kubeconfig]),
+    ];
   }
+
+  async #openDaemon(context: string): Promise<DaemonClient> {
+    const kubectl = this.kubectl(context);
+    const namespace = this.options.namespace ?? (await findDaemonNamespace(kubectl));
+    const timeoutMs = this.options.requestTimeoutMs;
+    return this.#parts.use(new DaemonClient(kubectl, { ...this.options, namespace, timeoutMs }));
+  }
+
+  async #mapContexts<T>(work: (context: string) => Promise<T>): Promise<readonly T[]> {
+    const contexts = Readable.from(await this.contexts());
+    return (await contexts.map(work, { concurrency: MAX_CONCURRENT_CLUSTERS }).toArray()) as T[];
+  }
+}
+
+/** Makes child processes, such as the program of `game-day --faults`, use the file of `--kubeconfig`. */
+function setKubeconfigVariable(kubeconfig: string): Disposable {
+  const before = process.env.KUBECONFIG;
+  process.env.KUBECONFIG = kubeconfig;
+  return {
+    [Symbol.dispose]() {
+      if (before === undefined) delete process.env.KUBECONFIG;
+      else process.env.KUBECONFIG = before;
+    },
+  };
 }
 
 /** Returns the message of an error as one line. Messages of kubectl can have several lines. */
@@ -130,4 +236,12 @@ export function answerLines<T>(
 
 export function noAnswerLine({ context, error }: NoAnswer): string {
   return `${MARKS.unknown} ${context}: ${error}`;
+}
+
+/** Names the contexts that are not healthy yet, for {@link Session.waitFor}. */
+export function describeUnhealthy(
+  answers: readonly { readonly context: string; readonly health: Health }[],
+): string | undefined {
+  const contexts = answers.flatMap(({ context, health }) => (health === "ok" ? [] : context));
+  return contexts.length === 0 ? undefined : `${contexts.join(", ")} to be healthy`;
 }

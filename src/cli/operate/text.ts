@@ -27,3 +27,8 @@ export function shorten<T>(items: readonly T[], isWide: boolean, maxItems = 20):
   if (isWide || items.length <= maxItems) return items;
   return [...items.slice(0, maxItems), `… and ${items.length - maxItems} more (-o wide lists all)`];
 }
+
+/** Formats the commands that the user runs next. */
+export function nextLines(purpose: string, ...commands: readonly string[]): readonly string[] {
+  return ["", `Next, ${purpose}:`, ...commands.map((command) => `  ${command}`)];
+}

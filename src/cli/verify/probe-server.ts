@@ -4,9 +4,10 @@ import { createServer } from "node:http";
 import { messageOf } from "../../model/errors.ts";
 import { parseClusterId } from "../../model/names.ts";
 import { httpGet } from "../../runtime/http-get.ts";
+import { type Command, defineCommand } from "../operate/command.ts";
 import { CONTROL_PORT, NAME_PREFIX, SERVICE_PORT } from "./probe-objects.ts";
 
-export const HELP = `Runs in the pods that causeway verify creates. It responds with the id of its cluster, and resolves and connects to
+const HELP = `Runs in the pods that causeway verify creates. It responds with the id of its cluster, and resolves and connects to
 the other probes on request.
 
 Usage: causeway verify-probe CLUSTER`;
@@ -15,8 +16,18 @@ const CONNECT_TIMEOUT_MS = 3_000;
 const MAX_CONNECTIONS = 256;
 const INSTRUCTION = new RegExp(`^/(resolve|connect)/(${NAME_PREFIX}[a-z0-9.-]+)$`);
 
-export async function run([id = ""]: readonly string[]): Promise<number> {
-  const cluster = parseClusterId(id);
+export const command: Command = defineCommand({
+  kind: "task",
+  help: HELP,
+  options: {},
+  operand: { name: "cluster" },
+  async run({ signal }, _values, operand) {
+    await serve(parseClusterId(operand), signal);
+    return "ok";
+  },
+});
+
+async function serve(cluster: string, signal: AbortSignal): Promise<void> {
   await using service = createServer((_request, response) => response.end(cluster));
   await using control = createServer(({ url = "" }, response) => {
     execute(url).then(
@@ -27,8 +38,7 @@ export async function run([id = ""]: readonly string[]): Promise<number> {
   service.maxConnections = MAX_CONNECTIONS;
   await once(control.listen(CONTROL_PORT, "127.0.0.1"), "listening");
   await once(service.listen(SERVICE_PORT), "listening");
-  await once(process, "SIGTERM");
-  return 0;
+  if (!signal.aborted) await once(signal, "abort");
 }
 
 /** Runs `/resolve/NAME` or `/connect/NAME`. Like most applications, it uses the C library's resolver and a new connection. */

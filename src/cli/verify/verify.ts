@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { table } from "../../http/status/safe-text.ts";
 import { identifyClusters } from "../operate/clusterset.ts";
-import { COMMON_HELP, defineCommand, type Run } from "../operate/command.ts";
+import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.ts";
 import { parseChoices, parseNamespace } from "../operate/flags.ts";
 import type { Session } from "../operate/session.ts";
 import { MARKS } from "../operate/text.ts";
@@ -12,7 +12,7 @@ import { junitReport } from "./junit.ts";
 import { Probe } from "./probe.ts";
 import { NAME_PREFIX } from "./probe-objects.ts";
 
-export const HELP = `Proves that names and packets work between clusters. It exports a probe pod from each cluster, resolves and reaches it
+const HELP = `Proves that names and packets work between clusters. It exports a probe pod from each cluster, resolves and reaches it
 from the others, tests a failover, and removes the probes, also after an error or Ctrl-C.
 
 Usage: causeway verify --contexts A,B [OPTION …]
@@ -20,17 +20,16 @@ Usage: causeway verify --contexts A,B [OPTION …]
   --only LIST              of ${TESTS.join(", ")} (default: all)
   --junit FILE             write the results as JUnit XML too
   -n, --namespace NAME     use this existing namespace, with its grants and NetworkPolicies (default: a temporary one)
-  --image IMAGE            an image of Causeway for the probes (default: that of each daemon)
-
-${COMMON_HELP}`;
+  --image IMAGE            an image of Causeway for the probes (default: that of each daemon)`;
 
 const RESULT_MARKS = { passed: MARKS.ok, failed: MARKS.critical, skipped: "-" } as const;
 
-export const run: Run = defineCommand({
+export const command: Command = defineCommand({
+  help: HELP,
   options: {
-    only: { type: "string" },
-    junit: { type: "string" },
-    namespace: { type: "string", short: "n" },
+    only: { type: "list", completion: TESTS },
+    junit: { type: "string", completion: "files" },
+    namespace: COMMON_OPTIONS.namespace,
     image: { type: "string" },
   },
   async run(session, values) {

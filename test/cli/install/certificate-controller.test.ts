@@ -10,7 +10,6 @@ import {
   CA_SECRET,
   type SecretRequest,
   secretPath,
-  sendRequest,
   TLS_SECRET,
 } from "../../../src/cli/install/certificate-secrets.ts";
 import { NAMESPACE } from "../../../src/cli/kubectl.ts";
@@ -48,7 +47,10 @@ async function setUp(t: TestContext, { hasNamespace = true } = {}) {
     return { leaf, key: rest["tls.key"], uri: certificate.subjectAltName, authorities: fingerprints(bundle) };
   };
   const reconcile = async (request?: SecretRequest) => {
-    if (request) await assert.rejects(sendRequest(api, request, 0), /still pending/);
+    if (request)
+      await api.patch(secretPath(request === "renew" ? TLS_SECRET : CA_SECRET, NAMESPACE), {
+        metadata: { annotations: { [ANNOTATIONS.request]: request } },
+      });
     await controller().reconcile();
     return read();
   };
@@ -72,9 +74,9 @@ test("CertificateController writes nothing for 60 days, then renews the certific
 test("CertificateController replaces a certificate that is deleted, damaged or for another clusterset", async (t) => {
   const { api, controller, read, reconcile } = await setUp(t);
   const { authorities } = await reconcile();
-  await api.delete(secretPath(TLS_SECRET));
+  await api.delete(secretPath(TLS_SECRET, NAMESPACE));
   assert.deepEqual((await reconcile()).authorities, authorities);
-  await api.patch(secretPath(TLS_SECRET), { data: { "tls.key": btoa("damaged") } });
+  await api.patch(secretPath(TLS_SECRET, NAMESPACE), { data: { "tls.key": btoa("damaged") } });
   assert.notEqual((await reconcile()).key, "damaged");
   await controller("east", "other").reconcile();
   assert.match((await read()).uri ?? "", /clusterset\/other\//);
@@ -106,7 +108,7 @@ test("CertificateController discards the next CA together with a compromised one
 test("CertificateController keeps the certificate and starts a rotation if the CA is lost", async (t) => {
   const { api, controller, reconcile } = await setUp(t);
   const first = await reconcile();
-  await api.delete(secretPath(CA_SECRET));
+  await api.delete(secretPath(CA_SECRET, NAMESPACE));
   assert.match((await controller().reconcile()) ?? "", /key of the CA is lost/);
   const { leaf, authorities } = await reconcile();
   assert.equal(leaf, first.leaf);
@@ -119,10 +121,12 @@ test("CertificateController changes nothing for another cluster, a damaged CA or
   const save = t.mock.method(api, "save");
   const { signal } = new AbortController();
   await assert.rejects(controller("west").run(signal), /belongs to cluster "east", not to "west"/);
-  await api.patch(secretPath(CA_SECRET), { data: { "ca.key": btoa(key) } });
+  await api.patch(secretPath(CA_SECRET, NAMESPACE), { data: { "ca.key": btoa(key) } });
   await assert.rejects(controller().run(signal), /must be a certificate and its ECDSA P-256 key/);
-  await api.delete(secretPath(CA_SECRET));
-  await api.patch(secretPath(TLS_SECRET), { metadata: { annotations: { [ANNOTATIONS.cluster]: null } } });
+  await api.delete(secretPath(CA_SECRET, NAMESPACE));
+  await api.patch(secretPath(TLS_SECRET, NAMESPACE), {
+    metadata: { annotations: { [ANNOTATIONS.cluster]: null } },
+  });
   assert.match((await controller().reconcile()) ?? "", /from another issuer/);
   assert.equal(save.mock.callCount(), 0);
 });

@@ -1,8 +1,10 @@
 import { writeFileSync } from "node:fs";
 import { createAuthority } from "../../../src/certificates/authority.ts";
 import { secretPath } from "../../../src/cli/install/certificate-secrets.ts";
-import { ObjectApi } from "../../../src/cli/install/object-api.ts";
 import type { ConfigMap } from "../../../src/cli/install/object-types.ts";
+import { NAMESPACE } from "../../../src/cli/kubectl.ts";
+import { ObjectApi } from "../../../src/cli/object-api.ts";
+import { connectInPod } from "../../../src/cli/pod-client.ts";
 import { type ApiServer, startApiServer } from "../../../src/embedded-kubernetes/api/server.ts";
 
 /** Starts an embedded API server without CRDs, and writes `CONTEXT.kubeconfig` into the folder. */
@@ -19,10 +21,10 @@ export async function startEmptyApi(
   );
   const kubeconfig = `${folder}/${context}.kubeconfig`;
   writeFileSync(kubeconfig, JSON.stringify(server.kubeconfig(context)), { mode: 0o600 });
-  return { server, api: parts.use(await ObjectApi.open(context, kubeconfig)), caPem: tls.ca };
+  return { server, api: parts.use(new ObjectApi(await connectInPod(context, kubeconfig))), caPem: tls.ca };
 }
 
 export async function readSecret(api: ObjectApi, name: string): Promise<Readonly<Record<string, string>>> {
-  const data = (await api.get<ConfigMap>(secretPath(name)))?.data ?? {};
+  const data = (await api.get<ConfigMap>(secretPath(name, NAMESPACE)))?.data ?? {};
   return Object.fromEntries(Object.entries(data).map(([key, value]) => [key, atob(value)]));
 }

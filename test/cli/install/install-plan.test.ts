@@ -16,7 +16,7 @@ const crds = new Set([CERTIFICATE_CRD]);
 
 function plan(options: Partial<InstallOptions>, found: Partial<Installation> = {}): Map<string, KubeObject> {
   const { objects } = planInstallation(
-    { context: "east", image: "causeway:1", ...options },
+    { context: "east", namespace: "causeway-system", image: "causeway:1", ...options },
     { ...EMPTY, ...found },
   );
   return new Map(objects.map((object) => [`${object.kind}/${object.metadata.name}`, object]));

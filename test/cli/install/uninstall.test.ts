@@ -28,7 +28,9 @@ function plan(...existing: readonly KubeObject[]): ReadonlyMap<string, KubeObjec
     propertyId: "",
     objects: byName(existing),
   };
-  return byName(planInstallation({ context: "east", image: "causeway:1" }, found).objects);
+  return byName(
+    planInstallation({ context: "east", namespace: NAMESPACE, image: "causeway:1" }, found).objects,
+  );
 }
 
 test("uninstall deletes Services, and the next install keeps the load balancer internal", async () => {
@@ -55,12 +57,15 @@ test("uninstall deletes Services, and the next install keeps the load balancer i
   assert.partialDeepStrictEqual(next.get("Service/causeway-gossip"), settings);
 });
 
-test("install and uninstall refuse an installation in another namespace", async () => {
+test("install and uninstall refuse a namespace other than that of the installation", async () => {
   const path = "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings/causeway";
   const subjects = [{ kind: "ServiceAccount", name: "causeway", namespace: "platform" }];
   const binding = { ...plan().get("ClusterRoleBinding/causeway")!, subjects };
   await api.save(path, binding);
   assert.throws(() => plan(binding), /in namespace "platform"/);
-  assert.match((await causeway("uninstall", "--context=east", "--yes")).stderr, /in namespace "platform"/);
+  assert.match(
+    (await causeway("uninstall", "--context=east", "--yes", "-n", NAMESPACE)).stderr,
+    /in namespace "platform"/,
+  );
   assert.ok(await api.get(path));
 });

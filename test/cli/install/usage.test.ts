@@ -5,7 +5,7 @@ import { causeway } from "../../support/run-command.ts";
 test("the installation commands refuse wrong options before they contact a cluster", async () => {
   for (const [command, message] of [
     ["instal", /did you mean install/],
-    ["install --context=none --nothing", /install --help lists the options/],
+    ["install --context=none --nothing", /Option --nothing is unknown/],
     ["install --context=none --cluster-id=East", /--cluster-id must be one or two DNS labels/],
     ["install --context=none --advertise=host:99999", /--advertise must be/],
     ["install --context=none --service-type=Ingress", /must be one of LoadBalancer/],
@@ -14,7 +14,7 @@ test("the installation commands refuse wrong options before they contact a clust
     ["rotate-ca --context=none --finish --compromised", /cannot be combined/],
     ["certificate --config=none.yaml --dry-run", /cannot be combined/],
     ["uninstall --context=none --drain=soon", /--drain must be a duration/],
-    ["uninstall --context=\u001b[2J", /from \?\[2J\. Repeat the command with --yes/],
+    ["uninstall --context=\u001b[2J", /from \\u001b\[2J\. Repeat the command with --yes/],
     ["identity --filename=none.yaml", /none\.yaml/],
     ["manifests --image=a\nb", /--image must be a name/],
   ] as const) {

@@ -7,7 +7,7 @@ import { fakeCluster } from "./fake-cluster.ts";
 test("wrong use has exit status 3 and a message, and sends no request", async () => {
   await using cluster = await fakeCluster({});
   const cases = {
-    "status --verbose": /Unknown option/,
+    "status --verbose": /Option --verbose is unknown/,
     "status -o xml": /--output must be one of/,
     "status --context a --contexts b": /cannot be combined/,
     "status --contexts ,": /at least one name/,

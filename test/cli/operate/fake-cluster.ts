@@ -15,7 +15,7 @@ const KUBECTL = `#!/bin/sh
 cd "\${0%/*}"
 echo "$*" >> calls
 case "$*" in
-  "config current-context") echo east ;;
+  *"config current-context") echo east ;;
   *port-forward*)
     echo $$ >> tunnels
     cat "\${5#pod/}.forward" 2>/dev/null || { echo "error: pod not found" >&2; exit 1; }

@@ -1,33 +1,25 @@
-import { pino } from "pino";
-import { type ApiRequest, connectKubernetes, type KubeClient } from "../../kubernetes/client/client.ts";
-import { fields, text } from "../../kubernetes/objects/json.ts";
-import { collectionPath, type KindRef } from "../../kubernetes/objects/resources.ts";
-import { DaemonError } from "../../model/errors.ts";
-import { systemClock } from "../../runtime/clock.ts";
-import type { KubeObject } from "../kubectl.ts";
+import type { ApiRequest, KubeClient } from "../kubernetes/client/client.ts";
+import { fields, items, text } from "../kubernetes/objects/json.ts";
+import { collectionPath, type KindRef } from "../kubernetes/objects/resources.ts";
+import { DaemonError } from "../model/errors.ts";
+import type { KubeObject } from "./kubectl.ts";
+
+/** The user's kubectl (`Kubectl.api`). In a pod it is the daemon's client (`connectInPod`), because the image has no kubectl. */
+export type ApiTransport = Pick<KubeClient, "request"> & AsyncDisposable;
 
 /** With this option, a response has only the object's metadata, so the keys in a Secret stay in the cluster. */
 export const METADATA_ONLY = { accept: "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1" };
 
 type Format = Pick<ApiRequest, "accept">;
 
-/**
- * Reads and writes objects with the daemon's Kubernetes client, because the container image has no kubectl. `get` and `patch`
- * return undefined for a missing object.
- */
+const PAGE_SIZE = 500;
+
+/** Reads and writes objects by their paths. `get` and `patch` return undefined for a missing object. */
 export class ObjectApi implements AsyncDisposable {
-  readonly client: KubeClient;
+  readonly client: ApiTransport;
 
-  constructor(client: KubeClient) {
+  constructor(client: ApiTransport) {
     this.client = client;
-  }
-
-  /** Without arguments, uses the service account of the pod, or the current context of kubectl. */
-  static async open(context = "", kubeconfig = ""): Promise<ObjectApi> {
-    const account = { ...(context !== "" && { context }), ...(kubeconfig !== "" && { kubeconfig }) };
-    return new ObjectApi(
-      await connectKubernetes({ ...account, clock: systemClock, log: pino({ enabled: false }) }),
-    );
   }
 
   get<T extends KubeObject>(path: string, format: Format = {}): Promise<T | undefined> {
@@ -41,19 +33,18 @@ export class ObjectApi implements AsyncDisposable {
   async list<T = KubeObject>(
     kind: KindRef,
     labelSelector = "",
-    select = (object: KubeObject): T => object as T,
+    select = (object: KubeObject, _version: string): T => object as T,
   ): Promise<readonly T[]> {
     for (const version of kind.versions) {
       const path = collectionPath(kind, version);
       const objects: T[] = [];
-      const request = { path, query: { labelSelector }, signal: new AbortController().signal };
-      const { status, body } = await this.client.list(request, (item) =>
-        objects.push(select(item as KubeObject)),
-      );
-      if (status === 404) continue;
-      if (status !== 200) throw refusal(`GET ${path}`, status, body);
-      this.client.versions.use(kind, version);
-      return objects;
+      let page: unknown;
+      do {
+        const query = { labelSelector, limit: String(PAGE_SIZE), continue: continueToken(page) };
+        page = await this.#send({ method: "GET", path, query });
+        for (const item of items(fields(page).items)) objects.push(select(item as KubeObject, version));
+      } while (continueToken(page) !== "");
+      if (page !== undefined) return objects;
     }
     return [];
   }
@@ -92,6 +83,10 @@ export class ObjectApi implements AsyncDisposable {
     if (status >= 300) throw refusal(`${request.method} ${request.path}`, status, body);
     return body as T;
   }
+}
+
+function continueToken(page: unknown): string {
+  return text(fields(fields(page).metadata).continue);
 }
 
 function refusal(request: string, status: number, body: unknown): DaemonError {

@@ -1,0 +1,89 @@
+import { parseArgs } from "node:util";
+import { suggestion } from "../config/suggest.ts";
+import { messageOf } from "../model/errors.ts";
+import { parseList, usageError } from "./options.ts";
+
+export interface Option {
+  /** A `list` has commas between its items, and may be repeated. `strings` may be repeated, and a comma is part of the value. */
+  readonly type: "boolean" | "string" | "list" | "strings";
+  readonly short?: string;
+  readonly default?: string | boolean;
+  /** What the shell offers as the value. */
+  readonly completion?: readonly string[] | "contexts" | "namespaces" | "files";
+}
+
+export type Options = Readonly<Record<string, Option>>;
+
+interface ValueTypes {
+  readonly boolean: boolean;
+  readonly string: string;
+  readonly list: readonly string[];
+  readonly strings: readonly string[];
+}
+
+export type Values<Declared extends Options> = {
+  readonly [Name in keyof Declared]:
+    | ValueTypes[Declared[Name]["type"]]
+    | (Declared[Name] extends { readonly default: unknown } ? never : undefined);
+};
+
+/** The values that kubectl accepts for a switch, and for its `--dry-run`. */
+const SWITCH_VALUES = new Map([
+  ...["true", "True", "TRUE", "t", "T", "1", "client", "server"].map((text) => [text, true] as const),
+  ...["false", "False", "FALSE", "f", "F", "0", "none"].map((text) => [text, false] as const),
+]);
+
+/** Parses flags in all spellings of kubectl: `-o json`, `-ojson`, `-o=json`, `--output json`, `--output=json`, `--yes=false`. */
+export function parseArguments<const Declared extends Options>(
+  args: readonly string[],
+  options: Declared,
+): { readonly values: Values<Declared>; readonly operands: readonly string[] } {
+  const config = Object.entries(options).map(([name, option]) => {
+    const { type } = option;
+    const multiple = type === "list" || type === "strings";
+    return [name, { ...option, type: multiple ? "string" : type, multiple }] as const;
+  });
+  const normal = normalize(args, options);
+  try {
+    const { values, positionals } = parseArgs({
+      args: normal,
+      options: Object.fromEntries(config),
+      allowPositionals: true,
+    });
+    for (const [name, value] of Object.entries(values))
+      if (options[name]?.type === "list") values[name] = [...parseList(String(value))];
+    return { values: values as Values<Declared>, operands: positionals };
+  } catch (error) {
+    const unknown = /^Unknown option '(--[^']+)'/.exec(messageOf(error))?.[1];
+    const known = Object.keys(options).map((name) => `--${name}`);
+    throw usageError(
+      unknown === undefined
+        ? `${messageOf(error)} (see --help)`
+        : `Option ${unknown} ${suggestion(unknown, known)}`,
+    );
+  }
+}
+
+/** @param flag for example `--output` or `-o` */
+export function findOption(options: Options, flag: string): readonly [name: string, Option] | undefined {
+  return Object.entries(options).find(
+    ([name, { short }]) => flag === `--${name}` || (short && flag === `-${short}`),
+  );
+}
+
+/** Rewrites the spellings that `parseArgs` does not know: `-o=json`, and a switch with a value. */
+function normalize(args: readonly string[], options: Options): string[] {
+  let normal: string[] = [];
+  for (const [at, arg] of args.entries()) {
+    if (arg === "--") return [...normal, ...args.slice(at)];
+    const [, flag = "", value] = /^(-[^=]+)(?:=(.*))?$/s.exec(arg) ?? [];
+    const [name, option] = findOption(options, flag) ?? [];
+    if (option === undefined) normal.push(arg);
+    else if (value === undefined) normal.push(`--${name}`);
+    else if (option.type !== "boolean") normal.push(`--${name}=${value}`);
+    else if (SWITCH_VALUES.get(value) === true) normal.push(`--${name}`);
+    else if (SWITCH_VALUES.has(value)) normal = normal.filter((each) => each !== `--${name}`);
+    else throw usageError(`--${name} must be true or false: got ${JSON.stringify(value)}`);
+  }
+  return normal;
+}

@@ -1,0 +1,107 @@
+import { type ChildProcess, spawn } from "node:child_process";
+import { DaemonError } from "../model/errors.ts";
+import { hasTerminal, printPrompt } from "./output.ts";
+
+export interface ProcessOptions {
+  /** Whether kubectl reads from the user's terminal, so that a login plugin can ask for a code. */
+  readonly readsTerminal: boolean;
+  readonly input?: string | undefined;
+  /** Called when a login waits for the user, which no time limit should end. */
+  readonly onPrompt?: () => void;
+}
+
+const MAX_OUTPUT_LENGTH = 64 * 1024 * 1024;
+const MAX_ERROR_LENGTH = 64 * 1024;
+/** kubectl ends right after an error message. If it is still running after this time, the text is from a login plugin. */
+const PROMPT_AFTER_MS = 700;
+/** Lines that kubectl itself writes to standard error while it keeps running, among them those in the format of klog. */
+const LOG_LINES = /^([IWEF]\d{4} |Warning: |Error from server|error: ).*\n?/gm;
+
+/** One process of the `kubectl` in PATH. */
+export class KubectlProcess implements Disposable {
+  /** Resolves to the exit status, or to null after a signal. */
+  readonly ended: Promise<number | null>;
+  readonly #child: ChildProcess;
+  #stdout = "";
+  #stderr = "";
+  #unshown = "";
+  #promptTimer: NodeJS.Timeout | undefined;
+
+  constructor(args: readonly string[], { readsTerminal, input, onPrompt }: ProcessOptions) {
+    const child = spawn("kubectl", args, { stdio: [readsTerminal ? "inherit" : "pipe", "pipe", "pipe"] });
+    this.#child = child;
+    child.stdin?.on("error", () => {}); // kubectl can end without reading its input. Its exit status reports the error.
+    child.stdin?.end(input);
+    child.stderr?.setEncoding("utf8").on("data", (text: string) => this.#receiveError(text, onPrompt));
+    this.ended = new Promise((resolve, reject) => {
+      child.stdout?.setEncoding("utf8").on("data", (text: string) => {
+        this.#stdout += text;
+        if (this.#stdout.length <= MAX_OUTPUT_LENGTH) return;
+        reject(new DaemonError("API_REFUSED", `kubectl ${args.join(" ")}: the output is above 64 MiB`));
+        this[Symbol.dispose]();
+      });
+      child.on("error", (cause: NodeJS.ErrnoException) =>
+        reject(
+          cause.code === "ENOENT"
+            ? new DaemonError("CONFIG_INVALID", "This command needs kubectl in PATH")
+            : cause,
+        ),
+      );
+      child.on("close", (status) => {
+        clearTimeout(this.#promptTimer);
+        resolve(status);
+      });
+    });
+  }
+
+  get stdout(): string {
+    return this.#stdout;
+  }
+
+  get stderr(): string {
+    return this.#stderr.trim();
+  }
+
+  get isRunning(): boolean {
+    return this.#child.exitCode === null && this.#child.signalCode === null;
+  }
+
+  /**
+   * Waits for the line with which a server such as `kubectl port-forward` reports that it listens, and discards later output.
+   * @returns the first group of `pattern`; undefined if the process ends first
+   */
+  async untilListening(pattern: RegExp): Promise<string | undefined> {
+    const { stdout } = this.#child;
+    const listening = new Promise<string>((resolve) => {
+      stdout?.on("data", () => {
+        const address = pattern.exec(this.#stdout)?.[1];
+        if (address === undefined) return;
+        stdout.removeAllListeners("data");
+        resolve(address);
+      });
+    });
+    return Promise.race([listening, this.ended.then(() => undefined)]);
+  }
+
+  /** Also closes the pipes, which a child process of a wrapper script could keep open. */
+  [Symbol.dispose](): void {
+    clearTimeout(this.#promptTimer);
+    this.#child.kill("SIGKILL");
+    this.#child.stdout?.destroy();
+    this.#child.stderr?.destroy();
+  }
+
+  #receiveError(text: string, onPrompt: (() => void) | undefined): void {
+    this.#stderr = (this.#stderr + text).slice(-MAX_ERROR_LENGTH);
+    if (!hasTerminal()) return;
+    this.#unshown = (this.#unshown + text).slice(-MAX_ERROR_LENGTH);
+    this.#promptTimer ??= setTimeout(() => {
+      const prompt = this.#unshown.replace(LOG_LINES, "");
+      this.#unshown = "";
+      this.#promptTimer = undefined;
+      if (prompt.trim() === "" || !this.isRunning) return;
+      printPrompt(prompt);
+      onPrompt?.();
+    }, PROMPT_AFTER_MS);
+  }
+}

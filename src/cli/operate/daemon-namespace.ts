@@ -1,0 +1,21 @@
+import { fields, items, text } from "../../kubernetes/objects/json.ts";
+import { messageOf } from "../../model/errors.ts";
+import { isDnsLabel } from "../../model/names.ts";
+import { type Kubectl, NAMESPACE, readApi } from "../kubectl.ts";
+
+/** Every way to install Causeway creates this ClusterRoleBinding for the daemon's ServiceAccount. */
+export const BINDING_PATH = "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings/causeway";
+
+/** @returns the default namespace if Causeway is not installed, or the user may not read the ClusterRoleBinding */
+export async function findDaemonNamespace(kubectl: Kubectl): Promise<string> {
+  const binding = await readApi<unknown>(kubectl, BINDING_PATH).catch((error: unknown) => {
+    if (/Error from server \((NotFound|Forbidden)\)/.test(messageOf(error))) return undefined;
+    throw error;
+  });
+  return namespaceOfBinding(binding) ?? NAMESPACE;
+}
+
+export function namespaceOfBinding(binding: unknown): string | undefined {
+  const namespace = text(fields(items(fields(binding).subjects)[0]).namespace);
+  return isDnsLabel(namespace) ? namespace : undefined;
+}
