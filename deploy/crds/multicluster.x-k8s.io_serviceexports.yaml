@@ -26,6 +26,23 @@ spec:
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
+        - name: Endpoints
+          type: string
+          description: Whether the Service has a ready endpoint in this cluster
+          jsonPath: .status.conditions[?(@.type=="EndpointsAvailable")].status
+        - name: Imported
+          type: string
+          description: Whether all clusters import the service
+          jsonPath: .status.conditions[?(@.type=="Imported")].status
+        - name: Message
+          type: string
+          description: Which clusters do not import the service, and why
+          jsonPath: .status.conditions[?(@.type=="Imported")].message
+        - name: Conflict
+          type: string
+          description: How the exports of the clusters differ
+          jsonPath: .status.conditions[?(@.type=="Conflict")].reason
+          priority: 1
       schema:
         openAPIV3Schema:
           description: Offers the Service of the same name and namespace to the other clusters of the clusterset.
@@ -59,7 +76,7 @@ spec:
               type: object
               properties:
                 conditions:
-                  description: Valid, Ready and Conflict.
+                  description: Valid, Ready and Conflict. Causeway adds Imported and EndpointsAvailable.
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -114,6 +131,23 @@ spec:
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
+        - name: Endpoints
+          type: string
+          description: Whether the Service has a ready endpoint in this cluster
+          jsonPath: .status.conditions[?(@.type=="EndpointsAvailable")].status
+        - name: Imported
+          type: string
+          description: Whether all clusters import the service
+          jsonPath: .status.conditions[?(@.type=="Imported")].status
+        - name: Message
+          type: string
+          description: Which clusters do not import the service, and why
+          jsonPath: .status.conditions[?(@.type=="Imported")].message
+        - name: Conflict
+          type: string
+          description: How the exports of the clusters differ
+          jsonPath: .status.conditions[?(@.type=="Conflict")].reason
+          priority: 1
       schema:
         openAPIV3Schema:
           description: Offers the Service of the same name and namespace to the other clusters of the clusterset.
@@ -147,7 +181,7 @@ spec:
               type: object
               properties:
                 conditions:
-                  description: Valid, Ready and Conflict.
+                  description: Valid, Ready and Conflict. Causeway adds Imported and EndpointsAvailable.
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:

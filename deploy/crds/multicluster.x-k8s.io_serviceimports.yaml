@@ -34,6 +34,19 @@ spec:
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
+        - name: Available
+          type: string
+          description: Whether the import has an address and an endpoint that can be used
+          jsonPath: .status.conditions[?(@.type=="EndpointsAvailable")].status
+        - name: Message
+          type: string
+          description: Where the traffic goes, or why it cannot go anywhere
+          jsonPath: .status.conditions[?(@.type=="EndpointsAvailable")].message
+        - name: Details
+          type: string
+          description: Why the import is not ready, or what is left out of it
+          jsonPath: .status.conditions[?(@.type=="Ready")].message
+          priority: 1
       schema:
         openAPIV3Schema:
           description: A service that at least one cluster of the clusterset exports, as this cluster can use it.
@@ -147,7 +160,7 @@ spec:
                         description: Its cluster id.
                         type: string
                 conditions:
-                  description: Ready.
+                  description: Ready. Causeway adds EndpointsAvailable.
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -210,6 +223,19 @@ spec:
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
+        - name: Available
+          type: string
+          description: Whether the import has an address and an endpoint that can be used
+          jsonPath: .status.conditions[?(@.type=="EndpointsAvailable")].status
+        - name: Message
+          type: string
+          description: Where the traffic goes, or why it cannot go anywhere
+          jsonPath: .status.conditions[?(@.type=="EndpointsAvailable")].message
+        - name: Details
+          type: string
+          description: Why the import is not ready, or what is left out of it
+          jsonPath: .status.conditions[?(@.type=="Ready")].message
+          priority: 1
       schema:
         openAPIV3Schema:
           description: A service that at least one cluster of the clusterset exports, as this cluster can use it.
@@ -323,7 +349,7 @@ spec:
                         description: Its cluster id.
                         type: string
                 conditions:
-                  description: Ready.
+                  description: Ready. Causeway adds EndpointsAvailable.
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:

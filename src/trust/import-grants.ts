@@ -104,6 +104,19 @@ export class ImportGrants {
     return [...notGranted, ...this.#limits.excludedFrom(service)];
   }
 
+  /** The exports that are refused as a whole. */
+  *refusedServices(): Generator<{
+    readonly cluster: ClusterId;
+    readonly service: ServiceName;
+    readonly reason: "NamespaceNotGranted" | "TooManyServices";
+  }> {
+    for (const [cluster, parts] of this.#refused)
+      for (const [service, { reason }] of parts)
+        if (reason === "NamespaceNotGranted") yield { cluster, service, reason };
+    for (const [cluster, services] of this.#limits.refused)
+      for (const service of services) yield { cluster, service, reason: "TooManyServices" };
+  }
+
   /** To be called when the grants of a ClusterSetMember change. */
   changed(): void {
     this.#rules.clear();

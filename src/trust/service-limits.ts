@@ -51,6 +51,11 @@ export class ServiceLimits {
     this.#options = options;
   }
 
+  /** The services of each cluster that exceed its limit. */
+  get refused(): ReadonlyMap<ClusterId, ReadonlySet<ServiceName>> {
+    return this.#refused;
+  }
+
   /** @returns all states if the service may be imported, otherwise none */
   admit(service: ServiceName, states: readonly ServiceExportState[]): readonly ServiceExportState[] {
     const exporters = states.map(({ cluster }) => cluster);

@@ -81,6 +81,9 @@ describe("a daemon", () => {
   }
 
   test("writes only its epoch and gives the same answers after a restart without changes", async () => {
+    await eventually("all clusters have reported on the exports of north", async () =>
+      (await status(north)).exports.every(({ imported }) => imported?.status === "True"),
+    );
     // DNS answers before all objects are written.
     await eventually("nothing is left to write", async () => {
       const writes = await writesDuring(north, () => sleep(1_000));

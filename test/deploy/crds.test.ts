@@ -217,7 +217,9 @@ for (const kind of PUBLIC_KINDS) {
     );
     for (const version of crd.spec.versions) {
       assert.deepEqual(facts(version.schema.openAPIV3Schema), [...kind.facts].sort(), version.name);
-      assert.deepEqual(version.additionalPrinterColumns.map(columnText), kind.columns, version.name);
+      // Causeway's own columns follow those of the specification.
+      const columns = version.additionalPrinterColumns.map(columnText);
+      assert.deepEqual(columns.slice(0, kind.columns.length), kind.columns, version.name);
     }
     assert.deepEqual(crd.spec.versions[0]?.schema, crd.spec.versions[1]?.schema);
   });

@@ -4,6 +4,7 @@ import type { EpochClaim } from "../../src/kubernetes/clusterset-member/claim-ep
 import type { ControllerManager } from "../../src/kubernetes/controller-manager.ts";
 import { Kubernetes, type KubernetesOptions } from "../../src/kubernetes/kubernetes.ts";
 import { DaemonError } from "../../src/model/errors.ts";
+import type { ReceivedReport } from "../../src/model/import-report.ts";
 import type { ImportedService } from "../../src/model/imported-service.ts";
 import type { PeerState } from "../../src/model/member.ts";
 import { type ClusterId, namespaceOf, type ServiceName } from "../../src/model/names.ts";
@@ -23,6 +24,8 @@ export class Clusterset {
   /** Clusters whose exports are not granted here. */
   readonly ungranted = new Set<ClusterId>();
   readonly table = new Map<ServiceName, ImportedService>();
+  /** What each cluster reports about the exports of east. */
+  readonly reports = new Map<ClusterId, ReceivedReport>();
   readonly signed = new Set<ServiceName>();
   readonly changes: ClusterChange[] = [];
   /** Calls of `publish`, `retract` and `onExportsComplete` by the controllers, in order. */
@@ -87,6 +90,7 @@ export class Clusterset {
         statesOf: (service) => this.#statesOf(service),
       },
       resolver: this,
+      importReports: { of: (cluster) => this.reports.get(cluster) },
       syncedClusters: { hasSynced: (cluster) => this.complete.has(cluster) },
       onExportsComplete: () => {
         this.published.push("complete");

@@ -12,8 +12,8 @@ export function whyNoRelease(): string | false {
 }
 
 /** Writes the source of the released version into a folder, and returns the path of its daemon. */
-export function extractRelease(folder: string): string {
-  const archive = execFileSync("git", ["archive", RELEASED_COMMIT, "package.json", "src"], {
+export function extractRelease(folder: string, commit: string = RELEASED_COMMIT): string {
+  const archive = execFileSync("git", ["archive", commit, "package.json", "src"], {
     cwd: ROOT,
     maxBuffer: 64 * 1024 * 1024,
   });

@@ -13,6 +13,7 @@ import { systemClock } from "../../runtime/clock.ts";
 import { inSlices } from "../../runtime/event-loop.ts";
 import { systemRandom } from "../../runtime/random.ts";
 import { untilAborted } from "../../runtime/until-aborted.ts";
+import { ImportReports } from "../../store/import-reports.ts";
 import { STORE_LIMITS, Store, type StoreLimits } from "../../store/store.ts";
 import { ChangeRecorder } from "../../tracing/change-recorder.ts";
 import type { SpanSender } from "../../tracing/span-sender.ts";
@@ -24,6 +25,7 @@ import { logImports } from "../logging/import-log.ts";
 import { ResolutionLog } from "../logging/resolution-log.ts";
 import { type ResolvedChanges, Resolver } from "../resolver.ts";
 import { ClusterIdClaim } from "./cluster-id-claim.ts";
+import { ImportReporter } from "./import-reporter.ts";
 import {
   advertisedAddresses,
   type GossipSources,
@@ -62,6 +64,7 @@ export class Pipeline {
   readonly #resolutionLog: ResolutionLog;
   readonly #restoredMembers: readonly RestoredMember[];
   readonly #resolver: Resolver;
+  readonly #importReporter: ImportReporter;
   #isStopping = false;
 
   constructor(options: PipelineOptions) {
@@ -89,6 +92,13 @@ export class Pipeline {
     this.#restoredMembers = restoreFromApi(kubernetes, this.#store, self, log);
     this.#resolver = this.#createResolver();
     components.withdrawnImports = new WithdrawnImports(options.dns, systemClock);
+    this.#importReporter = new ImportReporter({
+      ...options,
+      clock: systemClock,
+      store: this.#store,
+      grants: this.#grants,
+      resolver: this.#resolver,
+    });
     components.changes = this.#changes;
     components.grants = this.#grants;
     components.prober = this.#prober;
@@ -117,6 +127,7 @@ export class Pipeline {
     stack.use(this.#prober);
     stack.use(this.#resolutionLog);
     stack.use(this.#resolver);
+    stack.use(this.#importReporter);
     dns.onServed((service) => this.#changes.step(service, "dns"));
     this.#store.onChanged(() => this.#onRecordsChanged());
     this.#store.onBacklog(() => void this.#indexBacklog());
@@ -147,7 +158,9 @@ export class Pipeline {
         store: this.#store,
         resolver: this.#resolver,
         syncedClusters: this.#syncedClusters,
+        importReports: new ImportReports(this.#store),
         changes: this.#changes,
+        onImportErrorChanged: (service) => this.#importReporter.servicesChanged([service]),
         onExportsComplete: () => this.#onExportsComplete(),
       }),
     );
@@ -192,6 +205,7 @@ export class Pipeline {
         this.#grants.changed();
         this.#gossip?.handle({ kind: "policy", cluster: change.cluster });
         this.#resolver.memberPoliciesChanged();
+        this.#importReporter.schedule();
         break;
       case "forgotten":
         this.#syncedClusters.forget(change.cluster);
@@ -222,12 +236,14 @@ export class Pipeline {
     this.#syncedClusters.ownComplete();
     this.#gossip?.handle({ kind: "complete" });
     this.#controllers?.imports.enqueueAll();
+    this.#importReporter.schedule();
   }
 
   #onRecordsChanged(): void {
     const changed = this.#store.takeChanged();
     this.#logStage(changed, "records changed");
     this.#resolver.enqueue(changed);
+    this.#importReporter.schedule();
   }
 
   async #indexBacklog(): Promise<void> {
@@ -248,6 +264,7 @@ export class Pipeline {
     this.#controllers?.servicesResolved([...changes.keys()], new Map(priorities));
     for (const [service, after] of changes) this.#prober.update(service, before.get(service), after);
     this.#resolutionLog.record(changes, before);
+    this.#importReporter.servicesChanged(changes.keys());
     // Before gossip starts, the changes are services restored from the API, not new imports.
     if (this.#gossip !== undefined) logImports(kubernetes.groupedLog, changes, before);
   }
@@ -256,6 +273,7 @@ export class Pipeline {
     delete this.#options.components.claimProblem; // The error belongs to the previous leader term.
     this.#gossip?.handle({ kind: "role" });
     this.#controllers?.leaderChanged();
+    this.#importReporter.schedule();
     this.#updateMemberObjects();
   }
 
@@ -265,6 +283,7 @@ export class Pipeline {
     const members = gossip.view.members();
     this.#resolver.membersChanged(members, gossip.view.isIsolated);
     this.#resolver.enqueue(this.#grants.takeFreed());
+    this.#importReporter.membersChanged(members);
     if (this.#syncedClusters.update(members, systemClock.now())) this.#controllers?.imports.enqueueAll();
     this.#updateMemberObjects();
   }

@@ -107,6 +107,8 @@ export interface ExportFacts {
   readonly message: string;
   /** Whether other clusters can get the latest version of the export. */
   readonly published: boolean;
+  /** The condition `Imported` of the ServiceExport: whether all clusters import the service. */
+  readonly imported?: { readonly status: string; readonly reason: string; readonly message: string };
   /** Number of connected peers that have the latest version. */
   readonly ackedBy: number;
   /** Number of connected peers. */

@@ -1,8 +1,9 @@
 import type { Logger } from "pino";
-import type { ClusterId } from "../../model/names.ts";
+import type { ClusterId, ServiceName } from "../../model/names.ts";
 import type { Table } from "../../resolve/table/table.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import type { Random } from "../../runtime/random.ts";
+import type { ImportReports } from "../../store/import-reports.ts";
 import type { Store } from "../../store/store.ts";
 import type { ChangeRecorder } from "../../tracing/change-recorder.ts";
 import type { KubeClient } from "../client/client.ts";
@@ -43,7 +44,10 @@ export interface Sources {
   readonly resolver: { readonly table: Pick<Table, "get" | "values"> };
   /** A cluster has synced if all its exports are known. Objects imported from a cluster that has not synced are not deleted. */
   readonly syncedClusters: { hasSynced(cluster: ClusterId): boolean };
+  readonly importReports: Pick<ImportReports, "of">;
   readonly changes?: ChangeRecorder;
+  /** Called when the objects of an import can no longer be written, or can be written again. */
+  readonly onImportErrorChanged?: (service: ServiceName) => void;
   /** Called once, when all exports of this cluster are in the store. */
   onExportsComplete(): void;
 }

@@ -1,6 +1,7 @@
 import type { MemberView } from "../../model/member.ts";
 import { isServiceName, type ServiceName } from "../../model/names.ts";
 import type { ProblemCodes } from "../../model/problems.ts";
+import { exportedEndpointsCondition } from "../../resolve/report/endpoints-condition.ts";
 import { conflictCondition } from "../../resolve/slices/desired-import-and-service.ts";
 import type { Retained } from "../crd-removal/removal-guard.ts";
 import {
@@ -12,9 +13,11 @@ import {
 import { keyOf, SERVICE_EXPORTS } from "../objects/resources.ts";
 import type { Condition, ServiceExportObject } from "../objects/types.ts";
 import type { ControllerContext } from "../reconcile/controller-context.ts";
+import { EndpointsConditions } from "../reconcile/endpoints-conditions.ts";
 import { DONE, ReconcileOutcome, type ReconcileResult, STALE } from "../reconcile/reconcile-result.ts";
 import { WorkQueue } from "../reconcile/workqueue.ts";
 import type { ExportDecision } from "./decide-export.ts";
+import { ImportedConditions } from "./imported-conditions.ts";
 import type { ServiceExportController } from "./service-export-controller.ts";
 
 /** One exported service in the status document. */
@@ -31,6 +34,8 @@ export interface ExportFact {
   readonly message: string;
   /** Whether the leader has signed the record, so that peers can receive it. */
   readonly published: boolean;
+  /** The condition `Imported` of the ServiceExport. */
+  readonly imported?: Pick<Condition, "status" | "reason" | "message">;
 }
 
 /**
@@ -44,6 +49,8 @@ export class ExportStatusController {
   readonly queue: WorkQueue;
   readonly #context: ControllerContext;
   readonly #exports: ServiceExportController;
+  readonly #imported: ImportedConditions;
+  readonly #endpoints: EndpointsConditions;
   /** For each ServiceExport whose record is not signed yet: when the wait began (monotonic time in ms). */
   readonly #unsignedSinceMs = new Map<string, number>();
   #hasLeft = false;
@@ -56,6 +63,8 @@ export class ExportStatusController {
       name: "exports",
       reconcile: (key, signal) => this.#reconcile(key, signal),
     });
+    this.#imported = new ImportedConditions(context, this.queue);
+    this.#endpoints = new EndpointsConditions(context.clock, this.queue);
     context.informers.exports.onChange((key) => this.queue.add(key));
     exports.onDecision((key) => this.queue.add(key));
     this.enqueueAll();
@@ -76,6 +85,7 @@ export class ExportStatusController {
   }
 
   membersChanged(members: readonly MemberView[]): void {
+    this.#imported.membersChanged(members);
     const hasLeft = members.some(({ self, verdict }) => self && verdict === "left");
     if (hasLeft === this.#hasLeft) return;
     this.#hasLeft = hasLeft;
@@ -84,10 +94,11 @@ export class ExportStatusController {
 
   facts(): readonly ExportFact[] {
     const facts: ExportFact[] = [];
-    for (const { meta } of this.#context.informers.exports.values()) {
+    for (const { meta, conditions } of this.#context.informers.exports.values()) {
       const key = keyOf(meta);
       const decision = this.#exports.decisionOf(key);
-      if (decision !== undefined && isServiceName(key)) facts.push(this.#fact(key, decision));
+      if (decision !== undefined && isServiceName(key))
+        facts.push({ ...this.#fact(key, decision), ...importedFact(conditions) });
     }
     for (const [key, retained] of this.#exports.retained)
       if (isServiceName(key)) facts.push(this.#retainedFact(key, retained));
@@ -99,7 +110,11 @@ export class ExportStatusController {
     if (!isLeader()) return DONE;
     const exported = informers.exports.get(key);
     const decision = this.#exports.decisionOf(key);
-    if (exported === undefined || decision?.kind !== "export") this.#unsignedSinceMs.delete(key);
+    if (exported === undefined || decision?.kind !== "export") {
+      this.#unsignedSinceMs.delete(key);
+      this.#imported.clear(key);
+      this.#endpoints.clear(key);
+    }
     if (exported === undefined) return DONE;
     if (!writer.cacheHasOwnWrites(SERVICE_EXPORTS, key, exported.meta)) return STALE;
     if (exported.meta.deleting)
@@ -111,7 +126,12 @@ export class ExportStatusController {
       this.queue.add(key, { afterMs: waitMs });
       return DONE;
     }
-    const result = await this.#write(exported, [wanted.valid, wanted.ready, wanted.conflict], signal);
+    const results = this.#resultsFor(exported, decision, wanted.ready);
+    const result = await this.#write(
+      exported,
+      [wanted.valid, wanted.ready, wanted.conflict, ...results],
+      signal,
+    );
     if (result.kind === "done" && result.wrote) this.#recordEvents(exported, wanted);
     return result;
   }
@@ -125,6 +145,20 @@ export class ExportStatusController {
       ready: this.#hasLeft ? LEFT : readyCondition(exported, this.#trackSigning(key, service)),
       conflict: imported === undefined ? NO_CONFLICTS : conflictCondition(imported),
     };
+  }
+
+  /** The conditions that Causeway adds to those of the specification. */
+  #resultsFor(
+    { conditions }: ServiceExportObject,
+    decision: ExportDecision,
+    ready: DesiredCondition,
+  ): readonly DesiredCondition[] {
+    if (decision.kind !== "export" || ready.status !== "True")
+      return [{ type: "Imported", status: "False", reason: "NotExported", message: ready.message }];
+    const { record, endpoints } = decision.state;
+    const imported = this.#imported.next(record.service, conditions);
+    const available = this.#endpoints.next(record.service, exportedEndpointsCondition(endpoints), conditions);
+    return imported === undefined ? [available] : [imported, available];
   }
 
   #isSigned(service: ServiceName): boolean {
@@ -191,6 +225,13 @@ export class ExportStatusController {
     const held = { held: true, ...(endsAtMs !== undefined && { heldUntilMs: endsAtMs }) };
     return { service, valid: true, conflict: false, ...held, reason: "", message: "", published };
   }
+}
+
+function importedFact(conditions: readonly Condition[]): Pick<ExportFact, "imported"> {
+  const found = conditions.find(({ type }) => type === "Imported");
+  return found === undefined
+    ? {}
+    : { imported: { status: found.status, reason: found.reason, message: found.message } };
 }
 
 interface ExportConditions {

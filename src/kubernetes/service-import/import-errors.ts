@@ -2,6 +2,7 @@ import type { ImportedService } from "../../model/imported-service.ts";
 import type { ServiceName } from "../../model/names.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import type { DesiredCondition } from "../objects/conditions.ts";
+import type { ControllerContext } from "../reconcile/controller-context.ts";
 import type { WriteRefusal } from "../reconcile/reconcile-result.ts";
 
 /** Why the objects of an import cannot be written: reason and message of its condition `Ready`. */
@@ -37,10 +38,12 @@ const REWORD_MS = 60_000;
 
 export class ImportErrors {
   readonly #clock: Clock;
+  readonly #onChange: ControllerContext["onImportErrorChanged"];
   readonly #errors = new Map<ServiceName, { readonly error: ImportError; readonly sinceMs: number }>();
 
-  constructor(clock: Clock) {
+  constructor({ clock, onImportErrorChanged }: ControllerContext) {
     this.#clock = clock;
+    this.#onChange = onImportErrorChanged;
   }
 
   messageOf(service: ServiceName): string | undefined {
@@ -52,7 +55,7 @@ export class ImportErrors {
   }
 
   clear(service: ServiceName): void {
-    this.#errors.delete(service);
+    this.update(service, undefined);
   }
 
   /** @returns the error to write: the former error for up to `REWORD_MS` if only the message has changed */
@@ -63,6 +66,7 @@ export class ImportErrors {
       return before.error;
     if (error === undefined) this.#errors.delete(service);
     else this.#errors.set(service, { error, sinceMs: nowMs });
+    if (error?.code !== before?.error.code) this.#onChange?.(service);
     return error;
   }
 }

@@ -73,7 +73,7 @@ export class ServiceImportController {
       name: "imports",
       reconcile: (key, signal) => this.#reconcileAndRecord(parseServiceName(key), signal),
     });
-    this.errors = new ImportErrors(context.clock);
+    this.errors = new ImportErrors(context);
     this.deletions = new ForeignDeletions(context);
     this.#imports = new ServiceImportWriter(context, this.queue);
     this.#derived = new DerivedServices(context, clusterSetIps, this.queue);

@@ -1,5 +1,6 @@
 import type { ImportedService } from "../../model/imported-service.ts";
 import type { ServiceName } from "../../model/names.ts";
+import { importedEndpointsCondition } from "../../resolve/report/endpoints-condition.ts";
 import type { DesiredImport } from "../../resolve/slices/desired-import-and-service.ts";
 import type { KindSchema } from "../informer/crds.ts";
 import {
@@ -13,10 +14,10 @@ import { decodeServiceImport } from "../objects/decode.ts";
 import { SERVICE_IMPORTS } from "../objects/resources.ts";
 import type { ServiceImportObject } from "../objects/types.ts";
 import type { ControllerContext } from "../reconcile/controller-context.ts";
+import { EndpointsConditions } from "../reconcile/endpoints-conditions.ts";
 import type { ReconcileOutcome } from "../reconcile/reconcile-result.ts";
 import type { WorkQueue } from "../reconcile/workqueue.ts";
 import { derivedKey } from "./derived-service.ts";
-import { EndpointsConditions } from "./endpoints-conditions.ts";
 import { type ImportError, withLeftOut } from "./import-errors.ts";
 import { endpointSliceObjects, importObject, ipsOfImport, isImportAsDesired } from "./import-object.ts";
 
@@ -93,13 +94,19 @@ export class ServiceImportWriter {
       error === undefined
         ? withLeftOut(desired.status.ready, imported)
         : { type: "Ready", status: "False", reason: error.reason, message: error.message };
-    const wanted = [ready, this.#endpoints.next(imported, observed.conditions)];
+    const before = observed.conditions.find(({ type }) => type === ready.type);
+    const isNew = before?.status !== ready.status || before.reason !== ready.reason;
+    const hasSameClusters = observed.clusters.join() === desired.status.clusters.join();
+    const available = importedEndpointsCondition(imported, error !== undefined);
+    // A delay saves no write if the status changes anyway.
+    const delayFrom = isNew || !hasSameClusters ? [] : observed.conditions;
+    const wanted = [ready, this.#endpoints.next(imported.service, available, delayFrom)];
     const next = nextConditions(wanted, observed.conditions, generation, clock.wall());
     const conditions = pruneConditions(next, schema?.status);
     const sliceFields = endpointSliceObjects(desired, schema);
     const isSame =
       hasConditions(observed.conditions, conditions) &&
-      observed.clusters.join() === desired.status.clusters.join() &&
+      hasSameClusters &&
       (sliceFields.endpointSliceObjects ?? "") === (observed.endpointSliceObjects ?? "");
     if (isSame) return;
     const status = {
@@ -110,8 +117,6 @@ export class ServiceImportWriter {
     const object = { metadata: { namespace, name, labels, annotations }, spec, status };
     const result = await writer.replaceStatus(SERVICE_IMPORTS, object, meta, signal);
     outcome.add(`ServiceImport ${imported.service}`, result);
-    const before = observed.conditions.find(({ type }) => type === ready.type);
-    const isNew = before?.status !== ready.status || before.reason !== ready.reason;
     if (result.kind === "written" && error !== undefined && isNew) events.importFailed(existing, error);
   }
 

@@ -1,25 +1,79 @@
 import type { ImportedService } from "../../model/imported-service.ts";
-import { isElsewhere, isUndisturbed, whyNotServed } from "./availability.ts";
-import { activeText, causeText, leftOutText } from "./failover-text.ts";
+import { byText } from "../../model/names.ts";
+import { listText } from "../../model/printable.ts";
+import type { Endpoint } from "../../model/record.ts";
+import { samplesOf } from "../table/compact-endpoints.ts";
+import { hasFamily, isElsewhere, isUndisturbed, whyNotServed } from "./availability.ts";
+import { activeText, causeText, leftOutText, MAX_NAMED } from "./failover-text.ts";
 import { effectiveRoutes, TERMINATING } from "./traffic-share.ts";
 
-/** Condition of a ServiceImport: whether clients reach an endpoint. The condition `Ready` shows only that the import exists. */
-export interface EndpointsCondition {
+/**
+ * Condition of a ServiceImport: whether clients reach an endpoint, and where. On a ServiceExport: whether this cluster has a ready
+ * endpoint. The condition `Ready` shows only that the import or export exists.
+ */
+interface EndpointsCondition<Reason> {
   readonly type: "EndpointsAvailable";
-  readonly status: "True" | "False";
-  readonly reason:
-    | "EndpointsReady"
-    | "LastResort"
-    | "OnlyTerminating"
-    | "NothingReady"
-    | "NodeLocalElsewhere";
+  readonly status: "True" | "False" | "Unknown";
+  readonly reason: Reason;
   readonly message: string;
 }
 
-export function endpointsCondition(imported: ImportedService): EndpointsCondition {
-  const available = { type: "EndpointsAvailable", status: "True" } as const;
-  const missing = { type: "EndpointsAvailable", status: "False" } as const;
-  if (isUndisturbed(imported)) return { ...available, reason: "EndpointsReady", message: "" };
+type TrafficReason =
+  | "EndpointsReady"
+  | "LastResort"
+  | "OnlyTerminating"
+  | "NothingReady"
+  | "NodeLocalElsewhere";
+
+const available = { type: "EndpointsAvailable", status: "True" } as const;
+const missing = { type: "EndpointsAvailable", status: "False" } as const;
+
+/** @param hasWriteFailed whether an object of the import cannot be written */
+export function importedEndpointsCondition(
+  imported: ImportedService,
+  hasWriteFailed: boolean,
+): EndpointsCondition<TrafficReason | "NoAddress" | "WriteFailed"> {
+  if (imported.type === "ClusterSetIP" && imported.ips.length === 0)
+    return {
+      ...missing,
+      reason: "NoAddress",
+      message: "The import has no ClusterSet IP: see the condition Ready",
+    };
+  const planned = endpointsCondition(imported);
+  if (!hasWriteFailed || planned.status === "False") return planned;
+  const message = "The endpoints may be missing or outdated: see the condition Ready";
+  return { type: "EndpointsAvailable", status: "Unknown", reason: "WriteFailed", message };
+}
+
+/** The messages have no numbers, so that scaling causes no writes. */
+export function exportedEndpointsCondition(
+  endpoints: readonly Endpoint[],
+): EndpointsCondition<"EndpointsReady" | "NoEndpoints" | "NothingReady"> {
+  if (endpoints.some(({ ready }) => ready))
+    return {
+      ...available,
+      reason: "EndpointsReady",
+      message: "The Service has ready endpoints in this cluster",
+    };
+  if (endpoints.length === 0) {
+    const message =
+      "The Service has no endpoints in this cluster: check that its selector matches running pods";
+    return { ...missing, reason: "NoEndpoints", message };
+  }
+  const message =
+    "No endpoint of the Service is ready in this cluster: check the pods and their readiness probes";
+  return { ...missing, reason: "NothingReady", message };
+}
+
+/** The condition of an import that has an address, and whose objects are written. */
+export function endpointsCondition(imported: ImportedService): EndpointsCondition<TrafficReason> {
+  if (isUndisturbed(imported)) {
+    const serving = imported.clusters.filter((exporter) =>
+      samplesOf(exporter).some(({ endpoint }) => hasFamily(imported, endpoint)),
+    );
+    const names = listText(serving.map(({ cluster }) => cluster).sort(byText), MAX_NAMED);
+    return { ...available, reason: "EndpointsReady", message: `Traffic goes to ${names}` };
+  }
   const used = effectiveRoutes(imported).filter(({ active }) => active.kind !== "none");
   if (used.length === 0) {
     const cause = whyNotServed(imported);
@@ -30,8 +84,12 @@ export function endpointsCondition(imported: ImportedService): EndpointsConditio
   const lastResorts = used.flatMap((route) => (route.active.kind === "lastResort" ? route.active.title : []));
   const first = used.find(({ active }) => active.kind === "lastResort");
   if (first === undefined) {
+    const targets = new Set(used.map(activeText));
+    const cause = causeText(imported, used[0]!);
+    const where = `Traffic goes to ${[...targets].join(" or ")}${targets.size > 1 ? ", depending on port and IP family" : ""}`;
     const leftOut = new Set(used.map(leftOutText).filter((text) => text !== ""));
-    return { ...available, reason: "EndpointsReady", message: [...leftOut].join("; ") };
+    const message = [cause === "" ? where : `${where}, because ${cause}`, ...leftOut].join("; ");
+    return { ...available, reason: "EndpointsReady", message };
   }
   const isTerminating = lastResorts.every((title) => title === TERMINATING);
   const message = `Traffic goes to ${activeText(first)}, because ${causeText(imported, first)}`;

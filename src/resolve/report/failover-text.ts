@@ -49,7 +49,7 @@ export function activeText({ active, tiers }: Pick<TrafficRoute, "active" | "tie
   return used.map((tier) => `${clustersText(tier.title, [tier])} ${percent(tier.reachedRatio)} %`).join(", ");
 }
 
-const MAX_NAMED = 3;
+export const MAX_NAMED = 3;
 
 function clustersText(title: string, tiers: readonly TierState[]): string {
   const used = tiers.flatMap(({ clusters }) => clusters.filter(({ reachedRatio }) => reachedRatio > 0));

@@ -56,8 +56,8 @@ const COLUMNS = [
   { kind: "leases", header: "NAME HOLDER AGE", wide: "" },
   { kind: "events", header: "LAST SEEN TYPE REASON OBJECT MESSAGE", wide: undefined },
   { kind: "customresourcedefinitions", header: "NAME CREATED AT", wide: "" },
-  { kind: "serviceexports", header: "NAME AGE", wide: "" },
-  { kind: "serviceimports", header: "NAME TYPE IP AGE", wide: "" },
+  { kind: "serviceexports", header: "NAME AGE ENDPOINTS IMPORTED MESSAGE", wide: "CONFLICT" },
+  { kind: "serviceimports", header: "NAME TYPE IP AGE AVAILABLE MESSAGE", wide: "DETAILS" },
   { kind: "clusterproperties", header: "NAME VALUE AGE", wide: "" },
   { kind: "failoverpolicies", header: "NAME TARGET IN-EFFECT ACTIVE SINCE REASON AGE", wide: undefined },
   {

@@ -92,6 +92,7 @@ export class FailoverDaemon implements AsyncDisposable {
         statesOf: (service) => this.statesOf(service),
       },
       resolver: this.#resolver,
+      importReports: { of: () => undefined },
       syncedClusters: { hasSynced: (cluster) => this.#synced.has(cluster) },
       onExportsComplete: () => this.#markSynced(this.#options.self),
     });

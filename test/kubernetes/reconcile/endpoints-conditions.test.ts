@@ -3,7 +3,8 @@ import { test } from "node:test";
 import { text } from "../../../src/kubernetes/objects/json.ts";
 import type { Endpoint } from "../../../src/model/record.ts";
 import { makeEndpoint, makeState, NORTH, WEST } from "../../resolve/builders.ts";
-import { conditionOf, World } from "../world.ts";
+import { status } from "../memory-api.ts";
+import { conditionOf, SLICES, World } from "../world.ts";
 
 const READY = makeEndpoint("10.2.0.1");
 const NOT_READY = makeEndpoint("10.2.0.1", { ready: false, serving: false });
@@ -17,8 +18,8 @@ async function importing(endpoints: readonly Endpoint[]): Promise<World> {
 }
 
 function stateOf(world: World): string {
-  const { status, reason } = conditionOf(world.import, "EndpointsAvailable");
-  return `${text(status)} ${text(reason)}`;
+  const { status: is, reason } = conditionOf(world.import, "EndpointsAvailable");
+  return `${text(is)} ${text(reason)}`;
 }
 
 test("EndpointsConditions reports that no endpoint is usable, and why", async () => {
@@ -79,3 +80,39 @@ test("EndpointsConditions writes a changed number of endpoints later than a chan
   await world.settle(3_000);
   assert.equal(stateOf(world), "True EndpointsReady");
 });
+
+test("EndpointsAvailable names the clusters that receive the traffic", async () => {
+  await using world = await importing([READY]);
+  const messageOf = () => conditionOf(world.import, "EndpointsAvailable").message;
+  assert.equal(messageOf(), "Traffic goes to west");
+  world.setExport(makeState(NORTH, {}, [makeEndpoint("10.3.0.1")]));
+  await world.settle();
+  assert.equal(messageOf(), "Traffic goes to north, west");
+  const before = statusWrites(world);
+  world.setPeerState(WEST, "unreachable");
+  await world.settle(20_000);
+  world.setPeerState(WEST, "connected");
+  await world.settle(60_000);
+  assert.equal(statusWrites(world), before, "a short failure of a peer is not written");
+  world.setPeerState(WEST, "unreachable");
+  await world.settle(35_000);
+  assert.equal(messageOf(), "Traffic goes to north");
+});
+
+for (const [resource, expected] of [
+  ["services", "False NoAddress"],
+  [SLICES, "Unknown WriteFailed"],
+] as const)
+  test(`EndpointsAvailable is not true while the API server refuses ${resource}`, async () => {
+    await using world = await World.begun();
+    world.api.fault = (request) =>
+      request.verb === "create" && request.resource === resource
+        ? status(403, "Forbidden", "exceeded quota")
+        : undefined;
+    world.setExport(makeState(WEST, {}, [READY]));
+    await world.settle(5_000);
+    assert.equal(stateOf(world), expected);
+    world.api.fault = () => undefined;
+    await world.settle(60_000);
+    assert.equal(stateOf(world), "True EndpointsReady");
+  });

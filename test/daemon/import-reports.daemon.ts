@@ -1,0 +1,81 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import type { RunningCluster } from "../../src/demo/demo.ts";
+import { NAMESPACES, SERVICES } from "../../src/embedded-kubernetes/api/kinds/resources.ts";
+import { extractRelease, whyNoRelease } from "../released/source.ts";
+import { eventually, exportService, openDemoClusters, status, verdictOf } from "./demo-clusters.ts";
+import { EXPORTS, MEMBERS } from "./kinds.ts";
+
+const LEDGER = { namespace: "pay", name: "ledger" };
+/** East and north reach each other only through west. */
+const THROUGH_WEST = { gossip: { topology: "hubs", hubs: ["west"], unknownSeconds: 5 } } as const;
+
+function createNamespace({ api }: RunningCluster): void {
+  api.storage.create(NAMESPACES, {
+    apiVersion: "v1",
+    kind: "Namespace",
+    metadata: { name: LEDGER.namespace },
+  });
+}
+
+function exportLedger(cluster: RunningCluster): void {
+  createNamespace(cluster);
+  const spec = { ports: [{ port: 80 }] };
+  cluster.api.storage.create(SERVICES, { apiVersion: "v1", kind: "Service", metadata: LEDGER, spec });
+  exportService(cluster, LEDGER.name, LEDGER.namespace);
+}
+
+function untilImported({ api }: RunningCluster, expected: RegExp): Promise<void> {
+  return eventually("the condition Imported", () => {
+    const found = api.storage
+      .get(EXPORTS, LEDGER)
+      ?.status?.conditions?.find(({ type }) => type === "Imported");
+    assert.match(`${found?.status} ${found?.message}`, expected);
+    return true;
+  });
+}
+
+test("a ServiceExport follows the namespaces and grants of a cluster that is reached only through a relay", async () => {
+  await using clusters = await openDemoClusters(["north"], THROUGH_WEST);
+  const [east, north] = [clusters.of("east"), clusters.of("north")];
+  exportLedger(east);
+  await untilImported(east, /^False Imported by 1 of 3 clusters; north, west: the namespace does not exist$/);
+  await eventually("north is relayed", async () => (await verdictOf(east, "north")) === "relayed");
+  createNamespace(clusters.of("west"));
+  createNamespace(north);
+  await untilImported(east, /^True Imported by 3 of 3 clusters$/);
+  north.api.storage.patch(MEMBERS, { name: "east" }, { spec: { grants: { namespaces: ["shop"] } } });
+  await untilImported(east, /^False Imported by 2 of 3 clusters; north: the namespace is not granted/);
+  await eventually("the status has the condition", async () =>
+    (await status(east)).exports.some(({ imported }) => imported?.reason === "NamespaceNotGranted"),
+  );
+});
+
+for (const commit of ["7b06c0b", "6881e6db"])
+  test(`version ${commit} relays import reports, and counts as not reported`, {
+    skip: whyNoRelease(),
+  }, async () => {
+    using parts = new DisposableStack();
+    const folder = parts.adopt(mkdtempSync(join(tmpdir(), "causeway-released-")), (path) =>
+      rmSync(path, { recursive: true }),
+    );
+    const program = extractRelease(folder, commit);
+    await using clusters = await openDemoClusters([], THROUGH_WEST, {
+      programOf: (cluster) => (cluster === "west" ? program : undefined),
+    });
+    const [east, west] = [clusters.of("east"), clusters.of("west")];
+    createNamespace(west);
+    exportLedger(east);
+    await eventually("north is relayed", async () => (await verdictOf(east, "north")) === "relayed");
+    await untilImported(
+      east,
+      /1 of 3 clusters; north: the namespace does not exist; west: not reported, .*older version/,
+    );
+    createNamespace(clusters.of("north"));
+    await untilImported(east, /^Unknown Imported by 2 of 3 clusters; west: not reported/);
+    const refusals = (await status(west)).problems.filter(({ code }) => /Record|Root|Frame/.test(code));
+    assert.deepEqual(refusals, []);
+  });

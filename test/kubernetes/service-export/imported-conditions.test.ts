@@ -1,0 +1,211 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { text } from "../../../src/kubernetes/objects/json.ts";
+import type { ImportException } from "../../../src/model/import-report.ts";
+import type { MemberRecord, PeerState } from "../../../src/model/member.ts";
+import { type ClusterId, parseClusterId } from "../../../src/model/names.ts";
+import { EAST, NORTH, WEST } from "../../resolve/builders.ts";
+import { conditionOf, EXPORTS, memberView, SLICES, World } from "../world.ts";
+
+const ALL = "True Imported: Imported by 3 of 3 clusters";
+const NO_NAMESPACE: ImportException = {
+  exporter: "",
+  namespace: "shop",
+  name: "",
+  reason: "NamespaceMissing",
+  detail: "",
+};
+
+/** East exports services, and receives the members every 5 s, as in the daemon. */
+class Exporter implements AsyncDisposable {
+  readonly world: World;
+  readonly olderVersions = new Set<ClusterId>();
+  readonly #states = new Map<ClusterId, { readonly verdict: PeerState; readonly sinceMs: number }>();
+
+  private constructor(world: World) {
+    this.world = world;
+  }
+
+  static async start(): Promise<Exporter> {
+    const exporter = new Exporter(await World.begun());
+    for (const cluster of [EAST, WEST, NORTH]) {
+      exporter.setState(cluster, "connected");
+      exporter.report(cluster);
+    }
+    await exporter.pass(15);
+    await exporter.export("cart");
+    await exporter.pass(15);
+    return exporter;
+  }
+
+  setState(cluster: ClusterId, verdict: PeerState): void {
+    this.#states.set(cluster, { verdict, sinceMs: this.world.clock.wall() });
+  }
+
+  report(cluster: ClusterId, ...exceptions: readonly ImportException[]): void {
+    this.world.reports.set(cluster, { isComplete: true, exceptions });
+  }
+
+  async export(name: string): Promise<void> {
+    const metadata = { namespace: "shop", name };
+    this.world.api.put("services", { metadata, spec: { ports: [{ protocol: "TCP", port: 80 }] } });
+    this.world.api.put(EXPORTS, { metadata });
+    await this.world.settle(100);
+    this.world.flush();
+    await this.world.settle(100);
+  }
+
+  async pass(seconds: number): Promise<void> {
+    for (let passed = 0; passed < seconds; passed += 5) {
+      const members = Array.from(this.#states, ([cluster, state]) => {
+        const record = { cluster, reportsImports: !this.olderVersions.has(cluster) } as MemberRecord;
+        return memberView(cluster, { ...state, record });
+      });
+      this.world.controllers.exportStatus.membersChanged(members);
+      await this.world.settle(5_000);
+    }
+  }
+
+  condition(name = "cart", type = "Imported"): string {
+    const { status, reason, message } = conditionOf(this.world.api.get(EXPORTS, `shop/${name}`), type);
+    return `${text(status)} ${text(reason)}: ${text(message)}`;
+  }
+
+  get statusWrites(): number {
+    return this.world.api.writes.filter(({ resource }) => resource === EXPORTS).length;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.world.stop();
+  }
+}
+
+test("Imported names the clusters that do not import the service, and why", async () => {
+  await using east = await Exporter.start();
+  assert.equal(east.condition(), ALL);
+  east.report(WEST, NO_NAMESPACE);
+  await east.pass(5);
+  assert.equal(
+    east.condition(),
+    "False NamespaceMissing: Imported by 2 of 3 clusters; west: the namespace does not exist",
+  );
+  assert.equal(east.condition("cart", "Ready"), "True Exported: ");
+  east.report(NORTH, NO_NAMESPACE);
+  await east.pass(5);
+  assert.match(east.condition(), /1 of 3 clusters; north, west: the namespace does not exist$/);
+  east.report(NORTH, { ...NO_NAMESPACE, namespace: "pay" });
+  east.report(WEST, { ...NO_NAMESPACE, name: "other" });
+  await east.pass(5);
+  assert.equal(east.condition(), ALL);
+});
+
+test("Imported quotes the text of another cluster", async () => {
+  await using east = await Exporter.start();
+  east.report(WEST, { ...NO_NAMESPACE, name: "cart", reason: "ImportNotReady", detail: 'x"; north: down' });
+  await east.pass(5);
+  assert.match(east.condition(), /; west: the import is not ready: "x\\"; north: down"$/);
+});
+
+test("Imported does not count a new export as imported before the others can have reported", async () => {
+  await using east = await Exporter.start();
+  await east.export("orders");
+  assert.match(east.condition("orders"), /^Unknown Pending: Imported by 0 of 3/);
+  await east.pass(15);
+  assert.equal(east.condition("orders"), ALL);
+});
+
+test("Imported does not count a cluster that has been unreachable since before the export", async () => {
+  await using east = await Exporter.start();
+  east.setState(WEST, "unreachable");
+  await east.export("orders");
+  await east.pass(120);
+  assert.equal(
+    east.condition("orders"),
+    "Unknown Pending: Imported by 2 of 3 clusters; west: not reported yet",
+  );
+  east.setState(WEST, "relayed");
+  await east.pass(15);
+  assert.equal(east.condition("orders"), ALL);
+});
+
+test("Imported counts an older version as not reported, even if its log still has a report", async () => {
+  await using east = await Exporter.start();
+  east.olderVersions.add(WEST);
+  await east.pass(5);
+  assert.match(east.condition(), /^Unknown NotReported: Imported by 2 of 3 clusters; west: .*older version/);
+});
+
+test("Imported does not count a cluster that has not accepted this cluster's log", async () => {
+  await using east = await Exporter.start();
+  east.world.reports.set(WEST, { isComplete: false, exceptions: [] });
+  await east.pass(70);
+  assert.match(east.condition(), /^Unknown NotReported: Imported by 2 of 3 clusters; west: .*not accepted/);
+});
+
+test("Imported is not written while a peer comes and goes, or restarts", async () => {
+  await using east = await Exporter.start();
+  const before = east.statusWrites;
+  for (const seconds of [5, 30, 1_200]) {
+    east.setState(WEST, "unreachable");
+    await east.pass(seconds);
+    east.setState(WEST, "connected");
+    east.world.reports.delete(WEST);
+    await east.pass(10);
+    east.world.reports.set(WEST, { isComplete: false, exceptions: [] });
+    await east.pass(10);
+    east.report(WEST);
+    await east.pass(10);
+  }
+  assert.equal(east.statusWrites, before);
+  assert.equal(east.condition(), ALL);
+});
+
+test("Imported is not written after a restart of this daemon", async () => {
+  await using east = await Exporter.start();
+  const before = east.statusWrites;
+  east.world.reports.clear();
+  await east.world.restart();
+  east.world.flush();
+  for (const cluster of [EAST, WEST, NORTH]) {
+    east.setState(cluster, "connected");
+    await east.pass(10);
+    east.report(cluster);
+  }
+  await east.pass(120);
+  assert.equal(east.statusWrites, before);
+});
+
+test("Imported is written once when a cluster joins, and once when it leaves", async () => {
+  await using east = await Exporter.start();
+  const [before, south] = [east.statusWrites, parseClusterId("south")];
+  east.setState(south, "connected");
+  await east.pass(5);
+  east.report(south);
+  await east.pass(120);
+  assert.deepEqual(
+    [east.condition(), east.statusWrites],
+    ["True Imported: Imported by 4 of 4 clusters", before + 1],
+  );
+  east.setState(south, "left");
+  await east.pass(120);
+  assert.deepEqual([east.condition(), east.statusWrites], [ALL, before + 2]);
+});
+
+test("EndpointsAvailable of a ServiceExport tells missing pods from pods that are not ready", async () => {
+  await using east = await Exporter.start();
+  const available = () => east.condition("cart", "EndpointsAvailable");
+  const setReady = async (ready: boolean) => {
+    east.world.api.put(SLICES, {
+      metadata: { namespace: "shop", name: "cart-abc", labels: { "kubernetes.io/service-name": "cart" } },
+      addressType: "IPv4",
+      ports: [{ protocol: "TCP", port: 8080 }],
+      endpoints: [{ addresses: ["10.1.0.1"], conditions: { ready } }],
+    });
+    await east.pass(5);
+  };
+  assert.match(available(), /^False NoEndpoints: .*selector/);
+  await setReady(false);
+  assert.match(available(), /^False NothingReady: .*readiness probes/);
+  await setReady(true);
+  assert.match(available(), /^True EndpointsReady/);
+});
