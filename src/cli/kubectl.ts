@@ -144,8 +144,16 @@ export class Kubectl implements AsyncDisposable {
     }
   }
 
-  async list<T extends KubeObject>(resource: string): Promise<readonly T[]> {
-    const { items } = JSON.parse(await this.run(["get", resource, "--output=json"])) as {
+  async list<T extends KubeObject>(
+    resource: string,
+    namespace?: string,
+    selector?: string,
+  ): Promise<readonly T[]> {
+    const scope = [
+      ...(namespace === undefined ? [] : [`--namespace=${namespace}`]),
+      ...(selector === undefined ? [] : [`--selector=${selector}`]),
+    ];
+    const { items } = JSON.parse(await this.run(["get", resource, ...scope, "--output=json"])) as {
       readonly items: readonly T[];
     };
     return items;
@@ -201,6 +209,11 @@ export class Kubectl implements AsyncDisposable {
 /** Reads a path of the Kubernetes API. Unlike `kubectl get KIND`, this needs no discovery requests. */
 export async function readApi<T>(kubectl: Kubectl, path: string): Promise<T> {
   return JSON.parse(await kubectl.run(["get", `--raw=${path}`])) as T;
+}
+
+/** Whether RBAC has refused a request. */
+export function isForbidden(error: unknown): boolean {
+  return / is forbidden: User /.test(messageOf(error));
 }
 
 export function isUnknownKind(error: unknown): boolean {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { test } from "node:test";
+import { describe, test } from "node:test";
 import type { RunningCluster } from "../../src/demo/demo.ts";
 import { NAMESPACES, SERVICES } from "../../src/embedded-kubernetes/api/kinds/resources.ts";
 import { extractRelease, whyNoRelease } from "../released/source.ts";
@@ -38,44 +38,50 @@ function untilImported({ api }: RunningCluster, expected: RegExp): Promise<void>
   });
 }
 
-test("a ServiceExport follows the namespaces and grants of a cluster that is reached only through a relay", async () => {
-  await using clusters = await openDemoClusters(["north"], THROUGH_WEST);
-  const [east, north] = [clusters.of("east"), clusters.of("north")];
-  exportLedger(east);
-  await untilImported(east, /^False Imported by 1 of 3 clusters; north, west: the namespace does not exist$/);
-  await eventually("north is relayed", async () => (await verdictOf(east, "north")) === "relayed");
-  createNamespace(clusters.of("west"));
-  createNamespace(north);
-  await untilImported(east, /^True Imported by 3 of 3 clusters$/);
-  north.api.storage.patch(MEMBERS, { name: "east" }, { spec: { grants: { namespaces: ["shop"] } } });
-  await untilImported(east, /^False Imported by 2 of 3 clusters; north: the namespace is not granted/);
-  await eventually("the status has the condition", async () =>
-    (await status(east)).exports.some(({ imported }) => imported?.reason === "NamespaceNotGranted"),
-  );
-});
-
-for (const commit of ["7b06c0b", "6881e6db"])
-  test(`version ${commit} relays import reports, and counts as not reported`, {
-    skip: whyNoRelease(),
-  }, async () => {
-    using parts = new DisposableStack();
-    const folder = parts.adopt(mkdtempSync(join(tmpdir(), "causeway-released-")), (path) =>
-      rmSync(path, { recursive: true }),
-    );
-    const program = extractRelease(folder, commit);
-    await using clusters = await openDemoClusters([], THROUGH_WEST, {
-      programOf: (cluster) => (cluster === "west" ? program : undefined),
-    });
-    const [east, west] = [clusters.of("east"), clusters.of("west")];
-    createNamespace(west);
+// The tests run together, because each waits half a minute for the first direct session of east and north to close.
+describe("import reports", { concurrency: true }, () => {
+  test("a ServiceExport follows the namespaces and grants of a cluster that is reached only through a relay", async () => {
+    await using clusters = await openDemoClusters(["north"], THROUGH_WEST);
+    const [east, north] = [clusters.of("east"), clusters.of("north")];
     exportLedger(east);
-    await eventually("north is relayed", async () => (await verdictOf(east, "north")) === "relayed");
     await untilImported(
       east,
-      /1 of 3 clusters; north: the namespace does not exist; west: not reported, .*older version/,
+      /^False Imported by 1 of 3 clusters; north, west: the namespace does not exist$/,
     );
-    createNamespace(clusters.of("north"));
-    await untilImported(east, /^Unknown Imported by 2 of 3 clusters; west: not reported/);
-    const refusals = (await status(west)).problems.filter(({ code }) => /Record|Root|Frame/.test(code));
-    assert.deepEqual(refusals, []);
+    await eventually("north is relayed", async () => (await verdictOf(east, "north")) === "relayed");
+    createNamespace(clusters.of("west"));
+    createNamespace(north);
+    await untilImported(east, /^True Imported by 3 of 3 clusters$/);
+    north.api.storage.patch(MEMBERS, { name: "east" }, { spec: { grants: { namespaces: ["shop"] } } });
+    await untilImported(east, /^False Imported by 2 of 3 clusters; north: the namespace is not granted/);
+    await eventually("the status has the condition", async () =>
+      (await status(east)).exports.some(({ imported }) => imported?.reason === "NamespaceNotGranted"),
+    );
   });
+
+  for (const commit of ["7b06c0b", "6881e6db"])
+    test(`version ${commit} relays import reports, and counts as not reported`, {
+      skip: whyNoRelease(),
+    }, async () => {
+      using parts = new DisposableStack();
+      const folder = parts.adopt(mkdtempSync(join(tmpdir(), "causeway-released-")), (path) =>
+        rmSync(path, { recursive: true }),
+      );
+      const program = extractRelease(folder, commit);
+      await using clusters = await openDemoClusters([], THROUGH_WEST, {
+        programOf: (cluster) => (cluster === "west" ? program : undefined),
+      });
+      const [east, west] = [clusters.of("east"), clusters.of("west")];
+      createNamespace(west);
+      exportLedger(east);
+      await eventually("north is relayed", async () => (await verdictOf(east, "north")) === "relayed");
+      await untilImported(
+        east,
+        /1 of 3 clusters; north: the namespace does not exist; west: not reported, .*older version/,
+      );
+      createNamespace(clusters.of("north"));
+      await untilImported(east, /^Unknown Imported by 2 of 3 clusters; west: not reported/);
+      const refusals = (await status(west)).problems.filter(({ code }) => /Record|Root|Frame/.test(code));
+      assert.deepEqual(refusals, []);
+    });
+});

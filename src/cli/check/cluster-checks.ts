@@ -4,6 +4,7 @@ import type { DaemonClient } from "../operate/daemon-client.ts";
 import { DAEMON_SELECTOR, findReplicas, type Replica } from "../operate/replicas.ts";
 import { oneLine } from "../operate/session.ts";
 import { countText } from "../operate/text.ts";
+import { checkCertificateController } from "./certificate-controller.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
 import { type Finding, passed, type Remedy } from "./finding.ts";
 import { checkStatus } from "./status-checks.ts";
@@ -59,6 +60,7 @@ export async function checkCluster(
     run("cluster", () => checkVersion(kubectl, commands)),
     run("cluster", () => checkCrds(kubectl, commands)),
     run("daemon", () => checkReplicas(daemon, replicas, commands)),
+    run("daemon", () => checkCertificateController(daemon, commands)),
     daemon.status().then(
       (status) => checkStatus(status, commands).filter(({ group }) => groups.includes(group)),
       (error: unknown): Finding => ({

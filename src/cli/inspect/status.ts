@@ -4,9 +4,11 @@ import { parseNamespace } from "../operate/flags.ts";
 import { type Health, worstOf } from "../operate/health.ts";
 import { type Answer, answerLines, describeUnhealthy, type Session } from "../operate/session.ts";
 import { usageError } from "../options.ts";
+import { queryDaemonOrObjects } from "./daemon-or-objects.ts";
+import { type NamespaceReport, namespaceLines, reportNamespace } from "./namespace-report.ts";
 import { reportStatus, type StatusReport, statusLines } from "./status-report.ts";
 
-type Reports = readonly Answer<StatusReport>[];
+type Reports = readonly Answer<StatusReport | NamespaceReport>[];
 
 const WATCH_INTERVAL_MS = 2_000;
 
@@ -15,7 +17,8 @@ const HELP = `Shows the problems and the peers of each cluster, the most importa
 Usage: causeway status [--services] [-n NAMESPACE] [--wait | --watch]
 
   --services               list the exported and imported services too
-  -n, --namespace NAME     list the services of this namespace, and ignore the problems of others
+  -n, --namespace NAME     list the services of this namespace, and ignore the problems of others. If you may not query
+                           the daemon, the status is read from the objects of the namespace
   --wait                   wait until every cluster is healthy, at most for --timeout
   -w, --watch              print the status again whenever it changes, until Ctrl-C`;
 
@@ -31,7 +34,15 @@ export const command: Command = defineCommand({
     if (values.wait && values.watch) throw usageError("--wait cannot be combined with --watch");
     const namespace = parseNamespace("--namespace", values.namespace);
     const filter = { namespace, listsServices: values.services || namespace !== undefined };
-    const read = () => session.queryAll(async (daemon) => reportStatus(await daemon.status(), filter));
+    const read = () =>
+      queryDaemonOrObjects(
+        session,
+        async (daemon) => reportStatus(await daemon.status(), filter),
+        (kubectl) => {
+          if (namespace !== undefined) return reportNamespace(kubectl, namespace);
+          throw new Error("You may not query the daemon: name your namespace with -n");
+        },
+      );
     if (values.watch) return watch(session, read);
     return print(session, await (values.wait ? session.waitFor(read, describeUnhealthy) : read()));
   },
@@ -40,7 +51,9 @@ export const command: Command = defineCommand({
 async function print(session: Session, clusters: Reports): Promise<Health> {
   const health = worstOf(clusters.map((cluster) => cluster.health));
   await session.output.result("status", { health, clusters }, () =>
-    answerLines(clusters, (report) => statusLines(report, session)),
+    answerLines(clusters, (report) =>
+      "source" in report ? namespaceLines(report, session) : statusLines(report, session),
+    ),
   );
   return health;
 }
@@ -67,8 +80,9 @@ async function watch(session: Session, read: () => Promise<Reports>): Promise<He
 }
 
 /** Omits ages and round-trip times, which differ in every response. */
-function stablePart(report: Answer<StatusReport>): unknown {
+function stablePart(report: Reports[number]): unknown {
   if (report.error !== undefined) return report.health;
+  if ("source" in report) return report;
   return [
     report.exported,
     report.imported,

@@ -37,6 +37,11 @@ export function readDeployFile(name: string, image?: string, namespace = NAMESPA
   return text.replaceAll(/(?<=^ +image: )\S+$/gm, image);
 }
 
+/** The image of this release. Undefined in a clone, whose manifests name no registry. */
+export function releasedImage(): string | undefined {
+  return /^ +image: (?!REGISTRY)(\S+)$/m.exec(readDeployFile("daemon.yaml"))?.[1];
+}
+
 export function readManifests(name: string, image?: string, namespace?: string): readonly KubeObject[] {
   // kubectl reads YAML 1.1, in which the file mode 0440 is an octal number.
   return parseAllDocuments(readDeployFile(name, image, namespace), { version: "1.1" }).map(

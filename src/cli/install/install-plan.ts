@@ -5,7 +5,7 @@ import { isClusterId } from "../../model/names.ts";
 import { type KubeObject, MIN_KUBERNETES_MINOR } from "../kubectl.ts";
 import { usageError } from "../options.ts";
 import { CA_SECRET, TLS_SECRET } from "./certificate-secrets.ts";
-import { CRD_FILES, INSTALL_FILES, readDeployFile, readManifests } from "./deploy-files.ts";
+import { CRD_FILES, INSTALL_FILES, readManifests, releasedImage } from "./deploy-files.ts";
 import {
   CERTIFICATE_CRD,
   clustersetUri,
@@ -88,8 +88,7 @@ export function planInstallation(options: InstallOptions, found: Installation): 
 
 function chooseImage(options: InstallOptions, found: Installation): string {
   const installed = findObject(found, "Deployment", "causeway")?.spec.template.spec.containers[0]?.image;
-  const released = /^ +image: (?!REGISTRY)(\S+)$/m.exec(readDeployFile("daemon.yaml"))?.[1];
-  const image = options.image ?? released ?? installed;
+  const image = options.image ?? releasedImage() ?? installed;
   if (image !== undefined) return image;
   throw usageError(
     "--image is missing: this copy of Causeway names no registry. deploy/README.md shows how to build the image",

@@ -1,4 +1,5 @@
 import type { StatusDocument } from "../../http/status/status-text.ts";
+import { fields } from "../../kubernetes/objects/json.ts";
 import { DaemonError, messageOf } from "../../model/errors.ts";
 import { type HttpResponse, httpGet } from "../../runtime/http-get.ts";
 import type { Kubectl, KubectlServer } from "../kubectl.ts";
@@ -22,6 +23,16 @@ interface RequestOptions {
 
 const MAX_MESSAGE_LENGTH = 2_000;
 const SUPPORTED_SCHEMA: StatusDocument["schema"] = "causeway.dev/status/v1";
+
+/** The daemon is installed, and Kubernetes reports that it does not run. */
+export class DaemonDownError extends DaemonError {
+  constructor(cause: string) {
+    super(
+      "API_UNAVAILABLE",
+      `${cause}. Names of the clusterset stop resolving, and ClusterSetMembers and conditions keep their last state. The command check shows the repair`,
+    );
+  }
+}
 
 /** Sends requests to the daemon of one cluster. It connects on demand, and again after a pod was replaced. */
 export class DaemonClient implements AsyncDisposable {
@@ -59,7 +70,9 @@ export class DaemonClient implements AsyncDisposable {
    */
   async get(path: string, options: RequestOptions = {}): Promise<HttpResponse> {
     const failures = new Map<string, string>();
+    let mayBeAlive = false;
     for await (const replica of this.#candidates()) {
+      mayBeAlive ||= !replica.notReady?.endsWith("BackOff");
       if (failures.has(replica.name)) continue;
       try {
         const response = await this.getFrom(replica, path, options);
@@ -71,12 +84,22 @@ export class DaemonClient implements AsyncDisposable {
         failures.set(replica.name, messageOf(error));
       }
     }
-    throw new DaemonError(
-      "API_UNAVAILABLE",
-      failures.size === 0
-        ? `No daemon in namespace ${this.namespace}: install Causeway, or set --daemon-namespace`
-        : `The daemon does not answer (${[...failures.values()].join("; ")})`,
-    );
+    if (failures.size === 0) throw await this.#explainAbsence();
+    const causes = [...failures.values()].join("; ");
+    throw mayBeAlive
+      ? new DaemonError("API_UNAVAILABLE", `The daemon does not answer (${causes})`)
+      : new DaemonDownError(`No pod of the daemon can start (${causes})`);
+  }
+
+  async #explainAbsence(): Promise<DaemonError> {
+    const { kubectl, namespace } = this;
+    const deployment = await kubectl.get("deployment", "causeway", namespace).catch(() => undefined);
+    const subject = `No daemon in namespace ${namespace}`;
+    if (deployment === undefined)
+      return new DaemonError("API_UNAVAILABLE", `${subject}: install Causeway, or set --daemon-namespace`);
+    return fields(deployment.spec).replicas === 0
+      ? new DaemonDownError(`${subject}: Deployment causeway is scaled to 0`)
+      : new DaemonError("API_UNAVAILABLE", `${subject}: Deployment causeway has no pods yet`);
   }
 
   /** @throws DaemonError if the replica does not answer */

@@ -43,7 +43,8 @@ const MAX_LOCAL_REPLICAS = 8;
 export async function findReplicas(kubectl: Kubectl, namespace: string): Promise<readonly Replica[]> {
   const path = `/api/v1/namespaces/${namespace}/pods?labelSelector=${DAEMON_SELECTOR}`;
   const pods = (await readApi<{ readonly items: readonly Pod[] }>(kubectl, path)).items.filter(isDaemon);
-  const replicas = pods.length > 0 ? pods.map(replicaOf) : await findLocalReplicas(kubectl, namespace);
+  const replicas =
+    pods.length > 0 ? pods.map((pod) => replicaOf(pod)) : await findLocalReplicas(kubectl, namespace);
   const leader = replicas.length > 1 ? await findLeader(kubectl, namespace) : undefined;
   const rankOf = ({ name, notReady }: Replica) =>
     (notReady === undefined ? 0 : 2) + (name === leader ? 0 : 1);
@@ -58,9 +59,9 @@ function isDaemon({ spec, status }: Pod): boolean {
   );
 }
 
-export function replicaOf({ metadata, spec, status }: Pod): Replica {
-  const { image, ports } = spec.containers.find(({ name }) => name === DAEMON_CONTAINER) ?? {};
-  const container = status?.containerStatuses?.find(({ name }) => name === DAEMON_CONTAINER);
+export function replicaOf({ metadata, spec, status }: Pod, containerName = DAEMON_CONTAINER): Replica {
+  const { image, ports } = spec.containers.find(({ name }) => name === containerName) ?? {};
+  const container = status?.containerStatuses?.find(({ name }) => name === containerName);
   const waiting = container?.state?.waiting?.reason;
   const isRunning = status?.phase === "Running" && waiting === undefined;
   return {

@@ -26,7 +26,7 @@ export interface SessionOptions extends Omit<DaemonClientOptions, "timeoutMs" | 
 
 export interface NoAnswer {
   readonly context: string;
-  readonly health: "unknown";
+  readonly health: "unknown" | "critical";
   readonly error: string;
 }
 
@@ -104,12 +104,13 @@ export class Session implements AsyncDisposable {
   /** Runs a query for each context. An error in one cluster becomes its answer, and does not affect the others. */
   async queryAll<T extends object>(
     query: (daemon: DaemonClient) => Promise<T>,
+    healthOfError: (error: unknown) => NoAnswer["health"] = () => "unknown",
   ): Promise<readonly Answer<T>[]> {
     const answers = await this.#mapContexts(async (context): Promise<Answer<T>> => {
       try {
         return { context, ...(await query(await this.daemon(context))) };
       } catch (error) {
-        return { context, health: "unknown", error: oneLine(error) };
+        return { context, health: healthOfError(error), error: oneLine(error) };
       }
     });
     this.signal.throwIfAborted();
@@ -234,8 +235,8 @@ export function answerLines<T>(
     .slice(1);
 }
 
-export function noAnswerLine({ context, error }: NoAnswer): string {
-  return `${MARKS.unknown} ${context}: ${error}`;
+export function noAnswerLine({ context, health, error }: NoAnswer): string {
+  return `${MARKS[health]} ${context}: ${error}`;
 }
 
 /** Names the contexts that are not healthy yet, for {@link Session.waitFor}. */

@@ -1,5 +1,6 @@
 import { parseAddress } from "../../model/address.ts";
 import type { Explanation } from "../../resolve/report/explain.ts";
+import { conditionOf, readExports, readImports } from "../inspect/namespace-objects.ts";
 import { parseResponse } from "../operate/daemon-client.ts";
 import { oneLine, type Session } from "../operate/session.ts";
 import type { Probe } from "./probe.ts";
@@ -17,14 +18,14 @@ export interface RunningProbe {
 export interface CaseResult {
   readonly test: TestName;
   readonly from: string;
-  /** Absent for `failover`, in which any other cluster may take over. */
+  /** A cluster, or an imported service. Absent for `failover`, in which any other cluster may take over. */
   readonly to?: string;
   readonly result: "passed" | "failed" | "skipped";
   readonly message: string;
   readonly seconds: number;
 }
 
-type Outcome = Pick<CaseResult, "result" | "message" | "seconds">;
+export type Outcome = Pick<CaseResult, "result" | "message" | "seconds">;
 
 export async function runTest(
   session: Session,
@@ -33,10 +34,16 @@ export async function runTest(
 ): Promise<readonly CaseResult[]> {
   if (test !== "failover")
     return (await Promise.all(all.map((from) => testPairs(session, test, from, all)))).flat();
+  if (!all.every(({ probe }) => probe.site.mayCreatePolicy))
+    return all.map(({ probe }) => ({
+      test,
+      from: probe.site.id,
+      ...skipped("it needs the right to create a FailoverPolicy in each cluster"),
+    }));
   const results: CaseResult[] = [];
   // One cluster fails at a time, because the others must take over.
   for (const from of all)
-    results.push({ test, from: from.probe.cluster.id, ...(await testFailover(session, from)) });
+    results.push({ test, from: from.probe.site.id, ...(await testFailover(session, from, all)) });
   return results;
 }
 
@@ -53,9 +60,9 @@ async function testPairs(
   for (const { probe: to } of all.filter((each) => each !== from)) {
     const outcome: Outcome =
       test === "connect" && !from.client.sendsPackets
-        ? { result: "skipped", message: "pods of the demo send no packets", seconds: 0 }
+        ? skipped("pods of the demo send no packets")
         : await retry(session, () => check(from, to), deadlineMs - performance.now());
-    results.push({ test, from: from.probe.cluster.id, to: to.cluster.id, ...outcome });
+    results.push({ test, from: from.probe.site.id, to: to.site.id, ...outcome });
   }
   return results;
 }
@@ -67,38 +74,63 @@ async function checkName(from: RunningProbe, to: Probe): Promise<string> {
       cause,
     });
   });
+  return compareAddresses(addresses, ips);
+}
+
+/** @param ips those of the ServiceImport; undefined for a headless service */
+export function compareAddresses(addresses: readonly string[], ips: readonly string[] | undefined): string {
   const text = `resolves to ${addresses.join(", ")}`;
-  if (addresses.every((address) => ips.includes(parseAddress(address)?.address ?? ""))) return text;
+  if (ips === undefined || addresses.every((address) => ips.includes(parseAddress(address)?.address ?? "")))
+    return text;
   throw new Error(`${text}, but the ServiceImport has ${ips.join(", ")}`);
 }
 
 async function checkConnection(from: RunningProbe, to: Probe): Promise<string> {
   await readImportedIps(from, to);
   const reached = await from.client.reach(to.ownService).catch((cause: unknown) => {
-    throw new Error(
-      `${oneLine(cause)}: if the name resolves, check routes, firewalls and NetworkPolicies between the pods`,
-      { cause },
-    );
+    throw connectionError(cause);
   });
-  if (reached === to.cluster.id) return `the pod in ${reached} responded`;
+  if (reached === to.response) return `the pod in ${to.site.id} responded`;
   throw new Error(
     `the response is from ${JSON.stringify(reached.slice(0, 100))}: check whether the pod networks overlap`,
   );
 }
 
-/** @throws Error with the daemon's explanation if the service is not imported */
-async function readImportedIps({ probe }: RunningProbe, { ownService }: Probe): Promise<readonly string[]> {
-  const { ips, problems } = parseResponse(
-    await probe.cluster.daemon.get(`/explain/${ownService}`),
-  ) as Explanation;
-  if (ips.length === 0) throw new Error(problems.join("; ") || "the ServiceImport has no address");
-  return ips;
+export function connectionError(cause: unknown): Error {
+  const advice = "if the name resolves, check routes, firewalls and NetworkPolicies between the pods";
+  return new Error(`${oneLine(cause)}: ${advice}`, { cause });
 }
 
-async function testFailover(session: Session, { probe, client }: RunningProbe): Promise<Outcome> {
-  const { id } = probe.cluster;
+/** @throws Error with the cause if the service is not imported */
+async function readImportedIps({ probe }: RunningProbe, to: Probe): Promise<readonly string[]> {
+  const { daemon, kubectl } = probe.site;
+  if (daemon !== undefined) {
+    const { ips, problems } = parseResponse(await daemon.get(`/explain/${to.ownService}`)) as Explanation;
+    if (ips.length === 0) throw new Error(problems.join("; ") || "the ServiceImport has no address");
+    return ips;
+  }
+  const imported = (await readImports(kubectl, probe.namespace)).find(({ name }) => name === to.ownService);
+  const ready = imported && conditionOf(imported, "Ready");
+  if (ready?.status === "False") throw new Error(ready.message);
+  if (imported !== undefined && imported.ips.length > 0) return imported.ips;
+  const exported = (await readExports(to.site.kubectl, to.namespace)).find(
+    ({ name }) => name === to.ownService,
+  );
+  throw new Error((exported && conditionOf(exported, "Imported"))?.message ?? "the service is not imported");
+}
+
+async function testFailover(
+  session: Session,
+  { probe, client }: RunningProbe,
+  all: readonly RunningProbe[],
+): Promise<Outcome> {
+  const { id } = probe.site;
+  const reach = async () => {
+    const response = await client.reach(probe.sharedService);
+    return all.find((each) => each.probe.response === response)?.probe.site.id ?? response;
+  };
   const before = await retry(session, async () => {
-    const reached = await client.reach(probe.sharedService);
+    const reached = await reach();
     if (reached !== id)
       throw new Error(`the policy prefers the own pod, but traffic goes to ${reached}: is ${id} drained?`);
     return reached;
@@ -106,7 +138,7 @@ async function testFailover(session: Session, { probe, client }: RunningProbe): 
   if (before.result === "failed") return before;
   await probe.setServing(false);
   const after = await retry(session, async () => {
-    const reached = await client.reach(probe.sharedService);
+    const reached = await reach();
     if (reached === id) throw new Error("traffic still goes to the pod that was removed from the Service");
     return `${reached} took over${client.sendsPackets ? "" : ", as the daemon reports"}`;
   });
@@ -114,7 +146,11 @@ async function testFailover(session: Session, { probe, client }: RunningProbe): 
   return after;
 }
 
-async function retry(session: Session, check: () => Promise<string>, timeoutMs?: number): Promise<Outcome> {
+export async function retry(
+  session: Session,
+  check: () => Promise<string>,
+  timeoutMs?: number,
+): Promise<Outcome> {
   const startedMs = performance.now();
   const attempt = () =>
     check().then(
@@ -123,6 +159,10 @@ async function retry(session: Session, check: () => Promise<string>, timeoutMs?:
     );
   const last = await session.poll(attempt, ({ result }) => result === "passed", timeoutMs);
   return { ...last, seconds: Math.round(performance.now() - startedMs) / 1_000 };
+}
+
+export function skipped(message: string): Outcome {
+  return { result: "skipped", message, seconds: 0 };
 }
 
 export function caseName({ from, to }: CaseResult): string {

@@ -11,6 +11,8 @@ export interface ProbeClient {
   resolve(service: ServiceName): Promise<readonly string[]>;
   /** @returns the cluster that a new connection reaches */
   reach(service: ServiceName): Promise<string>;
+  /** Opens a TCP connection and closes it. Absent unless `sendsPackets`. */
+  readonly dial?: (service: ServiceName, port: number) => Promise<unknown>;
 }
 
 const DNS_TIMEOUT_MS = 2_000;
@@ -27,6 +29,7 @@ export function podClient(pods: DaemonClient, pod: Replica, zone: string): Probe
     sendsPackets: true,
     resolve: async (service) => (await send("resolve", service)).split(","),
     reach: (service) => send("connect", service),
+    dial: (service, port) => send(`dial/${port}`, service),
   };
 }
 

@@ -1,3 +1,4 @@
+import { EXPORTS, POLICIES } from "../inspect/namespace-objects.ts";
 import type { KubeObject } from "../kubectl.ts";
 import { DAEMON_CONTAINER } from "../operate/replicas.ts";
 
@@ -6,7 +7,6 @@ export const NAME_PREFIX = "causeway-verify-";
 export const RUN_LABEL = "causeway.dev/verify";
 /** The Service that all clusters export selects a probe pod only while this label is `true`. */
 export const SERVING_LABEL = "causeway.dev/verify-serving";
-export const PROBE_KINDS = "serviceexports.multicluster.x-k8s.io,failoverpolicies.causeway.dev,services,pods";
 
 /** The probe pod responds with the id of its cluster at this port. */
 export const SERVICE_PORT = 8080;
@@ -21,11 +21,21 @@ export interface ProbeSpec {
   readonly run: string;
   /** Name of the Service that only this cluster exports. */
   readonly ownService: string;
+  /** What the pod responds. It must be a valid cluster id. */
   readonly cluster: string;
   readonly image: string;
   /** Clusters in other networks reach a Service only by its node ports. */
   readonly serviceType: "ClusterIP" | "NodePort";
+  /** `pod`: only the pod, to test existing imports. `exports`: also Services and ServiceExports. `all`: also a FailoverPolicy. */
+  readonly objects: "pod" | "exports" | "all";
 }
+
+/** The kinds to delete after a run. */
+export const PROBE_KINDS: Readonly<Record<ProbeSpec["objects"], string>> = {
+  pod: "pods",
+  exports: `${EXPORTS},services,pods`,
+  all: `${EXPORTS},${POLICIES},services,pods`,
+};
 
 /** Returns the objects that `verify` creates in one cluster. */
 export function probeObjects(probe: ProbeSpec): readonly KubeObject[] {
@@ -47,21 +57,23 @@ export function probeObjects(probe: ProbeSpec): readonly KubeObject[] {
     },
     { apiVersion: "multicluster.x-k8s.io/v1alpha1", kind: "ServiceExport", metadata: metadataOf(name) },
   ];
+  const pod = {
+    apiVersion: "v1",
+    kind: "Pod",
+    metadata: { ...metadataOf(run), labels: serving },
+    spec: podSpec(probe),
+  };
+  const policy = {
+    apiVersion: "causeway.dev/v1alpha1",
+    kind: "FailoverPolicy",
+    metadata: metadataOf(run),
+    spec: { targetRef: { name: run } },
+  };
+  if (probe.objects === "pod") return [pod];
   return [
-    {
-      apiVersion: "v1",
-      kind: "Pod",
-      metadata: { ...metadataOf(run), labels: serving },
-      spec: podSpec(probe),
-    },
+    pod,
     ...exportOf(ownService, labels),
-    ...exportOf(run, serving),
-    {
-      apiVersion: "causeway.dev/v1alpha1",
-      kind: "FailoverPolicy",
-      metadata: metadataOf(run),
-      spec: { targetRef: { name: run } },
-    },
+    ...(probe.objects === "all" ? [...exportOf(run, serving), policy] : []),
   ];
 }
 

@@ -2,21 +2,27 @@ import { parseHostPort } from "../../model/host-port.ts";
 import { type ServiceName, serviceName } from "../../model/names.ts";
 import type { KubeObject } from "../kubectl.ts";
 import { readApi } from "../kubectl.ts";
-import type { Cluster } from "../operate/clusterset.ts";
 import { DaemonClient } from "../operate/daemon-client.ts";
 import { findReplicas, type Pod, replicaOf } from "../operate/replicas.ts";
 import { oneLine, type Session } from "../operate/session.ts";
+import { usageError } from "../options.ts";
 import { demoClient, type ProbeClient, podClient } from "./probe-clients.ts";
 import { PROBE_KINDS, type ProbeSpec, probeObjects, RUN_LABEL, SERVING_LABEL } from "./probe-objects.ts";
+import type { Site } from "./sites.ts";
 
-type ProbeOptions = Omit<ProbeSpec, "cluster" | "image"> & {
-  /** Default: the image of the cluster's daemon. */
+type ProbeOptions = Omit<ProbeSpec, "image"> & {
+  /** Default: the image of the cluster's daemon, or else that of this release. */
   readonly image: string | undefined;
+  /** Default: the first zone of the cluster's daemon, or else `clusterset.local`. */
+  readonly zone: string | undefined;
 };
 
 /** The test pod and test Services that one run of `causeway verify` creates in one cluster. */
 export class Probe {
-  readonly cluster: Cluster;
+  readonly site: Site;
+  readonly namespace: string;
+  /** What the pod responds to a connection. */
+  readonly response: string;
   readonly ownService: ServiceName;
   readonly sharedService: ServiceName;
   readonly #session: Session;
@@ -24,14 +30,16 @@ export class Probe {
   readonly #pods: DaemonClient;
   #hasObjects = false;
 
-  constructor(session: Session, cluster: Cluster, options: ProbeOptions) {
+  constructor(session: Session, site: Site, options: ProbeOptions) {
     const { namespace, ownService, run } = options;
-    this.cluster = cluster;
+    this.site = site;
+    this.namespace = namespace;
+    this.response = options.cluster;
     this.ownService = serviceName(namespace, ownService);
     this.sharedService = serviceName(namespace, run);
     this.#session = session;
     this.#options = options;
-    this.#pods = new DaemonClient(cluster.daemon.kubectl, {
+    this.#pods = new DaemonClient(site.kubectl, {
       ...session.options,
       namespace,
       timeoutMs: session.options.requestTimeoutMs,
@@ -45,15 +53,17 @@ export class Probe {
 
   /** Creates the objects, and waits until the pod is ready. */
   async start(): Promise<ProbeClient> {
-    const { id, daemon } = this.cluster;
-    const { kubectl } = daemon;
+    const { id, kubectl, daemon } = this.site;
     const { namespace, run } = this.#options;
-    const [replica] = await findReplicas(kubectl, daemon.namespace);
-    const {
-      zones: [zone = ""],
-      listening: [address = ""],
-    } = (await daemon.status()).dns;
-    const isDemo = replica?.origin !== undefined;
+    const [replica] = daemon === undefined ? [] : await findReplicas(kubectl, daemon.namespace);
+    const dns = (await daemon?.status())?.dns;
+    const zone = this.#options.zone ?? dns?.zones[0] ?? "clusterset.local";
+    const isDemo = daemon !== undefined && replica?.origin !== undefined;
+    const image = this.#options.image ?? (isDemo ? "causeway" : (replica?.image ?? (await releasedImage())));
+    if (image === undefined)
+      throw usageError(
+        "--image is missing: you may not read the daemon's image, and this copy of Causeway names no registry",
+      );
     this.#hasObjects = true;
     if (this.#ownsNamespace) {
       await this.#create([
@@ -63,14 +73,8 @@ export class Probe {
       if (!isDemo)
         await this.#session.poll(() => kubectl.get("serviceaccount", "default", namespace), Boolean);
     }
-    await this.#create(
-      probeObjects({
-        ...this.#options,
-        cluster: id,
-        image: this.#options.image ?? replica?.image ?? "causeway",
-      }),
-    );
-    if (isDemo) return demoClient(daemon, parseHostPort(address)?.port ?? 0, zone);
+    await this.#create(probeObjects({ ...this.#options, image }));
+    if (isDemo) return demoClient(daemon, parseHostPort(dns?.listening[0] ?? "")?.port ?? 0, zone);
     const pod = await this.#session.poll(
       async () => replicaOf(await readApi<Pod>(kubectl, `/api/v1/namespaces/${namespace}/pods/${run}`)),
       ({ notReady }) => notReady === undefined,
@@ -100,7 +104,12 @@ export class Probe {
     if (!this.#hasObjects) return undefined;
     const { kubectl } = this.#pods;
     const { namespace, run } = this.#options;
-    const objects = ["delete", PROBE_KINDS, `--namespace=${namespace}`, `--selector=${RUN_LABEL}=${run}`];
+    const objects = [
+      "delete",
+      PROBE_KINDS[this.#options.objects],
+      `--namespace=${namespace}`,
+      `--selector=${RUN_LABEL}=${run}`,
+    ];
     const command = this.#ownsNamespace ? ["delete", "namespace", namespace, "--ignore-not-found"] : objects;
     try {
       await kubectl.run([...command, "--wait=false"]);
@@ -117,4 +126,9 @@ export class Probe {
       JSON.stringify({ apiVersion: "v1", kind: "List", items }),
     );
   }
+}
+
+/** Imports `deploy-files.ts` on demand: it reads the manifests, which most runs do not need. */
+async function releasedImage(): Promise<string | undefined> {
+  return (await import("../install/deploy-files.ts")).releasedImage();
 }

@@ -53,3 +53,32 @@ test("check repeats --kubeconfig in the commands that it prints", async (t) => {
     /kubectl --context east --kubeconfig other /,
   );
 });
+
+test("check warns if the certificate controller is scaled to 0, crashes or was deleted", async () => {
+  await using cluster = await fakeCluster({ leader: { status: () => facts() } });
+  const check = (code: number, pattern: RegExp) => expectCommand("check --only daemon", code, pattern);
+  assert.doesNotMatch(
+    await check(0, /replica ready/),
+    /controller/i,
+    "an installation without the controller",
+  );
+  cluster.answer("get serviceaccount causeway-certificate", {});
+  await check(1, /! CertificateController: Deployment causeway-certificate is missing/);
+  cluster.answer("get deployment causeway-certificate", { spec: { replicas: 0 } });
+  await check(1, /scaled to 0.*\n +repair: .* scale deployment\/causeway-certificate --replicas=1/);
+  cluster.answer("get deployment causeway-certificate", { spec: { replicas: 1 } });
+  const setPod = (container: object) =>
+    cluster.answer("name=causeway-certificate", {
+      items: [
+        {
+          metadata: { name: "one" },
+          spec: { containers: [] },
+          status: { phase: "Running", containerStatuses: [{ name: "certificate", ...container }] },
+        },
+      ],
+    });
+  setPod({ restartCount: 3, state: { waiting: { reason: "CrashLoopBackOff" } } });
+  await check(1, /is not renewed\n +one: CrashLoopBackOff, 3 restarts/);
+  setPod({ ready: true });
+  await check(0, /✓ the certificate controller runs/);
+});

@@ -33,3 +33,22 @@ test("peers counts the states if a matrix would be too wide", async () => {
   await using _ = await fakeCluster({ leader: { status: () => facts({ members }) } });
   await expectCommand("peers", 1, /^east +1 unreachable, 48 connected$/m, /^east +west +✗ unreachable 60s/m);
 });
+
+test("status is critical if the daemon is scaled to 0 or cannot start, and advises to install only without a Deployment", async () => {
+  await using cluster = await fakeCluster({});
+  cluster.answer("--raw=/api/v1/namespaces/causeway-system", { metadata: {}, items: [] });
+  await expectCommand("status", 3, /install Causeway/);
+  cluster.answer("get deployment causeway ", { spec: { replicas: 2 } });
+  await expectCommand("status", 3, /has no pods yet/);
+  cluster.answer("get deployment causeway ", { spec: { replicas: 0 } });
+  assert.doesNotMatch(await expectCommand("status", 2, /^✗ east: .*scaled to 0/), /install/);
+  const podIn = (reason: string) => ({
+    metadata: { name: "one" },
+    spec: { containers: [{ name: "causeway", ports: [{ name: "gossip" }] }] },
+    status: { phase: "Running", containerStatuses: [{ name: "causeway", state: { waiting: { reason } } }] },
+  });
+  cluster.answer("labelSelector", { items: [podIn("CrashLoopBackOff")] });
+  await expectCommand("status", 2, /No pod of the daemon can start \(one: CrashLoopBackOff\)/);
+  cluster.answer("labelSelector", { items: [podIn("ContainerCreating")] });
+  await expectCommand("status", 3, /ContainerCreating/);
+});

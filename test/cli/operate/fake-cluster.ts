@@ -9,11 +9,18 @@ export interface FakeCluster extends AsyncDisposable {
   calls(): string;
   /** Process ids of all port forwardings that were started. */
   tunnels(): readonly number[];
+  /** Answers the calls that contain `words` with an object, or fails them with a message. A later rule has precedence. */
+  answer(words: string, response: object | string): void;
 }
 
 const KUBECTL = `#!/bin/sh
 cd "\${0%/*}"
 echo "$*" >> calls
+for rule in $(ls -r rule-* 2>/dev/null); do
+  case "$*" in *"$(head -1 $rule)"*)
+    case $rule in *.json) tail -n +2 $rule; exit 0 ;; *) tail -n +2 $rule >&2; exit 1 ;; esac
+  esac
+done
 case "$*" in
   *"config current-context") echo east ;;
   *port-forward*)
@@ -23,6 +30,7 @@ case "$*" in
   *labelSelector*) cat pods.json ;;
   */leases/*) echo '{"spec":{"holderIdentity":"leader_1f"}}' ;;
   *" logs "*) printf 'sent Bearer swordfish \\033[2J\\n' ;;
+  *"--ignore-not-found --output=json") ;;
   *) echo '{"items":[]}' ;;
 esac`;
 
@@ -45,8 +53,15 @@ export async function fakeCluster(
   parts.adopt(process.env.PATH, (PATH) => void Object.assign(process.env, { PATH }));
   process.env.PATH = `${folder}:${process.env.PATH}`;
   const read = (file: string) => readFileSync(`${folder}/${file}`, { encoding: "utf8", flag: "a+" });
+  let ruleCount = 0;
   return {
     folder,
+    answer(words, response) {
+      ruleCount += 1;
+      const [suffix, text] =
+        typeof response === "string" ? ["error", response] : ["json", JSON.stringify(response)];
+      writeFileSync(`${folder}/rule-${String(ruleCount).padStart(3, "0")}.${suffix}`, `${words}\n${text}\n`);
+    },
     calls: () => read("calls"),
     tunnels: () => read("tunnels").match(/\d+/g)?.map(Number) ?? [],
     [Symbol.asyncDispose]: () => parts.disposeAsync(),

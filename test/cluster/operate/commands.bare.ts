@@ -91,7 +91,7 @@ test("check prints the command that starts a stopped daemon, and ui continues wi
   assert.ok(await showsCart());
   await west.kubectl.ok("-n causeway-system scale deployment causeway --replicas=0");
   const output = await awaitCommand("check --context west --only daemon", 2, /no daemon runs/);
-  await expectCommand("status --context west", 3, /No daemon in namespace/);
+  await expectCommand("status --context west", 2, /Deployment causeway is scaled to 0/);
   await shell.run(/repair: +(.*)/.exec(output)![1]!);
   await expectCommand("check --context west --only daemon --wait", 0);
   await waitFor("the page to show the service again", showsCart, WAIT);

@@ -1,0 +1,63 @@
+import { fields } from "../../kubernetes/objects/json.ts";
+import { readApi } from "../kubectl.ts";
+import type { DaemonClient } from "../operate/daemon-client.ts";
+import { type Pod, replicaOf } from "../operate/replicas.ts";
+import { countText } from "../operate/text.ts";
+import type { CommandsToCopy } from "./commands-to-copy.ts";
+import { type Finding, passed } from "./finding.ts";
+
+const NAME = "causeway-certificate";
+const SELECTOR = `app.kubernetes.io/name=${NAME}`;
+const SUBJECT = { group: "daemon", code: "CertificateController" } as const;
+const EFFECT = "so this cluster's certificate is not renewed";
+
+/** Without this check, a failure of the certificate controller would show only shortly before the certificate expires. */
+export async function checkCertificateController(
+  daemon: DaemonClient,
+  commands: CommandsToCopy,
+): Promise<Finding | readonly Finding[]> {
+  const { kubectl, namespace } = daemon;
+  const deployment = await kubectl.get("deployment", NAME, namespace);
+  if (deployment === undefined) return checkAbsence(daemon, commands);
+  if (fields(deployment.spec).replicas === 0)
+    return {
+      ...SUBJECT,
+      result: "warning",
+      message: `Deployment ${NAME} is scaled to 0, ${EFFECT}`,
+      repair: commands.inDaemonNamespace("scale", `deployment/${NAME}`, "--replicas=1"),
+    };
+  const path = `/api/v1/namespaces/${namespace}/pods?labelSelector=${SELECTOR}`;
+  const { items } = await readApi<{ readonly items: readonly Pod[] }>(kubectl, path);
+  const pods = items.filter(({ status }) => status?.phase !== "Failed" && status?.phase !== "Succeeded");
+  const details = pods
+    .map((pod) => replicaOf(pod, "certificate"))
+    .flatMap(({ name, notReady, restarts }) =>
+      notReady ? `${name}: ${notReady}, ${countText(restarts, "restart")}` : [],
+    );
+  if (pods.length > 0 && details.length === 0)
+    return passed("daemon", SUBJECT.code, "the certificate controller runs");
+  return {
+    ...SUBJECT,
+    result: "warning",
+    message:
+      details.length < pods.length
+        ? `a pod of Deployment ${NAME} does not run`
+        : `no pod of Deployment ${NAME} runs, ${EFFECT}`,
+    details,
+    next:
+      pods.length === 0
+        ? commands.inDaemonNamespace("get", "events", "--field-selector=reason=FailedCreate")
+        : commands.inDaemonNamespace("describe", "pods", "-l", SELECTOR),
+  };
+}
+
+/** An installation with cert-manager or with certificates of the user has no controller, and usually no ServiceAccount for it. */
+async function checkAbsence(
+  { kubectl, namespace }: DaemonClient,
+  commands: CommandsToCopy,
+): Promise<readonly Finding[]> {
+  if ((await kubectl.get("serviceaccount", NAME, namespace)) === undefined) return [];
+  if ((await kubectl.get("certificates.cert-manager.io", "causeway", namespace)) !== undefined) return [];
+  const message = `Deployment ${NAME} is missing, ${EFFECT}. If you renew it yourself, delete ServiceAccount ${NAME}`;
+  return [{ ...SUBJECT, result: "warning", message, repair: commands.administer("install") }];
+}

@@ -1,0 +1,23 @@
+import { isForbidden, type Kubectl } from "../kubectl.ts";
+import { type DaemonClient, DaemonDownError } from "../operate/daemon-client.ts";
+import type { Answer, Session } from "../operate/session.ts";
+import type { NamespaceReport } from "./namespace-report.ts";
+
+/**
+ * Queries the daemon of each context. If the user may not, the report is made from the objects of a namespace. A daemon that is
+ * known to be down is critical, because no name of the clusterset resolves without it.
+ */
+export function queryDaemonOrObjects<T extends object>(
+  session: Session,
+  fromDaemon: (daemon: DaemonClient) => Promise<T>,
+  fromObjects: (kubectl: Kubectl) => Promise<NamespaceReport>,
+): Promise<readonly Answer<T | NamespaceReport>[]> {
+  return session.queryAll<T | NamespaceReport>(
+    (daemon) =>
+      fromDaemon(daemon).catch((error: unknown) => {
+        if (isForbidden(error)) return fromObjects(daemon.kubectl);
+        throw error;
+      }),
+    (error) => (error instanceof DaemonDownError ? "critical" : "unknown"),
+  );
+}

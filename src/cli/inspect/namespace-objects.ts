@@ -1,0 +1,109 @@
+import { readConditions } from "../../kubernetes/objects/conditions.ts";
+import { fields, items, text } from "../../kubernetes/objects/json.ts";
+import type { Condition } from "../../kubernetes/objects/types.ts";
+import { byText } from "../../model/names.ts";
+import {
+  DERIVED_SERVICE_ANNOTATION,
+  SERVICE_NAME_LABEL,
+  SOURCE_CLUSTER_LABEL,
+  SOURCE_SERVICE_LABEL,
+} from "../../model/well-known-labels.ts";
+import { isUnknownKind, type Kubectl, type KubeObject } from "../kubectl.ts";
+
+// These functions need only the role `view` in the namespace, and read nothing outside it.
+
+export const EXPORTS = "serviceexports.multicluster.x-k8s.io";
+export const POLICIES = "failoverpolicies.causeway.dev";
+const IMPORTS = "serviceimports.multicluster.x-k8s.io";
+
+/** A ServiceExport or a FailoverPolicy. The field names of these types are a public interface. */
+export interface ObjectView {
+  /** `<namespace>/<name>` */
+  readonly name: string;
+  readonly conditions: readonly Condition[];
+}
+
+export interface ImportView extends ObjectView {
+  readonly type: string;
+  readonly ips: readonly string[];
+  readonly ports: readonly { readonly port: number; readonly protocol: string }[];
+  readonly derivedService: string | undefined;
+}
+
+export interface EndpointView {
+  /** Empty for the pods of this cluster, if Kubernetes writes their EndpointSlices. */
+  readonly cluster: string;
+  readonly address: string;
+  /** kube-proxy uses a `reserve` only while no endpoint is ready. */
+  readonly state: "ready" | "reserve" | "not used";
+}
+
+export async function readExports(kubectl: Kubectl, namespace: string): Promise<readonly ObjectView[]> {
+  return (await kubectl.list(EXPORTS, namespace)).map(viewOf);
+}
+
+export async function readPolicies(kubectl: Kubectl, namespace: string): Promise<readonly ObjectView[]> {
+  try {
+    return (await kubectl.list(POLICIES, namespace)).map(viewOf);
+  } catch (error) {
+    if (isUnknownKind(error)) return [];
+    throw error;
+  }
+}
+
+export async function readImports(kubectl: Kubectl, namespace: string): Promise<readonly ImportView[]> {
+  return (await kubectl.list(IMPORTS, namespace)).map((object) => {
+    const { type, ips, ports } = fields(object.spec);
+    return {
+      ...viewOf(object),
+      type: text(type),
+      ips: items(ips).map(text),
+      ports: items(ports)
+        .map(fields)
+        .map(({ port, protocol }) => ({ port: Number(port), protocol: text(protocol) || "TCP" })),
+      derivedService: object.metadata.annotations?.[DERIVED_SERVICE_ANNOTATION],
+    };
+  });
+}
+
+/** Reads the endpoints of an import as a data plane does: from all EndpointSlices of its derived Service. */
+export async function readEndpoints(
+  kubectl: Kubectl,
+  imported: ImportView,
+): Promise<readonly EndpointView[]> {
+  const [namespace, name] = imported.name.split("/");
+  const { derivedService } = imported;
+  const selector = derivedService
+    ? `${SERVICE_NAME_LABEL}=${derivedService}`
+    : `${SOURCE_SERVICE_LABEL}=${name}`;
+  const slices = await kubectl.list("endpointslices.discovery.k8s.io", namespace, selector);
+  const all = slices.flatMap(({ metadata, endpoints }) =>
+    items(endpoints)
+      .map(fields)
+      .map(
+        ({ addresses, conditions }): EndpointView => ({
+          cluster: metadata.labels?.[SOURCE_CLUSTER_LABEL] ?? "",
+          address: text(items(addresses)[0]),
+          state: stateOf(conditions, imported),
+        }),
+      ),
+  );
+  // An endpoint is in several slices if its ports are treated differently.
+  const distinct = new Map(all.map((endpoint) => [Object.values(endpoint).join(" "), endpoint]));
+  return [...distinct].sort(([a], [b]) => byText(a, b)).map(([, endpoint]) => endpoint);
+}
+
+export function conditionOf({ conditions }: ObjectView, type: string): Condition | undefined {
+  return conditions.find((condition) => condition.type === type);
+}
+
+function viewOf(object: KubeObject): ObjectView {
+  return { name: `${object.metadata.namespace}/${object.metadata.name}`, conditions: readConditions(object) };
+}
+
+/** An absent condition `ready` or `serving` counts as true. */
+function stateOf(conditions: unknown, { type }: ImportView): EndpointView["state"] {
+  const { ready, serving, terminating } = fields(conditions);
+  if (ready !== false) return "ready";
+  return type !== "Headless" && serving !== false && terminating === true ? "reserve" : "not used";
+}

@@ -1,0 +1,195 @@
+import { table } from "../../http/status/safe-text.ts";
+import type { Condition } from "../../kubernetes/objects/types.ts";
+import { namespaceOf, type ServiceName } from "../../model/names.ts";
+import type { Severity } from "../../model/problems.ts";
+import type { Kubectl } from "../kubectl.ts";
+import { type Health, healthOf, worstOf } from "../operate/health.ts";
+import type { Session } from "../operate/session.ts";
+import { countText, MARKS, shorten } from "../operate/text.ts";
+import {
+  conditionOf,
+  type EndpointView,
+  type ImportView,
+  type ObjectView,
+  readEndpoints,
+  readExports,
+  readImports,
+  readPolicies,
+} from "./namespace-objects.ts";
+
+/** A condition that needs attention. Its `code` is the reason of the condition. */
+interface ObjectProblem {
+  readonly severity: Severity;
+  readonly code: string;
+  readonly kind: "ServiceExport" | "ServiceImport" | "FailoverPolicy";
+  readonly object: string;
+  readonly message: string;
+}
+
+/** What `status` and `explain` print for a user that may not query the daemon. The field names are a public interface. */
+export interface NamespaceReport {
+  readonly source: "objects";
+  readonly namespace: string;
+  readonly health: Health;
+  readonly problems: readonly ObjectProblem[];
+  readonly serviceExports: readonly ObjectView[];
+  readonly serviceImports: readonly ImportView[];
+  /** Only from `explain`. */
+  readonly endpoints?: readonly EndpointView[];
+}
+
+type InContext = NamespaceReport & { readonly context: string };
+
+export async function reportNamespace(kubectl: Kubectl, namespace: string): Promise<NamespaceReport> {
+  const [serviceExports, serviceImports, policies] = await Promise.all([
+    readExports(kubectl, namespace),
+    readImports(kubectl, namespace),
+    readPolicies(kubectl, namespace),
+  ]);
+  return reportOf(namespace, serviceExports, serviceImports, policies.flatMap(policyProblems));
+}
+
+export async function reportService(kubectl: Kubectl, service: ServiceName): Promise<NamespaceReport> {
+  const namespace = namespaceOf(service);
+  const [exports, imports] = await Promise.all([
+    readExports(kubectl, namespace),
+    readImports(kubectl, namespace),
+  ]);
+  const exported = exports.filter(({ name }) => name === service);
+  const imported = imports.find(({ name }) => name === service);
+  if (imported !== undefined)
+    return {
+      ...reportOf(namespace, exported, [imported], []),
+      endpoints: await readEndpoints(kubectl, imported),
+    };
+  const message =
+    "This cluster does not import the service. If another cluster exports it, the condition Imported of that ServiceExport has the cause";
+  return reportOf(
+    namespace,
+    exported,
+    [],
+    [{ severity: "critical", code: "NotImported", kind: "ServiceImport", object: service, message }],
+  );
+}
+
+function reportOf(
+  namespace: string,
+  serviceExports: readonly ObjectView[],
+  serviceImports: readonly ImportView[],
+  others: readonly ObjectProblem[],
+): NamespaceReport {
+  const problems = [
+    ...serviceImports.flatMap(importProblems),
+    ...serviceExports.flatMap(exportProblems),
+    ...others,
+  ];
+  const health = worstOf(problems.map(healthOf));
+  return { source: "objects", namespace, health, problems, serviceExports, serviceImports };
+}
+
+function exportProblems(view: ObjectView): readonly ObjectProblem[] {
+  const isRefused = conditionOf(view, "Valid")?.status === "False";
+  const isReady = conditionOf(view, "Ready")?.status === "True";
+  return problemsOf("ServiceExport", view, ({ type, status }) => {
+    if (!isReady) return type === (isRefused ? "Valid" : "Ready") ? "warning" : undefined;
+    if (type === "Conflict") return status === "True" ? "warning" : undefined;
+    if (status === "True" || (type !== "Imported" && type !== "EndpointsAvailable")) return undefined;
+    return status === "False" ? "warning" : "info";
+  });
+}
+
+function importProblems(view: ImportView): readonly ObjectProblem[] {
+  return problemsOf("ServiceImport", view, ({ type, status, reason }) => {
+    if (type === "Ready") return status === "True" ? undefined : "warning";
+    if (type !== "EndpointsAvailable" || reason === "EndpointsReady") return undefined;
+    return status === "False" ? "critical" : "warning";
+  });
+}
+
+function policyProblems(view: ObjectView): readonly ObjectProblem[] {
+  return problemsOf("FailoverPolicy", view, ({ type, reason }) =>
+    type === "Accepted" && reason !== "Accepted" ? "warning" : undefined,
+  );
+}
+
+/** @param severityOf returns undefined for a condition that needs no attention */
+function problemsOf(
+  kind: ObjectProblem["kind"],
+  { name: object, conditions }: ObjectView,
+  severityOf: (condition: Condition) => Severity | undefined,
+): readonly ObjectProblem[] {
+  if (conditions.length === 0) {
+    const message = "It has no conditions: the daemon may be down, or the CRD may be too old to have them";
+    return [{ severity: "warning", code: "NoConditions", kind, object, message }];
+  }
+  return conditions.flatMap((condition) => {
+    const severity = severityOf(condition);
+    return severity === undefined
+      ? []
+      : { severity, code: condition.reason, kind, object, message: condition.message };
+  });
+}
+
+export function namespaceLines(report: InContext, session: Session): readonly string[] {
+  const { context, namespace, health, serviceExports, serviceImports } = report;
+  const exported = serviceExports.filter((view) => conditionOf(view, "Ready")?.status === "True");
+  const exportRows = serviceExports.map((view) => [view.name, messageOf(view, "Imported")]);
+  const importRows = serviceImports.map((view) => [
+    view.name,
+    view.type,
+    view.ips.join(",") || "-",
+    messageOf(view, "EndpointsAvailable"),
+  ]);
+  return [
+    `${MARKS[health]} ${context}, namespace ${namespace}: ${countText(exported.length, "service")} exported, ${serviceImports.length} imported`,
+    ...problemLines(report, session),
+    ...(exportRows.length === 0 ? [] : ["", ...table([["EXPORT", "STATE"], ...exportRows], "  ")]),
+    ...(importRows.length === 0
+      ? []
+      : ["", ...table([["IMPORT", "TYPE", "IP", "STATE"], ...importRows], "  ")]),
+    ...sourceLines(report, session),
+  ];
+}
+
+export function serviceLines(report: InContext, service: ServiceName, session: Session): readonly string[] {
+  const { context, health, endpoints = [] } = report;
+  const [imported] = report.serviceImports;
+  const address =
+    imported === undefined ? "not imported" : [imported.type, imported.ips.join(", ")].join(" ").trim();
+  const fine = (views: readonly ObjectView[], type: string) =>
+    views.flatMap((view) => conditionOf(view, type) ?? []).filter(({ status }) => status === "True");
+  const results = [
+    ...fine(report.serviceImports, "EndpointsAvailable"),
+    ...fine(report.serviceExports, "Imported"),
+  ];
+  const rows = endpoints.map(({ cluster, address, state }) => [cluster || "this cluster", address, state]);
+  return [
+    `${MARKS[health]} ${context}: ${service} (${address})`,
+    ...problemLines(report, session),
+    ...results.flatMap(({ message }) =>
+      message === "" || report.problems.some((problem) => problem.message === message) ? [] : `  ${message}`,
+    ),
+    ...(rows.length === 0 ? [] : ["", ...table([["CLUSTER", "ENDPOINT", "STATE"], ...rows], "  ")]),
+    ...sourceLines(report, session),
+  ];
+}
+
+function messageOf(view: ObjectView, type: string): string {
+  return conditionOf(view, type)?.message || "-";
+}
+
+function problemLines({ problems }: NamespaceReport, { output }: Session): readonly string[] {
+  const lines = problems.map(
+    ({ severity, code, kind, object, message }) =>
+      `${severity === "info" ? "-" : MARKS[severity]} ${code} ${kind} ${object}: ${message}`,
+  );
+  return shorten(lines, output.isWide).map((line) => `  ${line}`);
+}
+
+function sourceLines({ context, namespace }: InContext, session: Session): readonly string[] {
+  return [
+    "",
+    "  You may not query the daemon, so this is what it last wrote into the namespace. To test names and packets:",
+    `      ${session.suggest(context, "verify", "-n", namespace)}`,
+  ];
+}

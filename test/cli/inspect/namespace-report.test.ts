@@ -1,0 +1,66 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { expectCommand } from "../operate/expect-command.ts";
+import { type FakeCluster, fakeCluster } from "../operate/fake-cluster.ts";
+
+const FORBIDDEN =
+  'Error from server (Forbidden): pods is forbidden: User "dev" cannot list resource "pods" in the namespace "causeway-system"';
+const READY = "Ready True Ready";
+const AVAILABLE = "EndpointsAvailable True EndpointsReady Traffic goes to west";
+
+/** @param conditions type, status, reason and message, with spaces between them */
+function cart(conditions: readonly string[], spec: object = {}): object {
+  const annotations = { "multicluster.kubernetes.io/derived-service": "derived-1" };
+  const parsed = conditions.map((line) => {
+    const [type, status, reason, ...words] = line.split(" ");
+    return { type, status, reason, message: words.join(" ") };
+  });
+  return {
+    items: [
+      { metadata: { namespace: "shop", name: "cart", annotations }, spec, status: { conditions: parsed } },
+    ],
+  };
+}
+
+async function asDeveloper(): Promise<FakeCluster> {
+  const cluster = await fakeCluster({});
+  cluster.answer("labelSelector", FORBIDDEN);
+  cluster.answer(
+    "get serviceimports",
+    cart([READY, AVAILABLE], { type: "ClusterSetIP", ips: ["10.96.0.9"] }),
+  );
+  return cluster;
+}
+
+test("status -n reads only the objects of the namespace if the user may not query the daemon", async () => {
+  await using cluster = await asDeveloper();
+  await expectCommand("status", 3, /name your namespace with -n/);
+  await expectCommand(
+    "status -n shop",
+    0,
+    /^✓ east, namespace shop: 0 services exported, 1 imported/,
+    /shop\/cart +ClusterSetIP +10\.96\.0\.9 +Traffic goes to west/,
+    /verify -n shop --context east/,
+  );
+  for (const call of cluster.calls().match(/.* get (service|failover).*/g)!)
+    assert.match(call, /--namespace=shop/);
+});
+
+test("status -n rates the conditions of exports and imports by their effect", async () => {
+  await using cluster = await asDeveloper();
+  const setExport = (...conditions: readonly string[]) =>
+    cluster.answer("get serviceexports", cart(conditions));
+  setExport(READY, "Imported Unknown NotReported west: not reported");
+  await expectCommand("status -n shop", 0, /- NotReported ServiceExport shop\/cart: west: not reported/);
+  setExport(READY, "Imported False NamespaceMissing west: \u001b[2J");
+  assert.ok(!(await expectCommand("status -n shop", 1, /! NamespaceMissing/)).includes("\u001b"));
+  setExport("Valid False NoService", "Ready False Pending", "Imported False NotExported");
+  assert.doesNotMatch(await expectCommand("status -n shop", 1, /! NoService/), /Pending|NotExported/);
+  setExport();
+  await expectCommand("status -n shop", 1, /! NoConditions/);
+  cluster.answer(
+    "get serviceimports",
+    cart(["Ready False Pending quota", "EndpointsAvailable False NoAddress"]),
+  );
+  await expectCommand("status -n shop", 2, /! Pending ServiceImport shop\/cart: quota/, /✗ NoAddress/);
+});
