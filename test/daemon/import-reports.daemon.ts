@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { describe, test } from "node:test";
 import type { RunningCluster } from "../../src/demo/demo.ts";
 import { NAMESPACES, SERVICES } from "../../src/embedded-kubernetes/api/kinds/resources.ts";
+import { RELEASES } from "../released/released.ts";
 import { extractRelease, whyNoRelease } from "../released/source.ts";
 import { eventually, exportService, openDemoClusters, status, verdictOf } from "./demo-clusters.ts";
 import { EXPORTS, MEMBERS } from "./kinds.ts";
@@ -59,7 +60,7 @@ describe("import reports", { concurrency: true }, () => {
     );
   });
 
-  for (const commit of ["7b06c0b", "6881e6db"])
+  for (const commit of RELEASES)
     test(`version ${commit} relays import reports, and counts as not reported`, {
       skip: whyNoRelease(),
     }, async () => {

@@ -6,7 +6,14 @@ import { after, before, describe, test } from "node:test";
 import type { RunningCluster } from "../../src/demo/demo.ts";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
 import type { KubeObject, ResourceName } from "../../src/embedded-kubernetes/api/objects.ts";
-import { RELEASED_INTERFACE, releasedObjects, releasedState, typesByPath } from "../released/released.ts";
+import {
+  DOCUMENT_PATHS,
+  RELEASES,
+  releasedInterface,
+  releasedObjects,
+  releasedState,
+  typesByPath,
+} from "../released/released.ts";
 import { extractRelease, whyNoRelease } from "../released/source.ts";
 import {
   type DemoClusters,
@@ -50,139 +57,150 @@ async function allConnected(clusters: DemoClusters): Promise<void> {
         );
 }
 
-describe("objects that the released version stored", () => {
-  let clusters: DemoClusters;
+for (const release of RELEASES)
+  describe(`objects that ${release} stored`, () => {
+    let clusters: DemoClusters;
 
-  before(async () => {
-    clusters = await openDemoClusters([], {}, { stateOf: releasedState });
-    await allConnected(clusters);
-  });
-  after(() => clusters[Symbol.asyncDispose]());
+    before(async () => {
+      clusters = await openDemoClusters([], {}, { stateOf: (cluster) => releasedState(release, cluster) });
+      await allConnected(clusters);
+    });
+    after(() => clusters[Symbol.asyncDispose]());
 
-  test("keep their uids and ClusterSet IPs, to which the names resolve", async () => {
-    for (const id of CLUSTERS) {
-      const stored = releasedObjects(id, IMPORTS) as readonly ServiceImport[];
-      const derived = (releasedObjects(id, SERVICES) as readonly Service[]).filter(
-        ({ metadata }) => metadata.labels?.["causeway.dev/managed-by"] === "causeway",
-      );
-      assert.equal(stored.length, 5);
-      for (const { metadata, spec } of stored)
-        if (spec?.type === "ClusterSetIP")
-          await eventually(
-            `${id} answers ${metadata.name} with its address`,
-            async () =>
-              (await dig(clusters.of(id), `${metadata.name}.shop.svc.clusterset.local`)) === spec.ips?.[0],
-          );
-      assert.deepEqual(addressesIn(clusters.of(id)), addressesOf(stored, derived));
-    }
-  });
-
-  test("keep the specs that an administrator wrote", () => {
-    for (const id of CLUSTERS)
-      for (const resource of [MEMBERS, "failoverpolicies.causeway.dev"] as const) {
-        const specs = (objects: readonly KubeObject[]) =>
-          new Map(objects.map((each) => [each.metadata.name, "spec" in each ? each.spec : undefined]));
-        const today = clusters.of(id).api.storage.list(resource);
-        assert.deepEqual(specs(today), specs(releasedObjects(id, resource)));
+    test("keep their uids and ClusterSet IPs, to which the names resolve", async () => {
+      for (const id of CLUSTERS) {
+        const stored = releasedObjects(release, id, IMPORTS) as readonly ServiceImport[];
+        const derived = (releasedObjects(release, id, SERVICES) as readonly Service[]).filter(
+          ({ metadata }) => metadata.labels?.["causeway.dev/managed-by"] === "causeway",
+        );
+        assert.equal(stored.length, 5);
+        for (const { metadata, spec } of stored)
+          if (spec?.type === "ClusterSetIP")
+            await eventually(
+              `${id} answers ${metadata.name} with its address`,
+              async () =>
+                (await dig(clusters.of(id), `${metadata.name}.shop.svc.clusterset.local`)) === spec.ips?.[0],
+            );
+        assert.deepEqual(addressesIn(clusters.of(id)), addressesOf(stored, derived));
       }
-  });
+    });
 
-  test("appear with the same fields and metrics over HTTP", async () => {
-    const get = async (id: string, path: string) =>
-      fetch(`http://${DEMO_HOST}:${clusters.of(id).ports.http}${path}`);
-    const paths = { status: "/status", explain: "/explain/shop/cart", whatif: "/whatif?without=west" };
-    for (const [document, fields] of Object.entries(RELEASED_INTERFACE.documents))
-      await eventually(`/${document} has all fields`, async () => {
-        const all = [];
-        for (const id of CLUSTERS) all.push(await (await get(id, paths[document as "status"])).json());
-        const today = typesByPath({ all });
-        for (const [path, types] of Object.entries(fields)) {
-          const found = [...(today.get(`all[].${path}`) ?? [])];
-          assert(
-            found.some((type) => types.split("|").includes(type)),
-            `${path} was ${types}, and is ${found.join() || "gone"}`,
-          );
+    test("keep the specs that an administrator wrote", () => {
+      for (const id of CLUSTERS)
+        for (const resource of [MEMBERS, "failoverpolicies.causeway.dev"] as const) {
+          const specs = (objects: readonly KubeObject[]) =>
+            new Map(objects.map((each) => [each.metadata.name, "spec" in each ? each.spec : undefined]));
+          const today = clusters.of(id).api.storage.list(resource);
+          assert.deepEqual(specs(today), specs(releasedObjects(release, id, resource)));
+        }
+    });
+
+    test("appear with the same fields and metrics over HTTP", async () => {
+      const get = async (id: string, path: string) =>
+        fetch(`http://${DEMO_HOST}:${clusters.of(id).ports.http}${path}`);
+      for (const [document, fields] of Object.entries(releasedInterface(release).documents))
+        await eventually(`/${document} has all fields`, async () => {
+          const all = [];
+          for (const id of CLUSTERS)
+            all.push(await (await get(id, DOCUMENT_PATHS[document as "status"])).json());
+          const today = typesByPath({ all });
+          for (const [path, types] of Object.entries(fields)) {
+            const found = [...(today.get(`all[].${path}`) ?? [])];
+            assert(
+              found.some((type) => types.split("|").includes(type)),
+              `${path} was ${types}, and is ${found.join() || "gone"}`,
+            );
+          }
+          return true;
+        });
+      exportService(clusters.of("west"), "db"); // Some metrics have labels only after a change.
+      await eventually("/metrics has all metrics and labels", async () => {
+        const text = (await Promise.all(CLUSTERS.map(async (id) => (await get(id, "/metrics")).text()))).join(
+          "",
+        );
+        for (const [name, { type, labels }] of Object.entries(releasedInterface(release).metrics)) {
+          assert(text.includes(`# TYPE ${name} ${type}\n`), name);
+          for (const label of labels) assert.match(text, new RegExp(`^${name}\\w*\\{.*\\b${label}="`, "m"));
         }
         return true;
       });
-    const text = (await Promise.all(CLUSTERS.map(async (id) => (await get(id, "/metrics")).text()))).join("");
-    for (const [name, { type, labels }] of Object.entries(RELEASED_INTERFACE.metrics)) {
-      assert(text.includes(`# TYPE ${name} ${type}\n`), name);
-      for (const label of labels) assert.match(text, new RegExp(`^${name}\\w*\\{.*\\b${label}="`, "m"));
-    }
-  });
-});
-
-describe("daemons of the released version", {
-  skip: whyNoRelease(),
-}, () => {
-  let folder: string;
-  let clusters: DemoClusters;
-  let isReleased: (cluster: string) => boolean = () => true;
-
-  before(async () => {
-    folder = mkdtempSync(join(tmpdir(), "causeway-released-"));
-    const program = extractRelease(folder);
-    clusters = await openDemoClusters(
-      [],
-      {},
-      { programOf: (cluster) => (isReleased(cluster) ? program : undefined) },
-    );
-    exportService(clusters.of("east"), "orders");
-    await allConnected(clusters);
-  });
-  after(async () => {
-    await clusters[Symbol.asyncDispose]();
-    rmSync(folder, { recursive: true });
+    });
   });
 
-  const NAMES = ["cart", "orders"].map((name) => `${name}.shop.svc.clusterset.local`);
-  const answers = async () => {
-    const all = [];
-    for (const id of CLUSTERS) for (const name of NAMES) all.push(await dig(clusters.of(id), name));
-    return all;
-  };
+for (const release of RELEASES)
+  describe(`daemons of ${release}`, {
+    skip: whyNoRelease(),
+  }, () => {
+    let folder: string;
+    let clusters: DemoClusters;
+    let isReleased: (cluster: string) => boolean = () => true;
 
-  async function replaceDaemon(id: string): Promise<void> {
-    const cluster = clusters.of(id);
-    const before = cluster.daemon.pid;
-    cluster.daemon.kill("SIGTERM");
-    await eventually(`${id} runs again`, () => cluster.daemon.isRunning && cluster.daemon.pid !== before);
-    await ready(cluster);
-  }
-
-  test("can be upgraded one by one and downgraded again without a change of addresses", async () => {
-    await eventually("all names resolve", async () => !(await answers()).some((a) => a.startsWith("rcode")));
-    // The DNS server can answer before the addresses are written to the ServiceImports.
-    await eventually("all imports have addresses", () =>
-      CLUSTERS.every((id) => addressesIn(clusters.of(id)).length === 2 * NAMES.length),
-    );
-    const addresses = CLUSTERS.map((id) => addressesIn(clusters.of(id)));
-    const names = await answers();
-    const order = [...CLUSTERS, ...CLUSTERS.toReversed()];
-    for (const [step, id] of order.entries()) {
-      const upgraded = new Set(step < 3 ? order.slice(0, step + 1) : CLUSTERS.slice(0, 5 - step));
-      isReleased = (cluster) => !upgraded.has(cluster);
-      await replaceDaemon(id);
+    before(async () => {
+      folder = mkdtempSync(join(tmpdir(), "causeway-released-"));
+      const program = extractRelease(folder, release);
+      clusters = await openDemoClusters(
+        [],
+        {},
+        { programOf: (cluster) => (isReleased(cluster) ? program : undefined) },
+      );
+      exportService(clusters.of("east"), "orders");
       await allConnected(clusters);
-      assert.deepEqual(await answers(), names, `answers after step ${step + 1}, ${id}`);
-      assert.deepEqual(
-        CLUSTERS.map((each) => addressesIn(clusters.of(each))),
-        addresses,
-        `addresses after step ${step + 1}, ${id}`,
-      );
-    }
-  });
+    });
+    after(async () => {
+      await clusters[Symbol.asyncDispose]();
+      rmSync(folder, { recursive: true });
+    });
 
-  test("exchange exports with newer ones in both directions", async () => {
-    isReleased = (cluster) => cluster !== "east";
-    await replaceDaemon("east");
-    exportService(clusters.of("east"), "db");
-    exportService(clusters.of("west"), "db");
-    for (const id of CLUSTERS)
+    const NAMES = ["cart", "orders"].map((name) => `${name}.shop.svc.clusterset.local`);
+    const answers = async () => {
+      const all = [];
+      for (const id of CLUSTERS) for (const name of NAMES) all.push(await dig(clusters.of(id), name));
+      return all;
+    };
+
+    async function replaceDaemon(id: string): Promise<void> {
+      const cluster = clusters.of(id);
+      const before = cluster.daemon.pid;
+      cluster.daemon.kill("SIGTERM");
+      await eventually(`${id} runs again`, () => cluster.daemon.isRunning && cluster.daemon.pid !== before);
+      await ready(cluster);
+    }
+
+    test("can be upgraded one by one and downgraded again without a change of addresses", async () => {
       await eventually(
-        `${id} knows the pods of both`,
-        async () => (await dig(clusters.of(id), "db.shop.svc.clusterset.local")).split(" ").length === 4,
+        "all names resolve",
+        async () => !(await answers()).some((a) => a.startsWith("rcode")),
       );
+      // The DNS server can answer before the addresses are written to the ServiceImports.
+      await eventually("all imports have addresses", () =>
+        CLUSTERS.every((id) => addressesIn(clusters.of(id)).length === 2 * NAMES.length),
+      );
+      const addresses = CLUSTERS.map((id) => addressesIn(clusters.of(id)));
+      const names = await answers();
+      const order = [...CLUSTERS, ...CLUSTERS.toReversed()];
+      for (const [step, id] of order.entries()) {
+        const upgraded = new Set(step < 3 ? order.slice(0, step + 1) : CLUSTERS.slice(0, 5 - step));
+        isReleased = (cluster) => !upgraded.has(cluster);
+        await replaceDaemon(id);
+        await allConnected(clusters);
+        assert.deepEqual(await answers(), names, `answers after step ${step + 1}, ${id}`);
+        assert.deepEqual(
+          CLUSTERS.map((each) => addressesIn(clusters.of(each))),
+          addresses,
+          `addresses after step ${step + 1}, ${id}`,
+        );
+      }
+    });
+
+    test("exchange exports with newer ones in both directions", async () => {
+      isReleased = (cluster) => cluster !== "east";
+      await replaceDaemon("east");
+      exportService(clusters.of("east"), "db");
+      exportService(clusters.of("west"), "db");
+      for (const id of CLUSTERS)
+        await eventually(
+          `${id} knows the pods of both`,
+          async () => (await dig(clusters.of(id), "db.shop.svc.clusterset.local")).split(" ").length === 4,
+        );
+    });
   });
-});

@@ -1,19 +1,47 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { parse } from "yaml";
 import { NAMED_SETTINGS } from "../../src/config/config.ts";
-import { RELEASED_INTERFACE, releasedObjects } from "./released.ts";
+import { causeway } from "../support/run-command.ts";
+import { RELEASES, releasedInterface, releasedObjects, typesByPath } from "./released.ts";
 
-test("every setting of the released version has its key, flag and variable", () => {
-  const today = new Map(NAMED_SETTINGS.map((setting) => [setting.key, setting]));
-  for (const { key, flag, variable } of RELEASED_INTERFACE.settings) {
-    const setting = today.get(key);
-    assert(setting !== undefined, key);
-    if (flag === undefined) continue;
-    assert(setting.asText, `${key} is still a flag`);
-    assert.deepEqual({ flag: setting.flag, variable: setting.variable }, { flag, variable });
-  }
+for (const release of RELEASES)
+  test(`every setting of ${release} has its key, flag and variable`, () => {
+    const today = new Map(NAMED_SETTINGS.map((setting) => [setting.key, setting]));
+    for (const { key, flag, variable } of releasedInterface(release).settings) {
+      const setting = today.get(key);
+      assert(setting !== undefined, key);
+      if (flag === undefined) continue;
+      assert(setting.asText, `${key} is still a flag`);
+      assert.deepEqual({ flag: setting.flag, variable: setting.variable }, { flag, variable });
+    }
+  });
+
+async function helpOf(command: string): Promise<string> {
+  // The shell script starts these two.
+  if (command === "demo" || command === "daemon")
+    return execFileSync("src/cli/causeway", [command, "--help"], { encoding: "utf8" });
+  return (await causeway(command, "--help")).stdout;
+}
+
+test("every released command has its flags", async () => {
+  for (const release of RELEASES)
+    for (const [name, flags] of Object.entries(releasedInterface(release).commands ?? {})) {
+      const stdout = await helpOf(name);
+      for (const flag of flags) assert.match(stdout, new RegExp(`${flag}(?![\\w-])`), `${name} ${flag}`);
+    }
+});
+
+test("the chart has every released value", () => {
+  const values = readFileSync(new URL("../../deploy/charts/causeway/values.yaml", import.meta.url), "utf8");
+  const today = typesByPath(parse(values));
+  const released = RELEASES.flatMap((release) => releasedInterface(release).chartValues ?? []);
+  assert.deepEqual(
+    released.filter((path) => !today.has(path)),
+    [],
+  );
 });
 
 interface Schema {
@@ -50,17 +78,22 @@ function lostIn(before: Schema, now: Schema | undefined, path: string): readonly
   return lost;
 }
 
-for (const definition of releasedObjects("east", "customresourcedefinitions.apiextensions.k8s.io")) {
-  const { metadata, spec } = definition as unknown as Definition;
-  test(`the CRD ${metadata.name} has all versions and fields of the released one`, () => {
-    const [plural, ...group] = metadata.name.split(".");
-    const file = new URL(`../../deploy/crds/${group.join(".")}_${plural}.yaml`, import.meta.url);
-    const today = parse(readFileSync(file, "utf8")) as Definition;
-    for (const version of spec.versions.filter(({ served }) => served)) {
-      const now = today.spec.versions.find(({ name, served }) => served && name === version.name);
-      assert(now !== undefined, version.name);
-      const lost = lostIn(version.schema.openAPIV3Schema, now.schema.openAPIV3Schema, version.name);
-      assert.deepEqual(lost, []);
-    }
-  });
-}
+for (const release of RELEASES)
+  for (const definition of releasedObjects(
+    release,
+    "east",
+    "customresourcedefinitions.apiextensions.k8s.io",
+  )) {
+    const { metadata, spec } = definition as unknown as Definition;
+    test(`the CRD ${metadata.name} has all versions and fields of ${release}`, () => {
+      const [plural, ...group] = metadata.name.split(".");
+      const file = new URL(`../../deploy/crds/${group.join(".")}_${plural}.yaml`, import.meta.url);
+      const today = parse(readFileSync(file, "utf8")) as Definition;
+      for (const version of spec.versions.filter(({ served }) => served)) {
+        const now = today.spec.versions.find(({ name, served }) => served && name === version.name);
+        assert(now !== undefined, version.name);
+        const lost = lostIn(version.schema.openAPIV3Schema, now.schema.openAPIV3Schema, version.name);
+        assert.deepEqual(lost, []);
+      }
+    });
+  }

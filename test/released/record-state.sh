@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Creates the objects that are recorded in state/. Run it in a checkout of the released version, with `npm start -- --keep-state` running:
+# Creates the objects that are recorded in the folder of a release. Run it in a checkout of that release, with `npm start -- --keep-state` running:
 #   KUBECONFIG=.causeway/kubeconfig bash record-state.sh
 # Then end the demo with Ctrl-C; .causeway/CLUSTER/state.json contains the objects of each API server.
 set -euo pipefail

@@ -3,9 +3,15 @@ import { gunzipSync } from "node:zlib";
 import type { KubeObject } from "../../src/embedded-kubernetes/api/objects.ts";
 import type { StoredState } from "../../src/embedded-kubernetes/api/stored-state.ts";
 
-/** Public interface and stored data of the released version. `test/README.md` describes how both were recorded. */
+/** The released commits, oldest first. Each has a folder here with its public interface and stored data: see `test/README.md`. */
+export const RELEASES = ["7b06c0b", "6881e6db"] as const;
+export type Release = (typeof RELEASES)[number];
 
-export const RELEASED_COMMIT = "7b06c0b32c298d3fe792983bfb47a66487def18b";
+export const DOCUMENT_PATHS = {
+  status: "/status",
+  explain: "/explain/shop/cart",
+  whatif: "/whatif?without=west",
+};
 
 interface ReleasedInterface {
   readonly settings: readonly {
@@ -18,20 +24,26 @@ interface ReleasedInterface {
   readonly metrics: Readonly<Record<string, { readonly type: string; readonly labels: readonly string[] }>>;
   /** For each HTTP response, the type of each value by its path, such as `imports[].ips[]`. */
   readonly documents: Readonly<Record<"status" | "explain" | "whatif", Readonly<Record<string, string>>>>;
+  /** The flags of each command. Absent in a release without commands. */
+  readonly commands?: Readonly<Record<string, readonly string[]>>;
+  /** Paths of the values of the chart, such as `image.tag`. Absent in a release without a chart. */
+  readonly chartValues?: readonly string[];
 }
 
-export const RELEASED_INTERFACE = JSON.parse(
-  readFileSync(new URL("interface.json", import.meta.url), "utf8"),
-) as ReleasedInterface;
+export function releasedInterface(release: Release): ReleasedInterface {
+  return JSON.parse(
+    readFileSync(new URL(`${release}/interface.json`, import.meta.url), "utf8"),
+  ) as ReleasedInterface;
+}
 
 /** Objects in the API server of a cluster, as the text of a demo's `state.json`. */
-export function releasedState(cluster: string): string {
-  return gunzipSync(readFileSync(new URL(`state/${cluster}.json.gz`, import.meta.url))).toString();
+export function releasedState(release: Release, cluster: string): string {
+  return gunzipSync(readFileSync(new URL(`${release}/${cluster}.json.gz`, import.meta.url))).toString();
 }
 
 /** @param resource such as `services`, `serviceimports.multicluster.x-k8s.io` */
-export function releasedObjects(cluster: string, resource: string): readonly KubeObject[] {
-  const { objects } = JSON.parse(releasedState(cluster)) as StoredState;
+export function releasedObjects(release: Release, cluster: string, resource: string): readonly KubeObject[] {
+  const { objects } = JSON.parse(releasedState(release, cluster)) as StoredState;
   return objects.filter((each) => each.resource === resource).map(({ object }) => object);
 }
 

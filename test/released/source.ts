@@ -1,19 +1,19 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { symlinkSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { RELEASED_COMMIT } from "./released.ts";
+import { RELEASES, type Release } from "./released.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
-/** Returns a reason to skip a test if the Git history lacks the released version. */
+/** Returns a reason to skip a test if the Git history lacks the released versions. */
 export function whyNoRelease(): string | false {
-  const { status } = spawnSync("git", ["cat-file", "-e", `${RELEASED_COMMIT}^{commit}`], { cwd: ROOT });
+  const { status } = spawnSync("git", ["cat-file", "-e", `${RELEASES[0]}^{commit}`], { cwd: ROOT });
   return status !== 0 && "needs the Git history: git fetch --unshallow";
 }
 
-/** Writes the source of the released version into a folder, and returns the path of its daemon. */
-export function extractRelease(folder: string, commit: string = RELEASED_COMMIT): string {
-  const archive = execFileSync("git", ["archive", commit, "package.json", "src"], {
+/** Writes the source of a released version into a folder, and returns the path of its daemon. */
+export function extractRelease(folder: string, release: Release): string {
+  const archive = execFileSync("git", ["archive", release, "package.json", "src", "deploy"], {
     cwd: ROOT,
     maxBuffer: 64 * 1024 * 1024,
   });

@@ -30,7 +30,7 @@ describe("traces from east to west, with the released version in north as their 
   before(async () => {
     const { path } = parts.use(mkdtempDisposableSync(`${tmpdir()}/causeway-tracing-`));
     collector = parts.use(await startCollector());
-    const released = extractRelease(path);
+    const released = extractRelease(path, "7b06c0b");
     // The released version refuses unknown settings, so only the other daemons get these.
     const variables = {
       OTEL_EXPORTER_OTLP_ENDPOINT: collector.url,

@@ -14,6 +14,7 @@ import {
 } from "../../../src/cli/install/certificate-secrets.ts";
 import { NAMESPACE } from "../../../src/cli/kubectl.ts";
 import { parseClusterId } from "../../../src/model/names.ts";
+import { extractRelease, whyNoRelease } from "../../released/source.ts";
 import { silentLog } from "../../support/silent-log.ts";
 import { until } from "../../support/until.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
@@ -54,7 +55,7 @@ async function setUp(t: TestContext, { hasNamespace = true } = {}) {
     await controller().reconcile();
     return read();
   };
-  return { api, clock, controller, read, reconcile, createNamespace };
+  return { api, clock, folder, options, controller, read, reconcile, createNamespace };
 }
 
 test("CertificateController writes nothing for 60 days, then renews the certificate with the same CA", async (t) => {
@@ -151,4 +152,29 @@ test("CertificateController.run repeats a refused write", async (t) => {
   stop.abort();
   await running;
   assert.equal((await read()).authorities.length, 1);
+});
+
+test("CertificateController keeps the Secrets of 6881e6db, and finishes a rotation that it began", {
+  skip: whyNoRelease(),
+}, async (t) => {
+  const { api, folder, options, read, reconcile } = await setUp(t);
+  extractRelease(folder, "6881e6db");
+  const released = (await import(`${folder}/src/cli/install/certificate-controller.ts`)) as {
+    readonly CertificateController: typeof CertificateController;
+  };
+  const old = new released.CertificateController({
+    ...options,
+    clusterset: "default",
+    cluster: parseClusterId("east"),
+  });
+  await old.reconcile();
+  await api.patch(secretPath(CA_SECRET, NAMESPACE), {
+    metadata: { annotations: { [ANNOTATIONS.request]: "rotate" } },
+  });
+  await old.reconcile();
+  const stored = await read();
+  const save = t.mock.method(api, "save");
+  assert.deepEqual(await reconcile(), stored);
+  assert.equal(save.mock.callCount(), 0);
+  assert.deepEqual((await reconcile("finish")).authorities, stored.authorities.toReversed());
 });
