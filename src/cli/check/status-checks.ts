@@ -1,4 +1,5 @@
 import type { StatusDocument } from "../../http/status/status-text.ts";
+import { nameOf, namespaceOf } from "../../model/names.ts";
 import { daemonTimeMs, isReachable, restrictionText } from "../inspect/status-report.ts";
 import { isMember } from "../operate/clusterset.ts";
 import { countText, durationText } from "../operate/text.ts";
@@ -19,6 +20,7 @@ export function checkStatus(status: StatusDocument, commands: CommandsToCopy): r
     ...problemFindings(status, commands),
     ...checkExpiry(status, commands),
     ...checkDrains(status, commands),
+    ...checkExports(status, commands),
   ];
   const failing = new Set(found.filter(({ result }) => result !== "info").map(({ group }) => group));
   return [...summarize(status).filter(({ group }) => !failing.has(group)), ...found];
@@ -26,7 +28,7 @@ export function checkStatus(status: StatusDocument, commands: CommandsToCopy): r
 
 function summarize({ self, peers, exports, imports, dns }: StatusDocument): readonly Finding[] {
   const validFor = durationText(Date.parse(self.certificateNotAfter ?? "") - daemonTimeMs(self));
-  const acknowledged = exports.filter((each) => each.ackedBy === each.peers).length;
+  const everywhere = exports.filter((each) => each.imported?.status === "True").length;
   const imported = imports.filter(({ namespaceExists }) => namespaceExists).length;
   return [
     passed("cluster", "Kinds", "the daemon watches all kinds that it needs"),
@@ -44,7 +46,7 @@ function summarize({ self, peers, exports, imports, dns }: StatusDocument): read
     passed(
       "services",
       "Services",
-      `${acknowledged} of ${countText(exports.length, "export")} acknowledged by all connected peers, ${countText(imported, "import")}`,
+      `${everywhere} of ${countText(exports.length, "export")} reported as imported by all clusters, ${countText(imported, "import")}`,
     ),
   ];
 }
@@ -68,6 +70,20 @@ function* checkExpiry({ self }: StatusDocument, commands: CommandsToCopy): Itera
       message: `the CA expires at ${caNotAfter}`,
       repair: commands.administer("rotate-ca"),
     };
+}
+
+/** The findings are information only: the clients of these services are in other clusters, whose daemons report the problem. */
+function* checkExports({ exports }: StatusDocument, commands: CommandsToCopy): Iterable<Finding> {
+  for (const { service, valid, imported } of exports) {
+    if (!valid || imported === undefined || imported.status === "True") continue;
+    yield {
+      group: "services",
+      code: "NotImportedEverywhere",
+      result: "info",
+      message: `${service}: ${imported.message}`,
+      next: commands.kubectl("-n", namespaceOf(service), "describe", "serviceexport", nameOf(service)),
+    };
+  }
 }
 
 function* checkDrains({ self, peers }: StatusDocument, commands: CommandsToCopy): Iterable<Finding> {

@@ -8,9 +8,12 @@ import { parseService } from "../operate/flags.ts";
 import { type Health, healthOf, worstOf } from "../operate/health.ts";
 import { answerLines } from "../operate/session.ts";
 import { MARKS } from "../operate/text.ts";
+import { queryDaemonOrObjects } from "./daemon-or-objects.ts";
+import { reportService, serviceLines } from "./namespace-report.ts";
 import type { Problem } from "./status-report.ts";
 
-const HELP = `Shows where the traffic of a service goes, and why each endpoint is used or not.
+const HELP = `Shows where the traffic of a service goes, and why each endpoint is used or not. If you may not query the daemon, it
+shows the conditions and EndpointSlices in the namespace of the service.
 
 Usage: causeway explain NAMESPACE/NAME
        causeway explain NAME -n NAMESPACE
@@ -33,10 +36,16 @@ export const command: Command = defineCommand({
   operand: { name: "service", completion: "services" },
   async run(session, { namespace }, operand) {
     const service = parseService(operand, namespace);
-    const clusters = await session.queryAll((daemon) => readReport(daemon, service));
+    const clusters = await queryDaemonOrObjects(
+      session,
+      (daemon) => readReport(daemon, service),
+      (kubectl) => reportService(kubectl, service),
+    );
     const health = worstOf(clusters.map((cluster) => cluster.health));
     await session.output.result("explain", { health, service, clusters }, () =>
-      answerLines(clusters, reportLines),
+      answerLines(clusters, (report) =>
+        "source" in report ? serviceLines(report, service, session) : reportLines(report),
+      ),
     );
     return health;
   },

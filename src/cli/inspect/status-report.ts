@@ -132,11 +132,12 @@ function peerRows({ self, peers }: StatusReport, isWide: boolean): readonly stri
 
 function exportRows({ exports = [] }: StatusReport): readonly string[][] {
   return [
-    ["EXPORT", "STATE", "ACKNOWLEDGED"],
-    ...exports.map(({ service, reason, ackedBy, peers }) => [
+    ["EXPORT", "STATE", "ACKNOWLEDGED", "IMPORTED"],
+    ...exports.map(({ service, reason, ackedBy, peers, imported }) => [
       service,
       reason || "exported",
       `${ackedBy}/${peers}`,
+      imported?.message.replace(/^Imported /, "") || "-",
     ]),
   ];
 }

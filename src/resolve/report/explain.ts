@@ -251,7 +251,7 @@ export function explanationText(explained: Explanation): string {
   return [
     `${service} (${type}${ips.length > 0 ? ` ${ips.join(", ")}` : ""})`,
     ...problems.map((problem) => `PROBLEM: ${problem}`),
-    ...places.map(routeText),
+    ...(ips.length === 0 && (type === "ClusterSetIP" || problems.length > 0) ? [] : places.map(routeText)),
     `rule: ${rule}`,
     ...passedOver.map((other) => `not applied: ${other}`),
     ...clusters.flatMap(clusterLines),

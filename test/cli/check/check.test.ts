@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { metricFindings } from "../../../src/cli/check/in-cluster.ts";
 import { facts, NOW_MS } from "../../http/facts.ts";
+import { CART } from "../../resolve/builders.ts";
 import { expectCommand } from "../operate/expect-command.ts";
 import { fakeCluster } from "../operate/fake-cluster.ts";
 
@@ -81,4 +82,19 @@ test("check warns if the certificate controller is scaled to 0, crashes or was d
   await check(1, /is not renewed\n +one: CrashLoopBackOff, 3 restarts/);
   setPod({ ready: true });
   await check(0, /✓ the certificate controller runs/);
+});
+
+test("check does not count an acknowledged export as imported", async () => {
+  const message = "Imported by 1 of 2 clusters; west: the namespace is not granted";
+  const acknowledged = { valid: true, conflict: false, held: false, published: true, ackedBy: 1, peers: 1 };
+  const imported = { status: "False", reason: "NamespaceNotGranted", message };
+  const exports = [{ ...acknowledged, service: CART, reason: "", message: "", imported }] as const;
+  await using _ = await fakeCluster({ leader: { status: () => facts({ exports }) } });
+  await expectCommand(
+    "check --only services",
+    0,
+    /0 of 1 export reported as imported/,
+    /shop\/cart: .*not granted/,
+  );
+  await expectCommand("status --services", 0, /1\/1 +by 1 of 2 clusters; west: /);
 });

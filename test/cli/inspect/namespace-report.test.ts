@@ -64,3 +64,26 @@ test("status -n rates the conditions of exports and imports by their effect", as
   );
   await expectCommand("status -n shop", 2, /! Pending ServiceImport shop\/cart: quota/, /✗ NoAddress/);
 });
+
+test("explain shows the endpoints of the EndpointSlices if the user may not query the daemon", async () => {
+  await using cluster = await asDeveloper();
+  const slice = (labels: object, address: string, conditions: object) => ({
+    metadata: { labels },
+    endpoints: [{ addresses: [address], conditions }],
+  });
+  const fromWest = { "multicluster.kubernetes.io/source-cluster": "west" };
+  cluster.answer("--selector=kubernetes.io/service-name=derived-1", {
+    items: [
+      slice({}, "10.1.0.1", { ready: false, serving: false }),
+      slice(fromWest, "10.2.0.1", {}),
+      slice(fromWest, "10.2.0.2", { ready: false, serving: true, terminating: true }),
+    ],
+  });
+  await expectCommand(
+    "explain shop/cart",
+    0,
+    /^✓ east: shop\/cart \(ClusterSetIP 10\.96\.0\.9\)\n +Traffic goes to west/,
+    /this cluster +10\.1\.0\.1 +not used\n +west +10\.2\.0\.1 +ready\n +west +10\.2\.0\.2 +reserve/,
+  );
+  await expectCommand("explain shop/other", 2, /✗ NotImported/);
+});

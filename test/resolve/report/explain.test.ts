@@ -440,3 +440,10 @@ test("forecastText lists the worst consequences first", () => {
     "",
   ]);
 });
+
+test("explanationText does not say where traffic goes while the service has no address here", () => {
+  const imported = resolve([makeState(WEST, {}, [makeEndpoint("10.2.0.1")])]);
+  assert.match(explanationText(explain(imported)), /goes to west/);
+  for (const change of [{}, { type: "Headless", namespaceExists: false }] as const)
+    assert.doesNotMatch(explanationText(explain({ ...imported, ips: [], ...change })), /goes to/);
+});
