@@ -53,6 +53,8 @@ export const MOVED_ANNOTATION = "causeway.dev/moved";
  * Kubernetes copies the label to its slices, so each new value makes Kubernetes write these slices again.
  */
 export const OWN_ENDPOINTS_LABEL = "causeway.dev/own-endpoints";
+/** On a derived Service: why it has no selector, although the failover policy prefers this cluster. */
+export const NO_SELECTOR_ANNOTATION = "causeway.dev/no-selector";
 /** On a ServiceImport: keys of labels and annotations that were exported. They are removed when they are no longer exported. */
 export const EXPORTED_ANNOTATION = "causeway.dev/exported";
 /** On a derived Service: `trafficDistribution=<value>` if this API server does not support the value. */

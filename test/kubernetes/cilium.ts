@@ -126,9 +126,9 @@ export function backendsOf({ ports, endpoints }: JsonObject, isReady = false): R
   );
 }
 
-/** The backends in all slices of a Service. */
-export function backendsIn(api: MemoryApi, service: string): ReadonlySet<string> {
-  return new Set(slicesOf(api, service).flatMap((slice) => [...backendsOf(slice)]));
+/** The backends in all slices of a Service. @param isReady whether only ready endpoints are returned */
+export function backendsIn(api: MemoryApi, service: string, isReady = false): ReadonlySet<string> {
+  return new Set(slicesOf(api, service).flatMap((slice) => [...backendsOf(slice, isReady)]));
 }
 
 function slicesOf(api: MemoryApi, service: string): readonly JsonObject[] {
@@ -164,5 +164,46 @@ export class OldCiliumBackends {
       if (!listed.has(backend)) this.#isTerminating.delete(backend);
     for (const backend of listed)
       this.#isTerminating.set(backend, this.#isTerminating.get(backend) === true || !ready.has(backend));
+  }
+}
+
+/**
+ * Models how Cilium up to 1.17 stores EndpointSlices (pkg/k8s/service_cache.go, UpdateEndpoints and DeleteEndpoints): by name,
+ * under the Service that the slice names at that moment. A slice that loses its label therefore stays under its former Service.
+ */
+export class SlicesByName {
+  readonly #api: MemoryApi;
+  /** Slices by Service and key. */
+  readonly #stored = new Map<string, Map<string, JsonObject>>();
+  /** The Service that each existing slice named last. */
+  readonly #services = new Map<string, string>();
+  /** Keys of the slices that have changed their Service label. */
+  readonly relabelled = new Set<string>();
+
+  constructor(api: MemoryApi) {
+    this.#api = api;
+  }
+
+  /** Must be called after each write of a slice. */
+  update(): void {
+    const keys = new Set(this.#api.keys(SLICES));
+    for (const [key, service] of this.#services) {
+      if (keys.has(key)) continue;
+      this.#stored.get(service)?.delete(key);
+      this.#services.delete(key);
+    }
+    for (const key of keys) {
+      const slice = this.#api.get(SLICES, key) ?? {};
+      const service = text(fields(fields(slice.metadata).labels)["kubernetes.io/service-name"]);
+      if ((this.#services.get(key) ?? service) !== service) this.relabelled.add(key);
+      this.#services.set(key, service);
+      this.#stored.getOrInsert(service, new Map()).set(key, slice);
+    }
+  }
+
+  /** The ready backends of a Service, sorted. */
+  readyOf(service: string): readonly string[] {
+    const slices = [...(this.#stored.get(service)?.values() ?? [])];
+    return [...new Set(slices.flatMap((slice) => [...backendsOf(slice, true)]))].sort();
   }
 }

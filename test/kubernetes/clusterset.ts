@@ -184,6 +184,7 @@ export class Clusterset {
       factsOf,
       admittedAtMsOf: () => undefined,
       clusterIps: this.kubernetes.clusterIpsOf(service),
+      familiesInUse: this.kubernetes.familiesInUse(service),
       namespaceExists: this.kubernetes.namespaceExists(namespaceOf(service)),
       nowMs: this.#clock.wall(),
       expireAfterMs: 900_000,

@@ -126,6 +126,29 @@ export function crd(name: string): JsonObject {
 
 const definitions = new Map<string, JsonObject>();
 
+/**
+ * The EndpointSlice that Kubernetes writes for the selector of a Service in namespace shop, with port `http`.
+ * @param addresses ready pods of one IP family
+ * @param labels the labels of the Service
+ */
+export function selectedPods(service: string, addresses: readonly string[], labels: JsonObject = {}): Json {
+  const addressType = addresses[0]?.includes(":") ? "IPv6" : "IPv4";
+  return {
+    metadata: {
+      namespace: "shop",
+      name: `${service}-${addressType.toLowerCase()}`,
+      labels: {
+        ...labels,
+        "kubernetes.io/service-name": service,
+        "endpointslice.kubernetes.io/managed-by": "endpointslice-controller.k8s.io",
+      },
+    },
+    addressType,
+    ports: [{ name: "http", protocol: "TCP", port: 8080 }],
+    endpoints: addresses.map((address) => ({ addresses: [address] })),
+  };
+}
+
 /** The condition of a type; empty if there is none. */
 export function conditionOf(object: Json | undefined, type: string): JsonObject {
   const conditions = items(fields(object?.status).conditions).map(fields);

@@ -1,5 +1,5 @@
 import type { ServiceName } from "../../model/names.ts";
-import { MOVED_ANNOTATION, SERVICE_NAME_LABEL } from "../../model/well-known-labels.ts";
+import { HEADLESS_LABEL, MOVED_ANNOTATION, SERVICE_NAME_LABEL } from "../../model/well-known-labels.ts";
 import { portsKey } from "../../resolve/merge/merge-ports.ts";
 import type { SlicePlan } from "../../resolve/slices/plan-slices.ts";
 import type { Clock } from "../../runtime/clock.ts";
@@ -84,6 +84,11 @@ export class EndpointMoves {
 /** Whether kube-proxy and Cilium use a slice with these labels. */
 export function isRead(labels: StringMap): boolean {
   return SERVICE_NAME_LABEL in labels;
+}
+
+/** Whether a slice is marked as one that kube-proxy and Cilium ignore. False for a slice whose labels were removed by hand. */
+export function isIgnored(labels: StringMap): boolean {
+  return !isRead(labels) && HEADLESS_LABEL in labels;
 }
 
 function keysOf({ endpoints }: SlicePlan): ReadonlySet<number> {

@@ -34,8 +34,7 @@ export class ReturningEndpoints {
     plans: readonly SlicePlan[],
     observed: readonly EndpointSliceObject[],
   ): readonly SlicePlan[] {
-    const cilium = this.#crds.get(CILIUM_CRD_NAME)?.meta.labels[CILIUM_SCHEMA_LABEL];
-    if ((ciliumMinor(cilium) ?? FIXED_MINOR) >= FIXED_MINOR) return plans;
+    if (!this.#hasDefect) return plans;
     const read = observed.filter(({ meta }) => isRead(meta.labels));
     const leftOut = this.#choose(service, plans, read);
     if (leftOut.size === 0) {
@@ -70,9 +69,29 @@ export class ReturningEndpoints {
     }));
   }
 
+  /**
+   * Whether ready endpoints of this cluster are left out, or are still marked as terminating.
+   * @param observed the present slices with the endpoints of this cluster
+   */
+  isReturning({ service, clusters }: ImportedService, observed: readonly EndpointSliceObject[]): boolean {
+    if (!this.#hasDefect) return false;
+    const written = observed.filter(({ meta }) => isRead(meta.labels)).map(reachedIn);
+    const endpoints = clusters.find(({ own }) => own)?.endpoints ?? [];
+    return endpoints.some(({ endpoint }) => {
+      const key = addressKey(endpoint.address);
+      const isLeftOut = this.#leftOut.get(service)?.has(key) === true;
+      return endpoint.ready && (isLeftOut || written.some((slice) => slice.get(key) === false));
+    });
+  }
+
   forget(service: ServiceName): void {
     this.#leftOut.delete(service);
     this.#pauses.forget(service);
+  }
+
+  get #hasDefect(): boolean {
+    const cilium = this.#crds.get(CILIUM_CRD_NAME)?.meta.labels[CILIUM_SCHEMA_LABEL];
+    return (ciliumMinor(cilium) ?? FIXED_MINOR) < FIXED_MINOR;
   }
 
   #choose(

@@ -9,9 +9,10 @@ import { ENDPOINT_SLICES, keyOf, objectKey } from "../objects/resources.ts";
 import { type AlteredContents, sliceContent } from "../objects/slice-content.ts";
 import type { EndpointSliceObject } from "../objects/types.ts";
 import type { ControllerContext } from "../reconcile/controller-context.ts";
+import type { NameWaiters } from "../reconcile/name-waiters.ts";
 import type { Observed, WritableObject } from "../reconcile/object-writer.ts";
 import type { ReconcileOutcome } from "../reconcile/reconcile-result.ts";
-import { EndpointMoves, type MovedSlices } from "./endpoint-moves.ts";
+import { EndpointMoves, isRead, type MovedSlices } from "./endpoint-moves.ts";
 import { PortHandover, withKeptPorts } from "./port-handover.ts";
 import { isAsPlanned, sliceMetadata } from "./slice-metadata.ts";
 
@@ -23,10 +24,11 @@ export interface SliceOwner {
   readonly uid: string;
 }
 
-export interface SliceContext extends Pick<ControllerContext, "writer" | "syncedClusters"> {
+export interface SliceContext extends Pick<ControllerContext, "cluster" | "writer" | "syncedClusters"> {
   readonly informers: { readonly slices: Lister<EndpointSliceObject>; readonly sliceIndex: SliceIndex };
   readonly moved: MovedSlices;
   readonly altered: AlteredContents;
+  readonly waiters: NameWaiters;
 }
 
 /** The slices that an import shall have; none if it is removed. */
@@ -83,9 +85,11 @@ interface Run {
  *
  * Slices with ready endpoints are written first, then slices without; deletions are last. So the replacement is written before an
  * endpoint is marked as not ready or a port loses its last endpoint, even if the API server is slow or refuses writes. There are
- * two exceptions:
+ * three exceptions:
  * - An endpoint that the exporting cluster reports as not ready is updated at once if its ports have other endpoints.
  * - Slices of a cluster that no longer exports the service are deleted even if other writes were refused.
+ * - So are this cluster's slices when the derived Service gets or loses its selector. The slices of Kubernetes have the same
+ *   endpoints, whereas a slice that is no longer planned would keep outdated ones.
  * @param owner undefined if the import is removed
  */
 export async function writeSlices(
@@ -179,6 +183,7 @@ async function writePlanned(run: Run, owner: SliceOwner): Promise<SlicesWritten>
     const keptPorts = observed === undefined ? [] : handover.portsToKeep(observed);
     const isWorse = firstFailed !== undefined && usability(plan) > usability(firstFailed);
     if (isWorse && (keptPorts.length > 0 || isDemoting(plan))) continue;
+    if (observed?.isManaged === false) context.waiters.add(keyOf(observed.meta), run.service);
     // If the `managed-by` label was removed, the owner reference still shows that Causeway wrote the slice.
     if (observed !== undefined && !observed.isManaged && !isOwnedBy(observed, owner)) {
       foreign.push(plan.name);
@@ -218,8 +223,16 @@ async function removeOthers(run: Run, { incomplete, isSettled }: SlicesWritten):
     const isKnown = cluster === undefined || isExporter || context.syncedClusters.hasSynced(cluster);
     const isReplaced = !isExporter || !incomplete.has(cluster);
     const isNeeded = (isExporter || !isSettled) && handover.portsToKeep(slice).length > 0;
-    if (!names.has(slice.meta.name) && isKnown && isReplaced && !isNeeded) await removeSlice(run, slice);
+    const isOutdated = (isKnown && isReplaced && !isNeeded) || (isSettled && hasFormerLabel(run, slice));
+    if (!names.has(slice.meta.name) && isOutdated) await removeSlice(run, slice);
   }
+}
+
+/** Whether a slice with this cluster's endpoints is read by kube-proxy and its successor is not, or the reverse. */
+function hasFormerLabel({ planned, context }: Run, slice: EndpointSliceObject): boolean {
+  if (sourceOf(slice) !== context.cluster) return false;
+  const successor = planned.plans.find(({ cluster }) => cluster === context.cluster);
+  return successor !== undefined && isRead(successor.labels) !== isRead(slice.meta.labels);
 }
 
 /**

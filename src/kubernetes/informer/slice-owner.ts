@@ -6,17 +6,24 @@ import {
 } from "../../model/well-known-labels.ts";
 import type { EndpointSliceObject } from "../objects/types.ts";
 
+/** Value of the label `managed-by` on the slices of the pods that a Service selects. */
+const SELECTOR_CONTROLLER = "endpointslice-controller.k8s.io";
 /**
  * Values of the label `managed-by` for the two built-in controllers. One creates EndpointSlices for Services with a selector, the
  * other for Endpoints objects (kubernetes/kubernetes pkg/controller/endpointslice and pkg/controller/endpointslicemirroring).
  */
 const BUILT_IN_CONTROLLERS: ReadonlySet<string> = new Set([
-  "endpointslice-controller.k8s.io",
+  SELECTOR_CONTROLLER,
   "endpointslicemirroring-controller.k8s.io",
 ]);
 
 export function isBuiltIn({ meta }: EndpointSliceObject): boolean {
   return BUILT_IN_CONTROLLERS.has(meta.labels[SLICE_MANAGED_BY_LABEL] ?? "");
+}
+
+/** Whether Kubernetes wrote a slice for the selector of a Service, so that its endpoints are pods of this cluster. */
+export function isOfSelectedPods({ meta }: EndpointSliceObject): boolean {
+  return meta.labels[SLICE_MANAGED_BY_LABEL] === SELECTOR_CONTROLLER;
 }
 
 /** Values of `managed-by` on the slices that Karmada copies for a ServiceImport, and for a MultiClusterService. */

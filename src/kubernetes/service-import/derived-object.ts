@@ -3,6 +3,7 @@ import type { Port } from "../../model/record.ts";
 import {
   ISTIO_EXPORT_ANNOTATION,
   LEFT_OUT_ANNOTATION,
+  NO_SELECTOR_ANNOTATION,
   OWN_ENDPOINTS_LABEL,
   SOURCE_SERVICE_LABEL,
   UNUSED_SINCE_ANNOTATION,
@@ -40,7 +41,7 @@ const OWN_FIELDS = [
   "publishNotReadyAddresses",
 ] as const;
 
-const OWN_ANNOTATIONS = [UNUSED_SINCE_ANNOTATION, LEFT_OUT_ANNOTATION] as const;
+const OWN_ANNOTATIONS = [UNUSED_SINCE_ANNOTATION, LEFT_OUT_ANNOTATION, NO_SELECTOR_ANNOTATION] as const;
 /** Annotations that are added if they are missing. A value that an administrator has changed is kept. */
 const DEFAULT_ANNOTATIONS: StringMap = { [ISTIO_EXPORT_ANNOTATION]: "~" };
 

@@ -7,6 +7,7 @@ import { timeMs } from "../objects/json.ts";
 import { SERVICES } from "../objects/resources.ts";
 import type { ServiceObject } from "../objects/types.ts";
 import type { ControllerContext } from "../reconcile/controller-context.ts";
+import { NameWaiters } from "../reconcile/name-waiters.ts";
 import type { ReconcileOutcome } from "../reconcile/reconcile-result.ts";
 import type { WorkQueue } from "../reconcile/workqueue.ts";
 import type { WriteResult } from "../reconcile/write-result.ts";
@@ -59,6 +60,7 @@ export class DerivedServices {
   readonly #context: ControllerContext;
   readonly #clusterSetIps: ClusterSetIps;
   readonly #queue: WorkQueue;
+  readonly #waiters: NameWaiters;
   /** When each service began to wait for the release of its former addresses (monotonic). */
   readonly #requestedSinceMs = new Map<ServiceName, number>();
 
@@ -66,6 +68,7 @@ export class DerivedServices {
     this.#context = context;
     this.#clusterSetIps = clusterSetIps;
     this.#queue = queue;
+    this.#waiters = new NameWaiters(context.informers.services, queue);
   }
 
   /** @param formerIps the addresses in the ServiceImport: requested again if the Service is missing */
@@ -79,6 +82,7 @@ export class DerivedServices {
     const { informers, writer, clock } = this.#context;
     const key = `${desired.namespace}/${desired.name}`;
     const observed = informers.services.get(key);
+    if (observed?.isManaged === false) this.#waiters.add(key, service);
     if (observed !== undefined && !isOurs(observed, formerIps)) return { kind: "foreign" };
     if (!writer.cacheHasOwnWrites(SERVICES, key, observed?.meta)) {
       outcome.retryStale(`Service ${key}`);

@@ -1,8 +1,9 @@
 import type { ServiceName } from "../../model/names.ts";
 import type { LocalTarget } from "../../resolve/slices/desired-import-and-service.ts";
 import { planSlices } from "../../resolve/slices/plan-slices.ts";
-import { MovedSlices, Pauses } from "../endpoint-slice/endpoint-moves.ts";
-import { ReturningEndpoints } from "../endpoint-slice/returning-endpoints.ts";
+import { isIgnored, MovedSlices, Pauses } from "../endpoint-slice/endpoint-moves.ts";
+import { RelabelledSlices } from "../endpoint-slice/relabelled-slices.ts";
+import type { ReturningEndpoints } from "../endpoint-slice/returning-endpoints.ts";
 import {
   currentSlices,
   repeatMoved,
@@ -13,6 +14,7 @@ import {
 import { AlteredContents, withoutNodeHints } from "../objects/slice-content.ts";
 import type { ServicePort } from "../objects/types.ts";
 import type { ControllerContext } from "../reconcile/controller-context.ts";
+import { NameWaiters } from "../reconcile/name-waiters.ts";
 import type { ReconcileOutcome } from "../reconcile/reconcile-result.ts";
 import type { WorkQueue } from "../reconcile/workqueue.ts";
 import { type ImportError, nameConflict } from "./import-errors.ts";
@@ -45,34 +47,50 @@ export class ImportSlices {
   readonly #slices: SliceContext;
   readonly #selector: LocalSelector;
   readonly #returning: ReturningEndpoints;
+  readonly #relabelled = new RelabelledSlices();
 
-  constructor(context: ControllerContext, selector: LocalSelector, queue: WorkQueue) {
-    const { informers, writer, syncedClusters, clock } = context;
+  constructor(
+    context: ControllerContext,
+    selector: LocalSelector,
+    returning: ReturningEndpoints,
+    queue: WorkQueue,
+  ) {
+    const { cluster, informers, writer, syncedClusters, clock } = context;
     this.#context = context;
     this.#selector = selector;
-    this.#returning = new ReturningEndpoints(informers.crds, new Pauses(clock, queue));
+    this.#returning = returning;
     const moved = new MovedSlices(new Pauses(clock, queue));
-    this.#slices = { informers, writer, syncedClusters, moved, altered: new AlteredContents() };
+    const waiters = new NameWaiters(informers.slices, queue);
+    this.#slices = {
+      cluster,
+      informers,
+      writer,
+      syncedClusters,
+      moved,
+      waiters,
+      altered: new AlteredContents(),
+    };
   }
 
   async reconcile({ imported, outcome, signal }: ImportRun, parent: SliceParent): Promise<SliceResult> {
     const { service, ports } = imported;
     const { target, isSelecting = false, acceptsNodeHints = true } = parent;
     const { region, local, informers } = this.#context;
-    const existing = new Set(informers.sliceIndex.ofImport(service).map(({ meta }) => meta.name));
+    const observed = informers.sliceIndex.ofImport(service);
     const leftBehind = target === undefined ? this.#selector.builtInSlices(service) : [];
     const isMaintained = isSelecting && this.#selector.hasBuiltInSlices(imported);
     const names = formerNames(parent.ports ?? [], ports);
     const wanted = planSlices(imported, {
       region,
       nodeZones: local.nodeZones,
-      existing,
+      existing: new Set(observed.map(({ meta }) => meta.name)),
+      ignored: new Set(observed.flatMap(({ meta }) => (isIgnored(meta.labels) ? meta.name : []))),
       hasSelector: isMaintained,
     });
     const present = this.#returning.leaveOut(imported, wanted, currentSlices(service, this.#slices));
-    const plans = present.map((plan) =>
-      withFormerNames(acceptsNodeHints ? plan : withoutNodeHints(plan), names),
-    );
+    const plans = this.#relabelled
+      .addEmptySlices(imported, present, observed)
+      .map((plan) => withFormerNames(acceptsNodeHints ? plan : withoutNodeHints(plan), names));
     const planned = { ports, plans, leftBehind };
     const written = await writeSlices(service, planned, parent.owner, this.#slices, outcome, signal);
     const isOwnWritten = imported.clusters.every(
@@ -99,5 +117,6 @@ export class ImportSlices {
   forget(service: ServiceName): void {
     this.#slices.moved.forget(service);
     this.#returning.forget(service);
+    this.#relabelled.forget(service);
   }
 }

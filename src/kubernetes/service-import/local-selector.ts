@@ -1,8 +1,9 @@
 import type { ImportedService } from "../../model/imported-service.ts";
 import type { ServiceName } from "../../model/names.ts";
-import { HEADLESS_LABEL, OWN_ENDPOINTS_LABEL } from "../../model/well-known-labels.ts";
-import type { LocalTarget } from "../../resolve/slices/desired-import-and-service.ts";
-import { isRead, Pauses } from "../endpoint-slice/endpoint-moves.ts";
+import { NO_SELECTOR_ANNOTATION, OWN_ENDPOINTS_LABEL } from "../../model/well-known-labels.ts";
+import type { DesiredService } from "../../resolve/slices/desired-import-and-service.ts";
+import { isIgnored, isRead, Pauses } from "../endpoint-slice/endpoint-moves.ts";
+import type { ReturningEndpoints } from "../endpoint-slice/returning-endpoints.ts";
 import { sourceOf } from "../endpoint-slice/write-slices.ts";
 import { isBuiltIn } from "../informer/slice-owner.ts";
 import { ENDPOINT_SLICES, ENDPOINTS, keyOf } from "../objects/resources.ts";
@@ -12,24 +13,62 @@ import type { ReconcileOutcome } from "../reconcile/reconcile-result.ts";
 import type { WorkQueue } from "../reconcile/workqueue.ts";
 import { hasSelector } from "./derived-object.ts";
 import { derivedKey } from "./derived-service.ts";
+import { compareWithExport, exportsSelectedPods, whyNoSelector } from "./selected-pods.ts";
+
+/**
+ * How long an endpoint may differ between the export and the built-in slices. Kubernetes updates the slices of the exported
+ * Service and of the derived Service one after the other, so each change of a pod causes a short difference.
+ */
+const DIFFERENCE_MS = 10_000;
+/** After a longer difference, the derived Service has no selector for this time. */
+const SUSPENDED_MS = 300_000;
+const SUSPENDED_REASON = "The EndpointSlices that Kubernetes wrote for the selector differed from the export";
 
 /**
  * Gives the derived Service (the Service that Causeway creates for an import) the selector of the exported Service, if a
  * FailoverPolicy prefers this cluster. Kubernetes then writes the EndpointSlices of the local pods, so failover to other clusters
  * works even while no daemon runs. These slices are called "built-in". Those that Causeway writes are called "imported".
+ *
+ * The selector is used only while the built-in slices have the same endpoints as this cluster's export.
  */
 export class LocalSelector {
   readonly #context: ControllerContext;
+  readonly #queue: WorkQueue;
+  readonly #returning: ReturningEndpoints;
   readonly #pauses: Pauses;
+  /** Since when each endpoint differs between the export and the built-in slices (monotonic). */
+  readonly #differingSinceMs = new Map<ServiceName, ReadonlyMap<string, number>>();
+  readonly #suspendedUntilMs = new Map<ServiceName, number>();
 
-  constructor(context: ControllerContext, queue: WorkQueue) {
+  constructor(context: ControllerContext, returning: ReturningEndpoints, queue: WorkQueue) {
     this.#context = context;
+    this.#queue = queue;
+    this.#returning = returning;
     this.#pauses = new Pauses(context.clock, queue);
   }
 
-  /** The selector and target ports for the derived Service; undefined if it shall have no selector. */
-  targetOf({ failover, service }: ImportedService): LocalTarget | undefined {
-    return failover?.keepsOwn === true ? this.#context.informers.services.get(service)?.target : undefined;
+  /** Adds the selector and target ports to the derived Service, or else the reason why it cannot have them. */
+  apply(desired: DesiredService, imported: ImportedService): DesiredService {
+    const { service, failover } = imported;
+    const { services, sliceIndex } = this.#context.informers;
+    const target = failover?.keepsOwn === true ? services.get(service)?.target : undefined;
+    if (target === undefined) {
+      this.forget(service);
+      return desired;
+    }
+    const derived = services.get(derivedKey(service));
+    const isInUse = derived !== undefined && hasSelector(derived);
+    if (isInUse) this.#trackDifferences(imported);
+    else this.#differingSinceMs.delete(service);
+    const slices = sliceIndex.ofService(service);
+    const reason =
+      whyNoSelector(imported, slices) ?? (this.#isSuspended(service) ? SUSPENDED_REASON : undefined);
+    if (reason !== undefined)
+      return { ...desired, annotations: { ...desired.annotations, [NO_SELECTOR_ANNOTATION]: reason } };
+    if (!isInUse && !this.#mayBegin(imported, slices)) return desired;
+    const label = this.#labelOf(service);
+    const labels = label === undefined ? desired.labels : { ...desired.labels, [OWN_ENDPOINTS_LABEL]: label };
+    return { ...desired, labels, target };
   }
 
   /**
@@ -37,25 +76,12 @@ export class LocalSelector {
    * ignore the slices that Causeway writes for the same endpoints.
    */
   hasBuiltInSlices(imported: ImportedService): boolean {
-    const { sliceIndex } = this.#context.informers;
-    const builtIn = sliceIndex.ofService(derivedKey(imported.service)).filter(isBuiltIn);
+    const builtIn = this.builtInSlices(imported.service);
     if (builtIn.length === 0) return false;
-    // HEADLESS_LABEL means that kube-proxy already ignores the imported slices. Keep it so, even if the built-in slices do not
-    // have a new pod yet.
-    const own = this.#importedSlices(imported.service);
-    return own.some(({ meta }) => HEADLESS_LABEL in meta.labels) || isCovered(imported, builtIn);
-  }
-
-  /** Value of {@link OWN_ENDPOINTS_LABEL} on the derived Service; undefined while kube-proxy reads the imported slices. */
-  labelOf(service: ServiceName): string | undefined {
-    const own = this.#importedSlices(service);
-    if (own.length === 0 || own.some(({ meta }) => isRead(meta.labels))) return undefined;
-    const before = this.#context.informers.services.get(derivedKey(service))?.meta.labels[
-      OWN_ENDPOINTS_LABEL
-    ];
-    if (before === "kubernetes") return before;
-    if (before === undefined) this.#pauses.forget(service);
-    return before === "moving" && this.#pauses.isOver(service) ? "kubernetes" : "moving";
+    // A short difference changes nothing, and after a longer one `apply` removes the selector.
+    return (
+      this.#areImportedIgnored(imported.service) || compareWithExport(imported, builtIn).missing.size === 0
+    );
   }
 
   /**
@@ -97,6 +123,58 @@ export class LocalSelector {
 
   forget(service: ServiceName): void {
     this.#pauses.forget(service);
+    this.#differingSinceMs.delete(service);
+    this.#suspendedUntilMs.delete(service);
+  }
+
+  /** @param slices the EndpointSlices of the exported Service */
+  #mayBegin(imported: ImportedService, slices: readonly EndpointSliceObject[]): boolean {
+    // Built-in slices would list a returning endpoint while it has to be absent from all slices.
+    const isReturning = this.#returning.isReturning(imported, this.#importedSlices(imported.service));
+    return !isReturning && exportsSelectedPods(imported, slices);
+  }
+
+  /** Suspends the selector if kube-proxy has read a wrong endpoint, or lacked an exported one, for {@link DIFFERENCE_MS}. */
+  #trackDifferences(imported: ImportedService): void {
+    const { service } = imported;
+    const nowMs = this.#context.clock.now();
+    const { missing, extra } = compareWithExport(imported, this.builtInSlices(service));
+    const wrong = this.#areImportedIgnored(service) ? extra.union(missing) : extra;
+    const before = this.#differingSinceMs.get(service);
+    this.#differingSinceMs.delete(service);
+    if (wrong.size === 0) return;
+    const sinceMs = new Map(Array.from(wrong, (key) => [key, before?.get(key) ?? nowMs]));
+    this.#differingSinceMs.set(service, sinceMs);
+    const leftMs = sinceMs.values().reduce((a, b) => Math.min(a, b)) + DIFFERENCE_MS - nowMs;
+    if (leftMs > 0) this.#queue.add(service, { afterMs: leftMs });
+    else this.#suspendedUntilMs.set(service, nowMs + SUSPENDED_MS);
+  }
+
+  /** Whether the selector is suspended. If so, requeues the service for when that ends. */
+  #isSuspended(service: ServiceName): boolean {
+    const nowMs = this.#context.clock.now();
+    const leftMs = (this.#suspendedUntilMs.get(service) ?? nowMs) - nowMs;
+    if (leftMs > 0) this.#queue.add(service, { afterMs: leftMs });
+    else this.#suspendedUntilMs.delete(service);
+    return leftMs > 0;
+  }
+
+  /** Value of {@link OWN_ENDPOINTS_LABEL} on the derived Service; undefined while kube-proxy reads the imported slices. */
+  #labelOf(service: ServiceName): string | undefined {
+    const isAnyRead = this.#importedSlices(service).some(({ meta }) => isRead(meta.labels));
+    if (isAnyRead || this.builtInSlices(service).length === 0) return undefined;
+    const before = this.#context.informers.services.get(derivedKey(service))?.meta.labels[
+      OWN_ENDPOINTS_LABEL
+    ];
+    if (before === "kubernetes") return before;
+    if (before === undefined) this.#pauses.forget(service);
+    return before === "moving" && this.#pauses.isOver(service) ? "kubernetes" : "moving";
+  }
+
+  /** Whether kube-proxy reads this cluster's endpoints only from the built-in slices. */
+  #areImportedIgnored(service: ServiceName): boolean {
+    const own = this.#importedSlices(service);
+    return own.length > 0 && own.every(({ meta }) => isIgnored(meta.labels));
   }
 
   /** The imported slices that hold the endpoints of this cluster. */
@@ -104,19 +182,4 @@ export class LocalSelector {
     const { cluster, informers } = this.#context;
     return informers.sliceIndex.ofImport(service).filter((slice) => sourceOf(slice) === cluster);
   }
-}
-
-/** Whether the slices of Kubernetes have every ready endpoint of this cluster. */
-function isCovered({ clusters }: ImportedService, builtIn: readonly EndpointSliceObject[]): boolean {
-  // Compare the number of endpoints for each address: pods in the host network of one node share an address.
-  const counts = new Map<string, number>();
-  for (const { endpoints } of builtIn)
-    for (const { address } of endpoints) counts.set(address, (counts.get(address) ?? 0) + 1);
-  const own = clusters.find((cluster) => cluster.own)?.endpoints ?? [];
-  return own.every(({ endpoint: { ready, address } }) => {
-    if (!ready) return true;
-    const count = counts.get(address) ?? 0;
-    counts.set(address, count - 1);
-    return count > 0;
-  });
 }

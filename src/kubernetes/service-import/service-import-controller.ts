@@ -7,15 +7,16 @@ import {
   parseServiceName,
   type ServiceName,
 } from "../../model/names.ts";
-import { OWN_ENDPOINTS_LABEL } from "../../model/well-known-labels.ts";
 import {
   type DesiredService,
   desiredImport,
   desiredService,
 } from "../../resolve/slices/desired-import-and-service.ts";
 import type { RetainedObjects } from "../crd-removal/retained-objects.ts";
+import { Pauses } from "../endpoint-slice/endpoint-moves.ts";
+import { ReturningEndpoints } from "../endpoint-slice/returning-endpoints.ts";
 import { sourceOf } from "../endpoint-slice/write-slices.ts";
-import { ownerOf } from "../informer/slice-owner.ts";
+import { isOfSelectedPods, ownerOf } from "../informer/slice-owner.ts";
 import { apiVersionOf, keyOf, resourceName, SERVICE_IMPORTS, SERVICES } from "../objects/resources.ts";
 import type {
   ClusterSetMemberObject,
@@ -46,8 +47,6 @@ interface ImportResult {
 
 /** Requeue delay while the resolver has not yet processed the ClusterIPs of a new derived Service. */
 const RESOLVE_MS = 100;
-/** The prefix of the names of imported EndpointSlices. */
-const SLICE_PREFIX = "causeway-";
 
 /** Writes the ServiceImport, the EndpointSlices and the derived Service (which holds the ClusterIPs) of each imported service. */
 export class ServiceImportController {
@@ -77,8 +76,9 @@ export class ServiceImportController {
     this.deletions = new ForeignDeletions(context);
     this.#imports = new ServiceImportWriter(context, this.queue);
     this.#derived = new DerivedServices(context, clusterSetIps, this.queue);
-    this.#selector = new LocalSelector(context, this.queue);
-    this.#slices = new ImportSlices(context, this.#selector, this.queue);
+    const returning = new ReturningEndpoints(context.informers.crds, new Pauses(context.clock, this.queue));
+    this.#selector = new LocalSelector(context, returning, this.queue);
+    this.#slices = new ImportSlices(context, this.#selector, returning, this.queue);
     this.#watch();
     this.enqueueAll();
   }
@@ -138,8 +138,6 @@ export class ServiceImportController {
     if (![next, previous].some((service) => service?.isManaged === false)) return;
     // The derived Service may have the selector of the exported Service: update it when that Service changes.
     if (this.#context.informers.imports.get(key) !== undefined) this.#enqueue(key);
-    // A Service of another controller may have, or have had, the name of a derived Service.
-    if (isDerivedName(key)) this.enqueueAll((service) => derivedKey(service) === key);
   }
 
   #sliceChanged(slice: EndpointSliceObject, isDeleted: boolean): void {
@@ -149,10 +147,10 @@ export class ServiceImportController {
       const service = importOf(this.#context.informers.services.get(parent.key));
       if (service !== undefined) this.#enqueue(service);
     }
-    // A slice of another controller may have, or have had, the name of an imported slice.
-    const { namespace, name } = slice.meta;
-    if (!slice.isManaged && name.startsWith(SLICE_PREFIX))
-      this.enqueueAll((service) => namespaceOf(service) === namespace);
+    // A slice that another controller writes for the exported Service decides whether the derived Service may have a selector.
+    if (parent.kind === "service" && !isOfSelectedPods(slice) && isServiceName(parent.key)) {
+      if (this.#context.resolver.table.get(parent.key)?.failover?.keepsOwn) this.#enqueue(parent.key);
+    }
   }
 
   /** Whether an object of an import is missing. The queue does not rate-limit the run for such an import. */
@@ -203,25 +201,16 @@ export class ServiceImportController {
     const found = this.#imports.find(service);
     const outcome = this.#createOutcome(service);
     const run: ImportRun = { imported, desired: desiredImport(imported), found, schema, outcome, signal };
-    const wanted = this.#desiredService(imported);
+    const wanted = desiredService(imported);
     const result = await (wanted === undefined
       ? this.#reconcileHeadless(run)
-      : this.#reconcileClusterSetIp(run, wanted));
+      : this.#reconcileClusterSetIp(run, this.#selector.apply(wanted, imported)));
     const foreign = found?.isManaged === false ? foreignImport(service) : undefined;
     const refused = outcome.refusal && refusedWrite(outcome.refusal);
     const error = this.errors.update(service, foreign ?? result.conflict ?? refused);
     if (foreign !== undefined && found !== undefined) this.#context.events.importFailed(found, foreign);
     if (result.written !== undefined) await this.#imports.writeStatus(run, result.written, error);
     return outcome.toResult();
-  }
-
-  #desiredService(imported: ImportedService): DesiredService | undefined {
-    const desired = desiredService(imported);
-    const target = this.#selector.targetOf(imported);
-    if (desired === undefined || target === undefined) return desired;
-    const label = this.#selector.labelOf(imported.service);
-    const labels = label === undefined ? desired.labels : { ...desired.labels, [OWN_ENDPOINTS_LABEL]: label };
-    return { ...desired, labels, target };
   }
 
   /** Writes the derived Service first, because this allocates the addresses, then the EndpointSlices, then the ServiceImport. */

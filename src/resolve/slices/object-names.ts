@@ -22,6 +22,12 @@ export function sliceNamePrefix(service: ServiceName, cluster: ClusterId, family
   return `causeway-${recentDigests.memo(`${service}/${cluster}/${family}`)}-`;
 }
 
+/** Returns the number in the name of a slice; undefined if the name is not `prefix` and a number. */
+export function sliceNumber(name: string, prefix: string): number | undefined {
+  const digits = name.startsWith(prefix) ? name.slice(prefix.length) : "";
+  return /^\d{1,9}$/.test(digits) ? Number(digits) : undefined;
+}
+
 /** Start of the SHA-256 hash in base32hex (RFC 4648, section 7). */
 function digest(text: string): string {
   const bytes = hash("sha256", text, "buffer");

@@ -13,7 +13,7 @@ import { memoizeByPorts, portsKey } from "../merge/merge-ports.ts";
 import { hashText } from "../selection/hash.ts";
 import { unpacked } from "../table/compact-endpoints.ts";
 import { EndpointConditions, type PartWithConditions } from "./endpoint-conditions.ts";
-import { derivedServiceName, sliceNamePrefix } from "./object-names.ts";
+import { derivedServiceName, sliceNamePrefix, sliceNumber } from "./object-names.ts";
 import { cutIntoChunks, MAX_CHUNK_NUMBER } from "./slice-partition.ts";
 import { type Ports, portSplitter } from "./split-by-port.ts";
 import { createHints, type Hints, isZone } from "./topology-hints.ts";
@@ -55,6 +55,8 @@ export interface SliceContext {
   readonly nodeZones: readonly string[];
   /** Names of the existing slices. If possible, endpoints stay in the slices in which they are. */
   readonly existing: ReadonlySet<string>;
+  /** Names of those existing slices that kube-proxy ignores. */
+  readonly ignored?: ReadonlySet<string>;
   /**
    * Whether the derived Service has a selector. Kubernetes then writes slices for the local endpoints, so kube-proxy must
    * ignore the daemon's slices for the same endpoints.
@@ -76,7 +78,7 @@ export function planSlices(packed: ImportedService, context: SliceContext): read
   return imported.clusters.flatMap((cluster) => {
     const plans = families.flatMap((family) => planFamily(imported, cluster, family, context));
     const family = families[0]?.family ?? cluster.record.ipFamilies[0] ?? "IPv4";
-    const first = plans[0] ?? planEmptySlice(imported, cluster, family, context);
+    const first = plans[0] ?? planRecordSlice(imported, cluster, family, context);
     const { version, countsFromMs, behind, refused } = cluster;
     const record = {
       record: cluster.record,
@@ -118,11 +120,10 @@ function planFamily(
   imported: ImportedService,
   cluster: ImportedCluster,
   { family, conditions, hints }: FamilyContext,
-  { existing, hasSelector = false }: SliceContext,
+  context: SliceContext,
 ): readonly SlicePlan[] {
-  const prefix = sliceNamePrefix(imported.service, cluster.cluster, family);
-  const numbers = listNumbers(existing, prefix);
-  const labels = createLabels(imported, cluster, hasSelector);
+  const { prefix, labels } = chooseSeries(imported, cluster, family, context);
+  const numbers = listNumbers(context.existing, prefix);
   return assignSlots(groupEndpoints(imported, cluster, family, conditions)).flatMap(([slot, group]) => {
     const offset = slot * MAX_CHUNK_NUMBER;
     const chunks = cutIntoChunks(
@@ -217,31 +218,64 @@ function planEndpoint(
  * Plans a slice without endpoints, which only stores `record`. If the cluster has been unreachable for too long (`expired`), the
  * slice gets a new name. The old slices then keep their endpoints until they are deleted, which happens after all writes.
  */
-function planEmptySlice(
+function planRecordSlice(
   imported: ImportedService,
   cluster: ImportedCluster,
   family: IpFamily,
-  { existing, hasSelector = false }: SliceContext,
+  context: SliceContext,
 ): SlicePlan {
-  const prefix = sliceNamePrefix(imported.service, cluster.cluster, family);
+  const { prefix, labels } = chooseSeries(imported, cluster, family, context);
   const separate = `${prefix}${MAX_CHUNK_NUMBER - 1}`;
   const isExpired = cluster.eligibility?.kind === "expired";
-  return {
-    name: isExpired || existing.has(separate) ? separate : `${prefix}0`,
-    cluster: cluster.cluster,
-    addressType: family,
-    labels: createLabels(imported, cluster, hasSelector),
-    ports: [],
-    endpoints: [],
-  };
+  const name = isExpired || context.existing.has(separate) ? separate : `${prefix}0`;
+  return { ...planEmptySlice(imported, cluster.cluster, family, name), labels };
 }
 
-function createLabels(
-  { service, type }: ImportedService,
+/** Plans a slice that kube-proxy reads, without ports and endpoints. */
+export function planEmptySlice(
+  imported: ImportedService,
+  cluster: ClusterId,
+  addressType: IpFamily,
+  name: string,
+): SlicePlan {
+  const labels = createLabels(imported, cluster, false);
+  return { name, cluster, addressType, labels, ports: [], endpoints: [] };
+}
+
+/**
+ * Chooses the labels and the name prefix for the slices of one cluster and IP family. A slice never changes its Service label,
+ * because Cilium up to 1.17 would keep its endpoints forever (pkg/k8s/service_cache.go, UpdateEndpoints). So the letter before a
+ * slice's number depends on the label:
+ * - `i`: kube-proxy ignores the slice.
+ * - none: kube-proxy reads the slice. Causeway 0.1 also used these names for ignored slices; a headless import keeps those.
+ * - `r`: kube-proxy reads the slice, and the names without a letter were taken by ignored slices.
+ */
+function chooseSeries(
+  imported: ImportedService,
   { cluster, own }: ImportedCluster,
-  hasSelector: boolean,
+  family: IpFamily,
+  { existing, ignored = NO_NAMES, hasSelector = false }: SliceContext,
+): { readonly prefix: string; readonly labels: SlicePlan["labels"] } {
+  const plain = sliceNamePrefix(imported.service, cluster, family);
+  const isHeadless = imported.type === "Headless";
+  const isIgnored = isHeadless || (own && hasSelector);
+  const labels = createLabels(imported, cluster, isIgnored);
+  const ignoredCount = listNumbers(ignored, plain).length;
+  if (isIgnored) {
+    const isKept = isHeadless && ignoredCount > 0 && ignoredCount === listNumbers(existing, plain).length;
+    return { prefix: isKept ? plain : `${plain}i`, labels };
+  }
+  const isTaken = ignoredCount > 0 || listNumbers(existing, `${plain}r`).length > 0;
+  return { prefix: isTaken ? `${plain}r` : plain, labels };
+}
+
+const NO_NAMES: ReadonlySet<string> = new Set();
+
+function createLabels(
+  { service }: ImportedService,
+  cluster: ClusterId,
+  isIgnored: boolean,
 ): SlicePlan["labels"] {
-  const isIgnored = type === "Headless" || (own && hasSelector);
   return {
     [SOURCE_SERVICE_LABEL]: nameOf(service),
     [SOURCE_CLUSTER_LABEL]: cluster,
@@ -251,9 +285,6 @@ function createLabels(
   };
 }
 
-function listNumbers(existing: ReadonlySet<string>, prefix: string): readonly number[] {
-  return Array.from(existing).flatMap((name) => {
-    const digits = name.startsWith(prefix) ? name.slice(prefix.length) : "";
-    return /^\d{1,9}$/.test(digits) ? Number(digits) : [];
-  });
+function listNumbers(names: ReadonlySet<string>, prefix: string): readonly number[] {
+  return Array.from(names).flatMap((name) => sliceNumber(name, prefix) ?? []);
 }

@@ -1,12 +1,22 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fields } from "../../../src/kubernetes/objects/json.ts";
+import { fields, isSameJson } from "../../../src/kubernetes/objects/json.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
 import { CART, EAST, makeEndpoint, makeState, NORTH, WEST } from "../../resolve/builders.ts";
 import * as fc from "../../support/fast-check.ts";
 import { backendsIn, backendsOf, CiliumBackends, serviceOf } from "../cilium.ts";
 import { status } from "../memory-api.ts";
-import { annotationsOf, CRDS, crd, DERIVED, labelsOf, POLICIES, SLICES, World } from "../world.ts";
+import {
+  annotationsOf,
+  CRDS,
+  crd,
+  DERIVED,
+  labelsOf,
+  POLICIES,
+  SLICES,
+  selectedPods,
+  World,
+} from "../world.ts";
 
 const MOVED = "causeway.dev/moved";
 /**
@@ -97,6 +107,7 @@ test("Cilium 1.18 keeps this cluster's own pods when the derived Service gets a 
       metadata: { namespace: "shop", name: "cart" },
       spec: { selector: { app: "cart" }, ports },
     });
+    api.put(SLICES, selectedPods("cart", ["10.2.0.1", "10.2.0.2"]));
   });
   const { world } = scene;
   world.setExport(stateOf(EAST, 1, 2));
@@ -123,21 +134,13 @@ test("Cilium 1.18 keeps this cluster's own pods when the derived Service gets a 
 
 /** Advances the clock, and writes the slice of two pods as Kubernetes does for a Service with a selector. */
 async function settleWithBuiltIn(world: World): Promise<void> {
-  const [namespace = "", name = ""] = DERIVED.split("/");
-  const key = `${namespace}/${name}-abcde`;
+  const name = DERIVED.slice("shop/".length);
   for (let step = 0; step < 60; step += 1) {
     await world.settle(100);
     if (fields(world.derived?.spec).selector === undefined) continue;
-    const labels = {
-      ...labelsOf(world.derived),
-      "kubernetes.io/service-name": name,
-      "endpointslice.kubernetes.io/managed-by": "endpointslice-controller.k8s.io",
-    };
-    if (JSON.stringify(labelsOf(world.api.get(SLICES, key))) === JSON.stringify(labels)) continue;
-    const endpoints = ["10.2.0.1", "10.2.0.2"].map((address) => ({ addresses: [address] }));
-    const ports = [{ name: "http", protocol: "TCP", port: 8080 }];
-    const metadata = { namespace, name: `${name}-abcde`, labels };
-    world.api.put(SLICES, { metadata, addressType: "IPv4", ports, endpoints });
+    const slice = selectedPods(name, ["10.2.0.1", "10.2.0.2"], labelsOf(world.derived));
+    const isWritten = isSameJson(labelsOf(world.api.get(SLICES, `${DERIVED}-ipv4`)), labelsOf(slice));
+    if (!isWritten) world.api.put(SLICES, slice);
   }
 }
 

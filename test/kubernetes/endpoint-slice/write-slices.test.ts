@@ -4,11 +4,13 @@ import { MovedSlices, Pauses } from "../../../src/kubernetes/endpoint-slice/endp
 import { writeSlices } from "../../../src/kubernetes/endpoint-slice/write-slices.ts";
 import { SliceIndex } from "../../../src/kubernetes/informer/slice-index.ts";
 import { AlteredContents } from "../../../src/kubernetes/objects/slice-content.ts";
+import { NameWaiters } from "../../../src/kubernetes/reconcile/name-waiters.ts";
 import type { ObjectWriter } from "../../../src/kubernetes/reconcile/object-writer.ts";
 import { ReconcileOutcome } from "../../../src/kubernetes/reconcile/reconcile-result.ts";
 import { planSlices } from "../../../src/resolve/slices/plan-slices.ts";
 import {
   CART,
+  EAST,
   MINUTE_MS,
   makeContext,
   makeEndpoint,
@@ -41,6 +43,8 @@ test("writeSlices waits until the cache shows its last write of a slice", async 
   } satisfies Partial<ObjectWriter> as unknown as ObjectWriter;
   const view = { state: "synced", get: () => undefined, values: () => [].values(), size: 0 } as const;
   const deps = {
+    cluster: EAST,
+    waiters: new NameWaiters({ onChange: () => {} }, { add: () => {} }),
     informers: { slices: view, sliceIndex: new SliceIndex(view) },
     writer,
     syncedClusters: { hasSynced: () => true },

@@ -3,7 +3,17 @@ import { test } from "node:test";
 import { fields, items } from "../../../src/kubernetes/objects/json.ts";
 import { EAST, HTTP, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
 import { type Json, status } from "../memory-api.ts";
-import { addressesOf, CRDS, crd, DERIVED, labelsOf, POLICIES, SLICES, World } from "../world.ts";
+import {
+  addressesOf,
+  CRDS,
+  crd,
+  DERIVED,
+  labelsOf,
+  POLICIES,
+  SLICES,
+  selectedPods,
+  World,
+} from "../world.ts";
 
 const [NAMESPACE = "", NAME = ""] = DERIVED.split("/");
 const OWN_POLICY = { metadata: { namespace: "shop", name: "cart" }, spec: { targetRef: { name: "cart" } } };
@@ -22,6 +32,7 @@ async function preferring(): Promise<World> {
       metadata: { namespace: "shop", name: "cart" },
       spec: { selector: { app: "cart" }, ports },
     });
+    api.put(SLICES, selectedPods("cart", ["10.1.0.1", "10.1.0.2"]));
   });
   world.setExport(EAST_CART);
   world.setExport(WEST_CART);
@@ -31,14 +42,7 @@ async function preferring(): Promise<World> {
 
 /** Writes the EndpointSlice that Kubernetes writes for a Service with a selector. */
 function list(world: World, ...addresses: readonly string[]): void {
-  const labels = {
-    "kubernetes.io/service-name": NAME,
-    "endpointslice.kubernetes.io/managed-by": "endpointslice-controller.k8s.io",
-    "causeway.dev/managed-by": "causeway",
-  };
-  const endpoints = addresses.map((address) => ({ addresses: [address], conditions: { ready: true } }));
-  const metadata = { namespace: NAMESPACE, name: `${NAME}-abcde`, labels };
-  world.api.put(SLICES, { metadata, addressType: "IPv4", ports: [], endpoints });
+  world.api.put(SLICES, selectedPods(NAME, addresses, { "causeway.dev/managed-by": "causeway" }));
   world.api.put("endpoints", { metadata: { namespace: NAMESPACE, name: NAME } });
 }
 
@@ -77,7 +81,7 @@ test("LocalSelector keeps the imported slices in use until Kubernetes has writte
   assert.ok(!isOursRead(world));
   list(world, "10.1.0.2");
   await world.settle(5_000);
-  assert.ok(!isOursRead(world), "a new pod does not change that");
+  assert.ok(!isOursRead(world), "a short difference does not change that");
 });
 
 test("removeBuiltInSlices deletes the slices of Kubernetes when the selector is removed", async () => {
@@ -88,7 +92,7 @@ test("removeBuiltInSlices deletes the slices of Kubernetes when the selector is 
   await world.settle(5_000);
   assert.equal(fields(world.derived?.spec).selector, undefined);
   assert.ok(isOursRead(world));
-  assert.equal(world.api.get(SLICES, `${NAMESPACE}/${NAME}-abcde`), undefined);
+  assert.equal(world.api.get(SLICES, `${DERIVED}-ipv4`), undefined);
   assert.equal(world.api.get("endpoints", DERIVED), undefined);
 });
 
@@ -102,13 +106,13 @@ test("removeBuiltInSlices keeps the slices of Kubernetes while the API server re
   await world.settle(60_000);
   assert.deepEqual(fields(world.derived?.spec).selector, { app: "cart" });
   assert.deepEqual(
-    world.api.writes.filter(({ verb }) => verb === "delete"),
+    world.api.writes.filter(({ verb, name }) => verb === "delete" && name?.startsWith(NAME)),
     [],
   );
   world.api.fault = () => undefined;
   await world.settle(1_200_000);
   assert.equal(fields(world.derived?.spec).selector, undefined);
-  assert.equal(world.api.get(SLICES, `${NAMESPACE}/${NAME}-abcde`), undefined);
+  assert.equal(world.api.get(SLICES, `${DERIVED}-ipv4`), undefined);
 });
 
 test("LocalSelector keeps the imported slices in use while the API server refuses a new selector", async () => {
@@ -142,5 +146,5 @@ test("removeBuiltInSlices deletes the slices of Kubernetes when the import is re
   await world.settle(5_000);
   assert.deepEqual(fields(world.derived?.spec).clusterIP, fields(before?.spec).clusterIP);
   assert.equal(fields(world.derived?.spec).selector, undefined);
-  assert.deepEqual([world.slices(), world.api.get(SLICES, `${NAMESPACE}/${NAME}-abcde`)], [[], undefined]);
+  assert.deepEqual([world.slices(), world.api.get(SLICES, `${DERIVED}-ipv4`)], [[], undefined]);
 });

@@ -59,7 +59,7 @@ test("planSlices plans valid slices with unique names", () => {
       const plans = planSlices(imported, makeContext({ nodeZones: zones }));
       assert.equal(new Set(plans.map(({ name }) => name)).size, plans.length);
       for (const plan of plans) {
-        assert.match(plan.name, /^causeway-[0-9a-v]{10}-\d+$/);
+        assert.match(plan.name, /^causeway-[0-9a-v]{10}-i?\d+$/);
         assert.ok(plan.endpoints.length <= MAX_ENDPOINTS_PER_SLICE);
         assert.equal(new Set(plan.ports.map(({ name }) => name)).size, plan.ports.length);
         assert.equal(plan.labels["multicluster.kubernetes.io/source-cluster"], plan.cluster);

@@ -3,7 +3,7 @@ import type { ApiRequest, KubeClient } from "../../../src/kubernetes/client/clie
 import { fields, isSameJson, items, text } from "../../../src/kubernetes/objects/json.ts";
 import type { JsonObject } from "../../../src/kubernetes/objects/types.ts";
 import { nameOf, namespaceOf, type ServiceName } from "../../../src/model/names.ts";
-import type { Endpoint } from "../../../src/model/record.ts";
+import type { Endpoint, IpFamily } from "../../../src/model/record.ts";
 import {
   IMPORT_ANNOTATION,
   SERVICE_NAME_LABEL,
@@ -11,7 +11,7 @@ import {
   SOURCE_CLUSTER_LABEL,
 } from "../../../src/model/well-known-labels.ts";
 import type { Clock } from "../../../src/runtime/clock.ts";
-import { backendsIn, CiliumBackends } from "../../kubernetes/cilium.ts";
+import { backendsIn, CiliumBackends, SlicesByName } from "../../kubernetes/cilium.ts";
 import { type Json, MemoryApi } from "../../kubernetes/memory-api.ts";
 import { CRDS, crd, EXPORTS, IMPORTS, MEMBERS, SLICES } from "../../kubernetes/world.ts";
 
@@ -32,15 +32,23 @@ interface Usable {
   readonly ready: boolean;
 }
 
-/** Models an API server, the EndpointSlice controller, kube-proxy and Cilium. They also run while the daemon is stopped. */
+/** The IPv6 address of a dual-stack pod, with the conditions of its IPv4 address. */
+export function ipv6Twin(pod: Endpoint): Endpoint {
+  return { ...pod, family: "IPv6", address: `fd00::${pod.address.slice("10.".length).replaceAll(".", "")}` };
+}
+
+/** Models a dual-stack API server, the EndpointSlice controller, kube-proxy and Cilium. They also run while the daemon is stopped. */
 export class FailoverCluster {
   readonly api: MemoryApi;
   readonly #pods = new Map<string, readonly Endpoint[]>();
+  /** Endpoints in slices that no selector maintains, by name of the Service. */
+  readonly #machines = new Map<string, readonly Endpoint[]>();
   readonly #ports: readonly PodPort[];
   readonly #clock: Clock;
   #writtenMs = 0;
   readonly #closed = new AbortController();
   readonly #ciliums: readonly CiliumBackends[];
+  readonly #slicesByName: SlicesByName;
   /** Called before each write of the daemon. The returned function is called after the write. */
   onWrite: () => () => void = () => () => {};
   /** The first failed check. It is stored and not thrown, because the daemon would treat it as an error of the API server. */
@@ -51,6 +59,8 @@ export class FailoverCluster {
   constructor(clock: Clock, ports: readonly PodPort[]) {
     this.#clock = clock;
     this.api = new MemoryApi(clock);
+    this.api.families = ["IPv4", "IPv6"];
+    this.#slicesByName = new SlicesByName(this.api);
     this.#ciliums = [0, 500].map(
       (batchMs) => new CiliumBackends(this.api, clock, batchMs, this.#closed.signal),
     );
@@ -92,16 +102,46 @@ export class FailoverCluster {
     this.control();
   }
 
+  machinesOf(service: ServiceName): readonly Endpoint[] {
+    return this.#machines.get(nameOf(service)) ?? [];
+  }
+
+  /** Lists endpoints beside the pods of a Service, as an activator or an administrator does. */
+  setMachines(service: ServiceName, machines: readonly Endpoint[]): void {
+    const name = nameOf(service);
+    this.#machines.set(name, machines);
+    const metadata = {
+      namespace: namespaceOf(service),
+      name: `${name}-machines`,
+      labels: { [SERVICE_NAME_LABEL]: name },
+    };
+    const ports = this.#ports.map(({ name, protocol, targetPort }) => ({ name, protocol, port: targetPort }));
+    this.api.put(SLICES, { metadata, addressType: "IPv4", ports, endpoints: machines.map(endpointJson) });
+  }
+
+  /** Sets the IP families of a Service. Its pods always have addresses of both. */
+  setFamilies(service: ServiceName, ipFamilies: readonly IpFamily[]): void {
+    this.api.edit("services", service, (object) => {
+      object.spec = { ...fields(object.spec), ipFamilies };
+    });
+    this.control();
+  }
+
   /** Runs the EndpointSlice controller. It does not delete the slices of a Service whose selector was removed. */
   control(): void {
     for (const key of this.api.keys("services")) {
       const service = this.api.get("services", key);
       const app = text(fields(fields(service?.spec).selector).app);
-      if (service !== undefined && app !== "") this.#list(service, this.#pods.get(app) ?? []);
+      if (service === undefined || app === "") continue;
+      const pods = this.#pods.get(app) ?? [];
+      this.#list(service, "IPv4", pods);
+      if (items(fields(service.spec).ipFamilies).includes("IPv6"))
+        this.#list(service, "IPv6", pods.map(ipv6Twin));
+      else if (this.api.get(SLICES, `${key}-ipv6`) !== undefined) this.api.remove(SLICES, `${key}-ipv6`);
     }
   }
 
-  #list({ metadata, spec }: Json, pods: readonly Endpoint[]): void {
+  #list({ metadata, spec }: Json, addressType: IpFamily, pods: readonly Endpoint[]): void {
     const { namespace = "", name = "", labels: ofService } = fields(metadata);
     const labels = {
       ...fields(ofService),
@@ -113,18 +153,15 @@ export class FailoverCluster {
       .flatMap(({ name: port = "", protocol = "", targetPort }) =>
         typeof targetPort === "number" ? [{ name: port, protocol, port: targetPort }] : [],
       );
-    const endpoints = pods.map(({ address, zone = "", ready, serving, terminating }) => ({
-      addresses: [address],
-      conditions: { ready, serving, terminating },
-      zone,
-    }));
+    const endpoints = pods.map(endpointJson);
+    const sliceName = `${text(name)}-${addressType.toLowerCase()}`;
     const slice = {
-      metadata: { namespace, name: `${text(name)}-abcde`, labels },
-      addressType: "IPv4",
+      metadata: { namespace, name: sliceName, labels },
+      addressType,
       ports,
       endpoints,
     };
-    const found = this.api.get(SLICES, `${text(namespace)}/${text(name)}-abcde`);
+    const found = this.api.get(SLICES, `${text(namespace)}/${sliceName}`);
     const isSame = isSameJson(found?.endpoints, endpoints) && isSameJson(found?.ports, ports);
     if (!isSame || !isSameJson(fields(found?.metadata).labels, labels)) this.api.put(SLICES, slice);
   }
@@ -136,7 +173,23 @@ export class FailoverCluster {
       .find((found) => fields(fields(found?.metadata).annotations)[IMPORT_ANNOTATION] === service);
   }
 
-  /** Addresses that kube-proxy uses for a port: ready ones, else those that are serving and terminating (KEP-1669). */
+  /** The ready addresses of all ports and IP families in the slices that a data plane reads. */
+  readyAddresses(service: ServiceName): ReadonlySet<string> {
+    const backends = backendsIn(this.api, text(fields(this.derivedOf(service)?.metadata).name), true);
+    return new Set(Array.from(backends, (backend) => backend.slice(0, backend.lastIndexOf(":"))));
+  }
+
+  /** Checks that a consumer that stores slices by name has the same backends as one that selects slices by label. */
+  checkSlicesByName(service: ServiceName): void {
+    const derived = text(fields(this.derivedOf(service)?.metadata).name);
+    this.#slicesByName.update();
+    assert.deepEqual([...this.#slicesByName.relabelled], [], "no slice changes its Service label");
+    if (derived === "") return;
+    const expected = [...backendsIn(this.api, derived, true)].sort();
+    assert.deepEqual(this.#slicesByName.readyOf(derived), expected, "no former slice keeps its backends");
+  }
+
+  /** IPv4 addresses that kube-proxy uses for a port: ready ones, else those that are serving and terminating (KEP-1669). */
   reached(service: ServiceName, port: string): readonly string[] {
     const usable = this.#usable(service, port);
     const ready = usable.filter((each) => each.ready);
@@ -146,7 +199,10 @@ export class FailoverCluster {
   #usable(service: ServiceName, port: string): readonly Usable[] {
     const derived = text(fields(this.derivedOf(service)?.metadata).name);
     return this.#slices(({ labels }) => fields(labels)[SERVICE_NAME_LABEL] === derived)
-      .filter(({ ports }) => items(ports).some((each) => fields(each).name === port))
+      .filter(
+        ({ addressType, ports }) =>
+          addressType === "IPv4" && items(ports).some((each) => fields(each).name === port),
+      )
       .flatMap(({ endpoints }) => items(endpoints).map(fields))
       .flatMap(({ addresses, conditions }) => {
         const { ready, serving, terminating } = fields(conditions);
@@ -221,6 +277,10 @@ export class FailoverCluster {
     }
     return answer;
   }
+}
+
+function endpointJson({ address, zone = "", ready, serving, terminating }: Endpoint): JsonObject {
+  return { addresses: [address], conditions: { ready, serving, terminating }, zone };
 }
 
 function checkChanged(before: unknown, after: unknown, name: string): void {

@@ -162,7 +162,7 @@ export class FailoverDaemon implements AsyncDisposable {
         failoverIn: () => userPolicies.policies(),
         labelsOf: () => ({}),
         clusterIpsOf: (service) => this.#kubernetes.clusterIpsOf(service),
-        familiesInUse: () => [],
+        familiesInUse: (service) => this.#kubernetes.familiesInUse(service),
         namespaceExists: (namespace) => this.#kubernetes.namespaceExists(namespace),
       },
       prober: {

@@ -1,3 +1,5 @@
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { playFailover } from "./play.ts";
 
@@ -15,3 +17,16 @@ for (let group = 0; group < GROUPS; group += 1) {
 for (const seed of REGRESSIONS) {
   test(`failover keeps its rules under random changes (seed ${seed})`, () => playFailover(seed));
 }
+
+test("sim:failover prints its usage for --help, and after the error for an unknown option", () => {
+  const run = (option: string) =>
+    spawnSync(process.execPath, [`${import.meta.dirname}/main.ts`, option], { encoding: "utf8" });
+  const help = run("--help");
+  assert.deepEqual(
+    [help.status, help.stdout.split("\n")[0]],
+    [0, "Usage: npm run sim:failover -- [OPTION]..."],
+  );
+  const unknown = run("--sedes");
+  assert.equal(unknown.status, 2);
+  assert.match(unknown.stderr, /^Unknown option '--sedes'\n\nUsage: /);
+});

@@ -3,8 +3,15 @@ import { isMainThread, parentPort, Worker, workerData } from "node:worker_thread
 import { exitOnBrokenPipe } from "../../../src/demo/broken-pipe.ts";
 import { playFailover } from "./play.ts";
 
-// `npm run sim:failover -- --seeds 10000` runs the simulation of world.ts. `--seed 17` repeats one seed,
-// `--first-seed 5000` starts at seed 5000, and `--jobs 4` sets the number of threads.
+const USAGE = `Usage: npm run sim:failover -- [OPTION]...
+
+Simulates random changes of pods, clusters, policies and the API server, and checks the rules of failover.
+
+  --seeds COUNT       number of seeds (default 200)
+  --first-seed SEED   seed to start at (default 1)
+  --seed SEED         repeat one seed
+  --jobs COUNT        number of threads (default 2)
+  -h, --help          print this text`;
 
 const PROGRESS_INTERVAL_MS = 10_000;
 
@@ -50,13 +57,35 @@ async function playAll(shares: Omit<Share, "offset">, onPlayed: (played: Played)
   await Promise.all(threads);
 }
 
-async function main(): Promise<void> {
-  exitOnBrokenPipe();
+/** @returns undefined if the options contain `--help` */
+function readOptions(): Omit<Share, "offset"> | undefined {
   const text = { type: "string" } as const;
-  const { values } = parseArgs({ options: { seed: text, seeds: text, "first-seed": text, jobs: text } });
-  const first = integer("--seed", values.seed ?? values["first-seed"] ?? "1");
+  const help = { type: "boolean", short: "h" } as const;
+  const { values } = parseArgs({
+    options: { seed: text, seeds: text, "first-seed": text, jobs: text, help },
+  });
+  if (values.help) return undefined;
+  const first =
+    values.seed === undefined
+      ? integer("--first-seed", values["first-seed"] ?? "1")
+      : integer("--seed", values.seed);
   const count = values.seed === undefined ? integer("--seeds", values.seeds ?? "200") : 1;
   const jobs = Math.max(Math.min(integer("--jobs", values.jobs ?? "2"), count), 1);
+  return { first, count, jobs };
+}
+
+async function main(): Promise<void> {
+  exitOnBrokenPipe();
+  let options: ReturnType<typeof readOptions>;
+  try {
+    options = readOptions();
+  } catch (cause) {
+    console.error(`${cause instanceof Error ? cause.message : cause}\n\n${USAGE}`);
+    process.exitCode = 2;
+    return;
+  }
+  if (options === undefined) return console.log(USAGE);
+  const { first, count, jobs } = options;
   const startMs = performance.now();
   const failed: number[] = [];
   let playedCount = 0;

@@ -99,10 +99,10 @@ export function checkNames({ clusters }: ImportedService): void {
   assert.ok(all.every(({ endpoint, listed }) => endpoint.ready || !listed));
 }
 
-/** Addresses that kube-proxy should use for a port. */
+/** IPv4 addresses that kube-proxy should use for a port. */
 export function expectedAt(imported: ImportedService, port: string): readonly string[] {
   const planned = planSlices(imported, CONTEXT)
-    .filter(({ ports }) => ports.some(({ name }) => name === port))
+    .filter(({ addressType, ports }) => addressType === "IPv4" && ports.some(({ name }) => name === port))
     .flatMap(({ endpoints }) => endpoints);
   const ready = planned.filter((each) => each.ready);
   const last = planned.filter(({ serving, terminating }) => serving && terminating);

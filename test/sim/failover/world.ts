@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import { sortEndpoints } from "../../../src/model/address.ts";
 import type { FailoverPolicy } from "../../../src/model/failover.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import type { MemberPolicy, MemberView, PeerState } from "../../../src/model/member.ts";
@@ -17,8 +16,9 @@ import { labelsOf, memberView, SLICES } from "../../kubernetes/world.ts";
 import { HTTP, makeEndpoint, makeState } from "../../resolve/builders.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 import { between, pick, seededRandom } from "../world/random.ts";
-import { FailoverCluster } from "./cluster.ts";
+import { FailoverCluster, ipv6Twin } from "./cluster.ts";
 import { FailoverDaemon, type ProbeResults } from "./daemon.ts";
+import { checkApproachesChosen, checkReadsChosen } from "./data-plane.ts";
 import { DnsClient } from "./dns-client.ts";
 import {
   checkAgreement,
@@ -40,6 +40,8 @@ const EXPIRE_MS = 900_000;
 /** After this time without changes, the daemon has written everything. */
 const SETTLE_MS = 6 * SECOND_MS;
 const WRITTEN_MS = 2 * SECOND_MS;
+/** After this time without a write, the daemon and Kubernetes have completed a change. */
+const COMPLETED_MS = 900;
 /** Maximum delay until a refused write is retried. */
 const RETRIED_MS = 50 * SECOND_MS;
 /**
@@ -57,7 +59,10 @@ const PLACES = {
 } as const;
 const EXTERNAL_ADDRESSES = {
   kind: "LoadBalancer",
-  addresses: [{ family: "IPv4", address: "192.0.2.1" }],
+  addresses: [
+    { family: "IPv4", address: "192.0.2.1" },
+    { family: "IPv6", address: "2001:db8::1" },
+  ],
   ports: [HTTP, DNS_PORT],
 } as const;
 const CLUSTERS = Object.keys(PLACES).map(parseClusterId);
@@ -83,6 +88,8 @@ export class FailoverWorld implements AsyncDisposable {
   readonly #unreachableSince = new Map<ClusterId, number>();
   /** Ports of each cluster's Services. Default: `PORTS`. */
   readonly #ports = new Map<ClusterId, readonly Port[]>();
+  /** Other clusters that export `cart` with both IP families. */
+  readonly #dualStack = new Set(OTHERS);
   readonly #memberPolicies = new Map<ClusterId, Partial<MemberPolicy>>();
   #policies: readonly FailoverPolicy[] = [];
   readonly #clients = [new DnsClient(), new DnsClient()];
@@ -118,6 +125,7 @@ export class FailoverWorld implements AsyncDisposable {
       this.#cluster.serve(service, service === DB);
       for (const cluster of CLUSTERS) this.#export(service, cluster);
     }
+    this.#cluster.setFamilies(CART, ["IPv4", "IPv6"]);
     this.steps.push(this.#changePolicy());
     await this.#start();
     await this.#passTime(SETTLE_MS);
@@ -142,6 +150,8 @@ export class FailoverWorld implements AsyncDisposable {
         () => this.#changeEndpoint(pick(random, OTHERS)),
         () => this.#export(pick(random, SERVICES), pick(random, OTHERS)),
         () => this.#movePort(),
+        () => this.#changeMachines(),
+        () => this.#changeFamilies(pick(random, [EAST, ...CLUSTERS])),
         () => this.#changeReachability([pick(random, OTHERS)]),
         () => this.#changeReachability([pick(random, OTHERS)]),
         () => this.#changeReachability(OTHERS),
@@ -188,6 +198,23 @@ export class FailoverWorld implements AsyncDisposable {
     return "all pods of cart in east are removed";
   }
 
+  #changeMachines(): string {
+    const count = pick(this.#random, [0, 0, 1, 2]);
+    const machines = Array.from({ length: count }, (_, at) => this.#endpoint(`10.1.9.${at + 1}`, EAST));
+    this.#cluster.setMachines(CART, machines);
+    return `east lists ${count} machines beside the pods of cart`;
+  }
+
+  #changeFamilies(cluster: ClusterId): string {
+    const isDualStack = this.#random() < 0.5;
+    if (cluster === EAST) this.#cluster.setFamilies(CART, isDualStack ? ["IPv4", "IPv6"] : ["IPv4"]);
+    else {
+      this.#dualStack[isDualStack ? "add" : "delete"](cluster);
+      this.#setEndpoints(CART, cluster, this.#endpointsOf(CART, cluster));
+    }
+    return `${cluster} exports cart with ${isDualStack ? "both IP families" : "IPv4 only"}`;
+  }
+
   #endpoint(address: string, cluster: ClusterId): Endpoint {
     const ports = this.#podPortsOf(cluster);
     return makeEndpoint(address, {
@@ -220,9 +247,11 @@ export class FailoverWorld implements AsyncDisposable {
     return `${flipped.address} of ${cluster} is ${JSON.stringify(conditions)}`;
   }
 
+  /** The IPv4 endpoints of a cluster's pods. */
   #endpointsOf(service: ServiceName, cluster: ClusterId): readonly Endpoint[] {
     if (cluster === EAST) return this.#cluster.podsOf(service);
-    return this.#exports.get(cluster)?.get(service)?.endpoints ?? [];
+    const endpoints = this.#exports.get(cluster)?.get(service)?.endpoints ?? [];
+    return endpoints.filter(({ family }) => family === "IPv4");
   }
 
   #setEndpoints(service: ServiceName, cluster: ClusterId, endpoints: readonly Endpoint[]): void {
@@ -233,15 +262,20 @@ export class FailoverWorld implements AsyncDisposable {
     const type = service === CART ? "ClusterSetIP" : "Headless";
     const externalAddresses = service === CART ? { externalAddresses: EXTERNAL_ADDRESSES } : {};
     const ports = this.#ports.get(cluster) ?? PORTS;
+    const isDualStack = service === CART && this.#dualStack.has(cluster);
     const record = {
       service,
+      ipFamilies: isDualStack ? (["IPv4", "IPv6"] as const) : (["IPv4"] as const),
       type,
       ports,
       trafficDistribution: "PreferClose",
       ...externalAddresses,
     } as const;
     const exports = this.#exports.get(cluster) ?? new Map<ServiceName, ServiceExportState>();
-    exports.set(service, makeState(cluster, record, sortEndpoints(endpoints)));
+    exports.set(
+      service,
+      makeState(cluster, record, isDualStack ? [...endpoints, ...endpoints.map(ipv6Twin)] : endpoints),
+    );
     this.#exports.set(cluster, exports);
     this.#sendExports(cluster);
   }
@@ -432,13 +466,20 @@ export class FailoverWorld implements AsyncDisposable {
   // The following methods check the rules of failover.
 
   /**
-   * Called before a write. The returned function checks that the write has not removed the last endpoint of a port while
-   * another endpoint is ready.
+   * Called before a write. The returned function checks that the write leads towards the chosen endpoints, and has not
+   * removed the last endpoint of a port while another endpoint is ready.
    */
   #checkWrite(): () => void {
     const reached = PORTS.map(({ name }) => this.#cluster.reached(CART, name));
+    const read = this.#cluster.readyAddresses(CART);
     return () => {
       const imported = this.#daemon?.table?.get(CART);
+      this.#cluster.checkSlicesByName(CART);
+      if (imported !== undefined && this.#hasCurrentPods(imported))
+        checkApproachesChosen(imported, read, this.#cluster.readyAddresses(CART));
+      this.#checkCompleted().catch((cause: unknown) => {
+        this.#cluster.failure ??= cause;
+      });
       PORTS.forEach(({ name }, at) => {
         const before = reached[at]!;
         if (imported === undefined || before.length === 0 || !this.#hasCurrentPods(imported)) return;
@@ -453,12 +494,25 @@ export class FailoverWorld implements AsyncDisposable {
     };
   }
 
+  /** If a write was the last one of a change, checks that the data plane reads exactly the chosen endpoints. */
+  async #checkCompleted(): Promise<void> {
+    const daemon = this.#daemon;
+    const imported = daemon?.table?.get(CART);
+    const writtenMs = this.#clock.now();
+    await this.#clock.sleep(COMPLETED_MS);
+    const isFaulty = this.#isApiDown || this.#isBusy || writtenMs < this.#busyMs + RETRIED_MS;
+    const isChanged = this.#disturbedMs > writtenMs || this.#daemon?.table?.get(CART) !== imported;
+    if (imported === undefined || isFaulty || isChanged || this.#cluster.sinceLastWriteMs < COMPLETED_MS)
+      return;
+    if (this.#hasCurrentPods(imported)) checkReadsChosen(imported, this.#cluster.readyAddresses(CART));
+  }
+
   /** Whether the daemon has received the current state of the pods of this cluster. */
   #hasCurrentPods({ clusters }: ImportedService): boolean {
     const known = clusters.find(({ own }) => own)?.endpoints.map(({ endpoint }) => endpoint) ?? [];
     const readyOf = (pods: readonly Endpoint[]) =>
-      pods.flatMap(({ address, ready }) => (ready ? [address] : [])).join();
-    return readyOf(known) === readyOf(this.#cluster.podsOf(CART));
+      pods.flatMap(({ address, family, ready }) => (ready && family === "IPv4" ? [address] : [])).join();
+    return readyOf(known) === readyOf([...this.#cluster.podsOf(CART), ...this.#cluster.machinesOf(CART)]);
   }
 
   /** Checks that kube-proxy already has reserve endpoints for the case that all pods of this cluster fail. */
@@ -540,6 +594,7 @@ export class FailoverWorld implements AsyncDisposable {
         expectedAt(cart, name),
         `kube-proxy has the expected endpoints for port ${name}`,
       );
+    checkReadsChosen(cart, this.#cluster.readyAddresses(CART));
     this.#cluster.checkCilium(CART);
     this.#cartWithReserve = cart;
     const hints = this.#cluster.hintsOf(CART);
@@ -556,7 +611,9 @@ export class FailoverWorld implements AsyncDisposable {
     if (sinceMs !== undefined && this.#clock.wall() - sinceMs >= EXPIRE_MS) return;
     const written = this.#cluster.addressesOf(service, cluster);
     const seen = daemon.table?.get(service)?.clusters.find((each) => each.cluster === cluster);
-    const addresses = seen?.endpoints.map(({ endpoint }) => endpoint.address) ?? [];
+    const addresses =
+      seen?.endpoints.flatMap(({ endpoint: { family, address } }) => (family === "IPv4" ? address : [])) ??
+      [];
     assert.deepEqual(
       addresses.filter((address) => !written.has(address)),
       [],
