@@ -1,13 +1,12 @@
 import type { ImportedService } from "../../model/imported-service.ts";
 import type { ServiceName } from "../../model/names.ts";
-import { SERVICE_NAME_LABEL } from "../../model/well-known-labels.ts";
 import { sliceNamePrefix, sliceNumber } from "../../resolve/slices/object-names.ts";
 import { planEmptySlice, type SlicePlan } from "../../resolve/slices/plan-slices.ts";
 import type { EndpointSliceObject } from "../objects/types.ts";
 import { isIgnored } from "./endpoint-moves.ts";
 
 /**
- * Clears what Cilium up to 1.17 remembers of slices from which Causeway 0.1 removed {@link SERVICE_NAME_LABEL}. Cilium keeps the
+ * Clears what Cilium up to 1.17 remembers of slices from which Causeway 0.1 removed the Service label. Cilium keeps the
  * endpoints that such a slice had at that time, under the slice's name (pkg/k8s/service_cache.go, UpdateEndpoints). So once the
  * slice is deleted, an empty slice with the same name and with the label is created, and then deleted too.
  */

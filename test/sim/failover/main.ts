@@ -80,7 +80,7 @@ async function main(): Promise<void> {
   try {
     options = readOptions();
   } catch (cause) {
-    console.error(`${cause instanceof Error ? cause.message : cause}\n\n${USAGE}`);
+    console.error(`${cause instanceof Error ? cause.message : String(cause)}\n\n${USAGE}`);
     process.exitCode = 2;
     return;
   }
