@@ -132,6 +132,10 @@ export interface TierCluster {
   readonly weight: number;
   /** Ready endpoints that receive traffic. */
   readonly chosen: number;
+  /** Part of all traffic that the cluster should receive by its tier, its weight and its ready pods. Absent: none. */
+  readonly meantRatio?: number;
+  /** Present if no endpoint is chosen because they would receive far more than `meantRatio`. */
+  readonly isHeld?: true;
   /** Part of all traffic that the cluster receives, 0 to 1. */
   readonly reachedRatio: number;
   /** Ready endpoints that kube-proxy uses as soon as no chosen one is ready. */
@@ -176,7 +180,7 @@ export interface Failover {
   readonly passedOver: readonly PassedOver[];
   readonly routes: readonly TrafficRoute[];
   /**
-   * Whether all ready endpoints of this cluster always receive traffic. The derived Service then has a selector, so that
+   * Whether all ready endpoints of this cluster always receive traffic. The derived Service can then have a selector, so that
    * Kubernetes updates these endpoints even while no daemon runs.
    */
   readonly keepsOwn: boolean;

@@ -169,6 +169,7 @@ export const PROBLEMS = {
   TierNeverUsed: warning("services", "A policy has a tier that is never used"),
   NoPortToProbe: warning("services", "A policy has no port to probe"),
   NodeLocalTraffic: warning("services", "A policy cannot move node-local traffic"),
+  SharesFarOff: warning("services", "Shares of the traffic are far from the intended ones"),
   WithoutEffect: warning("services", "A setting of a policy has no effect"),
 
   // Refusals of a peer.

@@ -10,6 +10,7 @@ import {
 } from "../../model/problems.ts";
 import { usesOnlyFailedEndpoints } from "../../resolve/report/availability.ts";
 import { endpointsCondition } from "../../resolve/report/endpoints-condition.ts";
+import { shareWarning } from "../../resolve/report/share-warning.ts";
 import { dnsProblems, forwardingProblems } from "./dns-problems.ts";
 import type {
   ExportFacts,
@@ -239,9 +240,15 @@ export function importProblems({ imported, refusal }: ImportFacts): readonly Pro
   const { problem } = imported;
   if (problem !== undefined) return [problemOf(problem.reason, object, problem.message)];
   const { reason, message } = endpointsCondition(imported);
-  if (reason === "EndpointsReady") return [];
+  if (reason === "EndpointsReady") return shareProblems(imported);
   const isFailing = reason === "LastResort" && usesOnlyFailedEndpoints(imported);
   return [problemOf(isFailing ? "NoReachableEndpoint" : reason, object, message)];
+}
+
+/** A FailoverPolicy reports this in its own status. Weights of members and the default policy have no such place. */
+function shareProblems(imported: ImportFacts["imported"]): readonly Problem[] {
+  const warning = imported.failover?.source.kind === "policy" ? undefined : shareWarning(imported);
+  return warning === undefined ? [] : [problemOf("SharesFarOff", imported.service, warning)];
 }
 
 function withdrawnProblem(

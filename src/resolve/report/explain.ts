@@ -8,7 +8,8 @@ import { orderText } from "../selection/tier-order.ts";
 import { type PlannedEndpoint, planSlices } from "../slices/plan-slices.ts";
 import { unpacked } from "../table/compact-endpoints.ts";
 import { hasFamily } from "./availability.ts";
-import { activeText, causeText, eligibilityText, percent, sourceText } from "./failover-text.ts";
+import { activeText, causeText, eligibilityText, percent, percentText, sourceText } from "./failover-text.ts";
+import { shareWarning } from "./share-warning.ts";
 import { effectiveRoutes } from "./traffic-share.ts";
 
 type Decision = "chosen" | "reserve" | "last resort" | "left out";
@@ -63,6 +64,8 @@ export interface Explanation {
   readonly notGranted: readonly string[];
   readonly conflicts: readonly string[];
   readonly problems: readonly string[];
+  /** Absent if there are none. */
+  readonly warnings?: readonly string[];
 }
 
 export function explain(
@@ -80,6 +83,7 @@ export function explain(
   } = {},
 ): Explanation {
   const { service, type, ips, conflicts, problem, namespaceExists } = imported;
+  const warning = shareWarning(imported);
   return {
     service,
     type,
@@ -111,6 +115,7 @@ export function explain(
           ),
         ]
       : [`Namespace ${namespaceOf(service)} does not exist in this cluster; create it to import the service`],
+    ...(warning !== undefined && { warnings: [warning] }),
   };
 }
 
@@ -213,8 +218,20 @@ function explainEndpoint(
     return demoted(
       `it did not respond to ${failover?.rules.probe?.failures} successive probes from this cluster`,
     );
-  if (isOffered) return { decision: "reserve", because: "used automatically if no chosen endpoint is ready" };
-  return leftOut(whyIdle(imported, cluster));
+  const held = whyHeld(imported, name);
+  if (!isOffered) return leftOut(held ?? whyIdle(imported, cluster));
+  const because = "used automatically if no chosen endpoint is ready";
+  return { decision: "reserve", because: held === undefined ? because : `${held}; ${because}` };
+}
+
+function whyHeld({ failover }: ImportedService, name: ClusterId): string | undefined {
+  const held = failover?.routes
+    .flatMap(({ tiers }) => tiers.flatMap(({ clusters }) => clusters))
+    .find(({ cluster, isHeld }) => isHeld && cluster === name);
+  return (
+    held &&
+    `${name} should receive ${percentText(held.meantRatio ?? 0)} of the traffic, and would receive more than twice that`
+  );
 }
 
 function whyChosen(
@@ -252,6 +269,7 @@ export function explanationText(explained: Explanation): string {
     `${service} (${type}${ips.length > 0 ? ` ${ips.join(", ")}` : ""})`,
     ...problems.map((problem) => `PROBLEM: ${problem}`),
     ...(ips.length === 0 && (type === "ClusterSetIP" || problems.length > 0) ? [] : places.map(routeText)),
+    ...(explained.warnings ?? []).map((warning) => `warning: ${warning}`),
     `rule: ${rule}`,
     ...passedOver.map((other) => `not applied: ${other}`),
     ...clusters.flatMap(clusterLines),

@@ -66,6 +66,11 @@ export function percent(ratio: number): number {
   return Math.round(ratio * 100);
 }
 
+/** For example `5 %`. A share above 0 is never rounded to `0 %`. */
+export function percentText(ratio: number): string {
+  return ratio > 0 && percent(ratio) === 0 ? "less than 1 %" : `${percent(ratio)} %`;
+}
+
 /** Why the nearest clusters do not receive all traffic, for example `own cluster has 0 of 2 endpoints ready`. Usually empty. */
 export function causeText(imported: ImportedService, route: TrafficRoute): string {
   return listCauses(imported, route).join("; ");

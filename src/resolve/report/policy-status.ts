@@ -12,6 +12,7 @@ import {
   warningsForNodeLocal,
   warningsForOptions,
   warningsForProbe,
+  warningsForShares,
   warningsForTiers,
 } from "./policy-warnings.ts";
 import { effectiveRoutes } from "./traffic-share.ts";
@@ -59,6 +60,7 @@ export function reportPolicy({ policy, problems, services, members, self }: Repo
     ...warningsForTiers(policy.rules, effective, members, self),
     ...warningsForProbe(policy.rules.probe, effective),
     ...warningsForOptions(policy.rules, effective, members, self),
+    ...warningsForShares(effective),
   ];
   return {
     conditions: [

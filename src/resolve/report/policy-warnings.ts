@@ -11,6 +11,7 @@ import { type Labels, selectorText } from "../../model/selector.ts";
 import { type Locality, nearnessOf } from "../selection/locality.ts";
 import { isNodeLocal, NODE_LOCAL } from "../selection/node-local.ts";
 import { findTier, isMatch, type TierCandidate, tierText } from "../selection/tier-order.ts";
+import { shareWarning } from "./share-warning.ts";
 
 /** A known cluster, with the properties that policies select by. */
 export interface PolicyMember extends Locality {
@@ -18,7 +19,7 @@ export interface PolicyMember extends Locality {
   readonly labels: Labels;
 }
 
-/** A valid setting of a policy that has no effect. */
+/** A valid setting of a policy that has no effect, or not the intended one. */
 export interface PolicyWarning {
   readonly reason:
     | "UnknownCluster"
@@ -27,6 +28,7 @@ export interface PolicyWarning {
     | "TierNeverUsed"
     | "NoPortToProbe"
     | "NodeLocalTraffic"
+    | "SharesFarOff"
     | "WithoutEffect";
   /** Describes the problem and how to fix it. */
   readonly message: string;
@@ -156,6 +158,15 @@ export function warningsForNodeLocal(services: readonly ImportedService[]): read
     const oldest = clusters.length > 1 ? ", whose export is the oldest" : "";
     const message = `${nameOf(service)} has ${NODE_LOCAL}, so a pod reaches only endpoints on its own node, and no other cluster takes over; write internalTrafficPolicy: Cluster in its Service in ${clusters[0]?.cluster}${oldest}`;
     return { reason: "NodeLocalTraffic", message };
+  });
+}
+
+export function warningsForShares(services: readonly ImportedService[]): readonly PolicyWarning[] {
+  return services.flatMap((imported): readonly PolicyWarning[] => {
+    const warning = shareWarning(imported);
+    return warning === undefined
+      ? []
+      : [{ reason: "SharesFarOff", message: `${nameOf(imported.service)}: ${warning}` }];
   });
 }
 

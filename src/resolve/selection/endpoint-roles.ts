@@ -9,6 +9,7 @@ import type {
 import type { ClusterId, ServiceName } from "../../model/names.ts";
 import { isEligible } from "./cluster-eligibility.ts";
 import type { EndpointPool } from "./port-groups.ts";
+import { findHeld } from "./small-shares.ts";
 import { activePassiveLoads, spillLoads, type TierLoad } from "./tier-loads.ts";
 import { pickSome } from "./weighted-sample.ts";
 
@@ -28,6 +29,8 @@ export interface RoleContext {
   readonly service: ServiceName;
   /** Whether no other cluster is reachable. */
   readonly isAlone: boolean;
+  /** Whether endpoints may be held in reserve because they would receive far more than their share: see {@link findHeld}. */
+  readonly mayHold?: boolean;
 }
 
 /** What the ready endpoints of one cluster are used for. */
@@ -87,6 +90,10 @@ class RoleAssigner {
   readonly #context: RoleContext;
   /** Chosen endpoints by index of the candidate. */
   readonly #chosen = new Map<number, Exclude<PoolRoles["chosen"], "none">>();
+  /** Part of all traffic that each candidate should receive, by its index. */
+  readonly #meantRatios = new Map<number, number>();
+  /** Indexes of the candidates whose share is too small for their endpoints. */
+  readonly #held = new Set<number>();
 
   constructor(
     pools: readonly (EndpointPool | undefined)[],
@@ -106,7 +113,7 @@ class RoleAssigner {
     let active: ActiveTier = { kind: "none" };
     if (firstAt >= 0) {
       this.#chooseByLoad(tiers, loads, firstAt);
-      const { index, title } = tiers[firstAt]!;
+      const { index, title } = tiers.find(({ members }) => members.some((at) => this.#chosen.has(at)))!;
       active = { kind: "tier", index, title };
     } else {
       const lastResort = fallbacks.find(({ members }) => members.some((at) => this.#readyOf(at).length > 0));
@@ -179,13 +186,46 @@ class RoleAssigner {
   #chooseByLoad(tiers: readonly Group[], loads: readonly TierLoad[], firstAt: number): void {
     const first = this.#usedMembers(tiers[firstAt]!, loads[firstAt]!);
     this.#chooseByWeight(first);
+    // A later tier has one share for all its clusters, because it gets one sample of their endpoints.
+    const sharers: (readonly number[])[] = this.#divideLoad(first, loads[firstAt]!).map((at) => [at]);
     const firstCount = first.reduce((sum, at) => sum + this.#countChosen(at), 0);
     tiers.forEach((tier, position) => {
       const load = loads[position]!;
       if (position <= firstAt || load.loadRatio === 0) return;
       const count = Math.max(1, Math.round((firstCount * load.loadRatio) / loads[firstAt]!.loadRatio));
-      this.#chooseSome(this.#usedMembers(tier, load), count);
+      const members = this.#usedMembers(tier, load);
+      this.#chooseSome(members, count);
+      sharers.push(this.#divideLoad(members, load));
     });
+    // In panic mode, the endpoints that would take over may be dead.
+    if (this.#context.mayHold && !loads.some(({ panic, loadRatio }) => panic && loadRatio > 0))
+      this.#holdSmallShares(sharers);
+  }
+
+  /**
+   * Divides the share of a tier among its clusters, by weight and ready pods.
+   * @returns the clusters that get a part
+   */
+  #divideLoad(members: readonly number[], { loadRatio }: TierLoad): readonly number[] {
+    const sizeOf = (at: number) => this.#candidates[at]!.weight * this.#countPods(at).ready;
+    const having = members.filter((at) => sizeOf(at) > 0);
+    const total = having.reduce((sum, at) => sum + sizeOf(at), 0);
+    for (const at of having) this.#meantRatios.set(at, (loadRatio * sizeOf(at)) / total);
+    return having;
+  }
+
+  /** @param sharers the clusters of each share */
+  #holdSmallShares(sharers: readonly (readonly number[])[]): void {
+    const shares = sharers.map((members) => ({
+      members,
+      meantRatio: members.reduce((sum, at) => sum + this.#meantRatios.get(at)!, 0),
+      chosen: members.reduce((sum, at) => sum + this.#countChosen(at), 0),
+      mayBeReserve: members.every((at) => mayBeReserve(this.#candidates[at]!, this.#context.rules)),
+    }));
+    for (const at of findHeld(shares).flatMap(({ members }) => members)) {
+      this.#chosen.delete(at);
+      this.#held.add(at);
+    }
   }
 
   /**
@@ -276,12 +316,15 @@ class RoleAssigner {
       const { imported, weight } = this.#candidates[at]!;
       const { total, ready, leftOut } = this.#pools[at]!;
       const chosen = this.#countChosen(at);
+      const meantRatio = this.#meantRatios.get(at);
       return {
         cluster: imported.cluster,
         total,
         ready: ready.length,
         weight,
         chosen,
+        ...(meantRatio !== undefined && { meantRatio }),
+        ...(this.#held.has(at) && { isHeld: true as const }),
         reachedRatio: chosenCount === 0 ? 0 : chosen / chosenCount,
         leftOut: leftOut.length,
         reserve: roles[at]!.others === "reserve" ? ready.length - chosen : 0,

@@ -49,8 +49,10 @@ export function selectEndpoints(candidates: readonly Candidate[], context: Selec
   if (isPlain && candidates.every(({ eligibility }) => eligibility.kind === "serving"))
     return { clusters: candidates.map(({ imported }) => imported) };
   const endpoints = candidates.map(({ imported }) => imported.endpoints);
+  // Without a policy, every ready endpoint is used (KEP-1645). DNS has no reserve for a headless service.
+  const roleContext = { ...context, mayHold: source.kind !== "members" && type === "ClusterSetIP" };
   const groups = listPortGroups(endpoints, type, rules.probe?.maxLeftOutRatio).map((group): AssignedGroup => {
-    return { ...group, ...assignRoles(group.pools, candidates, context) };
+    return { ...group, ...assignRoles(group.pools, candidates, roleContext) };
   });
   const clusters = candidates.map((candidate, at) => {
     const { imported, eligibility, policyTier, weight } = candidate;
@@ -176,7 +178,13 @@ function describeFailover(
       const route = { family, ports, tiers, active };
       return context.isNodeLocal ? routeWithinNode(route, own?.imported.cluster, pools[ownAt]) : route;
     });
-  const keepsOwn = own !== undefined && isEligible(own.eligibility) && prefersOwn(candidates, type, context);
+  const isOwnHeld = routes.some(({ tiers }) =>
+    tiers.some(({ clusters }) =>
+      clusters.some(({ cluster, isHeld }) => isHeld && cluster === context.importer),
+    ),
+  );
+  const keepsOwn =
+    own !== undefined && isEligible(own.eligibility) && !isOwnHeld && prefersOwn(candidates, type, context);
   return { source, rules, passedOver, routes, keepsOwn };
 }
 

@@ -60,7 +60,7 @@ export function weighEndpoints(
 function sharesOf(route: TrafficRoute | undefined): ReadonlyMap<ClusterId, number> {
   const shares = new Map<ClusterId, number>();
   for (const { clusters, loadRatio } of route?.active.kind === "tier" ? route.tiers : []) {
-    const used = clusters.filter(({ chosen }) => chosen > 0);
+    const used = clusters.filter(({ chosen, isHeld }) => chosen > 0 || isHeld);
     const total = used.reduce((sum, { weight, ready }) => sum + weight * ready, 0);
     for (const { cluster, weight, ready } of used) shares.set(cluster, (loadRatio * weight * ready) / total);
   }

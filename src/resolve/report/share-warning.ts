@@ -1,0 +1,72 @@
+import type { TierCluster, TierState, TrafficRoute } from "../../model/failover.ts";
+import type { ImportedService } from "../../model/imported-service.ts";
+import { listText } from "../../model/printable.ts";
+import { isNodeLocal } from "../selection/node-local.ts";
+import { percentText } from "./failover-text.ts";
+
+/** A share that differs by more than this part of all traffic is far off. */
+const MAX_DIFFERENCE_RATIO = 0.1;
+/** A share that a weight sets is also far off if it differs by more than this factor: 1 % is not nearly 10 %, or 0 %. */
+const MAX_WEIGHT_FACTOR = 2;
+const MAX_NAMED = 3;
+
+/** A cluster or a tier with its part of all traffic. */
+interface NamedShare {
+  readonly name: string;
+  readonly meantRatio: number;
+  readonly reachedRatio: number;
+  readonly isWeighted: boolean;
+}
+
+/** Describes the shares of the traffic that are far from those that weights and tiers ask for; undefined if there are none. */
+export function shareWarning(imported: ImportedService): string | undefined {
+  const { failover, type } = imported;
+  if (failover === undefined || type === "Headless" || isNodeLocal(imported)) return undefined;
+  const hasPolicy = failover.source.kind !== "members";
+  for (const route of failover.routes) {
+    const farOff = listShares(route).filter((share) => (hasPolicy || share.isWeighted) && isFarOff(share));
+    if (farOff.length === 0) continue;
+    const texts = farOff.map(
+      ({ name, meantRatio, reachedRatio }) =>
+        `${name} receives ${percentText(reachedRatio)} of the traffic instead of ${percentText(meantRatio)}`,
+    );
+    return `${listText(texts, MAX_NAMED)}. Each address in use receives the same traffic; ${adviceFor(imported)}`;
+  }
+  return undefined;
+}
+
+/** Lists the clusters of the first tier with a share, and each later tier as a whole: it gets a sample of its clusters' endpoints. */
+function listShares({ tiers }: TrafficRoute): readonly NamedShare[] {
+  const [first, ...later] = tiers.filter(({ loadRatio }) => loadRatio > 0);
+  if (first === undefined) return [];
+  const clusters = meantIn(first);
+  const isWeighted = clusters.some(({ weight }) => weight !== clusters[0]?.weight);
+  return [
+    ...clusters.map(({ cluster: name, meantRatio = 0, reachedRatio }) => {
+      return { name, meantRatio, reachedRatio, isWeighted };
+    }),
+    ...later.map((tier) => {
+      const names = meantIn(tier).map(({ cluster }) => cluster);
+      const name = names.length === 1 ? names[0]! : `the tier "${tier.title}"`;
+      return { name, meantRatio: tier.loadRatio, reachedRatio: tier.reachedRatio, isWeighted: false };
+    }),
+  ];
+}
+
+function meantIn({ clusters }: TierState): readonly TierCluster[] {
+  return clusters.filter(({ meantRatio }) => meantRatio !== undefined);
+}
+
+function isFarOff({ meantRatio, reachedRatio, isWeighted }: NamedShare): boolean {
+  const factor = Math.max(meantRatio, reachedRatio) / Math.min(meantRatio, reachedRatio);
+  return (
+    Math.abs(reachedRatio - meantRatio) > MAX_DIFFERENCE_RATIO || (isWeighted && factor > MAX_WEIGHT_FACTOR)
+  );
+}
+
+function adviceFor({ clusters }: ImportedService): string {
+  const remote = clusters.find(({ behind }) => behind !== undefined);
+  return remote === undefined
+    ? "run more pods for finer shares"
+    : `${remote.cluster} is in another network, so only its load balancer or nodes count, and not its pods`;
+}
