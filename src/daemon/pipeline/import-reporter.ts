@@ -2,13 +2,7 @@ import type { Kubernetes } from "../../kubernetes/kubernetes.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import type { MemberView } from "../../model/member.ts";
 import { type ClusterId, namespaceOf, type ServiceName } from "../../model/names.ts";
-import {
-  buildReport,
-  exporterException,
-  type FoundException,
-  findExceptions,
-  serviceException,
-} from "../../resolve/report/import-exceptions.ts";
+import { ImportExceptions } from "../../resolve/report/import-exceptions.ts";
 import type { Table } from "../../resolve/table/table.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import { Timers } from "../../runtime/timers.ts";
@@ -82,25 +76,24 @@ export class ImportReporter implements Disposable {
   #report(): void {
     const { store, kubernetes, replica } = this.#options;
     this.#isScheduled = false;
-    const found = [...this.#examineCandidates(), ...this.#findRefused()];
+    const found = new ImportExceptions(this.#exporters);
+    this.#addImports(found);
+    this.#addRefused(found);
     // Only the leader writes the imports, so no other replica knows their errors.
     const isReporting = replica.isLeader && kubernetes.controllers !== undefined;
-    store.setImportReport(isReporting ? buildReport(this.#exporters, found) : undefined);
+    store.setImportReport(isReporting ? found.toReport() : undefined);
   }
 
-  #examineCandidates(): readonly FoundException[] {
-    const found: FoundException[] = [];
+  #addImports(found: ImportExceptions): void {
     const hasProblem = new Set<ServiceName>();
     for (const service of this.#candidates) {
       const imported = this.#options.resolver.table.get(service);
-      const exceptions = imported === undefined ? [] : findExceptions(imported, this.#whyNotReady(imported));
-      found.push(...exceptions);
+      const hasException = imported !== undefined && found.addImport(imported, this.#whyNotReady(imported));
       if (imported?.problem !== undefined) hasProblem.add(service);
-      else if (exceptions.length === 0) this.#candidates.delete(service);
+      else if (!hasException) this.#candidates.delete(service);
     }
     if (!hasProblem.isSubsetOf(this.#hadProblem)) this.schedule();
     this.#hadProblem = hasProblem;
-    return found;
   }
 
   #whyNotReady({ service, problem }: ImportedService): string | undefined {
@@ -108,11 +101,11 @@ export class ImportReporter implements Disposable {
     return error ?? (this.#hadProblem.has(service) ? problem?.message : undefined);
   }
 
-  *#findRefused(): Generator<FoundException> {
-    for (const cluster of this.#withRefusedRecords) yield exporterException(cluster, "RecordsRefused");
-    for (const { cluster, service, reason } of this.#options.grants.refusedServices())
-      yield reason === "NamespaceNotGranted"
-        ? exporterException(cluster, reason, namespaceOf(service))
-        : serviceException(cluster, service, reason);
+  #addRefused(found: ImportExceptions): void {
+    for (const cluster of this.#withRefusedRecords) found.addNamespace(cluster, "", "RecordsRefused");
+    for (const { cluster, service, reason } of this.#options.grants.refusedServices()) {
+      if (reason === "NamespaceNotGranted") found.addNamespace(cluster, namespaceOf(service), reason);
+      else found.addService(cluster, service, reason);
+    }
   }
 }

@@ -17,110 +17,111 @@ const MAX_EXCEPTIONS_BYTES = 48 * 1024;
 /** Upper limit of what the encoding adds to the texts of an exception. */
 const OVERHEAD_BYTES = 16;
 
-/** An exception, with the clusters whose exports it matches. */
-export interface FoundException extends ImportException {
-  readonly concerns: readonly ClusterId[];
+/** The exceptions that match the exports of one cluster. */
+interface Exporter {
+  readonly exceptions: Set<ImportException>;
+  sizeBytes: number;
 }
 
-/** An exception for all exports of a cluster, or for those in one namespace. */
-export function exporterException(
-  exporter: ClusterId,
-  reason: ImportExceptionReason,
-  namespace = "",
-): FoundException {
-  return { exporter, namespace, name: "", reason, detail: "", concerns: [exporter] };
-}
+/** Collects exceptions for a report that fits into one record. The limits apply while they are added. */
+export class ImportExceptions {
+  readonly #exporters: ReadonlyMap<ClusterId, Exporter>;
+  /** By `<exporter>/<namespace>/<name>`, so that exporters share equal exceptions. */
+  readonly #all = new Map<string, ImportException>();
+  /** Number of exceptions for single services, by namespace. */
+  readonly #counts = new Map<string, number>();
 
-export function serviceException(
-  exporter: ClusterId,
-  service: ServiceName,
-  reason: ImportExceptionReason,
-  detail = "",
-): FoundException {
-  const text = toPrintable(detail, MAX_DETAIL_LENGTH - "...".length);
-  return {
-    ...exporterException(exporter, reason, namespaceOf(service)),
-    name: nameOf(service),
-    detail: text,
-  };
-}
-
-/** @param notReady why the import is not ready; undefined if it is */
-export function findExceptions(
-  { service, clusters, namespaceExists }: ImportedService,
-  notReady: string | undefined,
-): readonly FoundException[] {
-  const forAll = { exporter: "", concerns: clusters.map(({ cluster }) => cluster) };
-  const first = clusters[0]!.cluster;
-  if (!namespaceExists)
-    return [{ ...exporterException(first, "NamespaceMissing", namespaceOf(service)), ...forAll }];
-  if (notReady !== undefined)
-    return [{ ...serviceException(first, service, "ImportNotReady", notReady), ...forAll }];
-  return clusters.flatMap((exporter) => {
-    if (exporter.refused === undefined) return [];
-    const reason = samplesOf(exporter).length === 0 ? "EndpointsRefused" : "SomeEndpointsRefused";
-    // Leave out the address of the example, so that the report does not change with each rollout.
-    return serviceException(
-      exporter.cluster,
-      service,
-      reason,
-      exporter.refused.example.replace(/^\S+: /, ""),
+  /** @param exporters the clusters whose exports are all known. Exceptions for other clusters are ignored */
+  constructor(exporters: readonly ClusterId[]) {
+    this.#exporters = new Map(
+      exporters.toSorted(byText).map((cluster) => [cluster, { exceptions: new Set(), sizeBytes: 0 }]),
     );
-  });
-}
+  }
 
-/**
- * Builds a report that fits into one record. If there are too many exceptions, the exporters with the most of them lose their
- * place in `exporters`, so that one cluster cannot displace the reports for the others.
- * @param exporters the clusters whose exports are all known
- */
-export function buildReport(exporters: readonly ClusterId[], found: readonly FoundException[]): ImportReport {
-  const byExporter = new Map(exporters.toSorted(byText).map((cluster) => [cluster, [] as ImportException[]]));
-  for (const { concerns, ...exception } of limitPerNamespace(mergeEqual(found)))
-    for (const cluster of concerns) byExporter.get(cluster)?.push(exception);
-  const smallestFirst = Array.from(byExporter, ([cluster, needed]) => ({
-    cluster,
-    needed,
-    sizeBytes: needed.reduce((sum, exception) => sum + sizeOf(exception), 0),
-  })).sort((a, b) => a.sizeBytes - b.sizeBytes);
-  const listed = new Set<ImportException>();
-  let leftBytes = MAX_EXCEPTIONS_BYTES;
-  const tryAdd = (exception: ImportException): boolean => {
-    if (listed.has(exception)) return true;
-    if (sizeOf(exception) > leftBytes) return false;
-    leftBytes -= sizeOf(exception);
-    listed.add(exception);
-    return true;
-  };
-  const complete = smallestFirst.filter(({ needed }) => needed.every(tryAdd));
-  return { exporters: complete.map(({ cluster }) => cluster), exceptions: [...listed] };
-}
+  /**
+   * @param notReady why the import is not ready; undefined if it is
+   * @returns whether the import has an exception
+   */
+  addImport({ service, clusters, namespaceExists }: ImportedService, notReady: string | undefined): boolean {
+    for (const imported of clusters) {
+      const { cluster, refused } = imported;
+      if (!namespaceExists) this.#add(cluster, "", namespaceOf(service), "", "NamespaceMissing");
+      else if (notReady !== undefined)
+        this.#add(cluster, "", namespaceOf(service), nameOf(service), "ImportNotReady", notReady);
+      else if (refused !== undefined) {
+        const reason = samplesOf(imported).length === 0 ? "EndpointsRefused" : "SomeEndpointsRefused";
+        // Leave out the address of the example, so that the report does not change with each rollout.
+        this.addService(cluster, service, reason, refused.example.replace(/^\S+: /, ""));
+      }
+    }
+    return (
+      !namespaceExists || notReady !== undefined || clusters.some(({ refused }) => refused !== undefined)
+    );
+  }
 
-/** Joins exceptions that match the same services. The result is sorted, so that equal states give equal reports. */
-function mergeEqual(found: readonly FoundException[]): readonly FoundException[] {
-  const groups = Map.groupBy(found, ({ namespace, name, exporter }) => `${namespace}/${name}/${exporter}`);
-  return [...groups]
-    .sort(([a], [b]) => byText(a, b))
-    .map(([, equal]) => ({ ...equal[0]!, concerns: concernedBy(equal) }));
-}
+  addService(exporter: ClusterId, service: ServiceName, reason: ImportExceptionReason, detail = ""): void {
+    this.#add(exporter, exporter, namespaceOf(service), nameOf(service), reason, detail);
+  }
 
-function limitPerNamespace(found: readonly FoundException[]): readonly FoundException[] {
-  const forServices = found.filter(({ name }) => name !== "");
-  const limited = [...Map.groupBy(forServices, ({ namespace }) => namespace)].flatMap(([namespace, all]) => {
-    const listed = all
-      .slice(0, MAX_SERVICES_LISTED)
-      .map((exception, at) => (at < MAX_SERVICES_WITH_DETAIL ? exception : { ...exception, detail: "" }));
-    const unlisted = concernedBy(all.slice(MAX_SERVICES_LISTED));
-    return [
-      ...listed,
-      ...unlisted.map((cluster) => exporterException(cluster, "TooManyExceptions", namespace)),
-    ];
-  });
-  return [...found.filter(({ name }) => name === ""), ...limited];
-}
+  /** @param namespace empty for all exports of the cluster */
+  addNamespace(exporter: ClusterId, namespace: string, reason: ImportExceptionReason): void {
+    this.#add(exporter, exporter, namespace, "", reason);
+  }
 
-function concernedBy(found: readonly FoundException[]): readonly ClusterId[] {
-  return [...new Set(found.flatMap(({ concerns }) => concerns))].sort(byText);
+  /**
+   * If not all exceptions fit, the exporters with the most of them are left out of `exporters`, so that one cluster cannot displace
+   * the reports for the others.
+   */
+  toReport(): ImportReport {
+    const listed = new Set<ImportException>();
+    let leftBytes = MAX_EXCEPTIONS_BYTES;
+    const tryAdd = (exception: ImportException): boolean => {
+      if (listed.has(exception)) return true;
+      if (sizeOf(exception) > leftBytes) return false;
+      leftBytes -= sizeOf(exception);
+      listed.add(exception);
+      return true;
+    };
+    const complete = [...this.#exporters]
+      .sort(([, a], [, b]) => a.sizeBytes - b.sizeBytes)
+      .filter(([, { exceptions }]) => exceptions.values().every(tryAdd));
+    return {
+      exporters: complete.map(([cluster]) => cluster),
+      exceptions: [...listed].sort(
+        (a, b) =>
+          byText(a.namespace, b.namespace) || byText(a.name, b.name) || byText(a.exporter, b.exporter),
+      ),
+    };
+  }
+
+  /** @param exporter `cluster`, or empty if the exception applies to all exporters */
+  #add(
+    cluster: ClusterId,
+    exporter: string,
+    namespace: string,
+    name: string,
+    reason: ImportExceptionReason,
+    detail = "",
+  ): void {
+    const concerned = this.#exporters.get(cluster);
+    if (concerned === undefined || concerned.sizeBytes > MAX_EXCEPTIONS_BYTES) return;
+    const key = `${exporter}/${namespace}/${name}`;
+    let exception = this.#all.get(key);
+    if (exception === undefined) {
+      const count = this.#counts.get(namespace) ?? 0;
+      if (name !== "" && count >= MAX_SERVICES_LISTED) {
+        this.addNamespace(cluster, namespace, "TooManyExceptions");
+        return;
+      }
+      if (name !== "") this.#counts.set(namespace, count + 1);
+      const text =
+        count < MAX_SERVICES_WITH_DETAIL ? toPrintable(detail, MAX_DETAIL_LENGTH - "...".length) : "";
+      exception = { exporter, namespace, name, reason, detail: text };
+      this.#all.set(key, exception);
+    }
+    if (!concerned.exceptions.has(exception)) concerned.sizeBytes += sizeOf(exception);
+    concerned.exceptions.add(exception);
+  }
 }
 
 function sizeOf({ exporter, namespace, name, detail }: ImportException): number {

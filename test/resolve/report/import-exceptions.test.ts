@@ -1,53 +1,50 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type ClusterId, parseClusterId, serviceName } from "../../../src/model/names.ts";
-import {
-  buildReport,
-  exporterException,
-  type FoundException,
-  serviceException,
-} from "../../../src/resolve/report/import-exceptions.ts";
+import { parseClusterId, serviceName } from "../../../src/model/names.ts";
+import { ImportExceptions } from "../../../src/resolve/report/import-exceptions.ts";
 import { decodeImports, encodeImports } from "../../../src/wire/imports-record.ts";
-import { EAST, WEST } from "../builders.ts";
+import { EAST, makeState, resolve, WEST } from "../builders.ts";
 
-function times<T>(count: number, make: (at: number) => T): T[] {
-  return Array.from({ length: count }, (_, at) => make(at));
-}
+const FROM_BOTH = resolve([makeState(EAST), makeState(WEST)]);
 
-function missing(cluster: ClusterId, namespace: string): FoundException {
-  return { ...exporterException(cluster, "NamespaceMissing", namespace), exporter: "" };
-}
-
-function overQuota(namespace: string, at: number): FoundException {
-  return serviceException(EAST, serviceName(namespace, `s${at}`), "ImportNotReady", "ä".repeat(2_000));
-}
-
-test("buildReport lists a missing namespace once, for all services and exporters", () => {
-  const found = times(10_000, (at) => missing(at % 2 ? EAST : WEST, "shop"));
-  assert.deepEqual(buildReport([WEST, EAST], found), {
+test("ImportExceptions lists a missing namespace once, for all services and exporters", () => {
+  const found = new ImportExceptions([WEST, EAST]);
+  for (let at = 0; at < 10_000; at += 1)
+    found.addImport(
+      { ...FROM_BOTH, service: serviceName("shop", `s${at}`), namespaceExists: false },
+      undefined,
+    );
+  assert.deepEqual(found.toReport(), {
     exporters: [EAST, WEST],
     exceptions: [{ exporter: "", namespace: "shop", name: "", reason: "NamespaceMissing", detail: "" }],
   });
 });
 
-test("buildReport does not let one namespace fill the report", () => {
-  const found = [...times(9_000, (at) => overQuota("noisy", at)), overQuota("shop", 1)];
-  const { exporters, exceptions } = buildReport([EAST], found);
-  assert.deepEqual(exporters, [EAST]);
-  assert.equal(exceptions.filter(({ namespace }) => namespace === "noisy").length, 101);
-  assert.equal(exceptions.find(({ name }) => name === "")?.reason, "TooManyExceptions");
+test("ImportExceptions does not let one namespace fill the report", () => {
+  const found = new ImportExceptions([EAST, WEST]);
+  const error = "ä".repeat(2_000);
+  for (let at = 0; at < 9_000; at += 1)
+    found.addImport({ ...FROM_BOTH, service: serviceName("noisy", `s${at}`) }, error);
+  found.addImport(FROM_BOTH, error);
+  const { exporters, exceptions } = found.toReport();
+  assert.deepEqual(exporters, [EAST, WEST]);
+  assert.equal(exceptions.filter(({ namespace, name }) => namespace === "noisy" && name !== "").length, 100);
+  assert.deepEqual(
+    exceptions.filter(({ reason }) => reason === "TooManyExceptions").map(({ exporter }) => exporter),
+    [EAST, WEST],
+  );
   assert.equal(exceptions.find(({ namespace }) => namespace === "shop")?.detail.length, 400);
-  assert.deepEqual(buildReport([EAST], found.toReversed()).exceptions, exceptions);
 });
 
-test("buildReport fits into a record, and only the exporter with too many exceptions is incomplete", () => {
-  const others = times(1_998, (at) => parseClusterId(`${"c".repeat(58)}${at}`));
+test("ImportExceptions fits into a record, and only the exporter with too many exceptions is incomplete", () => {
+  const others = Array.from({ length: 1_998 }, (_, at) => parseClusterId(`${"c".repeat(58)}${at}`));
   for (const prefix of ["n", "n".repeat(58)]) {
-    const found = [...times(10_000, (at) => missing(EAST, `${prefix}${at}`)), missing(WEST, "shop")];
-    const payload = encodeImports(buildReport([EAST, WEST, ...others], found));
+    const found = new ImportExceptions([EAST, WEST, ...others]);
+    for (let at = 0; at < 10_000; at += 1) found.addNamespace(EAST, `${prefix}${at}`, "NamespaceNotGranted");
+    found.addNamespace(WEST, "shop", "NamespaceNotGranted");
+    const payload = encodeImports(found.toReport());
     assert.equal(decodeImports(payload, EAST).isComplete, false);
-    const forWest = decodeImports(payload, WEST);
-    assert.equal(forWest.isComplete, true);
-    assert.ok(forWest.exceptions.some(({ namespace }) => namespace === "shop"));
+    const { isComplete, exceptions } = decodeImports(payload, WEST);
+    assert.deepEqual([isComplete, exceptions.map(({ namespace }) => namespace)], [true, ["shop"]]);
   }
 });
