@@ -37,7 +37,7 @@ export const NAMESPACE = "causeway-system";
 /** Minor version of the oldest supported Kubernetes release. */
 export const MIN_KUBERNETES_MINOR = 25;
 const DEFAULT_TIMEOUT_MS = 120_000;
-const FIELD_MANAGER = "causeway-cli";
+export const FIELD_MANAGER = "causeway-cli";
 
 const STDIN_FLAG = "--filename=-";
 const LOGIN_FAILED = /getting credentials|interactive mode|You must be logged in/;

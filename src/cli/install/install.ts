@@ -13,8 +13,9 @@ import { fingerprints } from "./ca-fingerprints.ts";
 import { applyClusterDns, planClusterDns } from "./cluster-dns.ts";
 import { CRD_FILES, readManifests } from "./deploy-files.ts";
 import { type InstallOptions, type InstallPlan, planInstallation } from "./install-plan.ts";
-import { type Installation, readInstallation } from "./installation.ts";
+import { readInstallation } from "./installation.ts";
 import { isOwnMember, MEMBERS, type Member } from "./members.ts";
+import { findSharedCrds } from "./shared-crds.ts";
 
 const HELP = `Installs Causeway in a cluster, or updates it. A repeated command keeps the keys, and all settings that it does not name.
 
@@ -69,9 +70,10 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
   const found = await readInstallation(kubectl, namespace);
   const plan = planInstallation({ ...options, context, namespace }, found);
   const objects = [...CRD_FILES.flatMap((file) => readManifests(file)), ...plan.objects];
+  const sharedCrds = await findSharedCrds(kubectl, objects, found.crds);
   if (values["dry-run"]) {
     await output.objects(objects);
-    for (const { metadata } of objects.filter((object) => isSharedCrd(object, found)))
+    for (const { metadata } of sharedCrds)
       output.error(
         `! CRD ${metadata.name} exists, and install would keep it: do not replace a newer version`,
       );
@@ -84,7 +86,7 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
   session.signal.throwIfAborted();
   await apply(
     kubectl,
-    objects.filter((object) => !isSharedCrd(object, found)),
+    objects.filter((object) => !sharedCrds.has(object)),
   );
   output.progress(`✓ CRDs, permissions and daemon applied for cluster "${plan.clusterId}": ${plan.image}`);
   // Change DNS before waiting for the daemon, so that CoreDNS reloads while the pods start.
@@ -139,11 +141,6 @@ function parseIssuer(values: Values<typeof OPTIONS>): InstallOptions["issuer"] {
   if (name === undefined)
     throw usageError(`--issuer must be NAME or Issuer/NAME: got ${JSON.stringify(values.issuer)}`);
   return { kind, name };
-}
-
-/** Whether the object is another project's CRD that the cluster already has. Such a CRD is kept, because it may be newer. */
-function isSharedCrd({ kind, metadata: { name } }: KubeObject, { crds }: Installation): boolean {
-  return kind === "CustomResourceDefinition" && crds.has(name) && !name.endsWith(".causeway.dev");
 }
 
 async function warnOfOtherImports(session: Session, kubectl: Kubectl): Promise<void> {

@@ -1,0 +1,31 @@
+import { fields, items } from "../../kubernetes/objects/json.ts";
+import { FIELD_MANAGER, type Kubectl, type KubeObject, readApi } from "../kubectl.ts";
+
+/**
+ * Finds the CRDs of other projects that `install` must keep: those that the cluster has, and that another tool has written. They
+ * may be newer. A CRD that only `install` has written is upgraded.
+ * @param installed names of the cluster's CRDs
+ */
+export async function findSharedCrds(
+  kubectl: Kubectl,
+  objects: readonly KubeObject[],
+  installed: ReadonlySet<string>,
+): Promise<ReadonlySet<KubeObject>> {
+  const candidates = objects.filter(
+    ({ kind, metadata: { name } }) =>
+      kind === "CustomResourceDefinition" && installed.has(name) && !name.endsWith(".causeway.dev"),
+  );
+  const areOwn = await Promise.all(candidates.map(({ metadata }) => isOwnCrd(kubectl, metadata.name)));
+  return new Set(candidates.filter((_, at) => !areOwn[at]));
+}
+
+async function isOwnCrd(kubectl: Kubectl, name: string): Promise<boolean> {
+  const crd = await readApi<KubeObject>(
+    kubectl,
+    `/apis/apiextensions.k8s.io/v1/customresourcedefinitions/${name}`,
+  );
+  const writers = items(fields(crd.metadata).managedFields)
+    .map(fields)
+    .filter(({ subresource }) => subresource !== "status");
+  return writers.length > 0 && writers.every(({ manager }) => manager === FIELD_MANAGER);
+}
