@@ -189,10 +189,8 @@ async function openCluster(
       throw inFile(stateFile(home), error);
     }),
   );
-  if (!state) {
-    seedCrds(api.storage);
-    seedRbac(api.storage);
-  }
+  seedCrds(api.storage);
+  if (!state) seedRbac(api.storage);
   const { nodes, podCidrs } = cluster;
   parts.use(await startControllers({ storage: api.storage, nodes, podCidrs, caPem }));
   if (!state) for (const example of cluster.examples) seedExample(api.storage, example);

@@ -8,17 +8,19 @@ import type { Draft, JsonObject } from "../embedded-kubernetes/api/objects.ts";
 import type { Storage } from "../embedded-kubernetes/api/storage.ts";
 
 export const DAEMON_NAMESPACE = "causeway-system";
+const MANAGER = { manager: "kubectl-client-side-apply" };
 const DEPLOY = fileURLToPath(new URL("../../deploy/", import.meta.url));
 
+/** Creates the CRDs, or brings those of a kept state up to date: an older CRD would drop newer fields from objects. */
 export function seedCrds(storage: Storage): void {
   for (const file of readdirSync(`${DEPLOY}crds`).filter((name) => name.endsWith(".yaml"))) {
-    createAll(storage, `crds/${file}`);
+    applyAll(storage, `crds/${file}`);
   }
 }
 
 /** Creates the daemon's namespace and RBAC objects. */
 export function seedRbac(storage: Storage): void {
-  createAll(storage, "rbac.yaml");
+  applyAll(storage, "rbac.yaml");
 }
 
 /** Annotates the daemon's namespace, unless a user has deleted it. */
@@ -30,7 +32,7 @@ export function annotateNamespace(storage: Storage, annotations: Readonly<Record
 
 /** @param name of a file in deploy/examples, without extension */
 export function seedExample(storage: Storage, name: string): void {
-  createAll(storage, `examples/${name}.yaml`);
+  applyAll(storage, `examples/${name}.yaml`);
 }
 
 /**
@@ -46,14 +48,18 @@ export function exampleFolder(demoFolder: string): string {
   return copy;
 }
 
-function createAll(storage: Storage, file: string): void {
+function applyAll(storage: Storage, file: string): void {
   const objects = parsed.get(file) ?? readObjects(file);
   parsed.set(file, objects);
   for (const object of objects) {
     const kind = storage.resourceOf(object.apiVersion ?? "", object.kind ?? "");
     if (kind === undefined)
       throw new Error(`${file}: the API server does not have the kind ${object.apiVersion} ${object.kind}`);
-    storage.create(kind.resource, structuredClone(object), { manager: "kubectl-client-side-apply" });
+    const { name = "", namespace } = object.metadata ?? {};
+    const present = storage.get(kind.resource, { name, ...(namespace !== undefined && { namespace }) });
+    const wanted = structuredClone(object);
+    if (present === undefined) storage.create(kind.resource, wanted, MANAGER);
+    else storage.update(kind.resource, wanted, MANAGER);
   }
 }
 

@@ -12,6 +12,7 @@ import {
   PODS,
   SERVICES,
 } from "../../src/embedded-kubernetes/api/kinds/resources.ts";
+import { CRDS } from "../daemon/kinds.ts";
 import { startDemoOnFreePorts } from "../support/start-demo.ts";
 import { until } from "../support/until.ts";
 
@@ -53,6 +54,25 @@ test("startDemo creates the examples so that kubectl apply does not change them"
 test("shownPath returns the shorter of the relative and the absolute path", () => {
   assert.equal(shownPath(join(process.cwd(), "demo", "kubeconfig")), join("demo", "kubeconfig"));
   assert.equal(shownPath("/etc/kubeconfig"), "/etc/kubeconfig");
+});
+
+test("startDemo brings the CRDs of a kept state up to date", async () => {
+  const key = { name: "clustersetmembers.causeway.dev" };
+  const first = await start({ keepState: true });
+  const { storage } = first.clusters[0]!.api;
+  const current = storage.get(CRDS, key)!;
+  storage.update(
+    CRDS,
+    JSON.parse(
+      JSON.stringify(current, (name, value: unknown) => (name === "maxServices" ? undefined : value)),
+    ),
+  );
+  await first[Symbol.asyncDispose]();
+  const second = await start({ keepState: true });
+  const updated = second.clusters[0]!.api.storage.get(CRDS, key)!;
+  await second[Symbol.asyncDispose]();
+  for (const { id } of second.clusters) rmSync(join(folder, id), { recursive: true });
+  assert.deepEqual([updated.metadata.uid, updated.spec], [current.metadata.uid, current.spec]);
 });
 
 test("startDemo restores the state with keepState, and deletes it without", async () => {
