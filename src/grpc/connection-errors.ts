@@ -8,6 +8,8 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
   ECONNREFUSED:
     "no daemon listens at this address (ECONNREFUSED): check that it runs, and the address and port",
   EHOSTUNREACH: "there is no route to this address (EHOSTUNREACH): check the network between the clusters",
+  ERR_IP_BLOCKED:
+    "the name that it announces leads to a loopback, link-local or metadata address: correct its gossip.advertise",
   ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE: "it sent no certificate",
   ERR_SSL_NO_SHARED_CIPHER: "it supports no cipher that this cluster supports",
   ERR_SSL_UNSUPPORTED_PROTOCOL: NO_TLS_13,

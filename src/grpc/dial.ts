@@ -20,6 +20,7 @@ import { describeConnectionError, isCertificateRefused } from "./connection-erro
 import { channelOptions, DialCredentials } from "./dial-channel.ts";
 import { GrpcLink, limitPieces, listenOutside, METHODS } from "./grpc-link.ts";
 import type { OpenLink } from "./open-links.ts";
+import { refuseLocalAddresses } from "./remote-only.ts";
 import { ALPN_PROTOCOLS, identifyPeer, linkPeerOf, secureContextOf, type VerifiedPeer } from "./tls.ts";
 import type { Credentials } from "./tls-credentials.ts";
 
@@ -83,6 +84,7 @@ export class Dial {
       this.#error = error;
     });
     this.#trackSocket(socket);
+    if (this.#target.isRemoteOnly) refuseLocalAddresses(socket);
     // Node connects the socket after this call, even if it is destroyed here. So destroy it in the next tick.
     if (this.#settled.signal.aborted) process.nextTick(() => socket.destroy());
   }
@@ -226,7 +228,9 @@ export class Dial {
 
   #causeOf(error: Error | undefined, details: string): string {
     if (error !== undefined) return describeConnectionError(error);
-    if (this.#verified === undefined || this.#hasStream) return toPrintable(details, MAX_DETAILS);
+    if (this.#verified === undefined) return toPrintable(details, MAX_DETAILS);
+    // The peer can choose the details once it has a stream.
+    if (this.#hasStream) return `the stream ended with ${quote(toPrintable(details, MAX_DETAILS))}`;
     const { notAfterMs } = this.#credentials.identity;
     if (notAfterMs < this.#client.clock.wall())
       return `it closed the connection, because this cluster's certificate expired at ${isoTime(notAfterMs)}: renew it`;

@@ -29,6 +29,9 @@ const METADATA_ADDRESSES: ReadonlySet<string> = new Set([
   "100.100.100.200", // Alibaba Cloud
   "168.63.129.16", // Azure
   "192.0.0.192", // Oracle Cloud
+  "fd00:a9fe:a9fe::1", // Akamai
+  "fd00:c1::a9fe:a9fe", // Oracle Cloud
+  "fd00:ec2::23", // AWS, EKS Pod Identity
   "fd00:ec2::254", // AWS
   "fd20:ce::254", // Google Cloud
 ]);

@@ -40,3 +40,16 @@ test("RefusalLog.add quotes the peer's text in printable characters", () => {
   assert.match(message, /^[ -~]*$/);
   assert.match(message, /clusterset must be/);
 });
+
+test("the cause of a peer's state quotes its last message, and names the sender", () => {
+  const east = new TestCore();
+  east
+    .accept(WEST)
+    .greet()
+    .send({ kind: "goAway", reason: "other", message: HOSTILE, withinMs: 0, retryAfterMs: 0 });
+  east.advance(20_000);
+  assert.match(
+    east.member(WEST).cause,
+    /^west ended the session with the message "run \\"rm\\"\?\[2J\?\?\?\?"/,
+  );
+});

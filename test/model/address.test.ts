@@ -99,6 +99,8 @@ const ADDRESSES = [
   { address: "100.100.100.200", usable: false },
   { address: "168.63.129.16", usable: false },
   { address: "fd00:ec2::254", usable: false },
+  { address: "fd00:ec2::23", usable: false },
+  { address: "fd00:c1::a9fe:a9fe", usable: false },
   { address: "fd00:ec2::253", usable: true },
   { address: "fd00::1", usable: true },
   { address: "2001:db8::1", usable: true },

@@ -2,7 +2,7 @@ import type { ClusterId } from "../../model/names.ts";
 import type { GoAway } from "../../wire/frames.ts";
 import type { Context } from "../context/context.ts";
 import type { LinkId } from "../context/effects.ts";
-import type { Channel, Delivery, LinkEnd, LinkPeer, LinkRefusal } from "../context/transport.ts";
+import type { Channel, Delivery, DialTarget, LinkEnd, LinkPeer, LinkRefusal } from "../context/transport.ts";
 import type { DialRules } from "../membership/dialer.ts";
 import type { Peer } from "../membership/peer.ts";
 import type { RefusalLog } from "../membership/refusals.ts";
@@ -60,11 +60,17 @@ export class Links {
 
   /** Whether an address that a peer announced may be dialed. A local address would lead to this machine instead of the peer. */
   mayDialAddress(cluster: ClusterId, address: string): boolean {
-    return (
-      this.#usesLocalAddresses ||
-      !isLocalAddress(address) ||
-      this.seeds.addressesOf(cluster).includes(address)
-    );
+    return !isLocalAddress(address) || this.#mayBeLocal(cluster, address);
+  }
+
+  #mayBeLocal(cluster: ClusterId, address: string): boolean {
+    return this.#usesLocalAddresses || this.seeds.addressesOf(cluster).includes(address);
+  }
+
+  #restriction(cluster: ClusterId, address: string): Pick<DialTarget, "isRemoteOnly"> {
+    return cluster === this.#parts.self.cluster || this.#mayBeLocal(cluster, address)
+      ? {}
+      : { isRemoteOnly: true };
   }
 
   opened(link: LinkId, peer: LinkPeer): void {
@@ -102,7 +108,12 @@ export class Links {
   dialBulk(session: Session): void {
     const { address, cluster } = session;
     if (address === undefined) return;
-    const link = this.#context.outbox.dial({ address, channel: "bulk", expect: cluster });
+    const link = this.#context.outbox.dial({
+      address,
+      channel: "bulk",
+      expect: cluster,
+      ...this.#restriction(cluster, address),
+    });
     this.#beginBulk(link, cluster, session);
   }
 
@@ -284,7 +295,13 @@ export class Links {
   /** @param expect the only cluster that may answer; undefined for a configured address */
   #dial(dial: Dial, expect?: ClusterId): LinkId {
     const { address } = dial;
-    const link = this.#context.outbox.dial({ address, channel: "session", ...(expect && { expect }) });
+    const restriction = dial.kind === "peer" && this.#restriction(dial.target.cluster, address);
+    const link = this.#context.outbox.dial({
+      address,
+      channel: "session",
+      ...(expect && { expect }),
+      ...restriction,
+    });
     this.#uses.set(link, dial);
     return link;
   }

@@ -66,6 +66,8 @@ export interface DialTarget {
   readonly channel: Channel;
   /** The only cluster that may answer at the address. Undefined for a seed address, if its cluster is not known yet. */
   readonly expect?: ClusterId;
+  /** Set if only the peer vouches for the address: its name must not resolve to a loopback, link-local or metadata address. */
+  readonly isRemoteOnly?: true;
 }
 
 export interface Transport {

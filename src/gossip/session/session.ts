@@ -1,4 +1,5 @@
 import type { ClusterId } from "../../model/names.ts";
+import { quote, toPrintable } from "../../model/printable.ts";
 import { type BinaryText, sha256 } from "../../wire/binary.ts";
 import type { Frame, GoAwayReason, Held, Hello, LogId, Loss } from "../../wire/frames.ts";
 import type { Handshake } from "../connections/handshake.ts";
@@ -237,7 +238,10 @@ export class Session {
     if (frame.kind === "unknown") return;
     if (frame.kind === "goAway") {
       this.#parts.handshake.receiveGoAway(this, frame);
-      this.#parts.links.close(this.link, frame.message);
+      this.#parts.links.close(
+        this.link,
+        `${this.cluster} ended the session with the message ${quote(toPrintable(frame.message))}`,
+      );
     } else if (frame.kind === "hello") {
       this.#receiveHello(frame);
     } else if (this.#logSync === undefined) {

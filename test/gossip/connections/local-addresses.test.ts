@@ -16,6 +16,9 @@ const LOCAL = [
   "localhost:7300",
   "LOCALHOST.:7300",
   "x.localhost:7300",
+  "ip6-localhost:7300",
+  "localhost.localdomain:7300",
+  "metadata.google.internal:7300",
   "127.1:7300",
   "2130706433:7300",
   "0x7f000001:7300",
@@ -51,4 +54,19 @@ test("Links does not dial local addresses that a peer announces", () => {
 test("Links dials local addresses if this cluster is configured with some, as in the demo", () => {
   const dialed = dialedAfter(["127.0.0.1:1"], { seeds: ["127.0.0.1:9"] });
   assert.ok(dialed.has("127.0.0.1:1"));
+});
+
+test("Links lets the transport check the address behind an announced name, but not behind a configured one", () => {
+  const east = new TestCore({ seeds: ["seed.example:7300"] });
+  const north = east.accept(NORTH);
+  north.greet({ member: { ...north.hello().member, addresses: ["north.example:7300"] } });
+  north.fail();
+  east.advance(10_000);
+  assert.deepEqual(
+    Object.fromEntries(east.dials.map(({ target }) => [target.address, target.isRemoteOnly])),
+    {
+      "seed.example:7300": undefined,
+      "north.example:7300": true,
+    },
+  );
 });

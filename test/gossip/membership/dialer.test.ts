@@ -25,7 +25,7 @@ test("Dialer dials a restored peer at its last known address", () => {
   east.advance(300);
   assert.deepEqual(
     east.dials.map(({ target }) => target),
-    [{ address: "west:7300", channel: "session", expect: WEST }],
+    [{ address: "west:7300", channel: "session", expect: WEST, isRemoteOnly: true }],
   );
 });
 
