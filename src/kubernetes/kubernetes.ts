@@ -149,7 +149,11 @@ export class Kubernetes implements AsyncDisposable {
    * works only once, because it removes the contents of these slices from the cache.
    */
   takeRestoredRecords(): RestoredRecords {
-    const restored = restoreAllRecords(this.informers.takeOwnSlices(), this.informers.imports.values());
+    const { members, imports } = this.informers;
+    // If this cluster's own member is missing, all were lost with their CRD, and the list says nothing about other clusters.
+    const isMember = (cluster: ClusterId) =>
+      members.get(cluster) !== undefined || members.get(this.cluster) === undefined;
+    const restored = restoreAllRecords(this.informers.takeOwnSlices(), imports.values(), isMember);
     this.#ownStates = restored.states.get(this.cluster) ?? [];
     return restored;
   }

@@ -24,3 +24,27 @@ export function listText(items: readonly string[], maxCount: number): string {
   const moreCount = items.length - maxCount;
   return `${items.slice(0, maxCount).join(", ")}${moreCount > 0 ? ` and ${moreCount} more` : ""}`;
 }
+
+/** Characters that control a terminal, start a line, change the direction of text, or are invisible. */
+export const UNSAFE_CHARACTERS = /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu;
+
+/** Replaces unsafe characters, including line breaks, by escape sequences such as `\u001b`. */
+export function escapeText(text: string): string {
+  return text.replace(UNSAFE_CHARACTERS, (character) =>
+    character
+      .split("")
+      .map((unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`)
+      .join(""),
+  );
+}
+
+/** Makes the message of a condition or an Event safe to display, and limits its length. Line breaks are kept. */
+export function safeMessage(message: string, maxLength: number): string {
+  return message
+    .slice(0, maxLength)
+    .split("\n")
+    .map(escapeText)
+    .join("\n")
+    .slice(0, maxLength)
+    .toWellFormed();
+}

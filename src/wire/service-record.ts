@@ -1,4 +1,5 @@
 import { create, toBinary } from "@bufbuild/protobuf";
+import { messageOf } from "../model/errors.ts";
 import { isLabelValue, isQualifiedName } from "../model/label-syntax.ts";
 import {
   MAX_EXPORTED_ANNOTATION_BYTES,
@@ -67,6 +68,18 @@ export function decodeService(
   const record = fromWire(invalid, wire, service, interner);
   checkService(invalid, record);
   return record;
+}
+
+/** Applies the checks of a received record to one from another source. @returns a message about the first invalid field */
+export function findRecordProblem(record: ServiceRecord): string | undefined {
+  const invalid = errorFor(record.service);
+  try {
+    checkService(invalid, record);
+    if (record.externalAddresses !== undefined) externalAddressesToWire(invalid, record.externalAddresses);
+    return undefined;
+  } catch (error) {
+    return messageOf(error);
+  }
 }
 
 function fromWire(

@@ -1,4 +1,4 @@
-import { escapeText } from "../../http/status/safe-text.ts";
+import { escapeText } from "../../model/printable.ts";
 import { type CaseResult, caseName } from "./cases.ts";
 
 /** Formats the results as JUnit XML, which CI systems display. */

@@ -4,7 +4,6 @@ import type { KubeClient } from "../../kubernetes/client/client.ts";
 import { type ClusterChange, watchClusterChanges } from "../../kubernetes/cluster-changes.ts";
 import { readConnections } from "../../kubernetes/clusterset-member/member-connections.ts";
 import type { ControllerManager } from "../../kubernetes/controller-manager.ts";
-import type { RestoredMember } from "../../model/member.ts";
 import { namespaceOf, type ServiceName } from "../../model/names.ts";
 import { Prober } from "../../probe/prober.ts";
 import { servicesWithLostEndpoints } from "../../resolve/table/lost-endpoints.ts";
@@ -33,7 +32,7 @@ import {
   openGossip,
   replicaAddresses,
 } from "./open-gossip.ts";
-import { restoreFromApi } from "./restore-from-api.ts";
+import { RestoredClusters } from "./restored-clusters.ts";
 import { SyncedClusters } from "./synced-clusters.ts";
 
 /** How long peers wait for this daemon to restart. After this time, they treat this cluster as unreachable. */
@@ -62,7 +61,7 @@ export class Pipeline {
   readonly #grants: ImportGrants;
   readonly #prober: Prober;
   readonly #resolutionLog: ResolutionLog;
-  readonly #restoredMembers: readonly RestoredMember[];
+  readonly #restored: RestoredClusters;
   readonly #resolver: Resolver;
   readonly #importReporter: ImportReporter;
   #isStopping = false;
@@ -89,7 +88,7 @@ export class Pipeline {
       events: kubernetes.events,
       limiter: kubernetes.limiter,
     });
-    this.#restoredMembers = restoreFromApi(kubernetes, this.#store, self, log);
+    this.#restored = new RestoredClusters(kubernetes, this.#store, this.#syncedClusters, log);
     this.#resolver = this.#createResolver();
     components.withdrawnImports = new WithdrawnImports(options.dns, systemClock);
     this.#importReporter = new ImportReporter({
@@ -142,7 +141,7 @@ export class Pipeline {
     await this.#applyMemberConnections();
     const parts = {
       store: this.#store,
-      restoredMembers: this.#restoredMembers,
+      restoredMembers: this.#restored.members,
       clusterIdClaim: this.#clusterIdClaim,
     };
     this.#watchGossip(await openGossip({ ...this.#options, ...parts }, stack), stack);
@@ -201,6 +200,7 @@ export class Pipeline {
         else this.#resolver.enqueueWithAddress(change.addresses);
         break;
       case "policy":
+        this.#restored.policyChanged(change.cluster);
         void this.#applyMemberConnections();
         this.#grants.changed();
         this.#gossip?.handle({ kind: "policy", cluster: change.cluster });
@@ -322,7 +322,7 @@ export class Pipeline {
     const own = { cluster: self, verdict: "connected", sinceMs: 0, ...locationOf(this.#options) } as const;
     return new Resolver({
       self,
-      restored: [...this.#restoredMembers, own],
+      restored: [...this.#restored.facts, own],
       clock: systemClock,
       expireAfterMs: expireAfterSeconds * 1_000,
       ...(defaultRules !== undefined && { defaultRules }),

@@ -1,17 +1,6 @@
 // Escapes untrusted text. HTTP responses and CLI output contain text from other clusters, such as exported annotations.
 
-/** Characters that control a terminal, start a line, change the direction of text, or are invisible. */
-export const UNSAFE_CHARACTERS = /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu;
-
-/** Replaces unsafe characters, including line breaks, by escape sequences such as `\u001b`. */
-export function escapeText(text: string): string {
-  return text.replace(UNSAFE_CHARACTERS, (character) =>
-    character
-      .split("")
-      .map((unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`)
-      .join(""),
-  );
-}
+import { escapeText } from "../../model/printable.ts";
 
 /** Copies a JSON value and escapes all its strings, so that they cannot add lines to formatted output. */
 export function escapeStrings<T>(value: T): T {

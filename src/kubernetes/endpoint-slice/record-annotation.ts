@@ -1,5 +1,5 @@
 import { parseAddress } from "../../model/address.ts";
-import { MAX_ENDPOINTS_PER_SERVICE } from "../../model/limits.ts";
+import { MAX_ENDPOINTS_PER_SERVICE, MAX_PORTS_PER_SERVICE } from "../../model/limits.ts";
 import { byText, type ServiceName } from "../../model/names.ts";
 import { clip } from "../../model/printable.ts";
 import {
@@ -12,6 +12,7 @@ import {
   type Version,
 } from "../../model/record.ts";
 import { isApplicableKey } from "../../resolve/merge/exportable-metadata.ts";
+import { findRecordProblem } from "../../wire/service-record.ts";
 import { isIpFamily, readEndpointPorts } from "../objects/decode-endpoints.ts";
 import {
   canonicalText,
@@ -58,6 +59,8 @@ function withoutVersion(text: string): string {
   return canonicalText(rest);
 }
 
+const MAX_EXAMPLE_LENGTH = 1_024;
+
 type ReadRecord =
   | { readonly kind: "valid"; readonly record: PersistedRecord }
   | { readonly kind: "invalid"; readonly problem: string };
@@ -66,10 +69,14 @@ type ReadRecord =
 export function readRecord(text: string, service: ServiceName): ReadRecord {
   const parsed = parseJson(text);
   if (!isJsonObject(parsed)) return { kind: "invalid", problem: "it must be a JSON object" };
-  if (parsed.v !== 1)
-    return { kind: "invalid", problem: `its version v must be 1: got ${JSON.stringify(parsed.v)}` };
+  if (parsed.v !== 1) return { kind: "invalid", problem: `its version v must be 1: got ${show(parsed.v)}` };
   const record = readFields(parsed, service);
   if (typeof record === "string") return { kind: "invalid", problem: record };
+  // The protocol has no value for an unknown age.
+  const problem = findRecordProblem(
+    record.exportedAtMs === UNKNOWN_AGE_MS ? { ...record, exportedAtMs: 0 } : record,
+  );
+  if (problem !== undefined) return { kind: "invalid", problem };
   const [version, behind, refused] = [readVersion(parsed), readBehind(parsed), readRefused(parsed)];
   const countsFromMs = integer(parsed.countsFromMs, 0, Number.MAX_SAFE_INTEGER);
   const more = { ...(version && { version }), ...(behind && { behind }), ...(refused && { refused }) };
@@ -90,6 +97,7 @@ export function recordOfImport(
   const values = {
     ...spec,
     exportedAtMs: UNKNOWN_AGE_MS,
+    ports: items(spec.ports).slice(0, MAX_PORTS_PER_SERVICE) as readonly JsonValue[],
     sessionAffinity: spec.sessionAffinity ?? "None",
     sessionAffinityTimeoutSeconds: clientIp.timeoutSeconds ?? null,
     internalTrafficPolicy: spec.internalTrafficPolicy ?? "Cluster",
@@ -132,7 +140,7 @@ function readFields(values: JsonObject, service: ServiceName): ServiceRecord | s
       : { sessionAffinityTimeoutSeconds: timeoutSeconds }),
     internalTrafficPolicy,
     ...(distribution === "" ? {} : { trafficDistribution: distribution }),
-    ipFamilies: items(values.ipFamilies).filter(isIpFamily),
+    ipFamilies: [...new Set(items(values.ipFamilies).filter(isIpFamily))],
     labels: sortedEntries(values.labels),
     annotations: sortedEntries(values.annotations),
     ...(externalAddresses === undefined ? {} : { externalAddresses }),
@@ -156,7 +164,9 @@ function readBehind({ behind }: JsonObject): PodCount | undefined {
 function readRefused({ refused }: JsonObject): RefusedEndpoints | undefined {
   const { count, example } = fields(refused);
   const number = integer(count, 1, MAX_ENDPOINTS_PER_SERVICE);
-  return number === undefined ? undefined : { count: number, example: text(example) };
+  return number === undefined
+    ? undefined
+    : { count: number, example: clip(text(example), MAX_EXAMPLE_LENGTH) };
 }
 
 function sortedEntries(value: unknown): ServiceRecord["labels"] {

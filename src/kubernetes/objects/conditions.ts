@@ -1,3 +1,4 @@
+import { safeMessage } from "../../model/printable.ts";
 import { type CrdSchema, pruneFields } from "./crd-schema.ts";
 import { optional, tight } from "./decode-metadata.ts";
 import { fields, integer, items, text, textOrNone } from "./json.ts";
@@ -24,7 +25,7 @@ export function nextConditions(
       type,
       status,
       reason: reason.slice(0, MAX_REASON_LENGTH),
-      message: message.slice(0, MAX_MESSAGE_LENGTH),
+      message: safeMessage(message, MAX_MESSAGE_LENGTH),
       lastTransitionTime: before?.status === status ? before.lastTransitionTime : timestamp(nowMs),
       ...(generation > 0 ? { observedGeneration: generation } : {}),
     };

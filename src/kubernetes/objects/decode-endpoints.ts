@@ -6,7 +6,7 @@ import { internIf, optional, tight } from "./decode-metadata.ts";
 import type { StringInterner } from "./interners.ts";
 import { fields, integer, items, text, textOrNone } from "./json.ts";
 import { readHealth } from "./reached-endpoints.ts";
-import type { ServicePort } from "./types.ts";
+import type { JsonObject, ServicePort, SliceOmission } from "./types.ts";
 
 export function isIpFamily(value: unknown): value is IpFamily {
   return value === "IPv4" || value === "IPv6";
@@ -76,4 +76,28 @@ export function readEndpoints(
     });
   }
   return endpoints;
+}
+
+/** Lists what {@link readEndpoints} and {@link readEndpointPorts} have left out of an EndpointSlice. */
+export function findOmissions(
+  slice: JsonObject,
+  read: { readonly ports: readonly EndpointPort[]; readonly endpoints: readonly Endpoint[] },
+): readonly SliceOmission[] {
+  const given = items(slice.endpoints).map(fields);
+  if (!isIpFamily(slice.addressType)) return given.length > 0 ? ["addressType"] : [];
+  const isComplete = given.length === read.endpoints.length;
+  const hasLostField = ({ hostname, zone, nodeName }: JsonObject, at: number) => {
+    const kept = read.endpoints[at]!;
+    return (
+      textOrNone(hostname) !== kept.hostname ||
+      textOrNone(zone) !== kept.zone ||
+      textOrNone(nodeName) !== kept.node
+    );
+  };
+  const omissions: SliceOmission[] = [];
+  if (!isComplete) omissions.push("invalidAddress");
+  if (given.some(({ addresses }) => items(addresses).length > 1)) omissions.push("furtherAddresses");
+  if (isComplete && given.some(hasLostField)) omissions.push("invalidName");
+  if (items(slice.ports).length > read.ports.length) omissions.push("invalidPort");
+  return omissions;
 }

@@ -34,8 +34,8 @@ export function isToBeDeleted(nodeSpec: JsonValue | undefined): boolean {
 }
 
 /**
- * Returns the addresses at which a node accepts connections to node ports, at most one for each IP family. InternalIPs are used
- * only if the node has no ExternalIP. Empty for a node that is not ready.
+ * Returns the addresses at which a node accepts connections to node ports, at most one for each IP family. An InternalIP is
+ * used only if the node has no ExternalIP of that family. Empty for a node that is not ready.
  */
 export function readNodePortAddresses(status: JsonValue | undefined): readonly string[] {
   const { addresses, conditions } = fields(status);
@@ -47,10 +47,9 @@ export function readNodePortAddresses(status: JsonValue | undefined): readonly s
     items(addresses)
       .map(fields)
       .flatMap((item) => (item.type === type ? (parseAddress(text(item.address)) ?? []) : []));
-  const external = addressesOfType("ExternalIP");
-  const used = external.length > 0 ? external : addressesOfType("InternalIP");
+  const preferred = [...addressesOfType("ExternalIP"), ...addressesOfType("InternalIP")];
   return (["IPv4", "IPv6"] as const).flatMap(
-    (family) => used.find((address) => address.family === family)?.address ?? [],
+    (family) => preferred.find((address) => address.family === family)?.address ?? [],
   );
 }
 

@@ -10,7 +10,13 @@ import {
 } from "../../model/well-known-labels.ts";
 import type { LocalTarget } from "../../resolve/slices/desired-import-and-service.ts";
 import { readConditions } from "./conditions.ts";
-import { isIpFamily, readEndpointPorts, readEndpoints, readServicePort } from "./decode-endpoints.ts";
+import {
+  findOmissions,
+  isIpFamily,
+  readEndpointPorts,
+  readEndpoints,
+  readServicePort,
+} from "./decode-endpoints.ts";
 import {
   EXCLUDE_NODE_LABEL,
   isToBeDeleted,
@@ -98,13 +104,16 @@ export function decodeEndpointSlice(
   const addressType = isIpFamily(slice.addressType) ? slice.addressType : "other";
   const isKept = addressType !== "other" && (keep === "all" || !isManaged);
   const ports = readEndpointPorts(slice.ports, intern);
+  const endpoints = isKept ? readEndpoints(slice.endpoints, addressType, ports, intern) : [];
+  const omissions = isManaged ? [] : findOmissions(slice, { ports, endpoints });
   const reached = isManaged ? packReached(readReached(slice.endpoints)) : "";
   return {
     meta,
     isManaged,
     addressType,
     ports: isKept || !isManaged ? ports : [],
-    endpoints: isKept ? readEndpoints(slice.endpoints, addressType, ports, intern) : [],
+    endpoints,
+    ...(omissions.length > 0 && { omissions }),
     ...(isManaged
       ? {
           reachedPorts: reached === "" ? [] : ports,

@@ -10,13 +10,22 @@ export function isJsonObject(value: unknown): value is JsonObject {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** @returns undefined for invalid JSON */
+/** Maximum nesting of JSON in an annotation. Causeway writes four levels; thousands would overflow the stack of a recursion. */
+const MAX_DEPTH = 16;
+
+/** Parses the JSON of an annotation. @returns undefined if it is invalid, or nested too deeply */
 export function parseJson(text: string): unknown {
   try {
-    return JSON.parse(text);
+    const value: unknown = JSON.parse(text);
+    return isWithinDepth(value, MAX_DEPTH) ? value : undefined;
   } catch {
     return undefined;
   }
+}
+
+function isWithinDepth(value: unknown, depth: number): boolean {
+  if (typeof value !== "object" || value === null) return true;
+  return depth > 0 && Object.values(value).every((child) => isWithinDepth(child, depth - 1));
 }
 
 export function items(value: unknown): readonly unknown[] {

@@ -86,6 +86,14 @@ export interface ServiceExposure {
   readonly localOnly: boolean;
 }
 
+/** A kind of content that is left out when an EndpointSlice is decoded. */
+export type SliceOmission =
+  | "addressType"
+  | "invalidAddress"
+  | "furtherAddresses"
+  | "invalidName"
+  | "invalidPort";
+
 export interface EndpointSliceObject {
   readonly meta: ObjectMeta;
   /** Whether Causeway writes this slice: label `endpointslice.kubernetes.io/managed-by: causeway.dev`. */
@@ -96,6 +104,8 @@ export interface EndpointSliceObject {
   readonly ports: readonly EndpointPort[];
   /** Each endpoint has only its first address. Empty on Causeway's slices, whose content is not cached. */
   readonly endpoints: readonly Endpoint[];
+  /** Only on other slices than Causeway's, and absent if nothing was left out. */
+  readonly omissions?: readonly SliceOmission[];
   /** Only on Causeway's slices: the ports of the slice. Empty if no endpoint gets traffic. */
   readonly reachedPorts?: readonly EndpointPort[];
   /** Only on Causeway's slices: the endpoints that get traffic, encoded by `packReached`. */

@@ -1,5 +1,6 @@
 import { LRUCache } from "lru-cache";
 import type { Logger } from "pino";
+import { safeMessage } from "../../model/printable.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import type { Random } from "../../runtime/random.ts";
 import type { KubeClient } from "../client/client.ts";
@@ -164,7 +165,7 @@ export class EventRecorder implements AsyncDisposable {
     const status = await this.#request("PATCH", objectPath(EVENTS, "v1", sent.key), {
       count: next.count,
       lastTimestamp: new Date(atMs).toISOString(),
-      message: message.slice(0, MAX_MESSAGE_LENGTH),
+      message: safeMessage(message, MAX_MESSAGE_LENGTH),
     });
     return status === 404 ? undefined : next;
   }
@@ -181,7 +182,7 @@ export class EventRecorder implements AsyncDisposable {
       involvedObject: target,
       type,
       reason,
-      message: message.slice(0, MAX_MESSAGE_LENGTH),
+      message: safeMessage(message, MAX_MESSAGE_LENGTH),
       firstTimestamp: timestamp,
       lastTimestamp: timestamp,
       count,

@@ -1,5 +1,8 @@
 import { EndpointSet } from "../../model/endpoint-set.ts";
+import { messageOf } from "../../model/errors.ts";
+import { MAX_PORTS_PER_SERVICE } from "../../model/limits.ts";
 import { byText, type ClusterId, isClusterId, isServiceName, type ServiceName } from "../../model/names.ts";
+import { listText } from "../../model/printable.ts";
 import { compareVersions, type Endpoint, type ServiceExportState } from "../../model/record.ts";
 import { ORIGIN_ANNOTATION, RECORD_ANNOTATION, SOURCE_CLUSTER_LABEL } from "../../model/well-known-labels.ts";
 import { readOrigin } from "../endpoint-slice/origin-annotation.ts";
@@ -18,19 +21,30 @@ export interface RestoreProblem {
 interface RestoredService {
   /** One state for each cluster, in the order of their ids. */
   readonly states: readonly ServiceExportState[];
+  readonly ignored: readonly ClusterId[];
   readonly problems: readonly RestoreProblem[];
 }
 
 /** What each cluster exported before this daemon was restarted. */
 export interface RestoredRecords {
   readonly states: ReadonlyMap<ClusterId, readonly ServiceExportState[]>;
+  /** Clusters that are no members, and that only the labels of EndpointSlices name. Nothing is restored for them. */
+  readonly ignored: ReadonlySet<ClusterId>;
   readonly problems: readonly RestoreProblem[];
 }
 
-/** @param slices the EndpointSlices that this daemon wrote, with their content */
+/** Maximum number of clusters without a ClusterSetMember that are restored from the status of one ServiceImport. */
+const MAX_UNLISTED_CLUSTERS = 256;
+const MAX_NAMED = 5;
+
+/**
+ * Restores all services. An error affects only its own service.
+ * @param slices the EndpointSlices that this daemon wrote, with their content
+ */
 export function restoreAllRecords(
   slices: Iterable<EndpointSliceObject>,
   imports: Iterable<ServiceImportObject>,
+  isMember: (cluster: ClusterId) => boolean,
 ): RestoredRecords {
   const managed = new Map(
     [...imports].filter(({ isManaged }) => isManaged).map((each) => [keyOf(each.meta), each]),
@@ -41,17 +55,31 @@ export function restoreAllRecords(
   });
   const restored = [...new Set([...managed.keys(), ...slicesOf.keys()])]
     .filter(isServiceName)
-    .map((service) => restoreRecords(service, slicesOf.get(service) ?? [], managed.get(service)));
-  const states = restored.flatMap((each) => each.states);
+    .map((service): RestoredService => {
+      try {
+        return restoreRecords(service, slicesOf.get(service) ?? [], managed.get(service), isMember);
+      } catch (error) {
+        const message = `Its objects cannot be read: ${messageOf(error)}`;
+        return { states: [], ignored: [], problems: [{ object: service, message }] };
+      }
+    });
+  const states = Map.groupBy(
+    restored.flatMap((each) => each.states),
+    ({ cluster }) => cluster,
+  );
   return {
-    states: Map.groupBy(states, ({ cluster }) => cluster),
+    states,
+    ignored: new Set(restored.flatMap((each) => each.ignored)).difference(states),
     problems: restored.flatMap((each) => each.problems),
   };
 }
 
 /**
- * Reads what each cluster exported for a service from the objects that the daemon wrote before a restart. Never throws: if an
- * annotation was edited and is invalid, the values of the ServiceImport are used, and DNS keeps answering the name.
+ * Reads what each cluster exported for a service from the objects that the daemon wrote before a restart. If an annotation
+ * was edited and is invalid, the values of the ServiceImport are used, and DNS keeps answering the name.
+ *
+ * A user of the namespace can put any cluster id into the label of a slice. So a cluster that is no member counts only if the
+ * status of the ServiceImport lists it too, as it does after the cluster's ClusterSetMember was lost.
  * @param slices the EndpointSlices of this import, with their content
  * @param imported the ServiceImport, if it exists
  */
@@ -59,22 +87,31 @@ export function restoreRecords(
   service: ServiceName,
   slices: readonly EndpointSliceObject[],
   imported: ServiceImportObject | undefined,
+  isMember: (cluster: ClusterId) => boolean = () => true,
 ): RestoredService {
   const problems: RestoreProblem[] = [];
-  const states = [...groupByCluster(slices, imported, problems)]
+  const groups = groupByCluster(slices, imported, problems);
+  const confirmed = new Set(imported?.status.clusters.slice(0, MAX_UNLISTED_CLUSTERS));
+  const ignored = [...groups.keys()].filter((cluster) => !isMember(cluster) && !confirmed.has(cluster));
+  for (const cluster of ignored) groups.delete(cluster);
+  if (ignored.length > 0) {
+    const message = `Slices of ${listText(ignored, MAX_NAMED)} are ignored: no ClusterSetMember has such a name`;
+    problems.push({ object: service, message });
+  }
+  const states = [...groups]
     .sort(([a], [b]) => byText(a, b))
     .flatMap(([cluster, own]): readonly ServiceExportState[] => {
       const record = findRecord(service, cluster, own, imported, problems);
       return record === undefined ? [] : [{ cluster, ...record, endpoints: readEndpoints(own, problems) }];
     });
-  return { states, problems };
+  return { states, ignored, problems };
 }
 
 function groupByCluster(
   slices: readonly EndpointSliceObject[],
   imported: ServiceImportObject | undefined,
   problems: RestoreProblem[],
-): ReadonlyMap<ClusterId, readonly EndpointSliceObject[]> {
+): Map<ClusterId, readonly EndpointSliceObject[]> {
   const groups = new Map<ClusterId, EndpointSliceObject[]>();
   for (const cluster of imported?.status.clusters ?? []) if (isClusterId(cluster)) groups.set(cluster, []);
   for (const slice of slices) {
@@ -140,8 +177,9 @@ function readEndpoints(
       const message = `Annotation ${ORIGIN_ANNOTATION} cannot be read: ${problem}`;
       problems.push({ object: keyOf(slice.meta), message });
     }
+    const reported = (origin.ports ?? ports).slice(0, MAX_PORTS_PER_SERVICE);
     endpoints.forEach((endpoint, at) => {
-      found.add({ ...endpoint, ...origin.conditions?.[at], ports: origin.ports ?? ports });
+      found.add({ ...endpoint, ...origin.conditions?.[at], ports: reported });
     });
   }
   return found.sorted();

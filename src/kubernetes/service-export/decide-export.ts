@@ -1,6 +1,7 @@
-import { familyOf } from "../../model/address.ts";
+import { familyOf, isEndpointAddress, parseAddress } from "../../model/address.ts";
 import { MAX_EXTERNAL_ADDRESSES } from "../../model/limits.ts";
 import { type ClusterId, isDnsLabel, isPlatformNamespace, serviceName } from "../../model/names.ts";
+import { listText } from "../../model/printable.ts";
 import type {
   Endpoint,
   ExternalAddresses,
@@ -16,7 +17,7 @@ import type {
   ServiceExposure,
   ServiceObject,
 } from "../objects/types.ts";
-import { collectEndpoints } from "./exported-endpoints.ts";
+import { collectEndpoints, unusedEndpointNotes } from "./exported-endpoints.ts";
 import { exportedAnnotations, exportedLabels } from "./exported-metadata.ts";
 import { exportedPorts, withoutLongProtocols } from "./exported-ports.ts";
 
@@ -95,6 +96,7 @@ export function decideExport(input: ExportInput): ExportDecision {
       ...annotations.notes,
       ...portNotes,
       ...endpointNotes,
+      ...unusedEndpointNotes(record, endpoints),
       ...externalAddressNotes(exposure, externalAddresses),
     ],
   };
@@ -194,7 +196,23 @@ function externalAddressNotes(
   exposure: ServiceExposure | undefined,
   externalAddresses: ExternalAddresses | undefined,
 ): readonly string[] {
-  const excess = (exposure?.loadBalancer.length ?? 0) - MAX_EXTERNAL_ADDRESSES;
-  if (externalAddresses?.kind !== "LoadBalancer" || excess <= 0) return [];
-  return [`${excess} load balancer addresses are left out: at most ${MAX_EXTERNAL_ADDRESSES} are exported`];
+  const given = exposure?.loadBalancer ?? [];
+  const isUsed = externalAddresses?.kind === "LoadBalancer";
+  const refused = given
+    .map(parseAddress)
+    .flatMap((each) => (each && !isEndpointAddress(each) ? [each.address] : []));
+  const hosts = given.filter((text) => parseAddress(text) === undefined);
+  const excess = given.length - refused.length - MAX_EXTERNAL_ADDRESSES;
+  const notes: string[] = [];
+  if (refused.length > 0)
+    notes.push(
+      `Load balancer address ${listText(refused, 3)} is left out: other clusters refuse such addresses`,
+    );
+  if (!isUsed && hosts.length > 0)
+    notes.push(`Load balancer ${listText(hosts, 3)} is left out until its name resolves to a usable address`);
+  if (isUsed && excess > 0)
+    notes.push(
+      `${excess} load balancer addresses are left out: at most ${MAX_EXTERNAL_ADDRESSES} are exported`,
+    );
+  return notes;
 }

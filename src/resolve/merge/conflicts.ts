@@ -1,5 +1,5 @@
 import type { Conflict, ConflictReason } from "../../model/imported-service.ts";
-import { clip } from "../../model/printable.ts";
+import { clip, escapeText } from "../../model/printable.ts";
 import type { Port, ServiceRecord } from "../../model/record.ts";
 import { timeText } from "../../runtime/format-time.ts";
 import { hasSameFamilies } from "./ip-families.ts";
@@ -111,7 +111,7 @@ function describe(
   const [other] = different;
   if (other === undefined) return undefined;
   const values = [winner, other].map(
-    ({ state }) => `cluster "${state.cluster}" has ${clip(text(state.record), MAX_VALUE_LENGTH)}`,
+    ({ state }) => `cluster "${state.cluster}" has ${escapeText(clip(text(state.record), MAX_VALUE_LENGTH))}`,
   );
   const oldest = whyOldest(winner, other);
   const outcome =

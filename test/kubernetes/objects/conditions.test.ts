@@ -62,3 +62,8 @@ test("hasConditions detects every difference but the order", () => {
 test("timestamp is RFC 3339 with seconds", () => {
   assert.equal(timestamp(Date.UTC(2026, 1, 3, 4, 5, 6, 789)), "2026-02-03T04:05:06Z");
 });
+
+test("nextConditions escapes control characters in a message, and keeps line breaks and letters", () => {
+  const [next] = nextConditions([{ ...READY, message: "K\u00f6ln\u001b[2J\u202e\r\nnext" }], [], 1, 0);
+  assert.equal(next?.message, "K\u00f6ln\\u001b[2J\\u202e\\u000d\nnext");
+});

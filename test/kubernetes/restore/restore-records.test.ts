@@ -9,8 +9,9 @@ import { decodeEndpointSlice, decodeServiceImport } from "../../../src/kubernete
 import { createStringInterner } from "../../../src/kubernetes/objects/interners.ts";
 import { sliceContent } from "../../../src/kubernetes/objects/slice-content.ts";
 import type { EndpointSliceObject, ServiceImportObject } from "../../../src/kubernetes/objects/types.ts";
-import { restoreRecords } from "../../../src/kubernetes/restore/restore-records.ts";
+import { restoreAllRecords, restoreRecords } from "../../../src/kubernetes/restore/restore-records.ts";
 import type { PeerState } from "../../../src/model/member.ts";
+import { parseServiceName } from "../../../src/model/names.ts";
 import type { ServiceExportState } from "../../../src/model/record.ts";
 import { ORIGIN_ANNOTATION, RECORD_ANNOTATION } from "../../../src/model/well-known-labels.ts";
 import { effectivePeerState } from "../../../src/resolve/selection/cluster-facts.ts";
@@ -205,6 +206,16 @@ const BROKEN_RECORDS = [
     expected: "version v must be 1: got 2",
   },
   {
+    title: "thousands of levels",
+    edit: () => `{"v":${"[".repeat(20_000)}${"]".repeat(20_000)}}`,
+    expected: "must be a JSON object",
+  },
+  {
+    title: "ports that no peer would accept",
+    edit: (record: object) => JSON.stringify({ ...record, ports: [HTTP, HTTP] }),
+    expected: "ports[].name",
+  },
+  {
     title: "no type",
     edit: (record: object) => JSON.stringify({ ...record, type: "Novel" }),
     expected: 'type must be ClusterSetIP or Headless: got "Novel"',
@@ -343,18 +354,6 @@ test("restoreRecords ignores a slice whose source is no cluster id", () => {
   assert.match(problems[0]!.message, /"No_Cluster" is no cluster id/);
 });
 
-test("restoreRecords never throws, whatever the annotations contain", () => {
-  const [plan] = planAll([makeState(WEST, {}, [makeEndpoint("10.2.0.1")])]);
-  fc.assert(
-    fc.property(fc.oneof(fc.string(), fc.json()), fc.oneof(fc.string(), fc.json()), (record, owner) => {
-      const slice = write(plan!, {
-        annotations: { [RECORD_ANNOTATION]: record, [ORIGIN_ANNOTATION]: owner },
-      });
-      assert.doesNotThrow(() => restoreRecords(CART, [slice], importObject));
-    }),
-  );
-});
-
 test("isAsPlanned ignores the version of the record", () => {
   const plan = (seq: bigint): SlicePlan => planAll([{ ...makeState(WEST), version: { epoch: 1n, seq } }])[0]!;
   assert.ok(isAsPlanned(write(plan(1n)), plan(2n)));
@@ -437,4 +436,31 @@ test("restoreRecords returns the ports of the origin where the merge renamed the
     ).states.find(({ cluster }) => cluster === WEST)?.endpoints,
     west.endpoints,
   );
+});
+
+test("restoreAllRecords ignores a cluster that is no member, unless the status of the ServiceImport lists it", () => {
+  const written = planAll([makeState(WEST), makeState(NORTH), makeState(EAST)]).map((plan) => write(plan));
+  const { states, ignored, problems } = restoreAllRecords(
+    written,
+    [importObject],
+    (cluster) => cluster === EAST,
+  );
+  assert.deepEqual([[...states.keys()], [...ignored]], [[EAST, WEST], [NORTH]]);
+  assert.deepEqual(problems, [
+    { object: CART, message: "Slices of north are ignored: no ClusterSetMember has such a name" },
+  ]);
+});
+
+test("restoreAllRecords confines an error to its service, and names it", () => {
+  const other = makeState(WEST, { service: parseServiceName("shop/other") });
+  const [good, bad] = [planAll([makeState(WEST)]), planAll([other], { service: other.record.service })].map(
+    ([plan]) => write(plan!),
+  );
+  const broken = Object.defineProperty({ ...bad! }, "endpoints", { get: () => assert.fail("broken") });
+  const { states, problems } = restoreAllRecords([broken, good!], [], () => true);
+  assert.deepEqual(
+    states.get(WEST)?.map(({ record }) => record.service),
+    [CART],
+  );
+  assert.deepEqual(problems, [{ object: "shop/other", message: "Its objects cannot be read: broken" }]);
 });

@@ -683,3 +683,61 @@ test("decideExport reuses the endpoint objects of the cache", () => {
   const slices = [makeSlice([{ addresses: ["10.1.0.1"] }])];
   assert.equal(stateOf({ slices }).endpoints[0], slices[0]!.endpoints[0]);
 });
+
+const ONE = { addresses: ["10.1.0.1"] };
+const MANY_PORTS = Array.from({ length: 101 }, (_, at) => ({ name: `p${at}`, port: at + 1 }));
+const FAULTY_SLICES: readonly [string, readonly object[], SliceGiven, RegExp][] = [
+  ["host names", [{ addresses: ["pg.db.example"] }], { addressType: "FQDN" }, /type FQDN/],
+  ["an invalid address", [ONE, { addresses: ["010.1.0.2"] }], {}, /without a valid address/],
+  ["a second address", [{ addresses: ["10.1.0.1", "10.1.0.2"] }], {}, /first address/],
+  ["an invalid zone", [{ ...ONE, zone: "eu a" }], {}, /zone/],
+  ["a port without a number", [ONE], { ports: [{ name: "all" }] }, /without a number/],
+  ["too many ports", [ONE], { ports: MANY_PORTS }, /at most 100 ports/],
+  ["a reserved address", [{ addresses: ["240.0.0.1"] }], {}, /refuse.*240\.0\.0\.1/],
+  [
+    "a family that the Service lacks",
+    [{ addresses: ["fd00::1"] }],
+    { addressType: "IPv6" },
+    /IPv6.*ipFamilies/,
+  ],
+  [
+    "labels of an import",
+    [ONE],
+    { labels: { "multicluster.kubernetes.io/service-name": "x" } },
+    /label multicluster/,
+  ],
+];
+
+for (const [title, endpoints, given, expected] of FAULTY_SLICES) {
+  test(`decideExport reports an EndpointSlice with ${title}`, () => {
+    const notes = notesOf({ slices: [makeSlice(endpoints, given), makeSlice([ONE], { name: "cart-def" })] });
+    assert.equal(notes.length, 1, notes.join("\n"));
+    assert.match(notes[0]!, expected);
+  });
+}
+
+test("decideExport names only a few of many EndpointSlices with the same fault", () => {
+  const slices = Array.from({ length: 500 }, (_, at) =>
+    makeSlice([ONE], { name: `s${at}`, addressType: "FQDN" }),
+  );
+  assert.match(notesOf({ slices }).join("\n"), /^EndpointSlice s0, s1, s10 and 497 more: [^\n]*$/);
+});
+
+test("decideExport reports addresses of the load balancer that cannot be used", () => {
+  const metadata = { namespace: "shop", name: "cart", creationTimestamp: CREATED };
+  const status = { loadBalancer: { ingress: [{ ip: "240.0.0.1" }, { hostname: "lb.example" }] } };
+  const decision = decideExport({
+    cluster: EAST,
+    export: decodeServiceExport({ metadata }, intern)!,
+    service: decodeService(
+      { metadata, spec: { type: "LoadBalancer", ports: [{ port: 80 }] }, status },
+      intern,
+    ),
+    slices: [],
+    findExternalAddresses: () => undefined,
+  });
+  assert.deepEqual(decision.kind === "export" && decision.notes, [
+    "Load balancer address 240.0.0.1 is left out: other clusters refuse such addresses",
+    "Load balancer lb.example is left out until its name resolves to a usable address",
+  ]);
+});

@@ -137,3 +137,8 @@ test("someNodes selects a node that the cluster autoscaler is about to delete on
     "172.18.0.3",
   ]);
 });
+
+test("findExternalAddresses chooses between the external and the internal address for each IP family", () => {
+  const node = makeNode("mixed", { addresses: ["172.18.0.3", "fd00::3"], external: ["2001:db8::3"] });
+  assert.deepEqual(addressesOf(enter({}, [], {}, [node])), ["172.18.0.3", "2001:db8::3"]);
+});

@@ -709,3 +709,13 @@ function conditions(texts: readonly string[]): readonly Condition[] {
     return { type, status: is === "True" ? "True" : "False", reason, message: "", lastTransitionTime: "" };
   });
 }
+
+test("the condition Valid names an EndpointSlice of type FQDN while it exists", async () => {
+  await using world = await exporting();
+  world.api.put(SLICES, { ...slice("pg.db.example", "cart-fqdn"), addressType: "FQDN" });
+  await world.settle();
+  assert.match(text(conditionOf(exportOf(world), "Valid").message), /cart-fqdn.*FQDN/);
+  world.api.remove(SLICES, "shop/cart-fqdn");
+  await world.settle();
+  assert.equal(conditionOf(exportOf(world), "Valid").message, "");
+});

@@ -205,3 +205,10 @@ test("conflictCondition joins reasons with commas, as the API allows", () => {
   assert.match(reason, /^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$/);
   assert.equal(message.split("\n").length, 4);
 });
+
+test("conflictCondition quotes the annotations of another cluster as printable text on one line", () => {
+  const hostile = makeState(WEST, { annotations: [["note", "\u001b[2J\u009b31m\u202eX\r\nFAKE"]] });
+  const { message } = conflictCondition(resolve([makeState(EAST), hostile]));
+  assert.match(message, /^[ -~]+$/);
+  assert(message.includes(String.raw`note=\u001b[2J\u009b31m\u202eX\u000d\u000aFAKE`), message);
+});
