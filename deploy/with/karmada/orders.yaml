@@ -6,6 +6,7 @@ metadata:
   namespace: shop
 ---
 # Karmada schedules each object separately. With the export in every member, the pods are exported wherever they run.
+# A member that joins later gets the export only after the last step of "Join" in README.md.
 apiVersion: policy.karmada.io/v1alpha1
 kind: PropagationPolicy
 metadata:

@@ -82,7 +82,8 @@ test("the Fleet page leads to an imported service", async () => {
   await exportAndReachOrders(shell, east, west);
 });
 
-test("helm uninstall drains first with Fleet's settings: no timeout, and a retry after an error", async (t) => {
+test("helm uninstall drains first with Fleet's settings: no timeout", async (t) => {
+  // Fleet would repeat a failed attempt only minutes later. The test repeats it at once, because a busy machine can exceed 30 s.
   const attempt = async (): Promise<true | undefined> => {
     const { code, stderr } = await helmOf(east).run("-n causeway-system uninstall causeway --timeout 0");
     t.diagnostic(`helm uninstall ended with ${code}: ${stderr}`);

@@ -46,6 +46,28 @@ export function propagate(objects: readonly Manifest[], member: Member): readonl
   });
 }
 
+/**
+ * A model of the filter APIEnablement of Karmada's scheduler, for one member. An object whose CRD the member lacks is skipped, and
+ * is scheduled again only when the labels of the member's Cluster change.
+ */
+export class ApiFilter {
+  readonly #skipped = new Set<string>();
+  #labels = "";
+
+  /** @param kinds the custom kinds that the status of the Cluster lists */
+  apply(objects: readonly Manifest[], kinds: readonly string[], labels: object = {}): readonly Manifest[] {
+    if (JSON.stringify(labels) !== this.#labels) this.#skipped.clear();
+    this.#labels = JSON.stringify(labels);
+    return objects.filter(({ apiVersion, kind, metadata }) => {
+      const id = `${kind}/${metadata.namespace}/${metadata.name}`;
+      if (CUSTOM_GROUP.test(apiVersion) && !kinds.includes(kind)) this.#skipped.add(id);
+      return !this.#skipped.has(id);
+    });
+  }
+}
+
+const CUSTOM_GROUP = /^(multicluster\.x-k8s\.io|causeway\.dev|about\.k8s\.io)\//;
+
 function specOf(policy: Manifest): PolicySpec {
   return policy.spec as unknown as PolicySpec;
 }

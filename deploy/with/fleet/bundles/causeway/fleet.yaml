@@ -14,5 +14,8 @@ helm:
     clusterset: ${ get .ClusterLabels "causeway.dev/clusterset" | quote }
     region: ${ get .ClusterLabels "topology.kubernetes.io/region" | quote }
     network: ${ get .ClusterLabels "causeway.dev/network" | quote }
+    # Fleet sets no timeout for the uninstallation, which Helm 4 treats as 30 s.
+    uninstall:
+      drainSeconds: 10
     image:
       repository: REGISTRY/causeway
