@@ -34,6 +34,10 @@ export interface Setting<V> {
   readonly fallback: V;
   /** Whether a flag or an environment variable can set the value. Objects and lists of objects can be set only in the file. */
   readonly asText: boolean;
+  /** For the schema of the Helm chart: the range of a number, the choices, or the keys of the objects in a list. */
+  readonly range?: { readonly min: number; readonly max: number };
+  readonly values?: readonly string[];
+  readonly entryKeys?: readonly string[];
   /** @param raw a YAML value (numbers and booleans as PlainScalar), the text of an environment variable, or the texts of a flag */
   parse(raw: unknown): Parsed<V>;
 }
@@ -43,18 +47,17 @@ interface Described<V> {
   readonly fallback: V;
 }
 
-interface TextSetting<V> extends Described<V> {
+interface TextSetting<V> extends Described<V>, Pick<Setting<V>, "range" | "values"> {
   readonly form: string;
   readonly shownDefault?: string;
   /** @returns undefined for an invalid value */
   readonly read: (raw: unknown) => V | undefined;
 }
 
-function textSetting<V>({ help, fallback, form, shownDefault, read }: TextSetting<V>): Setting<V> {
+function textSetting<V>({ shownDefault, read, ...spec }: TextSetting<V>): Setting<V> {
+  const { fallback, form } = spec;
   return {
-    help,
-    fallback,
-    form,
+    ...spec,
     shownDefault: shownDefault ?? (String(fallback) || "none"),
     asText: true,
     parse(raw) {
@@ -103,6 +106,7 @@ export function integer({
 }: Described<number> & { readonly min: number; readonly max: number; readonly unit: string }) {
   return textSetting<number>({
     ...spec,
+    range: { min, max },
     form: `an integer from ${min} to ${max}${unit === "" ? "" : ` (${unit})`}`,
     read(raw) {
       const value = writtenInteger(unwrapSingle(raw));
@@ -114,6 +118,7 @@ export function integer({
 export function ratio(spec: Described<number>): Setting<number> {
   return textSetting({
     ...spec,
+    range: { min: 0, max: 1 },
     form: "a number from 0 to 1",
     read(raw) {
       const value = Number(scalar(raw) || Number.NaN);
@@ -128,6 +133,7 @@ export function oneOf<const V extends string>({
 }: Described<V> & { readonly values: readonly V[] }): Setting<V> {
   return textSetting({
     ...spec,
+    values,
     form: `one of ${values.join(", ")}`,
     read: (raw) => values.find((value) => value === scalar(raw)),
   });
@@ -223,6 +229,7 @@ export function trust(spec: { readonly help: string }): Setting<readonly TrustEn
     ...spec,
     form: 'a list of {caFile: PATH, clusters: [cluster id or "*", …]}, one entry or more',
     minCount: 1,
+    entryKeys: ["caFile", "clusters"],
     read: readTrustEntry,
   });
 }
@@ -232,6 +239,7 @@ export function grants(spec: { readonly help: string }): Setting<readonly GrantE
     ...spec,
     form: 'a list of {clusters: [cluster id or "*", …], namespaces: [name or prefix*, …], addresses: [range, …], maxServices: number}',
     minCount: 0,
+    entryKeys: ["clusters", "namespaces", "addresses", "maxServices"],
     read: readGrantEntry,
   });
 }
@@ -240,16 +248,19 @@ function objects<V>({
   help,
   form,
   minCount,
+  entryKeys,
   read,
 }: {
   readonly help: string;
   readonly form: string;
   readonly minCount: number;
+  readonly entryKeys: readonly string[];
   readonly read: (entry: ObjectReader) => V;
 }): Setting<readonly V[]> {
   return {
     help,
     form,
+    entryKeys,
     fallback: [],
     shownDefault: "none",
     asText: false,

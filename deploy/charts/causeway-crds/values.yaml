@@ -9,3 +9,6 @@ clusterProperty:
 # ClusterSetMember and FailoverPolicy (causeway.dev)
 causeway:
   enabled: true
+
+# Labels of all CRDs.
+commonLabels: {}

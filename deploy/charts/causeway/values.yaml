@@ -1,3 +1,5 @@
+# An empty key means its default. For resources, labels of pods and dashboards, and gossip.advertise, null removes the default.
+
 # The id must be unique in the clusterset, and cannot be changed later. If it is empty, the daemon reads the ClusterProperty
 # cluster.clusterset.k8s.io.
 clusterId: ""
@@ -44,6 +46,9 @@ imagePullSecrets: []
 
 replicaCount: 2
 
+# Labels of all objects and pods.
+commonLabels: {}
+
 serviceAccount:
   create: true
   # The default is `causeway`.
@@ -57,6 +62,13 @@ service:
   # With 0, Kubernetes chooses the node port.
   nodePort: 0
   annotations: {}
+  labels: {}
+  # SingleStack, PreferDualStack or RequireDualStack. The defaults of these two values are those of the cluster.
+  ipFamilyPolicy: ""
+  ipFamilies: []
+  # The default is Local for a load balancer, so that the daemon sees the addresses of its clients, and Cluster for a node port.
+  externalTrafficPolicy: ""
+  loadBalancerIP: ""
   loadBalancerClass: ""
   loadBalancerSourceRanges: []
 
@@ -81,12 +93,27 @@ affinity: {}
 # If the list is empty, the replicas prefer different nodes.
 topologySpreadConstraints: []
 
+# The same values for the other pods: the certificate controller, the Job of `helm uninstall` and the pod of `helm test`.
+auxiliaryPods:
+  podAnnotations: {}
+  priorityClassName: ""
+  affinity: {}
+  resources:
+    requests:
+      cpu: 10m
+      memory: 96Mi
+    limits:
+      memory: 256Mi
+
 # These values apply to all pods of the chart.
 podLabels:
   sidecar.istio.io/inject: "false"
   istio.io/dataplane-mode: none
 nodeSelector: {}
 tolerations: []
+# The security contexts of pods and containers. They are merged into defaults that meet the Pod Security Standard "restricted".
+podSecurityContext: {}
+securityContext: {}
 
 # A single replica gets no budget, because it would block `kubectl drain`.
 podDisruptionBudget:

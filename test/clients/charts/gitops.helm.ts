@@ -47,8 +47,14 @@ test("Fleet's bundle waits for the CRDs, and updates one cluster at a time", () 
 });
 
 test("Fleet's bundle drains for a third of the 30 s that Helm 4 waits without a timeout", async () => {
-  const objects = await render(helm, await bundleValues(helm, BUNDLE, { name: "east", labels: REQUIRED_LABELS }));
-  const args = fieldOf(objectOf(objects, "Job/causeway-uninstall"), "spec.template.spec.containers.0.args") as string[];
+  const objects = await render(
+    helm,
+    await bundleValues(helm, BUNDLE, { name: "east", labels: REQUIRED_LABELS }),
+  );
+  const args = fieldOf(
+    objectOf(objects, "Job/causeway-uninstall"),
+    "spec.template.spec.containers.0.args",
+  ) as string[];
   assert.equal(args[args.indexOf("--drain") + 1], "10");
 });
 

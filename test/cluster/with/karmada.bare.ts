@@ -39,7 +39,11 @@ before(async () => {
     schemalessCrd(POLICY_VERSION, "OverridePolicy", "overridepolicies"),
     schemalessCrd(CLUSTER_VERSION, "Cluster", "clusters", "Cluster"),
   ]);
-  await send(karmada, "apply", [east, west].map(({ id }) => clusterObject(id, [])));
+  await send(
+    karmada,
+    "apply",
+    [east, west].map(({ id }) => clusterObject(id, [])),
+  );
 });
 after(() => parts.disposeAsync());
 
@@ -52,7 +56,7 @@ async function send(kubectl: Kubectl, verb: string, items: readonly Manifest[]):
 
 function clusterObject(name: string, kinds: readonly string[]): Manifest {
   const status = { apiEnablements: [{ resources: kinds.map((kind) => ({ kind })) }] };
-  return { apiVersion: CLUSTER_VERSION, kind: "Cluster", metadata: { name }, status } as Manifest;
+  return { apiVersion: CLUSTER_VERSION, kind: "Cluster", metadata: { name }, status };
 }
 
 function customKindsOf(objects: readonly Manifest[] = []): readonly string[] {
@@ -61,7 +65,8 @@ function customKindsOf(objects: readonly Manifest[] = []): readonly string[] {
 
 /** Runs the commands under headings of the page, and then updates the members. */
 async function follow(...headings: readonly string[]): Promise<void> {
-  for (const heading of headings) await shell.run(`KUBECONFIG=$KUBECONFIG:${kubeconfig}\n${stepsOf("karmada", heading)}`);
+  for (const heading of headings)
+    await shell.run(`KUBECONFIG=$KUBECONFIG:${kubeconfig}\n${stepsOf("karmada", heading)}`);
   const list = async (kinds: string) =>
     (JSON.parse(await karmada.ok(`get ${kinds} -A -o json`)) as { items: Manifest[] }).items;
   const templates = (await list(TEMPLATE_KINDS)).flatMap(({ metadata }) =>

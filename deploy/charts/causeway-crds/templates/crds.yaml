@@ -3,7 +3,9 @@
 {{- $groups := dict "multicluster.x-k8s.io" .Values.multiCluster "about.k8s.io" .Values.clusterProperty "causeway.dev" .Values.causeway }}
 {{- range $path, $_ := .Files.Glob "files/*.yaml" }}
 {{- $crd := $.Files.Get $path | fromYaml }}
-{{- if (get $groups $crd.spec.group).enabled }}
+{{- /* An empty key means the default. */}}
+{{- if ne (get $groups $crd.spec.group | default dict | dig "enabled" true | toString) "false" }}
+{{- with $.Values.commonLabels }}{{ $_ := merge $crd (dict "metadata" (dict "labels" .)) }}{{ end }}
 ---
 {{ merge $crd (dict "metadata" (dict "annotations" $keep)) | toYaml }}
 {{- end }}

@@ -1,9 +1,19 @@
-{{/* Objects have fixed names: a cluster has one daemon, and the daemon and the command `causeway` find them by name. */}}
+{{/*
+Returns the labels of all objects. They have fixed names: a cluster has one daemon, and the daemon and the command `causeway` find
+them by name.
+*/}}
 {{- define "causeway.labels" -}}
-app.kubernetes.io/instance: {{ .Release.Name | quote }}
-app.kubernetes.io/managed-by: {{ .Release.Service }}
-app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
-helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | trunc 63 | quote }}
+{{- $labels := dict
+  "app.kubernetes.io/instance" .Release.Name
+  "app.kubernetes.io/managed-by" .Release.Service
+  "app.kubernetes.io/version" .Chart.AppVersion
+  "helm.sh/chart" (printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | trunc 63 | trimSuffix "-") }}
+{{- mergeOverwrite $labels .Values.commonLabels | toYaml }}
+{{- end }}
+
+{{/* Returns the labels of all objects, merged with further ones. The arguments are the root context and those labels. */}}
+{{- define "causeway.labelsWith" -}}
+{{ mergeOverwrite (include "causeway.labels" (first .) | fromYaml) (last . | default dict) | toYaml }}
 {{- end }}
 
 {{- define "causeway.metadata" -}}
@@ -43,20 +53,24 @@ env:
 
 {{/* Returns the labels of a pod. The arguments are the root context and the name by which the pod is selected. */}}
 {{- define "causeway.podLabels" -}}
-{{ merge (dict "app.kubernetes.io/name" (last .)) ((first .).Values.podLabels | default dict) | toYaml }}
+{{- $values := (first .).Values }}
+{{- mergeOverwrite dict $values.commonLabels ($values.podLabels | default dict) (dict "app.kubernetes.io/name" (last .)) | toYaml }}
 {{- end }}
 
-{{/* Returns the fields that all pods share. It ends within securityContext, so that a pod can add to that. */}}
+{{/*
+Returns the fields that all pods have. The arguments are the root context, the values of this pod (all values for the daemon,
+auxiliaryPods for the others), and the pod's additions to the default security context.
+*/}}
 {{- define "causeway.pod" -}}
-{{- range $key, $value := pick .Values "imagePullSecrets" "nodeSelector" "tolerations" }}
-{{- if $value }}
-{{- dict $key $value | toYaml }}
-{{ end }}
-{{- end -}}
-securityContext:
-  runAsNonRoot: true
-  seccompProfile:
-    type: RuntimeDefault
+{{- $values := (first .).Values }}
+{{- $security := dict "runAsNonRoot" true "seccompProfile" (dict "type" "RuntimeDefault") }}
+{{- $fields := dict "securityContext" (mergeOverwrite $security (last .) $values.podSecurityContext) }}
+{{- range list (pick $values "imagePullSecrets" "nodeSelector" "tolerations") (pick (index . 1) "priorityClassName" "affinity") }}
+  {{- range $key, $value := . }}
+    {{- if $value }}{{ $_ := set $fields $key $value }}{{ end }}
+  {{- end }}
+{{- end }}
+{{- toYaml $fields }}
 {{- end }}
 
 {{/* Returns the fields that all containers share. */}}
@@ -66,21 +80,15 @@ image: {{ list (printf "%s:%s" $image.repository ($image.tag | default .Chart.Ap
 {{- with $image.pullPolicy }}
 imagePullPolicy: {{ . }}
 {{- end }}
+{{- $security := dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" (dict "drop" (list "ALL")) }}
 securityContext:
-  allowPrivilegeEscalation: false
-  readOnlyRootFilesystem: true
-  capabilities:
-    drop: [ALL]
+  {{- mergeOverwrite $security .Values.securityContext | toYaml | nindent 2 }}
 {{- end }}
 
 {{/* Returns the resources of all containers except the daemon. */}}
 {{- define "causeway.commandResources" -}}
 resources:
-  requests:
-    cpu: 10m
-    memory: 96Mi
-  limits:
-    memory: 256Mi
+  {{- toYaml .Values.auxiliaryPods.resources | nindent 2 }}
 {{- end }}
 
 {{/*

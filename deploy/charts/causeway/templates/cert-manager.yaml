@@ -1,3 +1,4 @@
+{{- include "causeway.applyDefaults" . -}}
 {{- if eq .Values.certificate.mode "certManager" }}
 {{- $certificate := include "causeway.manifest" (list . "certificate.yaml") | fromJsonArray | first }}
 {{- $domain := .Values.config.trustDomain | default "causeway.dev" }}

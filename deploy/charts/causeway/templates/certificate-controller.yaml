@@ -1,3 +1,4 @@
+{{- include "causeway.applyDefaults" . -}}
 {{- if eq .Values.certificate.mode "own" }}
 {{- range include "causeway.manifest" (list . "certificate-controller.yaml") | fromJsonArray }}
 {{- if ne .kind "Deployment" }}
@@ -20,10 +21,10 @@ spec:
       labels:
         {{- include "causeway.podLabels" (list . "causeway-certificate") | nindent 8 }}
       annotations:
-        checksum/config: {{ include "causeway.config" . | sha256sum | quote }}
+        {{- merge (dict "checksum/config" (include "causeway.config" . | sha256sum)) .Values.auxiliaryPods.podAnnotations | toYaml | nindent 8 }}
     spec:
       serviceAccountName: causeway-certificate
-      {{- include "causeway.pod" . | nindent 6 }}
+      {{- include "causeway.pod" (list . .Values.auxiliaryPods dict) | nindent 6 }}
       containers:
         - name: certificate
           {{- include "causeway.container" . | nindent 10 }}

@@ -1,3 +1,4 @@
+{{- include "causeway.applyDefaults" . -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:

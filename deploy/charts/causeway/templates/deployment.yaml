@@ -1,3 +1,4 @@
+{{- include "causeway.applyDefaults" . -}}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -18,22 +19,11 @@ spec:
         {{- include "causeway.podLabels" (list . "causeway") | nindent 8 }}
       annotations:
         # The daemon reads its configuration only at start.
-        checksum/config: {{ include "causeway.config" . | sha256sum | quote }}
-        {{- with .Values.podAnnotations }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+        {{- merge (dict "checksum/config" (include "causeway.config" . | sha256sum)) .Values.podAnnotations | toYaml | nindent 8 }}
     spec:
       serviceAccountName: {{ include "causeway.serviceAccountName" . | quote }}
       terminationGracePeriodSeconds: {{ dig "lameduckSeconds" 5 .Values.config | add 15 }}
-      {{- include "causeway.pod" . | nindent 6 }}
-        fsGroup: 65532
-      {{- with .Values.priorityClassName }}
-      priorityClassName: {{ quote . }}
-      {{- end }}
-      {{- with .Values.affinity }}
-      affinity:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
+      {{- include "causeway.pod" (list . .Values (dict "fsGroup" 65532)) | nindent 6 }}
       topologySpreadConstraints:
         {{- with .Values.topologySpreadConstraints }}
         {{- toYaml . | nindent 8 }}

@@ -1,3 +1,4 @@
+{{- include "causeway.applyDefaults" . -}}
 {{- range .Values.extraObjects }}
 ---
 {{ tpl (toYaml .) $ }}

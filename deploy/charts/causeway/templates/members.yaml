@@ -1,3 +1,4 @@
+{{- include "causeway.applyDefaults" . -}}
 {{- /* The daemon creates the ClusterSetMember of its own cluster, and Helm would refuse to adopt it. */}}
 {{- range $name, $spec := omit .Values.members .Values.clusterId }}
 ---

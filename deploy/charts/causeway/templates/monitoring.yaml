@@ -1,7 +1,8 @@
+{{- include "causeway.applyDefaults" . -}}
 {{- range $object := include "causeway.manifest" (list . "alerts.yaml") | fromJsonArray }}
 {{- $values := get (dict "PodMonitor" $.Values.podMonitor "PrometheusRule" $.Values.prometheusRule) .kind }}
 {{- if $values.enabled }}
-  {{- $_ := mergeOverwrite (unset .metadata.labels "release") $values.labels }}
+  {{- $_ := mergeOverwrite (unset .metadata.labels "release") (pick $.Values.commonLabels "release") ($values.labels | default dict) }}
   {{- with $values.interval }}
     {{- $_ := set (first $object.spec.podMetricsEndpoints) "interval" . }}
   {{- end }}
@@ -24,10 +25,9 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: causeway-dashboards
-  {{- include "causeway.metadata" . | nindent 2 }}
-    {{- with .Values.dashboards.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+  namespace: {{ quote .Release.Namespace }}
+  labels:
+    {{- include "causeway.labelsWith" (list . .Values.dashboards.labels) | nindent 4 }}
 data:
   {{- /* The sidecar of Grafana writes the dashboards of all ConfigMaps into one folder, so their names need a prefix. */}}
   {{- range $path, $_ := .Files.Glob "files/dashboards/*.json" }}

@@ -1,3 +1,4 @@
+{{- include "causeway.applyDefaults" . -}}
 {{- if and .Values.podDisruptionBudget.enabled (gt (int .Values.replicaCount) 1) }}
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -1,3 +1,4 @@
+{{- include "causeway.applyDefaults" . -}}
 {{- if .Values.serviceAccount.create }}
 apiVersion: v1
 kind: ServiceAccount

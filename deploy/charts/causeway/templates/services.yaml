@@ -1,18 +1,33 @@
+{{- include "causeway.applyDefaults" . -}}
 {{- $service := .Values.service -}}
 apiVersion: v1
 kind: Service
 metadata:
   name: causeway-gossip
-  {{- include "causeway.metadata" . | nindent 2 }}
+  namespace: {{ quote .Release.Namespace }}
+  labels:
+    {{- include "causeway.labelsWith" (list . $service.labels) | nindent 4 }}
   {{- with $service.annotations }}
   annotations:
     {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
   type: {{ $service.type }}
+  {{- with $service.ipFamilyPolicy }}
+  ipFamilyPolicy: {{ . }}
+  {{- end }}
+  {{- with $service.ipFamilies }}
+  ipFamilies: {{ toJson . }}
+  {{- end }}
+  {{- if and (eq $service.type "NodePort") $service.externalTrafficPolicy }}
+  externalTrafficPolicy: {{ $service.externalTrafficPolicy }}
+  {{- end }}
   {{- if eq $service.type "LoadBalancer" }}
-  # The daemon limits failed handshakes by client address. The default, Cluster, would replace that address with a node's.
-  externalTrafficPolicy: Local
+  # The daemon limits failed handshakes by client address. With Cluster, it sees a node's address instead.
+  externalTrafficPolicy: {{ $service.externalTrafficPolicy | default "Local" }}
+  {{- with $service.loadBalancerIP }}
+  loadBalancerIP: {{ quote . }}
+  {{- end }}
   {{- with $service.loadBalancerClass }}
   loadBalancerClass: {{ quote . }}
   {{- end }}

@@ -1,3 +1,4 @@
+{{- include "causeway.applyDefaults" . -}}
 {{- /* These rules concern several values, or need a better message than values.schema.json gives. */}}
 {{- $config := include "causeway.config" . | fromYaml }}
 {{- range list "clusterId" "clusterset" }}
@@ -15,4 +16,7 @@
 {{- end }}
 {{- if and (eq .Values.certificate.mode "certManager") (not .Values.clusterId) }}
   {{- fail "certificate.mode certManager needs clusterId, because the id is part of the certificate" }}
+{{- end }}
+{{- if contains ":" (base .Values.image.repository) }}
+  {{- fail (printf "image.repository must have no tag or digest: got %s; set image.tag or image.digest" .Values.image.repository) }}
 {{- end }}

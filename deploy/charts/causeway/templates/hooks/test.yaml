@@ -1,17 +1,22 @@
+{{- include "causeway.applyDefaults" . -}}
 apiVersion: v1
 kind: Pod
 metadata:
   name: causeway-test
-  {{- include "causeway.metadata" . | nindent 2 }}
-    {{- include "causeway.podLabels" (list . "causeway-test") | nindent 4 }}
+  namespace: {{ quote .Release.Namespace }}
+  labels:
+    {{- include "causeway.labelsWith" (list . (include "causeway.podLabels" (list . "causeway-test") | fromYaml)) | nindent 4 }}
   annotations:
+    {{- with omit .Values.auxiliaryPods.podAnnotations "helm.sh/hook" "helm.sh/hook-delete-policy" }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
     helm.sh/hook: test
     # The pod stays, so that `helm test --logs` can read its log.
     helm.sh/hook-delete-policy: before-hook-creation
 spec:
   restartPolicy: Never
   automountServiceAccountToken: false
-  {{- include "causeway.pod" . | nindent 2 }}
+  {{- include "causeway.pod" (list . .Values.auxiliaryPods dict) | nindent 2 }}
   containers:
     - name: check
       {{- include "causeway.container" . | nindent 6 }}

@@ -1,3 +1,4 @@
+{{- include "causeway.applyDefaults" . -}}
 {{- /*
 Before Helm deletes anything, the Job moves traffic away, withdraws the exports, stops the daemon, and deletes the Services that the
 daemon created. Its permissions exist only during the uninstallation.
@@ -65,10 +66,14 @@ spec:
     metadata:
       labels:
         {{- include "causeway.podLabels" (list . "causeway-uninstall") | nindent 8 }}
+      {{- with .Values.auxiliaryPods.podAnnotations }}
+      annotations:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
     spec:
       restartPolicy: Never
       serviceAccountName: causeway-uninstall
-      {{- include "causeway.pod" . | nindent 6 }}
+      {{- include "causeway.pod" (list . .Values.auxiliaryPods dict) | nindent 6 }}
       containers:
         - name: uninstall
           {{- include "causeway.container" . | nindent 10 }}

@@ -1,0 +1,30 @@
+{{/*
+Gives each empty key its default: Helm deletes such a key, for example `config:` with all entries commented out. Every template
+calls this first, because Helm defines no order for them. files/defaults.yaml is a link to values.yaml.
+*/}}
+{{- define "causeway.applyDefaults" }}
+{{- include "causeway.dropNulls" .Values }}
+{{- include "causeway.fillDefaults" (list .Values (.Files.Get "files/defaults.yaml" | fromYaml)) }}
+{{- end }}
+
+{{- define "causeway.dropNulls" }}
+{{- range $key, $value := omit . "global" }}
+  {{- if kindIs "invalid" $value }}
+    {{- $_ := unset $ $key }}
+  {{- else if kindIs "map" $value }}
+    {{- include "causeway.dropNulls" $value }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The arguments are a map of values and its defaults. For the omitted keys, null removes the default, as in other charts. */}}
+{{- define "causeway.fillDefaults" }}
+{{- $values := first . }}
+{{- range $key, $default := omit (last .) "resources" "podLabels" "labels" "advertise" }}
+  {{- if not (hasKey $values $key) }}
+    {{- $_ := set $values $key $default }}
+  {{- else if kindIs "map" $default }}
+    {{- include "causeway.fillDefaults" (list (get $values $key) $default) }}
+  {{- end }}
+{{- end }}
+{{- end }}
