@@ -1,6 +1,15 @@
 import { isIP } from "node:net";
 import { parseHostPort } from "../model/host-port.ts";
-import { integer, isDialAddress, list, listenAddresses, oneOf, ranges, zones } from "./setting-types.ts";
+import {
+  integer,
+  isDialAddress,
+  list,
+  listenAddresses,
+  oneOf,
+  ranges,
+  reverseRanges,
+  zones,
+} from "./setting-types.ts";
 
 export const DNS_SETTINGS = {
   listen: listenAddresses({
@@ -10,6 +19,9 @@ export const DNS_SETTINGS = {
   zones: zones({
     help: "DNS zones for which this server is authoritative.",
     fallback: ["clusterset.local"],
+  }),
+  reverseRanges: reverseRanges({
+    help: "Pod ranges whose reverse names the cluster's DNS forwards to the daemon. `causeway install` and `causeway check --fix dns` set this up.",
   }),
   ttlSeconds: integer({ help: "TTL of DNS answers.", unit: "s", min: 0, max: 3_600, fallback: 5 }),
   negativeTtlSeconds: integer({

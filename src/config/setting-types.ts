@@ -7,6 +7,7 @@ import { ObjectReader } from "../model/object-reader.ts";
 import { writtenInteger, writtenText, yamlText } from "../model/plain-scalar.ts";
 import { isAddressRange } from "../model/ranges.ts";
 import { readDefaultRules } from "../model/read-failover.ts";
+import { MAX_REVERSE_ZONES, reverseZonesOf } from "../model/reverse-zones.ts";
 
 interface TrustEntry {
   readonly caFile: string;
@@ -167,6 +168,19 @@ export function ranges(spec: { readonly help: string }): Setting<readonly string
     fallback: [],
     form: "address ranges like 10.0.0.0/8 or fd00::/8; several with commas",
     isValid: isAddressRange,
+  });
+}
+
+export function reverseRanges(spec: { readonly help: string }): Setting<readonly string[]> {
+  return textSetting<readonly string[]>({
+    ...spec,
+    fallback: [],
+    form: `address ranges like 10.20.0.0/16 or fd00:20::/48, with at most ${MAX_REVERSE_ZONES} reverse zones in all; several with commas`,
+    read(raw) {
+      const found = texts(raw);
+      const isValid = found !== undefined && found.length <= MAX_REVERSE_ZONES && found.every(isAddressRange);
+      return isValid && reverseZonesOf(found).length <= MAX_REVERSE_ZONES ? found : undefined;
+    },
   });
 }
 

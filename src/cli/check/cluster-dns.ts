@@ -1,5 +1,18 @@
-import { applyClusterDns, type DnsChange, planClusterDns } from "../install/cluster-dns.ts";
-import type { Service } from "../install/object-types.ts";
+import { isReverseZone } from "../../model/reverse-zones.ts";
+import type { ZoneForwarding } from "../../model/zone-forwarding.ts";
+import {
+  forwardingOf,
+  isVerified,
+  readStatus,
+  stepsOf,
+  verifiedText,
+  viewOf,
+  warningLines,
+} from "../cluster-dns/configure-dns.ts";
+import { type DnsChange, type DnsPlan, likelyCauses } from "../cluster-dns/dns-plan.ts";
+import { applyDnsChanges, planClusterDns, readDaemonAddress } from "../cluster-dns/forwarding.ts";
+import { showConfigMap } from "../cluster-dns/platforms.ts";
+import { textOf } from "../cluster-dns/server-blocks.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import type { Session } from "../operate/session.ts";
 import { usageError } from "../options.ts";
@@ -7,64 +20,107 @@ import { hasTerminal } from "../output.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
 import { type Finding, passed } from "./finding.ts";
 
-/** Checks the settings of the cluster's DNS server. `causeway verify` tests their effect. */
-export async function checkClusterDns(
-  { kubectl: { api }, namespace }: DaemonClient,
-  commands: CommandsToCopy,
-): Promise<Finding> {
-  const failure = { group: "dns", code: "ClusterDns", result: "critical" } as const;
-  const address = (await api.get<Service>(`/api/v1/namespaces/${namespace}/services/causeway-dns`))?.spec
-    .clusterIP;
-  if (!address)
-    return { ...failure, message: "Service causeway-dns is missing", repair: commands.administer("install") };
-  const { changes, instructions } = await planClusterDns(api, namespace);
-  const forward = `forward clusterset.local to ${address}`;
-  // Only a missing address fails the check. Other differences in the Corefile, such as an edited cache time, are accepted.
-  if (changes.some(({ before }) => !before.split(/\s+/).includes(address)))
+const CHECK = { group: "dns", code: "ClusterDns" } as const;
+const MAX_SHOWN_ZONES = 3;
+
+/** Checks the settings of the cluster's DNS, and whether the daemon's queries through it are answered. */
+export async function checkClusterDns(daemon: DaemonClient, commands: CommandsToCopy): Promise<Finding> {
+  const {
+    kubectl: { api },
+    namespace,
+  } = daemon;
+  const [address, status] = await Promise.all([readDaemonAddress(api, namespace), readStatus(daemon)]);
+  if (address === undefined)
     return {
-      ...failure,
-      message: `CoreDNS does not ${forward}`,
+      ...CHECK,
+      result: "critical",
+      message: "Service causeway-dns is missing",
+      repair: commands.administer("install"),
+    };
+  return judgeClusterDns(
+    await planClusterDns(api, namespace, viewOf(status)),
+    forwardingOf(status),
+    address,
+    commands,
+  );
+}
+
+export function judgeClusterDns(
+  plan: DnsPlan,
+  forwarding: readonly ZoneForwarding[],
+  address: string,
+  commands: Pick<CommandsToCopy, "operate" | "kubectl">,
+): Finding {
+  const { missingZones, changes, instructions } = plan;
+  const more =
+    missingZones.length > MAX_SHOWN_ZONES ? ` and ${missingZones.length - MAX_SHOWN_ZONES} more` : "";
+  const missing = `${missingZones.slice(0, MAX_SHOWN_ZONES).join(", ")}${more}`;
+  const lacksNames = !missingZones.every(isReverseZone);
+  // Only a missing zone fails the check. Other differences in the Corefile, such as an edited cache time, are accepted.
+  if (missingZones.length > 0 && changes.length > 0)
+    return {
+      ...CHECK,
+      result: lacksNames ? "critical" : "warning",
+      message: `CoreDNS does not forward ${missing} to ${address}`,
       repair: commands.operate("check", "--fix", "dns"),
     };
-  if (instructions.length === 0)
-    return passed("dns", failure.code, `the cluster's DNS server is set to ${forward}`);
-  return {
-    ...failure,
+  const warn = (message: string, steps: readonly string[]): Finding => ({
+    ...CHECK,
     result: "warning",
-    message: `found no setting that makes all DNS servers of the cluster ${forward}`,
-    details: instructions.flatMap((text) => text.trimEnd().split("\n")),
+    message,
+    details: steps.flatMap((step) => step.trimEnd().split("\n")),
     next: commands.kubectl("-n", "kube-system", "get", "configmaps"),
+  });
+  // An answered query outweighs settings that this command does not understand.
+  const isExplained = isVerified(forwarding) && lacksNames && !missingZones.some(isReverseZone);
+  if (instructions.length > 0 && !isExplained)
+    return warn(
+      missing === ""
+        ? "the settings of the cluster's DNS need a correction"
+        : `found no setting that makes all DNS servers of the cluster forward ${missing} to ${address}`,
+      instructions,
+    );
+  if (isVerified(forwarding)) return passed(CHECK.group, CHECK.code, verifiedText(forwarding));
+  const isSet = `the cluster's DNS server is set to forward to ${address}`;
+  if (forwarding.some(({ reason }) => reason !== ""))
+    return warn(`${isSet}, but queries do not reach the daemon`, likelyCauses(plan));
+  return {
+    ...CHECK,
+    result: "info",
+    message: `${isSet}, but no query has tested this`,
+    next: commands.operate("verify"),
   };
 }
 
-/** Shows the change that makes CoreDNS forward the zone, and makes it after a confirmation. */
+/** Shows the change that makes CoreDNS forward the zones, and makes it after a confirmation. */
 export async function fixClusterDns(
   session: Session,
-  { context, kubectl: { api }, namespace }: DaemonClient,
+  daemon: DaemonClient,
   isConfirmed: boolean,
 ): Promise<void> {
   const { output } = session;
-  const plan = await planClusterDns(api, namespace);
+  const {
+    context,
+    kubectl: { api },
+    namespace,
+  } = daemon;
+  const plan = await planClusterDns(api, namespace, viewOf(await readStatus(daemon)));
   if (plan.changes.length === 0)
     return output.progress(`${context}: no change that this command can make`, "");
   for (const change of plan.changes)
     output.progress(
-      `${context}: ConfigMap kube-system/${change.name}, key ${change.key}`,
+      `${context}: ${showConfigMap(change.configMap)}, key ${change.key}`,
       ...diffLines(change),
     );
   if (!isConfirmed && !(await confirm(session))) return output.progress("Not changed.", "");
-  await applyClusterDns(api, plan);
-  output.progress(
-    "Changed. CoreDNS can take two minutes to load it.",
-    ...plan.instructions.flatMap((text) => text.split("\n")),
-    "",
-  );
+  await applyDnsChanges(api, plan.changes);
+  output.progress("Changed. CoreDNS can take two minutes to load it.", ...warningLines(stepsOf(plan)), "");
 }
 
-/** Returns everything from the first to the last different line. A change replaces one block, so no real diff is needed. */
-function diffLines({ before, after }: DnsChange): readonly string[] {
-  const removed = before.trimEnd().split("\n");
-  const added = after.trimEnd().split("\n");
+/** Returns everything from the first to the last different line. A Corefile is short, so no real diff is needed. */
+function diffLines(change: DnsChange): readonly string[] {
+  const removed = textOf(change).trimEnd().split("\n");
+  const added = change.after.trimEnd().split("\n");
   for (const end of [0, -1])
     while (removed.length > 0 && removed.at(end) === added.at(end))
       for (const lines of [removed, added]) lines.splice(end, 1);

@@ -11,10 +11,12 @@ import {
 import { DaemonError, messageOf } from "../../model/errors.ts";
 import { parseClusterId } from "../../model/names.ts";
 import type { Clock } from "../../runtime/clock.ts";
+import { stepsOf } from "../cluster-dns/configure-dns.ts";
+import { applyDnsChanges, planClusterDns } from "../cluster-dns/forwarding.ts";
 import { readAuthorities } from "../install/ca-fingerprints.ts";
-import { applyClusterDns, planClusterDns } from "../install/cluster-dns.ts";
 import type { JoiningCluster } from "../install/join-plan.ts";
 import { isOwnMember, type Member } from "../install/members.ts";
+import { NAMESPACE } from "../kubectl.ts";
 import type { ObjectApi } from "../object-api.ts";
 import { listAtMost } from "./list-at-most.ts";
 import { type Cluster, isDeleting, isPaused, type ManagementCluster } from "./management-cluster.ts";
@@ -149,16 +151,16 @@ export class Joiner {
   }
 
   async #configureDns({ cluster, api }: Workload): Promise<void> {
-    const plan = await planClusterDns(api);
-    await applyClusterDns(api, plan);
+    const plan = await planClusterDns(api, NAMESPACE);
+    await applyDnsChanges(api, plan.changes);
     if (plan.changes.length > 0)
       await this.#management.report(
         cluster,
         "Normal",
         "DnsConfigured",
-        "CoreDNS forwards clusterset.local to Causeway",
+        "CoreDNS is set to forward the zones of the clusterset to Causeway",
       );
-    for (const instruction of plan.instructions) await this.#warn(cluster, "DnsNotConfigured", instruction);
+    for (const step of stepsOf(plan)) await this.#warn(cluster, "DnsNotConfigured", step);
   }
 
   async #warn(cluster: Cluster, reason: string, message: string): Promise<undefined> {

@@ -28,6 +28,7 @@ export interface InstallOptions {
   readonly region?: string | undefined;
   readonly network?: string | undefined;
   readonly advertise?: readonly string[] | undefined;
+  readonly reverseRanges?: readonly string[] | undefined;
   readonly serviceType?: string | undefined;
   readonly serviceAnnotations?: Readonly<Record<string, string>>;
   /** With `own`, cert-manager creates a CA for the cluster. */
@@ -138,9 +139,15 @@ function updateSettings(settings: Document, options: InstallOptions, found: Inst
     const value = options[key];
     if (value !== undefined && value !== settings.get(key)) settings.set(key, quoted(value));
   }
-  if (options.advertise !== undefined) {
-    if (!isMap(settings.get("gossip"))) settings.delete("gossip");
-    settings.setIn(["gossip", "advertise"], options.advertise.map(quoted));
+  for (const [section, key, values] of [
+    ["gossip", "advertise", options.advertise],
+    ["dns", "reverseRanges", options.reverseRanges],
+  ] as const) {
+    if (values === undefined) continue;
+    if (!isMap(settings.get(section))) settings.delete(section);
+    // An older daemon refuses a setting that it does not know, even an empty one.
+    if (values.length > 0) settings.setIn([section, key], values.map(quoted));
+    else if (settings.has(section)) settings.deleteIn([section, key]);
   }
   if (found.objects.has("Deployment/causeway") && clustersetUri(settings) !== before)
     throw usageError(

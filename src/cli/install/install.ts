@@ -2,6 +2,7 @@ import { NAMED_SETTINGS } from "../../config/config.ts";
 import { messageOf } from "../../model/errors.ts";
 import { MANAGED_BY, MANAGED_BY_LABEL } from "../../model/well-known-labels.ts";
 import type { Values } from "../arguments.ts";
+import { configureDns, readStatus, verifyDns, viewOf } from "../cluster-dns/configure-dns.ts";
 import type { Kubectl, KubeObject } from "../kubectl.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
@@ -10,7 +11,6 @@ import type { Session } from "../operate/session.ts";
 import { nextLines } from "../operate/text.ts";
 import { CommandError, parseChoice, usageError } from "../options.ts";
 import { fingerprints } from "./ca-fingerprints.ts";
-import { applyClusterDns, planClusterDns } from "./cluster-dns.ts";
 import { CRD_FILES, readManifests } from "./deploy-files.ts";
 import { type InstallOptions, type InstallPlan, planInstallation } from "./install-plan.ts";
 import { readInstallation } from "./installation.ts";
@@ -32,8 +32,9 @@ Usage: causeway install [OPTION …]
                             from 30000 to 32767 becomes the node port
   --cert-manager            let cert-manager create the cluster's CA and certificate
   --issuer NAME             let this ClusterIssuer of cert-manager issue the certificate; Issuer/NAME names an Issuer
+  --reverse-ranges CIDR,…   pod ranges whose reverse names the cluster's DNS forwards to the daemon; "none" removes them
   --no-dns                  leave the configuration of the cluster's DNS server as it is
-  --no-wait                 do not wait until the daemon is ready
+  --no-wait                 do not wait until the daemon is ready and the cluster's DNS forwards to it
   --dry-run                 print the manifests, which contain no keys, and change nothing`;
 const SERVICE_TYPES = ["LoadBalancer", "NodePort", "ClusterIP"] as const;
 const OPTIONS = {
@@ -47,6 +48,7 @@ const OPTIONS = {
   advertise: { type: "list" },
   "cert-manager": { type: "boolean" },
   issuer: { type: "string" },
+  "reverse-ranges": { type: "list" },
   "no-dns": { type: "boolean" },
   "no-wait": { type: "boolean" },
   "dry-run": { type: "boolean" },
@@ -83,6 +85,7 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
   }
   output.progress(`✓ Kubernetes ${found.kubernetesVersion}`);
   if (found.crds.has(IMPORT_CRD)) await warnOfOtherImports(session, kubectl);
+  const { resolver } = viewOf(await readStatus(daemon));
   session.signal.throwIfAborted();
   await apply(
     kubectl,
@@ -90,10 +93,11 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
   );
   output.progress(`✓ CRDs, permissions and daemon applied for cluster "${plan.clusterId}": ${plan.image}`);
   // Change DNS before waiting for the daemon, so that CoreDNS reloads while the pods start.
-  if (!values["no-dns"]) await configureDns(session, daemon);
+  const dnsPlan = values["no-dns"] ? undefined : await configureDns(session, daemon, { resolver });
   if (!values["no-wait"]) {
     await waitForDaemon(session, daemon);
     await reportIdentity(session, kubectl, plan);
+    if (dnsPlan !== undefined) await verifyDns(session, daemon, dnsPlan);
   }
   await output.result("install", { context, namespace, cluster: plan.clusterId, image: plan.image }, () =>
     nextLines(
@@ -107,7 +111,10 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
 function readOptions(values: Values<typeof OPTIONS>): Omit<InstallOptions, "context" | "namespace"> {
   const type = values["service-type"];
   checkSetting("--advertise", "gossip.advertise", values.advertise?.join(","));
+  const reverseRanges = values["reverse-ranges"]?.filter((range) => range !== "none");
+  checkSetting("--reverse-ranges", "dns.reverseRanges", reverseRanges?.join(","));
   return {
+    reverseRanges,
     image: values.image,
     clusterId: checkSetting("--cluster-id", "clusterId", values["cluster-id"]),
     clusterset: checkSetting("--clusterset", "clusterset", values.clusterset),
@@ -155,22 +162,6 @@ async function warnOfOtherImports(session: Session, kubectl: Kubectl): Promise<v
 async function apply(kubectl: Kubectl, objects: readonly KubeObject[]): Promise<void> {
   await kubectl.apply(objects.filter(({ kind }) => kind !== "Deployment"));
   await kubectl.apply(objects.filter(({ kind }) => kind === "Deployment"));
-}
-
-async function configureDns(
-  { output }: Session,
-  { kubectl: { api }, namespace }: DaemonClient,
-): Promise<void> {
-  const plan = await planClusterDns(api, namespace);
-  await applyClusterDns(api, plan);
-  for (const { name } of plan.changes)
-    output.progress(
-      `✓ ConfigMap kube-system/${name} forwards clusterset.local; CoreDNS loads it within two minutes`,
-    );
-  for (const instruction of plan.instructions)
-    output.progress(...`! ${instruction.trimEnd().replaceAll("\n", "\n    ")}`.split("\n"));
-  if (plan.changes.length + plan.instructions.length === 0)
-    output.progress("✓ the cluster's DNS server forwards clusterset.local");
 }
 
 async function waitForDaemon(session: Session, { context, kubectl, namespace }: DaemonClient): Promise<void> {

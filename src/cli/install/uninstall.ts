@@ -19,6 +19,7 @@ import {
   SLICE_MANAGED_BY_LABEL,
 } from "../../model/well-known-labels.ts";
 import type { Values } from "../arguments.ts";
+import { removeForwarding } from "../cluster-dns/remove-forwarding.ts";
 import { NAMESPACE } from "../kubectl.ts";
 import { ObjectApi } from "../object-api.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
@@ -29,10 +30,8 @@ import type { Session } from "../operate/session.ts";
 import { nextLines } from "../operate/text.ts";
 import { parseSeconds, usageError } from "../options.ts";
 import { connectInPod } from "../pod-client.ts";
-import { CONFIG_MAPS_PATH, CUSTOM_KEY, mentionsZone, withoutBlock } from "./corefile.ts";
 import { refuseHelmRelease, refuseOtherNamespace, SAVED_SERVICE_ANNOTATION } from "./installation.ts";
 import { isOwnMember, type Member } from "./members.ts";
-import type { ConfigMap } from "./object-types.ts";
 
 const HELP = `Removes Causeway from a cluster. Traffic moves away from its exports, and the other clusters withdraw them. Then the block in
 CoreDNS, the daemon and all imported services are deleted. The keys, settings and ClusterSetMembers stay, so that a later install
@@ -149,7 +148,7 @@ async function planSteps(
       `Leave the clusterset, with ${drainSeconds} s for traffic to move away from "${cluster}"`,
       () => leave(session, api, member, drainSeconds),
     ]);
-  steps.push(["Remove Causeway's block from CoreDNS", () => restoreDns(session.output, api)]);
+  steps.push(["Remove Causeway's block from CoreDNS", () => restoreDns(session.output, api, namespace)]);
   if (deployment) steps.push(["Stop the daemon", () => stopDaemon(session, api, deploymentPath)]);
   steps.push(["Delete the imported Services, EndpointSlices and ServiceImports", () => deleteImports(api)]);
   if (member)
@@ -184,27 +183,8 @@ async function leave(
     );
 }
 
-/** Removes Causeway's block from CoreDNS. A refused request is only a warning, because the block affects only `clusterset.local`. */
-async function restoreDns(output: Printer, api: ObjectApi): Promise<void> {
-  const coreDnsPath = `${CONFIG_MAPS_PATH}/coredns`;
-  const customPath = `${coreDnsPath}-custom`;
-  try {
-    if ((await api.get<ConfigMap>(customPath))?.data?.[CUSTOM_KEY] !== undefined)
-      await api.patch(customPath, { data: { [CUSTOM_KEY]: null } });
-    const coreDns = await api.get<ConfigMap>(coreDnsPath);
-    const before = coreDns?.data?.Corefile ?? "";
-    const after = withoutBlock(before);
-    if (after !== before)
-      await api.patch(coreDnsPath, {
-        metadata: { resourceVersion: coreDns?.metadata.resourceVersion },
-        data: { Corefile: after },
-      });
-    if (mentionsZone(after))
-      output.progress("! The Corefile has settings for clusterset.local that install did not add: they stay");
-  } catch (error) {
-    if (!(error instanceof DaemonError && error.code === "API_REFUSED")) throw error;
-    output.progress(`! Remove the block yourself. ${error.message}`);
-  }
+async function restoreDns(output: Printer, api: ObjectApi, namespace: string): Promise<void> {
+  for (const warning of await removeForwarding(api, namespace)) output.progress(`! ${warning}`);
 }
 
 async function stopDaemon(session: Session, api: ObjectApi, path: string): Promise<void> {

@@ -4,7 +4,7 @@ import { run } from "../../cluster/commands.ts";
 import { cached } from "../../cluster/programs/cache.ts";
 
 /** Plugins that the blocks of deploy/dns use. */
-const PLUGINS = ["bind", "cache", "errors", "forward", "loop", "metrics", "reload", "rewrite"];
+const PLUGINS = ["bind", "cache", "errors", "forward", "loadbalance", "loop", "metrics", "reload", "rewrite"];
 const BUILD_TIMEOUT_MS = 30 * 60_000;
 
 /**

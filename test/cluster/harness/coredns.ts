@@ -1,4 +1,6 @@
 import { readFileSync } from "node:fs";
+import { blockLines } from "../../../src/cli/cluster-dns/own-blocks.ts";
+import { templateFor } from "../../../src/cli/cluster-dns/plan-coredns.ts";
 import { versionOf } from "../programs/programs.ts";
 import { waitFor } from "../wait.ts";
 import { DAEMON_DNS_PORT } from "./daemon.ts";
@@ -12,11 +14,12 @@ const READY_WITHIN_MS = 60_000;
 
 /**
  * Starts the DNS server that the pods of a cluster use. It answers `cluster.local` from the API server, and forwards
- * `clusterset.local` to the cluster's daemon, which can start later.
+ * `clusterset.local` with the block of deploy/dns to the cluster's daemon, which can start later.
  */
 export async function startCoreDns(site: Site, signal: AbortSignal): Promise<void> {
   await site.apply("coredns-role", role());
-  const config = site.write("Corefile", corefile(site, site.writeKubeconfig("coredns")));
+  const version = await versionOf(site.programs.coredns, ["-version"]);
+  const config = site.write("Corefile", corefile(site, site.writeKubeconfig("coredns"), version));
   site.parts.use(site.start(site.programs.coredns, [`-conf=${config}`], { name: "coredns" }));
   await waitFor(`the CoreDNS of ${site.plan.id}`, () => checkReady(site), {
     timeoutMs: READY_WITHIN_MS,
@@ -42,8 +45,15 @@ function checkReady(site: Site): Promise<string> {
   return site.runInside(["nslookup", "-timeout=1", name, site.address]);
 }
 
-function corefile(site: Site, kubeconfigFile: string): string {
+function corefile(site: Site, kubeconfigFile: string, version: string): string {
   const { address } = site;
+  const [first, ...body] = blockLines({
+    template: templateFor(version),
+    zones: ["clusterset.local"],
+    port: "53",
+    binds: [],
+    address: hostPort(address, DAEMON_DNS_PORT),
+  });
   const kubernetes = `kubeconfig ${kubeconfigFile}`;
   return `
 cluster.local:53 in-addr.arpa:53 ip6.arpa:53 {
@@ -54,13 +64,7 @@ cluster.local:53 in-addr.arpa:53 ip6.arpa:53 {
     ${kubernetes}
   }
 }
-clusterset.local:53 {
-  bind ${address}
-  errors
-  forward . ${hostPort(address, DAEMON_DNS_PORT)} {
-    max_fails 0
-  }
-}
+${[first, `bind ${address}`, ...body].join("\n")}
 clusterset.local:${COREDNS_MULTICLUSTER_PORT} {
   bind ${address}
   errors

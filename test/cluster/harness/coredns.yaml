@@ -11,9 +11,11 @@ data:
   Corefile: |
     .:53 {
         errors
-        kubernetes cluster.local in-addr.arpa ip6.arpa
+        kubernetes cluster.local in-addr.arpa ip6.arpa {
+            fallthrough in-addr.arpa ip6.arpa
+        }
         cache 30
-        reload
+        reload 2s 1s
     }
 ---
 apiVersion: v1

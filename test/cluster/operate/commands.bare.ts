@@ -3,7 +3,6 @@ import { globSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { before, test } from "node:test";
 import { DRILL_NAMES } from "../../../src/cli/drills/plan.ts";
-import { withoutBlock } from "../../../src/cli/install/corefile.ts";
 import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
 import { startUi } from "../../clients/monitoring/ui.ts";
 import { readFacts } from "../harness/facts.ts";
@@ -43,7 +42,12 @@ test("status, peers, explain, whatif, trace and check reach the leader's pod", a
   await expectCommand("whatif --without west --context east", 0, /moves +shop\/cart/);
   t.diagnostic(await awaitCommand(`trace shop/cart ${CONTEXTS}`, 0, /DNS/i));
   t.diagnostic(
-    await expectCommand(`check ${CONTEXTS} --wait`, 0, /2 of 2 replicas ready/, /is set to forward/),
+    await expectCommand(
+      `check ${CONTEXTS} --wait`,
+      0,
+      /2 of 2 replicas ready/,
+      /a query through .* reached the daemon/,
+    ),
   );
 });
 
@@ -149,7 +153,7 @@ async function checkInPod(name: string, options: string): Promise<string> {
 test("check finds that CoreDNS does not forward the zone, and --fix repairs it", async () => {
   const corefile = await west.kubectl.ok("-n kube-system get configmap coredns -o jsonpath={.data.Corefile}");
   await west.api.merge("/api/v1/namespaces/kube-system/configmaps/coredns", {
-    data: { Corefile: withoutBlock(corefile) },
+    data: { Corefile: corefile.replace(/# BEGIN causeway.*/s, "") },
   });
   await expectCommand("check --context west --only dns", 2, /repair: .* check --fix dns --context west/);
   await west.kubectl.ok("-n kube-system delete pods --all");

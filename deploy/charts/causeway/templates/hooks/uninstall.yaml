@@ -41,7 +41,7 @@ rules:
     verbs: [get, delete]
   - apiGroups: [""]
     resources: [configmaps]
-    resourceNames: [coredns, coredns-custom]
+    resourceNames: [coredns, coredns-custom, rke2-coredns-rke2-coredns]
     verbs: [get, patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

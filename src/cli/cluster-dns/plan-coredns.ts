@@ -1,0 +1,213 @@
+import { isInZone, reverseZonesOf } from "../../model/reverse-zones.ts";
+import { argumentsOf, named } from "./corefile.ts";
+import {
+  type DnsChange,
+  type DnsPlan,
+  MANUAL,
+  NOTHING_TO_DO,
+  separateReverseZones,
+  type Wanted,
+} from "./dns-plan.ts";
+import { type CoreDns, SYSTEM_NAMESPACE } from "./find-servers.ts";
+import {
+  addBlock,
+  blockLines,
+  findOwnParts,
+  type OwnParts,
+  removeBlock,
+  type Template,
+  updateBlock,
+  type WantedBlock,
+} from "./own-blocks.ts";
+import { eksInstruction, isEks, platformRequirements, revertWarnings } from "./platforms.ts";
+import {
+  type ConfigFile,
+  type Configuration,
+  findServingBlock,
+  IMPORTED_KEY,
+  isSameFile,
+  readConfiguration,
+  type ServerBlock,
+  textOf,
+  upstreamsOf,
+  zonesOf,
+} from "./server-blocks.ts";
+import { applyEdits, type Edit, insertBefore, remove } from "./text-edits.ts";
+
+interface FileEdit extends Edit {
+  readonly file: ConfigFile;
+}
+
+/** The server block that answers the cluster's own names, and the port at which pods reach it. */
+export interface Listener {
+  readonly main: ServerBlock;
+  readonly port: string;
+}
+
+const OLDEST_VERSION = "1.9.4";
+
+/** @throws CorefileError */
+export function planCoreDns(server: CoreDns, wanted: Wanted, isKubespray: boolean): DnsPlan {
+  const configuration = readConfiguration(server);
+  const own = findOwnParts(configuration.blocks, wanted.zones, wanted.address);
+  const others = configuration.blocks.filter((block) => !own.blocks.includes(block));
+  const listener = findListener(others, server.port);
+  const allZones = [...wanted.zones, ...reverseZonesOf(wanted.reverseRanges)];
+  if (listener === undefined)
+    return {
+      ...NOTHING_TO_DO,
+      missingZones: allZones,
+      instructions: [`The Corefile has no server block for plain DNS: ${MANUAL}`],
+    };
+  const { main, port } = listener;
+  const isForwarded = (blocks: readonly ServerBlock[], zone: string) =>
+    upstreamsOf(findServingBlock(listeningWith(main, blocks), zone, port), zone).includes(wanted.address);
+  const missingZones = allZones.filter((zone) => !isForwarded(configuration.blocks, zone));
+  const version = /:v?(\d+\.\d+\.\d+)/.exec(server.image)?.[1] ?? OLDEST_VERSION;
+  if (isBefore(version, OLDEST_VERSION)) {
+    const tooOld = `CoreDNS ${version} is too old: update it to ${OLDEST_VERSION} or newer, and repeat the command`;
+    return { ...NOTHING_TO_DO, missingZones, instructions: missingZones.length > 0 ? [tooOld] : [] };
+  }
+
+  const target = own.blocks[0]?.file ?? configuration.importedFile ?? main.file;
+  const isInline = isSameFile(target, main.file) && answersOwnNamesFirst(listener, wanted);
+  const separate = separateReverseZones(isInline ? { ...wanted, reverseRanges: [] } : wanted);
+  // CoreDNS does not start with a second block for a zone and port.
+  const isTaken = (zone: string) =>
+    others.some(({ addresses }) => addresses.some((each) => each.port === port && each.zone === zone));
+  const zones = [...wanted.zones, ...separate.zones].filter(
+    (zone) => !isTaken(zone) && (own.blocks.length > 0 || missingZones.includes(zone)),
+  );
+  const template = templateFor(version);
+  const block = { template, zones, port, binds: named(main.directives, "bind"), address: wanted.address };
+  const forwards = (isInline ? reverseZonesOf(wanted.reverseRanges) : []).map(
+    (zone) => `forward ${zone} ${wanted.address}`,
+  );
+  const changes = toChanges([...editBlocks(own, block, target), ...editForwards(own, main, forwards)]);
+  const conflicts = [...wanted.zones, ...separate.zones]
+    .filter((zone) => isTaken(zone) && !isForwarded(others, zone))
+    .map(
+      (zone) =>
+        `CoreDNS has another server block for ${zone}. Make it forward to ${wanted.address}: ${MANUAL}`,
+    );
+  const plan = {
+    missingZones,
+    changes,
+    instructions: [...conflicts, ...separate.instructions],
+    warnings: changes.flatMap((change) => revertWarnings(change, block, forwards, isKubespray)),
+    requirements: [
+      ...reloadRequirements(server, configuration, main),
+      ...platformRequirements(main.file.configMap),
+    ],
+  };
+  if (!changes.some(({ configMap }) => isEks(configMap))) return plan;
+  const instructions = missingZones.length > 0 ? [eksInstruction(blockLines(block), forwards)] : [];
+  return { ...plan, changes: [], warnings: [], instructions: [...instructions, ...plan.instructions] };
+}
+
+/** Plans the removal of all that {@link planCoreDns} adds. */
+export function planRemoval({ blocks, forwards }: OwnParts): readonly DnsChange[] {
+  return toChanges([
+    ...blocks.map((block) => ({ file: block.file, ...removeBlock(block) })),
+    ...removeForwards(forwards),
+  ]);
+}
+
+/** @param servicePort the port to which the Service sends queries, if it is known */
+export function findListener(
+  blocks: readonly ServerBlock[],
+  servicePort: string | undefined,
+): Listener | undefined {
+  const all = blocks.flatMap((main) => main.addresses.map(({ zone, port }) => ({ main, zone, port })));
+  const reached = all.filter(({ port }) => port === servicePort);
+  const candidates = reached.length > 0 ? reached : all;
+  return (
+    candidates.find(({ main }) => named(main.directives, "kubernetes").length > 0) ??
+    candidates.find(({ zone }) => zone === "") ??
+    candidates[0]
+  );
+}
+
+/** Returns the blocks that listen at an address of the main block. CoreDNS has one socket for each address and port. */
+function listeningWith(main: ServerBlock, blocks: readonly ServerBlock[]): readonly ServerBlock[] {
+  const bindsOf = ({ directives }: ServerBlock) => named(directives, "bind").flatMap(argumentsOf);
+  const addresses = bindsOf(main);
+  return blocks.filter((block) =>
+    addresses.length === 0
+      ? bindsOf(block).length === 0
+      : addresses.every((each) => bindsOf(block).includes(each)),
+  );
+}
+
+/**
+ * Whether the main block answers the reverse names of own pods, and passes all others on. A `forward` there gets only the names
+ * that the cluster does not know, so the ranges may include its own.
+ */
+function answersOwnNamesFirst({ main, port }: Listener, { reverseRanges }: Wanted): boolean {
+  const options = named(main.directives, "kubernetes").flatMap(({ body }) => body);
+  const passedOn = named(options, "fallthrough").flatMap((option) =>
+    argumentsOf(option).length === 0 ? [""] : argumentsOf(option).flatMap(zonesOf),
+  );
+  return reverseZonesOf(reverseRanges).every(
+    (zone) =>
+      findServingBlock([main], zone, port) !== undefined && passedOn.some((each) => isInZone(zone, each)),
+  );
+}
+
+function editBlocks(own: OwnParts, wanted: WantedBlock, target: ConfigFile): readonly FileEdit[] {
+  const kept = wanted.zones.length > 0 ? own.blocks[0] : undefined;
+  const removals = own.blocks
+    .filter((block) => block !== kept)
+    .map((block) => ({ file: block.file, ...removeBlock(block) }));
+  if (wanted.zones.length === 0) return removals;
+  const edits = kept
+    ? updateBlock(kept, wanted)
+    : [addBlock(textOf(target), wanted, target.key !== IMPORTED_KEY)];
+  return [...removals, ...edits.map((edit) => ({ file: target, ...edit }))];
+}
+
+/** The first matching `forward` of a block decides, so these become its first directives. */
+function editForwards(
+  { forwards }: OwnParts,
+  main: ServerBlock,
+  lines: readonly string[],
+): readonly FileEdit[] {
+  const present = forwards.map(({ statement }) => `forward ${argumentsOf(statement).join(" ")}`);
+  if (present.join() === lines.join()) return [];
+  const first = main.statement.body.find((each) => !forwards.some(({ statement }) => statement === each));
+  const added =
+    first === undefined ? [] : [{ file: main.file, ...insertBefore(textOf(main.file), first, lines) }];
+  return [...removeForwards(forwards), ...added];
+}
+
+function removeForwards(forwards: OwnParts["forwards"]): readonly FileEdit[] {
+  return forwards.map(({ block: { file }, statement }) => ({ file, ...remove(textOf(file), statement) }));
+}
+
+function toChanges(edits: readonly FileEdit[]): readonly DnsChange[] {
+  const byFile = Map.groupBy(edits, ({ file }) => `${file.configMap.metadata.name}/${file.key}`);
+  return [...byFile.values()].flatMap((same) => {
+    const { file } = same[0]!;
+    const after = applyEdits(textOf(file), same);
+    return after === textOf(file) ? [] : [{ ...file, after }];
+  });
+}
+
+function reloadRequirements(
+  { workload }: CoreDns,
+  { blocks }: Configuration,
+  main: ServerBlock,
+): readonly string[] {
+  if (blocks.some(({ directives }) => named(directives, "reload").length > 0)) return [];
+  const { namespace = SYSTEM_NAMESPACE } = main.file.configMap.metadata;
+  return [`CoreDNS does not reload its Corefile: run kubectl -n ${namespace} rollout restart ${workload}`];
+}
+
+/** CoreDNS does not start with an option that it does not know. */
+export function templateFor(version: string): Template {
+  return isBefore(version, "1.14.4") ? "coredns" : "coredns-1.14.4";
+}
+
+function isBefore(version: string, other: string): boolean {
+  return version.localeCompare(other, "en", { numeric: true }) < 0;
+}
