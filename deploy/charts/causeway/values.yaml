@@ -73,6 +73,8 @@ service:
   loadBalancerSourceRanges: []
 
 dns:
+  # Pod ranges whose reverse names the cluster's DNS forwards to the daemon, such as 10.20.0.0/16. `causeway check --fix dns` applies them.
+  reverseRanges: []
   service:
     # CoreDNS forwards to this address. If it is empty, each installation gets a new address, and CoreDNS must be changed again.
     clusterIP: ""

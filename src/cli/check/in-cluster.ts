@@ -1,4 +1,6 @@
 import { lookup, Resolver } from "node:dns/promises";
+import { readFile } from "node:fs/promises";
+import { clusterNameServers, PodResolver } from "../../dns/pod-resolver.ts";
 import { formatHostPort } from "../../model/host-port.ts";
 import { type Group, kindOf, runbookOf } from "../../model/problems.ts";
 import { httpGet } from "../../runtime/http-get.ts";
@@ -8,8 +10,9 @@ import { oneLine, type SessionOptions } from "../operate/session.ts";
 import { countText } from "../operate/text.ts";
 import { type Finding, passed, type Remedy } from "./finding.ts";
 
+const ZONE = "clusterset.local";
 /** This name exists in every clusterset (KEP-1645). */
-const VERSION_NAME = "dns-version.clusterset.local";
+const VERSION_NAME = `dns-version.${ZONE}`;
 const DNS_TIMEOUT_MS = 2_000;
 
 /** Checks the daemon from inside a pod, with DNS queries and requests to `/readyz` and `/metrics`. Needs no Kubernetes API. */
@@ -38,7 +41,11 @@ export async function checkFromPod(
       return [passed("dns", "DnsServer", "Service causeway-dns answers")];
     })),
     ...(await attempt("dns", "ClusterDns", { repair: `${next} --fix dns` }, async () => {
-      await resolveVersion();
+      const servers = clusterNameServers(await readFile("/etc/resolv.conf", "utf8"));
+      if (servers.length === 0)
+        throw new Error("this pod does not use the cluster's DNS: check its dnsPolicy");
+      const forwarding = await new PodResolver(servers).checkForwarding(ZONE);
+      if (forwarding.kind !== "forwarded") throw new Error(forwarding.reason);
       return [passed("dns", "ClusterDns", "the cluster's DNS server forwards clusterset.local")];
     })),
   ];
@@ -79,9 +86,8 @@ export function metricFindings(metrics: string, next: string): readonly Finding[
   }));
 }
 
-/** @param server default: the DNS servers of this pod */
-async function resolveVersion(server?: string): Promise<void> {
+async function resolveVersion(server: string): Promise<void> {
   const resolver = new Resolver({ timeout: DNS_TIMEOUT_MS, tries: 2 });
-  if (server !== undefined) resolver.setServers([server]);
+  resolver.setServers([server]);
   await resolver.resolveTxt(VERSION_NAME);
 }

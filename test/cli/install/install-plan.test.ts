@@ -88,3 +88,11 @@ test("planInstallation refuses changes that would break the cluster", () => {
   });
   assert.throws(() => plan({}, { objects }), /use helm upgrade/);
 });
+
+test("planInstallation keeps the reverse ranges until a command replaces or removes them", () => {
+  const settingsOf = (objects: Map<string, KubeObject>) =>
+    JSON.stringify(objects.get("ConfigMap/causeway")?.data);
+  const objects = plan({ reverseRanges: ["10.20.0.0/16"] });
+  assert.match(settingsOf(plan({}, { objects })), /reverseRanges:.*10\.20\.0\.0\/16/);
+  assert.doesNotMatch(settingsOf(plan({ reverseRanges: [] }, { objects })), /reverseRanges/);
+});

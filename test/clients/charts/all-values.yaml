@@ -19,7 +19,7 @@ service:
   annotations: {a: my-balancer}
   loadBalancerClass: example.com/my-class
   loadBalancerSourceRanges: [198.51.100.0/24]
-dns: {service: {clusterIP: 10.96.0.53}}
+dns: {reverseRanges: [10.20.0.0/17, "fd00:20::/48"], service: {clusterIP: 10.96.0.53}}
 podAnnotations: {a: my-pod-annotation}
 podLabels: {a: my-pod-label}
 priorityClassName: my-priority

@@ -154,3 +154,11 @@ test("the chart refuses wrong values, and names them", async () => {
   ];
   for (const [values, message] of cases) await assert.rejects(render(helm, values), message);
 });
+
+test("dns.reverseRanges becomes the daemon's setting, beside those of config.dns", async () => {
+  const reverseRanges = ["10.20.0.0/17", "fd00:20::/48"];
+  const objects = await render(helm, { dns: { reverseRanges }, config: { dns: { workers: 2 } } });
+  assert.partialDeepStrictEqual(comparable(objects.filter(({ metadata }) => metadata.name === "causeway")), {
+    "ConfigMap/causeway": { data: { "daemon.yaml": { dns: { reverseRanges, workers: 2 } } } },
+  });
+});

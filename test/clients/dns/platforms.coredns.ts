@@ -75,9 +75,9 @@ async function startCoreDns(
   const child = spawn(program, ["-conf", join(folder, "Corefile")]);
   const closed = once(child, "close");
   parts.defer(async () => {
- child.kill("SIGKILL");
- await closed;
-});
+    child.kill("SIGKILL");
+    await closed;
+  });
   let output = "";
   for (const stream of [child.stdout, child.stderr])
     stream.on("data", (chunk: Buffer) => (output += chunk.toString()));

@@ -54,13 +54,20 @@ for (const block of BLOCKS) {
 
     test("spreads the first addresses of cached answers evenly", async () => {
       const endpoints = ["10.1.0.1", "10.1.0.2", "10.1.0.3", "10.1.0.4"].map((address) => ({ address }));
-      await using daemon = await serveServices([headless("shop/db", [{ cluster: "east", endpoints }])], DAEMON);
+      await using daemon = await serveServices(
+        [headless("shop/db", [{ cluster: "east", endpoints }])],
+        DAEMON,
+      );
       await using coredns = await startBlock(block, daemon.addresses[0]!);
       const firsts: unknown[] = [];
-      while (firsts.length < 1_000) firsts.push((await resolve(coredns, "db.shop.svc.clusterset.local")).addresses[0]);
+      while (firsts.length < 1_000)
+        firsts.push((await resolve(coredns, "db.shop.svc.clusterset.local")).addresses[0]);
       const counts = endpoints.map(({ address }) => firsts.filter((first) => first === address).length);
       // Five standard deviations around 250.
-      assert.ok(counts.every((count) => Math.abs(count - 250) < 70), counts.join());
+      assert.ok(
+        counts.every((count) => Math.abs(count - 250) < 70),
+        counts.join(),
+      );
     });
 
     test("resolves a service that was denied before, after the TTL of the denial at the latest", async () => {

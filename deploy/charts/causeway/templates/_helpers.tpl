@@ -39,6 +39,9 @@ labels:
 {{- range $key, $value := .Values.gossip }}
   {{- if $value }}{{ $_ := set $config.gossip $key $value }}{{ end }}
 {{- end }}
+{{- with .Values.dns.reverseRanges }}
+  {{- $_ := set $config "dns" (dict "reverseRanges" .) }}
+{{- end }}
 {{- mergeOverwrite $config (deepCopy .Values.config) | toYaml }}
 {{- end }}
 
