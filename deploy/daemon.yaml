@@ -92,6 +92,8 @@ spec:
               containerPort: 1053
             - name: gossip
               containerPort: 7300
+            - name: check
+              containerPort: 7301
             - name: http
               containerPort: 8300
           livenessProbe:

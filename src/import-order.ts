@@ -7,7 +7,7 @@ const FOLDERS = [
   ["demo"],
   ["main.ts", "embedded-kubernetes", "certificates"],
   ["daemon"],
-  ["kubernetes", "dns", "grpc", "http", "probe"],
+  ["kubernetes", "dns", "grpc", "http", "probe", "checks"],
   ["gossip", "resolve", "tracing"],
   ["store"],
   ["trust"],

@@ -45,6 +45,11 @@ spec:
           type: integer
           description: Number of its records that this cluster has; up to 30 s old
           jsonPath: .status.records
+        - name: Path
+          type: string
+          description: Whether pods of this cluster reach its pods
+          jsonPath: .status.conditions[?(@.type=="PodsReachable")].reason
+          priority: 1
         - name: Sequencer
           type: string
           description: "Only for this cluster: the replica of the daemon that is the leader"
@@ -517,7 +522,7 @@ spec:
                   description: >-
                     Problems with the cluster: Trusted, WithinLimits, Granted and Understood are False while something
                     that it sends is refused; Accepted is False if part of the spec has no effect; Joined is False until
-                    the cluster joins.
+                    the cluster joins; PodsReachable is the result of the path check.
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:

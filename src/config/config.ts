@@ -194,6 +194,20 @@ const SETTINGS = {
       isValid: (name) => name === "*" || isDomain(name),
     }),
   },
+  checks: {
+    path: oneOf({
+      help: "Whether the daemon checks that pods of this cluster reach the pods of other clusters, and responds to their checks. Outside a pod, it needs checks.advertise.",
+      values: ["on", "off"],
+      fallback: "on",
+    }),
+    listen: listenAddress({
+      help: "Address on which the path checks of other clusters are accepted. Do not open its port in a firewall between pods: it must be treated like the ports of services.",
+      fallback: { host: "", port: 7301 },
+    }),
+    advertise: dialAddresses({
+      help: "IP addresses and ports at which other clusters check the path to this one. If unset, the pods of replica.service. Outside a pod, the daemon checks only loopback addresses.",
+    }),
+  },
   failover: {
     default: failoverRules({
       help: "Failover rules of services that have neither a FailoverPolicy nor a trafficDistribution. If unset, their traffic goes to all ready endpoints of all clusters.",

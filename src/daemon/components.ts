@@ -1,4 +1,5 @@
 import type { Logger } from "pino";
+import type { PathCheck } from "../checks/path-check.ts";
 import type { Config } from "../config/config.ts";
 import type { ClusterDnsCheck } from "../dns/cluster-dns-check.ts";
 import type { RequestRate } from "../dns/respond/request-rate.ts";
@@ -40,6 +41,8 @@ export interface Components {
   resolver?: Resolver;
   changes?: ChangeRecorder;
   prober?: Prober;
+  /** Stays absent if the check is off. */
+  pathCheck?: PathCheck;
   gossip?: Gossip;
   grants?: ImportGrants;
   withdrawnImports?: WithdrawnImports;

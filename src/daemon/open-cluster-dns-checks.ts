@@ -6,6 +6,7 @@ import type { DnsServer } from "../dns/server.ts";
 import { type HostPort, parseHostPort } from "../model/host-port.ts";
 import { systemClock } from "../runtime/clock.ts";
 import type { Components } from "./components.ts";
+import { isInCluster } from "./in-cluster.ts";
 
 /** Starts one check for each zone, or none if the daemon cannot resolve as a pod does. */
 export function openClusterDnsChecks(
@@ -26,10 +27,7 @@ export function openClusterDnsChecks(
   return dns.zones.map((zone) => stack.use(new ClusterDnsCheck({ ...options, zone })));
 }
 
-/**
- * The servers of resolv.conf count only if the daemon serves the cluster in which it runs. With a kubeconfig, as in the demo, it
- * serves another one.
- */
+/** The servers of resolv.conf count only if the daemon serves the cluster in which it runs. */
 export function findServersToCheck(
   { dns, kubernetes }: Pick<Config, "dns" | "kubernetes">,
   environment: NodeJS.ProcessEnv,
@@ -38,9 +36,7 @@ export function findServersToCheck(
   const { mode, servers } = dns.forwardingCheck;
   if (mode === "off") return [];
   if (servers.length > 0) return servers.flatMap((server) => parseHostPort(server) ?? []);
-  const isInCluster =
-    Boolean(environment.KUBERNETES_SERVICE_HOST) && kubernetes.kubeconfig === "" && kubernetes.context === "";
-  return isInCluster ? clusterNameServers(resolvConf()) : [];
+  return isInCluster({ kubernetes }, environment) ? clusterNameServers(resolvConf()) : [];
 }
 
 function readResolvConf(): string {

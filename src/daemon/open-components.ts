@@ -1,4 +1,3 @@
-import { networkInterfaces } from "node:os";
 import type { Logger } from "pino";
 import type { Config } from "../config/config.ts";
 import { serviceNameServers } from "../dns/name-servers.ts";
@@ -10,10 +9,11 @@ import { TlsCredentials } from "../grpc/tls-credentials.ts";
 import { createMetrics } from "../http/metrics/metrics.ts";
 import { serveHttp } from "../http/server.ts";
 import { connectKubernetes } from "../kubernetes/client/client.ts";
-import { formatHostPort, type HostPort } from "../model/host-port.ts";
+import { formatHostPort } from "../model/host-port.ts";
 import type { ClusterId } from "../model/names.ts";
 import { forecastOf } from "../resolve/what-if.ts";
 import { systemClock } from "../runtime/clock.ts";
+import { toBindAddress } from "./bind-address.ts";
 import type { Components } from "./components.ts";
 import { gatherCounters } from "./facts/counter-facts.ts";
 import { findReadinessNotes, findReasonsNotReady } from "./facts/readiness.ts";
@@ -127,13 +127,4 @@ export async function openHttp(components: Components, stack: AsyncDisposableSta
   }, PROBLEM_CHECK_INTERVAL_MS);
   stack.defer(() => clearInterval(timer));
   log.info({ probes: formatHostPort(http.probes), status: formatHostPort(http.status) }, "HTTP listening");
-}
-
-/** An empty host means all addresses of this machine: IPv4, and IPv6 where an interface has it. */
-export function toBindAddress({ host, port }: HostPort): HostPort {
-  if (host !== "") return { host, port };
-  const hasIpv6 = Object.values(networkInterfaces()).some((addresses) =>
-    addresses?.some(({ family }) => family === "IPv6"),
-  );
-  return { host: hasIpv6 ? "::" : "0.0.0.0", port };
 }

@@ -20,7 +20,7 @@ import { type ClusterWarning, OtherControllers } from "./informer/other-controll
 import { retryAbsentKinds } from "./informer/retry-absent-kinds.ts";
 import type { WatchLimits } from "./informer/watch-limits.ts";
 import { type KubernetesStatus, kubernetesStatus } from "./kubernetes-status.ts";
-import { addressesIn } from "./leader-election/replica-addresses.ts";
+import { addressesIn, servingAddressesIn } from "./leader-election/replica-addresses.ts";
 import { keyOf } from "./objects/resources.ts";
 import type { Condition } from "./objects/types.ts";
 import { ConcurrencyLimiter } from "./reconcile/concurrency-limiter.ts";
@@ -196,6 +196,12 @@ export class Kubernetes implements AsyncDisposable {
   replicaAddresses(): readonly string[] {
     if (this.replicaService === undefined) return [];
     return addressesIn(this.informers.sliceIndex.ofService(this.replicaService));
+  }
+
+  /** IP addresses of the replicas that other clusters can expect to respond. */
+  replicaPodAddresses(): readonly string[] {
+    if (this.replicaService === undefined) return [];
+    return servingAddressesIn(this.informers.sliceIndex.ofService(this.replicaService));
   }
 
   clusterIpsOf(service: ServiceName): readonly string[] {

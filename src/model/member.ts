@@ -1,4 +1,5 @@
 import type { ClusterId } from "./names.ts";
+import type { PathView } from "./path.ts";
 import { PROBLEMS, type ProblemCode } from "./problems.ts";
 import type { Labels } from "./selector.ts";
 
@@ -171,6 +172,8 @@ export interface MemberView {
   readonly certificateNotAfterMs?: number;
   readonly protocol?: number;
   readonly dialProblem?: DialProblem;
+  /** Only for other clusters: whether pods of this cluster reach its pods. */
+  readonly path?: PathView;
   /** Only for this cluster: name of the leader replica. "Sequencer" is another word for the leader. */
   readonly sequencer?: string;
   /** Only for this cluster: the CAs that issue its certificates, as PEM. */

@@ -18,6 +18,7 @@ export type Group = (typeof GROUPS)[number];
 /** What clients notice. The page has a sentence for each. */
 export type Effect =
   | "unreachable"
+  | "podsUnreachable"
   | "mayFail"
   | "namesMayFail"
   | "outdatedHere"
@@ -67,6 +68,9 @@ function refusal(condition: RefusalCondition, title: string, endsWith?: Details[
 export const PROBLEMS = {
   NothingReady: critical("services", "No endpoints", "services/CausewayServiceHasNobody", {
     effect: "unreachable",
+  }),
+  PathBroken: critical("peers", "Pods no longer reach another cluster", "peers/CausewayPathBroken", {
+    effect: "podsUnreachable",
   }),
   ClusterDnsNotForwarding: critical(
     "dns",
@@ -140,6 +144,12 @@ export const PROBLEMS = {
   ServiceEntryNotWritten: warning("services", "Istio's ServiceEntry is not written"),
   Pending: warning("services", "Waiting for an address", { effect: "mayFail" }),
   IPFamilyNotSupported: warning("services", "IP family not supported", { effect: "mayFail" }),
+  PathNotVerified: warning("peers", "The path to another cluster's pods is not verified", {
+    runbook: "problems/PathNotVerified",
+  }),
+  UnusedPathBroken: warning("peers", "Pods no longer reach a cluster that receives no traffic", {
+    runbook: "problems/PathNotVerified",
+  }),
   PeerSilent: warning("peers", "Cluster does not answer", { runbook: "peers/CausewayPeerSilent" }),
   PeerNotConnected: warning("peers", "Peer not connected"),
   PeerLags: warning("peers", "Peer lags", { effect: "outdatedElsewhere", runbook: "peers/CausewayPeerLags" }),

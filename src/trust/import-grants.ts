@@ -1,5 +1,5 @@
 import type { GrantEntry } from "../config/setting-types.ts";
-import { isEndpointAddress } from "../model/address.ts";
+import { type Address, isEndpointAddress } from "../model/address.ts";
 import type { Grants, Notice, Withheld } from "../model/member.ts";
 import { type ClusterId, isPlatformNamespace, namespaceOf, type ServiceName } from "../model/names.ts";
 import { AddressRanges } from "../model/ranges.ts";
@@ -16,7 +16,7 @@ interface ImportGrantsOptions {
   /** Grants of the ClusterSetMember. They take precedence over the configuration. */
   readonly memberGrantsOf: (cluster: ClusterId) => Grants | undefined;
   /** Returns the kind of object that uses the address in this cluster, such as `Services`; undefined if there is none. */
-  readonly localOwnerOf: (endpoint: Endpoint) => string | undefined;
+  readonly localOwnerOf: (address: Address) => string | undefined;
   /** Called once for each version of an export that is fully or partly refused. Also called when a cluster reaches its limit. */
   readonly refused: (cluster: ClusterId, reason: GrantRefusal | "TooManyServices", message: string) => void;
   /** Limit for clusters without `maxServices` in their grants. */
@@ -117,6 +117,11 @@ export class ImportGrants {
       for (const service of services) yield { cluster, service, reason: "TooManyServices" };
   }
 
+  /** Returns why a cluster may not direct traffic to an address; undefined if it may. */
+  whyRefused(cluster: ClusterId, address: Address): string | undefined {
+    return this.#addressProblem(address, this.#rulesOf(cluster));
+  }
+
   /** To be called when the grants of a ClusterSetMember change. */
   changed(): void {
     this.#rules.clear();
@@ -166,7 +171,7 @@ export class ImportGrants {
     return `namespace ${namespace} is not granted`;
   }
 
-  #addressProblem(endpoint: Endpoint, { ranges }: Rules): string | undefined {
+  #addressProblem(endpoint: Address, { ranges }: Rules): string | undefined {
     if (!isEndpointAddress(endpoint)) return "this kind of address cannot be an endpoint";
     const owner = this.#options.localOwnerOf(endpoint);
     if (owner !== undefined) return `it belongs to this cluster's own ${owner}`;

@@ -300,7 +300,9 @@ test("clustersetmembers.causeway.dev has printer columns for the state, its age 
     AGE,
   ]);
   const root = readCrd("causeway.dev_clustersetmembers").spec.versions[0]?.schema.openAPIV3Schema;
-  const missing = columns.filter((column) => column.name !== "Age" && !hasField(root, column.jsonPath));
+  const missing = columns.filter(
+    (column) => column.name !== "Age" && !hasField(root, column.jsonPath.split("[")[0]!),
+  );
   assert.deepEqual(missing, []);
 });
 

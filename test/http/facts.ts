@@ -180,6 +180,7 @@ export function counters(overrides: Partial<CounterFacts> = {}): CounterFacts {
     gossipEvents: new Map(),
     shifts: new Map(),
     propagation: [],
+    pathChecks: {},
     probeRounds: { answered: 0, silent: 0 },
     apiWrites: [],
     watchRestarts: [],

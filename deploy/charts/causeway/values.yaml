@@ -126,6 +126,8 @@ podDisruptionBudget:
 networkPolicy:
   enabled: false
   gossipFrom: []
+  # Path checks come from the pod addresses of the other clusters.
+  checksFrom: []
   dnsFrom: []
   metricsFrom: []
 

@@ -106,6 +106,14 @@ spec:
             summary: The alerts of Causeway are evaluated
             description: This alert always fires. Send it to a receiver that reports its absence, or drop it.
             runbook_url: deploy/runbooks/daemon/CausewayWatchdog.md
+        - alert: CausewayPathBroken
+          expr: max by (cluster) (causeway_problems{code="PathBroken"}) > 0
+          for: 1m
+          labels: { severity: critical }
+          annotations:
+            summary: "Clusters that receive traffic, but whose pods can no longer be reached: {{ $value }}"
+            description: Connections to their endpoints fail. `kubectl causeway status` names each cluster and the addresses that were tried. Check routes, firewalls and security groups between the pods.
+            runbook_url: deploy/runbooks/peers/CausewayPathBroken.md
         - alert: CausewayIsolated
           expr: max by (cluster) (causeway_isolated) == 1
           for: 2m
@@ -217,7 +225,7 @@ spec:
             description: Other clusters refuse the certificates of an expired CA. Each of them must accept the new CA before it is used.
             runbook_url: deploy/runbooks/certificates/CausewayCaExpires.md
         - alert: CausewayProblem
-          expr: max by (cluster, code) (causeway_problems{severity="critical", code!~"NothingReady|NoSequencer|DnsSelfCheckFailed|ClusterDnsNotForwarding|CertificateExpires"}) > 0
+          expr: max by (cluster, code) (causeway_problems{severity="critical", code!~"NothingReady|PathBroken|NoSequencer|DnsSelfCheckFailed|ClusterDnsNotForwarding|CertificateExpires"}) > 0
           for: 2m
           labels: { severity: critical }
           annotations:

@@ -41,6 +41,11 @@ export class CommandsToCopy {
     return `${variable}${CLI_COMMAND} ${shellCommand(...words)}`;
   }
 
+  /** Formats the command that sends requests between pods of this cluster and of a peer. */
+  verify(peer: string): string {
+    return this.causeway("verify", "--contexts", `${this.context},${peer}`);
+  }
+
   get logs(): string {
     return this.inDaemonNamespace("logs", "-l", DAEMON_SELECTOR, "--prefix", "--tail=100");
   }

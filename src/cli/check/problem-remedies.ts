@@ -59,6 +59,10 @@ function peerRemedy({ code, object: peer }: Problem, commands: CommandsToCopy): 
     case "PeerNotConnected":
     case "PeerLags":
       return { next: commands.causeway("check", "--context", peer) };
+    case "PathBroken":
+    case "PathNotVerified":
+    case "UnusedPathBroken":
+      return { next: commands.verify(peer) };
     case "CertificateExpired":
     case "CertificateTooOld":
       return { repair: commands.causeway("certificate", "--renew", "--context", peer) };

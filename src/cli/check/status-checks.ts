@@ -1,6 +1,6 @@
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import { nameOf, namespaceOf } from "../../model/names.ts";
-import { daemonTimeMs, isReachable, restrictionText } from "../inspect/status-report.ts";
+import { daemonTimeMs, isReachable, pathOf, restrictionText } from "../inspect/status-report.ts";
 import { isMember } from "../operate/clusterset.ts";
 import { countText, durationText } from "../operate/text.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
@@ -21,8 +21,11 @@ export function checkStatus(status: StatusDocument, commands: CommandsToCopy): r
     ...checkExpiry(status, commands),
     ...checkDrains(status, commands),
     ...checkExports(status, commands),
+    ...checkPaths(status, commands),
   ];
-  const failing = new Set(found.filter(({ result }) => result !== "info").map(({ group }) => group));
+  const failing = new Set(
+    found.filter(({ result }) => result !== "info" && result !== "ok").map(({ group }) => group),
+  );
   return [...summarize(status).filter(({ group }) => !failing.has(group)), ...found];
 }
 
@@ -95,6 +98,28 @@ function* checkDrains({ self, peers }: StatusDocument, commands: CommandsToCopy)
       result: "info",
       message: `${cluster} ${restrictionText(restriction)}`,
       repair: commands.operate("undrain", cluster),
+    };
+  }
+}
+
+/** Reports the paths between pods that work, and those that are not checked. The daemon reports the others as problems. */
+function* checkPaths({ peers }: StatusDocument, commands: CommandsToCopy): Iterable<Finding> {
+  const members = peers.filter(isMember);
+  const working = members.filter((peer) => pathOf(peer).state === "working").length;
+  if (working > 0)
+    yield passed(
+      "peers",
+      "Paths",
+      `pods reach the pods of ${working} of ${countText(members.length, "peer")}`,
+    );
+  const unchecked = members.filter((peer) => ["notChecked", "checking"].includes(pathOf(peer).state));
+  for (const [message, same] of Map.groupBy(unchecked, (peer) => pathOf(peer).message)) {
+    yield {
+      group: "peers",
+      code: "PathNotChecked",
+      result: "info",
+      message: `no packets were sent to the pods of ${same.map(({ cluster }) => cluster).join(", ")}. ${message}`,
+      next: commands.verify(same[0]!.cluster),
     };
   }
 }

@@ -30,6 +30,9 @@ const FORWARDING_CODES: ReadonlySet<string> = new Set<ProblemCode>([
   "ClusterDnsNotVerified",
 ]);
 
+/** These problems concern all services whose traffic goes to a cluster. */
+const PATH_CODES: ReadonlySet<string> = new Set<ProblemCode>(["PathBroken", "PathNotVerified"]);
+
 export const command: Command = defineCommand({
   help: HELP,
   options: { namespace: COMMON_OPTIONS.namespace },
@@ -53,12 +56,17 @@ export const command: Command = defineCommand({
 
 /** The health comes from the problems in the status, so that this command and `status` agree. */
 async function readReport(daemon: DaemonClient, service: ServiceName): Promise<Report> {
-  const problems = (await daemon.status()).problems.filter(
-    ({ code, object }) => object === service || FORWARDING_CODES.has(code),
-  );
+  const all = (await daemon.status()).problems;
+  const own = all.filter(({ code, object }) => object === service || FORWARDING_CODES.has(code));
   const response = await daemon.get(`/explain/${service}`);
-  if (response.status === 404) return { health: "critical", problems, notImported: response.body.trim() };
+  if (response.status === 404)
+    return { health: "critical", problems: own, notImported: response.body.trim() };
   const explanation = parseResponse(response) as Explanation;
+  const isInUse = (id: string) =>
+    explanation.clusters.some(
+      ({ cluster, endpoints }) => cluster === id && endpoints.some(({ decision }) => decision === "chosen"),
+    );
+  const problems = [...own, ...all.filter(({ code, object }) => PATH_CODES.has(code) && isInUse(object))];
   const health = worstOf([...problems.map(healthOf), explanation.problems.length > 0 ? "warning" : "ok"]);
   return { health, problems, explanation };
 }

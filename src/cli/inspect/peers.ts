@@ -1,11 +1,12 @@
 import { table } from "../../http/status/safe-text.ts";
 import { byText } from "../../model/names.ts";
+import { PATH_TEXTS, pathProblemCode } from "../../model/path.ts";
 import { isMember } from "../operate/clusterset.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
-import { worstOf } from "../operate/health.ts";
+import { type Health, worstOf } from "../operate/health.ts";
 import { type Answer, noAnswerLine } from "../operate/session.ts";
 import { durationText, MARKS } from "../operate/text.ts";
-import { daemonTimeMs, isReachable, type Peer, rttText, type StatusReport } from "./status-report.ts";
+import { daemonTimeMs, isReachable, type Peer, pathOf, rttText, type StatusReport } from "./status-report.ts";
 
 type View = Pick<StatusReport, "health" | "self" | "peers">;
 
@@ -13,7 +14,7 @@ const HELP = `Shows which cluster reaches which: one row for each context, one c
 
 Usage: causeway peers [--contexts A,B,C]
 
-With -o wide, each connection has a row of its own, with its cause.`;
+With -o wide, each connection has a row of its own, with the state of the path between the pods, and its cause.`;
 
 /** With more clusters, counts are printed instead of the matrix, which would be wider than a terminal. */
 const MAX_COLUMNS = 10;
@@ -24,7 +25,8 @@ export const command: Command = defineCommand({
   async run(session) {
     const clusters = await session.queryAll(async (daemon): Promise<View> => {
       const { self, peers } = await daemon.status();
-      return { health: self.isolated ? "critical" : peers.some(isSilent) ? "warning" : "ok", self, peers };
+      const health = self.isolated ? "critical" : worstOf(["ok", ...peers.map(healthOfPeer)]);
+      return { health, self, peers };
     });
     const health = worstOf(clusters.map((cluster) => cluster.health));
     await session.output.result("peers", { health, clusters }, () =>
@@ -36,6 +38,25 @@ export const command: Command = defineCommand({
 
 function isSilent(peer: Peer): boolean {
   return isMember(peer) && !isReachable(peer) && peer.verdict !== "restarting";
+}
+
+function healthOfPeer(peer: Peer): Health {
+  const code = peer.path && pathProblemCode(peer.path, peer.verdict);
+  if (code === "PathBroken") return "critical";
+  return code !== undefined || isSilent(peer) ? "warning" : "ok";
+}
+
+/** Names the paths between pods that are not checked, by reason. A mark in the matrix then shows only that the daemons are connected. */
+function uncheckedLines(views: readonly View[]): readonly string[] {
+  const unchecked = views.flatMap(({ self, peers }) =>
+    peers
+      .filter((peer) => isMember(peer) && ["notChecked", "checking"].includes(pathOf(peer).state))
+      .map((peer) => ({ pair: `${self.cluster} to ${peer.cluster}`, message: pathOf(peer).message })),
+  );
+  return [...Map.groupBy(unchecked, ({ message }) => message)].flatMap(([message, all]) => {
+    const more = all.length > 1 ? ` and ${all.length - 1} more` : "";
+    return table([[`Path between pods not checked (${all[0]!.pair}${more}): ${message}`]]);
+  });
 }
 
 function peersLines(answers: readonly Answer<View>[], isWide: boolean): readonly string[] {
@@ -50,7 +71,11 @@ function peersLines(answers: readonly Answer<View>[], isWide: boolean): readonly
   const ids = [...new Set([...rowIds, ...peerIds])];
   if (isWide) return [...connectionLines(views, () => true), ...errors];
   const overview = ids.length > MAX_COLUMNS ? countRows(views) : matrixRows(answers, ids);
-  const details = [...connectionLines(views, isSilent), ...errors];
+  const details = [
+    ...connectionLines(views, (peer) => healthOfPeer(peer) !== "ok"),
+    ...uncheckedLines(views),
+    ...errors,
+  ];
   return [...table(overview), ...(details.length > 0 ? ["", ...details] : [])];
 }
 
@@ -77,13 +102,18 @@ function connectionLines(views: readonly View[], isShown: (peer: Peer) => boolea
     view.peers.filter(isShown).map((peer) => {
       const { cluster, cause, lastError } = peer;
       const error = lastError === undefined ? "" : `; ${lastError.message}`;
-      return [view.self.cluster, cluster, stateText(peer, view), cause + error];
+      const path = pathOf(peer);
+      const isPathAtFault = isReachable(peer) && healthOfPeer(peer) !== "ok";
+      const because = isPathAtFault ? path.message : cause + error;
+      return [view.self.cluster, cluster, stateText(peer, view), PATH_TEXTS[path.state], because];
     }),
   );
-  return rows.length === 0 ? [] : table([["FROM", "TO", "STATE", "CAUSE"], ...rows]);
+  return rows.length === 0 ? [] : table([["FROM", "TO", "STATE", "PATH", "CAUSE"], ...rows]);
 }
 
 function stateText(peer: Peer, { self }: View): string {
+  const health = healthOfPeer(peer);
+  if (isReachable(peer) && health !== "ok") return `${MARKS[health]} path ${PATH_TEXTS[pathOf(peer).state]}`;
   if (isReachable(peer)) return `${MARKS.ok} ${peer.verdict === "connected" ? rttText(peer) : peer.verdict}`;
   const state = `${peer.verdict} ${durationText(daemonTimeMs(self) - Date.parse(peer.since ?? ""))}`;
   return isSilent(peer) ? `${MARKS.critical} ${state}` : state;

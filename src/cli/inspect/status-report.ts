@@ -1,6 +1,7 @@
 import { table } from "../../http/status/safe-text.ts";
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import { isServiceName } from "../../model/names.ts";
+import { notChecked, PATH_TEXTS, type PathView } from "../../model/path.ts";
 import { isMember } from "../operate/clusterset.ts";
 import { type Health, healthOf, worstOf } from "../operate/health.ts";
 import type { Session } from "../operate/session.ts";
@@ -64,6 +65,10 @@ export function daemonTimeMs({ startedAt = "", uptimeSeconds }: StatusDocument["
   return Date.parse(startedAt) + uptimeSeconds * 1_000;
 }
 
+export function pathOf({ path }: Pick<Peer, "path">): Pick<PathView, "state" | "message"> {
+  return path ?? notChecked("The version of this cluster's daemon has no path check");
+}
+
 export function rttText({ rttMs }: Peer): string {
   return rttMs === undefined ? "-" : `${Math.ceil(rttMs)}ms`;
 }
@@ -112,6 +117,7 @@ function peerRows({ self, peers }: StatusReport, isWide: boolean): readonly stri
     "ENDPOINTS",
     "CERTIFICATE",
     "VERSION",
+    "PATH",
   ];
   const rows = peers.map((peer) => {
     const validMs = Date.parse(peer.certificateNotAfter ?? "") - nowMs;
@@ -124,6 +130,7 @@ function peerRows({ self, peers }: StatusReport, isWide: boolean): readonly stri
       String(peer.endpoints),
       validMs < 0 ? "expired" : durationText(validMs),
       peer.version,
+      PATH_TEXTS[pathOf(peer).state],
       ...(isWide ? [peer.region, peer.zone, peer.addresses.join(","), peer.cause] : []),
     ].map((cell) => cell || "-");
   });

@@ -29,6 +29,7 @@ export function gatherCounters(components: Components): CounterFacts {
     shifts,
     propagation: components.changes?.propagation.durations() ?? [],
     probeRounds: prober?.rounds ?? { answered: 0, silent: 0 },
+    pathChecks: components.pathCheck?.counts ?? {},
     apiWrites: [...(api?.writes ?? []), ...(replica?.writes ?? [])].map(([key, value]) => {
       const [verb = "", kind = "", code = ""] = key.split(" ");
       return { verb, kind, code, value };

@@ -19,16 +19,19 @@ import { trafficRestrictionOf } from "../../resolve/selection/drain-and-weight.t
 import { Table } from "../../resolve/table/table.ts";
 import { systemClock } from "../../runtime/clock.ts";
 import type { Components } from "../components.ts";
+import { pathTo } from "../pipeline/path-checks.ts";
 import { VERSION } from "../version.ts";
 import { findCaExpiry } from "./ca-expiry.ts";
 
 /** Lists all known clusters, this cluster first. Each entry includes the exports that this cluster refuses to import. */
-export function listMembers({ gossip, grants }: Components): readonly MemberView[] {
+export function listMembers(components: Components): readonly MemberView[] {
+  const { gossip, grants } = components;
   return (gossip?.view.members() ?? []).map((member) => {
     const withheld = grants?.withheldOf(member.cluster) ?? [];
     const notices = grants?.noticesOf(member.cluster) ?? [];
     return withoutPast({
       ...member,
+      ...(!member.self && { path: pathTo(components, member.cluster) }),
       ...(withheld.length > 0 && { withheld: [...(member.withheld ?? []), ...withheld] }),
       ...(notices.length > 0 && { notices }),
     });
@@ -125,6 +128,7 @@ export function explainService(components: Components, service: ServiceName): Ex
   return explain(imported, {
     apiErrors: refusal === undefined ? [] : [refusal],
     notGranted: explainMissingGrants(components, service),
+    pathTo: (cluster) => pathTo(components, cluster),
     brokenZones: (components.clusterDnsChecks ?? []).flatMap(({ result }) =>
       result.state === "broken" ? [result.zone] : [],
     ),

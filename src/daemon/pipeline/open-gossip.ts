@@ -11,11 +11,12 @@ import { type ClusterId, parseClusterId } from "../../model/names.ts";
 import { systemClock } from "../../runtime/clock.ts";
 import { systemRandom } from "../../runtime/random.ts";
 import type { Store } from "../../store/store.ts";
+import { toBindAddress } from "../bind-address.ts";
 import type { Components } from "../components.ts";
-import { toBindAddress } from "../open-components.ts";
 import type { Replica } from "../replica.ts";
 import { VERSION } from "../version.ts";
 import type { ClusterIdClaim } from "./cluster-id-claim.ts";
+import { checkAddresses } from "./path-checks.ts";
 
 export interface GossipSources {
   readonly components: Components;
@@ -84,6 +85,7 @@ function describeSelf(sources: GossipSources): Self {
     instanceUid: kubernetes.local.instanceUid ?? "",
     replica: replica.processId,
     addresses: advertisedAddresses(sources),
+    checkAddresses: checkAddresses(sources),
     ...locationOf(sources),
     softwareVersion: VERSION,
   };

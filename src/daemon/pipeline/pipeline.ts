@@ -32,6 +32,7 @@ import {
   openGossip,
   replicaAddresses,
 } from "./open-gossip.ts";
+import { checkAddresses, openPathCheck } from "./path-checks.ts";
 import { RestoredClusters } from "./restored-clusters.ts";
 import { SyncedClusters } from "./synced-clusters.ts";
 
@@ -132,6 +133,8 @@ export class Pipeline {
     this.#store.onBacklog(() => void this.#indexBacklog());
     this.#onRecordsChanged();
     await this.#resolver.settled();
+    // Before the pod is ready, because peers check the ready pods.
+    await openPathCheck(this.#options, stack, () => this.#updateMemberObjects());
     await dns.markSynced();
     log.info(
       { services: this.#resolver.table.size },
@@ -214,6 +217,7 @@ export class Pipeline {
         break;
       case "replicas":
         this.#gossip?.handle({ kind: "replicaAddresses", addresses: replicaAddresses(this.#options) });
+        this.#publishAddresses();
         break;
     }
   }
@@ -269,6 +273,11 @@ export class Pipeline {
     if (this.#gossip !== undefined) logImports(kubernetes.groupedLog, changes, before);
   }
 
+  #publishAddresses(): void {
+    const addresses = advertisedAddresses(this.#options);
+    this.#gossip?.handle({ kind: "ownAddresses", addresses, checkAddresses: checkAddresses(this.#options) });
+  }
+
   #onRoleChanged(): void {
     delete this.#options.components.claimProblem; // The error belongs to the previous leader term.
     this.#gossip?.handle({ kind: "role" });
@@ -282,6 +291,7 @@ export class Pipeline {
     if (gossip === undefined || this.#isStopping) return; // While the daemon stops, disconnected peers have not failed.
     const members = gossip.view.members();
     this.#resolver.membersChanged(members, gossip.view.isIsolated);
+    this.#options.components.pathCheck?.membersChanged(members);
     this.#resolver.enqueue(this.#grants.takeFreed());
     this.#importReporter.membersChanged(members);
     if (this.#syncedClusters.update(members, systemClock.now())) this.#controllers?.imports.enqueueAll();
@@ -345,7 +355,7 @@ export class Pipeline {
       this.#controllers?.exportStatus.recordsSigned();
     });
     const timer = setInterval(() => {
-      gossip.handle({ kind: "ownAddresses", addresses: advertisedAddresses(this.#options) });
+      this.#publishAddresses();
       this.#onMembersChanged();
     }, MEMBERS_INTERVAL_MS);
     stack.defer(() => clearInterval(timer));

@@ -22,6 +22,8 @@ export interface CounterFacts {
   readonly shifts: ReadonlyMap<string, number>;
   readonly propagation: readonly { readonly peer: string; readonly seconds: Distribution }[];
   readonly probeRounds: { readonly answered: number; readonly silent: number };
+  /** Number of connections of the path check, by target and result. */
+  readonly pathChecks: Readonly<Record<string, Readonly<Record<string, number>>>>;
   readonly apiWrites: readonly {
     readonly verb: string;
     readonly kind: string;

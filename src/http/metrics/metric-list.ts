@@ -37,6 +37,15 @@ export const GAUGES: readonly MetricSpec[] = [
         .map(({ cluster, verdict }) => [{ peer: cluster, state: verdict }, 1] as const),
   },
   {
+    name: "causeway_path_state",
+    help: "1 for the present state of the path from this pod to the pods of a peer: working, broken, notVerified, checking or notChecked.",
+    labels: ["peer", "state"],
+    read: ({ members }) =>
+      members.flatMap(({ cluster, path }) =>
+        path ? [[{ peer: cluster, state: path.state }, 1] as const] : [],
+      ),
+  },
+  {
     name: "causeway_peer_info",
     help: "Always 1; the labels are what a peer reports about itself. protocol is empty without a direct connection.",
     labels: ["peer", "version", "protocol", "region", "network"],
@@ -268,6 +277,15 @@ export const COUNTERS: readonly MetricSpec[] = [
       [{ result: "answered" }, answered],
       [{ result: "silent" }, silent],
     ],
+  },
+  {
+    name: "causeway_path_checks_total",
+    help: "Connections of the path check, to a daemon or to an endpoint of a service.",
+    labels: ["target", "result"],
+    read: (_facts, { pathChecks }) =>
+      Object.entries(pathChecks).flatMap(([target, results]) =>
+        Object.entries(results).map(([result, value]) => [{ target, result }, value] as const),
+      ),
   },
   {
     name: "causeway_drift_repaired_total",

@@ -59,6 +59,7 @@ function titleOf(worst: ProblemGroup, { self, problems }: HeadlineFacts): string
 
 const EFFECTS: Readonly<Record<Effect, (cluster: string, objects: string) => string>> = {
   unreachable: (cluster, objects) => `Clients in ${cluster} cannot reach ${objects}.`,
+  podsUnreachable: (cluster, objects) => `Connections from ${cluster} to pods in ${objects} fail.`,
   mayFail: (cluster, objects) => `Requests from ${cluster} to ${objects} may fail.`,
   namesMayFail: (cluster) => `DNS queries for imported services may fail in ${cluster}.`,
   outdatedHere: (cluster) => `Clients in ${cluster} keep their last endpoints, which may be outdated.`,

@@ -42,6 +42,7 @@ export interface OverviewQuery {
 const STATES = {
   unavailable: { level: "critical", state: "No endpoints" },
   failing: { level: "critical", state: "Last resort, not answering" },
+  cutOff: { level: "critical", state: "Pods not reachable" },
   refused: { level: "warning", state: "Import incomplete" },
   nothing: { level: "warning", state: "Partly unavailable" },
   last_resort: { level: "warning", state: "Last resort" },
@@ -68,7 +69,10 @@ export async function buildOverview(
   facts: StatusFacts,
   { search, offset, limit }: OverviewQuery,
 ): Promise<Overview> {
-  const summaries = await mapInSlices(facts.imports, summaryOf);
+  const broken = new Set<string>(
+    facts.members.flatMap(({ cluster, path }) => (path?.state === "broken" ? cluster : [])),
+  );
+  const summaries = await mapInSlices(facts.imports, (fact) => withBrokenPaths(summaryOf(fact), broken));
   const problems = groupProblems(
     findProblems(
       facts,
@@ -111,6 +115,12 @@ function summaryOf(fact: ImportFacts): Summary {
   const summary = summarize(fact);
   cache.set(fact.imported, summary);
   return summary;
+}
+
+function withBrokenPaths(summary: Summary, broken: ReadonlySet<string>): Summary {
+  if (broken.size === 0 || summary.state === "refused" || summary.state === "unused") return summary;
+  const isCutOff = trafficOf(summary.imported).shares.some(({ cluster }) => broken.has(cluster));
+  return isCutOff ? { ...summary, state: "cutOff" } : summary;
 }
 
 function summarize(fact: ImportFacts): Summary {

@@ -16,7 +16,7 @@ export interface Upstream {
 export interface View extends Pick<Upstream, "context" | "flags">, Pick<Headline, "level" | "title"> {
   /** Absent while the daemon does not answer. */
   readonly cluster?: string;
-  readonly peers: readonly Pick<Overview["peers"][number], "cluster" | "verdict" | "rttMs">[];
+  readonly peers: readonly Pick<Overview["peers"][number], "cluster" | "verdict" | "rttMs" | "path">[];
 }
 
 /**
@@ -70,7 +70,7 @@ async function requestView(upstream: Upstream): Promise<View> {
     level: headline.level,
     title: headline.title,
     cluster: self.cluster,
-    peers: peers.map(({ cluster, verdict, rttMs }) => ({ cluster, verdict, rttMs })),
+    peers: peers.map(({ cluster, verdict, rttMs, path }) => ({ cluster, verdict, rttMs, path })),
   };
 }
 

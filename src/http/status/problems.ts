@@ -12,6 +12,7 @@ import { usesOnlyFailedEndpoints } from "../../resolve/report/availability.ts";
 import { endpointsCondition } from "../../resolve/report/endpoints-condition.ts";
 import { shareWarning } from "../../resolve/report/share-warning.ts";
 import { dnsProblems, forwardingProblems } from "./dns-problems.ts";
+import { pathProblems } from "./path-problems.ts";
 import type {
   ExportFacts,
   ImportFacts,
@@ -50,6 +51,7 @@ export function findProblems(
   const problems = [
     ...findOwnProblems(facts),
     ...facts.members.filter(({ self }) => !self).flatMap((member) => memberProblems(member, facts)),
+    ...facts.members.flatMap(pathProblems),
     ...facts.seeds.flatMap((seed) => seedProblems(seed, facts.members)),
     ...(facts.clusterWarnings ?? []).map(({ reason, object, message }) => problemOf(reason, object, message)),
     ...facts.defaultPolicyWarnings.map(({ reason, message }) =>

@@ -2,6 +2,7 @@ import type { Failover } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedService, LocalRestriction } from "../../model/imported-service.ts";
 import type { DialProblem, MemberView, Refusal } from "../../model/member.ts";
 import { byText, type ServiceName } from "../../model/names.ts";
+import type { PathView } from "../../model/path.ts";
 import type { ProblemCode, ProblemCodes } from "../../model/problems.ts";
 import type { ZoneForwarding } from "../../model/zone-forwarding.ts";
 import { eligibilityText } from "../../resolve/report/failover-text.ts";
@@ -302,6 +303,7 @@ function showMember(member: MemberView) {
     version: member.record?.softwareVersion ?? "",
     protocol: member.protocol,
     lastError: showDialProblem(member.dialProblem),
+    path: member.path && showPath(member.path),
     rttMs: member.rttMs && Math.round(member.rttMs * 100) / 100,
     lastHeard: showTime(member.lastHeardMs),
     head: member.head && { epoch: String(member.head.epoch), seq: String(member.head.seq) },
@@ -316,6 +318,10 @@ function showMember(member: MemberView) {
     withheld: member.withheld ?? [],
     certificateNotAfter: showTime(member.certificateNotAfterMs),
   };
+}
+
+function showPath({ tried, ...rest }: PathView) {
+  return { ...rest, tried: tried.map(({ atMs, ...attempt }) => ({ ...attempt, at: showTime(atMs) })) };
 }
 
 function showSeed({ address, cluster, problem }: SeedFacts) {

@@ -20,6 +20,7 @@ import type { ClusterSetMemberObject, Condition, JsonObject, JsonValue } from ".
 import type { WritableObject } from "../reconcile/object-writer.ts";
 import { acceptedCondition, JOINED, memberConditions, notJoinedCondition } from "./member-conditions.ts";
 import { readPolicy } from "./member-policy.ts";
+import { pathConditions } from "./path-condition.ts";
 import { headJson, readHead } from "./stored-head.ts";
 
 /** Limits of the CRD's schema. Longer values are truncated, because the API server would reject the whole status. */
@@ -137,7 +138,11 @@ function conditionFields(
 ): JsonObject {
   if (view.verdict === "unknown") return {};
   const before = readConditions({ status: observed }).filter(({ type }) => type !== JOINED);
-  const wanted = [...memberConditions(view, nowMs), acceptedCondition(object?.spec ?? {}, view, nowMs)];
+  const wanted = [
+    ...memberConditions(view, nowMs),
+    ...pathConditions(view),
+    acceptedCondition(object?.spec ?? {}, view, nowMs),
+  ];
   return { conditions: conditionsJson(wanted, before, object, nowMs) };
 }
 

@@ -18,3 +18,13 @@ export function addressesIn(slices: Iterable<EndpointSliceObject>): readonly str
   }
   return [...found].sort();
 }
+
+/**
+ * Returns the IP addresses of the replicas that are neither starting nor stopping, or of all replicas if there are no such ones.
+ * `ready` cannot be used: the Service sets `publishNotReadyAddresses`.
+ */
+export function servingAddressesIn(slices: readonly EndpointSliceObject[]): readonly string[] {
+  const all = slices.flatMap(({ endpoints }) => endpoints);
+  const serving = all.filter((endpoint) => endpoint.serving && !endpoint.terminating);
+  return (serving.length > 0 ? serving : all).map(({ address }) => address).sort();
+}

@@ -1,5 +1,6 @@
 import type { ImportedCluster, ImportedEndpoint, ImportedService } from "../../model/imported-service.ts";
 import { type ClusterId, namespaceOf } from "../../model/names.ts";
+import { PATH_TEXTS, type PathView } from "../../model/path.ts";
 import { type ExternalAddresses, isDraining, type PodCount } from "../../model/record.ts";
 import { isEligible } from "../selection/cluster-eligibility.ts";
 import { ONE_TIER } from "../selection/effective-policy.ts";
@@ -30,6 +31,8 @@ interface ExplainedCluster {
   readonly weight?: number;
   /** Describes the external addresses through which the cluster is reached. Absent if its pods can be reached directly. */
   readonly through?: string;
+  /** Whether pods of this cluster reach its pods. Absent for this cluster. */
+  readonly path?: Pick<PathView, "state" | "message">;
   readonly record: { readonly epoch: string; readonly seq: string } | undefined;
   readonly endpoints: readonly ExplainedEndpoint[];
   /** Number of endpoints that cannot be used here, with an example. */
@@ -74,12 +77,14 @@ export function explain(
     apiErrors = [],
     notGranted = [],
     brokenZones = [],
+    pathTo,
   }: {
     /** Errors of the Kubernetes API for this service. */
     readonly apiErrors?: readonly string[];
     readonly notGranted?: readonly string[];
     /** Zones that the cluster's DNS does not forward to the daemon. */
     readonly brokenZones?: readonly string[];
+    readonly pathTo?: (cluster: ClusterId) => PathView;
   } = {},
 ): Explanation {
   const { service, type, ips, conflicts, problem, namespaceExists } = imported;
@@ -102,7 +107,7 @@ export function explain(
         panic,
       })),
     })),
-    clusters: explainClusters(imported),
+    clusters: explainClusters(imported, pathTo),
     notGranted,
     conflicts: conflicts.map(({ message }) => message),
     problems: namespaceExists
@@ -139,7 +144,10 @@ function ruleText(imported: ImportedService): string {
   return `every ready endpoint of every reachable cluster (KEP-1645)${hints}`;
 }
 
-function explainClusters(packed: ImportedService): readonly ExplainedCluster[] {
+function explainClusters(
+  packed: ImportedService,
+  pathTo?: (cluster: ClusterId) => PathView,
+): readonly ExplainedCluster[] {
   const imported = unpacked(packed);
   const plans = planSlices(imported, { region: "", nodeZones: [], existing: new Set() });
   const planned = Map.groupBy(
@@ -148,6 +156,7 @@ function explainClusters(packed: ImportedService): readonly ExplainedCluster[] {
   );
   return imported.clusters.map((cluster): ExplainedCluster => {
     const { version, refused, weight, behind, record, endpoints } = cluster;
+    const path = cluster.own ? undefined : pathTo?.(cluster.cluster);
     const isShared = (at: number) =>
       [at - 1, at + 1].some((next) => endpoints[next]?.endpoint.address === endpoints[at]!.endpoint.address);
     return {
@@ -156,6 +165,7 @@ function explainClusters(packed: ImportedService): readonly ExplainedCluster[] {
       tier: tierText(cluster, imported),
       ...(weight !== undefined && { weight }),
       ...(behind !== undefined && { through: throughText(record.externalAddresses, behind) }),
+      ...(path && { path: { state: path.state, message: path.message } }),
       record: version && { epoch: String(version.epoch), seq: String(version.seq) },
       endpoints: endpoints.map((each, at) => ({
         address: each.endpoint.address,
@@ -293,11 +303,15 @@ function clusterLines({
   endpoints,
   refused,
   through,
+  path,
 }: ExplainedCluster): readonly string[] {
   const weightText = weight === undefined ? "" : `, weight ${weight}`;
   return [
     "",
     `${cluster}: ${verdict}${tier === ONE_TIER.title ? "" : `, ${tier}`}${weightText}${endpoints.length === 0 ? ", no endpoints" : ""}`,
+    ...(path === undefined
+      ? []
+      : [`  path: ${PATH_TEXTS[path.state]}${path.state === "working" ? "" : `. ${path.message}`}`]),
     ...(through === undefined ? [] : [`  reached through the ${through}`]),
     ...endpoints.map(({ address, ports, zone, decision, because }) => {
       const port = ports === undefined ? "" : ` port ${ports.join(", ")}`;

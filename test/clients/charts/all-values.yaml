@@ -31,6 +31,7 @@ podDisruptionBudget: {minAvailable: 50%}
 networkPolicy:
   enabled: true
   gossipFrom: [{podSelector: {matchLabels: {a: my-gateway}}}]
+  checksFrom: [{podSelector: {matchLabels: {a: my-checker}}}]
   dnsFrom: [{podSelector: {matchLabels: {a: my-resolver}}}]
   metricsFrom: [{podSelector: {matchLabels: {a: my-prometheus}}}]
 openshift: {enabled: true}

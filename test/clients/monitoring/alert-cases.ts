@@ -199,6 +199,11 @@ export const ALERT_CASES: readonly AlertCase[] = [
     fires: ["DnsNotForwarded", 1, "The cluster's DNS does not forward clusterset.local to the daemon"],
   },
   {
+    title: "the path to a peer's pods is broken",
+    series: problem("PathBroken", "critical"),
+    fires: ["PathBroken", 1, "Clusters that receive traffic, but whose pods can no longer be reached: 1"],
+  },
+  {
     title: "DNS of one replica does not answer",
     series: { causeway_dns_self_check: always(0), ...problem("DnsSelfCheckFailed", "critical") },
     isOneReplica: true,

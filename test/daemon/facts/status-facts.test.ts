@@ -28,7 +28,7 @@ test("listOwnProblems reports lost revocations when the ClusterSetMember CRD was
 test("findDefaultPolicyWarnings compares the configured default policy with the known clusters", () => {
   const tiers = [{ kind: "clusters", clusters: [WEST, NORTH] }] as const;
   const rules = { ...DEFAULT_RULES, tiers, weights: [{ cluster: WEST, weight: 50 }] };
-  const config = { failover: { default: rules } } as unknown as Components["config"];
+  const config = { failover: { default: rules }, checks: { path: "off" } } as unknown as Components["config"];
   const reasonsFor = (...clusters: readonly string[]) => {
     const gossip = { view: { members: () => clusters.map((cluster) => member(cluster)) } };
     const components = { config, cluster: EAST, gossip } as unknown as Components;

@@ -50,6 +50,8 @@ spec:
               containerPort: 1053
             - name: gossip
               containerPort: 7300
+            - name: check
+              containerPort: 7301
             - name: http
               containerPort: 8300
           livenessProbe:

@@ -23,6 +23,12 @@ spec:
         {{- toYaml . | nindent 8 }}
       {{- end }}
     - ports:
+        - {protocol: TCP, port: 7301}
+      {{- with .Values.networkPolicy.checksFrom }}
+      from:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+    - ports:
         - {protocol: UDP, port: 1053}
         - {protocol: TCP, port: 1053}
       {{- with .Values.networkPolicy.dnsFrom }}

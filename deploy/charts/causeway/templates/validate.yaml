@@ -6,7 +6,7 @@
     {{- fail (printf "config.%s is not allowed: set the value %s" . .) }}
   {{- end }}
 {{- end }}
-{{- range list "gossip" "dns" "http" }}
+{{- range list "gossip" "dns" "http" "checks" }}
   {{- if dig . "listen" "" $config }}
     {{- fail (printf "config.%s.listen is not allowed: the Services and probes of the chart use the default port" .) }}
   {{- end }}

@@ -1,4 +1,5 @@
 /** @import { PeerState } from "../../../model/member.ts" */
+/** @import { PathState } from "../../../model/path.ts" */
 /** @import { Level } from "../headline.ts" */
 /** @import { Overview } from "../overview.ts" */
 /** @import { View } from "../views.ts" */
@@ -15,6 +16,14 @@ const LEVELS = {
   unknown: "unknown",
   left: "unknown",
   revoked: "unknown",
+};
+/** @type {Record<PathState, readonly [Level, string]>} */
+const PATHS = {
+  working: ["ok", "working"],
+  broken: ["critical", "broken"],
+  notVerified: ["warning", "not verified"],
+  checking: ["unknown", "checking"],
+  notChecked: ["unknown", "not checked"],
 };
 /** The alert CausewayCertificateNotRenewed has the same threshold. */
 const CERTIFICATE_WARNING_MS = 7 * 86_400_000;
@@ -41,7 +50,7 @@ export function Clusters({ overview: { self, peers, nowMs } }) {
       h(
         "table",
         null,
-        tableHead(["Cluster", "Connection", "Exports", "Certificate"]),
+        tableHead(["Cluster", "Connection", "Path to pods", "Exports", "Certificate"]),
         h(
           "tbody",
           null,
@@ -68,6 +77,9 @@ function clusterRow(member, nowMs) {
       "verdict" in member ? connection(member, nowMs) : ["this cluster", note(member.replica.name)],
       restriction && [badge("info", restriction.kind), note(restriction.reason)],
     ),
+    "verdict" in member
+      ? h("td", { title: member.path?.message }, badge(...PATHS[member.path?.state ?? "notChecked"]))
+      : h("td", null, "–"),
     h("td", null, numberText(services)),
     h(
       "td",
@@ -145,12 +157,14 @@ export function Connections({ views }) {
  */
 function connectionCell(view, cluster, isDense) {
   if (cluster === view.cluster) return h("td", { class: "note" }, "–");
-  const { verdict = "unknown", rttMs } = view.peers.find((peer) => peer.cluster === cluster) ?? {};
-  const level = LEVELS[verdict];
-  const text = (verdict === "connected" && rttText(rttMs)) || verdict;
+  const { verdict = "unknown", rttMs, path } = view.peers.find((peer) => peer.cluster === cluster) ?? {};
+  const [pathLevel, pathText] = PATHS[path?.state ?? "notChecked"];
+  const isPathAtFault = verdict === "connected" && (pathLevel === "critical" || pathLevel === "warning");
+  const level = isPathAtFault ? pathLevel : LEVELS[verdict];
+  const text = isPathAtFault ? `path ${pathText}` : (verdict === "connected" && rttText(rttMs)) || verdict;
   return h(
     "td",
-    { title: `${view.cluster} to ${cluster}: ${verdict}` },
+    { title: `${view.cluster} to ${cluster}: ${verdict}, path ${pathText}` },
     isDense ? icon(level) : badge(level, text),
   );
 }

@@ -1,0 +1,11 @@
+import { networkInterfaces } from "node:os";
+import type { HostPort } from "../model/host-port.ts";
+
+/** An empty host means all addresses of this machine: IPv4, and IPv6 where an interface has it. */
+export function toBindAddress({ host, port }: HostPort): HostPort {
+  if (host !== "") return { host, port };
+  const hasIpv6 = Object.values(networkInterfaces()).some((addresses) =>
+    addresses?.some(({ family }) => family === "IPv6"),
+  );
+  return { host: hasIpv6 ? "::" : "0.0.0.0", port };
+}

@@ -1,0 +1,268 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import {
+  ENDPOINTS_PER_PEER,
+  MAX_CONNECTIONS_PER_ENDPOINT,
+  MAX_DUE_CHECKS,
+  PathCheck,
+} from "../../src/checks/path-check.ts";
+import { type Outcome, TIMEOUT_MS } from "../../src/checks/path-protocol.ts";
+import type { HostPort } from "../../src/model/host-port.ts";
+import type { MemberRecord, MemberView, PeerState } from "../../src/model/member.ts";
+import { type ClusterId, parseClusterId } from "../../src/model/names.ts";
+import type { PathState, PathView } from "../../src/model/path.ts";
+import type { ServiceExportState } from "../../src/model/record.ts";
+import { Packer } from "../../src/resolve/table/compact-endpoints.ts";
+import { Table } from "../../src/resolve/table/table.ts";
+import {
+  CART,
+  EAST,
+  makeEndpoint,
+  makeState,
+  resolve,
+  type Setting,
+  silentFor,
+  WEST,
+} from "../resolve/builders.ts";
+import { VirtualClock } from "../support/virtual-clock.ts";
+
+const DAEMONS = ["10.2.0.1", "10.2.0.2"];
+const PODS = ["10.2.1.1", "10.2.1.2", "10.2.1.3", "10.2.1.4"];
+
+/** A PathCheck whose network is a model: no packet is sent. */
+class World implements Disposable {
+  readonly clock = new VirtualClock();
+  readonly check: PathCheck;
+  readonly states: PathState[] = [];
+  readonly attempts: {
+    readonly kind: "daemon" | "endpoint";
+    readonly host: string;
+    readonly isOk: boolean;
+  }[] = [];
+  isDropped: (host: string) => boolean = () => false;
+  #table = Table.empty;
+
+  constructor({ hasWorked = false, pods = PODS } = {}) {
+    this.check = new PathCheck({
+      client: {
+        checkDaemon: (_cluster, address) => this.#connect("daemon", address),
+        tryEndpoint: (_cluster, address) => this.#connect("endpoint", address),
+      },
+      clock: this.clock,
+      network: "vpc",
+      families: ["IPv4"],
+      table: () => this.#table,
+      hasWorked: () => hasWorked,
+      onChanged: (_cluster, { state }) => this.states.push(state),
+    });
+    this.setWest("connected");
+    this.import([exportOf(WEST, pods)]);
+  }
+
+  get west(): PathView {
+    return this.check.viewOf(WEST);
+  }
+
+  setWest(verdict: PeerState, daemons = DAEMONS): void {
+    this.check.membersChanged([
+      memberOf(WEST, verdict, { checkAddresses: daemons.map((host) => `${host}:7301`) }),
+    ]);
+  }
+
+  import(states: readonly ServiceExportState[], setting?: Setting): void {
+    this.#table = this.#table.with(new Map([[CART, new Packer().pack(resolve(states, setting))]]));
+  }
+
+  run(seconds: number): Promise<void> {
+    return this.clock.advance(seconds * 1_000);
+  }
+
+  get acceptedByEndpoints(): readonly string[] {
+    return this.attempts.flatMap(({ kind, host, isOk }) => (kind === "endpoint" && isOk ? host : []));
+  }
+
+  [Symbol.dispose](): void {
+    this.check[Symbol.dispose]();
+  }
+
+  async #connect(kind: "daemon" | "endpoint", { host }: HostPort): Promise<Outcome> {
+    const isOk = !this.isDropped(host);
+    this.attempts.push({ kind, host, isOk });
+    await this.clock.sleep(isOk ? 0 : TIMEOUT_MS);
+    return isOk ? { kind: "responded" } : { kind: "failed", error: "connection timed out" };
+  }
+}
+
+function exportOf(cluster: ClusterId, pods: readonly string[]): ServiceExportState {
+  return makeState(
+    cluster,
+    {},
+    pods.map((address) => makeEndpoint(address)),
+  );
+}
+
+function memberOf(cluster: ClusterId, verdict: PeerState, record: Partial<MemberRecord>): MemberView {
+  const location = { region: "", zone: "", network: "" };
+  const counts = { lagMs: 0, services: 0, endpoints: 0, records: 0, refusals: new Map() };
+  const common = { cluster, addresses: [] };
+  const rest = { instanceUid: "uid", state: "alive", drainSeconds: 0, softwareVersion: "" } as const;
+  return {
+    ...common,
+    ...counts,
+    self: false,
+    verdict,
+    sinceMs: 0,
+    cause: "",
+    record: { ...common, ...location, ...rest, ...record },
+  };
+}
+
+const isDaemon = (host: string): boolean => DAEMONS.includes(host);
+
+test("PathCheck connects once to a few endpoints, and never again while the path works", async () => {
+  using world = new World();
+  await world.run(600);
+  assert.deepEqual(world.states, ["working"]);
+  assert.deepEqual(world.acceptedByEndpoints, PODS.slice(0, ENDPOINTS_PER_PEER));
+  assert.deepEqual(
+    world.west.tried.map(({ address }) => address),
+    ["10.2.0.1:7301", "10.2.0.2:7301", "10.2.1.1:8080", "10.2.1.2:8080", "10.2.1.3:8080"],
+  );
+});
+
+test("PathCheck reports a path that stopped working within 20 s, and its repair", async () => {
+  using world = new World();
+  await world.run(10);
+  world.isDropped = () => true;
+  await world.run(20);
+  assert.partialDeepStrictEqual(world.west, { state: "broken", servicesInUse: 1 });
+  assert.match(
+    world.west.message,
+    /no longer reach the pods of west.*shop\/cart at 10.2.1.1:8080: connection timed out/,
+  );
+  world.isDropped = () => false;
+  await world.run(15);
+  assert.deepEqual([world.states[0], world.states[1], world.states.at(-1)], ["working", "broken", "working"]);
+});
+
+test("PathCheck reports a broken path to one node", async () => {
+  using world = new World();
+  await world.run(10);
+  world.isDropped = (host) => host.endsWith(".2");
+  await world.run(20);
+  assert.match(world.west.message, /no longer reach some pods of west/);
+});
+
+test("PathCheck reports a path that never worked as not verified, and as broken if it worked before a restart", async () => {
+  for (const hasWorked of [false, true]) {
+    using world = new World({ hasWorked });
+    world.isDropped = () => true;
+    await world.run(60);
+    assert.equal(world.west.state, hasWorked ? "broken" : "notVerified");
+    assert.ok(!world.states.includes("working"));
+  }
+});
+
+test("PathCheck does not verify a path on which only the daemons respond, until an endpoint does", async () => {
+  using world = new World();
+  world.isDropped = (host) => !isDaemon(host);
+  await world.run(30);
+  assert.equal(world.west.state, "notVerified");
+  world.isDropped = () => false;
+  await world.run(15);
+  assert.equal(world.west.state, "working");
+});
+
+test("PathCheck does not report a broken path while the endpoints respond, or for a short loss", async () => {
+  using world = new World();
+  await world.run(10);
+  world.isDropped = () => true;
+  await world.run(4);
+  world.isDropped = () => false;
+  await world.run(10);
+  assert.deepEqual(world.states, ["working"]);
+  world.isDropped = isDaemon;
+  await world.run(300);
+  assert.deepEqual(world.states, ["working", "notVerified"]);
+  assert.equal(world.acceptedByEndpoints.length, 2 * ENDPOINTS_PER_PEER);
+});
+
+test("PathCheck does not report a broken path while a peer without endpoints restarts at new addresses", async () => {
+  using world = new World({ pods: [] });
+  await world.run(10);
+  world.isDropped = isDaemon;
+  world.setWest("restarting");
+  await world.run(50);
+  world.setWest("connected");
+  await world.run(6);
+  world.setWest("connected", ["10.2.0.3"]);
+  await world.run(5);
+  assert.deepEqual(world.states, ["working", "notVerified", "working"]);
+});
+
+test("PathCheck notices pods that stop after their cluster has announced a restart", async () => {
+  using world = new World();
+  await world.run(10);
+  world.isDropped = isDaemon;
+  world.setWest("restarting");
+  await world.run(25);
+  world.isDropped = () => true;
+  await world.run(15);
+  assert.equal(world.west.state, "broken");
+});
+
+test("PathCheck replaces an endpoint that is gone, and counts no traffic to a cluster after a failover", async () => {
+  using world = new World();
+  await world.run(5);
+  world.import([exportOf(WEST, PODS.slice(1))]);
+  await world.run(5);
+  assert.deepEqual(world.acceptedByEndpoints, PODS);
+  world.import([exportOf(WEST, PODS), exportOf(EAST, ["10.1.1.1"])], { facts: [silentFor(WEST, 1_000)] });
+  await world.run(2);
+  assert.equal(world.west.servicesInUse, 0);
+});
+
+test("PathCheck limits the connections to an endpoint, however often the state changes", async () => {
+  using world = new World({ pods: PODS.slice(0, 1) });
+  for (let round = 0; round < MAX_CONNECTIONS_PER_ENDPOINT; round += 1) {
+    world.isDropped = isDaemon;
+    await world.run(20);
+    world.isDropped = () => false;
+    await world.run(10);
+  }
+  assert.equal(world.acceptedByEndpoints.length, MAX_CONNECTIONS_PER_ENDPOINT);
+  assert.equal(world.west.state, "working");
+});
+
+test("PathCheck bounds the rate among 200 peers, and checks the peer that receives traffic most often", async () => {
+  using world = new World();
+  const others = Array.from({ length: 200 }, (_, at) =>
+    memberOf(parseClusterId(`c${at}`), "connected", { checkAddresses: [`10.3.0.${at}:7301`] }),
+  );
+  world.check.membersChanged([...others, memberOf(WEST, "connected", { checkAddresses: ["10.2.0.1:7301"] })]);
+  await world.run(1);
+  assert.equal(world.west.state, "working");
+  assert.ok(world.attempts.length <= MAX_DUE_CHECKS + 1 + ENDPOINTS_PER_PEER);
+  await world.run(60);
+  world.attempts.length = 0;
+  await world.run(400);
+  assert.equal(world.attempts.length, 400);
+  const countOf = (host: string) => world.attempts.filter((each) => each.host === host).length;
+  assert.ok(countOf("10.3.0.7") > 0 && countOf("10.2.0.1") > 5 * countOf("10.3.0.7"));
+});
+
+for (const [verdict, record, reason] of [
+  ["connected", {}, /its version is older/],
+  ["connected", { checkAddresses: ["10.2.0.1:7301"], network: "other" }, /another network/],
+  ["connected", { checkAddresses: ["[fd00::1]:7301"] }, /no IP family in common/],
+  ["revoked", { checkAddresses: ["10.2.0.1:7301"] }, /no longer a member/],
+] as const) {
+  test(`PathCheck sends nothing to a peer that it reports as not checked: ${reason.source}`, async () => {
+    using world = new World();
+    world.check.membersChanged([memberOf(WEST, verdict, record)]);
+    await world.run(10);
+    assert.equal(world.west.state, "notChecked");
+    assert.match(world.west.message, reason);
+    assert.deepEqual(world.attempts, []);
+  });
+}

@@ -1,0 +1,49 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { buildOverview } from "../../../src/http/page/overview.ts";
+import type { PeerState } from "../../../src/model/member.ts";
+import { notChecked, type PathView } from "../../../src/model/path.ts";
+import { facts, member } from "../../http/facts.ts";
+import { CART, makeEndpoint, makeState, resolve, WEST } from "../../resolve/builders.ts";
+import { expectCommand } from "../operate/expect-command.ts";
+import { fakeCluster } from "../operate/fake-cluster.ts";
+
+const BROKEN: PathView = { state: "broken", message: "No longer reached", servicesInUse: 1, tried: [] };
+
+function factsWith(path: PathView, verdict: PeerState = "connected") {
+  const cart = resolve([makeState(WEST, {}, [makeEndpoint("10.2.0.1")])]);
+  return facts({ members: [member("west", { path, verdict })], imports: [{ imported: cart }] });
+}
+
+function clusterWith(path: PathView, verdict?: PeerState) {
+  return fakeCluster({ leader: { status: () => factsWith(path, verdict) } });
+}
+
+test("status, peers and the page report a broken path to a cluster that receives traffic as critical", async () => {
+  await using _ = await clusterWith(BROKEN);
+  await expectCommand("status", 2, /✗ PathBroken west: No longer reached/, /^ +west .* broken$/m);
+  await expectCommand("peers", 2, /✗ path broken/, /No longer reached/);
+  const { headline, services } = await buildOverview(factsWith(BROKEN), { search: "", offset: 0, limit: 1 });
+  assert.match(JSON.stringify(headline), /"critical".*Connections from east to pods in west fail/);
+  assert.partialDeepStrictEqual(services, [{ service: CART, level: "critical" }]);
+});
+
+test("status reports a broken path without traffic as a warning, and only PeerSilent after a failover", async () => {
+  {
+    await using _ = await clusterWith({ ...BROKEN, servicesInUse: 0 });
+    await expectCommand("status", 1, /! UnusedPathBroken west/);
+  }
+  await using _ = await clusterWith({ ...BROKEN, servicesInUse: 0 }, "unreachable");
+  assert.doesNotMatch(await expectCommand("status", 1, /PeerSilent/), /PathBroken/);
+});
+
+test("status warns of a path that is not verified, and names verify", async () => {
+  await using _ = await clusterWith({ ...BROKEN, state: "notVerified" });
+  await expectCommand("status", 1, /! PathNotVerified west.*causeway verify/);
+});
+
+test("status and peers say that a path is not checked", async () => {
+  await using _ = await clusterWith(notChecked("Its version is older"));
+  await expectCommand("status", 0, /^ +west .* not checked$/m);
+  await expectCommand("peers", 0, /not checked \(east to west\): Its version is older/);
+});

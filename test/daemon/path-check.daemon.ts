@@ -1,0 +1,52 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { readFileSync, writeFileSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
+import { test } from "node:test";
+import { parseDocument } from "yaml";
+import type { RunningCluster } from "../../src/demo/demo.ts";
+import { DEMO_HOST } from "../../src/demo/ports.ts";
+import { eventually, openDemoClusters, ready, status } from "./demo-clusters.ts";
+
+async function restartWithChecks(cluster: RunningCluster, path: "on" | "off"): Promise<void> {
+  const free = createServer().listen(0, DEMO_HOST);
+  await once(free, "listening");
+  const listen = `${DEMO_HOST}:${(free.address() as AddressInfo).port}`;
+  await free[Symbol.asyncDispose]();
+  const config = parseDocument(readFileSync(cluster.configFile, "utf8"));
+  config.set("checks", { path, listen, advertise: [listen] });
+  writeFileSync(cluster.configFile, String(config));
+  await cluster.daemon.replace();
+  await ready(cluster);
+}
+
+async function pathOf(from: RunningCluster, to: string) {
+  return (await status(from)).peers.find(({ cluster }) => cluster === to)?.path;
+}
+
+test("the demo checks no path; with checks.advertise it checks loopback addresses, and no made-up endpoint", async () => {
+  await using clusters = await openDemoClusters();
+  const [east, west, north] = [clusters.of("east"), clusters.of("west"), clusters.of("north")];
+  await eventually("east knows west", async () => (await pathOf(east, "west")) !== undefined);
+  assert.deepEqual(await pathOf(east, "west"), {
+    state: "notChecked",
+    message: "This daemon does not run in a pod",
+    tried: [],
+  });
+
+  await Promise.all([
+    restartWithChecks(east, "on"),
+    restartWithChecks(west, "on"),
+    restartWithChecks(north, "off"),
+  ]);
+  await eventually("east has tried the daemon and the endpoints of west", async () => {
+    const { tried = [] } = (await pathOf(east, "west")) ?? {};
+    return tried.length > 1 && tried[0]!.service === undefined && tried[0]!.error === undefined;
+  });
+  for (const { error = "" } of (await pathOf(east, "west"))!.tried.slice(1))
+    assert.match(error, /^not tried, .* only to loopback addresses/);
+  await eventually("north is not checked, and checks nothing", async () => {
+    assert.match((await pathOf(east, "north"))?.message ?? "", /its check is off/);
+    return /checks\.path/.test((await pathOf(north, "east"))?.message ?? "");
+  });
+});
