@@ -1,6 +1,7 @@
-# docker build -f deploy/Dockerfile -t REGISTRY/causeway:VERSION .
+# docker buildx build --platform linux/amd64,linux/arm64 -f deploy/Dockerfile -t REGISTRY/causeway:VERSION --push .
 # `npm run release` builds the image without Docker: see release/README.md.
-FROM node:24-trixie-slim AS build
+# The image gets the system libraries of this release of Debian. .github/workflows/release.yaml uses the same one.
+FROM node:24-bookworm-slim AS build
 RUN apt-get update && apt-get install -y --no-install-recommends binutils libatomic1
 WORKDIR /source
 COPY package.json package-lock.json ./
@@ -10,6 +11,7 @@ RUN node_modules/.bin/node deploy/release/root-files.ts /image
 
 FROM scratch
 COPY --from=build /image /
+LABEL org.opencontainers.image.title=causeway org.opencontainers.image.version=0.2.0 org.opencontainers.image.licenses=Apache-2.0
 USER 65532:65532
 ENV PATH=/usr/local/bin MALLOC_ARENA_MAX=1
 ENTRYPOINT ["/usr/local/bin/node", "--max-semi-space-size=4", "--heap-growing-percent=40", "--expose-gc", "--disable-proto=delete", "/causeway/src/cli/image-main.js"]

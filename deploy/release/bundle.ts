@@ -1,22 +1,28 @@
 import { cpSync, readdirSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
-import { fileURLToPath, pathToFileURL } from "node:url";
+import { fileURLToPath } from "node:url";
 import { build, type Plugin } from "esbuild";
 import { copyAssets, PROJECT } from "./project.ts";
 
-const ENTRY_POINTS = ["src/cli/image-main.ts", "src/dns/workers/worker.ts", "src/dns/workers/worker-ffi.ts"];
-/** Bundled CommonJS libraries load the modules of Node.js with `require`. */
-const BANNER = 'const require = process.getBuiltinModule("module").createRequire(import.meta.url);';
-
+const WORKERS = ["src/dns/workers/worker.ts", "src/dns/workers/worker-ffi.ts"];
+/** The files that start as a process or a thread. */
+const ENTRY_POINTS = {
+  image: ["src/cli/image-main.ts", ...WORKERS],
+  package: ["src/cli/main.ts", "src/main.ts", "src/demo/main.ts", "src/daemon/daemon.ts", ...WORKERS],
+};
 /**
- * Bundles the daemon and the commands with their libraries. The code is not minified, so that stack traces stay readable.
- * @param installedAt path that the folder `into` has when the code runs
+ * Starts each file of the bundle. Bundled CommonJS libraries load the modules of Node.js with `require`.
+ * The URL of the bundle's folder is derived from that of the file, which is in `src/` or `chunks/`.
  */
-export async function writeBundle(into: string, installedAt: string): Promise<void> {
+const BANNER = String.raw`const require = process.getBuiltinModule("module").createRequire(import.meta.url);
+const BUNDLE_URL = /^(.*\/)(?:src|chunks)\//.exec(import.meta.url)[1];`;
+
+/** Bundles the daemon and the commands with their libraries. The code is not minified, so that stack traces stay readable. */
+export async function writeBundle(into: string, target: keyof typeof ENTRY_POINTS): Promise<void> {
   const libraryFiles = new Set<string>();
   const { metafile } = await build({
     absWorkingDir: PROJECT,
-    entryPoints: ENTRY_POINTS,
+    entryPoints: ENTRY_POINTS[target],
     outbase: ".",
     outdir: into,
     chunkNames: "chunks/[name]-[hash]",
@@ -26,7 +32,7 @@ export async function writeBundle(into: string, installedAt: string): Promise<vo
     format: "esm",
     metafile: true,
     banner: { js: BANNER },
-    plugins: [keepFileUrls(installedAt, libraryFiles)],
+    plugins: [keepFileUrls(libraryFiles)],
   });
   copyAssets(into);
   const notices = packageNotices([...Object.keys(metafile.inputs), ...libraryFiles]);
@@ -38,10 +44,12 @@ export async function writeBundle(into: string, installedAt: string): Promise<vo
  * Gives each module the `import.meta` that it would have without bundling, so that it finds the files beside it.
  * @param libraryFiles receives the files that modules locate with `import.meta.resolve`
  */
-function keepFileUrls(installedAt: string, libraryFiles: Set<string>): Plugin {
-  const literal = (file: string) => JSON.stringify(pathToFileURL(join(installedAt, file)));
+function keepFileUrls(libraryFiles: Set<string>): Plugin {
+  const literal = (file: string) => `(BUNDLE_URL + ${JSON.stringify(file)})`;
   const rewrite = (path: string) =>
     readFileSync(path, "utf8")
+      // esbuild bundles the calls of `require` only if the module does not declare it.
+      .replace("const require = createRequire(import.meta.url);", "")
       .replaceAll("import.meta.url", literal(relative(PROJECT, path).replace(/\.ts$/, ".js")))
       // esbuild gives a lazily imported CommonJS library only a default export, while Node.js also provides its named exports.
       .replaceAll(

@@ -7,7 +7,7 @@ import manifest from "../../package.json" with { type: "json" };
 import { NODE_ENVIRONMENT, NODE_FLAGS } from "../../src/demo/daemon-process.ts";
 import type { Architecture } from "./base-layer.ts";
 import { writeBundle } from "./bundle.ts";
-import { runTool } from "./project.ts";
+import { runTool, type Source } from "./project.ts";
 
 const MAX_COMPRESSED_BYTES = 60_000_000;
 const INSTALLED_AT = "/causeway";
@@ -26,11 +26,12 @@ export const IMAGE_CONFIG = {
   Cmd: ["--config", "/etc/causeway/daemon.yaml"],
 } as const;
 
-/** The commit from which a release is built. Its time replaces the time of the build, so that builds are reproducible. */
-export interface Commit {
-  readonly id: string;
-  readonly time: string;
-}
+/** deploy/Dockerfile has the same values. */
+export const IMAGE_LABELS = {
+  "org.opencontainers.image.title": manifest.name,
+  "org.opencontainers.image.version": manifest.version,
+  "org.opencontainers.image.licenses": manifest.license,
+} as const;
 
 export interface Platform {
   readonly architecture: Architecture;
@@ -51,14 +52,14 @@ interface Descriptor {
 
 /** Writes the layer with Causeway itself, which is the same for all architectures. */
 export function writeCodeLayer(root: string): Promise<void> {
-  return writeBundle(join(root, INSTALLED_AT), INSTALLED_AT);
+  return writeBundle(join(root, INSTALLED_AT), "image");
 }
 
 /** Writes a multi-platform image as a tar archive of an OCI image layout. */
 export async function writeImage(
   archive: string,
   platforms: readonly Platform[],
-  commit: Commit,
+  source: Source,
 ): Promise<Image> {
   using folder = mkdtempDisposableSync(join(tmpdir(), "causeway-image-"));
   const layout = join(folder.path, "layout");
@@ -67,7 +68,7 @@ export async function writeImage(
   const compressedBytes = new Map<Architecture, number>();
   for (const platform of platforms) {
     const { architecture } = platform;
-    const { config, layers } = await addPlatform(layout, platform, commit);
+    const { config, layers } = await addPlatform(layout, platform, source);
     const bytes = layers.reduce((sum, { size }) => sum + size, 0);
     if (bytes >= MAX_COMPRESSED_BYTES)
       throw new Error(
@@ -79,18 +80,19 @@ export async function writeImage(
       platform: { architecture, os: "linux" },
     });
   }
-  const index = addDocument(layout, "index", { manifests });
+  const index = addDocument(layout, "index", { manifests, annotations: labelsOf(source) });
   const tagged = { ...index, annotations: { "org.opencontainers.image.ref.name": manifest.version } };
   writeFileSync(join(layout, "index.json"), JSON.stringify({ schemaVersion: 2, manifests: [tagged] }));
   writeFileSync(join(layout, "oci-layout"), JSON.stringify({ imageLayoutVersion: "1.0.0" }));
-  await writeTar(layout, archive);
+  // oras does not find entries whose names start with "./".
+  await writeTar(layout, archive, ["oci-layout", "index.json", "blobs"]);
   return { digest: index.digest, compressedBytes };
 }
 
 async function addPlatform(
   layout: string,
   platform: Platform,
-  commit: Commit,
+  source: Source,
 ): Promise<{ config: Descriptor; layers: Descriptor[] }> {
   const layers: Descriptor[] = [];
   const diffIds: string[] = [];
@@ -101,20 +103,22 @@ async function addPlatform(
     diffIds.push(`sha256:${hash("sha256", tar)}`);
     layers.push(addBlob(layout, `${MEDIA_TYPE}.layer.v1.tar+gzip`, gzipSync(tar)));
   }
-  const labels = {
-    "org.opencontainers.image.title": manifest.name,
-    "org.opencontainers.image.version": manifest.version,
-    "org.opencontainers.image.licenses": manifest.license,
-    "org.opencontainers.image.revision": commit.id,
-  };
   const config = JSON.stringify({
-    created: commit.time,
+    created: source.time,
     architecture: platform.architecture,
     os: "linux",
-    config: { ...IMAGE_CONFIG, Labels: labels },
+    config: { ...IMAGE_CONFIG, Labels: labelsOf(source) },
     rootfs: { type: "layers", diff_ids: diffIds },
   });
   return { config: addBlob(layout, `${MEDIA_TYPE}.config.v1+json`, config), layers };
+}
+
+function labelsOf({ commit, repository }: Source): Readonly<Record<string, string>> {
+  return {
+    ...IMAGE_LABELS,
+    "org.opencontainers.image.revision": commit,
+    ...(repository !== undefined && { "org.opencontainers.image.source": repository }),
+  };
 }
 
 function addDocument(layout: string, kind: "manifest" | "index", fields: object): Descriptor {
@@ -129,7 +133,7 @@ function addBlob(layout: string, mediaType: string, content: string | Buffer): D
 }
 
 /** Equal files give equal bytes, whatever the time, the user and the umask, so nodes download an unchanged layer only once. */
-async function writeTar(folder: string, file: string): Promise<void> {
+async function writeTar(folder: string, file: string, entries = ["."]): Promise<void> {
   const normalized = [
     "--sort=name",
     "--mtime=@0",
@@ -138,5 +142,5 @@ async function writeTar(folder: string, file: string): Promise<void> {
     "--numeric-owner",
     "--mode=go=rX",
   ];
-  await runTool("tar", ["--create", `--file=${file}`, ...normalized, "."], folder);
+  await runTool("tar", ["--create", `--file=${file}`, ...normalized, ...entries], folder);
 }

@@ -1,22 +1,36 @@
-import { globSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, globSync, lstatSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { VERSION } from "../../src/daemon/version.ts";
-import { runTool } from "./project.ts";
+import manifest from "../../package.json" with { type: "json" };
+import { writeBundle } from "./bundle.ts";
+import { PROJECT, runTool, type Source } from "./project.ts";
+import { FILES } from "./release-files.ts";
 
 /**
  * Builds the npm package with the registry in its manifests and charts, so that `causeway install` needs no `--image`.
+ * The libraries are bundled in the versions of package-lock.json, because npm ignores the lock file of a tarball.
  * @param folder receives the tarball, and its content as `package/`
  * @returns the path of the tarball
  */
-export async function writePackage(folder: string, registry: string): Promise<string> {
-  const tarball = join(folder, `causeway-${VERSION}.tgz`);
-  await runTool("npm", ["pack", "--pack-destination", folder]);
-  await runTool("tar", ["-xzf", tarball], folder);
-  setRegistry(join(folder, "package/dist/deploy"), registry);
+export async function writePackage(
+  folder: string,
+  registry: string,
+  { repository }: Source,
+): Promise<string> {
+  const root = join(folder, "package");
+  await writeBundle(join(root, "dist"), "package");
+  setRegistry(join(root, "dist/deploy"), registry);
+  for (const file of [...Object.values(manifest.bin), "README.md", "LICENSE"])
+    cpSync(join(PROJECT, file), join(root, file));
+  const { scripts: _scripts, dependencies: _bundled, devDependencies: _tools, ...published } = manifest;
+  const origin = repository && { repository: { type: "git", url: `git+${repository}.git` } };
+  writeFileSync(join(root, "package.json"), `${JSON.stringify({ ...published, ...origin }, undefined, 2)}\n`);
   // Like npm, write no entries for folders.
-  const files = (await runTool("tar", ["-tzf", tarball])).trim().split("\n");
-  await runTool("tar", ["-czf", tarball, "--owner=0", "--group=0", "--numeric-owner", ...files], folder);
-  return tarball;
+  const files = globSync("package/**/{*,.*}", { cwd: folder }).filter((file) =>
+    lstatSync(join(folder, file)).isFile(),
+  );
+  const owner = ["--owner=0", "--group=0", "--numeric-owner"];
+  await runTool("tar", ["-czf", FILES.npmPackage, ...owner, ...files.toSorted()], folder);
+  return join(folder, FILES.npmPackage);
 }
 
 /** Replaces the placeholder in a copy of `deploy/`. */

@@ -1,30 +1,51 @@
 import { mkdirSync, mkdtempDisposableSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { parseEnv } from "node:util";
 import manifest from "../../package.json" with { type: "json" };
 import lock from "../../package-lock.json" with { type: "json" };
-import { DEBIAN_STATUS } from "./base-layer.ts";
+import { ARCHITECTURES, type Architecture, DEBIAN_STATUS } from "./base-layer.ts";
+import { lockedNode } from "./node-binary.ts";
 import { runTool } from "./project.ts";
 
 interface Component {
-  readonly type: string;
+  readonly "bom-ref": string;
+  readonly type: "application" | "library" | "operating-system";
   readonly name: string;
   readonly version: string;
-  readonly purl: string;
+  readonly purl?: string;
+  readonly cpe?: string;
+  readonly properties?: readonly { readonly name: string; readonly value: string }[];
 }
 
-/** This interface has the field of a CycloneDX document that the release changes. */
+/** This interface has the fields of a CycloneDX document that the release changes. */
 export interface Sbom {
-  readonly components: Component[];
+  readonly components: readonly Component[];
+  readonly dependencies: readonly { readonly ref: string; readonly dependsOn: readonly string[] }[];
 }
 
-/** Lists all npm packages that Causeway needs at run time, including Node.js, and the Debian packages of the base layers. */
-export async function createSbom(baseLayers: readonly string[]): Promise<Sbom> {
-  const sbom = await listNpmPackages();
-  for (const folder of baseLayers.map((layer) => join(layer, DEBIAN_STATUS)))
-    for (const file of readdirSync(folder))
-      sbom.components.push(debianComponent(readFileSync(join(folder, file), "utf8")));
-  return sbom;
+export interface BaseLayer {
+  readonly architecture: Architecture;
+  /** Folder with the files of the layer. */
+  readonly root: string;
+}
+
+/** Lists all npm packages that Causeway needs at run time, and the content of the base layers: Debian, its packages and Node.js. */
+export async function createSbom(layers: readonly BaseLayer[]): Promise<Sbom> {
+  const npm = await listNpmPackages();
+  const system = systemComponent(layers[0]!.root);
+  const packages = layers.flatMap(({ root }) => debianComponents(root, system));
+  const nodeVersions = new Set(
+    layers.map(({ architecture }) => lockedNode(ARCHITECTURES[architecture].nodePlatform).version),
+  );
+  return {
+    ...npm,
+    components: [...npm.components, system, ...packages, ...[...nodeVersions].map(nodeComponent)],
+    dependencies: [
+      ...npm.dependencies,
+      { ref: system["bom-ref"], dependsOn: packages.map((each) => each["bom-ref"]) },
+    ],
+  };
 }
 
 /** `npm sbom --omit=dev` also omits packages that both Causeway and a development tool need, so npm gets a project without the tools. */
@@ -43,9 +64,38 @@ async function listNpmPackages(): Promise<Sbom> {
   return JSON.parse(await runTool("npm", ["sbom", ...options], folder)) as Sbom;
 }
 
-function debianComponent(control: string): Component {
-  const field = (key: string) => new RegExp(`^${key}: (.*)$`, "m").exec(control)?.[1] ?? "";
-  const [name, version] = [field("Package"), field("Version")];
-  const purl = `pkg:deb/debian/${encodeURIComponent(name)}@${encodeURIComponent(version)}?arch=${field("Architecture")}`;
-  return { type: "library", name, version, purl };
+/** Trivy and Grype skip all system packages of an SBOM without this component. */
+function systemComponent(root: string): Component {
+  const text = readFileSync(join(root, "usr/lib/os-release"), "utf8");
+  const { ID: name, VERSION_ID: version } = parseEnv(text);
+  if (name === undefined || version === undefined)
+    throw new Error(
+      `The SBOM needs a stable release of Debian, with ID and VERSION_ID in os-release: got\n${text}`,
+    );
+  return { "bom-ref": `${name}-${version}`, type: "operating-system", name, version };
+}
+
+/** Debian files its advisories under the source package, such as `glibc` for `libc6`. Grype reads it from `upstream`, Trivy from a property. */
+function debianComponents(root: string, system: Component): readonly Component[] {
+  return readdirSync(join(root, DEBIAN_STATUS)).map((file) => {
+    const control = readFileSync(join(root, DEBIAN_STATUS, file), "utf8");
+    const field = (key: string) => new RegExp(`^${key}: (\\S+)`, "m").exec(control)?.[1] ?? "";
+    const [name, version] = [field("Package"), field("Version")];
+    const source = field("Source") || name;
+    const qualifiers = new URLSearchParams({
+      arch: field("Architecture"),
+      distro: `${system.name}-${system.version}`,
+      upstream: source,
+    });
+    const purl = `pkg:deb/${system.name}/${encodeURIComponent(name)}@${encodeURIComponent(version)}?${qualifiers.toString()}`;
+    const properties = [{ name: "aquasecurity:trivy:SrcName", value: source }];
+    return { "bom-ref": purl, type: "library", name, version, purl, properties };
+  });
+}
+
+/** Advisories for Node.js name its CPE, not the npm packages that contain the binary. */
+function nodeComponent(version: string): Component {
+  const purl = `pkg:generic/node@${version}`;
+  const cpe = `cpe:2.3:a:nodejs:node.js:${version}:*:*:*:*:*:*:*`;
+  return { "bom-ref": purl, type: "application", name: "node", version, purl, cpe };
 }

@@ -2,9 +2,10 @@ import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { PROJECT } from "./project.ts";
 
-/** kubectl, Helm and Flux cannot read package.json, so these files have copies of the version. Each pattern matches a copy. */
+/** kubectl, Docker, Helm and Flux cannot read package.json, so these files have copies of the version. Each pattern matches a copy. */
 const COPIES: Readonly<Record<string, RegExp>> = {
   "deploy/{*,with/*/*}.yaml": /(?<=\bREGISTRY\/causeway:)\S+/g,
+  "deploy/Dockerfile": /(?<=image\.version=)\S+/g,
   "deploy/charts/*/Chart.yaml": /(?<=^(?:version|appVersion): )\S+/gm,
   "deploy/with/cluster-api/helm-chart-proxy.yaml": /(?<=^ {2}version: )\S+/gm,
   "deploy/with/flux/helm-releases.yaml": /(?<=\{tag: )[^}]+/g,

@@ -5,7 +5,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { before, test } from "node:test";
 import { writeBundle } from "../../../deploy/release/bundle.ts";
-import { IMAGE_CONFIG } from "../../../deploy/release/image.ts";
+import { IMAGE_CONFIG, IMAGE_LABELS } from "../../../deploy/release/image.ts";
 import { PROJECT, runTool } from "../../../deploy/release/project.ts";
 import { dig, eventually, exportService, openDemoClusters } from "../../daemon/demo-clusters.ts";
 import { emptyFolder, expectStatusPage } from "./installed.ts";
@@ -13,7 +13,7 @@ import { emptyFolder, expectStatusPage } from "./installed.ts";
 const folder = emptyFolder();
 const program = `${folder}/src/cli/image-main.js`;
 
-before(() => writeBundle(folder, folder));
+before(() => writeBundle(folder, "image"));
 
 test("the bundled daemon answers names, serves the status page and sends traces", async () => {
   const paths = new Set<string | undefined>();
@@ -52,5 +52,9 @@ test("the Dockerfile configures the image as the release does", () => {
       Cmd: JSON.parse(value("CMD")) as unknown,
     },
     IMAGE_CONFIG,
+  );
+  assert.deepEqual(
+    value("LABEL").split(" "),
+    Object.entries(IMAGE_LABELS).map((label) => label.join("=")),
   );
 });

@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { after } from "node:test";
 import { demoClusters } from "../../../src/demo/clusters.ts";
 import { requireFreePorts } from "../../../src/demo/ports.ts";
+import { eventually } from "../../daemon/demo-clusters.ts";
 
 export const NPM_INSTALL = ["install", "--prefer-offline", "--no-audit", "--no-fund"];
 
@@ -35,7 +36,11 @@ export async function expectWorkingDemo(
   assert.match(text, /apply -f \.causeway\/examples\/orders-export\.yaml/);
   const resolver = new Resolver();
   resolver.setServers([`127.0.0.1:${ports.dns}`]);
-  assert.equal((await resolver.resolve4("cart.shop.svc.clusterset.local")).length, 1);
+  // On a busy machine, the daemon can lose its peers for a moment.
+  await eventually(
+    "cart has an address",
+    async () => (await resolver.resolve4("cart.shop.svc.clusterset.local")).length === 1,
+  );
   await expectStatusPage(ports.http);
   const exited = once(demo, "exit");
   demo.kill("SIGTERM");

@@ -1,8 +1,9 @@
 import { hash } from "node:crypto";
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { HOST_ARCHITECTURE, lockedNode, writeBaseLayer } from "../../../deploy/release/base-layer.ts";
+import { ARCHITECTURES, HOST_ARCHITECTURE, writeBaseLayer } from "../../../deploy/release/base-layer.ts";
 import { IMAGE_CONFIG, writeCodeLayer } from "../../../deploy/release/image.ts";
+import { lockedNode } from "../../../deploy/release/node-binary.ts";
 import { VERSION } from "../../../src/daemon/version.ts";
 import { log } from "../log.ts";
 import { cached } from "../programs/cache.ts";
@@ -29,6 +30,17 @@ export function addImage(folder: string, name: string, image: UnpackedImage): vo
   writeFileSync(join(folder, `${name}.json`), JSON.stringify(image));
 }
 
+/** Reads the configuration of an image from the Dockerfile of a released version. */
+export function configOf(dockerfile: string): Omit<UnpackedImage, "Layers"> {
+  const value = (instruction: string) => new RegExp(`^${instruction} (.*)`, "m").exec(dockerfile)?.[1];
+  return {
+    User: "65532:65532",
+    Env: value("ENV")?.split(" ") ?? [],
+    Entrypoint: JSON.parse(value("ENTRYPOINT")!) as string[],
+    Cmd: JSON.parse(value("CMD")!) as string[],
+  };
+}
+
 /** Builds two images: Causeway's, from the working tree and with the same layers as a release, and one with CoreDNS. */
 export async function buildImages(folder: string, programs: Programs): Promise<void> {
   const [code, coredns] = [join(folder, "causeway"), join(folder, "coredns")];
@@ -42,7 +54,10 @@ export async function buildImages(folder: string, programs: Programs): Promise<v
 
 export function findBaseLayer(): Promise<string> {
   const recipe = readFileSync(new URL("../../../deploy/release/base-layer.ts", import.meta.url), "utf8");
-  const key = hash("sha256", recipe + lockedNode(HOST_ARCHITECTURE).integrity).slice(0, 16);
+  const key = hash(
+    "sha256",
+    recipe + lockedNode(ARCHITECTURES[HOST_ARCHITECTURE].nodePlatform).integrity,
+  ).slice(0, 16);
   return cached(`base-layer-${key}`, (into) => {
     log("Building the base layer of the image. This is done once.");
     return writeBaseLayer(into, HOST_ARCHITECTURE);

@@ -12,19 +12,24 @@ import { waitFor } from "../wait.ts";
 export const WAIT = { timeoutMs: 300_000, everyMs: 1_000 };
 export const ORDERS = "orders.shop.svc.clusterset.local";
 
-/** A user's shell. Its folder contains `deploy/`, and is removed with the clusters. It runs `causeway` from the folder's `bin/`, or else from this clone. */
+/**
+ * A user's shell. Its folder is removed with the clusters. It runs `causeway` from the folder's `bin/`.
+ * With a clone, it falls back to the clone's command, and its folder contains `deploy/`.
+ */
 export class Shell {
   readonly #facts = readFacts();
   readonly folder = join(dirname(this.#facts.kubeconfig), "home");
+  readonly #path: readonly string[];
 
-  constructor() {
+  constructor({ hasClone } = { hasClone: true }) {
+    this.#path = [`${this.folder}/bin`, ...(hasClone ? [`${PROJECT}src/cli`] : [])];
     mkdirSync(this.folder);
-    symlinkSync(join(PROJECT, "deploy"), join(this.folder, "deploy"));
+    if (hasClone) symlinkSync(join(PROJECT, "deploy"), join(this.folder, "deploy"));
   }
 
   /** Runs commands until one fails. @param cluster limits the kubeconfig to this cluster */
   run(commands: string, cluster?: TestCluster): Promise<string> {
-    const path = [`${this.folder}/bin`, `${PROJECT}src/cli`, dirname(this.#facts.kubectl), process.env.PATH];
+    const path = [...this.#path, dirname(this.#facts.kubectl), process.env.PATH];
     const { kubeconfig } = cluster?.facts ?? this.#facts;
     const environment = { HOME: this.folder, PATH: path.join(":"), KUBECONFIG: kubeconfig };
     return run("sh", ["-euc", commands], { folder: this.folder, environment, timeoutMs: WAIT.timeoutMs });

@@ -6,13 +6,13 @@ import type { FieldErrors } from "../validation/field-errors.ts";
 import { ANY, fieldSchema, isObject, itemBefore, type Schema } from "./schema.ts";
 
 /** The CEL library needs 12 MB of memory, so it is loaded only when the first rule is evaluated. */
-const load = createRequire(import.meta.url);
+const require = createRequire(import.meta.url);
 let library: ReturnType<typeof openLibrary> | undefined;
 
 function openLibrary() {
-  const { celEnv, isCelError, parse, plan } = load("@bufbuild/cel") as typeof import("@bufbuild/cel");
-  const { strings } = load("@bufbuild/cel/ext") as typeof import("@bufbuild/cel/ext");
-  const { timestampFromMs } = load("@bufbuild/protobuf/wkt") as typeof import("@bufbuild/protobuf/wkt");
+  const { celEnv, isCelError, parse, plan } = require("@bufbuild/cel") as typeof import("@bufbuild/cel");
+  const { strings } = require("@bufbuild/cel/ext") as typeof import("@bufbuild/cel/ext");
+  const { timestampFromMs } = require("@bufbuild/protobuf/wkt") as typeof import("@bufbuild/protobuf/wkt");
   const environment = celEnv({ funcs: [...strings] });
   const compiled = new Map<string, ReturnType<typeof plan>>();
   const compile = (rule: string) => {

@@ -1,0 +1,76 @@
+import assert from "node:assert/strict";
+import { globSync, readFileSync } from "node:fs";
+import { test } from "node:test";
+import { parse } from "yaml";
+import { PROJECT, runTool } from "../../../deploy/release/project.ts";
+import { installFromConda } from "../../cluster/programs/conda.ts";
+import { TOOL_VERSIONS } from "./tool-versions.ts";
+
+interface Job {
+  readonly needs?: string;
+  readonly uses?: string;
+  readonly container?: string;
+  readonly steps?: readonly { readonly name?: string; readonly uses?: string; readonly run?: string }[];
+}
+
+const textOf = (name: string) => readFileSync(`${PROJECT}.github/workflows/${name}.yaml`, "utf8");
+const jobsOf = (name: string) => (parse(textOf(name)) as { jobs: Record<string, Job> }).jobs;
+
+/** Runs a step of the job `publish` in a fork, with functions in place of the programs. @returns the arguments that npm gets */
+async function npmArgumentsOf(step: string): Promise<readonly string[]> {
+  const script = `GITHUB_REF_NAME=v1.2.3 GITHUB_SERVER_URL=https://git.example GITHUB_REPOSITORY=My-Team/fork
+    GITHUB_REPOSITORY_OWNER=My-Team GITHUB_ACTOR=user RUNNER_TEMP=temp TOKEN=token
+    npm() { printf '%s\\n' "$@"; }; oras() { :; }; helm() { :; }
+    ${jobsOf("release").publish?.steps?.find(({ name }) => name === step)?.run}`;
+  return (await runTool("bash", ["-euc", script])).trim().split("\n");
+}
+
+test("actionlint accepts both workflows", async () => {
+  const files = globSync(`${PROJECT}.github/workflows/*`);
+  assert.equal(files.length, 2);
+  const actionlint = `${await installFromConda("actionlint", TOOL_VERSIONS.actionlint)}/actionlint`;
+  const findings = await runTool(actionlint, files).catch(
+    (error: { stdout: string }) => error.stdout || error,
+  );
+  assert.equal(findings, "");
+});
+
+test("a tag is published only after .ci/run has passed", () => {
+  const jobs = jobsOf("release");
+  assert.equal(jobs[jobs.publish?.needs ?? ""]?.uses, "./.github/workflows/ci.yaml");
+  assert.equal(jobsOf("ci").test?.steps?.at(-1)?.run, ".ci/run");
+});
+
+test("a fork releases to the registry of its owner, in lower case", async () => {
+  assert.match(
+    (await npmArgumentsOf("Build")).join(" "),
+    /^run release -- --tag v1\.2\.3 --registry ghcr\.io\/my-team --repository https:\/\/git\.example\/My-Team\/fork /,
+  );
+});
+
+test("the release scripts know every option of the workflow", async () => {
+  for (const step of ["Build", "Sign and publish"]) {
+    const [, script = "", , ...args] = await npmArgumentsOf(step);
+    const help = await runTool("npm", ["run", script, "--", "--help"]);
+    const flags = args.filter((each) => each.startsWith("--"));
+    assert.notDeepEqual(flags, []);
+    for (const flag of flags) assert.ok(help.includes(`\n  ${flag} `), flag);
+  }
+});
+
+test("the release workflow uses the tools of the tests, and the Debian release of the Dockerfile", () => {
+  for (const tool of ["cosign", "oras"] as const)
+    assert.deepEqual(
+      new Set(textOf("release").match(new RegExp(`(?<=${tool}=)\\S+`, "g"))),
+      new Set([TOOL_VERSIONS[tool]]),
+    );
+  const dockerfile = readFileSync(`${PROJECT}deploy/Dockerfile`, "utf8");
+  assert.equal(/^FROM (\S+)-slim /m.exec(dockerfile)?.[1], jobsOf("release").publish?.container);
+});
+
+test("every action is pinned to a commit", () => {
+  const steps = ["ci", "release"].flatMap((name) =>
+    Object.values(jobsOf(name)).flatMap((job) => job.steps ?? []),
+  );
+  for (const action of steps.flatMap(({ uses }) => uses ?? [])) assert.match(action, /@[0-9a-f]{40}$/);
+});
