@@ -168,6 +168,8 @@ export interface MemberView {
   readonly lastRefusal?: Refusal;
   readonly latestRefusals?: ReadonlyMap<string, Refusal>;
   readonly withheld?: readonly Withheld[];
+  /** Why the member does not accept this cluster's changes. Absent once it accepts them again. */
+  readonly changesRefused?: string;
   readonly notices?: readonly Notice[];
   readonly certificateNotAfterMs?: number;
   readonly protocol?: number;

@@ -101,20 +101,21 @@ export function prefixOf(digest: BinaryText): BinaryText {
 function verifyTree(tree: HashTree, head: VerifiedHead, floor: Version, quota: LogQuota): Merge {
   // Check the hash before the quota: the origin must not be blamed for records that it did not sign.
   if (tree.live !== head.head.count || tree.root() !== head.head.root) return { kind: "rootMismatch" };
-  if (tree.live > quota.records || tree.sizeBytes > quota.sizeBytes) {
-    const message = `${tree.live} records of ${tree.sizeBytes} bytes: at most ${quota.records} of ${quota.sizeBytes}`;
+  const state = applyTombstoneLimit({ head, tree, floor }, quota);
+  const { live, sizeBytes, widest } = state.tree;
+  if (live > quota.records || sizeBytes > quota.sizeBytes) {
+    const message = `${live} records of ${sizeBytes} bytes: at most ${quota.records} of ${quota.sizeBytes}`;
     return { kind: "overQuota", message };
   }
-  const state = applyTombstoneLimit({ head, tree, floor }, quota);
-  const { widest } = state.tree;
   if (widest <= quota.bucketRecords) return { kind: "applied", state };
   return { kind: "overQuota", message: `${widest} records in one bucket: at most ${quota.bucketRecords}` };
 }
 
-/** Removes the tombstones that the origin has removed, or all of them if there are too many. */
+/** Removes the tombstones that the origin has removed, or all of them if the log exceeds a limit with them. */
 function applyTombstoneLimit(state: LogState, quota: LogQuota): LogState {
   const { mark, gcFloor } = state.head.head;
-  const isFull = state.tree.tombstones > quota.tombstones || state.tree.widest > quota.bucketRecords;
+  const { tombstones, widest, sizeBytes } = state.tree;
+  const isFull = tombstones > quota.tombstones || widest > quota.bucketRecords || sizeBytes > quota.sizeBytes;
   const upTo = isFull ? mark : gcFloor;
   return upTo === undefined ? state : forgetTombstones(state, upTo);
 }

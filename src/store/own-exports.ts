@@ -2,16 +2,20 @@ import { DaemonError } from "../model/errors.ts";
 import type { ClusterId, ServiceName } from "../model/names.ts";
 import type { ServiceExportState } from "../model/record.ts";
 import { toBytes } from "../wire/binary.ts";
+import type { WireRecord } from "../wire/frames.ts";
 import { decodeService } from "../wire/service-record.ts";
 import { countsFrom } from "./export-age.ts";
 import type { RecordChange } from "./hash-tree.ts";
-import { OwnRecords } from "./own-records.ts";
+import { LogBudget, type LogLimits } from "./log-budget.ts";
+import { encodeExport, OwnRecords } from "./own-records.ts";
 import type { ServiceIndex } from "./service-index.ts";
 
 /**
  * The exports of this cluster. The local {@link ServiceIndex} has each change immediately. Other clusters receive it after it is
  * written to the log. They ignore creation times that are implausibly early, so such times are raised before an export is
  * published (see {@link countsFrom}). All times are from the wall clock.
+ *
+ * An export that does not fit into the log (see {@link LogBudget}) is not in the index either, so that all clusters agree.
  */
 export class OwnExports {
   readonly records = new OwnRecords();
@@ -20,12 +24,19 @@ export class OwnExports {
   readonly #index: ServiceIndex;
   /** The original creationTimestamp of each export whose published creation time was raised. */
   readonly #createdAtMs = new Map<ServiceName, number>();
+  readonly #budget: LogBudget;
+  /** Exports that are left out, or that are new and wait for {@link applyLimits}. They have their original creation time. */
+  readonly #waiting = new Map<ServiceName, ServiceExportState>();
+  #changedByLimits = new Set<ServiceName>();
+  /** Delays {@link onPublished}, which may cause a flush, until the exports fit. */
+  #isApplyingLimits = false;
   #isComplete = false;
   /** Whether another replica wrote the log last. */
   #isFollower = false;
   #joinedAtMs: number | undefined;
 
-  constructor(self: ClusterId, index: ServiceIndex) {
+  constructor(self: ClusterId, index: ServiceIndex, limits: LogLimits) {
+    this.#budget = new LogBudget(limits);
     this.#self = self;
     this.#index = index;
   }
@@ -33,11 +44,59 @@ export class OwnExports {
   /** @param nowMs absent: the creation time is published unchanged */
   publish(state: ServiceExportState, nowMs?: number): void {
     const { service, exportedAtMs } = state.record;
-    const acceptedMs = nowMs === undefined ? exportedAtMs : this.#acceptedTime(service, exportedAtMs, nowMs);
-    this.#publishWithTime(state, exportedAtMs, acceptedMs);
+    const acceptedMs = this.#acceptedTime(service, exportedAtMs, nowMs);
+    const records = encodeExport(withTime(state, acceptedMs));
+    this.#budget.set(service, exportedAtMs, records);
+    const mustWait = this.#waiting.has(service) || (this.#budget.isOutdated && !this.records.has(service));
+    if (mustWait) this.#waiting.set(service, state);
+    else this.#publishWithTime(state, exportedAtMs, acceptedMs, records);
   }
 
   retract(service: ServiceName): void {
+    this.#budget.delete(service);
+    this.#waiting.delete(service);
+    this.#withdraw(service);
+  }
+
+  get hasLimitChanges(): boolean {
+    return this.#budget.isOutdated || this.#changedByLimits.size > 0;
+  }
+
+  leftOutReason(service: ServiceName): string | undefined {
+    return this.#budget.reasonOf(service);
+  }
+
+  /** Withdraws the exports that do not fit into the log, and publishes the waiting ones that fit. */
+  applyLimits(nowMs?: number): void {
+    if (!this.#budget.isOutdated) return;
+    this.#isApplyingLimits = true;
+    for (const service of this.#budget.decide()) {
+      this.#changedByLimits.add(service);
+      if (this.leftOutReason(service) !== undefined) this.#leaveOut(service);
+    }
+    for (const [service, state] of this.#waiting) {
+      if (this.leftOutReason(service) !== undefined) continue;
+      this.#waiting.delete(service);
+      const { exportedAtMs } = state.record;
+      this.#publishWithTime(state, exportedAtMs, this.#acceptedTime(service, exportedAtMs, nowMs));
+    }
+    this.#isApplyingLimits = false;
+    if (this.records.hasChanges) this.onPublished();
+  }
+
+  takeChangedByLimits(): ReadonlySet<ServiceName> {
+    const changed = this.#changedByLimits;
+    this.#changedByLimits = new Set();
+    return changed;
+  }
+
+  #leaveOut(service: ServiceName): void {
+    const state = this.#published(service);
+    if (state !== undefined) this.#waiting.set(service, withTime(state, this.#createdAtOf(state)));
+    this.#withdraw(service);
+  }
+
+  #withdraw(service: ServiceName): void {
     this.#createdAtMs.delete(service);
     this.#show(service, this.records.retract(service));
   }
@@ -87,7 +146,8 @@ export class OwnExports {
     }
   }
 
-  #acceptedTime(service: ServiceName, createdAtMs: number, nowMs: number): number {
+  #acceptedTime(service: ServiceName, createdAtMs: number, nowMs: number | undefined): number {
+    if (nowMs === undefined) return createdAtMs;
     const knownMs =
       this.#index.of(this.#self)?.stateOf(service)?.record.exportedAtMs ?? this.#loggedTime(service);
     const fromMs = countsFrom(createdAtMs, knownMs, {
@@ -119,9 +179,9 @@ export class OwnExports {
     return this.#createdAtMs.get(record.service) ?? record.exportedAtMs;
   }
 
-  #publishWithTime(state: ServiceExportState, createdAtMs: number, exportedAtMs: number): void {
+  #publishWithTime(state: ServiceExportState, createdAtMs: number, exportedAtMs: number, records?: readonly Required<WireRecord>[]): void {
     const { service } = state.record;
-    const changes = this.records.publish({ ...state, record: { ...state.record, exportedAtMs } });
+    const changes = this.records.publish(withTime(state, exportedAtMs), records);
     if (exportedAtMs === createdAtMs) this.#createdAtMs.delete(service);
     else this.#createdAtMs.set(service, createdAtMs);
     this.#show(service, changes);
@@ -131,6 +191,10 @@ export class OwnExports {
     this.#index.dropRestored(this.#self, service);
     if (changes.length === 0) return;
     this.#index.apply(this.#self, changes);
-    this.onPublished();
+    if (!this.#isApplyingLimits) this.onPublished();
   }
+}
+
+function withTime(state: ServiceExportState, exportedAtMs: number): ServiceExportState {
+  return { ...state, record: { ...state.record, exportedAtMs } };
 }

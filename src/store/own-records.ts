@@ -27,14 +27,8 @@ export class OwnRecords {
     return this.#dirty.size > 0;
   }
 
-  /** @throws DaemonError RECORD_INVALID if peers would refuse the record */
-  publish(state: ServiceExportState): readonly RecordChange[] {
-    const { service } = state.record;
-    const group = new Map([[serviceKey(service), toBinary(encodeService(state.record))]]);
-    for (const [shard, payload] of encodeEndpoints(service, state.endpoints)) {
-      group.set(endpointsKey(service, shard), toBinary(payload));
-    }
-    return this.#setWanted(service, group);
+  publish(state: ServiceExportState, records = encodeExport(state)): readonly RecordChange[] {
+    return this.#setWanted(state.record.service, new Map(records.map(({ key, payload }) => [key, payload])));
   }
 
   has(service: ServiceName): boolean {
@@ -130,6 +124,15 @@ export class OwnRecords {
 
 function isService(name: GroupName): name is ServiceName {
   return name !== "member" && name !== "imports";
+}
+
+/** @throws DaemonError RECORD_INVALID if peers would refuse a record */
+export function encodeExport({ record, endpoints }: ServiceExportState): readonly Required<WireRecord>[] {
+  const { service } = record;
+  const records = [{ key: serviceKey(service), payload: toBinary(encodeService(record)) }];
+  for (const [shard, payload] of encodeEndpoints(service, endpoints))
+    records.push({ key: endpointsKey(service, shard), payload: toBinary(payload) });
+  return records;
 }
 
 function asChange(

@@ -70,11 +70,8 @@ export class ServiceIndex {
     const services = this.#origins.get(origin);
     const restored = services?.restored;
     if (services === undefined || restored === undefined) return;
-    const dropped = [...restored.keys()].filter((service) => only === undefined || service === only);
-    for (const service of dropped) {
-      restored.delete(service);
-      this.#update(origin, service);
-    }
+    for (const service of only === undefined ? restored.keys() : [only])
+      if (restored.delete(service)) this.#update(origin, service);
     if (restored.size === 0) services.restored = undefined;
   }
 

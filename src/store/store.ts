@@ -62,7 +62,7 @@ export class Store {
     this.self = self;
     this.limits = limits;
     this.#index = new ServiceIndex(limits);
-    this.#own = new OwnExports(self, this.#index);
+    this.#own = new OwnExports(self, this.#index, limits);
   }
 
   // Services. Each call decodes records, so callers keep the result until the service changes.
@@ -108,6 +108,24 @@ export class Store {
 
   retract(service: ServiceName): void {
     this.#own.retract(service);
+  }
+
+  /** Whether {@link applyLimits} has work to do, or a result to return. */
+  get hasLimitChanges(): boolean {
+    return this.#own.hasLimitChanges;
+  }
+
+  /**
+   * Leaves out the exports that do not fit into the log, see `LogBudget`. Each flush does this too.
+   * @returns the exports whose {@link leftOutReason} has changed since the last call
+   */
+  applyLimits(nowMs: number): ReadonlySet<ServiceName> {
+    this.#own.applyLimits(nowMs);
+    return this.#own.takeChangedByLimits();
+  }
+
+  leftOutReason(service: ServiceName): string | undefined {
+    return this.#own.leftOutReason(service);
   }
 
   /** Adds exports that were restored from the Kubernetes API to the index. They stay until the origin's first log is accepted. */
@@ -167,12 +185,14 @@ export class Store {
   }
 
   /** Call it before this replica, as the leader, checks for unflushed changes. */
-  lead(): void {
+  lead(nowMs?: number): void {
     this.#own.lead();
+    this.#own.applyLimits(nowMs);
   }
 
   /** Adds all changes since the last flush to this cluster's log. */
   flushOwn(version: Version, headOf: (tree: HashTree) => VerifiedHead): readonly ServiceName[] {
+    this.#own.applyLimits();
     const before = this.#logs.get(this.self);
     const { records, services } = this.#own.records.flush(version);
     const tree = (before?.tree ?? HashTree.empty).with(records);

@@ -12,6 +12,7 @@ import type { ServiceExportState } from "../../src/model/record.ts";
 import { resolveService } from "../../src/resolve/resolve.ts";
 import { isSameService } from "../../src/resolve/table/compare-services.ts";
 import type { Clock } from "../../src/runtime/clock.ts";
+import type { Store } from "../../src/store/store.ts";
 import { EAST, makeFacts, NORTH, WEST } from "../resolve/builders.ts";
 import { silentLog } from "../support/silent-log.ts";
 
@@ -35,6 +36,8 @@ export class Clusterset {
   readonly #client: KubeClient;
   readonly #clock: Clock;
   isLeader = true;
+  /** If set, the controllers publish to this store, and not to {@link states}. */
+  store: Store | undefined;
   /** These options apply to every start of the daemon. */
   options: Partial<KubernetesOptions> = {};
   #kubernetes: Kubernetes | undefined;
@@ -76,7 +79,7 @@ export class Clusterset {
     }
     this.#resolveAll();
     this.kubernetes.begin({
-      store: {
+      store: this.store ?? {
         publish: (state) => {
           if (this.isRefused(state)) throw new DaemonError("RECORD_INVALID", "too long");
           this.published.push(`publish ${state.record.service}`);
@@ -88,6 +91,9 @@ export class Clusterset {
         },
         publishedVersion: (service) => (this.signed.has(service) ? { epoch: 1n, seq: 1n } : undefined),
         statesOf: (service) => this.#statesOf(service),
+        hasLimitChanges: false,
+        applyLimits: () => new Set(),
+        leftOutReason: () => undefined,
       },
       resolver: this,
       importReports: { of: (cluster) => this.reports.get(cluster) },

@@ -84,6 +84,7 @@ export class LogSender {
   #pause:
     | { readonly epoch: bigint; readonly leaf: BinaryText | undefined; readonly untilMs: number }
     | undefined;
+  #refusal: Nack | undefined;
 
   constructor(log: LogId, deltas: Deltas, limits: LogSenderLimits, held?: Held) {
     this.#log = log;
@@ -111,8 +112,14 @@ export class LogSender {
     return this.#pause?.untilMs;
   }
 
+  /** The peer's last refusal that caused a pause. Undefined once the peer has accepted that version, or a later one. */
+  get refusal(): Nack | undefined {
+    return this.#refusal;
+  }
+
   receiveAck(held: Held): void {
     this.#held = held;
+    if (this.#refusal !== undefined && compareVersions(held.mark, this.#refusal.to) >= 0) this.#refusal = undefined;
     const synced = this.#treeSync?.state.head.head.mark;
     if (synced !== undefined && compareVersions(held.mark, synced) >= 0) this.#treeSync = undefined;
     if (this.#sent !== undefined && compareVersions(held.mark, this.#sent.mark) < 0) return;
@@ -121,7 +128,8 @@ export class LogSender {
     this.#needsTreeSync = false;
   }
 
-  receiveNack({ reason, held, to }: Nack, nowMs: number): void {
+  receiveNack(nack: Nack, nowMs: number): void {
+    const { reason, held, to } = nack;
     const wasSyncing = this.#treeSync !== undefined;
     this.restart(held);
     this.#needsTreeSync = reason === "rootMismatch" || reason === "stagingFull";
@@ -131,6 +139,7 @@ export class LogSender {
     if (isFinal || wasSyncing) {
       const untilMs = nowMs + this.#limits.pauseMs;
       this.#pause = { epoch: to.epoch, leaf: this.#sentLeaf, untilMs };
+      this.#refusal = nack;
     }
   }
 

@@ -63,6 +63,11 @@ export class SendScheduler {
     return this.#scheduled.get(logKey(log))?.sender.held ?? this.#peerHeld.get(logKey(log));
   }
 
+  /** Why the peer does not accept the changes of this cluster's own log. */
+  get ownLogRefusal(): Nack | undefined {
+    return this.#scheduled.get(logKey(this.#logs.own))?.sender.refusal;
+  }
+
   isFollowed(log: LogId): boolean {
     return this.#followed.has(logKey(log));
   }

@@ -269,7 +269,7 @@ export class OwnLog {
       this.#nextFlush.set(nowMs + limits.flushMs); // The Lease has just expired, and may be renewed.
       return;
     }
-    store.lead();
+    store.lead(this.#context.wallMs);
     if (!store.hasUnflushed && store.logOf(store.self) !== undefined) return;
     this.#seq += 1n;
     const version = { epoch: this.#epoch.epoch, seq: this.#seq };

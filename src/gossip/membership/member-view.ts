@@ -1,6 +1,9 @@
 import type { HeadMark, MemberView } from "../../model/member.ts";
+import type { ClusterId } from "../../model/names.ts";
+import { quote, toPrintable } from "../../model/printable.ts";
 import type { Version } from "../../model/record.ts";
 import type { Store } from "../../store/store.ts";
+import type { Nack } from "../../wire/frames.ts";
 import type { Instant } from "../context/effects.ts";
 import type { FlushHistory } from "../logs/flush-history.ts";
 import { PROTOCOL } from "../session/session.ts";
@@ -19,6 +22,7 @@ export function viewOfPeer(
   const rttMs = session?.rttMs;
   const { lastHeardMs, record } = peer;
   const { problem } = peer.dialer;
+  const nack = peer.sessions.open.find(({ ownLogRefusal }) => ownLogRefusal !== undefined)?.ownLogRefusal;
   return {
     cluster: peer.cluster,
     self: false,
@@ -42,9 +46,14 @@ export function viewOfPeer(
     ...(peer.refusals.last && { lastRefusal: peer.refusals.last }),
     latestRefusals: peer.refusals.latest,
     withheld: store.withheldOf(peer.cluster),
+    ...(nack && { changesRefused: describeNack(peer.cluster, nack) }),
     ...(session && { certificateNotAfterMs: session.peer.notAfterMs, protocol: PROTOCOL }),
     ...(session === undefined && problem !== undefined && { dialProblem: problem }),
   };
+}
+
+function describeNack(peer: ClusterId, { reason, message }: Nack): string {
+  return `Cluster ${peer} refuses the changes of this cluster's exports, and routes by old data. It reports ${reason}: ${quote(toPrintable(message))}`;
 }
 
 /** Omits `ackedSeq` if its epoch differs from that of `sentSeq`: sequence numbers are comparable only within one epoch. */

@@ -1,7 +1,7 @@
 import type { ClusterId } from "../../model/names.ts";
 import { quote, toPrintable } from "../../model/printable.ts";
 import { type BinaryText, sha256 } from "../../wire/binary.ts";
-import type { Frame, GoAwayReason, Held, Hello, LogId, Loss } from "../../wire/frames.ts";
+import type { Frame, GoAwayReason, Held, Hello, LogId, Nack, Loss } from "../../wire/frames.ts";
 import type { Handshake } from "../connections/handshake.ts";
 import type { Links } from "../connections/links.ts";
 import type { WantedSessions } from "../connections/wanted-sessions.ts";
@@ -142,6 +142,10 @@ export class Session {
   /** The version of a log that the peer has stored; undefined if the peer has not reported it. */
   heldOf(log: LogId): Held | undefined {
     return this.#logSync?.scheduler.heldOf(log);
+  }
+
+  get ownLogRefusal(): Nack | undefined {
+    return this.#logSync?.scheduler.ownLogRefusal;
   }
 
   isFollowed(log: LogId): boolean {

@@ -17,13 +17,14 @@ const MESSAGES_IF_TRUE: Readonly<Record<RefusalCondition, string>> = {
  * refused peer keeps retrying, so a problem that still exists causes new refusals.
  */
 export function memberConditions(
-  { latestRefusals, withheld = [], notices = [] }: MemberView,
+  { latestRefusals, withheld = [], notices = [], changesRefused }: MemberView,
   nowMs: number,
 ): readonly DesiredCondition[] {
   const recent = [...(latestRefusals?.values() ?? [])]
     .filter(({ atMs, reason }) => isRecent(atMs, nowMs) && !withheld.some((each) => each.reason === reason))
     .map(({ reason, message, atMs }) => ({ reason, message: `${message} (${timestamp(atMs)})` }));
-  const problems = [...withheld, ...recent].sort((a, b) => (a.reason < b.reason ? -1 : 1));
+  const byPeer = changesRefused === undefined ? [] : [{ reason: "ChangesRefused" as const, message: changesRefused }];
+  const problems = [...withheld, ...recent, ...byPeer].sort((a, b) => (a.reason < b.reason ? -1 : 1));
   return (Object.keys(MESSAGES_IF_TRUE) as RefusalCondition[]).map((type) => {
     const found = problems.filter(({ reason }) => PROBLEMS[reason].condition === type);
     if (found.length === 0) {

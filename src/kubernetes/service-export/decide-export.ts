@@ -54,7 +54,7 @@ export type ExportDecision =
   | {
       readonly kind: "refuse";
       /** The reason of the condition `Valid`=False. */
-      readonly reason: "NoService" | "InvalidServiceType" | "InvalidExport";
+      readonly reason: "NoService" | "InvalidServiceType" | "InvalidExport" | "ExportLimitExceeded";
       readonly message: string;
     };
 

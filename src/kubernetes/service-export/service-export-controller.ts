@@ -16,6 +16,10 @@ import { lookUpHost } from "./load-balancer-lookup.ts";
 
 /** How long Kubernetes usually takes to write EndpointSlices for the new ports of a Service. */
 const SLICES_FOLLOW_MS = 1_000;
+/** The key in the queue for applying the limits of the log. No ServiceExport has it, because it lacks a namespace. */
+const LIMITS_KEY = "limits";
+/** Applying the limits reads all exports, so changes are collected for this time. */
+const LIMITS_DELAY_MS = 500;
 
 /**
  * Publishes a record for each ServiceExport. This controller writes nothing to the API server. Its queue has its own concurrency
@@ -68,7 +72,9 @@ export class ServiceExportController implements Disposable {
 
   /** Undefined if there is no ServiceExport, or it was not evaluated yet. */
   decisionOf(key: string): ExportDecision | undefined {
-    return this.#decisions.get(key);
+    const message = isServiceName(key) ? this.#context.store.leftOutReason(key) : undefined;
+    const decision = this.#decisions.get(key);
+    return decision && message ? { kind: "refuse", reason: "ExportLimitExceeded", message } : decision;
   }
 
   /** Whether a service is published. A service stays published until the daemon knows why its ServiceExport is missing. */
@@ -142,6 +148,25 @@ export class ServiceExportController implements Disposable {
   }
 
   async #reconcile(key: string): Promise<ReconcileResult> {
+    if (key === LIMITS_KEY) {
+      this.#applyLimits();
+      return DONE;
+    }
+    const result = await this.#reconcileExport(key);
+    if (this.#context.store.hasLimitChanges) this.queue.add(LIMITS_KEY, { afterMs: LIMITS_DELAY_MS });
+    return result;
+  }
+
+  #applyLimits(): void {
+    const { store, clock, groupedLog } = this.#context;
+    for (const service of store.applyLimits(clock.wall())) {
+      if (store.leftOutReason(service) !== undefined)
+        groupedLog.log("warn", "Service not exported: the exports of this cluster exceed a limit", service);
+      this.#notify(service);
+    }
+  }
+
+  async #reconcileExport(key: string): Promise<ReconcileResult> {
     const exported = this.#find(key);
     if (exported !== undefined) {
       this.#evaluate(exported, key);
@@ -163,6 +188,7 @@ export class ServiceExportController implements Disposable {
     for (const exported of this.#context.informers.exports.values()) {
       if (!exported.meta.deleting) this.#evaluate(exported, keyOf(exported.meta));
     }
+    this.#applyLimits();
     if (this.#progress === "listing") this.#progress = "evaluated";
     this.#completeIfSettled();
   }

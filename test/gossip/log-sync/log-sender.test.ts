@@ -205,6 +205,22 @@ test("LogSender pauses after a final nack, until the epoch changes", () => {
   assert.ok(frames.some(({ kind }) => kind === "delta" || kind === "bucketHashes"));
 });
 
+test("the view of a peer reports that it refuses this cluster's changes, until it accepts one", () => {
+  const east = ready();
+  const west = east.accept(WEST).greet();
+  const before = heldOf(east);
+  publish(east, CART, 9);
+  east.advance(100);
+  const nack = { kind: "nack", log: LOG, to: heldOf(east).mark, held: before } as const;
+  west.send({ ...nack, reason: "gap", message: "" });
+  assert.equal(east.member(WEST).changesRefused, undefined, "a gap is closed at once");
+  west.send({ ...nack, reason: "overQuota", message: "too\nlarge" });
+  west.send({ kind: "ack", held: [before] });
+  assert.match(east.member(WEST).changesRefused ?? "", /^Cluster west refuses .* overQuota: "too\?large"$/);
+  acknowledge(west, east);
+  assert.equal(east.member(WEST).changesRefused, undefined);
+});
+
 test("LogSender sends requested records although the prefix of the root is equal", () => {
   const east = ready();
   const held = heldOf(east);

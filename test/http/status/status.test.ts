@@ -103,6 +103,11 @@ const problemCases: readonly {
     found: "PeerLags west",
   },
   {
+    what: "a peer that lags because it refuses this cluster's changes",
+    given: { members: [member("west", { lagMs: 31_000, changesRefused: "Cluster west refuses" })] },
+    found: "ChangesRefused west",
+  },
+  {
     what: "a peer that has not connected since the start",
     given: {
       members: [
