@@ -228,6 +228,7 @@ export class Core {
     policies.apply();
     for (const peer of membership.all) {
       peer.acked = peer.sessions.open.at(-1)?.heldOf(logs.own)?.mark ?? peer.acked;
+      if (peer.state === "connected") logs.recordConnected(peer.cluster);
     }
     ownLog.forgetTombstones(membership.ackedByAll);
     replicas.tick();

@@ -10,6 +10,14 @@ const TOLERANCE_MS = 60_000;
 const FORMATION_MS = 10_000;
 /** Receiving no log for longer than this counts as a pause. The value must exceed the interval of beacons (signs of life). */
 const PAUSE_MS = 120_000;
+/** A connected origin has this much time to send its changes. Exports that arrive later did not exist while it was connected. */
+const DELIVERY_MS = 30_000;
+/** Replaces {@link DELIVERY_MS} for the first log since the start, which may be large and share the network with all other logs. */
+const FIRST_DELIVERY_MS = 300_000;
+/** After this time without a connection, an origin has the full time for its delivery again. */
+const ABSENCE_MS = 60_000;
+/** Maximum time that one call of {@link LogSightings.connected} counts. */
+const CONTACT_STEP_MS = 2_000;
 
 /** Limit for {@link LogSightings.mention}, in origins (exporting clusters). No clusterset has this many members. */
 const MAX_ORIGINS = 4_096;
@@ -51,6 +59,8 @@ export class LogSightings {
   readonly #accepted = new Set<ClusterId>();
   /** When the first log of each new member was accepted. */
   readonly #joinedMs = new Map<ClusterId, number>();
+  /** For each origin: how long it has been connected since its last head, and when it was last connected. */
+  readonly #contacts = new Map<ClusterId, { readonly totalMs: number; readonly atMs: number }>();
   #firstContactMs: number | undefined;
   #newestMs: number | undefined;
   /** The last long period in which no log was received. Clusters may have joined unnoticed in this period. */
@@ -76,6 +86,21 @@ export class LogSightings {
   }
 
   /**
+   * Call it about once a second while the origin is connected. The origin chooses when it sends a head, so without this it could
+   * keep an old date available by sending none.
+   */
+  connected(origin: ClusterId, nowMs: number): void {
+    if (!this.#seenMs.has(origin)) return;
+    const before = this.#contacts.get(origin);
+    const isBack = before === undefined || nowMs - before.atMs > ABSENCE_MS;
+    const totalMs = isBack ? 0 : before.totalMs + Math.min(Math.abs(nowMs - before.atMs), CONTACT_STEP_MS);
+    this.#contacts.set(origin, { totalMs, atMs: nowMs });
+    if (totalMs <= (this.#accepted.has(origin) ? DELIVERY_MS : FIRST_DELIVERY_MS)) return;
+    this.#accepted.add(origin);
+    this.#seenMs.set(origin, nowMs);
+  }
+
+  /**
    * Records that a later head (signed summary of the log) of the origin is accepted.
    * @param isCurrent whether this is the newest head that the origin has signed, and not an old one from a relay
    */
@@ -87,7 +112,10 @@ export class LogSightings {
     this.#accepted.add(origin);
     if (!isKnown && absentAtMs !== undefined) this.#joinedMs.set(origin, nowMs);
     if (isCurrent || !isKnown) this.#seenMs.set(origin, isCurrent ? nowMs : absentAtMs);
-    if (isCurrent) this.#newestMs = nowMs;
+    if (isCurrent) {
+      this.#newestMs = nowMs;
+      this.#contacts.delete(origin);
+    }
     return {
       nowMs,
       ...(absentAtMs !== undefined && { absentAtMs }),

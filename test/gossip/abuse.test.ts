@@ -132,6 +132,27 @@ test("CpuQuotas.checks is shared by all sessions of a cluster, earlier ones incl
   assert.equal(refusalsOf(east).TooManySignatures, 4);
 });
 
+test("LogReceiver reports an origin that keeps signing too many heads, but not a backlog after its own pause", () => {
+  const east = new TestCore();
+  const west = east.accept(WEST).greet();
+  const log = new Origin(WEST);
+  const send = (count: number): void => {
+    for (let at = 0; at < count; at += 1) west.send(log.flush().snapshot());
+  };
+  east.pause(7_000);
+  send(7 * 20);
+  for (const [perSecond, isReported] of [
+    [20, false],
+    [50, true],
+  ] as const) {
+    for (let second = 0; second < 20; second += 1) {
+      east.advance(1_000);
+      send(perSecond);
+    }
+    assert.equal("TooManyHeads" in refusalsOf(east), isReported);
+  }
+});
+
 test("LogReceiver accepts the newest head later if an origin signs too many", () => {
   const east = new TestCore({ limits: { headsPerSecond: 2, headsBurst: 4 } });
   const west = east.accept(WEST).greet();
@@ -142,7 +163,7 @@ test("LogReceiver accepts the newest head later if an origin signs too many", ()
     west.send(before === undefined ? log.snapshot() : log.after(before));
   }
   assert.equal(east.store.stateOf(WEST, CART)?.endpoints.length, 4);
-  assert.ok((refusalsOf(east).TooManyHeads ?? 0) > 0);
+  assert.equal(refusalsOf(east).TooManyHeads, undefined, "the heads may have waited for this cluster");
   west.received();
   east.advance(1_500);
   assert.equal(west.receivedOf("want").length, 1, "the newest is asked for, once");

@@ -350,9 +350,10 @@ export class LogReceiver {
   }
 
   #mayChange(log: LogId): boolean {
-    if (this.#incoming.logs.mayChange(log)) return true;
+    const allowance = this.#incoming.logs.takeHead(log);
+    if (allowance === "now") return true;
     const message = "The log changes too often: only some of its states are accepted";
-    this.#incoming.recordRefusal(log, "TooManyHeads", message);
+    if (allowance === "tooOften") this.#incoming.recordRefusal(log, "TooManyHeads", message);
     this.#postponed.set(logKey(log), log);
     return false;
   }

@@ -42,6 +42,8 @@ const PHASES: Readonly<Record<MemberRecord["state"], Phase>> = {
  */
 const EPOCH_STOLEN = VERSION_END / 2n;
 
+const MAX_PAUSE_MS = 3_600_000;
+
 /** The age of tombstones (records of deletions) is measured in steps of `tombstoneMs` divided by this number. */
 const TOMBSTONE_AGE_STEPS = 60;
 
@@ -80,7 +82,8 @@ export class OwnLog {
   #seenEpoch = 0n;
   /** Times at which this cluster claimed an epoch because another cluster uses the same id. */
   #conflictsAtMs: number[] = [];
-  #backOffMs: number;
+  /** The last pause because of such a cluster. */
+  #pause = { lengthMs: 0, endMs: Number.NEGATIVE_INFINITY };
 
   constructor(context: Context, parts: OwnLogParts) {
     const { limits, timers, nowMs } = context;
@@ -88,7 +91,6 @@ export class OwnLog {
     this.#parts = parts;
     this.#flushRate = new FlushRate(limits, nowMs);
     this.#tombstoneAges = new FlushHistory(limits.tombstoneMs / TOMBSTONE_AGE_STEPS);
-    this.#backOffMs = limits.idConflictWindowMs / 10;
     this.#nextFlush = timers.create(() => this.#flush());
     this.#nextBeacon = timers.create(() => this.#signAgain());
     this.claims = new EpochClaims(context);
@@ -242,14 +244,17 @@ export class OwnLog {
 
   /**
    * Stops signing for a while, because another cluster keeps signing with this cluster's id. Each pause is twice as long as the
-   * previous one.
+   * previous one, up to an hour. After `idConflictWindowMs` without a pause, they start with the shortest one again.
    */
   #backOff(atLeast: bigint, instanceUid: string): void {
     this.#stopSigning();
     this.#isNumbering = false;
     this.#nextFlush.clear();
-    this.claims.startAfter(this.#backOffMs, atLeast, "Another cluster uses the same id");
-    this.#backOffMs *= 2;
+    const { limits, nowMs } = this.#context;
+    const isRepeated = nowMs - this.#pause.endMs < limits.idConflictWindowMs;
+    const lengthMs = isRepeated ? Math.min(2 * this.#pause.lengthMs, MAX_PAUSE_MS) : limits.idConflictWindowMs / 10;
+    this.#pause = { lengthMs, endMs: nowMs + lengthMs };
+    this.claims.startAfter(lengthMs, atLeast, "Another cluster uses the same id");
     const message = `Another cluster (instance ${instanceUid}) uses this cluster's id: change the id of one of them`;
     this.#parts.refusals.add(this.#parts.store.self, "DuplicateClusterId", message);
   }

@@ -1,6 +1,5 @@
 import type { MemberPolicy, RestoredMember } from "../../model/member.ts";
 import { byText, type ClusterId } from "../../model/names.ts";
-import { TokenBucket } from "../../runtime/token-bucket.ts";
 import { type Evidence, LogSightings } from "../../store/export-age.ts";
 import type { HeadOrder } from "../../store/head-order.ts";
 import { heldOf, type LogQuota, type LogState } from "../../store/log-state.ts";
@@ -15,6 +14,7 @@ import type { Context } from "../context/context.ts";
 import type { LinkPeer } from "../context/transport.ts";
 import { Deltas } from "../log-sync/deltas.ts";
 import type { Self } from "../membership/own-member.ts";
+import { type HeadAllowance, HeadRate } from "./head-rate.ts";
 import type { OwnLog } from "./own-log.ts";
 
 interface ReplicatedLogsParts {
@@ -38,7 +38,7 @@ export class ReplicatedLogs {
   readonly #context: Context;
   readonly #parts: ReplicatedLogsParts;
   readonly #store: Store;
-  readonly #headRates = new Map<ClusterId, TokenBucket>();
+  readonly #headRates = new Map<ClusterId, HeadRate>();
   readonly #sightings = new LogSightings();
 
   constructor(context: Context, parts: ReplicatedLogsParts) {
@@ -148,13 +148,17 @@ export class ReplicatedLogs {
     this.#parts.replicas.forwardOwnHead(verified);
   }
 
-  /** Applies the rate limit for new heads of an origin. @returns whether a new head may be accepted now */
-  mayChange({ origin }: LogId): boolean {
+  /** Applies the rate limit for new heads of an origin. */
+  takeHead({ origin }: LogId): HeadAllowance {
     const { limits, nowMs } = this.#context;
-    const rate =
-      this.#headRates.get(origin) ?? new TokenBucket(limits.headsPerSecond, limits.headsBurst, nowMs);
+    const rate = this.#headRates.get(origin) ?? new HeadRate(limits, nowMs);
     this.#headRates.set(origin, rate);
     return rate.take(nowMs);
+  }
+
+  /** Call it about once a second for each connected cluster. */
+  recordConnected(origin: ClusterId): void {
+    this.#sightings.connected(origin, this.#context.wallMs);
   }
 
   /**

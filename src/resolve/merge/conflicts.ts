@@ -114,20 +114,35 @@ function describe(
     ({ state }) => `cluster "${state.cluster}" has ${escapeText(clip(text(state.record), MAX_VALUE_LENGTH))}`,
   );
   const oldest = whyOldest(winner, other);
+  const disputed = disputeText([winner, ...different]);
   const outcome =
     reason === "PortConflict"
       ? `the import has the union, where ports clash that of ${oldest}${droppedText(dropped)}`
       : `the import follows ${oldest}${reason === "IPFamilyConflict" ? familyExceptionText(winner) : ""}`;
-  return `${field}: ${values.join(", ")}; ${different.length}/${exporters.length} clusters disagree; ${outcome}`;
+  return `${field}: ${values.join(", ")}; ${different.length}/${exporters.length} clusters disagree; ${outcome}${disputed}`;
 }
 
 function whyOldest(winner: Exporter, other: Exporter): string {
   const age = `"${winner.state.cluster}", the oldest export (${timeText(winner.exportedAtMs)})`;
   if (winner.exportedAtMs === other.exportedAtMs) return `${age}, first by cluster id among equals`;
   const claimedMs = other.state.record.exportedAtMs;
-  if (claimedMs >= winner.exportedAtMs) return age;
-  const counted = `it counts from ${timeText(other.exportedAtMs)}, because it arrived here only then`;
-  return `${age}; "${other.state.cluster}" dates its export ${timeText(claimedMs)}, but ${counted}`;
+  const isLimitedByAdmission = claimedMs < winner.exportedAtMs && other.state.countsFromMs === undefined;
+  return isLimitedByAdmission ? `${age}; ${raisedDateText(other)}` : age;
+}
+
+/**
+ * Each cluster raises an implausible date by itself, so other clusters may choose another winner. This happens when two
+ * clustersets merge: each counts the exports of the other as new.
+ */
+function disputeText(exporters: readonly Exporter[]): string {
+  const raised = exporters.find(({ state }) => state.countsFromMs !== undefined);
+  if (raised === undefined) return "";
+  return `; ${raisedDateText(raised)}; clusters may disagree about the oldest export and use different values: make the exports equal`;
+}
+
+function raisedDateText({ state, exportedAtMs }: Exporter): string {
+  const counted = `it counts from ${timeText(exportedAtMs)}, because it arrived here only then`;
+  return `"${state.cluster}" dates its export ${timeText(state.record.exportedAtMs)}, but ${counted}`;
 }
 
 function familyExceptionText({ state }: Exporter): string {

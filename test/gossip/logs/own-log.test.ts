@@ -263,6 +263,22 @@ test("OwnLog pauses for longer each time if another cluster keeps using its id",
   assert.equal(east.claims.length, asked + 1, "after a minute it tries again");
 });
 
+test("OwnLog starts with the shortest pause again after a long time without a duplicate id", () => {
+  const east = new TestCore();
+  let epoch = 1n;
+  for (let incident = 0; incident < 3; incident += 1) {
+    for (let jump = 0; jump < 4; jump += 1) {
+      const claimCount = east.claims.length;
+      showOwn(east, earlierLife(epoch + 1n, "uid-other"));
+      if (jump === 3) east.advance(70_000);
+      assert.equal(east.claims.length, claimCount + 1, `incident ${incident}, claim ${jump}`);
+      epoch += 2n;
+      east.claimed(epoch);
+    }
+    east.advance(3_600_000);
+  }
+});
+
 /** Returns east after it has deleted a service, and the version of its log with this deletion. */
 function withDeletion(options: TestCoreOptions): { east: TestCore; point: { epoch: bigint; seq: bigint } } {
   const east = new TestCore(options);
