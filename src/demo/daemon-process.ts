@@ -10,7 +10,9 @@ import { MODULE_EXTENSION } from "../runtime/command-names.ts";
  * 40 % between collections. Together with a single malloc arena ({@link NODE_ENVIRONMENT}), they save a third of the memory,
  * and cost a few percent of CPU time (`npm run bench -- cold-start`). `idle-gc.ts` needs `--expose-gc`.
  */
-export const NODE_FLAGS = ["--max-semi-space-size=4", "--heap-growing-percent=40", "--expose-gc"] as const;
+export const GC_FLAGS = ["--max-semi-space-size=4", "--heap-growing-percent=40", "--expose-gc"] as const;
+/** By default, Node limits the heap to half of a container's memory. */
+export const NODE_FLAGS = [...GC_FLAGS, "--max-old-space-size-percentage=75"] as const;
 export const NODE_ENVIRONMENT = { MALLOC_ARENA_MAX: "1" } as const;
 
 export const THIS_PROGRAM = fileURLToPath(new URL(`../main${MODULE_EXTENSION}`, import.meta.url));
@@ -102,7 +104,9 @@ export class DaemonProcess implements AsyncDisposable {
   #start(): ChildProcess {
     const { configFile, logFile, program } = this.#options;
     const log = openSync(logFile, "a");
-    const child = spawn(process.execPath, [...NODE_FLAGS, program(), "--config", configFile], {
+    // The percentage would override a size of the heap that the user has set.
+    const flags = process.env.NODE_OPTIONS?.includes("--max-old-space-size") ? GC_FLAGS : NODE_FLAGS;
+    const child = spawn(process.execPath, [...flags, program(), "--config", configFile], {
       env: daemonEnvironment(this.#options.compileCache),
       stdio: ["ignore", log, log, "ipc"], // When this process ends, the IPC channel closes, and the daemon stops.
       detached: true, // Ctrl-C must reach only the demo's process, which then stops the daemons.

@@ -153,6 +153,10 @@ export const PROBLEMS = {
   PeerSilent: warning("peers", "Cluster does not answer", { runbook: "peers/CausewayPeerSilent" }),
   PeerNotConnected: warning("peers", "Peer not connected"),
   PeerLags: warning("peers", "Peer lags", { effect: "outdatedElsewhere", runbook: "peers/CausewayPeerLags" }),
+  ChangesRefused: warning("peers", "The peer refuses this cluster's changes", {
+    effect: "outdatedElsewhere",
+    condition: "Understood",
+  }),
   PeerNotFound: warning("peers", "Peer not found"),
   ExportHeld: warning("services", "A ServiceExport was deleted with its CRD"),
   ObjectsHeld: warning("cluster", "Objects were deleted with their CRD"),
@@ -170,6 +174,7 @@ export const PROBLEMS = {
   NoService: warning("services", "An export has no Service"),
   InvalidServiceType: warning("services", "This type of Service cannot be exported"),
   InvalidExport: warning("services", "Invalid export"),
+  ExportLimitExceeded: warning("services", "An export does not fit into the limits of its cluster"),
 
   // FailoverPolicies and `failover.default`.
   Invalid: warning("services", "Invalid policy"),
@@ -200,6 +205,11 @@ export const PROBLEMS = {
   WrongClusterset: refusal("Trusted", "Peer of another clusterset", "connection"),
   FrameTooLarge: refusal("WithinLimits", "Frame too large"),
   NoStream: refusal("WithinLimits", "Connection without a stream", "connection"),
+  MemoryFull: warning("daemon", "Too little memory for all exports", {
+    effect: "outdatedHere",
+    condition: "WithinLimits",
+    endsWith: "exports",
+  }),
   OverQuota: refusal("WithinLimits", "Exports exceed a limit", "exports"),
   ReadsTooSlowly: refusal("WithinLimits", "Peer reads too slowly"),
   TooManyConnections: refusal("WithinLimits", "Too many connections", "connection"),

@@ -1,19 +1,14 @@
 import type { ClusterId } from "../model/names.ts";
-import type { Version } from "../model/record.ts";
 import { subjectOf } from "../wire/keys.ts";
-import type { Evidence } from "./export-age.ts";
 import type { HashTree, RecordChange } from "./hash-tree.ts";
-import type { RecordRefusal } from "./withheld.ts";
+import type { Delivery } from "./postponed-exports.ts";
 
 /** A change of the records (the log) of one cluster, `origin`. It waits to be indexed, which makes it visible to readers. */
-export interface Step {
+export interface Step extends Delivery {
   readonly origin: ClusterId;
   readonly before: HashTree;
   readonly after: HashTree;
-  readonly version: Version;
   readonly isFirst: boolean;
-  readonly evidence?: Evidence;
-  readonly refused: (refusal: RecordRefusal) => void;
 }
 
 interface Entry {

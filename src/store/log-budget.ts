@@ -5,7 +5,9 @@ import { bucketOf, sizeOf } from "./hash-tree.ts";
 import type { LogQuota } from "./log-state.ts";
 
 /** The limits that other clusters apply to a log. */
-export type LogLimits = Pick<LogQuota, "records" | "sizeBytes" | "bucketRecords"> & { readonly services: number };
+export type LogLimits = Pick<LogQuota, "records" | "sizeBytes" | "bucketRecords"> & {
+  readonly services: number;
+};
 
 /** Records that are reserved for other data than exports, such as the member record: in the log, and in each bucket. */
 const RESERVED_RECORDS = 10;
@@ -54,7 +56,10 @@ export class LogBudget {
   }
 
   set(service: ServiceName, createdAtMs: number, records: readonly WireRecord[]): void {
-    const usage = { sizeBytes: sizeOf(records), buckets: records.map(({ key }) => bucketOf(hashedKey(key).keyHash)) };
+    const usage = {
+      sizeBytes: sizeOf(records),
+      buckets: records.map(({ key }) => bucketOf(hashedKey(key).keyHash)),
+    };
     const next = { service, namespace: namespaceOf(service), createdAtMs, usage };
     this.#count(this.#exports.get(service), next);
     this.#exports.set(service, next);
@@ -70,7 +75,10 @@ export class LogBudget {
   reasonOf(service: ServiceName): string | undefined {
     const limit = this.#leftOut.get(service);
     if (limit === undefined) return undefined;
-    const remedy = typeof limit === "number" ? "Rename this Service, or delete other exports" : "Delete other exports to make room";
+    const remedy =
+      typeof limit === "number"
+        ? "Rename this Service, or delete other exports"
+        : "Delete other exports to make room";
     const cause = `Namespace ${namespaceOf(service)} uses most of it, so its newest exports are left out`;
     return `The exports of this cluster exceed the limit of ${this.#describe(limit)}. ${cause}. ${remedy}`;
   }
@@ -81,7 +89,9 @@ export class LogBudget {
     this.#leftOut = new Map();
     this.#isOutdated = false;
     // The buckets are first: names that were chosen to fill one must not also use up the limits of the whole log.
-    const buckets = [...this.#totals.keys()].filter((limit) => typeof limit === "number").sort((a, b) => a - b);
+    const buckets = [...this.#totals.keys()]
+      .filter((limit) => typeof limit === "number")
+      .sort((a, b) => a - b);
     const users = this.#usersOf(buckets.filter((bucket) => this.#isExceeded(bucket)));
     for (const [bucket, exports] of users) this.#enforce(bucket, exports);
     for (const limit of ["bytes", "records", "services"] as const)
@@ -93,7 +103,8 @@ export class LogBudget {
   #usersOf(buckets: readonly number[]): ReadonlyMap<number, ReadonlySet<Export>> {
     const users = new Map(buckets.map((bucket) => [bucket, new Set<Export>()]));
     if (users.size === 0) return users;
-    for (const each of this.#exports.values()) for (const bucket of each.usage.buckets) users.get(bucket)?.add(each);
+    for (const each of this.#exports.values())
+      for (const bucket of each.usage.buckets) users.get(bucket)?.add(each);
     return users;
   }
 
@@ -119,7 +130,10 @@ export class LogBudget {
 
   #count(before: Export | undefined, after: Export | undefined): void {
     const changes = new Map<Limit, number>();
-    for (const [each, sign] of [[before, -1], [after, 1]] as const) {
+    for (const [each, sign] of [
+      [before, -1],
+      [after, 1],
+    ] as const) {
       for (const [limit, amount] of each === undefined ? [] : amountsOf(each.usage))
         changes.set(limit, (changes.get(limit) ?? 0) + sign * amount);
     }
@@ -145,7 +159,9 @@ export class LogBudget {
   #describe(limit: Limit): string {
     const max = this.#maxOf(limit);
     if (limit === "bytes") return `${Math.ceil(max / 2 ** 20)} MiB`;
-    return typeof limit === "number" ? `${max} records whose names have the same hash prefix` : `${max} ${limit}`;
+    return typeof limit === "number"
+      ? `${max} records whose names have the same hash prefix`
+      : `${max} ${limit}`;
   }
 }
 

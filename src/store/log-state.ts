@@ -26,6 +26,8 @@ export interface LogQuota {
   readonly tombstones: number;
   /** Limit for one bucket of the tree. An attacker could choose keys that all belong to one bucket, to make changes slow. */
   readonly bucketRecords: number;
+  /** The size for which there is memory now. Absent: memory is no limit. */
+  readonly memoryBytes?: number;
 }
 
 export type Merge =
@@ -33,7 +35,8 @@ export type Merge =
   /** The delta cannot be applied, because the stored state lacks the version at which it starts. */
   | { readonly kind: "gap" }
   | { readonly kind: "rootMismatch" }
-  | { readonly kind: "overQuota"; readonly message: string };
+  | { readonly kind: "overQuota"; readonly message: string }
+  | { readonly kind: "memoryFull" };
 
 export function compareMarks(a: HeadMark, b: HeadMark): number {
   const order = compareVersions(a, b);
@@ -107,15 +110,21 @@ function verifyTree(tree: HashTree, head: VerifiedHead, floor: Version, quota: L
     const message = `${live} records of ${sizeBytes} bytes: at most ${quota.records} of ${quota.sizeBytes}`;
     return { kind: "overQuota", message };
   }
-  if (widest <= quota.bucketRecords) return { kind: "applied", state };
-  return { kind: "overQuota", message: `${widest} records in one bucket: at most ${quota.bucketRecords}` };
+  if (widest > quota.bucketRecords)
+    return { kind: "overQuota", message: `${widest} records in one bucket: at most ${quota.bucketRecords}` };
+  return sizeBytes > maxBytesOf(quota) ? { kind: "memoryFull" } : { kind: "applied", state };
+}
+
+function maxBytesOf({ sizeBytes, memoryBytes = sizeBytes }: LogQuota): number {
+  return Math.min(sizeBytes, memoryBytes);
 }
 
 /** Removes the tombstones that the origin has removed, or all of them if the log exceeds a limit with them. */
 function applyTombstoneLimit(state: LogState, quota: LogQuota): LogState {
   const { mark, gcFloor } = state.head.head;
   const { tombstones, widest, sizeBytes } = state.tree;
-  const isFull = tombstones > quota.tombstones || widest > quota.bucketRecords || sizeBytes > quota.sizeBytes;
+  const isFull =
+    tombstones > quota.tombstones || widest > quota.bucketRecords || sizeBytes > maxBytesOf(quota);
   const upTo = isFull ? mark : gcFloor;
   return upTo === undefined ? state : forgetTombstones(state, upTo);
 }

@@ -16,6 +16,12 @@ export interface IndexQuota {
   readonly endpointsPerService: number;
 }
 
+/** Estimated memory of an export in the index and in the imported service, without its records. */
+const EXPORT_BYTES = 300;
+const ENDPOINT_BYTES = 45;
+/** An export in a namespace that exists here also has Kubernetes objects, which the daemon caches, and DNS names. */
+const IMPORTED_FACTOR = 4;
+
 type ServiceKey = RecordKey & { readonly kind: "service" | "endpoints" };
 
 interface Shard {
@@ -39,6 +45,8 @@ class Entry {
   ordered: readonly Endpoint[] | undefined = undefined;
   version: Version | undefined = undefined;
   countsFromMs: number | undefined = undefined;
+  /** Estimated memory, see {@link EXPORT_BYTES}. */
+  sizeBytes = 0;
 }
 
 /** The exports in one origin's log. Records stay encoded, which needs less memory, until an export is read. */
@@ -53,6 +61,7 @@ export class OriginServices {
   readonly #entries = new Map<ServiceName, Entry>();
   #serviceCount = 0;
   #endpointCount = 0;
+  #sizeBytes = 0;
 
   constructor(origin: ClusterId, quota: IndexQuota, interner: Interner) {
     this.#origin = origin;
@@ -62,6 +71,19 @@ export class OriginServices {
 
   get counts(): { readonly services: number; readonly endpoints: number } {
     return { services: this.#serviceCount, endpoints: this.#endpointCount };
+  }
+
+  /** Estimated memory of all exports. */
+  get sizeBytes(): number {
+    return this.#sizeBytes;
+  }
+
+  /** Call it after {@link put}, and after {@link remove}. @param isImported whether Kubernetes objects are written for the service */
+  updateSize(service: ServiceName, isImported: boolean): void {
+    const entry = this.#entries.get(service);
+    if (entry === undefined) return;
+    const bytes = EXPORT_BYTES + (entry.service?.payload?.length ?? 0) + ENDPOINT_BYTES * entry.endpointCount;
+    this.#setSize(entry, isImported ? IMPORTED_FACTOR * bytes : bytes);
   }
 
   has(service: ServiceName): boolean {
@@ -131,7 +153,14 @@ export class OriginServices {
       entry.shards = entry.shards.filter((other) => other !== shard);
       entry.ordered = undefined;
     }
-    if (entry.service === undefined && entry.shards.length === 0) this.#entries.delete(key.service);
+    if (entry.service !== undefined || entry.shards.length > 0) return;
+    this.#setSize(entry, 0);
+    this.#entries.delete(key.service);
+  }
+
+  #setSize(entry: Entry, sizeBytes: number): void {
+    this.#sizeBytes += sizeBytes - entry.sizeBytes;
+    entry.sizeBytes = sizeBytes;
   }
 
   #putService(

@@ -179,7 +179,12 @@ export class OwnExports {
     return this.#createdAtMs.get(record.service) ?? record.exportedAtMs;
   }
 
-  #publishWithTime(state: ServiceExportState, createdAtMs: number, exportedAtMs: number, records?: readonly Required<WireRecord>[]): void {
+  #publishWithTime(
+    state: ServiceExportState,
+    createdAtMs: number,
+    exportedAtMs: number,
+    records?: readonly Required<WireRecord>[],
+  ): void {
     const { service } = state.record;
     const changes = this.records.publish(withTime(state, exportedAtMs), records);
     if (exportedAtMs === createdAtMs) this.#createdAtMs.delete(service);

@@ -8,10 +8,11 @@ import { parseKey } from "../wire/keys.ts";
 import { decodeMember } from "../wire/member-record.ts";
 import type { Evidence } from "./export-age.ts";
 import type { RecordChange } from "./hash-tree.ts";
+import type { ImportedObjects, MemoryBudget } from "./memory-budget.ts";
 import { type IndexQuota, OriginServices } from "./origin-services.ts";
 import type { RecordRefusal } from "./withheld.ts";
 
-interface ChangeSource {
+export interface ChangeSource {
   readonly version: Version;
   readonly evidence?: Evidence;
 }
@@ -22,11 +23,16 @@ export type IndexListener = (origin: ClusterId, service: ServiceName, version: V
 /** Removing records frees quota, so records over the quota are tried again. The retries stop after this many failures. */
 const MAX_FAILED_RETRIES = 16;
 
+/** Estimated memory of a service, in addition to that of its exports. */
+const SERVICE_BYTES = 2_500;
+
 /** Finds the exports of a service in the logs of all exporting clusters ("origins"), and reports which services changed. */
 export class ServiceIndex {
   onIndexed: IndexListener | undefined;
   onChanged: (() => void) | undefined;
   readonly #quota: IndexQuota;
+  readonly #memory: MemoryBudget;
+  readonly #objects: ImportedObjects;
   readonly #interner = new Interner();
   readonly #origins = new Map<ClusterId, OriginServices>();
   /** The origins that export each service, sorted. Includes origins that were passed to {@link restore} or {@link hide}. */
@@ -34,7 +40,9 @@ export class ServiceIndex {
   readonly #importedBefore = new Set<ServiceName>();
   #changed = new Set<ServiceName>();
 
-  constructor(quota: IndexQuota) {
+  constructor(quota: IndexQuota, memory: MemoryBudget, objects: ImportedObjects) {
+    this.#objects = objects;
+    this.#memory = memory;
     this.#quota = quota;
   }
 
@@ -84,6 +92,7 @@ export class ServiceIndex {
 
   forget(origin: ClusterId): void {
     const services = this.of(origin)?.names() ?? [];
+    this.#memory.addExports(-(this.of(origin)?.sizeBytes ?? 0));
     this.#origins.delete(origin);
     for (const service of services) this.#update(origin, service);
   }
@@ -130,6 +139,7 @@ export class ServiceIndex {
       if (key.kind === "member") return checkMember(key.cluster, origin, record);
       if (key.kind === "imports" || key.kind === "unknown") return undefined;
       const services = this.#originOf(origin);
+      const bytesBefore = services.sizeBytes;
       if (record.payload === undefined) services.remove(key);
       else {
         // Keep the decoded record only if an `onChanged` listener exists. Otherwise the record will not be read soon.
@@ -137,6 +147,8 @@ export class ServiceIndex {
         const refusal = services.put(key, record, this.#evidenceFor(key.service, source), keepDecoded);
         if (refusal !== undefined) return refusal;
       }
+      services.updateSize(key.service, this.#objects.namespaceExists(key.service));
+      this.#memory.addExports(services.sizeBytes - bytesBefore);
       if (source !== undefined) services.setVersion(key.service, source.version);
       this.onIndexed?.(origin, key.service, source?.version);
       this.#update(origin, key.service);
@@ -168,6 +180,7 @@ export class ServiceIndex {
   /** Updates the exporters of a service, and reports it as changed. */
   #update(origin: ClusterId, service: ServiceName): void {
     const exporters = this.#exporters.get(service) ?? [];
+    const countBefore = this.#exporters.size;
     if (this.#origins.get(origin)?.has(service) !== true) {
       const others = exporters.filter((exporter) => exporter !== origin);
       if (others.length > 0) this.#exporters.set(service, others);
@@ -175,6 +188,7 @@ export class ServiceIndex {
     } else if (!exporters.includes(origin)) {
       this.#exporters.set(service, [...exporters, origin].sort(byText));
     }
+    this.#memory.addExports(SERVICE_BYTES * (this.#exporters.size - countBefore));
     const isFirst = this.#changed.size === 0;
     this.#changed.add(service);
     if (isFirst) this.onChanged?.();

@@ -12,13 +12,15 @@ import type { Evidence } from "./export-age.ts";
 import { HashTree, type RecordChange } from "./hash-tree.ts";
 import { type HeadOrder, orderOf } from "./head-order.ts";
 import { forgetTombstones, type LogQuota, type LogState } from "./log-state.ts";
+import { type ImportedObjects, MemoryBudget, NO_OBJECTS } from "./memory-budget.ts";
 import type { IndexQuota } from "./origin-services.ts";
 import { OwnExports } from "./own-exports.ts";
+import { PostponedExports } from "./postponed-exports.ts";
 import { type IndexListener, ServiceIndex } from "./service-index.ts";
 
 export interface StoreLimits extends LogQuota, IndexQuota {
-  /** Maximum size of all logs together. Above it, a log may grow only if its ClusterSetMember has `spec.pinned`. */
-  readonly totalBytes: number;
+  /** The memory for logs, and for all that the daemon creates from them. See {@link MemoryBudget}. */
+  readonly heapBytes: number;
   /** Maximum number of changes of one log that are applied to the index of services immediately, see {@link Store.onBacklog}. */
   readonly changesAtOnce: number;
 }
@@ -30,7 +32,7 @@ export const STORE_LIMITS: StoreLimits = {
   bucketRecords: 1_000, // With 60,000 records, a bucket has 234 on average, and rarely more than 350.
   services: 10_000,
   endpointsPerService: 10_000,
-  totalBytes: 512 * 1024 * 1024,
+  heapBytes: Number.POSITIVE_INFINITY,
   changesAtOnce: 512, // Indexing them takes a few milliseconds.
 };
 
@@ -47,21 +49,24 @@ interface Floor {
 export class Store {
   readonly self: ClusterId;
   readonly limits: StoreLimits;
+  readonly memory: MemoryBudget;
   readonly #index: ServiceIndex;
+  readonly #postponed: PostponedExports;
   readonly #own: OwnExports;
   readonly #logs = new Map<ClusterId, LogState>();
   /** Logs whose certificates were revoked. Their services stay in the index until the origin sends a new log. */
   readonly #distrusted = new Map<ClusterId, LogState>();
   readonly #floors = new Map<ClusterId, Floor>();
   readonly #backlog = new Backlog();
-  readonly #tooLarge = new Map<ClusterId, string>();
-  #totalBytes = 0;
+  readonly #tooLarge = new Map<ClusterId, Withheld>();
   #onBacklog: (() => void) | undefined;
 
-  constructor(self: ClusterId, limits: StoreLimits = STORE_LIMITS) {
+  constructor(self: ClusterId, limits: StoreLimits = STORE_LIMITS, objects: ImportedObjects = NO_OBJECTS) {
     this.self = self;
     this.limits = limits;
-    this.#index = new ServiceIndex(limits);
+    this.memory = new MemoryBudget(limits.heapBytes);
+    this.#index = new ServiceIndex(limits, this.memory, objects);
+    this.#postponed = new PostponedExports(this.#index, this.memory, objects);
     this.#own = new OwnExports(self, this.#index, limits);
   }
 
@@ -249,15 +254,9 @@ export class Store {
 
   /** @param isPinned whether the origin has its full quota even if the logs of other clusters use all memory */
   quotaFor(origin: ClusterId, isPinned: boolean): LogQuota {
-    const { records, tombstones, bucketRecords, sizeBytes, totalBytes } = this.limits;
+    if (isPinned || origin === this.self) return this.limits;
     const heldBytes = this.#storedOf(origin)?.tree.sizeBytes ?? 0;
-    const availableBytes = heldBytes + Math.max(totalBytes - this.#totalBytes, 0);
-    return {
-      records,
-      tombstones,
-      bucketRecords,
-      sizeBytes: isPinned ? sizeBytes : Math.min(sizeBytes, availableBytes),
-    };
+    return { ...this.limits, memoryBytes: heldBytes + this.memory.roomForLog };
   }
 
   /**
@@ -265,6 +264,7 @@ export class Store {
    * be this cluster's own, written by another replica. The exports that this replica has published then stay in the index.
    * @param refused called for each record that is left out of the index
    * @param evidence used to check the creation times of exports. Without it, the times that the origin reports are used
+   * @param isPinned whether the origin's exports have priority when memory is short
    * @returns whether the member record of the origin changed
    */
   accept(
@@ -272,6 +272,7 @@ export class Store {
     state: LogState,
     refused: Step["refused"] = () => {},
     evidence?: Evidence,
+    isPinned = false,
   ): boolean {
     const before = this.#storedOf(origin)?.tree ?? HashTree.empty;
     const isFirst = !this.#logs.has(origin);
@@ -291,6 +292,7 @@ export class Store {
       after: state.tree,
       version: { epoch, seq },
       isFirst,
+      isPinned,
       ...(evidence && { evidence }),
       refused,
     };
@@ -328,6 +330,15 @@ export class Store {
     return !this.#backlog.isEmpty;
   }
 
+  get isShortOfMemory(): boolean {
+    return !this.#postponed.isEmpty || this.#tooLarge.values().some(({ reason }) => reason === "MemoryFull");
+  }
+
+  /** Indexes exports that were postponed for lack of memory, if there is room now. The caller can pause after each step. */
+  resumePostponed(): Generator<void, void> {
+    return this.#postponed.resume();
+  }
+
   get hasBacklog(): boolean {
     return !this.#backlog.isEmpty;
   }
@@ -358,14 +369,14 @@ export class Store {
   }
 
   withheldOf(origin: ClusterId): readonly Withheld[] {
-    const message = this.#tooLarge.get(origin);
-    const withheld = this.#index.of(origin)?.withheld.summary ?? [];
-    return message === undefined ? withheld : [{ reason: "OverQuota", count: 1, message }, ...withheld];
+    const log = this.#tooLarge.get(origin);
+    const records = this.#index.of(origin)?.withheld.summary ?? [];
+    return [...(log === undefined ? this.#postponed.withheldOf(origin) : [log]), ...records];
   }
 
-  /** Reports that the origin's newest log is over its quota. The last accepted log stays in use. */
-  recordTooLarge(origin: ClusterId, message: string): void {
-    this.#tooLarge.set(origin, message);
+  /** Reports that the origin's newest log is too large. The last accepted log stays in use. */
+  recordTooLarge(origin: ClusterId, reason: "OverQuota" | "MemoryFull", message: string): void {
+    this.#tooLarge.set(origin, { reason, count: 1, message });
   }
 
   /** Hides the services of a cluster that has left or was revoked. Its log stays. */
@@ -374,7 +385,8 @@ export class Store {
   }
 
   forget(origin: ClusterId): void {
-    this.#totalBytes -= this.#storedOf(origin)?.tree.sizeBytes ?? 0;
+    this.memory.addLogs(-(this.#storedOf(origin)?.tree.sizeBytes ?? 0));
+    this.#postponed.forget(origin);
     this.#logs.delete(origin);
     this.#distrusted.delete(origin);
     this.#floors.delete(origin);
@@ -387,9 +399,12 @@ export class Store {
     return this.#logs.get(origin) ?? this.#distrusted.get(origin);
   }
 
-  #indexChanges({ origin, version, evidence, refused }: Step, changes: readonly RecordChange[]): void {
-    const source = { version, ...(evidence && { evidence }) };
-    for (const refusal of this.#index.apply(origin, changes, source)) refused(refusal);
+  /** Passes on only a part of the step, because its trees would keep old records in memory. */
+  #indexChanges(
+    { origin, version, evidence, isPinned, refused }: Step,
+    changes: readonly RecordChange[],
+  ): void {
+    this.#postponed.apply(origin, changes, { version, isPinned, refused, ...(evidence && { evidence }) });
   }
 
   /** @returns undefined if the changes must wait: there are too many, or earlier changes of the origin are waiting */
@@ -408,7 +423,7 @@ export class Store {
   }
 
   #setLog(origin: ClusterId, state: LogState): void {
-    this.#totalBytes += state.tree.sizeBytes - (this.#storedOf(origin)?.tree.sizeBytes ?? 0);
+    this.memory.addLogs(state.tree.sizeBytes - (this.#storedOf(origin)?.tree.sizeBytes ?? 0));
     this.#distrusted.delete(origin);
     this.#logs.set(origin, state);
   }

@@ -3,7 +3,7 @@ import type { BinaryText } from "../wire/binary.ts";
 import type { WireRecord } from "../wire/frames.ts";
 
 export interface RecordRefusal {
-  readonly reason: "RecordInvalid" | "OverQuota" | "WrongCluster";
+  readonly reason: "RecordInvalid" | "OverQuota" | "MemoryFull" | "WrongCluster";
   readonly message: string;
 }
 

@@ -139,7 +139,8 @@ test("Store always signs a log that peers accept, and a restart leaves out the s
       for (const state of [...states.values()].reverse()) restarted.east.publish(state);
       const services = pair.send();
       assert.deepEqual(restarted.send(), services);
-      for (const service of states.keys()) assert.equal(pair.reasonOf(service) === "", services.includes(service));
+      for (const service of states.keys())
+        assert.equal(pair.reasonOf(service) === "", services.includes(service));
     }),
   );
 });

@@ -269,18 +269,6 @@ test("Store.accept shows services and endpoints up to the quota of the origin", 
   assert.ok(store.countsOf(WEST).endpoints <= 40);
 });
 
-test("Store.quotaFor returns the remaining memory, and the full quota for a pinned origin", () => {
-  const store = new Store(EAST, { ...STORE_LIMITS, totalBytes: 10_000 });
-  const north = parseClusterId("north");
-  take(store, recordsOf(stateOf(CART, WEST)), 1n, 1n);
-  const used = store.logOf(WEST)!.tree.sizeBytes;
-  assert.equal(store.quotaFor(north, false).sizeBytes, 10_000 - used);
-  assert.equal(store.quotaFor(WEST, false).sizeBytes, 10_000);
-  assert.equal(store.quotaFor(north, true).sizeBytes, STORE_LIMITS.sizeBytes);
-  store.forget(WEST);
-  assert.equal(store.quotaFor(north, false).sizeBytes, 10_000);
-});
-
 test("Store.withheldOf lists records over the quota until they fit or are removed", () => {
   const store = new Store(EAST, { ...STORE_LIMITS, services: 1 });
   const bad = { key: serviceKey(parseServiceName("shop/bad")), payload: "\xff\xff" as BinaryText };

@@ -58,6 +58,7 @@ function peerRemedy({ code, object: peer }: Problem, commands: CommandsToCopy): 
     case "PeerSilent":
     case "PeerNotConnected":
     case "PeerLags":
+    case "ChangesRefused":
       return { next: commands.causeway("check", "--context", peer) };
     case "PathBroken":
     case "PathNotVerified":

@@ -13,7 +13,7 @@ import { inSlices } from "../../runtime/event-loop.ts";
 import { systemRandom } from "../../runtime/random.ts";
 import { untilAborted } from "../../runtime/until-aborted.ts";
 import { ImportReports } from "../../store/import-reports.ts";
-import { STORE_LIMITS, Store, type StoreLimits } from "../../store/store.ts";
+import type { Store } from "../../store/store.ts";
 import { ChangeRecorder } from "../../tracing/change-recorder.ts";
 import type { SpanSender } from "../../tracing/span-sender.ts";
 import { ImportGrants } from "../../trust/import-grants.ts";
@@ -24,6 +24,7 @@ import { logImports } from "../logging/import-log.ts";
 import { ResolutionLog } from "../logging/resolution-log.ts";
 import { type ResolvedChanges, Resolver } from "../resolver.ts";
 import { ClusterIdClaim } from "./cluster-id-claim.ts";
+import { createStore, watchHeap } from "./heap-watch.ts";
 import { ImportReporter } from "./import-reporter.ts";
 import {
   advertisedAddresses,
@@ -71,7 +72,7 @@ export class Pipeline {
     this.#options = options;
     const { components, self, kubernetes } = options;
     const { log, shifts } = components;
-    this.#store = new Store(self, storeLimits());
+    this.#store = createStore(self, kubernetes);
     this.#changes = new ChangeRecorder({ ...options, store: this.#store, clock: systemClock });
     this.#syncedClusters = new SyncedClusters(self, this.#store);
     this.#clusterIdClaim = new ClusterIdClaim(components, kubernetes);
@@ -123,6 +124,7 @@ export class Pipeline {
   async start(stack: AsyncDisposableStack): Promise<void> {
     const { components, client, kubernetes, dns, replica } = this.#options;
     const { log, signal } = components;
+    stack.use(watchHeap(this.#store));
     stack.use(this.#changes);
     stack.use(this.#prober);
     stack.use(this.#resolutionLog);
@@ -366,10 +368,4 @@ export class Pipeline {
     const { log } = this.#options.components;
     if (log.isLevelEnabled("debug")) log.debug({ services: [...services].slice(0, MAX_LOGGED) }, stage);
   }
-}
-
-/** Limits the records of other clusters to 40 % of the available memory, so that the daemon does not run out of memory. */
-function storeLimits(): StoreLimits {
-  const availableBytes = process.constrainedMemory() || Number.POSITIVE_INFINITY;
-  return { ...STORE_LIMITS, totalBytes: Math.min(STORE_LIMITS.totalBytes, 0.4 * availableBytes) };
 }

@@ -36,11 +36,15 @@ type LogRefusal =
   | "RootMismatch"
   | "RepairFailed"
   | "OverQuota"
+  | "MemoryFull"
   | "Equivocation"
   | "Rollback";
 
 /** For this time after a session begins, the peer may relay old heads (signed summaries of logs) from its store. */
 const RELAY_CATCHES_UP_MS = 60_000;
+
+/** This much may be received even if memory is full, because the changes may make a log smaller. */
+const MIN_PENDING_BYTES = 1024 * 1024;
 
 const DATE_REFUSALS: ReadonlySet<HeadRefusal> = new Set(["CertificateExpired", "CertificateNotYetValid"]);
 
@@ -68,6 +72,17 @@ export class IncomingLogs {
     return this.#parts.sessions
       .with(this.session.cluster)
       .flatMap((other) => (other === this.session ? [] : (other.logReceiver ?? [])));
+  }
+
+  /** Whether there is memory for the records that all sessions have received and not stored yet. */
+  hasRoomForPending(log: LogId): boolean {
+    const { sessions, store } = this.#parts;
+    if (this.logs.quotaOf(log).memoryBytes === undefined) return true;
+    const pendingBytes = sessions.all.reduce(
+      (sum, { logReceiver }) => sum + (logReceiver?.pendingBytes ?? 0),
+      0,
+    );
+    return pendingBytes <= Math.max(store.memory.roomFor("smallGrowth"), MIN_PENDING_BYTES);
   }
 
   /** Whether this cluster publishes the log to the peer: the log is this cluster's own, and the peer is another cluster. */
@@ -116,6 +131,7 @@ export class IncomingLogs {
       state,
       ({ reason, message }) => violations.addRefusal(this.session, log, reason, message),
       this.logs.evidenceFor(log.origin, isCurrent),
+      this.#parts.policyOf(log.origin).pinned,
     );
     this.receiveSignOfLife(state.head);
     this.#context.counters.event("headAccepted");
@@ -160,7 +176,8 @@ export class IncomingLogs {
 
   recordRefusal(log: LogId, reason: LogRefusal, message: string): void {
     if (reason === "RootMismatch") this.#context.counters.event("rootMismatch");
-    if (reason === "OverQuota") this.#parts.store.recordTooLarge(log.origin, message);
+    if (reason === "OverQuota" || reason === "MemoryFull")
+      this.#parts.store.recordTooLarge(log.origin, reason, message);
     // Do not blame a relaying peer for a wrong root hash: the origin may have signed two contents for one version. The comparison
     // of hash trees that follows shows which cluster caused the mismatch.
     if (reason !== "RootMismatch" || log.origin === this.session.cluster)

@@ -9,6 +9,7 @@ import {
   mergeDelta,
   mergeTree,
 } from "../../store/log-state.ts";
+import { MEMORY_REMEDY } from "../../store/memory-budget.ts";
 import {
   type Beacon,
   type BucketHashes,
@@ -55,6 +56,7 @@ interface Staging extends Target {
 const NACKED_MAX_COUNT = 4_096;
 
 const TOO_MANY_BYTES = "The sessions with this cluster have too many unverified records in total";
+const NO_MEMORY = `Changes of the exports are refused: ${MEMORY_REMEDY}`;
 
 /**
  * Receives logs on one session. A log has the records of one cluster, its origin. The origin signs a head, which has the root
@@ -186,6 +188,10 @@ export class LogReceiver {
     if (!staging.isRefused) this.#addRecords(staging, delta);
     if (delta.head === undefined) {
       if (!staging.isRefused && this.#isOverLimit) this.#refuse(staging, "stagingFull", TOO_MANY_BYTES);
+      if (!staging.isRefused && !this.#incoming.hasRoomForPending(staging.log)) {
+        this.#refuseForMemory(staging);
+        this.#refuse(staging, "overQuota", NO_MEMORY);
+      }
       return undefined;
     }
     this.#staging.delete(channel);
@@ -222,6 +228,12 @@ export class LogReceiver {
     this.#nack(staging, reason, message);
   }
 
+  /** The protocol has no reason for this, so the nack says `overQuota`. The sender then pauses, and tries again later. */
+  #refuseForMemory(target: Target): void {
+    this.#incoming.recordRefusal(target.log, "MemoryFull", NO_MEMORY);
+    this.#nack(target, "overQuota", NO_MEMORY);
+  }
+
   /** Whether all sessions with the peer's cluster together have more than `limits.pendingBytes` of records not yet stored. */
   get #isOverLimit(): boolean {
     const { pendingBytes } = this;
@@ -244,6 +256,8 @@ export class LogReceiver {
       if (this.#mayChange(log)) this.#store(log, merge.state);
     } else if (merge.kind === "gap") {
       this.#nack(target, "gap", "The delta begins after the stored version");
+    } else if (merge.kind === "memoryFull") {
+      this.#refuseForMemory(target);
     } else if (merge.kind === "overQuota") {
       this.#incoming.recordRefusal(log, "OverQuota", merge.message);
       this.#nack(target, "overQuota", merge.message);
@@ -280,6 +294,11 @@ export class LogReceiver {
       received.kind === "waiting" && this.#isOverLimit
         ? { kind: "failed", reason: "stagingFull", message: TOO_MANY_BYTES }
         : received;
+    if (step.kind === "waiting" && !this.#incoming.hasRoomForPending(log)) {
+      this.#treeSyncs.remove(log);
+      this.#refuseForMemory({ log, to });
+      return;
+    }
     if (step.kind === "waiting") {
       if (step.want !== undefined) this.#acks.send({ ...NO_WANT, log, version: to, ...step.want }, log);
       return;

@@ -119,7 +119,8 @@ export class LogSender {
 
   receiveAck(held: Held): void {
     this.#held = held;
-    if (this.#refusal !== undefined && compareVersions(held.mark, this.#refusal.to) >= 0) this.#refusal = undefined;
+    if (this.#refusal !== undefined && compareVersions(held.mark, this.#refusal.to) >= 0)
+      this.#refusal = undefined;
     const synced = this.#treeSync?.state.head.head.mark;
     if (synced !== undefined && compareVersions(held.mark, synced) >= 0) this.#treeSync = undefined;
     if (this.#sent !== undefined && compareVersions(held.mark, this.#sent.mark) < 0) return;

@@ -252,7 +252,9 @@ export class OwnLog {
     this.#nextFlush.clear();
     const { limits, nowMs } = this.#context;
     const isRepeated = nowMs - this.#pause.endMs < limits.idConflictWindowMs;
-    const lengthMs = isRepeated ? Math.min(2 * this.#pause.lengthMs, MAX_PAUSE_MS) : limits.idConflictWindowMs / 10;
+    const lengthMs = isRepeated
+      ? Math.min(2 * this.#pause.lengthMs, MAX_PAUSE_MS)
+      : limits.idConflictWindowMs / 10;
     this.#pause = { lengthMs, endMs: nowMs + lengthMs };
     this.claims.startAfter(lengthMs, atLeast, "Another cluster uses the same id");
     const message = `Another cluster (instance ${instanceUid}) uses this cluster's id: change the id of one of them`;

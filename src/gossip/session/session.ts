@@ -1,7 +1,7 @@
 import type { ClusterId } from "../../model/names.ts";
 import { quote, toPrintable } from "../../model/printable.ts";
 import { type BinaryText, sha256 } from "../../wire/binary.ts";
-import type { Frame, GoAwayReason, Held, Hello, LogId, Nack, Loss } from "../../wire/frames.ts";
+import type { Frame, GoAwayReason, Held, Hello, LogId, Loss, Nack } from "../../wire/frames.ts";
 import type { Handshake } from "../connections/handshake.ts";
 import type { Links } from "../connections/links.ts";
 import type { WantedSessions } from "../connections/wanted-sessions.ts";

@@ -163,6 +163,8 @@ function memberProblems(
   } else if (member.verdict === "unknown" && member.dialProblem !== undefined) {
     const message = `Not connected since this daemon started; its last known services stay in use. ${withAddress(member.dialProblem)}`;
     found.push(problemOf("PeerNotConnected", member.cluster, message));
+  } else if (member.changesRefused !== undefined) {
+    found.push(problemOf("ChangesRefused", member.cluster, member.changesRefused));
   } else if (member.lagMs > MAX_LAG_MS) {
     const message = `Connected, but has not acknowledged this cluster's changes for ${Math.floor(member.lagMs / 1_000)} s, and routes by old data; check the status and the CPU of its daemon`;
     found.push(problemOf("PeerLags", member.cluster, message));

@@ -23,7 +23,8 @@ export function memberConditions(
   const recent = [...(latestRefusals?.values() ?? [])]
     .filter(({ atMs, reason }) => isRecent(atMs, nowMs) && !withheld.some((each) => each.reason === reason))
     .map(({ reason, message, atMs }) => ({ reason, message: `${message} (${timestamp(atMs)})` }));
-  const byPeer = changesRefused === undefined ? [] : [{ reason: "ChangesRefused" as const, message: changesRefused }];
+  const byPeer =
+    changesRefused === undefined ? [] : [{ reason: "ChangesRefused" as const, message: changesRefused }];
   const problems = [...withheld, ...recent, ...byPeer].sort((a, b) => (a.reason < b.reason ? -1 : 1));
   return (Object.keys(MESSAGES_IF_TRUE) as RefusalCondition[]).map((type) => {
     const found = problems.filter(({ reason }) => PROBLEMS[reason].condition === type);

@@ -39,7 +39,16 @@ export interface ApiContext {
 
 /** The parts of the daemon from which the controllers read, and to which they publish. */
 export interface Sources {
-  readonly store: Pick<Store, "publish" | "retract" | "publishedVersion" | "statesOf" | "hasLimitChanges" | "applyLimits" | "leftOutReason">;
+  readonly store: Pick<
+    Store,
+    | "publish"
+    | "retract"
+    | "publishedVersion"
+    | "statesOf"
+    | "hasLimitChanges"
+    | "applyLimits"
+    | "leftOutReason"
+  >;
   /** `table` has the imported services. The resolver replaces the table with each change. */
   readonly resolver: { readonly table: Pick<Table, "get" | "values"> };
   /** A cluster has synced if all its exports are known. Objects imported from a cluster that has not synced are not deleted. */
