@@ -18,8 +18,12 @@ import { type Resource, resourcePath, type TestCluster } from "./test-cluster.ts
 
 /** How long the public conformance suite waits for imports, conditions, deletions and names. */
 const WITHIN_MS = 20_000;
-/** Time limit for pods and slices. After an outage of the API server, client-go's reflectors retry after up to a minute. */
-const SLICES_WITHIN_MS = 90_000;
+/**
+ * Time limit for service accounts, pods and slices. An outage of the API server raises the back-off of client-go's reflectors
+ * to 30 to 60 s, and it stays there until two minutes pass without an error. After the next restart, the controllers of
+ * Kubernetes can wait twice: to watch again, and then to list, because their resource version is too old.
+ */
+const SLICES_WITHIN_MS = 150_000;
 /**
  * Creation timestamps have a resolution of one second. An export that is created after this delay is always the younger one.
  */
