@@ -36,6 +36,7 @@ const COMMANDS: Readonly<Record<string, Entry>> = {
     summary: "run in the pods that verify creates",
     load: () => import("./verify/probe-server.ts"),
   },
+  docs: { summary: "print a runbook or a page of the manual", load: () => import("./inspect/docs.ts") },
   gather: { summary: "save the data for a bug report", load: () => import("./inspect/gather.ts") },
   drain: { summary: "move traffic away from a cluster", load: () => import("./drills/drain.ts") },
   undrain: { summary: "end a drain", load: () => import("./drills/undrain.ts") },

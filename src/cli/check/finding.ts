@@ -44,7 +44,7 @@ function linesOf(finding: Finding): readonly string[] {
   return [
     `${finding.result === "info" ? "-" : MARKS[finding.result]} ${code}: ${message}`,
     ...details.map((line) => `    ${line}`),
-    ...(runbook === undefined ? [] : [`    runbook: ${runbook}`]),
+    ...(runbook === undefined ? [] : [`    runbook: causeway docs ${runbook}`]),
     "repair" in finding ? `    repair:  ${finding.repair}` : `    next:    ${finding.next}`,
   ];
 }

@@ -1,0 +1,36 @@
+import { basename } from "node:path";
+import { suggestion } from "../../config/suggest.ts";
+import { isProblemCode, runbookOf } from "../../model/problems.ts";
+import { listDocuments, readDocumentPage } from "../../runtime/documents.ts";
+import { type Command, defineCommand } from "../operate/command.ts";
+import type { Health } from "../operate/health.ts";
+import { usageError } from "../options.ts";
+import { print } from "../output.ts";
+
+const HELP = `Prints a page of the manual of this version. Without an argument, lists all pages.
+
+Usage: causeway docs [PAGE]
+
+PAGE is a path as messages print it (deploy/manual/dns.md), a name (dns), an alert, or a problem code.`;
+
+export const command: Command = defineCommand({
+  kind: "task",
+  help: HELP,
+  options: {},
+  operand: { name: "page", isOptional: true },
+  run: (_session, _values, page) => run(page),
+});
+
+async function run(page: string): Promise<Health> {
+  const paths = await listDocuments();
+  if (page === "") {
+    print(paths.join("\n"));
+    return "ok";
+  }
+  const nameOf = (path: string): string => basename(path, ".md");
+  const path = isProblemCode(page) ? runbookOf(page) : paths.find((each) => nameOf(each) === page);
+  const text = await readDocumentPage(path ?? page);
+  if (text === undefined) throw usageError(`Page ${JSON.stringify(page)} ${suggestion(page, paths.map(nameOf))}`);
+  print(text.trimEnd());
+  return "ok";
+}
