@@ -434,13 +434,23 @@ spec:
                         - Nearest
                     srv:
                       description: >-
-                        Priority of SRV records. Equal (default): all have the same. Tiered: each tier has its own, so
-                        that clients which support SRV fail over themselves.
+                        Priority of SRV records. Equal (default): all have the same. Tiered: the tiers that receive
+                        traffic have the best, and the others follow in their order, so that clients which support SRV
+                        fail over themselves.
                       type: string
                       default: Equal
                       enum:
                         - Equal
                         - Tiered
+                    topology:
+                      description: >-
+                        Zone: the service also has the names ZONE.prefer._zone.SERVICE.NAMESPACE.svc.clusterset.local.
+                        Each resolves to the service's addresses in that availability zone, or to all if the zone has
+                        none. None (default): it has them only if the Service sets trafficDistribution.
+                      type: string
+                      enum:
+                        - None
+                        - Zone
                 probe:
                   description: >-
                     If set, the daemon probes endpoints of other clusters, also with an empty value: probe: {}. An

@@ -5,7 +5,7 @@ import type { TcpLimits } from "./sockets/tcp.ts";
 export const MAX_TABLE_BYTES = 512 * 1_024 * 1_024;
 /** Size of the hash table for the names of all zones. It is filled to at most 70 %, which allows 734,000 names. */
 export const SLOT_COUNT = 2 ** 20;
-/** Maximum number of A or AAAA records per name. The nearest endpoints are kept, and the omitted ones are counted. */
+/** Maximum number of A or AAAA records per name. The most preferred endpoints are kept, and the omitted ones are counted. */
 export const MAX_ADDRESSES = 1_000;
 
 /** Limits that the options of the server can replace. */

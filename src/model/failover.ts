@@ -73,6 +73,8 @@ export interface FailoverRules {
     readonly headless: "all" | "nearest";
     /** `tiered`: SRV priority by tier, so that clients fail over themselves (RFC 2782). */
     readonly srv: "equal" | "tiered";
+    /** `zone`: the service also has a name for each availability zone. */
+    readonly topology?: "zone";
   };
   readonly probe?: ProbeRules;
 }

@@ -219,6 +219,7 @@ function readDns(reader: ObjectReader): FailoverRules["dns"] {
   const read = {
     headless: reader.choice("headless", { All: "all", Nearest: "nearest" } as const, dns.headless),
     srv: reader.choice("srv", { Equal: "equal", Tiered: "tiered" } as const, dns.srv),
+    ...reader.choice("topology", { None: {}, Zone: { topology: "zone" } } as const, {}),
   };
   reader.finish();
   return read;

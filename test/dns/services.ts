@@ -1,3 +1,4 @@
+import { DEFAULT_RULES, type Failover } from "../../src/model/failover.ts";
 import type {
   ImportedCluster,
   ImportedEndpoint,
@@ -20,6 +21,7 @@ export interface EndpointSketch {
 
 export interface ClusterSketch {
   readonly cluster: string;
+  /** Tier in the policy. The first tier has the traffic. If no cluster has a tier, there is no policy. */
   readonly tier?: Nearness;
   readonly verdict?: PeerState;
   readonly demotions?: ImportedCluster["demotions"];
@@ -55,8 +57,26 @@ export function headless(
   return {
     ...base,
     clusters: clusters.map((cluster) => importedCluster(base.service, cluster)),
+    ...(clusters.some(({ tier }) => tier !== undefined) && { failover: tieredFailover(clusters) }),
     ...overrides,
   };
+}
+
+function tieredFailover(sketches: readonly ClusterSketch[]): Failover {
+  const counts = { total: 1, ready: 1, leftOut: 0, weight: 1, chosen: 0, reachedRatio: 0, reserve: 0 };
+  const tiers = [...Map.groupBy(sketches, ({ tier = 0 }) => tier)]
+    .sort(([a], [b]) => a - b)
+    .map(([index, members], at) => ({
+      index,
+      title: `tier ${index}`,
+      clusters: members.map(({ cluster }) => ({ ...counts, cluster: parseClusterId(cluster) })),
+      loadRatio: Number(at === 0),
+      reachedRatio: Number(at === 0),
+      panic: false,
+    }));
+  const active = { kind: "tier", index: 0, title: "" } as const;
+  const routes = (["IPv4", "IPv6"] as const).map((family) => ({ family, ports: [], tiers, active }));
+  return { source: { kind: "default" }, rules: DEFAULT_RULES, passedOver: [], routes, keepsOwn: false };
 }
 
 function importedService(

@@ -30,7 +30,8 @@ async function run(page: string): Promise<Health> {
   const nameOf = (path: string): string => basename(path, ".md");
   const path = isProblemCode(page) ? runbookOf(page) : paths.find((each) => nameOf(each) === page);
   const text = await readDocumentPage(path ?? page);
-  if (text === undefined) throw usageError(`Page ${JSON.stringify(page)} ${suggestion(page, paths.map(nameOf))}`);
+  if (text === undefined)
+    throw usageError(`Page ${JSON.stringify(page)} ${suggestion(page, paths.map(nameOf))}`);
   print(text.trimEnd());
   return "ok";
 }

@@ -14,7 +14,7 @@ import {
 const MIN_RECORD_BYTES = 13;
 
 /**
- * Copies a record set from the table to replies; `open` selects the set. Tiers (groups of equally near endpoints) keep their
+ * Copies a record set from the table to replies; `open` selects the set. Tiers (groups of equally preferred endpoints) keep their
  * order. The records of a tier are rotated at random, so that clients use all endpoints. Each thread reuses one instance, so
  * that no query allocates memory.
  */

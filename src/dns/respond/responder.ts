@@ -24,6 +24,8 @@ import {
 } from "../message/protocol.ts";
 import { Question, readQuestion } from "../message/question.ts";
 import { NO_EDE, optBytes, tsigErrorBytes, writeOpt, writeSoa, writeTsigError } from "../message/records.ts";
+import { REVERSE_ZONES, type ReverseZone } from "../message/reverse-zones.ts";
+import { findZonesParent } from "../message/zone-names.ts";
 import {
   ENTRY_FLAGS,
   ENTRY_KEY,
@@ -46,6 +48,8 @@ export interface ReplySettings {
   readonly maxUdpBytes: number;
 }
 
+type ServedZone = Zone & Partial<ReverseZone>;
+
 /** Bits of the third byte of a header. */
 const QR = 0x80;
 const AA = 0x04;
@@ -59,6 +63,9 @@ export class Responder {
   readonly #settings: ReplySettings;
   readonly #counters: Counters;
   readonly #question = new Question();
+  /** Only its name is used: see `#findForOtherZone`. */
+  readonly #parent = new Question();
+  readonly #zones: readonly ServedZone[];
   readonly #set: RecordSetReader;
   readonly #maxNegativeTtlSeconds: number;
   /** Response code of the current reply. The OPT record contains the upper bits of codes above 15. */
@@ -70,6 +77,7 @@ export class Responder {
   constructor(table: TableReader, settings: ReplySettings, counters: Counters, seed: number) {
     this.#table = table;
     this.#settings = settings;
+    this.#zones = [...settings.zones, ...REVERSE_ZONES];
     this.#counters = counters;
     this.#set = new RecordSetReader(seed);
     this.#maxNegativeTtlSeconds = Math.min(settings.ttlSeconds, Math.max(1, settings.negativeTtlSeconds));
@@ -162,11 +170,19 @@ export class Responder {
     if (!this.#table.synced) return this.#failNotFound(packet, out);
     this.#table.enter();
     try {
-      const entry = this.#table.find(question.key, question.keyLength, question.hash);
+      const entry =
+        this.#table.find(question.key, question.keyLength, question.hash) || this.#findForOtherZone();
       return entry === 0 ? this.#deny(packet, out) : this.#answerFrom(entry, packet, out, limit);
     } finally {
       this.#table.leave();
     }
+  }
+
+  /** The name for an availability zone without endpoints has the addresses of all zones. @returns 0 for other names */
+  #findForOtherZone(): number {
+    const parent = this.#parent;
+    if (!findZonesParent(this.#question, this.#table.seed, parent)) return 0;
+    return this.#table.find(parent.key, parent.keyLength, parent.hash);
   }
 
   #answerFrom(entry: number, packet: Uint8Array, out: Uint8Array, limit: number): number {
@@ -212,7 +228,10 @@ export class Responder {
     const zone = this.#findZone();
     if (zone === undefined || this.#table.incomplete) return this.#failNotFound(packet, out);
     this.#table.deniedNames.record(this.#question.hash);
-    return this.#negative(packet, out, zone, RCODE_NXDOMAIN, this.#settings.negativeTtlSeconds, NO_EDE);
+    // The reverse name of a range may have names below it, so it must not be denied (RFC 8020).
+    const isRange = this.#question.labelCount < (zone.addressLabelCount ?? 0);
+    const rcode = isRange ? RCODE_NOERROR : RCODE_NXDOMAIN;
+    return this.#negative(packet, out, zone, rcode, this.#settings.negativeTtlSeconds, NO_EDE);
   }
 
   /**
@@ -256,9 +275,9 @@ export class Responder {
       : this.#fail(packet, out, RCODE_SERVFAIL, EDE_NOT_READY);
   }
 
-  #findZone(): Zone | undefined {
+  #findZone(): ServedZone | undefined {
     const { key, keyLength, labelStarts, labelCount } = this.#question;
-    for (const zone of this.#settings.zones) {
+    for (const zone of this.#zones) {
       const at = keyLength - zone.wire.length;
       if (labelCount < zone.labelCount || labelStarts[labelCount - zone.labelCount] !== at) continue;
       let i = 0;

@@ -1,8 +1,11 @@
 import type { ImportedService } from "../../model/imported-service.ts";
 import { namespaceOf, parseServiceName, type ServiceName } from "../../model/names.ts";
 import { wireName, type Zone } from "../message/name.ts";
-import { answersOf, isSameAnswers, type NameAnswers, zoneAnswers } from "./answers.ts";
-import { compileName, inZone } from "./compile-answers.ts";
+import { reverseName } from "../message/reverse-zones.ts";
+import { answersOf, zoneAnswers } from "./answers.ts";
+import { compileName, compileReverseName, inZone } from "./compile-answers.ts";
+import { isSameAnswers, type NameAnswers } from "./name-answers.ts";
+import { ReverseNames } from "./reverse-names.ts";
 import type { TableUsage, TableWriter } from "./table-writer.ts";
 
 export interface CatalogSettings {
@@ -11,6 +14,9 @@ export interface CatalogSettings {
   readonly maxAddresses: number;
   readonly nameServers: readonly string[];
 }
+
+/** Reverse names point into this zone, if the server has it. */
+const STANDARD_ZONE = "clusterset.local";
 
 /** Records of a service that DNS does not serve. */
 export interface DnsOmission {
@@ -22,7 +28,7 @@ export interface DnsOmission {
 }
 
 /**
- * Decides which names are in the DNS table: those of the services and of their namespaces. A change of a service rewrites only
+ * Decides which names are in the DNS table: those of the services, of their namespaces and of their addresses. A change of a service rewrites only
  * the names of this service.
  */
 export class Catalog {
@@ -37,6 +43,7 @@ export class Catalog {
   readonly #omittedOfName = new Map<string, number>();
   /** Services whose names did not all fit into the table, each with the usage of the table at that time. */
   readonly #unplaced = new Map<ServiceName, TableUsage>();
+  readonly #reverseNames = new ReverseNames();
   #hasChanges = true;
   #omittedCount = 0;
 
@@ -80,12 +87,16 @@ export class Catalog {
    * @param imported undefined if the service was deleted
    */
   apply(service: ServiceName, imported: ImportedService | undefined): void {
-    const before = this.#answersOf(this.#services.get(service)).names;
-    const { names, omittedCount } = this.#answersOf(imported);
+    const { names: before, hosts: hostsBefore } = this.#answersOf(this.#services.get(service));
+    const { names, omittedCount, hosts } = this.#answersOf(imported);
     const namespace = namespaceOf(service);
     const isServed = names.length > 0;
     if (isServed && before.length === 0) this.#countServed(namespace, 1);
-    const fits = this.#putAll(names, before, namespace, this.#unplaced.has(service));
+    const isUnplaced = this.#unplaced.has(service);
+    const namesFit = this.#putAll(names, before, namespace, isUnplaced);
+    const changed = this.#reverseNames.replace(hostsBefore, hosts);
+    const missing = isUnplaced ? [...(hosts?.values() ?? [])].flat() : [];
+    const fits = this.#putReverseNames([...changed, ...missing]) && namesFit;
     const kept = new Set(names.map(({ name }) => name));
     for (const { name } of before) {
       if (!kept.has(name)) this.#remove(name);
@@ -166,6 +177,20 @@ export class Catalog {
       else if (put === "written") this.#hasChanges = true;
     }
     this.#countOmitted(this.#omittedOfName, answers.name, omittedCount);
+    return fits;
+  }
+
+  /** @returns whether the table had room for all names */
+  #putReverseNames(addresses: readonly string[]): boolean {
+    const { zones, ttlSeconds } = this.#settings;
+    const zone = zones.find(({ text }) => text === STANDARD_ZONE) ?? zones[0]!;
+    let fits = true;
+    for (const address of addresses) {
+      const key = wireName(reverseName(address))!;
+      const targets = this.#reverseNames.namesOf(address);
+      if (targets.length === 0) this.#table.remove(key);
+      else if (this.#table.put(compileReverseName(key, targets, zone, ttlSeconds)) === "full") fits = false;
+    }
     return fits;
   }
 

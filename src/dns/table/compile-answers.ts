@@ -10,11 +10,11 @@ import {
   TYPE_A,
   TYPE_AAAA,
   TYPE_NS,
+  TYPE_PTR,
   TYPE_SOA,
   TYPE_SRV,
   TYPE_TXT,
 } from "../message/protocol.ts";
-import type { NameAnswers, RecordSet, Target, Tiers } from "./answers.ts";
 import {
   ENTRY_FLAGS,
   ENTRY_KEY,
@@ -31,6 +31,7 @@ import {
   SET_TIERS,
   TIER_BYTES,
 } from "./entry.ts";
+import type { NameAnswers, RecordSet, Target, Tiers } from "./name-answers.ts";
 
 interface CompiledName {
   /** The entry for the DNS table, in the format of {@link file://./entry.ts}. The table fills in the hash and size fields. */
@@ -60,6 +61,17 @@ export function compileName(answers: NameAnswers, zone: Zone, ttlSeconds: number
   const compiler = new SetCompiler(key, zone, ttl);
   const sets = answers.sets.map((set) => compiler.compile(set)).filter((set) => set.answers.length > 0);
   return { bytes: layOut(key, answers.stale, sets), omittedCount: compiler.omittedCount };
+}
+
+/** Encodes the PTR records of a reverse name. @param targets relative to the zone */
+export function compileReverseName(
+  key: Uint8Array,
+  targets: readonly string[],
+  zone: Zone,
+  ttlSeconds: number,
+): Uint8Array {
+  const set = new SetCompiler(key, zone, ttlSeconds).compile({ kind: "ptr", targets });
+  return layOut(key, false, set.answers.length > 0 ? [set] : []);
 }
 
 /** @param name relative to the zone; "" is the zone itself */
@@ -100,9 +112,11 @@ class SetCompiler {
         );
       case "ns":
         return {
-          ...this.#set(TYPE_NS, [[set]], ({ target }) => this.#nameServer(target)),
+          ...this.#set(TYPE_NS, [[set]], ({ target }) => this.#name(TYPE_NS, target)),
           additionals: this.#glue([[{ name: set.target, port: 0, addresses: set.addresses }]]),
         };
+      case "ptr":
+        return this.#set(TYPE_PTR, [set.targets], (target) => this.#name(TYPE_PTR, target));
       case "address":
         return this.#set(addressType(set.family === "IPv6"), set.tiers, (address) => this.#address(address));
       case "srv":
@@ -140,9 +154,9 @@ class SetCompiler {
     return data && this.#record(addressType(data.length === 16), data);
   }
 
-  #nameServer(target: string): Uint8Array | undefined {
+  #name(type: number, target: string): Uint8Array | undefined {
     const wire = wireName(inZone(target, this.#zone));
-    return wire && this.#record(TYPE_NS, compressAgainst(wire, this.#key));
+    return wire && this.#record(type, compressAgainst(wire, this.#key));
   }
 
   /** Encodes an SRV record. The name of the target is never compressed (RFC 2782). */

@@ -16,7 +16,7 @@
  *     8   uint16  bytes of the additional records
  *     10  uint16  bytes of each answer record, or 0 if their lengths differ
  *     12  uint32  offset of the set's data from the start of the entry. The data consists of:
- *         tiers × (uint16 records, uint16 bytes), nearest first
+ *         tiers × (uint16 records, uint16 bytes), the most preferred first
  *         only if lengths differ: records × uint16, the offset of each record from the first
  *         the answer records and the additional records, exactly as a reply contains them
  * ```

@@ -16,7 +16,7 @@ export function dnsProblems(omissions: readonly DnsOmissionFacts[]): readonly Pr
     const message = isTableFull
       ? "DNS has no room for all names of this service, and answers unknown names with SERVFAIL: import fewer services, or headless " +
         "ones with fewer pods"
-      : `DNS omits ${recordCount} records of this service: a name has at most 1,000 addresses, and an answer 64 KiB. The nearest ` +
+      : `DNS omits ${recordCount} records of this service: a name has at most 1,000 addresses, and an answer 64 KiB. The preferred ` +
         "endpoints are kept, and each pod keeps its own name";
     return { severity: PROBLEMS[code].severity, code, object: service, message };
   });

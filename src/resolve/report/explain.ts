@@ -5,6 +5,7 @@ import { type ExternalAddresses, isDraining, type PodCount } from "../../model/r
 import { isEligible } from "../selection/cluster-eligibility.ts";
 import { ONE_TIER } from "../selection/effective-policy.ts";
 import { isNodeLocal, NODE_LOCAL, OWN_NODE } from "../selection/node-local.ts";
+import { hasZoneNames } from "../selection/select-headless.ts";
 import { orderText } from "../selection/tier-order.ts";
 import { type PlannedEndpoint, planSlices } from "../slices/plan-slices.ts";
 import { unpacked } from "../table/compact-endpoints.ts";
@@ -135,11 +136,12 @@ function listPassedOver(imported: ImportedService): readonly string[] {
 function ruleText(imported: ImportedService): string {
   const { failover, trafficDistribution } = imported;
   if (isNodeLocal(imported)) return `${NODE_LOCAL}: a pod reaches only the endpoints on its own node`;
+  const zones = hasZoneNames(imported) ? ", with a name for each zone (ZONE.prefer._zone.NAME)" : "";
   if (failover !== undefined && failover.source.kind !== "members")
-    return `${sourceText(failover.source)}: ${orderText(failover.rules)}`;
+    return `${sourceText(failover.source)}: ${orderText(failover.rules)}${zones}`;
   const hints =
-    trafficDistribution === undefined
-      ? ""
+    trafficDistribution === undefined || imported.type === "Headless"
+      ? zones
       : `, with topology hints for trafficDistribution: ${trafficDistribution}`;
   return `every ready endpoint of every reachable cluster (KEP-1645)${hints}`;
 }
@@ -266,7 +268,14 @@ function whyIdle(
 ): string {
   if (failover !== undefined && policyTier === undefined) return `the policy has no tier for ${cluster}`;
   if (weight === 0) return `${cluster} has weight 0`;
-  if (type === "Headless") return "DNS returns only nearer endpoints";
+  if (type === "Headless") {
+    const tier = failover?.routes
+      .flatMap(({ tiers }) => tiers)
+      .find(({ index }) => index === policyTier?.index);
+    return tier?.reachedRatio
+      ? "the name has only some addresses of its tier, to keep the shares of the policy"
+      : "the name has only the addresses of the tiers that receive traffic";
+  }
   return failover?.rules.reserve.from === "none"
     ? "nearer endpoints receive the traffic, and the policy has no reserve"
     : "nearer endpoints receive the traffic or are the reserve";

@@ -230,7 +230,9 @@ function idleDns({ dns }: FailoverRules, services: readonly ImportedService[]): 
   const name = nameOf(first.service);
   const isDefault = dns.headless === "all" && dns.srv === "equal";
   if (first.type === "ClusterSetIP")
-    return isDefault ? [] : [`dns is for headless services, and ${name} is not headless; remove it`];
+    return isDefault && dns.topology === undefined
+      ? []
+      : [`dns is for headless services, and ${name} is not headless; remove it`];
   const hasTiers = services.some(({ failover }) => failover?.routes.some(({ tiers }) => tiers.length > 1));
   return isDefault && hasTiers
     ? [

@@ -341,7 +341,7 @@ function fallbackKindOf({ eligibility, weight }: Candidate): FallbackKind | unde
 }
 
 /** Whether the ready endpoints of the cluster count as ready in its tier. */
-function isUsable({ eligibility, weight }: Candidate): boolean {
+export function isUsable({ eligibility, weight }: Candidate): boolean {
   return isEligible(eligibility) && weight > 0;
 }
 

@@ -14,15 +14,10 @@ import type {
 import type { IpFamily, ServiceType } from "../../model/record.ts";
 import { isEligible } from "./cluster-eligibility.ts";
 import type { EffectivePolicy } from "./effective-policy.ts";
-import {
-  assignRoles,
-  type Candidate,
-  type PoolRoles,
-  type RoleAssignment,
-  type RoleContext,
-} from "./endpoint-roles.ts";
+import { assignRoles, type Candidate, type RoleAssignment, type RoleContext } from "./endpoint-roles.ts";
 import { routeWithinNode } from "./node-local.ts";
 import { listPortGroups, type PortGroup } from "./port-groups.ts";
+import { selectHeadless } from "./select-headless.ts";
 
 interface SelectionContext extends EffectivePolicy, RoleContext {
   readonly type: ServiceType;
@@ -57,7 +52,7 @@ export function selectEndpoints(candidates: readonly Candidate[], context: Selec
   const clusters = candidates.map((candidate, at) => {
     const { imported, eligibility, policyTier, weight } = candidate;
     const selected =
-      type === "Headless" ? selectHeadless(candidate, at, groups, rules) : demote(imported, at, groups);
+      type === "Headless" ? selectHeadless(candidates, at, groups, rules) : demote(imported, at, groups);
     return {
       // With `internalTrafficPolicy: Local`, the local endpoints always stay in use: no other cluster can replace them.
       ...(context.isNodeLocal && imported.own ? imported : selected),
@@ -119,49 +114,6 @@ function demoteParts(
     lists.set(key, demotions);
     return { ...endpoint, demotions };
   });
-}
-
-/**
- * Selects the endpoints that DNS returns. In the EndpointSlices, all endpoints keep the reported conditions. They are removed
- * only if their cluster has been unreachable for too long.
- */
-function selectHeadless(
-  { imported, eligibility, policyTier, weight }: Candidate,
-  at: number,
-  groups: readonly AssignedGroup[],
-  { dns }: FailoverRules,
-): ImportedCluster {
-  const demotions: Demotion[] = [];
-  const selected = new Map<ImportedEndpoint, ImportedEndpoint>();
-  const isUsable = isEligible(eligibility) && weight > 0 && policyTier !== undefined;
-  for (const { family, pools, roles, tiers, active } of groups) {
-    const pool = pools[at];
-    if (pool === undefined) continue;
-    const { chosen, others } = roles[at]!;
-    if (others === "removed") demotions.push({ role: others, family });
-    const isAllListed = dns.headless === "all" && active.kind === "tier" && isUsable;
-    const priority = Math.max(
-      0,
-      tiers.findIndex((tier) => tier.index === policyTier?.index),
-    );
-    // The weight is at least 1: a target with weight 0 receives almost no traffic if others have a higher weight (RFC 2782).
-    const hasPriority = dns.srv === "tiered" && (isUsable || chosen !== "none");
-    const srv = hasPriority ? { priority, weight: Math.max(1, weight) } : undefined;
-    for (const endpoint of pool.ready) {
-      const listed = isAllListed || isChosen(chosen, endpoint);
-      if (!listed || srv !== undefined) selected.set(endpoint, { ...endpoint, listed, ...(srv && { srv }) });
-    }
-    for (const endpoint of pool.leftOut) selected.set(endpoint, { ...endpoint, listed: false });
-  }
-  return {
-    ...imported,
-    ...(selected.size > 0 && { endpoints: imported.endpoints.map((each) => selected.get(each) ?? each) }),
-    ...(demotions.length > 0 && { demotions }),
-  };
-}
-
-function isChosen(chosen: PoolRoles["chosen"], endpoint: ImportedEndpoint): boolean {
-  return typeof chosen === "string" ? chosen === "all" : chosen.has(endpoint);
 }
 
 function describeFailover(

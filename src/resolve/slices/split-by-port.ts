@@ -64,8 +64,9 @@ function createSplit(
 ): Split {
   const demotions = all.filter((demotion) => demotion.family === family);
   const whole: Split = (ports) => [{ ports, role: undefined, hasReserve: false }];
-  // For a headless service, a demotion always has the role `removed`, so the endpoint gets no ports.
-  if (type === "Headless") return demotions.length > 0 ? () => [] : whole;
+  // For a headless service, a demotion always has the role `idle`, and applies to all ports.
+  if (type === "Headless")
+    return demotions.length > 0 ? (ports) => [{ ports, role: "idle", hasReserve: false }] : whole;
   if (demotions.length === 0 && reserved.size === 0) return whole;
   const roles = new Map(demotions.map(({ port, role }) => [port, role]));
   return (ports) => {

@@ -1,4 +1,5 @@
-import { answersOf, type NameAnswers, type RecordSet, zoneAnswers } from "../../../src/dns/table/answers.ts";
+import { answersOf, zoneAnswers } from "../../../src/dns/table/answers.ts";
+import type { NameAnswers, RecordSet } from "../../../src/dns/table/name-answers.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 
 export interface ZoneFileOptions {
@@ -32,6 +33,8 @@ function setLines(set: RecordSet, { ttlSeconds, negativeTtlSeconds, serial }: Zo
       return [`${ttlSeconds} IN SOA ns.dns hostmaster ${serial} 7200 1800 86400 ${negativeTtlSeconds}`];
     case "ns":
       return [`IN NS ${set.target}`];
+    case "ptr":
+      return set.targets.map((target) => `IN PTR ${target}`);
     case "txt":
       return [`${set.ttlSeconds} IN TXT "${set.text}"`];
     case "address":

@@ -106,7 +106,7 @@ test("Responder increments the serial for each batch that changes an answer (RFC
   assert.equal(serial(), before + 1, "no answer changed");
 });
 
-test("Responder sends nearer endpoints first, and rotates equal ones (KEP-1645)", () => {
+test("Responder sends the preferred tier first, and rotates equal ones (KEP-1645)", () => {
   const endpoints = (third: number, count: number) =>
     Array.from({ length: count }, (_, i) => ({ address: `10.0.${third}.${i}` }));
   const dns = InProcess.of([
@@ -177,7 +177,7 @@ function recordBytes(type: "A" | "AAAA" | "SRV", answer: string): number {
   return 12 + { A: 4, AAAA: 16, SRV: 6 + target.length + 2 }[type];
 }
 
-test("Responder distributes the endpoints in truncated replies, with the nearest tier first", () => {
+test("Responder distributes the endpoints in truncated replies, with the preferred tier first", () => {
   const tier = (third: number, count: number) =>
     Array.from({ length: count }, (_, i) => ({ address: `10.0.${third}.${i}` }));
   const dns = InProcess.of([

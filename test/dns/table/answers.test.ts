@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-
-import { answersOf, type NameAnswers, type RecordSet } from "../../../src/dns/table/answers.ts";
+import { answersOf } from "../../../src/dns/table/answers.ts";
+import type { NameAnswers, RecordSet } from "../../../src/dns/table/name-answers.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import { clusterSetIp, headless } from "../services.ts";
 
@@ -159,7 +159,7 @@ const CASES: readonly Case[] = [
     },
   },
   {
-    name: "nearer clusters first, for any precedence",
+    name: "preferred tiers first, for any precedence",
     service: headless("shop/db", [
       { cluster: "far", tier: 3, endpoints: [{ address: "10.3.0.1", ports: [] }] },
       { cluster: "own", tier: 0, endpoints: [{ address: "10.0.0.1", ports: [] }] },
@@ -235,13 +235,13 @@ const CASES: readonly Case[] = [
     },
   },
   {
-    name: "no name for endpoints of a cluster that was unreachable for too long",
+    name: "the names of pods in a cluster that has been unreachable for too long",
     service: headless("shop/db", [
       { cluster: "east", endpoints: [{ address: "10.0.0.1", ports: [] }] },
       {
         cluster: "west",
         verdict: "unreachable",
-        demotions: [{ role: "removed", family: "IPv4" }],
+        demotions: [{ role: "idle", family: "IPv4" }],
         endpoints: [
           { address: "10.1.0.1", listed: false },
           { address: "fd00::1", listed: false },
@@ -252,6 +252,7 @@ const CASES: readonly Case[] = [
       "east.db.shop.svc": [],
       "10-0-0-1.east.db.shop.svc": ["IPv4 10.0.0.1"],
       "west.db.shop.svc": [],
+      "10-1-0-1.west.db.shop.svc": ["IPv4 10.1.0.1"],
       "fd00--1.west.db.shop.svc": ["IPv6 fd00::1"],
       "db.shop.svc": ["IPv4 10.0.0.1"],
     },
@@ -275,7 +276,7 @@ test("answersOf uses the port number of each endpoint", () => {
   ]);
 });
 
-test("answersOf limits the addresses of a service to the nearest, and keeps the name of each pod", () => {
+test("answersOf limits the addresses of a service to the preferred ones, and keeps the name of each pod", () => {
   const endpoints = (third: number) =>
     Array.from({ length: 3 }, (_, i) => ({ address: `10.0.${third}.${i}`, ports: [] }));
   const service = headless("shop/db", [

@@ -158,7 +158,7 @@ const DEMOTIONS: readonly DemotionCase[] = [
     east: [makeEndpoint("10.1.0.1")],
     west: [makeEndpoint("10.2.0.1"), makeEndpoint("fd00:2::1")],
     silentMinutes: 60,
-    demotions: [{ role: "removed", family: "IPv4" }],
+    demotions: [{ role: "idle", family: "IPv4" }],
     listed: ["fd00:2::1"],
   },
 ];

@@ -211,7 +211,7 @@ test("planSlices compares the conditions of a shared address port by port", () =
   ]);
 });
 
-test("planSlices keeps the conditions of headless endpoints, and of unshared addresses in reachable clusters", () => {
+test("planSlices keeps the conditions of headless endpoints and of unshared addresses, unless their cluster is demoted", () => {
   fc.assert(
     fc.property(imports, (imported) => {
       const exported = imported.clusters.flatMap(({ endpoints }) => endpoints);
@@ -219,7 +219,7 @@ test("planSlices keeps the conditions of headless endpoints, and of unshared add
       const hasClusterSetIp = imported.type === "ClusterSetIP";
       for (const plan of planSlices(imported, makeContext())) {
         const owner = imported.clusters.find(({ cluster }) => cluster === plan.cluster)!;
-        if (hasClusterSetIp && owner.demotions !== undefined) continue;
+        if (owner.demotions !== undefined) continue;
         for (const { endpoint, ready, serving, terminating } of plan.endpoints) {
           if (hasClusterSetIp && byAddress.get(endpoint.address)!.length > 1) continue;
           assert.deepEqual(
@@ -433,7 +433,7 @@ test("planSlices keeps the conditions of terminating and not-ready endpoints", (
   ]);
 });
 
-test("planSlices keeps an empty slice for a cluster whose endpoints expired", () => {
+test("planSlices keeps an empty slice for a cluster whose endpoints expired, and headless endpoints as unready", () => {
   const states = [
     makeState(EAST, {}, [makeEndpoint("10.1.0.1")]),
     makeState(WEST, {}, [makeEndpoint("10.2.0.1")]),
@@ -441,7 +441,7 @@ test("planSlices keeps an empty slice for a cluster whose endpoints expired", ()
   for (const type of ["ClusterSetIP", "Headless"] as const) {
     const typed = states.map((state) => ({ ...state, record: { ...state.record, type } }));
     const plans = planSlices(resolve(typed, { facts: [silentFor(WEST, 15 * MINUTE_MS)] }), makeContext());
-    assert.deepEqual(planned(plans, WEST), [[""]]);
+    assert.deepEqual(planned(plans, WEST), type === "Headless" ? [["http", "10.2.0.1 "]] : [[""]]);
   }
 });
 

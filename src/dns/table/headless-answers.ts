@@ -1,0 +1,201 @@
+import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
+import { isReachable } from "../../model/member.ts";
+import { isDnsLabel } from "../../model/names.ts";
+import type { EndpointPort, IpFamily } from "../../model/record.ts";
+import { hasZoneNames, priorityOf } from "../../resolve/selection/select-headless.ts";
+import { ZONE_NAMES } from "../message/zone-names.ts";
+import {
+  addressSets,
+  NameTable,
+  parentOf,
+  portName,
+  type RecordSet,
+  type ServiceAnswers,
+  srvSets,
+  type Target,
+  type Tiers,
+} from "./name-answers.ts";
+
+export interface AnswerLimits {
+  readonly maxAddresses: number;
+}
+
+/** Maximum number of zones with answers of their own, for one service. The names of further zones have all addresses. */
+const MAX_ZONES = 64;
+
+/** A ready endpoint, which has its own name. */
+interface NamedEndpoint {
+  readonly cluster: ImportedCluster;
+  readonly host: string;
+  readonly address: string;
+  readonly family: IpFamily;
+  readonly ports: readonly EndpointPort[];
+  readonly zone: string | undefined;
+  /** Position in answers: 0 for the tiers that receive traffic, then the reserves in their order. */
+  readonly priority: number;
+  /** Whether the name of the service resolves to this address. */
+  readonly isSelected: boolean;
+  /** Priority and weight, if a failover policy ranks the clusters. If set, even an unselected endpoint has SRV records. */
+  readonly rank: Target["rank"];
+}
+
+/**
+ * Names of a headless service. The service's own name resolves to the selected endpoints. Each ready endpoint also has its own
+ * name, for clients that need one pod, even if its cluster has long been unreachable: no other pod can replace it. Without a ready endpoint, no name exists (KEP-1645: NXDOMAIN).
+ */
+export function headlessAnswers(
+  service: ImportedService,
+  base: string,
+  limits: AnswerLimits,
+): ServiceAnswers {
+  const table = new NameTable();
+  const named = nameEndpoints(table, service, base, limits);
+  if (named.length === 0) return table.toAnswers();
+  const selected = named.filter(({ isSelected }) => isSelected);
+  const stale = selected.length > 0 && !selected.some(({ cluster }) => isReachable(cluster.verdict));
+  const hosts = addHosts(table, named, base, limits);
+  table.add(base, addressSets(addressesByTier(selected)), stale);
+  const targets = named.filter(({ isSelected, rank }) => isSelected || rank !== undefined);
+  addPorts(table, targets, hosts, base, stale);
+  if (hasZoneNames(service)) addZones(table, selected, base, stale);
+  return { ...table.toAnswers(), hosts };
+}
+
+/** Gives each ready endpoint a DNS name. Selects the most preferred ones, up to `maxAddresses`, for the name of the service. */
+function nameEndpoints(
+  table: NameTable,
+  service: ImportedService,
+  base: string,
+  limits: AnswerLimits,
+): NamedEndpoint[] {
+  const ready = service.clusters.flatMap((cluster) => {
+    const priorities = {
+      IPv4: priorityOf(service, cluster, "IPv4"),
+      IPv6: priorityOf(service, cluster, "IPv6"),
+    };
+    return cluster.endpoints
+      .filter(({ endpoint }) => endpoint.ready)
+      .map((each) => ({ cluster, each, priority: priorities[each.endpoint.family] }));
+  });
+  ready.sort((a, b) => a.priority - b.priority || a.cluster.nearness - b.cluster.nearness);
+  const counts = { IPv4: 0, IPv6: 0 };
+  return ready.map(({ cluster, each: { endpoint, ports, listed, srv }, priority }) => {
+    const { address, family, hostname, zone } = endpoint;
+    const isChosen = listed || srv !== undefined;
+    const isOmitted = isChosen && counts[family] >= limits.maxAddresses;
+    if (isOmitted) table.omittedCount += 1;
+    else if (isChosen) counts[family] += 1;
+    const host = `${hostLabel(hostname, address)}.${cluster.cluster}.${base}`;
+    const rank = isOmitted ? undefined : srv;
+    return { cluster, host, address, family, zone, ports, priority, isSelected: listed && !isOmitted, rank };
+  });
+}
+
+/**
+ * Adds `<zone>.prefer._zone` for each zone with selected endpoints, as CoreDNS has it in `cluster.local` (plugin/kubernetes,
+ * "Zonal Names"). The responder answers the name of any other zone with the addresses of `prefer._zone`, which are all.
+ */
+function addZones(table: NameTable, selected: readonly NamedEndpoint[], base: string, stale: boolean): void {
+  const parent = `${ZONE_NAMES}.${base}`;
+  table.add(parentOf(parent), []);
+  table.add(parent, addressSets(addressesByTier(selected)), stale);
+  const zones = Map.groupBy(selected, ({ zone = "" }) => zone.toLowerCase());
+  zones.delete("");
+  for (const [zone, inZone] of zones.entries().take(MAX_ZONES)) {
+    // A client must not lose an IP family because its zone lacks it.
+    const families = new Set(inZone.map(({ family }) => family));
+    const others = selected.filter(({ family }) => !families.has(family));
+    table.add(`${zone}.${parent}`, addressSets(addressesByTier([...inZone, ...others])), stale);
+  }
+}
+
+/**
+ * Adds the name `<hostname>.<cluster id>` of each endpoint. Also adds `<cluster id>`, without records: an NXDOMAIN for this name
+ * would also deny the names below it (RFC 8020).
+ */
+function addHosts(
+  table: NameTable,
+  named: readonly NamedEndpoint[],
+  base: string,
+  limits: AnswerLimits,
+): ReadonlyMap<string, readonly string[]> {
+  const addressesOf = new Map<string, Set<string>>();
+  for (const { cluster, host, address } of named) {
+    let addresses = addressesOf.get(host);
+    if (addresses === undefined) {
+      addresses = new Set();
+      addressesOf.set(host, addresses);
+      for (let name = parentOf(host); name !== base; name = parentOf(name)) table.add(name, []);
+    }
+    // Endpoints may share a hostname.
+    if (addresses.size < limits.maxAddresses) addresses.add(address);
+    else if (!addresses.has(address)) table.omittedCount += 1;
+    if (!isReachable(cluster.verdict)) table.add(host, [], true);
+  }
+  const hosts = new Map(Array.from(addressesOf, ([host, addresses]) => [host, [...addresses]]));
+  for (const [host, addresses] of hosts) table.add(host, addressSets([addresses]));
+  return hosts;
+}
+
+interface RankedTarget {
+  readonly priority: number;
+  readonly target: Target;
+}
+
+/** Adds an SRV record for each target and port, both at `_port._protocol` and, as CoreDNS does, at the service's own name. */
+function addPorts(
+  table: NameTable,
+  chosen: readonly NamedEndpoint[],
+  hosts: ReadonlyMap<string, readonly string[]>,
+  base: string,
+  stale: boolean,
+): void {
+  const targets = new Map<string, RankedTarget>();
+  const byPort = new Map<string, Map<string, RankedTarget>>();
+  for (const { priority, host, ports, rank } of chosen) {
+    for (const { name, protocol, port } of ports) {
+      if (name === "") continue;
+      const key = `${host}:${port}`;
+      const known = targets.get(key);
+      const entry = known ?? {
+        priority,
+        target: { name: host, port, addresses: hosts.get(host)!, ...(rank && { rank }) },
+      };
+      targets.set(key, entry);
+      const owner = portName(name, protocol, base);
+      if (owner === undefined) table.omittedCount += 1;
+      else byPort.getOrInsertComputed(owner, () => new Map()).set(key, entry);
+    }
+  }
+  table.add(base, targetSets(targets.values()), stale);
+  for (const [owner, entries] of byPort) {
+    table.add(parentOf(owner), []);
+    table.add(owner, targetSets(entries.values()), stale);
+  }
+}
+
+function targetSets(entries: Iterable<RankedTarget>): RecordSet[] {
+  return srvSets(byPriority(entries, ({ target }) => target));
+}
+
+function addressesByTier(endpoints: readonly NamedEndpoint[]): Tiers<string> {
+  return byPriority(endpoints, ({ address }) => address);
+}
+
+function byPriority<T extends { readonly priority: number }, V>(
+  items: Iterable<T>,
+  toValue: (item: T) => V,
+): Tiers<V> {
+  const groups = [...Map.groupBy(items, ({ priority }) => priority)];
+  return groups.sort(([a], [b]) => a - b).map(([, group]) => group.map(toValue));
+}
+
+/**
+ * Returns the DNS label of an endpoint: its hostname, or else its address with dashes. A label must not begin or end with a
+ * dash, so a 0 is added there, as in CoreDNS (plugin/kubernetes).
+ */
+function hostLabel(hostname: string | undefined, address: string): string {
+  if (hostname !== undefined && isDnsLabel(hostname)) return hostname;
+  const dashed = address.replaceAll(/[.:]/g, "-");
+  return `${dashed.startsWith("-") ? "0" : ""}${dashed}${dashed.endsWith("-") ? "0" : ""}`;
+}
