@@ -70,6 +70,7 @@ export async function startClusters(
     families: options.families,
     kubernetes: programs.kubernetesVersion,
     kubectl: programs.kubectl,
+    etcd: programs.etcd,
     images,
     kubeconfig: join(folder, "kubeconfig"),
   };

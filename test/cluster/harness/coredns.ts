@@ -14,7 +14,8 @@ const READY_WITHIN_MS = 60_000;
 
 /**
  * Starts the DNS server that the pods of a cluster use. It answers `cluster.local` from the API server, and forwards
- * `clusterset.local` with the block of deploy/dns to the cluster's daemon, which can start later.
+ * `clusterset.local` with the block of deploy/dns to the cluster's daemon, which can start later. It also forwards the reverse
+ * names of all pods, as `install --reverse-ranges 10.0.0.0/8` makes it do.
  */
 export async function startCoreDns(site: Site, signal: AbortSignal): Promise<void> {
   await site.apply("coredns-role", role());
@@ -62,7 +63,9 @@ cluster.local:53 in-addr.arpa:53 ip6.arpa:53 {
   ready ${hostPort(address, READY_PORT)}
   kubernetes cluster.local in-addr.arpa ip6.arpa {
     ${kubernetes}
+    fallthrough 10.in-addr.arpa
   }
+  forward 10.in-addr.arpa ${hostPort(address, DAEMON_DNS_PORT)}
 }
 ${[first, `bind ${address}`, ...body].join("\n")}
 clusterset.local:${COREDNS_MULTICLUSTER_PORT} {

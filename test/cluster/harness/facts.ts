@@ -63,6 +63,7 @@ export interface Facts {
   /** Version of the API servers, such as `1.34.3`. */
   readonly kubernetes: string;
   readonly kubectl: string;
+  readonly etcd: string;
   /** Folder with the images that the nodes can run. It exists only with `--bare`. */
   readonly images: string;
   /** One kubeconfig with a context for each cluster. */

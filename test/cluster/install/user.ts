@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { mkdirSync, symlinkSync } from "node:fs";
+import { existsSync, mkdirSync, symlinkSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { PROJECT } from "../../../deploy/release/project.ts";
 import { run } from "../commands.ts";
@@ -23,6 +23,7 @@ export class Shell {
 
   constructor({ hasClone } = { hasClone: true }) {
     this.#path = [`${this.folder}/bin`, ...(hasClone ? [`${PROJECT}src/cli`] : [])];
+    if (existsSync(this.folder)) return; // An earlier test file has used these clusters.
     mkdirSync(this.folder);
     if (hasClone) symlinkSync(join(PROJECT, "deploy"), join(this.folder, "deploy"));
   }
