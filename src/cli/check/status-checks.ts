@@ -26,13 +26,21 @@ export function checkStatus(status: StatusDocument, commands: CommandsToCopy): r
   const failing = new Set(
     found.filter(({ result }) => result !== "info" && result !== "ok").map(({ group }) => group),
   );
-  return [...summarize(status).filter(({ group }) => !failing.has(group)), ...found];
+  return [...summarize(status, commands).filter(({ group }) => !failing.has(group)), ...found];
 }
 
-function summarize({ self, peers, exports, imports, dns }: StatusDocument): readonly Finding[] {
+function summarize(
+  { self, peers, exports, imports, dns }: StatusDocument,
+  commands: CommandsToCopy,
+): readonly Finding[] {
   const validFor = durationText(Date.parse(self.certificateNotAfter ?? "") - daemonTimeMs(self));
   const everywhere = exports.filter((each) => each.imported?.status === "True").length;
   const imported = imports.filter(({ namespaceExists }) => namespaceExists).length;
+  const services = passed(
+    "services",
+    "Services",
+    `${everywhere} of ${countText(exports.length, "export")} reported as imported by all clusters, ${countText(imported, "import")}`,
+  );
   return [
     passed("cluster", "Kinds", "the daemon watches all kinds that it needs"),
     passed(
@@ -46,11 +54,9 @@ function summarize({ self, peers, exports, imports, dns }: StatusDocument): read
       `${peers.filter(isReachable).length} of ${countText(peers.filter(isMember).length, "peer")} reachable`,
     ),
     passed("dns", "DnsServer", `the daemon answers for ${dns.zones.join(", ")}`),
-    passed(
-      "services",
-      "Services",
-      `${everywhere} of ${countText(exports.length, "export")} reported as imported by all clusters, ${countText(imported, "import")}`,
-    ),
+    everywhere === exports.length
+      ? services
+      : { ...services, result: "info", next: commands.kubectl("get", "serviceexports", "--all-namespaces") },
   ];
 }
 

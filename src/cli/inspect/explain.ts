@@ -19,10 +19,12 @@ Usage: causeway explain NAMESPACE/NAME
        causeway explain NAME -n NAMESPACE
        causeway explain NAME.NAMESPACE.svc.clusterset.local`;
 
-type Report = { readonly health: Health; readonly problems: readonly Problem[] } & (
-  | { readonly explanation: Explanation }
-  | { readonly notImported: string }
-);
+type Report = {
+  readonly health: Health;
+  readonly problems: readonly Problem[];
+  /** Which clusters import the service, if this cluster exports it. */
+  readonly imported?: string;
+} & ({ readonly explanation: Explanation } | { readonly notImported: string });
 
 /** These problems concern the names of all services. */
 const FORWARDING_CODES: ReadonlySet<string> = new Set<ProblemCode>([
@@ -56,7 +58,7 @@ export const command: Command = defineCommand({
 
 /** The health comes from the problems in the status, so that this command and `status` agree. */
 async function readReport(daemon: DaemonClient, service: ServiceName): Promise<Report> {
-  const all = (await daemon.status()).problems;
+  const { problems: all, exports } = await daemon.status();
   const own = all.filter(({ code, object }) => object === service || FORWARDING_CODES.has(code));
   const response = await daemon.get(`/explain/${service}`);
   if (response.status === 404)
@@ -68,7 +70,8 @@ async function readReport(daemon: DaemonClient, service: ServiceName): Promise<R
     );
   const problems = [...own, ...all.filter(({ code, object }) => PATH_CODES.has(code) && isInUse(object))];
   const health = worstOf([...problems.map(healthOf), explanation.problems.length > 0 ? "warning" : "ok"]);
-  return { health, problems, explanation };
+  const imported = exports.find((each) => each.service === service && each.valid)?.imported?.message;
+  return { health, problems, explanation, ...(imported !== undefined && { imported }) };
 }
 
 function reportLines(report: Report & { readonly context: string }): readonly string[] {
@@ -81,6 +84,7 @@ function reportLines(report: Report & { readonly context: string }): readonly st
     ...report.problems.flatMap(({ severity, code, message }) =>
       severity === "info" ? [] : `  ${MARKS[severity]} ${code}: ${message}`,
     ),
+    ...(report.imported === undefined ? [] : [`  ${report.imported}`]),
     ...rest.map((line) => `  ${line}`.trimEnd()),
   ];
 }

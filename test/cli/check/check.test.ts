@@ -93,7 +93,7 @@ test("check does not count an acknowledged export as imported", async () => {
   await expectCommand(
     "check --only services",
     0,
-    /0 of 1 export reported as imported/,
+    /- Services: 0 of 1 export reported as imported/,
     /shop\/cart: .*not granted/,
   );
   await expectCommand("status --services", 0, /1\/1 +by 1 of 2 clusters; west: /);

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { explain } from "../../../src/resolve/report/explain.ts";
 import { exporter, facts, imported, member } from "../../http/facts.ts";
+import { CART, EAST, makeEndpoint, makeState, resolve } from "../../resolve/builders.ts";
 import { expectCommand } from "../operate/expect-command.ts";
 import { fakeCluster } from "../operate/fake-cluster.ts";
 
@@ -51,4 +53,15 @@ test("status is critical if the daemon is scaled to 0 or cannot start, and advis
   await expectCommand("status", 2, /No pod of the daemon can start \(one: CrashLoopBackOff\)/);
   cluster.answer("labelSelector", { items: [podIn("ContainerCreating")] });
   await expectCommand("status", 3, /ContainerCreating/);
+});
+
+test("explain shows which clusters import a service that this cluster exports", async () => {
+  const condition = { status: "False", reason: "NamespaceMissing", message: "Imported by 1 of 2 clusters" };
+  const state = { valid: true, conflict: false, held: false, published: true, ackedBy: 1, peers: 1 };
+  const exports = [{ ...state, service: CART, reason: "", message: "", imported: condition }] as const;
+  const explanation = explain(resolve([makeState(EAST, {}, [makeEndpoint("10.1.0.1")])]));
+  await using _ = await fakeCluster({
+    leader: { status: () => facts({ exports }), explain: () => explanation },
+  });
+  await expectCommand("explain shop/cart", 0, /\n +Imported by 1 of 2 clusters\n/);
 });
