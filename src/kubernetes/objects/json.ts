@@ -10,10 +10,10 @@ export function isJsonObject(value: unknown): value is JsonObject {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** Maximum nesting of JSON in an annotation. Causeway writes four levels; thousands would overflow the stack of a recursion. */
-const MAX_DEPTH = 16;
+/** Maximum nesting of JSON. CRDs have some dozens of levels; thousands would overflow the stack of a recursion. */
+const MAX_DEPTH = 256;
 
-/** Parses the JSON of an annotation. @returns undefined if it is invalid, or nested too deeply */
+/** @returns undefined if the JSON is invalid, or nested too deeply */
 export function parseJson(text: string): unknown {
   try {
     const value: unknown = JSON.parse(text);

@@ -53,3 +53,9 @@ test("isSameJson is true exactly if the canonical texts are equal", () => {
     { numRuns: 5_000 },
   );
 });
+
+test("parseJson accepts the depth of a CRD, and refuses a depth that would overflow the stack", () => {
+  const nested = (depth: number) => `${'{"a":'.repeat(depth)}1${"}".repeat(depth)}`;
+  assert.equal(canonicalText(parseJson(nested(200))), nested(200));
+  assert.equal(parseJson(nested(20_000)), undefined);
+});
