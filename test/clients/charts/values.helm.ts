@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { cpSync, mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
@@ -179,4 +180,12 @@ test("config accepts all spellings that the daemon accepts", async () => {
   const objects = await render(helm, { config, image: { repository: "registry.example:5000/causeway" } });
   const data = objectOf(objects, "ConfigMap/causeway").data as { "daemon.yaml": string };
   assert.partialDeepStrictEqual(parse(data["daemon.yaml"]), config);
+});
+
+test("the chart accepts the default values of the second release, and all of its optional ones", async () => {
+  for (const file of ["deploy/charts/causeway/values.yaml", "test/clients/charts/all-values.yaml"]) {
+    const values: unknown = parse(execFileSync("git", ["show", `6881e6db:${file}`], { encoding: "utf8" }));
+    const ids = (await render(helm, values)).map(idOf);
+    assert(ids.includes("Deployment/causeway") && ids.includes("Job/causeway-uninstall"), file);
+  }
 });
