@@ -48,11 +48,11 @@ export class PodResolver {
 
   /**
    * Finds out whether queries for a zone reach a daemon. A name that exists cannot show this, because caches serve it for up to
-   * an hour after forwarding has ended (`serve_stale`). So the query is for a new random name. The denial of a daemon has the
-   * SOA record of the zone, and that of an upstream server has the SOA record of the root.
+   * an hour after forwarding has ended (`serve_stale`). So the query is for a new random name. The SOA record of the denial
+   * shows which server has answered.
    */
   async checkForwarding(zone: string): Promise<Forwarding> {
-    const name = `check-${randomBytes(8).toString("hex")}.dns.${zone}`;
+    const name = `check-${randomBytes(8).toString("hex")}.svc.${zone}`;
     try {
       const { server, rcode, answers, authorities } = await this.#query(name, "TXT");
       const wrong = (what: string): Forwarding => ({
@@ -61,7 +61,8 @@ export class PodResolver {
       });
       if (isFailure(rcode))
         return wrong(`answers ${RCODE_NAMES.get(rcode) ?? `with response code ${rcode}`}`);
-      if (authorities.some((record) => record.name.toLowerCase() === zone)) return { kind: "forwarded" };
+      if (authorities.some((record) => record.primary?.toLowerCase() === `ns.dns.${zone}`))
+        return { kind: "forwarded" };
       // Some proxies remove the SOA record. Behind them, a name that exists is the only evidence.
       const isBare = answers.length + authorities.length === 0;
       if (isBare && (await this.#query(`dns-version.${zone}`, "TXT")).answers.length > 0)

@@ -36,6 +36,7 @@ test("PodResolver.checkForwarding recognises the daemon, also after a server tha
 
 for (const [what, reply, kind] of [
   ["an upstream server denies other names", { ...NXDOMAIN, authorities: [ROOT_SOA] }, "wrong"],
+  ["another server has the zone", { ...NXDOMAIN, authorities: [{ ...ROOT_SOA, name: ZONE }] }, "wrong"],
   ["an upstream server answers every name", { answers: [{ ...VERSION, name: "any.example" }] }, "wrong"],
   ["other names get SERVFAIL", SERVFAIL, "wrong"],
   ["other names get no reply", undefined, "lost"],

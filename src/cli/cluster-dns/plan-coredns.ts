@@ -11,7 +11,6 @@ import {
 import { type CoreDns, SYSTEM_NAMESPACE } from "./find-servers.ts";
 import {
   addBlock,
-  blockLines,
   findOwnParts,
   type OwnParts,
   removeBlock,
@@ -84,7 +83,7 @@ export function planCoreDns(server: CoreDns, wanted: Wanted, isKubespray: boolea
     (zone) => `forward ${zone} ${wanted.address}`,
   );
   const changes = toChanges([...editBlocks(own, block, target), ...editForwards(own, main, forwards)]);
-  const conflicts = [...wanted.zones, ...separate.zones]
+  const conflicts = [...wanted.zones.flatMap((zone) => [zone, `svc.${zone}`]), ...separate.zones]
     .filter((zone) => isTaken(zone) && !isForwarded(others, zone))
     .map(
       (zone) =>
@@ -100,8 +99,9 @@ export function planCoreDns(server: CoreDns, wanted: Wanted, isKubespray: boolea
       ...platformRequirements(main.file.configMap),
     ],
   };
-  if (!changes.some(({ configMap }) => isEks(configMap))) return plan;
-  const instructions = missingZones.length > 0 ? [eksInstruction(blockLines(block), forwards)] : [];
+  const ofEks = changes.find(({ configMap }) => isEks(configMap));
+  if (ofEks === undefined) return plan;
+  const instructions = missingZones.length > 0 ? [eksInstruction(ofEks.after)] : [];
   return { ...plan, changes: [], warnings: [], instructions: [...instructions, ...plan.instructions] };
 }
 

@@ -18,9 +18,8 @@ export function isEks({ metadata }: ConfigMap): boolean {
   return metadata.labels?.["eks.amazonaws.com/component"] !== undefined;
 }
 
-export function eksInstruction(block: readonly string[], forwards: readonly string[]): string {
-  const start = `EKS: set "corefile" in the configuration of the CoreDNS add-on to the present Corefile and this block:`;
-  return [start, ...block, ...forwardLines(forwards)].join("\n");
+export function eksInstruction(corefile: string): string {
+  return `EKS: set "corefile" in the configuration of the CoreDNS add-on to this text:\n${corefile}`;
 }
 
 /** Returns how to keep a change, if a tool writes that ConfigMap from its own settings. */
@@ -49,8 +48,9 @@ export function revertWarnings(
   };
   const owner = Object.entries(owners).find(([, isOwner]) => isOwner)?.[0];
   if (owner === undefined) return [];
-  const start = `${owner} manages ${subject}, and may revert the change. To keep it, add this block to the source of that ConfigMap:`;
-  return [[start, ...blockLines(block), ...forwardLines(forwards)].join("\n")];
+  const start = `${owner} manages ${subject}, and may revert the change. To keep it, make the source of that ConfigMap contain this block once:`;
+  const rest = forwards.length === 0 ? [] : ["Add these lines at the start of the main block:", ...forwards];
+  return [[start, ...blockLines(block), ...rest].join("\n")];
 }
 
 export function platformRequirements(corefile: ConfigMap): readonly string[] {
@@ -71,10 +71,6 @@ export function cacheInstruction(configMap: ConfigMap, block: WantedBlock): stri
 
 function isGardener({ metadata }: ConfigMap): boolean {
   return metadata.labels?.["resources.gardener.cloud/managed-by"] !== undefined;
-}
-
-function forwardLines(forwards: readonly string[]): readonly string[] {
-  return forwards.length === 0 ? [] : ["Add these lines at the start of the main block:", ...forwards];
 }
 
 function externalZones(variable: string, { zones, address }: WantedBlock): string {

@@ -139,6 +139,14 @@ test("planClusterDns gives instructions where a change would be reverted or woul
   }
 });
 
+test("planClusterDns reports a block that takes the names of all services from the zone", async () => {
+  const other = "svc.clusterset.local {\n    forward . 10.96.0.5\n}\n";
+  assert.match(
+    await stepsFor(coreDns(mainBlock() + other)),
+    /another server block for svc\.clusterset\.local/,
+  );
+});
+
 test("planClusterDns accepts forwarding that the administrator has set up, and removeForwarding leaves it", async () => {
   const corefile = `${mainBlock()}dns://clusterset.local {\n    forward . ${DAEMON}:53\n}\n`;
   const servers = [{ zones: ["clusterset.local"], forwardPlugin: { upstreams: [`${DAEMON}:53`] } }];
