@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
+import { connect } from "node:net";
 import { after, before, describe, test } from "node:test";
 import type { RunningCluster } from "../../src/demo/demo.ts";
+import { DEMO_HOST } from "../../src/demo/ports.ts";
 import { recordText } from "../../src/kubernetes/endpoint-slice/record-annotation.ts";
 import { makeRecord } from "../resolve/builders.ts";
 import {
@@ -18,7 +20,7 @@ import { IMPORTS, MEMBERS, SLICES } from "./kinds.ts";
 const NXDOMAIN = "rcode 3";
 const ORDERS = "orders.shop.svc.clusterset.local";
 
-describe("a daemon that starts", () => {
+describe("a daemon with a hostile tenant", () => {
   let clusters: DemoClusters;
   let north: RunningCluster;
 
@@ -60,7 +62,15 @@ describe("a daemon that starts", () => {
     await ready(north);
   }
 
-  test("creates no member and no name for a tenant's slices, and deletes them", async () => {
+  test("stays ready while a client pipelines 1,800 requests for its metrics", async () => {
+    const socket = connect(north.ports.http, DEMO_HOST).on("error", () => {});
+    socket.resume().write("GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n".repeat(1_800));
+    await new Promise((resolve) => socket.once("close", resolve));
+    assert.equal(socket.bytesRead, 0);
+    await ready(north);
+  });
+
+  test("creates no member and no name for forged slices after a restart, and deletes them", async () => {
     const ghosts = ["ghost0", "ghost1", "ghost2", "ghost3"];
     await restart(() => {
       for (const ghost of ghosts)

@@ -123,7 +123,7 @@ const answers: readonly {
     answer: (stream) =>
       stream.respond({ ...RESPONSE, "grpc-status": 13, "grpc-message": "%1B[2J" }, { endStream: true }),
     kind: "failed",
-    pattern: /: \?\[2J$/,
+    pattern: /: the stream ended with "\?\[2J"$/,
   },
   {
     what: "does not know the method",
@@ -133,7 +133,7 @@ const answers: readonly {
         { endStream: true },
       ),
     kind: "failed",
-    pattern: /^Cannot reach peer "west" at .*: unknown method$/,
+    pattern: /^Cannot reach peer "west" at .*: the stream ended with "unknown method"$/,
   },
   {
     what: "is not a gRPC server",
