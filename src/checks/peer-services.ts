@@ -86,7 +86,7 @@ export class PeerServices {
 }
 
 /** Returns a function that tests whether an exporter receives traffic of the service. */
-export function receivesTraffic(imported: ImportedService): (exporter: ImportedCluster) => boolean {
+function receivesTraffic(imported: ImportedService): (exporter: ImportedCluster) => boolean {
   if (isUndisturbed(imported))
     return (exporter) => samplesOf(exporter).some(({ endpoint }) => hasFamily(imported, endpoint));
   const shares = effectiveRoutes(imported).flatMap(({ tiers }) => tiers.flatMap(({ clusters }) => clusters));

@@ -45,15 +45,12 @@ interface Listener {
   readonly address: HostPort;
 }
 
-function portConflicts({ checks, dns, gossip, http, status }: Config): readonly string[] {
+function portConflicts({ dns, gossip, http, status }: Config): readonly string[] {
   const listeners: readonly Listener[] = [
     ...dns.listen.map((address) => ({ key: "dns.listen", address })),
     { key: "gossip.listen", address: gossip.listen },
     { key: "http.listen", address: http.listen },
     { key: "status.listen", address: status.listen },
-    ...(checks.path === "on" && checks.advertise.length > 0
-      ? [{ key: "checks.listen", address: checks.listen }]
-      : []),
   ];
   return listeners.flatMap((listener, at) =>
     listeners

@@ -43,6 +43,8 @@ export interface Components {
   prober?: Prober;
   /** Stays absent if the check is off. */
   pathCheck?: PathCheck;
+  /** Why the path check could not start. */
+  pathCheckProblem?: string;
   gossip?: Gossip;
   grants?: ImportGrants;
   withdrawnImports?: WithdrawnImports;

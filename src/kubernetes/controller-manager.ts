@@ -112,6 +112,7 @@ export class ControllerManager implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.exports[Symbol.dispose]();
+    this.imports.sliceCheck[Symbol.dispose]();
     await Promise.all(Object.values(this.queues).map((queue) => queue[Symbol.asyncDispose]()));
   }
 }

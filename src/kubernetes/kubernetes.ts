@@ -259,6 +259,7 @@ export class Kubernetes implements AsyncDisposable {
     return [
       ...this.#otherControllers.warnings(),
       ...(this.controllers?.imports.deletions.warnings() ?? []),
+      ...(this.controllers?.imports.sliceCheck.warnings() ?? []),
       ...(this.controllers?.serviceEntries?.warnings() ?? []),
     ];
   }

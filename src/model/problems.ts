@@ -90,6 +90,9 @@ export const PROBLEMS = {
     "problems/ImportWithdrawn",
     { effect: "unreachable" },
   ),
+  WrongEndpoints: critical("services", "EndpointSlices differ from the plan", "problems/WrongEndpoints", {
+    effect: "mayFail",
+  }),
   ImportRefused: critical("services", "Import refused", "problems/ImportRefused", { effect: "mayFail" }),
   ClusterLeft: critical("daemon", "This cluster has left the clusterset", "problems/ClusterLeft", {
     effect: "withdrawn",
@@ -140,6 +143,9 @@ export const PROBLEMS = {
   OnlyTerminating: warning("services", "Only terminating endpoints", {
     effect: "mayFail",
     runbook: "services/CausewayOnLastResort",
+  }),
+  EndpointsMissing: warning("services", "EndpointSlices lack planned endpoints", {
+    runbook: "problems/WrongEndpoints",
   }),
   ServiceEntryNotWritten: warning("services", "Istio's ServiceEntry is not written"),
   Pending: warning("services", "Waiting for an address", { effect: "mayFail" }),

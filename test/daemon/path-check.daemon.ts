@@ -8,10 +8,10 @@ import type { RunningCluster } from "../../src/demo/demo.ts";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
 import { eventually, openDemoClusters, ready, status } from "./demo-clusters.ts";
 
-async function restartWithChecks(cluster: RunningCluster, path: "on" | "off"): Promise<void> {
+async function restartWithChecks(cluster: RunningCluster, path: "on" | "off", takenPort?: number): Promise<void> {
   const free = createServer().listen(0, DEMO_HOST);
   await once(free, "listening");
-  const listen = `${DEMO_HOST}:${(free.address() as AddressInfo).port}`;
+  const listen = `${DEMO_HOST}:${takenPort ?? (free.address() as AddressInfo).port}`;
   await free[Symbol.asyncDispose]();
   const config = parseDocument(readFileSync(cluster.configFile, "utf8"));
   config.set("checks", { path, listen, advertise: [listen] });
@@ -49,4 +49,11 @@ test("the demo checks no path; with checks.advertise it checks loopback addresse
     assert.match((await pathOf(east, "north"))?.message ?? "", /its check is off/);
     return /checks\.path/.test((await pathOf(north, "east"))?.message ?? "");
   });
+
+  for (const port of [north.ports.gossip, north.ports.http]) {
+    await restartWithChecks(north, "on", port);
+    await eventually("north runs although the port is taken", async () =>
+      /checks\.listen/.test((await pathOf(north, "east"))?.message ?? ""),
+    );
+  }
 });

@@ -2,6 +2,8 @@ import { networkInterfaces } from "node:os";
 import { PathCheck } from "../../checks/path-check.ts";
 import { PathClient, PathServer } from "../../checks/path-protocol.ts";
 import { hasPathWorked } from "../../kubernetes/clusterset-member/path-condition.ts";
+import type { TlsCredentials } from "../../grpc/tls-credentials.ts";
+import { DaemonError } from "../../model/errors.ts";
 import { parseAddress } from "../../model/address.ts";
 import { formatHostPort } from "../../model/host-port.ts";
 import { MAX_CHECK_ADDRESSES } from "../../model/limits.ts";
@@ -16,10 +18,10 @@ import { isInCluster } from "../in-cluster.ts";
 import type { GossipSources } from "./open-gossip.ts";
 
 /** @returns why this daemon neither checks paths nor responds to checks; undefined if it does both */
-function whyOff({ config }: Components): string | undefined {
+function whyOff({ config, pathCheckProblem }: Components): string | undefined {
   if (config.checks.path === "off") return "The check is off in this cluster (checks.path)";
   const isPossible = isInCluster(config) || config.checks.advertise.length > 0;
-  return isPossible ? undefined : "This daemon does not run in a pod";
+  return isPossible ? pathCheckProblem : "This daemon does not run in a pod";
 }
 
 /**
@@ -49,8 +51,13 @@ export async function openPathCheck(
   if (whyOff(components) !== undefined) return;
   const { config, log } = components;
   const clock = systemClock;
-  const listen = toBindAddress(config.checks.listen);
-  stack.use(await PathServer.start({ listen, identity: () => credentials.current.identity, clock, log }));
+  const server = await startServer(components, credentials);
+  if (typeof server === "string") {
+    log.warn({ problem: server }, "path check is off");
+    components.pathCheckProblem = server;
+    return;
+  }
+  stack.use(server);
   const client = stack.use(
     new PathClient({
       clock,
@@ -72,6 +79,18 @@ export async function openPathCheck(
       },
     }),
   );
+}
+
+/** @returns the server, or why it cannot listen. The daemon then runs without the check: an installation may use its port already */
+async function startServer({ config, log }: Components, credentials: TlsCredentials): Promise<PathServer | string> {
+  const listen = toBindAddress(config.checks.listen);
+  if (listen.port === config.gossip.listen.port) return "checks.listen has the port of gossip.listen";
+  try {
+    return await PathServer.start({ listen, identity: () => credentials.current.identity, clock: systemClock, log });
+  } catch (error) {
+    if (!(error instanceof DaemonError)) throw error;
+    return error.message;
+  }
 }
 
 /** The addresses at which the replicas of this daemon respond to path checks. */

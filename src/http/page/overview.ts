@@ -43,6 +43,7 @@ const STATES = {
   unavailable: { level: "critical", state: "No endpoints" },
   failing: { level: "critical", state: "Last resort, not answering" },
   cutOff: { level: "critical", state: "Pods not reachable" },
+  wrong: { level: "critical", state: "Wrong endpoints" },
   refused: { level: "warning", state: "Import incomplete" },
   nothing: { level: "warning", state: "Partly unavailable" },
   last_resort: { level: "warning", state: "Last resort" },
@@ -72,7 +73,8 @@ export async function buildOverview(
   const broken = new Set<string>(
     facts.members.flatMap(({ cluster, path }) => (path?.state === "broken" ? cluster : [])),
   );
-  const summaries = await mapInSlices(facts.imports, (fact) => withBrokenPaths(summaryOf(fact), broken));
+  const wrong = new Set(facts.clusterWarnings?.flatMap(({ reason, object }) => (reason === "WrongEndpoints" ? object : [])));
+  const summaries = await mapInSlices(facts.imports, (fact) => withChecks(summaryOf(fact), broken, wrong));
   const problems = groupProblems(
     findProblems(
       facts,
@@ -117,7 +119,13 @@ function summaryOf(fact: ImportFacts): Summary {
   return summary;
 }
 
-function withBrokenPaths(summary: Summary, broken: ReadonlySet<string>): Summary {
+/**
+ * Applies the results of the checks, which can change while the import stays the same.
+ * @param broken clusters whose pods cannot be reached
+ * @param wrong services whose EndpointSlices differ from the plan
+ */
+function withChecks(summary: Summary, broken: ReadonlySet<string>, wrong: ReadonlySet<string>): Summary {
+  if (wrong.has(summary.imported.service)) return { ...summary, state: "wrong" };
   if (broken.size === 0 || summary.state === "refused" || summary.state === "unused") return summary;
   const isCutOff = trafficOf(summary.imported).shares.some(({ cluster }) => broken.has(cluster));
   return isCutOff ? { ...summary, state: "cutOff" } : summary;

@@ -1,11 +1,12 @@
 import { byText } from "../../model/names.ts";
+import type { ProblemCode } from "../../model/problems.ts";
 import type { Informers } from "./informers.ts";
 import { KeyIndex } from "./key-index.ts";
 import { otherImporterOf } from "./slice-owner.ts";
 
 /** A problem with objects of this cluster that /status reports. */
 export interface ClusterWarning {
-  readonly reason: "OtherController" | "ClusterIdChanged" | "ServiceEntryNotWritten" | "ObjectDeleted";
+  readonly reason: ProblemCode;
   readonly object: string;
   readonly message: string;
 }

@@ -38,6 +38,7 @@ import { ImportSlices, type SliceParent } from "./import-slices.ts";
 import { LocalSelector } from "./local-selector.ts";
 import { formerNames } from "./renamed-ports.ts";
 import { type ImportRun, ServiceImportWriter } from "./service-import-writer.ts";
+import { SliceCheck } from "./slice-check.ts";
 
 interface ImportResult {
   /** The ServiceImport as the API server has it; undefined if it does not exist, or has to be written later. */
@@ -53,6 +54,7 @@ export class ServiceImportController {
   readonly queue: WorkQueue;
   readonly errors: ImportErrors;
   readonly deletions: ForeignDeletions;
+  readonly sliceCheck: SliceCheck;
   readonly #context: ControllerContext;
   readonly #members: RetainedObjects<ClusterSetMemberObject>;
   readonly #imports: ServiceImportWriter;
@@ -74,6 +76,7 @@ export class ServiceImportController {
     });
     this.errors = new ImportErrors(context);
     this.deletions = new ForeignDeletions(context);
+    this.sliceCheck = new SliceCheck(context, this.queue);
     this.#imports = new ServiceImportWriter(context, this.queue);
     this.#derived = new DerivedServices(context, clusterSetIps, this.queue);
     const returning = new ReturningEndpoints(context.informers.crds, new Pauses(context.clock, this.queue));
@@ -166,6 +169,7 @@ export class ServiceImportController {
 
   async #reconcileAndRecord(service: ServiceName, signal: AbortSignal): Promise<ReconcileResult> {
     const startMs = this.#context.clock.now();
+    this.sliceCheck.reconciling(service);
     const result = await this.#reconcile(service, signal);
     const imported = this.#context.resolver.table.get(service);
     const awaitsAddress = imported?.namespaceExists && imported.problem?.reason === "Pending";

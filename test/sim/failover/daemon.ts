@@ -140,6 +140,11 @@ export class FailoverDaemon implements AsyncDisposable {
     this.#resolver?.enqueueAll();
   }
 
+  /** The problems that the check of slices reports. */
+  get sliceProblems(): readonly string[] {
+    return this.#kubernetes.controllers?.imports.sliceCheck.warnings().map(({ message }) => message) ?? [];
+  }
+
   async settled(): Promise<void> {
     await this.#resolver?.settled();
   }

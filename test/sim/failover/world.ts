@@ -596,6 +596,7 @@ export class FailoverWorld implements AsyncDisposable {
       );
     checkReadsChosen(cart, this.#cluster.readyAddresses(CART));
     this.#cluster.checkCilium(CART);
+    assert.deepEqual(daemon.sliceProblems, [], "the check of slices agrees with the model of kube-proxy");
     this.#cartWithReserve = cart;
     const hints = this.#cluster.hintsOf(CART);
     assert.ok(
