@@ -17,7 +17,7 @@ const GAME_DAY = `game-day ${CONTEXTS} --cluster east --hold 0`;
 beforeEach(() => untilUndisturbed(demo));
 
 test("status, peers, explain, whatif and check describe a healthy clusterset", async () => {
-  await expectCommand("status --wait -n shop", 0, /^✓ east .*2 of 2 peers reachable/, /east 4\/4, west 4\/4/);
+  await expectCommand("status --wait -n shop", 0, /^✓ east .*2 of 2 peers reachable/, /east 2\/2, west 2\/2/);
   await expectCommand("peers --contexts east,south", 3, /^east +- +✓ .* ✓ /m, /^south +\? +\? +\?$/m);
   await expectCommand("explain cart -n shop", 0, /chosen: west reports it as ready/);
   await expectCommand("explain shop/kart", 2, /No cluster exports/);

@@ -10,8 +10,8 @@ import { findKubectl, Kubectl } from "../kubectl.ts";
 
 export const CONTEXTS = "--contexts east,west,north";
 const FIRST_PORT_BASE = 14_307;
-/** In east and in west, `cart` has two pods with two addresses each. */
-const CART_ENDPOINTS = "4,4";
+/** In east and in west, `cart` has two pods. */
+const CART_ENDPOINTS = "2,2";
 
 /** Starts a demo for the tests of one file, and lets the commands of this process use it. */
 export async function useDemo(
