@@ -1,10 +1,10 @@
 import { networkInterfaces } from "node:os";
 import { PathCheck } from "../../checks/path-check.ts";
 import { PathClient, PathServer } from "../../checks/path-protocol.ts";
-import { hasPathWorked } from "../../kubernetes/clusterset-member/path-condition.ts";
 import type { TlsCredentials } from "../../grpc/tls-credentials.ts";
-import { DaemonError } from "../../model/errors.ts";
+import { hasPathWorked } from "../../kubernetes/clusterset-member/path-condition.ts";
 import { parseAddress } from "../../model/address.ts";
+import { DaemonError } from "../../model/errors.ts";
 import { formatHostPort } from "../../model/host-port.ts";
 import { MAX_CHECK_ADDRESSES } from "../../model/limits.ts";
 import type { ClusterId } from "../../model/names.ts";
@@ -82,11 +82,19 @@ export async function openPathCheck(
 }
 
 /** @returns the server, or why it cannot listen. The daemon then runs without the check: an installation may use its port already */
-async function startServer({ config, log }: Components, credentials: TlsCredentials): Promise<PathServer | string> {
+async function startServer(
+  { config, log }: Components,
+  credentials: TlsCredentials,
+): Promise<PathServer | string> {
   const listen = toBindAddress(config.checks.listen);
   if (listen.port === config.gossip.listen.port) return "checks.listen has the port of gossip.listen";
   try {
-    return await PathServer.start({ listen, identity: () => credentials.current.identity, clock: systemClock, log });
+    return await PathServer.start({
+      listen,
+      identity: () => credentials.current.identity,
+      clock: systemClock,
+      log,
+    });
   } catch (error) {
     if (!(error instanceof DaemonError)) throw error;
     return error.message;

@@ -73,7 +73,9 @@ export async function buildOverview(
   const broken = new Set<string>(
     facts.members.flatMap(({ cluster, path }) => (path?.state === "broken" ? cluster : [])),
   );
-  const wrong = new Set(facts.clusterWarnings?.flatMap(({ reason, object }) => (reason === "WrongEndpoints" ? object : [])));
+  const wrong = new Set(
+    facts.clusterWarnings?.flatMap(({ reason, object }) => (reason === "WrongEndpoints" ? object : [])),
+  );
   const summaries = await mapInSlices(facts.imports, (fact) => withChecks(summaryOf(fact), broken, wrong));
   const problems = groupProblems(
     findProblems(

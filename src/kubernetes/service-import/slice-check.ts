@@ -60,9 +60,12 @@ export class SliceCheck implements Disposable {
   /** Must be called before the controller writes the objects of a service. */
   reconciling(service: ServiceName): void {
     const imported = this.#context.isLeader() ? this.#context.resolver.table.get(service) : undefined;
-    if (imported !== undefined && imported.ips.length > 0) return this.#schedule(imported);
-    this.#due.delete(service);
-    this.#findings.delete(service);
+    if (imported !== undefined && imported.ips.length > 0) {
+      this.#schedule(imported);
+    } else {
+      this.#due.delete(service);
+      this.#findings.delete(service);
+    }
   }
 
   warnings(): readonly ClusterWarning[] {
@@ -132,7 +135,10 @@ export class SliceCheck implements Disposable {
     const differences = [...(derived === undefined ? [] : findDifferences(imported, derived, slices))]
       .sort(([, a], [, b]) => Number(b.isHarmful) - Number(a.isHarmful))
       .slice(0, MAX_DIFFERENCES);
-    if (differences.length === 0) return void this.#findings.delete(service);
+    if (differences.length === 0) {
+      this.#findings.delete(service);
+      return;
+    }
     const nowMs = clock.now();
     const before = this.#findings.get(service)?.sinceMs;
     const sinceMs = new Map(differences.map(([each]) => [each, before?.get(each) ?? nowMs]));

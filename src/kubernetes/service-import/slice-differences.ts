@@ -3,7 +3,7 @@ import type { IpFamily, Port } from "../../model/record.ts";
 import { HEADLESS_LABEL, SLICE_MANAGED_BY_LABEL } from "../../model/well-known-labels.ts";
 import { planSlices } from "../../resolve/slices/plan-slices.ts";
 import { addressKey, isReached, reachedIn } from "../objects/reached-endpoints.ts";
-import type { EndpointSliceObject, ServiceObject } from "../objects/types.ts";
+import type { EndpointSliceObject, ServiceObject, ServicePort } from "../objects/types.ts";
 
 /** One way in which the objects of an import differ from the plan. */
 export interface Difference {
@@ -35,7 +35,7 @@ export function findDifferences(
   const found = new Map<string, Difference>();
   const plans = planSlices(imported, NO_HINTS);
   for (const port of imported.ports) {
-    const isSame = ({ name, protocol }: Pick<Port, "name" | "protocol">) =>
+    const isSame = ({ name, protocol }: Pick<ServicePort, "name" | "protocol">) =>
       name === port.name && protocol === port.protocol;
     const portText = `port ${port.port}/${port.protocol}`;
     if (!derived.ports.some((each) => isSame(each) && each.port === port.port))
@@ -82,5 +82,9 @@ function backendsIn(
   if (addressType !== family || target === undefined || HEADLESS_LABEL in meta.labels) return [];
   const writer = meta.labels[SLICE_MANAGED_BY_LABEL] || "an unknown controller";
   const source = `EndpointSlice ${meta.name}${isManaged ? "" : ` of ${writer}`}`;
-  return Array.from(reachedIn(slice), ([address, isReady]) => ({ key: `${address}:${target.port}`, isReady, source }));
+  return Array.from(reachedIn(slice), ([address, isReady]) => ({
+    key: `${address}:${target.port}`,
+    isReady,
+    source,
+  }));
 }
