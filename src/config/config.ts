@@ -1,5 +1,6 @@
 import { isLabelValue } from "../model/label-syntax.ts";
 import { type ClusterId, isClusterId, isDnsLabel } from "../model/names.ts";
+import { DETECTED_RANGES, isAddressRange } from "../model/ranges.ts";
 import { DNS_SETTINGS } from "./dns-settings.ts";
 import {
   advertisedAddresses,
@@ -60,6 +61,12 @@ const SETTINGS = {
   }),
   network: labelValue({
     help: "Name of the network in which this cluster's pod addresses can be reached. Clusters in other networks use its load balancers or node ports.",
+  }),
+  podRanges: list({
+    help: "Address ranges of this cluster's pods. Endpoints of other clusters in these ranges are left out. auto: the podCIDRs of the Nodes, if the pods have addresses from them.",
+    form: "auto, none, or address ranges like 10.244.0.0/16; several with commas",
+    fallback: [DETECTED_RANGES],
+    isValid: (value) => value === DETECTED_RANGES || value === "none" || isAddressRange(value),
   }),
   kubernetes: {
     kubeconfig: filePath({

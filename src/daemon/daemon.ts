@@ -87,6 +87,8 @@ async function joinClusterset(
       log,
       isLeader: () => replica.isLeader,
       replicaService: replica.serviceKey,
+      namespace: replica.namespace,
+      podRanges: config.podRanges,
       ...(config.istio.serviceEntries === "write" && { serviceEntryZone: config.dns.zones[0] }),
       ...(config.clusterProperties === "keep" && {
         keptProperties: new Map([

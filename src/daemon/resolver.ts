@@ -104,7 +104,7 @@ export class Resolver implements Disposable {
    * Enqueues services with an endpoint at one of these addresses. Also enqueues all services with refused endpoints: an endpoint
    * may have been refused because of an address that this cluster no longer uses.
    */
-  enqueueWithAddress(addresses: ReadonlySet<string>): void {
+  enqueueWithAddress(addresses: Pick<ReadonlySet<string>, "has">): void {
     for (const { service, clusters } of this.#table.values()) {
       const isConcerned = clusters.some(
         ({ endpoints, refused }) =>

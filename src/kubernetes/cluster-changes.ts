@@ -18,8 +18,8 @@ export type ClusterChange =
   | { readonly kind: "forgotten"; readonly cluster: ClusterId }
   /** The endpoints of the Service that selects this daemon's replicas changed. */
   | { readonly kind: "replicas" }
-  /** Addresses of this cluster's Services, nodes or API server changed. Without `addresses`, any of them may have changed. */
-  | { readonly kind: "ownAddresses"; readonly addresses?: ReadonlySet<string> };
+  /** Addresses of this cluster's Services, pods, nodes or API server changed. Without `addresses`, any of them may have changed. */
+  | { readonly kind: "ownAddresses"; readonly addresses?: Pick<ReadonlySet<string>, "has"> };
 
 /** Call this function at most once, before the controllers start. `onChange` then sees each change before the controllers do. */
 export function watchClusterChanges(kubernetes: Kubernetes, onChange: (change: ClusterChange) => void): void {

@@ -17,6 +17,7 @@ import { Crds } from "./informer/crds.ts";
 import { Informers } from "./informer/informers.ts";
 import { LocalCluster } from "./informer/local-cluster.ts";
 import { type ClusterWarning, OtherControllers } from "./informer/other-controllers.ts";
+import type { PodRangeOptions } from "./informer/pod-ranges.ts";
 import { retryAbsentKinds } from "./informer/retry-absent-kinds.ts";
 import type { WatchLimits } from "./informer/watch-limits.ts";
 import { type KubernetesStatus, kubernetesStatus } from "./kubernetes-status.ts";
@@ -37,7 +38,7 @@ import { derivedKey } from "./service-import/derived-service.ts";
 import { FailoverPolicyIndex } from "./service-import/failover-policy-index.ts";
 import { familiesOfImport } from "./service-import/import-object.ts";
 
-export interface KubernetesOptions extends OptionalObjects {
+export interface KubernetesOptions extends OptionalObjects, PodRangeOptions {
   /** The id of this cluster. */
   readonly cluster: ClusterId;
   /** The region of this cluster; empty if it is not configured. */
@@ -118,7 +119,7 @@ export class Kubernetes implements AsyncDisposable {
     // Handlers are called in the order in which they are added: first these caches, then the daemon, then the controllers.
     this.retained = new RetainedKinds({ informers, crds, clock, groupedLog });
     this.failoverPolicies = new FailoverPolicyIndex(this.retained.policies);
-    this.local = new LocalCluster(informers);
+    this.local = new LocalCluster(informers, options);
     this.clusterSetIps = new ClusterSetIps(informers, writer);
     this.#otherControllers = new OtherControllers(informers);
     this.events = new ServiceEvents(client, informers, this.#recorder);

@@ -93,6 +93,11 @@ export const PROBLEMS = {
   WrongEndpoints: critical("services", "EndpointSlices differ from the plan", "problems/WrongEndpoints", {
     effect: "mayFail",
   }),
+  PodRangesOverlap: critical("peers", "Pod addresses of two clusters overlap", "problems/PodRangesOverlap", {
+    effect: "mayFail",
+    condition: "Granted",
+    endsWith: "exports",
+  }),
   ImportRefused: critical("services", "Import refused", "problems/ImportRefused", { effect: "mayFail" }),
   ClusterLeft: critical("daemon", "This cluster has left the clusterset", "problems/ClusterLeft", {
     effect: "withdrawn",

@@ -1,4 +1,5 @@
 import { type Address, readIpv4, readIpv6 } from "./address.ts";
+import type { IpFamily } from "./record.ts";
 
 /** A CIDR range: `groups` is its address in groups of 16 bits, and `bits` is its prefix length. */
 interface Range {
@@ -6,19 +7,35 @@ interface Range {
   readonly bits: number;
 }
 
-/** A set of address ranges such as `10.20.0.0/16` and `fd00:20::/64`. */
+/** In the setting `podRanges`: the ranges that the daemon detects. */
+export const DETECTED_RANGES = "auto";
+
+/** A set of address ranges such as `10.20.0.0/16` and `fd00:20::/64`. A lookup costs the same for one range per node as for one. */
 export class AddressRanges {
-  readonly #ranges: readonly Range[];
+  /** The prefixes (see {@link prefixOf}) by their length. */
+  readonly #prefixes = new Map<number, Set<string>>();
 
   /** @param texts invalid ranges are ignored */
   constructor(texts: readonly string[]) {
-    this.#ranges = texts.flatMap((text) => parseRange(text) ?? []);
+    for (const { groups, bits } of texts.flatMap((text) => parseRange(text) ?? []))
+      this.#prefixes.getOrInsertComputed(bits, () => new Set()).add(prefixOf(groups, bits));
   }
 
   has({ address }: Pick<Address, "address">): boolean {
-    const groups = this.#ranges.length === 0 ? undefined : readGroups(address);
-    return groups !== undefined && this.#ranges.some((range) => isWithin(groups, range));
+    const groups = this.#prefixes.size === 0 ? undefined : readGroups(address);
+    if (groups === undefined) return false;
+    for (const [bits, prefixes] of this.#prefixes) if (prefixes.has(prefixOf(groups, bits))) return true;
+    return false;
   }
+}
+
+/** The address with which a range is written: `10.20.0.0` for `10.20.0.0/16`. */
+export function addressOfRange(range: string): Pick<Address, "address"> {
+  return { address: range.slice(0, range.indexOf("/")) };
+}
+
+export function familyOfRange(range: string): IpFamily {
+  return range.includes(":") ? "IPv6" : "IPv4";
 }
 
 export function isAddressRange(text: string): boolean {
@@ -52,10 +69,9 @@ function readGroups(address: string): readonly number[] | undefined {
   return ipv4 < 0 ? readIpv6(address) : [ipv4 >>> 16, ipv4 & 0xffff];
 }
 
-function isWithin(groups: readonly number[], range: Range): boolean {
-  if (groups.length !== range.groups.length) return false;
-  const whole = range.bits >> 4;
-  for (let at = 0; at < whole; at += 1) if (groups[at] !== range.groups[at]) return false;
-  const rest = 16 - (range.bits & 15);
-  return rest === 16 || groups[whole]! >> rest === range.groups[whole]! >> rest;
+/** Sets all bits after the first `bits` to zero. The result has one character for each group, so IP families never match. */
+function prefixOf(groups: readonly number[], bits: number): string {
+  return String.fromCharCode(
+    ...groups.map((group, at) => group & ~(0xffff >> Math.min(16, Math.max(0, bits - 16 * at)))),
+  );
 }

@@ -6,7 +6,11 @@ import { AddressRanges } from "../model/ranges.ts";
 import type { Endpoint, RefusedEndpoints, ServiceExportState, Version } from "../model/record.ts";
 import { ServiceLimits } from "./service-limits.ts";
 
-type GrantRefusal = "NamespaceNotGranted" | "AddressNotGranted";
+const GRANT_REFUSALS = ["NamespaceNotGranted", "AddressNotGranted", "PodRangesOverlap"] as const;
+type GrantRefusal = (typeof GRANT_REFUSALS)[number];
+
+const IN_POD_RANGE =
+  "it is in a pod range of this cluster, so a connection would not reach the other cluster; give the clusters different networks (--network), or correct the setting podRanges";
 
 interface ImportGrantsOptions {
   /** This cluster. Its own exports need no grant. */
@@ -15,7 +19,7 @@ interface ImportGrantsOptions {
   readonly configured: readonly GrantEntry[];
   /** Grants of the ClusterSetMember. They take precedence over the configuration. */
   readonly memberGrantsOf: (cluster: ClusterId) => Grants | undefined;
-  /** Returns the kind of object that uses the address in this cluster, such as `Services`; undefined if there is none. */
+  /** Returns the kind of object that uses the address in this cluster, such as `Services` or `pods`; undefined if there is none. */
   readonly localOwnerOf: (address: Address) => string | undefined;
   /** Called once for each version of an export that is fully or partly refused. Also called when a cluster reaches its limit. */
   readonly refused: (cluster: ClusterId, reason: GrantRefusal | "TooManyServices", message: string) => void;
@@ -86,7 +90,7 @@ export class ImportGrants {
 
   withheldOf(cluster: ClusterId): readonly Withheld[] {
     const all = [...(this.#refused.get(cluster)?.values() ?? [])];
-    const notGranted = (["NamespaceNotGranted", "AddressNotGranted"] as const).flatMap((reason) => {
+    const notGranted = GRANT_REFUSALS.flatMap((reason) => {
       const found = all.filter((part) => part.reason === reason);
       const count = found.reduce((sum, part) => sum + part.count, 0);
       return found.length === 0
@@ -142,25 +146,29 @@ export class ImportGrants {
       this.#setRefused(cluster, service, undefined);
       return state;
     }
-    const { endpoints, count, example } = refused;
+    const { endpoints, count, example, reason } = refused;
     const text = `${service}, ${example}`;
-    this.#setRefused(cluster, service, { reason: "AddressNotGranted", count, example: text, version });
+    this.#setRefused(cluster, service, { reason, count, example: text, version });
     return { ...state, endpoints, refused: { count, example } };
   }
 
   #checkAddresses(
     { endpoints }: ServiceExportState,
     rules: Rules,
-  ): (RefusedEndpoints & { readonly endpoints: readonly Endpoint[] }) | undefined {
+  ):
+    | (RefusedEndpoints & { readonly endpoints: readonly Endpoint[]; readonly reason: GrantRefusal })
+    | undefined {
     let example: string | undefined;
+    let overlap: string | undefined;
     const kept = endpoints.filter((endpoint) => {
       const problem = this.#addressProblem(endpoint, rules);
       if (problem !== undefined) example ??= `${endpoint.address}: ${problem}`;
+      if (problem === IN_POD_RANGE) overlap ??= `${endpoint.address}: ${problem}`;
       return problem === undefined;
     });
-    return example === undefined
-      ? undefined
-      : { endpoints: kept, count: endpoints.length - kept.length, example };
+    if (example === undefined) return undefined;
+    const reason = overlap === undefined ? "AddressNotGranted" : "PodRangesOverlap";
+    return { endpoints: kept, count: endpoints.length - kept.length, example: overlap ?? example, reason };
   }
 
   #namespaceProblem(namespace: string, { names, prefixes }: Rules): string | undefined {
@@ -174,6 +182,7 @@ export class ImportGrants {
   #addressProblem(endpoint: Address, { ranges }: Rules): string | undefined {
     if (!isEndpointAddress(endpoint)) return "this kind of address cannot be an endpoint";
     const owner = this.#options.localOwnerOf(endpoint);
+    if (owner === "pods") return IN_POD_RANGE;
     if (owner !== undefined) return `it belongs to this cluster's own ${owner}`;
     if (ranges?.has(endpoint) === false) return "it is outside the granted ranges";
     return undefined;

@@ -85,6 +85,22 @@ for (const release of RELEASES)
       }
     });
 
+    test("leave no slice that has lost its Service label to a selector", async () => {
+      for (const id of CLUSTERS) {
+        const { storage } = clusters.of(id).api;
+        const isRelabelled = ({ metadata }: KubeObject) =>
+          /^causeway-\w+-\d+$/.test(metadata.name) &&
+          metadata.ownerReferences?.[0]?.kind === "Service" &&
+          metadata.labels?.["kubernetes.io/service-name"] === undefined;
+        const slices = "endpointslices.discovery.k8s.io";
+        const stored = releasedObjects(release, id, slices).filter(isRelabelled);
+        const uids = new Set(stored.map(({ metadata }) => metadata.uid));
+        await eventually(`${id} has replaced ${uids.size} slices`, () =>
+          storage.list(slices).every((slice) => !uids.has(slice.metadata.uid) && !isRelabelled(slice)),
+        );
+      }
+    });
+
     test("keep the specs that an administrator wrote", () => {
       for (const id of CLUSTERS)
         for (const resource of [MEMBERS, "failoverpolicies.causeway.dev"] as const) {

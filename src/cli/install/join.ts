@@ -13,6 +13,7 @@ import { clustersetUri, parseSettings } from "./installation.ts";
 import { checkClusters, findMember, type JoiningCluster, planMembers } from "./join-plan.ts";
 import { MEMBERS, type Member, readIdentity } from "./members.ts";
 import type { ConfigMap } from "./object-types.ts";
+import { overlapWarnings, type PodNetwork, readPodNetwork } from "./pod-range-overlap.ts";
 
 const HELP = `Makes clusters accept each other: each gets a ClusterSetMember with the addresses and CA certificates of the others.
 Repeat it with all contexts to add a cluster.
@@ -32,7 +33,7 @@ const OPTIONS = {
 const CONNECTED: ReadonlySet<string> = new Set(["connected", "relayed"]);
 const NAMESPACE_PATTERN = /^(?=.{1,63}$)([a-z0-9]([-a-z0-9]*[a-z0-9])?|([a-z0-9][-a-z0-9]*)?\*)$/;
 
-interface Cluster extends JoiningCluster {
+interface Cluster extends JoiningCluster, PodNetwork {
   readonly kubectl: Kubectl;
   readonly namespace: string;
   readonly hasConfiguredGrants: boolean;
@@ -56,7 +57,9 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
   checkClusters(clusters);
   const options = { namespaces, isReplaceAllowed: values.replace, nowMs: Date.now() };
   const plans = new Map(clusters.map((here) => [here, planMembers(here, clusters, options)]));
+  const warnings = overlapWarnings(clusters);
   if (values["dry-run"]) {
+    output.error(...warnings.map((warning) => `! ${warning}`));
     await printPlans(session, plans);
     return "ok";
   }
@@ -70,8 +73,9 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
     output.progress(...others.map((member) => describeMember(here, member)));
   }
   const connected = await waitUntilConnected(session, clusters);
+  output.progress(...warnings.map((warning) => `! ${warning}`));
   const identities = clusters.map(({ context, identity }) => ({ context, ...identity }));
-  await output.result("join", { connected, clusters: identities }, () =>
+  await output.result("join", { connected, clusters: identities, warnings }, () =>
     connected
       ? nextLines("try a service across the clusters", session.suggest(contexts, "verify"))
       : nextLines("find the cause", session.suggest(contexts, "check")),
@@ -120,6 +124,7 @@ async function readCluster(
     namespace,
     identity,
     members,
+    ...(await readPodNetwork(kubectl, namespace, settings)),
     clusterset: settings && clustersetUri(settings),
     hasConfiguredGrants: settings?.has("grants") === true,
   };

@@ -4,6 +4,7 @@ import { AddressRanges, countServiceAddresses } from "../../model/ranges.ts";
 import type { EndpointSliceObject, NodeObject } from "../objects/types.ts";
 import type { Informers } from "./informers.ts";
 import type { Lister } from "./lister.ts";
+import { type PodRangeOptions, PodRanges } from "./pod-ranges.ts";
 import { ownerOf } from "./slice-owner.ts";
 
 const API_SERVER = "default/kubernetes";
@@ -15,19 +16,23 @@ type NamespaceState = "present" | "terminating" | "absent" | "unknown";
 export class LocalCluster {
   readonly #informers: Informers;
   /** Called with the added and removed addresses. The argument is undefined if any address may have changed. */
-  onAddressesChange: (addresses?: ReadonlySet<string>) => void = () => {};
+  onAddressesChange: (addresses?: Pick<ReadonlySet<string>, "has">) => void = () => {};
+  readonly #podRanges: PodRanges;
   #nodeZones: readonly string[];
   #nodeAddresses: ReadonlySet<string>;
   #apiServerAddresses: ReadonlySet<string>;
   #serviceRanges: AddressRanges;
 
-  constructor(informers: Informers) {
+  constructor(informers: Informers, options: PodRangeOptions) {
     const { nodes, serviceCidrs, slices } = informers;
     this.#informers = informers;
     this.#nodeZones = zonesOf(nodes);
     this.#nodeAddresses = addressesOf(nodes);
     this.#apiServerAddresses = this.#readApiServerAddresses();
     this.#serviceRanges = new AddressRanges(this.#serviceCidrs);
+    this.#podRanges = new PodRanges(informers, options);
+    this.#podRanges.onChange = (ranges) =>
+      this.onAddressesChange(ranges && { has: (address) => ranges.has({ address }) });
     nodes.onChange(() => {
       const before = this.#nodeAddresses;
       this.#nodeZones = zonesOf(nodes);
@@ -73,10 +78,11 @@ export class LocalCluster {
    * Returns which part of this cluster uses an address, if any. Endpoints of other clusters at such an address are refused. In a
    * cluster without ServiceCIDRs, the addresses of Services are unknown.
    */
-  ownerOf(address: Address): "Services" | "nodes" | "API server" | undefined {
+  ownerOf(address: Address): "Services" | "nodes" | "API server" | "pods" | undefined {
     if (this.#serviceRanges.has(address)) return "Services";
     if (this.#nodeAddresses.has(address.address)) return "nodes";
-    return this.#apiServerAddresses.has(address.address) ? "API server" : undefined;
+    if (this.#apiServerAddresses.has(address.address)) return "API server";
+    return this.#podRanges.has(address) ? "pods" : undefined;
   }
 
   property(name: string): string | undefined {

@@ -1,4 +1,5 @@
 import { parseAddress } from "../../model/address.ts";
+import { isAddressRange } from "../../model/ranges.ts";
 import { readFailoverPolicy } from "../../model/read-failover.ts";
 import {
   CILIUM_SCHEMA_LABEL,
@@ -180,8 +181,12 @@ export function decodeNode(raw: unknown, intern: StringInterner): NodeObject | u
   const meta = decodeMeta(raw, intern, []);
   if (meta === undefined) return undefined;
   const labels = fields(fields(fields(raw).metadata).labels);
+  const podCidrs = items(fields(fields(raw).spec).podCIDRs)
+    .map(text)
+    .filter(isAddressRange);
   return {
     meta,
+    ...(podCidrs.length > 0 && { podCidrs }),
     zone: intern(text(labels["topology.kubernetes.io/zone"])),
     addresses: items(fields(fields(raw).status).addresses).flatMap(
       (item) => parseAddress(text(fields(item).address))?.address ?? [],

@@ -163,6 +163,23 @@ test("a repeated join and a ClusterSetMember that is applied again change nothin
   assert.deepEqual(await read(), before);
 });
 
+test("join warns of pod ranges that overlap, and names --network", async () => {
+  // The range contains the addresses of the daemon's pods in both clusters.
+  const node = {
+    apiVersion: "v1",
+    kind: "Node",
+    metadata: { name: "wide" },
+    spec: { podCIDRs: ["10.0.0.0/8"] },
+  };
+  const kubectls = await Promise.all(["east", "west"].map((context) => Kubectl.open(context)));
+  for (const kubectl of kubectls) await kubectl.apply([node]);
+  assert.match(
+    await ok(JOIN),
+    /^! The pods of east and west both have addresses in 10\.0\.0\.0\/8, .*--network NAME/m,
+  );
+  for (const kubectl of kubectls) await kubectl.run(["delete", "node/wide"]);
+});
+
 test("threat: a stolen certificate is refused after certificate --renew and the printed patch", async () => {
   const stolen = await readSecret(east.api, "causeway-tls");
   assert.match(await ok("certificate --context=east --renew --dry-run"), /^Would annotate/);

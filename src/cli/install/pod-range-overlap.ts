@@ -1,0 +1,113 @@
+import { type Document, isSeq } from "yaml";
+import { fields, items, text } from "../../kubernetes/objects/json.ts";
+import { familyOf } from "../../model/address.ts";
+import { DaemonError } from "../../model/errors.ts";
+import { AddressRanges, addressOfRange, familyOfRange, isAddressRange } from "../../model/ranges.ts";
+import { isOtherNetwork } from "../../resolve/selection/cross-network.ts";
+import type { Kubectl } from "../kubectl.ts";
+
+/** Where the pods of a cluster have their addresses. */
+export interface PodNetwork {
+  /** The setting `network`; empty if it is not set. */
+  readonly network: string;
+  readonly ranges: readonly string[];
+}
+
+/** For each kind that can hold the pod ranges, the JSONPath of its ranges. Which kind applies depends on the CNI. */
+const RANGE_PATHS = {
+  nodes: "{.items[*].spec.podCIDRs[*]}",
+  "ciliumnodes.cilium.io": "{.items[*].spec.ipam.podCIDRs[*]}",
+};
+const CALICO_POOLS = "ippools.crd.projectcalico.org";
+
+/**
+ * Reads the pod ranges from the setting `podRanges`, or else finds them with the pods of the daemon and of the cluster's DNS.
+ * @param settings the daemon's configuration, if it is known
+ */
+export async function readPodNetwork(
+  kubectl: Pick<Kubectl, "run">,
+  namespace: string,
+  settings: Document | undefined,
+): Promise<PodNetwork> {
+  const network = text(settings?.get("network"));
+  const setting = settings?.get("podRanges");
+  const values = isSeq(setting) ? setting.toJSON().map(text) : text(setting).split(/\s*,\s*/);
+  const configured = values.filter(isAddressRange);
+  if (configured.length > 0 || values.includes("none")) return { network, ranges: configured };
+  const selections = [
+    [`--namespace=${namespace}`],
+    ["--namespace=kube-system", "--selector=k8s-app=kube-dns"],
+  ];
+  const lists = await Promise.all(selections.map((each) => tryList(kubectl, ["pods", ...each])));
+  const pods = lists.flat().flatMap(addressesOf);
+  if (pods.length === 0) return { network, ranges: [] };
+  const ranges = (await readCandidates(kubectl)).flatMap((candidates) => rangesInUse(candidates, pods));
+  return { network, ranges: [...new Set(ranges)] };
+}
+
+/** Returns one warning for each pair of clusters that would use each other's pod addresses although these overlap. */
+export function overlapWarnings(
+  clusters: readonly (PodNetwork & { readonly context: string })[],
+): readonly string[] {
+  return clusters.flatMap((first, at) =>
+    clusters.slice(at + 1).flatMap((second) => {
+      const range = isOtherNetwork(first, second)
+        ? undefined
+        : (findWithin(first, second) ?? findWithin(second, first));
+      return range === undefined
+        ? []
+        : `The pods of ${first.context} and ${second.context} both have addresses in ${range}, so they cannot reach each other. Repeat install in each with a different --network NAME, and export Services of type LoadBalancer or NodePort`;
+    }),
+  );
+}
+
+/** Returns the ranges of each kind. Of the nodes only the ranges are requested, because the whole list can be very large. */
+function readCandidates(kubectl: Pick<Kubectl, "run">): Promise<readonly (readonly string[])[]> {
+  const ofNodes = Object.entries(RANGE_PATHS).map(async ([kind, path]) =>
+    (await tryGet(kubectl, [kind, `--output=jsonpath=${path}`])).split(/\s+/),
+  );
+  // A disabled pool often stands for the pods of another cluster, so that traffic to them is not masqueraded.
+  const ofPools = tryList(kubectl, [CALICO_POOLS]).then((pools) =>
+    pools
+      .map((pool) => fields(fields(pool).spec))
+      .flatMap(({ cidr, disabled }) => (disabled === true ? [] : text(cidr))),
+  );
+  return Promise.all([...ofNodes, ofPools]);
+}
+
+/** Finds a range of `inner` that begins within a range of `outer`. Of two ranges that overlap, one begins within the other. */
+function findWithin(inner: PodNetwork, outer: PodNetwork): string | undefined {
+  const ranges = new AddressRanges(outer.ranges);
+  return inner.ranges.find((range) => ranges.has(addressOfRange(range)));
+}
+
+/** Keeps the ranges of each IP family in which they contain all pods. Otherwise the CNI does not use them. */
+function rangesInUse(candidates: readonly string[], pods: readonly string[]): readonly string[] {
+  const ranges = new AddressRanges(candidates);
+  const byFamily = Map.groupBy(pods, familyOf);
+  return candidates
+    .filter(isAddressRange)
+    .filter((range) => byFamily.get(familyOfRange(range))?.every((address) => ranges.has({ address })));
+}
+
+function addressesOf(pod: unknown): readonly string[] {
+  const { spec, status } = fields(pod);
+  const { phase, podIPs } = fields(status);
+  if (fields(spec).hostNetwork === true || phase !== "Running") return [];
+  return items(podIPs).map((each) => text(fields(each).ip));
+}
+
+async function tryList(kubectl: Pick<Kubectl, "run">, args: readonly string[]): Promise<readonly unknown[]> {
+  const list = await tryGet(kubectl, [...args, "--output=json"]);
+  return list === "" ? [] : items(fields(JSON.parse(list)).items);
+}
+
+/** @returns an empty text if the cluster lacks the kind, or the user may not read it: the comparison must not stop a join */
+async function tryGet(kubectl: Pick<Kubectl, "run">, args: readonly string[]): Promise<string> {
+  try {
+    return await kubectl.run(["get", ...args]);
+  } catch (error) {
+    if (error instanceof DaemonError) return "";
+    throw error;
+  }
+}

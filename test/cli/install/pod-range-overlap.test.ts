@@ -1,0 +1,55 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { parseDocument } from "yaml";
+import { overlapWarnings, readPodNetwork } from "../../../src/cli/install/pod-range-overlap.ts";
+import { DaemonError } from "../../../src/model/errors.ts";
+
+/** A cluster with one pod of the daemon. @param outputs what `kubectl get` prints for each other kind that exists */
+function read(address: string, outputs: Readonly<Record<string, string>>, settings = "{}") {
+  const pod = { spec: {}, status: { phase: "Running", podIPs: [{ ip: address }] } };
+  const all: typeof outputs = { pods: JSON.stringify({ items: [pod] }), ...outputs };
+  const run = async ([, kind = ""]: readonly string[]) => {
+    const output = all[kind];
+    if (output === undefined) throw new DaemonError("API_REFUSED", "the server doesn't have a resource type");
+    return output;
+  };
+  return readPodNetwork({ run }, "causeway-system", parseDocument(settings, { schema: "failsafe" }));
+}
+
+const NODES = { nodes: "10.244.0.0/24 fd00:244::/64 10.244.1.0/24" };
+
+test("readPodNetwork takes only the ranges from which the pods have their addresses", async () => {
+  assert.deepEqual((await read("10.244.1.5", NODES)).ranges, ["10.244.0.0/24", "10.244.1.0/24"]);
+  assert.deepEqual((await read("172.16.0.5", NODES)).ranges, []);
+  const cilium = { ...NODES, "ciliumnodes.cilium.io": "10.0.0.0/24 10.0.1.0/24" };
+  assert.deepEqual((await read("10.0.1.5", cilium)).ranges, ["10.0.0.0/24", "10.0.1.0/24"]);
+  const pools = [{ spec: { cidr: "192.168.0.0/16" } }, { spec: { cidr: "10.2.0.0/16", disabled: true } }];
+  const calico = { ...NODES, "ippools.crd.projectcalico.org": JSON.stringify({ items: pools }) };
+  assert.deepEqual((await read("192.168.7.5", calico)).ranges, ["192.168.0.0/16"]);
+});
+
+test("readPodNetwork prefers the settings of the daemon", async () => {
+  assert.deepEqual(await read("10.244.1.5", NODES, "{network: vpc-a, podRanges: [10.1.0.0/16]}"), {
+    network: "vpc-a",
+    ranges: ["10.1.0.0/16"],
+  });
+  assert.deepEqual((await read("10.244.1.5", NODES, "podRanges: none")).ranges, []);
+});
+
+test("overlapWarnings names --network for clusters whose pod ranges overlap, unless their networks differ", () => {
+  const east = { context: "east", network: "", ranges: ["10.244.0.0/16"] };
+  const west = { context: "west", network: "b", ranges: ["10.9.0.0/24", "10.244.7.0/24"] };
+  const north = { context: "north", network: "", ranges: ["10.245.0.0/16"] };
+  for (const clusters of [
+    [east, west, north],
+    [north, west, east],
+  ]) {
+    const [warning = "", ...more] = overlapWarnings(clusters);
+    assert.match(
+      warning,
+      /^The pods of (east and west|west and east) both have addresses in 10\.244\.7\.0\/24, .* --network NAME/,
+    );
+    assert.deepEqual(more, []);
+  }
+  assert.deepEqual(overlapWarnings([{ ...east, network: "a" }, west]), []);
+});
