@@ -9,7 +9,9 @@ import { deltaChunk, endOfChunk } from "../../src/gossip/log-sync/deltas.ts";
 import { parseClusterId } from "../../src/model/names.ts";
 import { sizeOf } from "../../src/store/hash-tree.ts";
 import type { LogState } from "../../src/store/log-state.ts";
+import { MEMORY_REMEDY } from "../../src/store/memory-budget.ts";
 import { encodeFrame } from "../../src/wire/encode-frame.ts";
+import { status } from "../../test/daemon/demo-clusters.ts";
 import { Origin } from "../../test/gossip/origin.ts";
 import { exportState } from "../../test/sim/world/exports.ts";
 import { DelayProxy } from "../../test/support/delay-proxy.ts";
@@ -30,7 +32,8 @@ import {
 import { SimulatedPeer } from "./simulated-peer.ts";
 
 // Measures a daemon that starts without data in a clusterset where all other clusters export the same services:
-// `node bench/gossip/cold-start.ts [--peers 49] [--services 10000] [--mbit 50]`. One thread simulates the other clusters. They
+// `node bench/gossip/cold-start.ts [--peers 49] [--services 10000] [--mbit 50] [--heap-mib 768]`. The default heap is that of a
+// container with 1 GiB, and NODE_OPTIONS overrides it. One thread simulates the other clusters. They
 // send at the same time, and share the bandwidth `--mbit`. All of them export the same pod addresses, which does not affect the
 // daemon's work.
 
@@ -109,8 +112,10 @@ async function simulateClusters({
   await using line = await DelayProxy.start({ target: { host: host!, port: Number(port) }, bytesPerSecond });
   await connectAll(simulated, line.address);
   for (const peer of simulated) peer.sendSnapshot();
-  while (simulated.every(({ end }) => end === undefined)) await sleep(POLL_INTERVAL_MS);
-  sendToMain({ kind: "acknowledged", ms: [], ends: simulated.flatMap(({ end }) => end ?? []) });
+  for (const waiting = new Set(simulated); waiting.size > 0; await sleep(POLL_INTERVAL_MS)) {
+    const ends = [...waiting].flatMap((peer) => (peer.end !== undefined && waiting.delete(peer) ? peer.end : []));
+    if (ends.length > 0) sendToMain({ kind: "acknowledged", ms: [], ends });
+  }
 }
 
 function cpuSecondsOf(pid: number): number {
@@ -123,10 +128,16 @@ function peakMemoryOf(pid: number): number {
   return Number(kib) / 1_024;
 }
 
+/** The time in which the main thread ran or waited for a CPU. On a busy machine, a process that has work gets little CPU time. */
+function busySecondsOf(pid: number): number {
+  const [runNs, waitNs] = readFileSync(`/proc/${pid}/schedstat`, "utf8").split(" ");
+  return (Number(runNs) + Number(waitNs)) / 1e9;
+}
+
 async function untilAtRest(pid: number): Promise<void> {
-  for (let before = cpuSecondsOf(pid); ; ) {
+  for (let before = busySecondsOf(pid); ; ) {
     await sleep(1_000);
-    const now = cpuSecondsOf(pid);
+    const now = busySecondsOf(pid);
     if (now - before < AT_REST_CORES) return;
     before = now;
   }
@@ -141,18 +152,22 @@ async function coldStart(demo: Demo, processProbe: ProcessProbe, options: Simula
   const [beginMs, beginCpu] = [performance.now(), cpuSecondsOf(pid)];
   await processProbe.read(pid);
   const acknowledgedMs: number[] = [];
+  let refusedCount = 0;
   await new Promise<void>((resolve, reject) => {
     worker.on("message", (message: ThreadMessage) => {
       if (message.kind !== "acknowledged") return;
-      if (message.ends.length > 0) reject(new Error(message.ends.join("\n")));
+      const failures = message.ends.filter((end) => !end.includes(MEMORY_REMEDY));
+      if (failures.length > 0) reject(new Error(failures.join("\n")));
+      refusedCount += message.ends.length;
       acknowledgedMs.push(...message.ms.map(() => performance.now() - beginMs));
-      if (acknowledgedMs.length === options.peers) resolve();
+      if (acknowledgedMs.length + refusedCount >= options.peers) resolve();
     });
   });
   await untilAtRest(pid);
   const restMs = performance.now() - beginMs;
   const { p99Ms, maxMs, memory } = await processProbe.read(pid);
   const cpu = cpuSecondsOf(pid) - beginCpu;
+  const importedCount = (await status(east)).peers.reduce((sum, { services }) => sum + services, 0);
   await worker.terminate();
   const seconds = (ms: number): string => (ms / 1_000).toFixed(1);
   console.log(
@@ -161,6 +176,7 @@ async function coldStart(demo: Demo, processProbe: ProcessProbe, options: Simula
   console.log(
     `  CPU ${cpu.toFixed(1)} s; at the end ${(memory.heapUsed / MIB).toFixed(0)} MiB of heap, ${(memory.external / MIB).toFixed(0)} MiB of buffers, ${(memory.rss / MIB).toFixed(0)} MiB resident; maximum event loop delay ${maxMs.toFixed(0)} ms`,
   );
+  console.log(`  ${importedCount} exports are imported, and ${refusedCount} logs are refused for lack of memory`);
   printFigure("until all is stored, resolved and compiled", restMs / 1_000, " s", { atMost: 60 });
   printFigure("peak memory", peakMemoryOf(pid), " MiB", { atMost: 1_144 });
   printFigure("event loop delay, p99", p99Ms, " ms", { atMost: 20 });
@@ -171,11 +187,13 @@ const { values } = parseArgs({
     peers: { type: "string", default: "49" },
     services: { type: "string", default: "10000" },
     mbit: { type: "string", default: "50" },
+    "heap-mib": { type: "string", default: "768" },
   },
 });
 
 if (isMainThread) {
   const [peers, services, mbit] = [values.peers, values.services, values.mbit].map(Number);
+  process.env.NODE_OPTIONS = `--max-old-space-size=${values["heap-mib"]} ${process.env.NODE_OPTIONS ?? ""}`;
   using processProbe = new ProcessProbe();
   await withDemo({ gossip: { topology: "mesh" } }, (demo) =>
     coldStart(demo, processProbe, { peers: peers!, services: services!, mbit: mbit! }),

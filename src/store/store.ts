@@ -7,15 +7,15 @@ import { toBytes } from "../wire/binary.ts";
 import type { Head, VerifiedHead } from "../wire/heads.ts";
 import { hashKey, memberKey } from "../wire/keys.ts";
 import { decodeMember } from "../wire/member-record.ts";
-import { Backlog, type Step } from "./backlog.ts";
+import type { Step } from "./backlog.ts";
 import type { Evidence } from "./export-age.ts";
-import { HashTree, type RecordChange } from "./hash-tree.ts";
+import { HashTree } from "./hash-tree.ts";
 import { type HeadOrder, orderOf } from "./head-order.ts";
+import { Indexer } from "./indexer.ts";
 import { forgetTombstones, type LogQuota, type LogState } from "./log-state.ts";
 import { type ImportedObjects, MemoryBudget, NO_OBJECTS } from "./memory-budget.ts";
 import type { IndexQuota } from "./origin-services.ts";
 import { OwnExports } from "./own-exports.ts";
-import { PostponedExports } from "./postponed-exports.ts";
 import { type IndexListener, ServiceIndex } from "./service-index.ts";
 
 export interface StoreLimits extends LogQuota, IndexQuota {
@@ -51,22 +51,20 @@ export class Store {
   readonly limits: StoreLimits;
   readonly memory: MemoryBudget;
   readonly #index: ServiceIndex;
-  readonly #postponed: PostponedExports;
+  readonly #indexer: Indexer;
   readonly #own: OwnExports;
   readonly #logs = new Map<ClusterId, LogState>();
   /** Logs whose certificates were revoked. Their services stay in the index until the origin sends a new log. */
   readonly #distrusted = new Map<ClusterId, LogState>();
   readonly #floors = new Map<ClusterId, Floor>();
-  readonly #backlog = new Backlog();
   readonly #tooLarge = new Map<ClusterId, Withheld>();
-  #onBacklog: (() => void) | undefined;
 
   constructor(self: ClusterId, limits: StoreLimits = STORE_LIMITS, objects: ImportedObjects = NO_OBJECTS) {
     this.self = self;
     this.limits = limits;
     this.memory = new MemoryBudget(limits.heapBytes);
     this.#index = new ServiceIndex(limits, this.memory, objects);
-    this.#postponed = new PostponedExports(this.#index, this.memory, objects);
+    this.#indexer = new Indexer(this.#index, this.memory, objects, limits.changesAtOnce);
     this.#own = new OwnExports(self, this.#index, limits);
   }
 
@@ -286,7 +284,7 @@ export class Store {
       this.#own.followLog();
       return false;
     }
-    const step: Step = {
+    this.#indexer.add({
       origin,
       before,
       after: state.tree,
@@ -295,13 +293,7 @@ export class Store {
       isPinned,
       ...(evidence && { evidence }),
       refused,
-    };
-    const atOnce = this.#changesAtOnce(step);
-    if (atOnce === undefined) this.#addToBacklog(step);
-    else {
-      this.#indexChanges(step, atOnce);
-      this.#index.dropRestored(origin);
-    }
+    });
     const member = hashKey(memberKey(origin));
     return before.get(member)?.payload !== state.tree.get(member)?.payload;
   }
@@ -312,7 +304,7 @@ export class Store {
    * @param listener called when {@link indexMore} has work to do again
    */
   onBacklog(listener: () => void): void {
-    this.#onBacklog = listener;
+    this.#indexer.onBacklog = listener;
   }
 
   /**
@@ -321,31 +313,25 @@ export class Store {
    * @returns whether there is more to index
    */
   indexMore(isEnough: () => boolean): boolean {
-    for (let next = this.#backlog.take(); next !== undefined; next = this.#backlog.take()) {
-      const { step, changes, isEnd } = next;
-      this.#indexChanges(step, changes);
-      if (isEnd) this.#index.dropRestored(step.origin);
-      if (isEnough()) break;
-    }
-    return !this.#backlog.isEmpty;
+    return this.#indexer.indexMore(isEnough);
   }
 
   get isShortOfMemory(): boolean {
-    return !this.#postponed.isEmpty || this.#tooLarge.values().some(({ reason }) => reason === "MemoryFull");
+    return !this.#indexer.postponed.isEmpty || this.#tooLarge.values().some(({ reason }) => reason === "MemoryFull");
   }
 
   /** Indexes exports that were postponed for lack of memory, if there is room now. The caller can pause after each step. */
   resumePostponed(): Generator<void, void> {
-    return this.#postponed.resume();
+    return this.#indexer.postponed.resume();
   }
 
   get hasBacklog(): boolean {
-    return !this.#backlog.isEmpty;
+    return !this.#indexer.backlog.isEmpty;
   }
 
   /** Whether the first log of an origin is indexed completely. Later changes may still be waiting. */
   isSeen(origin: ClusterId): boolean {
-    return this.#logs.has(origin) && !this.#backlog.hasFirst(origin);
+    return this.#logs.has(origin) && !this.#indexer.backlog.hasFirst(origin);
   }
 
   memberRecordOf(origin: ClusterId): MemberRecord | undefined {
@@ -371,7 +357,7 @@ export class Store {
   withheldOf(origin: ClusterId): readonly Withheld[] {
     const log = this.#tooLarge.get(origin);
     const records = this.#index.of(origin)?.withheld.summary ?? [];
-    return [...(log === undefined ? this.#postponed.withheldOf(origin) : [log]), ...records];
+    return [...(log === undefined ? this.#indexer.postponed.withheldOf(origin) : [log]), ...records];
   }
 
   /** Reports that the origin's newest log is too large. The last accepted log stays in use. */
@@ -386,40 +372,17 @@ export class Store {
 
   forget(origin: ClusterId): void {
     this.memory.addLogs(-(this.#storedOf(origin)?.tree.sizeBytes ?? 0));
-    this.#postponed.forget(origin);
+    this.#indexer.postponed.forget(origin);
     this.#logs.delete(origin);
     this.#distrusted.delete(origin);
     this.#floors.delete(origin);
     this.#tooLarge.delete(origin);
-    this.#backlog.forget(origin);
+    this.#indexer.backlog.forget(origin);
     this.#index.forget(origin);
   }
 
   #storedOf(origin: ClusterId): LogState | undefined {
     return this.#logs.get(origin) ?? this.#distrusted.get(origin);
-  }
-
-  /** Passes on only a part of the step, because its trees would keep old records in memory. */
-  #indexChanges(
-    { origin, version, evidence, isPinned, refused }: Step,
-    changes: readonly RecordChange[],
-  ): void {
-    this.#postponed.apply(origin, changes, { version, isPinned, refused, ...(evidence && { evidence }) });
-  }
-
-  /** @returns undefined if the changes must wait: there are too many, or earlier changes of the origin are waiting */
-  #changesAtOnce({ origin, before, after }: Step): readonly RecordChange[] | undefined {
-    if (this.#onBacklog === undefined) return after.changesSince(before);
-    if (this.#backlog.has(origin)) return undefined;
-    const most = this.limits.changesAtOnce;
-    const changes = after.changesSince(before, most + 1);
-    return changes.length > most ? undefined : changes;
-  }
-
-  #addToBacklog(step: Step): void {
-    const isFirst = this.#backlog.isEmpty;
-    this.#backlog.add(step);
-    if (isFirst) this.#onBacklog?.();
   }
 
   #setLog(origin: ClusterId, state: LogState): void {
