@@ -41,6 +41,8 @@ function serviceRemedy(code: string, service: ServiceName, commands: CommandsToC
       return { repair: onObject("delete", "serviceexport") };
     case "InvalidExport":
       return { repair: onObject("edit", "serviceexport") };
+    case "ExportLimitExceeded":
+      return { next: commands.kubectl("-n", namespaceOf(service), "get", "serviceexports") };
     case "ObjectDeleted":
       return { next: commands.logs };
     case "ImportRefused":
@@ -74,6 +76,8 @@ function peerRemedy({ code, object: peer }: Problem, commands: CommandsToCopy): 
     case "TooManyServices":
     case "NearServiceLimit":
       return { repair: commands.kubectl("edit", "clustersetmember", peer) };
+    case "MemoryFull":
+      return { repair: commands.inDaemonNamespace("edit", "deployment", "causeway") };
     default:
       return { next: commands.kubectl("describe", "clustersetmember", peer) };
   }
