@@ -113,7 +113,9 @@ async function simulateClusters({
   await connectAll(simulated, line.address);
   for (const peer of simulated) peer.sendSnapshot();
   for (const waiting = new Set(simulated); waiting.size > 0; await sleep(POLL_INTERVAL_MS)) {
-    const ends = [...waiting].flatMap((peer) => (peer.end !== undefined && waiting.delete(peer) ? peer.end : []));
+    const ends = [...waiting].flatMap((peer) =>
+      peer.end !== undefined && waiting.delete(peer) ? peer.end : [],
+    );
     if (ends.length > 0) sendToMain({ kind: "acknowledged", ms: [], ends });
   }
 }
@@ -176,7 +178,9 @@ async function coldStart(demo: Demo, processProbe: ProcessProbe, options: Simula
   console.log(
     `  CPU ${cpu.toFixed(1)} s; at the end ${(memory.heapUsed / MIB).toFixed(0)} MiB of heap, ${(memory.external / MIB).toFixed(0)} MiB of buffers, ${(memory.rss / MIB).toFixed(0)} MiB resident; maximum event loop delay ${maxMs.toFixed(0)} ms`,
   );
-  console.log(`  ${importedCount} exports are imported, and ${refusedCount} logs are refused for lack of memory`);
+  console.log(
+    `  ${importedCount} exports are imported, and ${refusedCount} logs are refused for lack of memory`,
+  );
   printFigure("until all is stored, resolved and compiled", restMs / 1_000, " s", { atMost: 60 });
   printFigure("peak memory", peakMemoryOf(pid), " MiB", { atMost: 1_144 });
   printFigure("event loop delay, p99", p99Ms, " ms", { atMost: 20 });

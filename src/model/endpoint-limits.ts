@@ -88,11 +88,12 @@ function excessOf(same: readonly Endpoint[]): readonly Endpoint[] {
   let count = 0;
   let bytes = 0;
   return readyFirst(same).filter(({ ports }) => {
+    if (count === MAX_ENDPOINTS_PER_ADDRESS) return true;
     const size = ports.reduce(
       (sum, { name, appProtocol = "" }) => sum + PORT_BYTES + name.length + appProtocol.length,
       0,
     );
-    if (count === MAX_ENDPOINTS_PER_ADDRESS || (count > 0 && bytes + size > MAX_PORT_BYTES)) return true;
+    if (count > 0 && bytes + size > MAX_PORT_BYTES) return true;
     count += 1;
     bytes += size;
     return false;

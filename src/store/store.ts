@@ -317,7 +317,10 @@ export class Store {
   }
 
   get isShortOfMemory(): boolean {
-    return !this.#indexer.postponed.isEmpty || this.#tooLarge.values().some(({ reason }) => reason === "MemoryFull");
+    return (
+      !this.#indexer.postponed.isEmpty ||
+      this.#tooLarge.values().some(({ reason }) => reason === "MemoryFull")
+    );
   }
 
   /** Indexes exports that were postponed for lack of memory, if there is room now. The caller can pause after each step. */
