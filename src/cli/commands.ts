@@ -64,17 +64,25 @@ const COMMANDS: Readonly<Record<string, Entry>> = {
     summary: "print the Kubernetes manifests, or write them to a folder",
     load: () => import("./install/manifests.ts"),
   },
+  completion: {
+    summary: "print the completion script for bash, zsh or fish",
+    load: () => import("./completion/completion.ts"),
+  },
 };
+
+/** The names of all commands, each with its summary. */
+export const SUMMARIES: ReadonlyMap<string, string> = new Map([
+  ["demo", "run three clusters on this machine, to try Causeway"],
+  ["daemon", "run the daemon of one cluster"],
+  ...Object.entries(COMMANDS).map(([name, { summary }]) => [name, summary] as const),
+  ["version", "print the version"],
+]);
 
 const HELP = `Causeway: cross-cluster service discovery for Kubernetes
 
 Usage: causeway COMMAND [OPTION …]
 
-  demo         run three clusters on this machine, to try Causeway
-  daemon       run the daemon of one cluster
-${Object.entries(COMMANDS)
-  .map(([name, { summary }]) => `  ${name.padEnd(12)} ${summary}`)
-  .join("\n")}
+${[...SUMMARIES].map(([name, summary]) => `  ${name.padEnd(12)} ${summary}`).join("\n")}
 
 causeway COMMAND --help describes a command. Installed with npm, kubectl finds the same commands as \`kubectl causeway\`.`;
 
@@ -85,6 +93,8 @@ causeway COMMAND --help describes a command. Installed with npm, kubectl finds t
 export async function runCommand(words: readonly string[]): Promise<number> {
   const { name = "help", args } = splitCommand(words);
   if (["version", "--version"].includes(name)) print(VERSION);
+  else if (name === "__complete")
+    print((await (await import("./completion/candidates.ts")).complete(args)).join("\n"));
   else if (["help", "--help", "-h"].includes(name)) print((await loadCommand(args[0] ?? ""))?.help ?? HELP);
   else {
     const command = await loadCommand(name);
@@ -121,5 +131,5 @@ function describeUnknown(name: string): string {
   if (name === "demo" || name === "daemon")
     return `Options must follow the command ${name}: see causeway ${name} --help`;
   if (name.startsWith("-")) return `Option ${name} must follow the name of the command (see --help)`;
-  return `Command "${name}" ${suggestion(name, ["demo", "daemon", ...Object.keys(COMMANDS)])}`;
+  return `Command "${name}" ${suggestion(name, SUMMARIES.keys())}`;
 }

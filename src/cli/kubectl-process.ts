@@ -1,4 +1,4 @@
-import { type ChildProcess, spawn } from "node:child_process";
+import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { DaemonError } from "../model/errors.ts";
 import { hasTerminal, printPrompt } from "./output.ts";
 
@@ -63,7 +63,7 @@ export class KubectlProcess implements Disposable {
   }
 
   get isRunning(): boolean {
-    return this.#child.exitCode === null && this.#child.signalCode === null;
+    return !this.#child.killed && this.#child.exitCode === null && this.#child.signalCode === null;
   }
 
   /**
@@ -83,9 +83,9 @@ export class KubectlProcess implements Disposable {
     return Promise.race([listening, this.ended.then(() => undefined)]);
   }
 
-  /** Also closes the pipes, which a child process of a wrapper script could keep open. */
   [Symbol.dispose](): void {
     clearTimeout(this.#promptTimer);
+    if (this.isRunning && this.#child.pid !== undefined) killDescendants(this.#child.pid);
     this.#child.kill("SIGKILL");
     this.#child.stdout?.destroy();
     this.#child.stderr?.destroy();
@@ -103,5 +103,21 @@ export class KubectlProcess implements Disposable {
       printPrompt(prompt);
       onPrompt?.();
     }, PROMPT_AFTER_MS);
+  }
+}
+
+/**
+ * If kubectl is a wrapper script, the real one is its child. A process group of their own would be simpler to end, but would take
+ * the terminal from logins that open `/dev/tty`.
+ */
+function killDescendants(pid: number): void {
+  const children = spawnSync("pgrep", ["-P", String(pid)], { encoding: "utf8" }).stdout?.match(/\d+/g) ?? [];
+  for (const child of children.map(Number)) {
+    killDescendants(child);
+    try {
+      process.kill(child, "SIGKILL");
+    } catch {
+      // The process has ended by itself.
+    }
   }
 }

@@ -15,6 +15,8 @@ interface Proxy {
   readonly socketPath: string;
 }
 
+type Response = ApiResponse & { readonly retryAfter: string | undefined };
+
 const MAX_BODY_BYTES = 64 * 1024 * 1024;
 /** As in client-go, a request is repeated up to ten times if the server answers with `Retry-After`. */
 const MAX_RETRIES = 10;
@@ -37,15 +39,11 @@ export class KubectlProxy implements ApiTransport {
 
   async request(request: ApiRequest): Promise<ApiResponse> {
     for (let retries = 0; ; retries += 1) {
-      const { socketPath } = await this.#open();
-      const { status, body, retryAfter } = await this.#kubectl.withTimeLimit(this.#timeoutMs, (signal) =>
-        send(socketPath, request, signal).catch((cause: unknown) => {
-          const reason = signal.aborted ? `no answer within ${this.#timeoutMs / 1_000} s` : messageOf(cause);
-          throw new DaemonError("API_UNAVAILABLE", `Cannot ${request.method} ${request.path}: ${reason}`, {
-            cause,
-          });
-        }),
-      );
+      // Ctrl-C also ends the proxy, just before a command undoes its step. So a request that can be repeated gets a new proxy.
+      const { status, body, retryAfter } = await this.#send(request).catch((error: unknown) => {
+        if (request.method === "POST" || !hasLostProxy(error)) throw error;
+        return this.#send(request);
+      });
       const mayRetry = status === 429 || (status >= 500 && retryAfter !== undefined);
       if (!mayRetry || retries === MAX_RETRIES) return { status, body };
       await sleep(1_000 * Math.min(Number(retryAfter ?? 1) || 0, MAX_RETRY_AFTER_SECONDS));
@@ -55,6 +53,22 @@ export class KubectlProxy implements ApiTransport {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#proxy?.catch(() => undefined);
     this.#parts.dispose();
+  }
+
+  async #send(request: ApiRequest): Promise<Response> {
+    const { process, socketPath } = await this.#open();
+    return this.#kubectl.withTimeLimit(this.#timeoutMs, (signal) =>
+      send(socketPath, request, signal).catch((cause: unknown) => {
+        const reason = signal.aborted ? `no answer within ${this.#timeoutMs / 1_000} s` : messageOf(cause);
+        const error = new DaemonError(
+          "API_UNAVAILABLE",
+          `Cannot ${request.method} ${request.path}: ${reason}`,
+          { cause },
+        );
+        if (hasLostProxy(error)) process[Symbol.dispose]();
+        throw error;
+      }),
+    );
   }
 
   /** Starts the proxy on demand, and again after it has ended. */
@@ -73,11 +87,16 @@ export class KubectlProxy implements ApiTransport {
   }
 }
 
+function hasLostProxy(error: unknown): boolean {
+  const cause = error instanceof DaemonError ? (error.cause as NodeJS.ErrnoException | undefined) : undefined;
+  return ["ECONNREFUSED", "ECONNRESET", "EPIPE", "ENOENT"].includes(cause?.code ?? "");
+}
+
 async function send(
   socketPath: string,
   { method, path, query, body, accept = "application/json", contentType = "application/json" }: ApiRequest,
   signal: AbortSignal,
-): Promise<ApiResponse & { readonly retryAfter: string | undefined }> {
+): Promise<Response> {
   const content = body === undefined ? "" : JSON.stringify(body);
   const headers = { accept, "content-type": contentType, "content-length": Buffer.byteLength(content) };
   const target = query === undefined ? path : `${path}?${new URLSearchParams(query).toString()}`;

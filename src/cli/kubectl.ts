@@ -54,6 +54,7 @@ export class Kubectl implements AsyncDisposable {
   readonly #flags: readonly string[];
   /** Set once a login has failed without the terminal. */
   #needsTerminal = false;
+  #serverPath: Promise<string> | undefined;
 
   /** With an empty `context`, kubectl uses the current one. */
   constructor(context: string, { timeoutMs = DEFAULT_TIMEOUT_MS, kubeconfig }: KubectlOptions = {}) {
@@ -126,6 +127,18 @@ export class Kubectl implements AsyncDisposable {
   withTimeLimit<T>(timeoutMs: number, work: (timeout: AbortSignal) => Promise<T>): Promise<T> {
     if (!this.#needsTerminal) return work(AbortSignal.timeout(timeoutMs));
     return withTerminal(() => work(new AbortController().signal));
+  }
+
+  /** `kubectl get --raw` ignores the path in the server's URL. With Rancher, it would then read the management cluster. */
+  async getRaw(path: string): Promise<string> {
+    this.#serverPath ??= this.#execute(
+      ["config", "view", "--minify", "--output=jsonpath={.clusters[0].cluster.server}"],
+      false,
+    ).then(
+      (server) => URL.parse(server)?.pathname.replace(/\/$/, "") ?? "",
+      () => "",
+    );
+    return this.run(["get", `--raw=${await this.#serverPath}${path}`]);
   }
 
   /** @returns undefined if the object, or its kind, does not exist */
@@ -208,7 +221,7 @@ export class Kubectl implements AsyncDisposable {
 
 /** Reads a path of the Kubernetes API. Unlike `kubectl get KIND`, this needs no discovery requests. */
 export async function readApi<T>(kubectl: Kubectl, path: string): Promise<T> {
-  return JSON.parse(await kubectl.run(["get", `--raw=${path}`])) as T;
+  return JSON.parse(await kubectl.getRaw(path)) as T;
 }
 
 /** Whether RBAC has refused a request. */

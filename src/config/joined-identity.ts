@@ -1,9 +1,10 @@
 import { X509Certificate } from "node:crypto";
-import { readFileSync } from "node:fs";
 import { yamlText } from "../model/plain-scalar.ts";
 import { decodeText } from "../model/text-file.ts";
+import { readFileAtMost } from "../runtime/read-file.ts";
 import type { Config } from "./config.ts";
 
+const MAX_CERTIFICATE_BYTES = 256 * 1_024;
 const IDENTITY_URI =
   /URI:spiffe:\/\/(?<trustDomain>[^/]+)\/clusterset\/(?<clusterset>[^/]+)\/cluster\/(?<clusterId>[^,\s]+)/;
 
@@ -29,7 +30,10 @@ export function keepJoinedIdentity(config: Config, raw: ReadonlyMap<string, unkn
 /** @returns "" if the file cannot be read. That error is reported elsewhere. */
 function readAlternativeNames(certificateFile: string): string {
   try {
-    return new X509Certificate(decodeText(readFileSync(certificateFile))).subjectAltName ?? "";
+    return (
+      new X509Certificate(decodeText(readFileAtMost(certificateFile, MAX_CERTIFICATE_BYTES)))
+        .subjectAltName ?? ""
+    );
   } catch {
     return "";
   }

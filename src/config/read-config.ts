@@ -1,7 +1,8 @@
-import { accessSync, constants, readFileSync } from "node:fs";
+import { accessSync, constants } from "node:fs";
 import { DaemonError } from "../model/errors.ts";
 import { clip } from "../model/printable.ts";
 import { decodeText, unreadable } from "../model/text-file.ts";
+import { readFileAtMost } from "../runtime/read-file.ts";
 import { type Config, NAMED_SETTINGS, type NamedSetting } from "./config.ts";
 import { crossProblems } from "./cross-checks.ts";
 import { keepJoinedIdentity } from "./joined-identity.ts";
@@ -111,6 +112,9 @@ function unknownFlag(name: string): string {
       )}`;
 }
 
+/** The limit of a ConfigMap, from which the file usually comes. */
+const MAX_FILE_BYTES = 1_024 * 1_024;
+
 /** @returns values by key; undefined if no file is named, or if it cannot be read */
 function readFile(path: string, problems: string[]): ReadonlyMap<string, unknown> | undefined {
   if (path === "") {
@@ -118,7 +122,7 @@ function readFile(path: string, problems: string[]): ReadonlyMap<string, unknown
     return undefined;
   }
   try {
-    const document = parseDocument(decodeText(readFileSync(path)));
+    const document = parseDocument(decodeText(readFileAtMost(path, MAX_FILE_BYTES)));
     if (document !== undefined) return flatten(document, path, problems);
     problems.push(`config file ${quote(path)} is empty`);
     return undefined;

@@ -230,6 +230,13 @@ function isSameVersion(a: Version | undefined, b: Version | undefined): boolean 
   return a?.epoch === b?.epoch && a?.seq === b?.seq;
 }
 
+/** Whether `spec.grants.namespaces` of a ClusterSetMember, such as `["shop", "team-*"]`, covers a namespace. */
+export function isGranted(grants: readonly string[], namespace: string, ownNamespace: string): boolean {
+  if (grants.includes(namespace)) return true;
+  if (isPlatformNamespace(namespace) || namespace === ownNamespace) return false;
+  return grants.some((grant) => grant.endsWith("*") && namespace.startsWith(grant.slice(0, -1)));
+}
+
 function describe(reason: GrantRefusal, count: number, example: string): string {
   const what = reason === "NamespaceNotGranted" ? "service" : "endpoint";
   if (count === 1) return `1 ${what} is not imported: ${example}`;

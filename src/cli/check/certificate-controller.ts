@@ -59,5 +59,5 @@ async function checkAbsence(
   if ((await kubectl.get("serviceaccount", NAME, namespace)) === undefined) return [];
   if ((await kubectl.get("certificates.cert-manager.io", "causeway", namespace)) !== undefined) return [];
   const message = `Deployment ${NAME} is missing, ${EFFECT}. If you renew it yourself, delete ServiceAccount ${NAME}`;
-  return [{ ...SUBJECT, result: "warning", message, repair: commands.administer("install") }];
+  return [{ ...SUBJECT, result: "warning", message, repair: commands.operate("install") }];
 }

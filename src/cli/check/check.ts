@@ -9,6 +9,7 @@ import { checkCluster } from "./cluster-checks.ts";
 import { CommandsToCopy } from "./commands-to-copy.ts";
 import { type Finding, findingLines, healthOfFindings } from "./finding.ts";
 import { checkFromPod } from "./in-cluster.ts";
+import { findKnownClusters } from "./known-clusters.ts";
 
 const HELP = `Checks an installation. Each finding ends with the command that repairs it, or else with the one that shows its cause.
 
@@ -47,11 +48,12 @@ export const command: Command = defineCommand({
       throw usageError("--in-cluster works only in a pod, and without --fix");
     if (values.fix !== undefined) await fix(session, values.fix, values.yes);
 
+    const known = isInPod || !groups.includes("peers") ? new Map() : await findKnownClusters(session);
     const read = async (): Promise<readonly Answer<Report>[]> =>
       isInPod
         ? [{ context: "this cluster", ...reportOf(await checkFromPod(session.options, groups, httpPort)) }]
         : session.queryAll(async (daemon) =>
-            reportOf(await checkCluster(daemon, groups, new CommandsToCopy(session, daemon))),
+            reportOf(await checkCluster(daemon, groups, new CommandsToCopy(session, daemon, known))),
           );
     const passes = (reports: readonly Answer<Report>[]) =>
       reports.every(({ health }) => health === "ok" || (health === "warning" && failOn === "critical"));

@@ -110,7 +110,7 @@ async function checkCrds(kubectl: Kubectl, commands: CommandsToCopy): Promise<Fi
     code: "Crds",
     result: "warning",
     message: `missing: ${missing.join(", ")}`,
-    repair: commands.administer("install"),
+    repair: commands.operate("install"),
   };
 }
 
@@ -148,7 +148,7 @@ async function startRemedy({ kubectl, namespace }: DaemonClient, commands: Comma
     "causeway",
     namespace,
   );
-  if (deployment === undefined) return { repair: commands.administer("install") };
+  if (deployment === undefined) return { repair: commands.operate("install") };
   return deployment.spec.replicas === 0
     ? { repair: commands.inDaemonNamespace("scale", "deployment/causeway", "--replicas=2") }
     : { next: commands.inDaemonNamespace("get", "events", "--field-selector=reason=FailedCreate") };

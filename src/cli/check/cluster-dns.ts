@@ -35,7 +35,7 @@ export async function checkClusterDns(daemon: DaemonClient, commands: CommandsTo
       ...CHECK,
       result: "critical",
       message: "Service causeway-dns is missing",
-      repair: commands.administer("install"),
+      repair: commands.operate("install"),
     };
   return judgeClusterDns(
     await planClusterDns(api, namespace, viewOf(status)),

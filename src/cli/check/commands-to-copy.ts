@@ -1,16 +1,21 @@
-import { CLI_COMMAND } from "../../runtime/command-names.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import { DAEMON_SELECTOR } from "../operate/replicas.ts";
 import type { Session } from "../operate/session.ts";
-import { shellCommand } from "../operate/text.ts";
+import type { KnownClusters } from "./known-clusters.ts";
 
 /** Formats shell commands that the user can copy. Words are quoted for the shell, because names can come from other clusters. */
 export class CommandsToCopy {
   readonly context: string;
+  readonly known: KnownClusters;
   readonly #namespace: string;
   readonly #session: Session;
 
-  constructor(session: Session, { context, namespace }: Pick<DaemonClient, "context" | "namespace">) {
+  constructor(
+    session: Session,
+    { context, namespace }: Pick<DaemonClient, "context" | "namespace">,
+    known: KnownClusters,
+  ) {
+    this.known = known;
     this.context = context;
     this.#namespace = namespace;
     this.#session = session;
@@ -24,26 +29,19 @@ export class CommandsToCopy {
     return this.kubectl("-n", this.#namespace, ...words);
   }
 
-  /** Formats a command that queries the daemon, such as `explain`. */
+  /** Formats a command of Causeway for this context. */
   operate(...words: readonly string[]): string {
     return this.#session.suggest(this.context, ...words);
   }
 
-  /** Formats a command that changes the installation, such as `install`. */
-  administer(...words: readonly string[]): string {
-    return this.causeway(...words, "--context", this.context);
+  /** Formats a command of Causeway for the context of another cluster. */
+  inPeer(peer: string, ...words: readonly string[]): string {
+    return this.#session.suggest(this.#contextOf(peer), ...words);
   }
 
-  /** Formats a command without adding a context. The kubeconfig is set by KUBECONFIG, because some commands lack --kubeconfig. */
-  causeway(...words: readonly string[]): string {
-    const { kubeconfig } = this.#session.options;
-    const variable = kubeconfig === undefined ? "" : `KUBECONFIG=${shellCommand(kubeconfig)} `;
-    return `${variable}${CLI_COMMAND} ${shellCommand(...words)}`;
-  }
-
-  /** Formats the command that sends requests between pods of this cluster and of a peer. */
-  verify(peer: string): string {
-    return this.causeway("verify", "--contexts", `${this.context},${peer}`);
+  /** Formats a command of Causeway for this context and that of another cluster. */
+  withPeer(peer: string, ...words: readonly string[]): string {
+    return this.#session.suggest([this.context, this.#contextOf(peer)], ...words);
   }
 
   get logs(): string {
@@ -52,5 +50,9 @@ export class CommandsToCopy {
 
   get restart(): string {
     return this.inDaemonNamespace("rollout", "restart", "deployment/causeway");
+  }
+
+  #contextOf(cluster: string): string {
+    return this.known.get(cluster)?.context ?? `CONTEXT_OF_${cluster}`;
   }
 }

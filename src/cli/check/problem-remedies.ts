@@ -10,11 +10,14 @@ export function problemFindings(
   { problems, peers, self }: StatusDocument,
   commands: CommandsToCopy,
 ): readonly Finding[] {
-  const peerIds = new Set<string>(peers.map(({ cluster }) => cluster));
+  const dialed = new Map<string, readonly string[]>(
+    peers.map(({ cluster, addresses }) => [cluster, addresses]),
+  );
   const remedyOf = (problem: Problem): Remedy => {
     const { code, object } = problem;
     if (isServiceName(object)) return serviceRemedy(code, object, commands);
-    return peerIds.has(object) ? peerRemedy(problem, commands) : ownRemedy(problem, self.cluster, commands);
+    const addresses = dialed.get(object);
+    return addresses ? peerRemedy(problem, addresses, commands) : ownRemedy(problem, self.cluster, commands);
   };
   return problems.map((problem) => {
     const { severity, code, object, message } = problem;
@@ -54,23 +57,33 @@ function serviceRemedy(code: string, service: ServiceName, commands: CommandsToC
   }
 }
 
-/** The peer's kubeconfig context is not known, so these commands assume that the context is named after the cluster id. */
-function peerRemedy({ code, object: peer }: Problem, commands: CommandsToCopy): Remedy {
+/** @param dialed the addresses at which this cluster looks for the peer */
+function peerRemedy(
+  { code, object: peer }: Problem,
+  dialed: readonly string[],
+  commands: CommandsToCopy,
+): Remedy {
   switch (code) {
     case "PeerSilent":
-    case "PeerNotConnected":
+    case "PeerNotConnected": {
+      const hasMoved = commands.known.get(peer)?.addresses?.some((address) => !dialed.includes(address));
+      // With both contexts, `check` shows the peer's own problems, and compares the addresses.
+      return hasMoved
+        ? { repair: commands.withPeer(peer, "join") }
+        : { next: commands.withPeer(peer, "check") };
+    }
     case "PeerLags":
     case "ChangesRefused":
-      return { next: commands.causeway("check", "--context", peer) };
+      return { next: commands.inPeer(peer, "check") };
     case "PathBroken":
     case "PathNotVerified":
     case "UnusedPathBroken":
-      return { next: commands.verify(peer) };
+      return { next: commands.withPeer(peer, "verify") };
     case "CertificateExpired":
     case "CertificateTooOld":
-      return { repair: commands.causeway("certificate", "--renew", "--context", peer) };
+      return { repair: commands.inPeer(peer, "certificate", "--renew") };
     case "UntrustedAuthority":
-      return { repair: commands.causeway("join", "--contexts", `${commands.context},${peer}`) };
+      return { repair: commands.withPeer(peer, "join") };
     case "NamespaceNotGranted":
     case "AddressNotGranted":
     case "TooManyServices":
@@ -98,10 +111,10 @@ function ownRemedy({ code, object }: Problem, self: string, commands: CommandsTo
     case "ObjectsHeld":
     case "RevocationsLost":
     case "KindForbidden":
-      return { repair: commands.administer("install") };
+      return { repair: commands.operate("install") };
     case "CertificateExpires":
     case "CertificateProblem":
-      return { repair: commands.administer("certificate", "--renew") };
+      return { repair: commands.operate("certificate", "--renew") };
     case "DnsSelfCheckFailed":
       return { repair: commands.restart };
     case "ClusterDnsNotForwarding":

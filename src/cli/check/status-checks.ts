@@ -70,14 +70,14 @@ function* checkExpiry({ self }: StatusDocument, commands: CommandsToCopy): Itera
       ...warning,
       code: "CertificateExpiresSoon",
       message: `the certificate expires at ${certificateNotAfter}`,
-      repair: commands.administer("certificate", "--renew"),
+      repair: commands.operate("certificate", "--renew"),
     };
   if (leftMs(caNotAfter) < CA_WARNING_MS)
     yield {
       ...warning,
       code: "CaExpiresSoon",
       message: `the CA expires at ${caNotAfter}`,
-      repair: commands.administer("rotate-ca"),
+      repair: commands.operate("rotate-ca"),
     };
 }
 
@@ -125,7 +125,7 @@ function* checkPaths({ peers }: StatusDocument, commands: CommandsToCopy): Itera
       code: "PathNotChecked",
       result: "info",
       message: `no packets were sent to the pods of ${same.map(({ cluster }) => cluster).join(", ")}. ${message}`,
-      next: commands.verify(same[0]!.cluster),
+      next: commands.withPeer(same[0]!.cluster, "verify"),
     };
   }
 }

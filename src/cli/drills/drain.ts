@@ -3,6 +3,7 @@ import { forecastLines, readForecast } from "../inspect/forecast.ts";
 import { daemonTimeMs } from "../inspect/status-report.ts";
 import { type Cluster, identifyClusters, membersWithoutContext } from "../operate/clusterset.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
+import { encodeReason } from "../operate/drain-reason.ts";
 import { parseDurationMs } from "../operate/flags.ts";
 import { worstOf } from "../operate/health.ts";
 import { answerLines } from "../operate/session.ts";
@@ -20,6 +21,7 @@ Usage: causeway drain CLUSTER [--for TIME] [--reason TEXT] [--local] [--force] [
   --force                  drain anyway: services without another cluster keep using CLUSTER as their last resort
   --dry-run                only predict`;
 
+const MAX_REASON_LENGTH = 256;
 const MAX_DRAIN_SECONDS = 365 * 86_400;
 
 export const command: Command = defineCommand({
@@ -34,12 +36,14 @@ export const command: Command = defineCommand({
   },
   async run(session, values, operand) {
     const { output } = session;
-    const { reason = "" } = values;
+    const reason = encodeReason(values.reason ?? "");
     const cluster = parseClusterId(operand);
     const forMs =
       values.for === undefined ? undefined : parseDurationMs("--for", values.for, MAX_DRAIN_SECONDS);
-    if (!/^[ -~]{0,256}$/.test(reason))
-      throw usageError("--reason must have at most 256 printable ASCII characters");
+    if (reason.length > MAX_REASON_LENGTH)
+      throw usageError(
+        `--reason must have at most ${MAX_REASON_LENGTH} characters; one that is not printable ASCII counts as six`,
+      );
     const all = await identifyClusters(session);
     const targets = chooseTargets(all, cluster, values.local);
 
@@ -70,9 +74,10 @@ export const command: Command = defineCommand({
         `Set the drain in ${daemon.context}. To end it: ${session.suggest(daemon.context, "undrain", cluster)}`,
       );
     }
-    const clusters = await session.poll(
+    const clusters = await session.waitFor(
       () => readDrainStates(session, cluster, "drained"),
-      (states) => states.every(({ health }) => health !== "warning"),
+      (states) =>
+        states.some(({ health }) => health === "warning") ? "every cluster to report the drain" : undefined,
     );
     const health = worstOf([...clusters.map((state) => state.health), predicted === "ok" ? "ok" : "warning"]);
     const changed = targets.map(({ daemon }) => daemon.context);

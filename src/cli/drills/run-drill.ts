@@ -110,9 +110,9 @@ async function runIfSafe(
     };
   }
   if (OUTCOMES[result.outcome].isFinal) return result;
-  const leftovers = await session.poll(
+  const leftovers = await session.waitFor(
     () => readLeftovers(observed),
-    (found) => found.length === 0,
+    ([first]) => first && `the recovery: ${first}`,
   );
   if (leftovers.length > 0)
     return { ...result, outcome: "not recovered", details: [...leftovers, ...result.details] };
@@ -155,7 +155,9 @@ async function causeAndWatch(
     return (await Promise.all(observed.map(compareNow))).flat();
   };
   try {
-    let details = await session.poll(compare, (found) => hasEnded && found.length === 0);
+    let details = await session.waitFor(compare, ([first]) =>
+      hasEnded ? first && `the predicted state: ${first}` : "the failure to start",
+    );
     await starting;
     if (details.length > 0) return { outcome: "not as predicted", details };
     const reactionSeconds = secondsSince(startedMs);

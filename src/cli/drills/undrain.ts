@@ -28,7 +28,10 @@ export const command: Command = defineCommand({
     const clusters =
       failed.length > 0
         ? failed
-        : await session.poll(() => readDrainStates(session, cluster, "serving"), isSettled);
+        : await session.waitFor(
+            () => readDrainStates(session, cluster, "serving"),
+            (states) => (isSettled(states) ? undefined : "every cluster to report the end of the drain"),
+          );
     const health = worstOf(clusters.map((state) => state.health));
     await session.output.result("undrain", { health, cluster, changed, clusters }, () =>
       clusters.map((state) => drainStateLine(state, cluster)),

@@ -22,8 +22,12 @@ export async function readForecast(
     ({ status }) => status !== 503,
   );
   const forecast = parseResponse(response) as Forecast;
-  if (forecast.nothing.length > 0) return { health: "critical", forecast };
-  return { health: forecast.lastResort.length > 0 ? "warning" : "ok", forecast };
+  return { health: healthOfForecast(forecast), forecast };
+}
+
+export function healthOfForecast({ nothing, lastResort }: Forecast): Health {
+  if (nothing.length > 0) return "critical";
+  return lastResort.length > 0 ? "warning" : "ok";
 }
 
 export function forecastLines(

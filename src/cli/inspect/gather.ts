@@ -104,7 +104,7 @@ class Collector {
 
   async collect(sinceSeconds: number): Promise<Collection> {
     const { kubectl, namespace } = this.#daemon;
-    await this.#write("version.json", await kubectl.run(["get", "--raw=/version"]));
+    await this.#write("version.json", await kubectl.getRaw("/version"));
     await this.#attempt("replicas", async () => {
       for (const replica of await findReplicas(kubectl, namespace))
         await this.#saveReplica(replica, sinceSeconds);

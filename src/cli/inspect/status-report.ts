@@ -3,6 +3,7 @@ import type { StatusDocument } from "../../http/status/status-text.ts";
 import { isServiceName } from "../../model/names.ts";
 import { notChecked, PATH_TEXTS, type PathView } from "../../model/path.ts";
 import { isMember } from "../operate/clusterset.ts";
+import { decodeReason } from "../operate/drain-reason.ts";
 import { type Health, healthOf, worstOf } from "../operate/health.ts";
 import type { Session } from "../operate/session.ts";
 import { countText, durationText, MARKS, shorten } from "../operate/text.ts";
@@ -57,7 +58,7 @@ export function restrictionText(restriction: Restriction): string {
   if (restriction === undefined) return "is not drained";
   const { kind, endsAt, onlyHere, reason } = restriction;
   const state = `${kind === "draining" ? kind : "in maintenance"}${endsAt ? ` until ${endsAt}` : ""}`;
-  return `is ${state} (${onlyHere ? "only for this cluster" : "for all clusters"})${reason && `: ${reason}`}`;
+  return `is ${state} (${onlyHere ? "only for this cluster" : "for all clusters"})${reason && `: ${decodeReason(reason)}`}`;
 }
 
 /** Returns the daemon's time, so that ages are right even if the clock of this machine is not. */

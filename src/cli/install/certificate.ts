@@ -47,6 +47,8 @@ export const command: Command = defineCommand({
   help: HELP,
   options: OPTIONS,
   timeout: "60s",
+  interrupted:
+    "Interrupted. A renewal that was requested is still carried out: run the command without --renew to see its result",
   run,
 });
 

@@ -1,9 +1,10 @@
-import { readFileSync } from "node:fs";
-import { parse } from "yaml";
-import { fields, text } from "../../kubernetes/objects/json.ts";
+import { parseAllDocuments } from "yaml";
+import { fields, isJsonObject, text } from "../../kubernetes/objects/json.ts";
 import { isClusterId } from "../../model/names.ts";
+import { clip } from "../../model/printable.ts";
 import { decodeText, unreadable } from "../../model/text-file.ts";
 import { CLI_COMMAND } from "../../runtime/command-names.ts";
+import { readFileAtMost } from "../../runtime/read-file.ts";
 import type { Values } from "../arguments.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
 import type { Health } from "../operate/health.ts";
@@ -11,7 +12,8 @@ import type { Session } from "../operate/session.ts";
 import { nextLines, shellCommand } from "../operate/text.ts";
 import { usageError } from "../options.ts";
 import { fingerprints } from "./ca-fingerprints.ts";
-import { memberOf, readIdentity } from "./members.ts";
+import { memberOf } from "./members.ts";
+import { readIdentity } from "./published-identity.ts";
 
 const HELP = `Prints the ClusterSetMember by which other clusters accept this one. It has no secret, but must not be changed on its way: both
 administrators compare the fingerprint, for example by phone.
@@ -25,6 +27,10 @@ const OPTIONS = {
   filename: { type: "string", short: "f", completion: "files" },
   "dry-run": { type: "boolean" },
 } as const;
+/** The limit of the CRD. */
+const MAX_TRUST_BUNDLE_BYTES = 16 * 1_024;
+/** Enough for the largest trust bundle and all other settings of a ClusterSetMember, also in UTF-16. */
+const MAX_FILE_BYTES = 128 * 1_024;
 
 export const command: Command = defineCommand({
   kind: "task",
@@ -36,7 +42,7 @@ export const command: Command = defineCommand({
 
 async function run(session: Session, values: Values<typeof OPTIONS>): Promise<Health> {
   if (values.filename !== undefined) return inspectFile(session, values.filename);
-  const identity = await readIdentity(session, await session.context());
+  const identity = await readIdentity(session, await session.daemon());
   await session.output.objects([memberOf(identity)]);
   session.output.error(
     [identity.cluster, ...fingerprints(identity.trustBundle)].join("  "),
@@ -53,16 +59,11 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
  * refused, and other settings are printed for the user to check.
  */
 async function inspectFile({ output }: Session, file: string): Promise<Health> {
-  const { apiVersion, kind, metadata, spec, ...rest } = fields(readDocument(file));
+  const document = readDocument(file);
+  const problem = findProblem(document);
+  if (problem !== undefined) throw usageError(`Identity file ${JSON.stringify(file)} ${problem}`);
+  const { metadata, spec } = fields(document);
   const cluster = text(fields(metadata).name);
-  // Refuse unknown fields (`rest`): with a field `items`, kubectl would read the file as a list of other objects.
-  if (
-    apiVersion !== "causeway.dev/v1alpha1" ||
-    kind !== "ClusterSetMember" ||
-    !isClusterId(cluster) ||
-    Object.keys(rest).length > 0
-  )
-    throw usageError(`${JSON.stringify(file)} must contain one ClusterSetMember and nothing else`);
   const { trustBundle, ...settings } = fields(spec);
   const keys = fingerprints(text(trustBundle));
   await output.result("identity", { cluster, fingerprints: keys, settings }, () => [
@@ -74,18 +75,47 @@ async function inspectFile({ output }: Session, file: string): Promise<Health> {
   output.error(
     ...nextLines(
       "if the fingerprint is the expected one, accept the cluster",
-      shellCommand("kubectl", "apply", "-f", file),
+      shellCommand("kubectl", "apply", "-f", file === "-" ? "FILE" : file),
     ),
   );
   return "ok";
 }
 
+function findProblem(document: unknown): string | undefined {
+  if (!isJsonObject(document)) return "must contain one ClusterSetMember";
+  const { apiVersion, kind, metadata, spec, ...rest } = document;
+  const expected = (key: string, form: string, value: unknown) =>
+    `must have ${key}, with ${form}: ${value === undefined ? "it is missing" : `got ${clip(JSON.stringify(value), 100)}`}`;
+  if (kind !== "ClusterSetMember") return expected("kind", "the value ClusterSetMember", kind);
+  if (apiVersion !== "causeway.dev/v1alpha1")
+    return expected("apiVersion", "the value causeway.dev/v1alpha1", apiVersion);
+  // With a key `items`, kubectl would read the file as a list of other objects.
+  const [unknown] = Object.keys(rest);
+  if (unknown !== undefined)
+    return `must contain one ClusterSetMember and nothing else: it has the key ${JSON.stringify(clip(unknown, 100))}`;
+  const { name } = fields(metadata);
+  if (!isClusterId(text(name)))
+    return expected("metadata.name", "a cluster id of one or two DNS labels in lower case", name);
+  const { trustBundle } = fields(spec);
+  if (typeof trustBundle !== "string")
+    return expected("spec.trustBundle", "CA certificates as PEM", trustBundle);
+  if (trustBundle.length > MAX_TRUST_BUNDLE_BYTES)
+    return `has a spec.trustBundle of ${trustBundle.length} bytes: the limit is ${MAX_TRUST_BUNDLE_BYTES / 1_024} KiB`;
+  return undefined;
+}
+
+/** As in kubectl, empty documents are ignored, and `-` is standard input. */
 function readDocument(file: string): unknown {
   try {
-    const source = decodeText(readFileSync(file));
+    const source = decodeText(readFileAtMost(file === "-" ? 0 : file, MAX_FILE_BYTES));
     // kubectl reads these characters as line breaks and this parser does not, so they could hide fields in a comment.
     if (/[\u0085\u2028\u2029]|\r(?!\n)/.test(source)) throw new Error("it has an unusual line break");
-    return parse(source);
+    const documents = [...parseAllDocuments(source, { prettyErrors: false })];
+    const [error] = documents.flatMap(({ errors }) => errors);
+    if (error !== undefined) throw error;
+    const [first, ...others] = documents.map((each): unknown => each.toJS()).filter((each) => each !== null);
+    if (others.length > 0) throw new Error("it has multiple documents, and must have one");
+    return first;
   } catch (cause) {
     throw usageError(unreadable("Identity file", file, cause));
   }

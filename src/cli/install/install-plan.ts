@@ -1,11 +1,16 @@
 import { hash } from "node:crypto";
 import { Document, isMap, Scalar } from "yaml";
-import { fields, parseJson, text } from "../../kubernetes/objects/json.ts";
-import { isClusterId } from "../../model/names.ts";
+import { fields, items, text } from "../../kubernetes/objects/json.ts";
 import { type KubeObject, MIN_KUBERNETES_MINOR } from "../kubectl.ts";
-import { usageError } from "../options.ts";
+import { parseList, usageError } from "../options.ts";
 import { CA_SECRET, TLS_SECRET } from "./certificate-secrets.ts";
 import { CRD_FILES, INSTALL_FILES, readManifests, releasedImage } from "./deploy-files.ts";
+import {
+  applyServiceOptions,
+  findGossipService,
+  type GossipServiceOptions,
+  setServiceDefaults,
+} from "./gossip-service.ts";
 import {
   CERTIFICATE_CRD,
   clustersetUri,
@@ -14,23 +19,19 @@ import {
   parseSettings,
   refuseHelmRelease,
   refuseOtherNamespace,
-  SAVED_SERVICE_ANNOTATION,
 } from "./installation.ts";
-import type { ConfigMap, Service } from "./object-types.ts";
+import type { ConfigMap } from "./object-types.ts";
+import { keepUserChanges } from "./user-changes.ts";
 
 /** For an undefined option, the existing installation keeps its value. */
-export interface InstallOptions {
-  readonly context: string;
+export interface InstallOptions extends GossipServiceOptions {
   readonly namespace: string;
   readonly image?: string | undefined;
-  readonly clusterId?: string | undefined;
+  readonly clusterId: string;
   readonly clusterset?: string | undefined;
   readonly region?: string | undefined;
   readonly network?: string | undefined;
-  readonly advertise?: readonly string[] | undefined;
   readonly reverseRanges?: readonly string[] | undefined;
-  readonly serviceType?: string | undefined;
-  readonly serviceAnnotations?: Readonly<Record<string, string>>;
   /** With `own`, cert-manager creates a CA for the cluster. */
   readonly issuer?: "own" | { readonly kind: string; readonly name: string } | undefined;
 }
@@ -38,14 +39,16 @@ export interface InstallOptions {
 export interface InstallPlan {
   readonly clusterId: string;
   readonly image: string;
-  /** Whether the daemon's address is that of a load balancer, which may take some time to exist. */
-  readonly hasLoadBalancer: boolean;
+  /** The setting `gossip.advertise`; undefined if a flag or a variable of the pods overrides it. */
+  readonly advertise: readonly string[] | undefined;
+  /** The fields in which the user's value replaces the default, such as `Deployment causeway: spec.replicas`. */
+  readonly kept: readonly string[];
   /** All objects to apply, except the CRDs. */
   readonly objects: readonly KubeObject[];
 }
 
 const CONTROLLER_FILE = "certificate-controller.yaml";
-const NODE_PORTS = { min: 30_000, max: 32_767 };
+const MERGED_KINDS = ["Deployment", "PodDisruptionBudget", "Service"];
 
 /** Fills the options and the state of the cluster into the manifests of `deploy/`. */
 export function planInstallation(options: InstallOptions, found: Installation): InstallPlan {
@@ -67,24 +70,27 @@ export function planInstallation(options: InstallOptions, found: Installation): 
   const settings = parseSettings(
     findObject(found, "ConfigMap", "causeway") ?? (configMap.toJS() as ConfigMap),
   );
-  const clusterId = chooseClusterId(options, text(settings.get("clusterId")) || found.propertyId);
-  updateSettings(settings, { ...options, clusterId }, found);
+  const { clusterId } = options;
+  updateSettings(settings, options, found);
   const settingsText = settings.toString({ lineWidth: 0, flowCollectionPadding: false });
   configMap.setIn(["data", "daemon.yaml"], settingsText);
 
-  for (const document of documents)
-    if (document.get("kind") === "Deployment") updateDeployment(document, settingsText, found);
   const service = find("Service", "causeway-gossip")!;
-  updateService(service, options, found);
+  setServiceDefaults(service, options, found);
   if (minor === MIN_KUBERNETES_MINOR)
     find("PodDisruptionBudget", "causeway")?.deleteIn(["spec", "unhealthyPodEvictionPolicy"]);
+  const kept = documents.flatMap((document) => mergeLiveObject(document, found));
+  applyServiceOptions(service, options, found);
+  for (const document of documents)
+    if (document.get("kind") === "Deployment") setChecksum(document, settingsText);
   find("Certificate", CA_SECRET)?.setIn(["spec", "commonName"], clusterId);
   const certificate = find("Certificate", "causeway");
   certificate?.setIn(["spec", "uris"], [`${clustersetUri(settings)}/cluster/${clusterId}`]);
   if (options.issuer !== "own") certificate?.setIn(["spec", "issuerRef"], options.issuer);
 
-  const hasLoadBalancer = service.getIn(["spec", "type"]) === "LoadBalancer";
-  return { clusterId, image, hasLoadBalancer, objects: documents.map((each) => each.toJS() as KubeObject) };
+  const pods = JSON.stringify(findObject(found, "Deployment", "causeway")?.spec.template ?? {});
+  const advertise = /gossip[-_]advertise/i.test(pods) ? undefined : readAdvertise(settings);
+  return { clusterId, image, advertise, kept, objects: documents.map((each) => each.toJS() as KubeObject) };
 }
 
 function chooseImage(options: InstallOptions, found: Installation): string {
@@ -124,14 +130,6 @@ function chooseCertificateFiles(
   );
 }
 
-function chooseClusterId({ clusterId, context }: InstallOptions, present: string): string {
-  const id = clusterId ?? (present || context);
-  if (present !== "" && id !== present)
-    throw usageError(`This cluster has the id "${present}", which cannot change to "${id}"`);
-  if (isClusterId(id)) return id;
-  throw usageError(`${JSON.stringify(id)} is not a valid cluster id: choose one with --cluster-id`);
-}
-
 function updateSettings(settings: Document, options: InstallOptions, found: Installation): void {
   const before = clustersetUri(settings);
   const quoted = (value: string) => Object.assign(new Scalar(value), { type: Scalar.QUOTE_DOUBLE });
@@ -155,45 +153,31 @@ function updateSettings(settings: Document, options: InstallOptions, found: Inst
     );
 }
 
-function updateDeployment(deployment: Document, settingsText: string, found: Installation): void {
+/** The setting is a list, or a text with commas. Its key may be nested or have a dot. */
+function readAdvertise(settings: Document): readonly string[] {
+  const { gossip, "gossip.advertise": dotted } = fields(settings.toJS());
+  const value = fields(gossip).advertise ?? dotted;
+  return Array.isArray(value) ? items(value).map((item) => text(item)) : parseList(text(value));
+}
+
+/** Puts the user's changes of the existing object into its manifest. @returns the changed fields */
+function mergeLiveObject(document: Document, found: Installation): readonly string[] {
+  const defaults = document.toJS() as KubeObject;
+  const {
+    kind,
+    metadata: { name },
+  } = defaults;
+  if (!MERGED_KINDS.includes(kind)) return [];
+  const live = name === "causeway-gossip" ? findGossipService(found) : found.objects.get(`${kind}/${name}`);
+  const { object, kept } = keepUserChanges(defaults, live);
+  document.contents = document.createNode(object);
+  return kept.map((path) => `${kind} ${name}: ${path}`);
+}
+
+function setChecksum(deployment: Document, settingsText: string): void {
   // Pods read the configuration only when they start. A changed checksum makes the Deployment replace them.
   deployment.setIn(
     ["spec", "template", "metadata", "annotations", "checksum/config"],
     hash("sha256", settingsText),
   );
-  const before = findObject(found, "Deployment", text(deployment.getIn(["metadata", "name"])))?.spec;
-  const resources = before?.template.spec.containers[0]?.resources;
-  if (before?.replicas) deployment.setIn(["spec", "replicas"], before.replicas);
-  if (resources) deployment.setIn(["spec", "template", "spec", "containers", 0, "resources"], resources);
-}
-
-function readSavedService(found: Installation): Service | undefined {
-  const saved = findObject(found, "ConfigMap", "causeway")?.metadata.annotations?.[SAVED_SERVICE_ANNOTATION];
-  if (saved === undefined) return undefined;
-  const service = parseJson(saved);
-  const { metadata, spec } = fields(service);
-  if (metadata && Array.isArray(fields(spec).ports)) return service as Service;
-  throw usageError(
-    `Annotation ${SAVED_SERVICE_ANNOTATION} of ConfigMap causeway is not a Service: remove it`,
-  );
-}
-
-function updateService(service: Document, options: InstallOptions, found: Installation): void {
-  const before = findObject(found, "Service", "causeway-gossip") ?? readSavedService(found);
-  const type = options.serviceType ?? before?.spec.type ?? "LoadBalancer";
-  service.setIn(["spec", "type"], type);
-  // Copy the existing annotations. Otherwise server-side apply would remove them, and make an internal load balancer public.
-  for (const [key, value] of Object.entries({
-    ...before?.metadata.annotations,
-    ...options.serviceAnnotations,
-  }))
-    if (!key.startsWith("kubectl.kubernetes.io/")) service.setIn(["metadata", "annotations", key], value);
-  for (const field of ["loadBalancerClass", "loadBalancerSourceRanges"] as const)
-    if (type === "LoadBalancer" && before?.spec[field]) service.setIn(["spec", field], before.spec[field]);
-  // With the policy Local, a node port would work only on the nodes that run the daemon.
-  if (type !== "LoadBalancer") service.deleteIn(["spec", "externalTrafficPolicy"]);
-  const port = Number(options.advertise?.[0]?.split(":").at(-1));
-  const nodePort = port >= NODE_PORTS.min && port <= NODE_PORTS.max ? port : before?.spec.ports[0]?.nodePort;
-  if (type === "NodePort" && nodePort !== undefined)
-    service.setIn(["spec", "ports", 0, "nodePort"], nodePort);
 }

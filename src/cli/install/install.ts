@@ -1,4 +1,5 @@
 import { NAMED_SETTINGS } from "../../config/config.ts";
+import { text } from "../../kubernetes/objects/json.ts";
 import { messageOf } from "../../model/errors.ts";
 import { MANAGED_BY, MANAGED_BY_LABEL } from "../../model/well-known-labels.ts";
 import type { Values } from "../arguments.ts";
@@ -11,10 +12,13 @@ import type { Session } from "../operate/session.ts";
 import { nextLines } from "../operate/text.ts";
 import { CommandError, parseChoice, usageError } from "../options.ts";
 import { fingerprints } from "./ca-fingerprints.ts";
+import { chooseClusterId } from "./cluster-id.ts";
 import { CRD_FILES, readManifests } from "./deploy-files.ts";
 import { type InstallOptions, type InstallPlan, planInstallation } from "./install-plan.ts";
-import { readInstallation } from "./installation.ts";
-import { isOwnMember, MEMBERS, type Member } from "./members.ts";
+import { findObject, type Installation, parseSettings, readInstallation } from "./installation.ts";
+import { confirmLoss, forecastLoss, listImports } from "./loss-forecast.ts";
+import { leftLines, MEMBERS } from "./members.ts";
+import { readExpectedAddresses, readPublished } from "./published-identity.ts";
 import { findSharedCrds } from "./shared-crds.ts";
 
 const HELP = `Installs Causeway in a cluster, or updates it. A repeated command keeps the keys, and all settings that it does not name.
@@ -35,6 +39,7 @@ Usage: causeway install [OPTION …]
   --reverse-ranges CIDR,…   pod ranges whose reverse names the cluster's DNS forwards to the daemon; "none" removes them
   --no-dns                  leave the configuration of the cluster's DNS server as it is
   --no-wait                 do not wait until the daemon is ready and the cluster's DNS forwards to it
+  --yes                     do not ask before a change of --network that can cut off imported services
   --dry-run                 print the manifests, which contain no keys, and change nothing`;
 const SERVICE_TYPES = ["LoadBalancer", "NodePort", "ClusterIP"] as const;
 const OPTIONS = {
@@ -51,6 +56,7 @@ const OPTIONS = {
   "reverse-ranges": { type: "list" },
   "no-dns": { type: "boolean" },
   "no-wait": { type: "boolean" },
+  yes: { type: "boolean", default: false },
   "dry-run": { type: "boolean" },
 } as const;
 const ADDRESS_TIMEOUT_MS = 90_000;
@@ -61,6 +67,7 @@ export const command: Command = defineCommand({
   help: HELP,
   options: OPTIONS,
   timeout: "5m",
+  interrupted: "Interrupted. Changes that were applied stay: repeat the command to finish them",
   run,
 });
 
@@ -70,7 +77,8 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
   const daemon = await session.daemon();
   const { context, namespace, kubectl } = daemon;
   const found = await readInstallation(kubectl, namespace);
-  const plan = planInstallation({ ...options, context, namespace }, found);
+  const clusterId = chooseClusterId(session, daemon, options.clusterId, found);
+  const plan = planInstallation({ ...options, clusterId, namespace }, found);
   const objects = [...CRD_FILES.flatMap((file) => readManifests(file)), ...plan.objects];
   const sharedCrds = await findSharedCrds(kubectl, objects, found.crds);
   if (values["dry-run"]) {
@@ -85,30 +93,43 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
   }
   output.progress(`✓ Kubernetes ${found.kubernetesVersion}`);
   if (found.crds.has(IMPORT_CRD)) await warnOfOtherImports(session, kubectl);
+  await confirmNetwork(session, daemon, { ...values, clusterId }, found);
   const { resolver } = viewOf(await readStatus(daemon));
   session.signal.throwIfAborted();
+  await removeFormerMembers(session, kubectl, clusterId, found);
   await apply(
     kubectl,
     objects.filter((object) => !sharedCrds.has(object)),
   );
   output.progress(`✓ CRDs, permissions and daemon applied for cluster "${plan.clusterId}": ${plan.image}`);
+  output.progress(...plan.kept.map((field) => `- kept your change of ${field}`));
   // Change DNS before waiting for the daemon, so that CoreDNS reloads while the pods start.
   const dnsPlan = values["no-dns"] ? undefined : await configureDns(session, daemon, { resolver });
   if (!values["no-wait"]) {
     await waitForDaemon(session, daemon);
-    await reportIdentity(session, kubectl, plan);
+    await reportIdentity(session, daemon, plan);
     if (dnsPlan !== undefined) await verifyDns(session, daemon, dnsPlan);
   }
-  await output.result("install", { context, namespace, cluster: plan.clusterId, image: plan.image }, () =>
-    nextLines(
-      "install the other clusters in the same way, and join them",
-      session.suggest([context, "OTHER"], "join"),
-    ),
+  const left = leftLines(
+    session,
+    context,
+    found.ownMembers.find(({ metadata }) => metadata.name === clusterId),
   );
-  return "ok";
+  output.progress(...left);
+  await output.result("install", { context, namespace, cluster: plan.clusterId, image: plan.image }, () =>
+    left.length > 0
+      ? []
+      : nextLines(
+          "install the other clusters in the same way, and join them",
+          session.suggest([context, "OTHER"], "join"),
+        ),
+  );
+  return left.length > 0 ? "critical" : "ok";
 }
 
-function readOptions(values: Values<typeof OPTIONS>): Omit<InstallOptions, "context" | "namespace"> {
+function readOptions(
+  values: Values<typeof OPTIONS>,
+): Omit<InstallOptions, "clusterId" | "namespace"> & { readonly clusterId: string | undefined } {
   const type = values["service-type"];
   checkSetting("--advertise", "gossip.advertise", values.advertise?.join(","));
   const reverseRanges = values["reverse-ranges"]?.filter((range) => range !== "none");
@@ -158,6 +179,45 @@ async function warnOfOtherImports(session: Session, kubectl: Kubectl): Promise<v
     );
 }
 
+/** After a change of the network, a service of another cluster stays usable only if it has a load balancer or node ports. */
+async function confirmNetwork(
+  session: Session,
+  daemon: DaemonClient,
+  { network, clusterId, yes }: Pick<InstallOptions, "network" | "clusterId"> & { readonly yes: boolean },
+  found: Installation,
+): Promise<void> {
+  const settings = findObject(found, "ConfigMap", "causeway");
+  if (
+    network === undefined ||
+    settings === undefined ||
+    network === text(parseSettings(settings).get("network"))
+  )
+    return;
+  const imports = await listImports(daemon.kubectl.api);
+  const others = [...new Set(imports.flatMap(({ clusters }) => clusters))].filter(
+    (cluster) => cluster !== clusterId,
+  );
+  if (others.length === 0) return;
+  session.output.progress(
+    `! Between network "${network}" and other networks, only Services with a load balancer or node ports can be reached. At worst:`,
+  );
+  await forecastLoss(session, daemon, imports, others);
+  await confirmLoss(session, "Change the network?", yes);
+}
+
+/** The daemon publishes nothing while the cluster's own ClusterSetMember from an installation with another id exists. */
+async function removeFormerMembers(
+  { output }: Session,
+  kubectl: Kubectl,
+  clusterId: string,
+  found: Installation,
+): Promise<void> {
+  for (const { metadata } of found.ownMembers.filter((member) => member.metadata.name !== clusterId)) {
+    await kubectl.run(["delete", MEMBERS, metadata.name, "--ignore-not-found"]);
+    output.progress(`✓ deleted ClusterSetMember ${metadata.name}, which had this cluster's former id`);
+  }
+}
+
 /** Applies the Deployments last, so that no pod is replaced if the server refuses an object that the pod needs. */
 async function apply(kubectl: Kubectl, objects: readonly KubeObject[]): Promise<void> {
   await kubectl.apply(objects.filter(({ kind }) => kind !== "Deployment"));
@@ -185,26 +245,46 @@ async function waitForDaemon(session: Session, { context, kubectl, namespace }: 
   ]);
 }
 
+/** Waits until the daemon publishes the identity and the addresses of this installation, not those of an earlier one. */
 async function reportIdentity(
   session: Session,
-  kubectl: Kubectl,
-  { hasLoadBalancer }: InstallPlan,
+  daemon: DaemonClient,
+  { advertise }: InstallPlan,
 ): Promise<void> {
   const { output } = session;
-  const own = await session.waitFor(
-    async () => (await kubectl.list<Member>(MEMBERS)).find(isOwnMember),
-    (member) =>
-      member !== undefined && (!hasLoadBalancer || member.status?.addresses !== undefined)
-        ? undefined
-        : "the cluster's address",
+  const read = async () => {
+    const { own, outdated } = await readPublished(daemon);
+    const { trustBundle, addresses: published = [] } = own?.status ?? {};
+    const expected = advertise === undefined ? published : await readExpectedAddresses(daemon, advertise);
+    const addresses = expected ?? [];
+    // A daemon without addresses leaves the last ones in its status.
+    const isCurrent =
+      addresses.length === 0 || new Set(addresses).symmetricDifference(new Set(published)).size === 0;
+    const unpublished = [
+      ...(own === undefined || outdated !== undefined ? ["its identity"] : []),
+      ...(isCurrent ? [] : [`the address ${addresses.join(", ")}`]),
+    ].at(0);
+    return { trustBundle, addresses, unpublished, awaitsLoadBalancer: expected === undefined };
+  };
+  const { trustBundle, addresses, unpublished } = await session.waitFor(
+    read,
+    (state) => {
+      if (state.unpublished !== undefined) return `the daemon to publish ${state.unpublished}`;
+      return state.awaitsLoadBalancer ? "the address of the load balancer" : undefined;
+    },
     Math.min(session.options.waitTimeoutMs, ADDRESS_TIMEOUT_MS),
   );
-  const { trustBundle, addresses } = own?.status ?? {};
+  if (unpublished !== undefined)
+    throw new CommandError(
+      "API_UNAVAILABLE",
+      `✗ The daemon has not published ${unpublished}`,
+      nextLines("find the cause, and repeat the command", session.suggest(daemon.context, "check")),
+    );
   if (trustBundle !== undefined)
     output.progress(`✓ certificate issued by CA ${fingerprints(trustBundle).join(", ")}`);
-  if (addresses !== undefined) output.progress(`✓ address ${addresses.join(", ")}`);
-  else
-    output.progress(
-      "! This cluster has no address yet, so it can only open connections. Without a load balancer, use --service-type NodePort --advertise NODE:30730",
-    );
+  output.progress(
+    addresses.length > 0
+      ? `✓ address ${addresses.join(", ")}`
+      : "! This cluster has no address yet, so it can only open connections. Without a load balancer, use --service-type NodePort --advertise NODE:30730",
+  );
 }

@@ -5,6 +5,7 @@ import { type Kubectl, type KubeObject, readApi } from "../kubectl.ts";
 import { namespaceOfBinding } from "../operate/daemon-namespace.ts";
 import { usageError } from "../options.ts";
 import { CA_SECRET, TLS_SECRET } from "./certificate-secrets.ts";
+import { isOwnMember, MEMBERS, type Member } from "./members.ts";
 import type { ConfigMap, Deployment, Service } from "./object-types.ts";
 
 /** What `install` finds in a cluster before it changes anything. */
@@ -15,6 +16,8 @@ export interface Installation {
   readonly secrets: ReadonlySet<string>;
   /** The cluster id in the ClusterProperty, or an empty text. */
   readonly propertyId: string;
+  /** The ClusterSetMembers that a daemon of this cluster has written as its own. */
+  readonly ownMembers: readonly Member[];
   /** The objects of an earlier installation, by `Kind/name`. */
   readonly objects: ReadonlyMap<string, KubeObject>;
 }
@@ -22,11 +25,17 @@ export interface Installation {
 export const CERTIFICATE_CRD = "certificates.cert-manager.io";
 /** `uninstall` saves Service causeway-gossip in this annotation of ConfigMap causeway, for the next `install`. */
 export const SAVED_SERVICE_ANNOTATION = "install.causeway.dev/gossip-service";
+/** The chart keeps the cluster id in this ConfigMap, also after an uninstallation. */
+export const HELM_ID_CONFIG_MAP = "causeway-cluster-id";
 const PROPERTY_CRD = "clusterproperties.about.k8s.io";
 const OBJECTS = [
   "clusterrolebinding/causeway",
   "configmap/causeway",
+  `configmap/${HELM_ID_CONFIG_MAP}`,
   "service/causeway-gossip",
+  "service/causeway-dns",
+  "service/causeway-replicas",
+  "poddisruptionbudget/causeway",
   "deployment/causeway",
   "deployment/causeway-certificate",
 ];
@@ -38,13 +47,21 @@ export async function readInstallation(kubectl: Kubectl, namespace: string): Pro
     ...(crds.has(CERTIFICATE_CRD) ? [`${CERTIFICATE_CRD}/causeway`] : []),
     ...(crds.has(PROPERTY_CRD) ? [`${PROPERTY_CRD}/${CLUSTER_ID_PROPERTY}`] : []),
   ];
-  const [found, secrets] = await Promise.all([
+  const [found, secrets, members] = await Promise.all([
     kubectl.getAll([...OBJECTS, ...optional], namespace),
     listNames(kubectl, ["secrets", CA_SECRET, TLS_SECRET, `--namespace=${namespace}`]),
+    crds.has(MEMBERS) ? kubectl.list<Member>(MEMBERS) : [],
   ]);
   const objects = new Map(found.map((object) => [`${object.kind}/${object.metadata.name}`, object]));
   const propertyId = text(fields(objects.get(`ClusterProperty/${CLUSTER_ID_PROPERTY}`)?.spec).value);
-  return { kubernetesVersion: text(fields(version).gitVersion), crds, secrets, propertyId, objects };
+  return {
+    kubernetesVersion: text(fields(version).gitVersion),
+    crds,
+    secrets,
+    propertyId,
+    ownMembers: members.filter(isOwnMember),
+    objects,
+  };
 }
 
 /** Lists names by requesting a table, because then the server sends neither the keys of a Secret nor the schema of a CRD. */

@@ -24,6 +24,7 @@ export function checkClusters(clusters: readonly JoiningCluster[]): void {
     if (same.length > 1)
       throw usageError(
         `Contexts ${same.map(({ context }) => context).join(" and ")} have the same cluster id "${id}": each cluster needs its own`,
+        "To see the steps that change an id, run causeway install --cluster-id NEW_ID in one of them",
       );
   const known = clusters.filter(({ clusterset }) => clusterset !== undefined);
   if (new Set(known.map(({ clusterset }) => clusterset)).size > 1)

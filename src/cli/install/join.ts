@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
+import { isGranted } from "../../trust/import-grants.ts";
 import type { Values } from "../arguments.ts";
-import type { Kubectl } from "../kubectl.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import type { Health } from "../operate/health.ts";
@@ -8,12 +8,16 @@ import type { Session } from "../operate/session.ts";
 import { nextLines } from "../operate/text.ts";
 import { usageError } from "../options.ts";
 import { print } from "../output.ts";
+import { NAME_PREFIX } from "../verify/probe-objects.ts";
 import { fingerprints } from "./ca-fingerprints.ts";
 import { clustersetUri, parseSettings } from "./installation.ts";
+import { waitUntilConnected } from "./join-connections.ts";
 import { checkClusters, findMember, type JoiningCluster, planMembers } from "./join-plan.ts";
-import { MEMBERS, type Member, readIdentity } from "./members.ts";
+import { confirmLoss, forecastLoss, inNamespaces, listImports } from "./loss-forecast.ts";
+import { leftLines, MEMBERS, type Member } from "./members.ts";
 import type { ConfigMap } from "./object-types.ts";
 import { overlapWarnings, type PodNetwork, readPodNetwork } from "./pod-range-overlap.ts";
+import { readIdentity } from "./published-identity.ts";
 
 const HELP = `Makes clusters accept each other: each gets a ClusterSetMember with the addresses and CA certificates of the others.
 Repeat it with all contexts to add a cluster.
@@ -23,19 +27,18 @@ Usage: causeway join --contexts EAST,WEST[,…] [OPTION …]
   --namespaces LIST  namespaces into which the others may export, such as shop,team-*. Without it, the grants stay as they are:
                      by default every namespace except kube-*, openshift* and Causeway's own
   --replace          accept a cluster whose CA has no key in common with the one that was accepted before
+  --yes              do not ask before --namespaces removes imported services
   --dry-run          print the objects for each cluster, and change nothing`;
 const OPTIONS = {
   namespaces: { type: "list", completion: "namespaces" },
   replace: { type: "boolean", default: false },
+  yes: { type: "boolean", default: false },
   "dry-run": { type: "boolean" },
 } as const;
-/** A member in one of these states is connected, directly or through other clusters. */
-const CONNECTED: ReadonlySet<string> = new Set(["connected", "relayed"]);
 const NAMESPACE_PATTERN = /^(?=.{1,63}$)([a-z0-9]([-a-z0-9]*[a-z0-9])?|([a-z0-9][-a-z0-9]*)?\*)$/;
 
 interface Cluster extends JoiningCluster, PodNetwork {
-  readonly kubectl: Kubectl;
-  readonly namespace: string;
+  readonly daemon: DaemonClient;
   readonly hasConfiguredGrants: boolean;
 }
 
@@ -44,6 +47,7 @@ export const command: Command = defineCommand({
   help: HELP,
   options: OPTIONS,
   timeout: "60s",
+  interrupted: "Interrupted. Members that were written stay: repeat the command to finish",
   run,
 });
 
@@ -58,28 +62,42 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
   const options = { namespaces, isReplaceAllowed: values.replace, nowMs: Date.now() };
   const plans = new Map(clusters.map((here) => [here, planMembers(here, clusters, options)]));
   const warnings = overlapWarnings(clusters);
+  // A dry run prints YAML, so the forecast must go to standard error.
+  if (values["dry-run"]) output.reserveStandardOutput();
+  let removesImports = false;
+  for (const [here, members] of namespaces === undefined ? [] : plans) {
+    const others = othersOf(here, members).map(({ metadata }) => metadata.name);
+    if (await forecastGrants(session, here, others, namespaces ?? [])) removesImports = true;
+  }
   if (values["dry-run"]) {
     output.error(...warnings.map((warning) => `! ${warning}`));
     await printPlans(session, plans);
     return "ok";
   }
+  if (removesImports) await confirmLoss(session, "Change the grants?", values.yes);
   for (const { identity } of clusters)
     output.progress(
       [identity.cluster, ...fingerprints(identity.trustBundle), ...identity.addresses].join("  "),
     );
   for (const [here, members] of plans) {
+    session.signal.throwIfAborted();
     await writeMembers(here, members);
-    const others = members.filter(({ metadata }) => metadata.name !== here.identity.cluster);
-    output.progress(...others.map((member) => describeMember(here, member)));
+    output.progress(...othersOf(here, members).map((member) => describeMember(here, member)));
   }
-  const connected = await waitUntilConnected(session, clusters);
-  output.progress(...warnings.map((warning) => `! ${warning}`));
-  const identities = clusters.map(({ context, identity }) => ({ context, ...identity }));
-  await output.result("join", { connected, clusters: identities, warnings }, () =>
-    connected
-      ? nextLines("try a service across the clusters", session.suggest(contexts, "verify"))
-      : nextLines("find the cause", session.suggest(contexts, "check")),
+  const left = clusters.flatMap((here) =>
+    leftLines(session, here.context, findMember(here, here.identity.cluster)),
   );
+  output.progress(...left);
+  const connected = left.length === 0 && (await waitUntilConnected(session, clusters));
+  output.progress(...warnings.map((warning) => `! ${warning}`));
+  const next = connected
+    ? nextLines(
+        "try a service across the clusters",
+        session.suggest(contexts, "verify", ...(await verifyFlags(plans))),
+      )
+    : nextLines("find the cause", session.suggest(contexts, "check"));
+  const identities = clusters.map(({ context, identity }) => ({ context, ...identity }));
+  await output.result("join", { connected, clusters: identities, warnings }, () => (left.length > 0 ? [] : next));
   return connected ? "ok" : "critical";
 }
 
@@ -106,22 +124,19 @@ async function printPlans(
   }
 }
 
-async function readCluster(
-  session: Session,
-  { context, kubectl, namespace }: DaemonClient,
-): Promise<Cluster> {
+async function readCluster(session: Session, daemon: DaemonClient): Promise<Cluster> {
+  const { context, kubectl, namespace } = daemon;
   const configMap = await kubectl.get<ConfigMap>("configmap", "causeway", namespace);
   // With `--namespace` in the place of `--namespaces`, the command must not grant all namespaces.
   if (configMap === undefined && session.options.namespace !== undefined)
     throw usageError(
       `Context "${context}" has no daemon in namespace ${namespace}. To limit the exports, use --namespaces`,
     );
-  const { members, ...identity } = await readIdentity(session, context);
+  const { members, ...identity } = await readIdentity(session, daemon);
   const settings = configMap && parseSettings(configMap);
   return {
     context,
-    kubectl,
-    namespace,
+    daemon,
     identity,
     members,
     ...(await readPodNetwork(kubectl, namespace, settings)),
@@ -139,14 +154,14 @@ async function writeMembers(here: Cluster, members: readonly Member[]): Promise<
     const changed = Object.entries(member.spec ?? {}).filter(
       ([field, value]) => !isDeepStrictEqual(value, present.get(field)),
     );
-    if (before === undefined) await here.kubectl.apply([member]);
+    if (before === undefined) await here.daemon.kubectl.apply([member]);
     else if (changed.length > 0)
-      await here.kubectl.merge(MEMBERS, name, { spec: Object.fromEntries(changed) });
+      await here.daemon.kubectl.merge(MEMBERS, name, { spec: Object.fromEntries(changed) });
   }
 }
 
 function describeMember(
-  { identity: { cluster }, namespace, hasConfiguredGrants }: Cluster,
+  { identity: { cluster }, daemon: { namespace }, hasConfiguredGrants }: Cluster,
   { metadata: { name }, spec }: Member,
 ): string {
   if (spec?.revoked)
@@ -158,27 +173,52 @@ function describeMember(
   return `${accepts} all namespaces except kube-*, openshift* and ${namespace}`;
 }
 
-async function waitUntilConnected(session: Session, clusters: readonly Cluster[]): Promise<boolean> {
-  const startedMs = performance.now();
-  const problems = await session.waitFor(
-    async () => (await Promise.all(clusters.map((here) => findMissingConnections(here, clusters)))).flat(),
-    ([first]) => first && `the connections: ${first}`,
+/**
+ * Prints the imports that the new grants would remove, and how to get them back.
+ * @returns whether there are any
+ */
+async function forecastGrants(
+  session: Session,
+  here: Cluster,
+  others: readonly string[],
+  namespaces: readonly string[],
+): Promise<boolean> {
+  const imports = inNamespaces(
+    await listImports(here.daemon.kubectl.api),
+    (namespace) => !isGranted(namespaces, namespace, here.daemon.namespace),
   );
-  session.output.progress(...problems.map((problem) => `✗ ${problem}`));
-  if (problems.length === 0)
-    session.output.progress(`✓ connected after ${Math.round((performance.now() - startedMs) / 1_000)} s`);
-  return problems.length === 0;
+  const without = others.filter((cluster) => imports.some(({ clusters }) => clusters.includes(cluster)));
+  if ((await forecastLoss(session, here.daemon, imports, without)) === undefined) return false;
+  session.output.progress(
+    "  --namespaces does not grant the namespaces of these services. To restore the present grants afterwards:",
+    ...without.map((cluster) => {
+      const patch = {
+        spec: { grants: { namespaces: findMember(here, cluster)?.spec?.grants?.namespaces ?? null } },
+      };
+      return `    ${session.suggestKubectl(here.context, "patch", "csm", cluster, "--type", "merge", "-p", JSON.stringify(patch))}`;
+    }),
+  );
+  return true;
 }
 
-async function findMissingConnections(
-  here: Cluster,
-  clusters: readonly Cluster[],
-): Promise<readonly string[]> {
-  const members = await here.kubectl.list<Member>(MEMBERS);
-  return clusters.flatMap(({ identity: { cluster } }) => {
-    const status = findMember({ members }, cluster)?.status;
-    if (cluster === here.identity.cluster || CONNECTED.has(status?.verdict ?? "")) return [];
-    const reason = status?.lastRefusal?.message ?? status?.cause ?? "no connection yet";
-    return `${here.identity.cluster} is not connected to ${cluster}: ${reason}`;
-  });
+/** `verify` needs a namespace that all clusters grant each other. If its temporary one is not, it gets one that exists in all. */
+async function verifyFlags(plans: ReadonlyMap<Cluster, readonly Member[]>): Promise<readonly string[]> {
+  const isGrantedByAll = (namespace: string) =>
+    [...plans].every(([here, members]) =>
+      othersOf(here, members).every(({ spec }) =>
+        isGranted(spec?.grants?.namespaces ?? ["*"], namespace, here.daemon.namespace),
+      ),
+    );
+  if (isGrantedByAll(NAME_PREFIX)) return [];
+  const lists = await Promise.all(
+    [...plans.keys()].map(({ daemon }) => daemon.kubectl.list("namespaces").catch(() => [])),
+  );
+  const existing = lists
+    .map((list) => new Set(list.map(({ metadata }) => metadata.name)))
+    .reduce((a, b) => a.intersection(b));
+  return ["-n", [...existing].find(isGrantedByAll) ?? "GRANTED_NAMESPACE"];
+}
+
+function othersOf(here: Cluster, members: readonly Member[]): readonly Member[] {
+  return members.filter(({ metadata }) => metadata.name !== here.identity.cluster);
 }

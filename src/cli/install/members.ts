@@ -1,6 +1,5 @@
-import { isUnknownKind, type KubeObject } from "../kubectl.ts";
+import type { KubeObject } from "../kubectl.ts";
 import type { Session } from "../operate/session.ts";
-import { usageError } from "../options.ts";
 
 /** The fields of a ClusterSetMember that are needed to join clusters. */
 export interface Member extends KubeObject {
@@ -11,6 +10,7 @@ export interface Member extends KubeObject {
     readonly certificatesNotBefore?: string;
     readonly revoked?: boolean;
     readonly drain?: { readonly reason?: string };
+    readonly leave?: { readonly drainSeconds?: number };
     readonly grants?: { readonly namespaces?: readonly string[]; readonly addresses?: readonly string[] };
   };
   readonly status?: {
@@ -36,31 +36,6 @@ export interface Identity {
 
 export const MEMBERS = "clustersetmembers.causeway.dev";
 
-/** Reads a cluster's identity and its ClusterSetMembers. Polls, because a new daemon needs seconds to publish the identity. */
-export async function readIdentity(
-  session: Session,
-  context: string,
-): Promise<Identity & { readonly members: readonly Member[] }> {
-  const members = await session
-    .waitFor(
-      () => session.kubectl(context).list<Member>(MEMBERS),
-      (all) => (all.some(isOwnMember) ? undefined : `the daemon in ${context} to publish its identity`),
-    )
-    .catch((error: unknown) => {
-      if (isUnknownKind(error)) return [];
-      throw error;
-    });
-  const own = members.find(isOwnMember);
-  if (own === undefined)
-    throw usageError(`No daemon runs in context "${context}": run causeway install there first`);
-  const { addresses = [], trustBundle } = own.status ?? {};
-  if (trustBundle === undefined)
-    throw usageError(
-      `The daemon in context "${context}" publishes no CA: set tls.caFile in its configuration`,
-    );
-  return { cluster: own.metadata.name, addresses, trustBundle, members };
-}
-
 /** Only a cluster's own ClusterSetMember has the CA (`trustBundle`) or the leader (`sequencer`) in its status. */
 export function isOwnMember({ status }: Member): boolean {
   return status?.trustBundle !== undefined || status?.sequencer !== undefined;
@@ -74,4 +49,29 @@ export function memberOf({ cluster, addresses, trustBundle }: Identity): Member 
     metadata: { name: cluster },
     spec: { ...(addresses.length > 0 && { addresses }), trustBundle },
   };
+}
+
+/** Formats the command that makes a cluster stay in the clusterset, or join it again. */
+export function rejoinCommand(session: Session, context: string, cluster: string): string {
+  return session.suggestKubectl(
+    context,
+    "patch",
+    "csm",
+    cluster,
+    "--type",
+    "merge",
+    "-p",
+    '{"spec":{"leave":null}}',
+  );
+}
+
+/** @param own a cluster's own ClusterSetMember @returns no lines unless the cluster is set to leave the clusterset */
+export function leftLines(session: Session, context: string, own: Member | undefined): readonly string[] {
+  if (own?.spec?.leave === undefined) return [];
+  const { name } = own.metadata;
+  const state = own.status?.verdict === "left" ? "has left" : "is leaving";
+  return [
+    `✗ Cluster "${name}" ${state} the clusterset, by spec.leave or an unfinished uninstall. Other clusters do not use its exports. To join again:`,
+    `    ${rejoinCommand(session, context, name)}`,
+  ];
 }

@@ -10,7 +10,11 @@ export interface Service extends KubeObject {
     readonly clusterIP?: string;
     readonly loadBalancerClass?: string;
     readonly loadBalancerSourceRanges?: readonly string[];
-    readonly ports: readonly { readonly nodePort?: number }[];
+    readonly ports: readonly {
+      readonly port: number;
+      readonly targetPort?: number | string;
+      readonly nodePort?: number;
+    }[];
   };
 }
 

@@ -18,6 +18,7 @@ import {
   type SecretRequest,
   sendRequest,
 } from "./certificate-secrets.ts";
+import { forecastLoss, listImports } from "./loss-forecast.ts";
 import { isOwnMember, type Member } from "./members.ts";
 
 const HELP = `Replaces the CA of a cluster. In this order, the other clusters accept its certificate at all times:
@@ -47,6 +48,7 @@ export const command: Command = defineCommand({
   help: HELP,
   options: OPTIONS,
   timeout: "10m",
+  interrupted: "Interrupted. A request that was sent is still carried out: repeat the command to wait for it",
   run,
 });
 
@@ -59,6 +61,9 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
   const daemon = await session.daemon();
   const { context, namespace, kubectl } = daemon;
   const before = await readAnnotations(daemon, CA_SECRET);
+  const { [ANNOTATIONS.cluster]: cluster = "", [ANNOTATIONS.discardedFingerprint]: discarded } = before;
+  if (values.compromised && (discarded === undefined || values.fingerprint !== discarded))
+    await forecastLoss(session, daemon, await listImports(kubectl.api), [cluster]);
   const request = values.compromised
     ? planReplacement(before, values.fingerprint)
     : planRotation(before, values.finish);

@@ -27,18 +27,21 @@ import { BINDING_PATH } from "../operate/daemon-namespace.ts";
 import type { Health } from "../operate/health.ts";
 import type { Printer } from "../operate/printer.ts";
 import type { Session } from "../operate/session.ts";
-import { nextLines } from "../operate/text.ts";
+import { countText, nextLines } from "../operate/text.ts";
 import { parseSeconds, usageError } from "../options.ts";
+import { hasTerminal } from "../output.ts";
 import { connectInPod } from "../pod-client.ts";
 import { refuseHelmRelease, refuseOtherNamespace, SAVED_SERVICE_ANNOTATION } from "./installation.ts";
-import { isOwnMember, type Member } from "./members.ts";
+import { confirmLoss, forecastLoss, listImports } from "./loss-forecast.ts";
+import { isOwnMember, type Member, rejoinCommand } from "./members.ts";
 
 const HELP = `Removes Causeway from a cluster. Traffic moves away from its exports, and the other clusters withdraw them. Then the block in
 CoreDNS, the daemon and all imported services are deleted. The keys, settings and ClusterSetMembers stay, so that a later install
-joins again.
+joins again. The command first predicts which services would lose their endpoints.
 
-Usage: causeway uninstall --yes [OPTION …]
+Usage: causeway uninstall [OPTION …]
 
+  --yes           do not ask; required without a terminal
   --drain TIME    time in which traffic moves away (default 60s)
   --crds          also delete the CRDs of causeway.dev, with all ClusterSetMembers and FailoverPolicies
   --hook          run in a pod before Helm deletes a release, and leave the release's other objects to Helm
@@ -47,12 +50,13 @@ const OPTIONS = {
   drain: { type: "string", default: "60s" },
   crds: { type: "boolean", default: false },
   hook: { type: "boolean", default: false },
-  yes: { type: "boolean" },
+  yes: { type: "boolean", default: false },
   "dry-run": { type: "boolean", default: false },
 } as const;
 /** Time for the other clusters to receive the record that this cluster has left. */
 const ANNOUNCE_MS = 2_000;
 const PARALLEL_DELETES = 8;
+const DELETES_PER_NOTICE = 125 * PARALLEL_DELETES;
 /** Kinds and selectors of the objects that the daemon creates. If they stayed, traffic would still go to other clusters. */
 const IMPORTED = [
   [SERVICES, `${MANAGED_BY_LABEL}=${MANAGED_BY}`],
@@ -88,7 +92,7 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
   const { hook: isHook, "dry-run": dryRun } = values;
   const drainSeconds = parseSeconds("--drain", values.drain);
   const context = isHook ? undefined : await session.context();
-  if (!values.yes && !dryRun)
+  if (!values.yes && !dryRun && !hasTerminal())
     throw usageError(
       `This removes Causeway and all imported services from ${context ?? "this cluster"}. Repeat the command with --yes`,
     );
@@ -96,32 +100,77 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
   await using api =
     daemon?.kubectl.api ?? new ObjectApi(await connectInPod(options.contexts[0], options.kubeconfig));
   const namespace = daemon?.namespace ?? options.namespace ?? findNamespace() ?? NAMESPACE;
-  const cluster = (await api.list<Member>(CLUSTERSET_MEMBERS)).find(isOwnMember)?.metadata.name;
-  const steps = await planSteps(session, api, cluster, {
+  const own = await readOwnMember(api);
+  const cluster = own?.metadata.name;
+  const steps = await planSteps(session, api, own, {
     drainSeconds,
     namespace,
     isHook,
     withCrds: values.crds,
   });
+  const imports = await listImports(api);
+  const forecast = await forecastLoss(session, daemon, imports, cluster === undefined ? [] : [cluster]);
+  if (imports.length > 0)
+    output.progress(`! Clients in this cluster lose ${countText(imports.length, "imported service")}`);
+  if (!dryRun) await confirmLoss(session, `Remove Causeway from ${context ?? "this cluster"}?`, values.yes);
   for (const [at, [description, perform]] of steps.entries()) {
-    session.signal.throwIfAborted();
-    output.progress(`${at + 1}. ${description}`);
-    if (!dryRun) await perform();
+    try {
+      session.signal.throwIfAborted();
+      output.progress(`${at + 1}. ${description}`);
+      if (!dryRun) await perform();
+    } catch (error) {
+      // Nothing is lost yet in the first step, so it is undone. A leave that was set before the command stays.
+      const isUndone =
+        at === 0 &&
+        own !== undefined &&
+        (await setLeave(api, own, own.spec?.leave ?? null).then(Boolean, () => false));
+      if (isUndone)
+        output.error("The step was undone: the cluster's membership is as it was before this command.");
+      else if (context !== undefined) output.error(...unfinishedLines(session, context, cluster));
+      throw error;
+    }
   }
   await output.result(
     "uninstall",
-    { context, namespace, cluster, dryRun, steps: steps.map(([text]) => text) },
+    { context, namespace, cluster, dryRun, forecast, steps: steps.map(([text]) => text) },
     () => (dryRun ? [] : ["✓ Causeway is removed"]),
   );
   if (context !== undefined && !dryRun)
     output.progress(
       ...nextLines(
-        "if the cluster will not join again, delete its keys, and its member in each other cluster",
+        "if the cluster will not join again, delete its keys, and its member in each other cluster, unless one of them has the same id",
         session.suggestKubectl(context, "delete", "namespace", namespace),
         session.suggestKubectl("OTHER", "delete", "csm", cluster ?? "CLUSTER_ID"),
       ),
     );
   return "ok";
+}
+
+function unfinishedLines(
+  session: Session,
+  context: string,
+  cluster: string | undefined,
+  deployment: Deployment | undefined,
+): readonly string[] {
+  const image = deployment?.spec.template.spec.containers[0]?.image;
+  return [
+    "Causeway is partly removed. To finish, repeat the command. To keep Causeway instead:",
+    ...(cluster === undefined ? [] : [`  ${rejoinCommand(session, context, cluster)}`]),
+    `  ${session.suggest(context, "install")}`,
+  ];
+}
+
+/** A member from an earlier id has left already, so the other one is preferred. */
+async function readOwnMember(api: ObjectApi): Promise<Member | undefined> {
+  const candidates = (await api.list<Member>(CLUSTERSET_MEMBERS)).filter(isOwnMember);
+  return (
+    candidates.find(({ spec, status }) => spec?.leave !== undefined || status?.verdict !== "left") ??
+    candidates[0]
+  );
+}
+
+function setLeave(api: ObjectApi, { metadata }: Member, leave: object | null): Promise<unknown> {
+  return api.patch(objectPath(CLUSTERSET_MEMBERS, "v1alpha1", metadata.name), { spec: { leave } });
 }
 
 /**
@@ -131,7 +180,7 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
 async function planSteps(
   session: Session,
   api: ObjectApi,
-  cluster: string | undefined,
+  own: Member | undefined,
   options: UninstallOptions,
 ): Promise<readonly Step[]> {
   const { isHook, drainSeconds, namespace } = options;
@@ -141,42 +190,41 @@ async function planSteps(
     refuseHelmRelease(deployment, "uninstall");
     refuseOtherNamespace(await api.get(BINDING_PATH), namespace);
   }
-  const member = cluster && objectPath(CLUSTERSET_MEMBERS, "v1alpha1", cluster);
   const steps: Step[] = [];
-  if (member && deployment)
+  if (own && deployment)
     steps.push([
-      `Leave the clusterset, with ${drainSeconds} s for traffic to move away from "${cluster}"`,
-      () => leave(session, api, member, drainSeconds),
+      `Leave the clusterset, with ${drainSeconds} s for traffic to move away from "${own.metadata.name}"`,
+      () => leave(session, api, own, drainSeconds),
     ]);
   steps.push(["Remove Causeway's block from CoreDNS", () => restoreDns(session.output, api, namespace)]);
   if (deployment) steps.push(["Stop the daemon", () => stopDaemon(session, api, deploymentPath)]);
-  steps.push(["Delete the imported Services, EndpointSlices and ServiceImports", () => deleteImports(api)]);
-  if (member)
-    steps.push([
-      "Reset spec.leave for a later installation",
-      () => api.patch(member, { spec: { leave: null } }),
-    ]);
+  steps.push([
+    "Delete the imported Services, EndpointSlices and ServiceImports",
+    () => deleteImports(session, api),
+  ]);
+  if (own) steps.push(["Reset spec.leave for a later installation", () => setLeave(api, own, null)]);
   if (!isHook)
     steps.push([
       "Delete the certificate controller, and Causeway's Services and permissions",
-      () => saveGossipService(api, namespace).then(() => deleteAll(api, installedPaths(namespace))),
+      () => saveGossipService(api, namespace).then(() => deleteAll(session, api, installedPaths(namespace))),
     ]);
-  if (options.withCrds) steps.push(["Delete the CRDs of causeway.dev", () => deleteAll(api, CRD_PATHS)]);
+  if (options.withCrds)
+    steps.push(["Delete the CRDs of causeway.dev", () => deleteAll(session, api, CRD_PATHS)]);
   return steps;
 }
 
-async function leave(
-  session: Session,
-  api: ObjectApi,
-  memberPath: string,
-  drainSeconds: number,
-): Promise<void> {
-  await api.patch(memberPath, { spec: { leave: { drainSeconds } } });
-  const hasLeft = async () =>
-    (await api.list<Member>(CLUSTERSET_MEMBERS)).find(isOwnMember)?.status?.verdict === "left";
+async function leave(session: Session, api: ObjectApi, own: Member, drainSeconds: number): Promise<void> {
+  await setLeave(api, own, { drainSeconds });
+  const hasLeft = async () => (await readOwnMember(api))?.status?.verdict === "left";
   const timeoutMs = drainSeconds * 1_000 + session.options.waitTimeoutMs;
-  if (await session.waitFor(hasLeft, (isDone) => (isDone ? undefined : "the cluster to leave"), timeoutMs))
-    await sleep(ANNOUNCE_MS);
+  if (
+    await session.waitFor(
+      hasLeft,
+      (isDone) => (isDone ? undefined : "traffic to move away; Ctrl-C undoes this step"),
+      timeoutMs,
+    )
+  )
+    await sleep(ANNOUNCE_MS, undefined, { signal: session.signal });
   else
     session.output.progress(
       "! The daemon did not confirm it. The other clusters keep this cluster's exports until you delete its ClusterSetMember there",
@@ -201,12 +249,12 @@ async function stopDaemon(session: Session, api: ObjectApi, path: string): Promi
     );
 }
 
-async function deleteImports(api: ObjectApi): Promise<void> {
+async function deleteImports(session: Session, api: ObjectApi): Promise<void> {
   for (const [kind, selector] of IMPORTED) {
     const paths = await api.list(kind, selector, ({ metadata }, version) =>
       objectPath(kind, version, objectKey(metadata.namespace, metadata.name)),
     );
-    await deleteAll(api, paths);
+    await deleteAll(session, api, paths);
   }
 }
 
@@ -236,7 +284,10 @@ function installedPaths(namespace: string): readonly string[] {
   }).flatMap(([collection, names]) => names.map((name) => `${collection}/${name}`));
 }
 
-async function deleteAll(api: ObjectApi, paths: readonly string[]): Promise<void> {
-  for (let at = 0; at < paths.length; at += PARALLEL_DELETES)
+async function deleteAll(session: Session, api: ObjectApi, paths: readonly string[]): Promise<void> {
+  for (let at = 0; at < paths.length; at += PARALLEL_DELETES) {
+    session.signal.throwIfAborted();
+    if (at > 0 && at % DELETES_PER_NOTICE === 0) session.output.error(`Deleted ${at} of ${paths.length}`);
     await Promise.all(paths.slice(at, at + PARALLEL_DELETES).map((path) => api.delete(path)));
+  }
 }

@@ -36,6 +36,8 @@ interface CommandSpec<Declared extends Options> {
   /** A command about services declares `namespace`. In all others, that option names the daemon's namespace. */
   readonly options: Declared;
   readonly operand?: Operand;
+  /** The message after Ctrl-C. A command that changes something says here how to go on. */
+  readonly interrupted?: string;
   /** Default of `--timeout`. */
   readonly timeout?: string;
   readonly run: (session: Session, values: Values<Declared>, operand: string) => Promise<Health>;
@@ -56,6 +58,7 @@ export const COMMON_OPTIONS = {
 const DEFAULT_TIMEOUT = "2m";
 /** A task waits longer than a report, because admission webhooks can delay its writes. */
 const DEFAULT_REQUEST_TIMEOUT = { report: "10s", task: "2m" } as const;
+const DAEMON_TIMEOUT_MS = 10_000;
 
 /** Builds a command. It adds the common options, the exit statuses, and the handling of errors and signals. */
 export function defineCommand<const Declared extends Options>(spec: CommandSpec<Declared>): Command {
@@ -72,7 +75,9 @@ export function defineCommand<const Declared extends Options>(spec: CommandSpec<
       await using session = new Session({ ...readSessionOptions(spec, common), signal }, output);
       return EXIT_STATUS[kind][await spec.run(session, values, operands[0] ?? "")];
     } catch (error) {
-      new Printer("table").error(...(signal.aborted ? ["Interrupted"] : errorLines(error)));
+      new Printer("table").error(
+        ...(signal.aborted ? [spec.interrupted ?? "Interrupted"] : errorLines(error)),
+      );
       return signal.aborted
         ? exitStatusOfSignal(kind, interruption.signalName)
         : exitStatusOfError(kind, error);
@@ -125,11 +130,16 @@ function readSessionOptions(
     "--request-timeout",
     values["request-timeout"] ?? DEFAULT_REQUEST_TIMEOUT[kind],
   );
+  const requestTimeoutMs = kind === "report" ? Math.min(requestMs, waitTimeoutMs) : requestMs;
   return {
     contexts: contexts === undefined ? [context] : parseNames("--contexts", contexts),
     namespace: namespace ?? alias,
     statusPort: parsePort("--status-port", values["status-port"] ?? String(DEFAULT_STATUS_PORT)),
-    requestTimeoutMs: kind === "report" ? Math.min(requestMs, waitTimeoutMs) : requestMs,
+    requestTimeoutMs,
+    daemonTimeoutMs:
+      values["request-timeout"] === undefined
+        ? Math.min(requestTimeoutMs, DAEMON_TIMEOUT_MS)
+        : requestTimeoutMs,
     kubeconfig: values.kubeconfig || undefined,
     waitTimeoutMs,
   };

@@ -19,6 +19,7 @@ const MARK = new RegExp(`(?<=^|  )[${Object.values(MARKS).join("")}](?= |$)`, "g
 /** All output of a command. Everything is escaped here, so that text from a cluster cannot control the terminal or forge a line. */
 export class Printer {
   readonly #format: Format;
+  #isReserved = false;
 
   constructor(format: Format) {
     this.#format = format;
@@ -56,7 +57,12 @@ export class Printer {
 
   /** Prints lines while a command works. With JSON and YAML they go to standard error. */
   progress(...lines: readonly string[]): void {
-    writeLines(this.#isText ? "log" : "error", lines);
+    writeLines(this.#isText && !this.#isReserved ? "log" : "error", lines);
+  }
+
+  /** Sends all later progress to standard error, because standard output is for {@link objects}. */
+  reserveStandardOutput(): void {
+    this.#isReserved = true;
   }
 
   error(...lines: readonly string[]): void {

@@ -20,6 +20,8 @@ export interface SessionOptions extends Omit<DaemonClientOptions, "timeoutMs" | 
   readonly contexts: readonly (string | undefined)[];
   readonly kubeconfig: string | undefined;
   readonly requestTimeoutMs: number;
+  /** Limit of each request to a daemon. */
+  readonly daemonTimeoutMs: number;
   /** Maximum time to wait for a state. */
   readonly waitTimeoutMs: number;
 }
@@ -198,7 +200,7 @@ export class Session implements AsyncDisposable {
   async #openDaemon(context: string): Promise<DaemonClient> {
     const kubectl = this.kubectl(context);
     const namespace = this.options.namespace ?? (await findDaemonNamespace(kubectl));
-    const timeoutMs = this.options.requestTimeoutMs;
+    const timeoutMs = this.options.daemonTimeoutMs;
     return this.#parts.use(new DaemonClient(kubectl, { ...this.options, namespace, timeoutMs }));
   }
 

@@ -157,7 +157,11 @@ export async function retry(
       (message) => ({ result: "passed", message }) as const,
       (error: unknown) => ({ result: "failed", message: oneLine(error) }) as const,
     );
-  const last = await session.poll(attempt, ({ result }) => result === "passed", timeoutMs);
+  const last = await session.waitFor(
+    attempt,
+    ({ result, message }) => (result === "passed" ? undefined : `a test to pass: ${message}`),
+    timeoutMs,
+  );
   return { ...last, seconds: Math.round(performance.now() - startedMs) / 1_000 };
 }
 

@@ -75,9 +75,9 @@ export class Probe {
     }
     await this.#create(probeObjects({ ...this.#options, image }));
     if (isDemo) return demoClient(daemon, parseHostPort(dns?.listening[0] ?? "")?.port ?? 0, zone);
-    const pod = await this.#session.poll(
+    const pod = await this.#session.waitFor(
       async () => replicaOf(await readApi<Pod>(kubectl, `/api/v1/namespaces/${namespace}/pods/${run}`)),
-      ({ notReady }) => notReady === undefined,
+      ({ notReady }) => notReady && `the probe pod in ${kubectl.context}: ${notReady}`,
     );
     if (pod.notReady === undefined) return podClient(this.#pods, pod, zone);
     throw new Error(

@@ -5,6 +5,7 @@ import { delimiter, dirname, join, resolve } from "node:path";
 import { parseAllDocuments } from "yaml";
 import { DaemonError, messageOf } from "../../model/errors.ts";
 import { decodeText } from "../../model/text-file.ts";
+import { readFileAtMost } from "../../runtime/read-file.ts";
 import { type Cluster, Entry, readCluster, readContext, readUser, type User } from "./kubeconfig-entries.ts";
 import { parseProxy, proxyFromEnvironment } from "./proxy.ts";
 
@@ -135,11 +136,17 @@ function pick<T>(
   return undefined;
 }
 
+/** Enough for about a thousand clusters with their certificates. */
+const MAX_KUBECONFIG_BYTES = 8 * 1_024 * 1_024;
+
 /** @returns undefined if the file is optional and does not exist */
 function readKubeconfig(file: string, isOptional: boolean, content?: Buffer): Kubeconfig | undefined {
   const where = `kubeconfig ${file}`;
   try {
-    const config = new Entry(where, parseFirst(decodeText(content ?? readFileSync(file))));
+    const config = new Entry(
+      where,
+      parseFirst(decodeText(content ?? readFileAtMost(file, MAX_KUBECONFIG_BYTES))),
+    );
     return {
       file,
       clusters: byName(config, "clusters", "cluster", where),

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { metricFindings } from "../../../src/cli/check/in-cluster.ts";
-import { facts, NOW_MS } from "../../http/facts.ts";
+import { facts, member, NOW_MS } from "../../http/facts.ts";
 import { CART } from "../../resolve/builders.ts";
 import { expectCommand } from "../operate/expect-command.ts";
 import { fakeCluster } from "../operate/fake-cluster.ts";
@@ -40,17 +41,12 @@ test("metricFindings has one finding for each problem code that a replica report
   );
 });
 
-test("check repeats --kubeconfig in the commands that it prints", async (t) => {
-  const { KUBECONFIG } = process.env;
-  t.after(() => {
-    if (KUBECONFIG === undefined) delete process.env.KUBECONFIG;
-    else process.env.KUBECONFIG = KUBECONFIG;
-  });
+test("check repeats --kubeconfig in the commands that it prints", async () => {
   await using _ = await fakeCluster({ leader: undefined });
   await expectCommand(
     "check --only cluster --kubeconfig other",
     3,
-    /repair: +KUBECONFIG=other .* install/,
+    /repair: .* install --context east --kubeconfig other\n/,
     /kubectl --context east --kubeconfig other /,
   );
 });
@@ -97,4 +93,26 @@ test("check does not count an acknowledged export as imported", async () => {
     /shop\/cart: .*not granted/,
   );
   await expectCommand("status --services", 0, /1\/1 +by 1 of 2 clusters; west: /);
+});
+
+test("check names the context of a silent peer only if it is known, and advises join if the peer has moved", async () => {
+  const members = [member("prod", { verdict: "unreachable", addresses: ["old.example:7300"] })];
+  await using cluster = await fakeCluster({ leader: { status: () => facts({ members }) } });
+  await expectCommand("check --only peers", 1, /next: .* check --contexts east,CONTEXT_OF_prod\n/);
+  const own = (address: string) =>
+    JSON.stringify({
+      items: [{ metadata: { name: "prod" }, status: { sequencer: "a", addresses: [address] } }],
+    });
+  writeFileSync(`${cluster.folder}/gke_prod.members`, own("old.example:7300"));
+  await expectCommand(
+    "check --only peers --contexts east,gke_prod",
+    1,
+    /next: .* check --contexts east,gke_prod\n/,
+  );
+  writeFileSync(`${cluster.folder}/gke_prod.members`, own("new.example:7300"));
+  await expectCommand(
+    "check --only peers --contexts east,gke_prod",
+    1,
+    /repair: .* join --contexts east,gke_prod\n/,
+  );
 });

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type InstallOptions, planInstallation } from "../../../src/cli/install/install-plan.ts";
 import { CERTIFICATE_CRD, type Installation } from "../../../src/cli/install/installation.ts";
+import type { Deployment } from "../../../src/cli/install/object-types.ts";
 import type { KubeObject } from "../../../src/cli/kubectl.ts";
 
 const EMPTY: Installation = {
@@ -9,6 +10,7 @@ const EMPTY: Installation = {
   crds: new Set(),
   secrets: new Set(),
   propertyId: "",
+  ownMembers: [],
   objects: new Map(),
 };
 const CONTROLLER = "Deployment/causeway-certificate";
@@ -16,7 +18,7 @@ const crds = new Set([CERTIFICATE_CRD]);
 
 function plan(options: Partial<InstallOptions>, found: Partial<Installation> = {}): Map<string, KubeObject> {
   const { objects } = planInstallation(
-    { context: "east", namespace: "causeway-system", image: "causeway:1", ...options },
+    { clusterId: "east", namespace: "causeway-system", image: "causeway:1", ...options },
     { ...EMPTY, ...found },
   );
   return new Map(objects.map((object) => [`${object.kind}/${object.metadata.name}`, object]));
@@ -36,10 +38,12 @@ test("planInstallation keeps what an earlier command or the user has set", () =>
   const settings = "# A comment.\nclusterId: east\nzone: 1.10\nlameduckSeconds: 9\nlog:\n";
   const spec = {
     replicas: 3,
-    template: { spec: { containers: [{ resources: { limits: { memory: "2Gi" } } }] } },
+    template: { spec: { containers: [{ name: "causeway", resources: { limits: { memory: "2Gi" } } }] } },
   };
   Object.assign(objects.get("ConfigMap/causeway")!, { data: { "daemon.yaml": settings } });
-  Object.assign(objects.get("Deployment/causeway")!, { spec });
+  const deployment = objects.get("Deployment/causeway") as Deployment;
+  Object.assign(deployment.spec, { replicas: spec.replicas });
+  Object.assign(deployment.spec.template.spec.containers[0]!, spec.template.spec.containers[0]);
   const next = plan({ region: "no" }, { objects });
   assert.deepEqual(next.get("ConfigMap/causeway")?.data, { "daemon.yaml": `${settings}region: "no"\n` });
   assert.deepEqual(next.get("Service/causeway-gossip"), service);
@@ -48,7 +52,7 @@ test("planInstallation keeps what an earlier command or the user has set", () =>
 });
 
 test("planInstallation omits the certificate controller if there is another issuer", () => {
-  const objects = plan({ issuer: "own", clusterset: "prod" }, { crds, propertyId: "west" });
+  const objects = plan({ issuer: "own", clusterset: "prod", clusterId: "west" }, { crds });
   assert.partialDeepStrictEqual(objects.get("Certificate/causeway")?.spec, {
     uris: ["spiffe://causeway.dev/clusterset/prod/cluster/west"],
   });
@@ -77,11 +81,9 @@ test("planInstallation adapts to OpenShift and Kubernetes 1.25", () => {
 
 test("planInstallation refuses changes that would break the cluster", () => {
   const objects = plan({});
-  assert.throws(() => plan({ clusterId: "west" }, { objects }), /cannot change to "west"/);
   assert.throws(() => plan({ clusterset: "other" }, { objects }), /before you change the clusterset/);
   assert.throws(() => plan({ issuer: "own" }, { objects, crds }), /has another issuer/);
   assert.throws(() => plan({ issuer: "own" }), /cert-manager is not installed/);
-  assert.throws(() => plan({ context: "admin@east" }), /--cluster-id/);
   assert.throws(() => plan({}, { kubernetesVersion: "v1.24.0" }), /1\.25 or newer/);
   Object.assign(objects.get("Deployment/causeway")!.metadata, {
     annotations: { "meta.helm.sh/release-name": "causeway" },

@@ -26,10 +26,11 @@ function plan(...existing: readonly KubeObject[]): ReadonlyMap<string, KubeObjec
     crds: none,
     secrets: none,
     propertyId: "",
+    ownMembers: [],
     objects: byName(existing),
   };
   return byName(
-    planInstallation({ context: "east", namespace: NAMESPACE, image: "causeway:1" }, found).objects,
+    planInstallation({ clusterId: "east", namespace: NAMESPACE, image: "causeway:1" }, found).objects,
   );
 }
 

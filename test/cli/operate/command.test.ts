@@ -21,7 +21,9 @@ test("wrong use has exit status 3 and a message, and sends no request", async ()
     "check --only dns,disk": /got "disk"/,
     "verify --context east": /at least two/,
     "drain west --for soon": /--for must be a duration/,
-    "drain west --reason größer": /printable ASCII/,
+    [`drain west --reason ${"ö".repeat(43)}`]: /at most 256 characters/,
+    "status --wait=maybe": /must be true or false/,
+    "status shop": /Unexpected argument/,
     "game-day --cluster east --faults ./missing": /executable file/,
   };
   for (const [line, message] of Object.entries(cases))
@@ -30,7 +32,12 @@ test("wrong use has exit status 3 and a message, and sends no request", async ()
 });
 
 test("parseService accepts the forms in which users know a service", () => {
-  for (const text of ["shop/cart", "cart.shop", "cart.shop.svc.clusterset.local."])
+  for (const text of [
+    "shop/cart",
+    "cart.shop",
+    "Cart.Shop.svc.ClusterSet.Local",
+    "cart.shop.svc.clusterset.local.",
+  ])
     assert.equal(parseService(text, undefined), "shop/cart");
   assert.equal(parseService("cart", "shop"), "shop/cart");
 });

@@ -27,6 +27,7 @@ case "$*" in
     echo $$ >> tunnels
     cat "\${5#pod/}.forward" 2>/dev/null || { echo "error: pod not found" >&2; exit 1; }
     exec sleep 1000 ;;
+  *"get clustersetmembers"*) cat "\${1#--context=}.members" 2>/dev/null || echo '{"items":[]}' ;;
   *labelSelector*) cat pods.json ;;
   */leases/*) echo '{"spec":{"holderIdentity":"leader_1f"}}' ;;
   *" logs "*) printf 'sent Bearer swordfish \\033[2J\\n' ;;

@@ -24,25 +24,13 @@ import { readSecret } from "../../cli/install/empty-api.ts";
 import { eventually } from "../../daemon/demo-clusters.ts";
 import { causeway } from "../../support/run-command.ts";
 import { CORE, COREDNS, COREFILE, DEPLOYMENT, MEMBERS, useEmptyClusters } from "./empty-clusters.ts";
+import { ok, refused } from "./expect-task.ts";
 
 const { east, west, folder } = await useEmptyClusters();
 const IMAGE = "--image=registry.example/causeway:1";
 const JOIN = "join --contexts=east,west";
 /** The first identity file and Secret of east. */
 let first: { readonly identity: string; readonly files: Readonly<Record<string, string>> };
-
-async function ok(command: string): Promise<string> {
-  const { code, stdout, stderr } = await causeway(...command.split(" "));
-  assert.equal(code, 0, stdout + stderr);
-  return stdout;
-}
-
-async function refused(command: string, message: RegExp): Promise<string> {
-  const { code, stdout, stderr } = await causeway(...command.split(" "));
-  assert.equal(code, 2, stdout + stderr);
-  assert.match(stderr, message);
-  return stderr;
-}
 
 const trustedInWest = async () => fingerprints((await west.member("east"))?.spec?.trustBundle ?? "");
 const westReports = (text: string) =>
@@ -261,9 +249,9 @@ test("threat: a certificate for east from the CA of west is refused", async () =
 
 test("uninstall withdraws the exports, leaves nothing that routes, and can be repeated", async () => {
   await refused("uninstall --context=east", /--yes/);
-  assert.match(await ok("uninstall --context=east --dry-run"), /^1\. Leave the clusterset/);
+  assert.match(await ok("uninstall --context=east --dry-run"), /^1\. Leave the clusterset/m);
   assert.equal((await east.api.list(SERVICE_IMPORTS)).length, 1);
-  assert.doesNotMatch(await ok("uninstall --context=east --yes --drain=0"), /^!/m);
+  assert.doesNotMatch(await ok("uninstall --context=east --yes --drain=0"), /^! (?!Clients)/m);
   await eventually("east has left", async () => (await west.member("east"))?.status?.verdict === "left");
   await eventually("the name is gone", async () => !(await west.resolves("orders.shop")));
   assert.deepEqual(

@@ -1,12 +1,6 @@
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
+import { once } from "node:events";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { after } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -48,9 +42,13 @@ export class EmptyCluster implements AsyncDisposable {
   /** The daemon gets these files instead of those in its Secret. */
   replacedFiles: Readonly<Record<string, string>> = {};
   hasLoadBalancer = true;
+  /** While set, the daemon keeps running with its old settings. */
+  isRolloutPaused = false;
   daemon: DaemonProcess | undefined;
+  #checksum: string | undefined;
   readonly #folder: string;
   readonly #running: Promise<void>;
+  #statusPort = 0;
   #isStopped = false;
 
   constructor(
@@ -83,7 +81,8 @@ export class EmptyCluster implements AsyncDisposable {
   }
 
   async http(path: string): Promise<string> {
-    return (await fetch(`http://${this.host}:8300${path}`)).text();
+    const address = /^\/(readyz|metrics)/.test(path) ? `${this.host}:8300` : `127.0.0.1:${this.#statusPort}`;
+    return (await fetch(`http://${address}${path}`)).text();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -112,7 +111,13 @@ export class EmptyCluster implements AsyncDisposable {
   #describeState(): string {
     const objects = ["secrets", "deployments.apps"].flatMap((resource) => this.server.storage.list(resource));
     const versions = objects.map(({ metadata }) => metadata.resourceVersion);
-    return JSON.stringify([versions, this.clockOffsetMs, this.replacedFiles, this.hasLoadBalancer]);
+    return JSON.stringify([
+      versions,
+      this.clockOffsetMs,
+      this.replacedFiles,
+      this.hasLoadBalancer,
+      this.isRolloutPaused,
+    ]);
   }
 
   async #runController(): Promise<void> {
@@ -122,7 +127,7 @@ export class EmptyCluster implements AsyncDisposable {
       namespace: NAMESPACE,
       trustDomain: "causeway.dev",
       clusterset: "default",
-      cluster: parseClusterId(this.id),
+      cluster: parseClusterId((await this.#readSettings()).clusterId ?? this.id),
     };
     await new CertificateController({ ...names, api: this.api, clock, log: silentLog }).reconcile();
   }
@@ -145,22 +150,36 @@ export class EmptyCluster implements AsyncDisposable {
       await this.api.patch(`${CORE}/services/causeway-gossip/status`, {
         status: { loadBalancer: { ingress: [{ ip: this.host }] } },
       });
+    const checksum = /"checksum\/config":"(\w+)"/.exec(JSON.stringify(deployment.spec))?.[1];
+    if (checksum !== this.#checksum && !this.isRolloutPaused) {
+      await this.daemon?.[Symbol.asyncDispose]();
+      this.daemon = undefined;
+      this.#checksum = checksum;
+    }
     if (files.length > 0) this.daemon ??= await this.#startDaemon();
+  }
+
+  async #readSettings(): Promise<{ readonly clusterId?: string; readonly gossip?: object }> {
+    const text =
+      (await this.api.get<ConfigMap>(`${CORE}/configmaps/causeway`))?.data?.["daemon.yaml"] ?? "{}";
+    return parse(text.replaceAll("/etc/causeway", `${this.#folder}/volume`)) as object;
   }
 
   async #startDaemon(): Promise<DaemonProcess> {
     // The finalizer keeps the Deployment until the process has ended, as its pod would.
     await this.api.patch(DEPLOYMENT, { metadata: { finalizers: ["causeway.dev/test-process"] } });
-    const text = (await this.api.get<ConfigMap>(`${CORE}/configmaps/causeway`))?.data?.["daemon.yaml"] ?? "";
-    const settings = parse(text.replaceAll("/etc/causeway", `${this.#folder}/volume`)) as { gossip: object };
+    const settings = await this.#readSettings();
     const configFile = `${this.#folder}/daemon.yaml`;
+    const statusPort = await findFreePort();
+    writeFileSync(`${this.#folder}/forward`, `Forwarding from 127.0.0.1:${statusPort} -> 8310\n`);
+    this.#statusPort = statusPort;
     const local = {
       kubernetes: { context: this.id },
       gossip: { ...settings.gossip, listen: `${this.host}:7300` },
       replica: { addresses: [`${this.host}:7300`] },
       dns: { listen: [`${this.host}:1053`] },
       http: { listen: `${this.host}:8300` },
-      status: { listen: `${this.host}:8300` },
+      status: { listen: `127.0.0.1:${statusPort}` },
       lameduckSeconds: 0,
     };
     writeFileSync(configFile, stringify({ ...settings, ...local }));
@@ -171,6 +190,21 @@ export class EmptyCluster implements AsyncDisposable {
     };
     return new DaemonProcess({ ...files, program: () => THIS_PROGRAM, onExit: () => {} });
   }
+}
+
+async function findFreePort(): Promise<number> {
+  await using server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  return (server.address() as AddressInfo).port;
+}
+
+/** The embedded API server cannot forward ports, so this wrapper of kubectl names the daemon's own status port. */
+function wrapperScript(kubectl: string, folder: string): string {
+  return `#!/bin/sh
+case "$*" in
+  *port-forward*) cat "${folder}/pods/\${1#--context=}/forward" && exec sleep 1000 ;;
+  *) PATH='${process.env.PATH}' exec '${kubectl}' "$@" ;;
+esac`;
 }
 
 /** Starts two clusters for the tests of one file, and makes them the contexts of kubectl in this process. */
@@ -185,7 +219,7 @@ export async function useEmptyClusters(): Promise<{
     rmSync(path, { recursive: true }),
   );
   const kubectl = await findKubectl();
-  if (kubectl.includes("/")) symlinkSync(kubectl, `${folder}/kubectl`);
+  writeFileSync(`${folder}/kubectl`, wrapperScript(kubectl, folder), { mode: 0o755 });
   Object.assign(process.env, {
     PATH: `${folder}:${process.env.PATH}`,
     KUBECONFIG: `${folder}/east.kubeconfig:${folder}/west.kubeconfig`,

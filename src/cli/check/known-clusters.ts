@@ -1,0 +1,35 @@
+import { isOwnMember, MEMBERS, type Member } from "../install/members.ts";
+import type { Session } from "../operate/session.ts";
+
+/** The clusters for which a context is known, by their id. `addresses` are those that the cluster itself publishes. */
+export type KnownClusters = ReadonlyMap<
+  string,
+  { readonly context: string; readonly addresses?: readonly string[] | undefined }
+>;
+
+/**
+ * Finds the contexts of other clusters, for the commands that `check` suggests. It asks the contexts of the command for their id.
+ * Other contexts of the kubeconfig are not contacted, and count only if they have the name of a cluster.
+ */
+export async function findKnownClusters(session: Session): Promise<KnownClusters> {
+  const contexts = await session.contexts();
+  const names = await session
+    .kubectl(contexts[0] ?? "")
+    .run(["config", "get-contexts", "--output=name"])
+    .catch(() => "");
+  const asked = await (contexts.length < 2
+    ? []
+    : session.queryAll(async ({ kubectl }) => ({
+        own: (await kubectl.list<Member>(MEMBERS)).find(isOwnMember),
+      })));
+  const identified = asked.flatMap((answer) =>
+    answer.error === undefined && answer.own ? { context: answer.context, own: answer.own } : [],
+  );
+  const others = names.split("\n").filter((name) => !identified.some(({ context }) => context === name));
+  return new Map([
+    ...others.map((context) => [context, { context }] as const),
+    ...identified.map(
+      ({ context, own }) => [own.metadata.name, { context, addresses: own.status?.addresses }] as const,
+    ),
+  ]);
+}

@@ -1,0 +1,109 @@
+import { findOption, type Option, type Options } from "../arguments.ts";
+import { loadCommand, SUMMARIES, splitCommand } from "../commands.ts";
+import { MEMBERS } from "../install/members.ts";
+import { Kubectl } from "../kubectl.ts";
+import { COMMON_OPTIONS, type Operand } from "../operate/command.ts";
+
+type Source = Option["completion"] | Operand["completion"];
+
+/** The directives of Cobra, whose protocol kubectl uses for the completion of plugins. */
+const COMPLETE_FILES = ":0";
+const NO_FILES = ":4";
+const TIMEOUT_MS = 5_000;
+const NAMES = "--output=jsonpath={range .items[*]}{.metadata.name}{'\\n'}{end}";
+const QUERIES = {
+  contexts: ["config", "get-contexts", "--output=name"],
+  namespaces: ["get", "namespaces", NAMES],
+  clusters: ["get", MEMBERS, NAMES],
+  services: ["get", "serviceimports.multicluster.x-k8s.io"],
+} as const;
+
+/**
+ * Completes the last word, which may be empty.
+ * @returns one line for each candidate, with an optional description after a tab, and a last line with a directive
+ */
+export async function complete(words: readonly string[]): Promise<readonly string[]> {
+  const before = words.slice(0, -1);
+  const current = words.at(-1) ?? "";
+  const { name, args } = splitCommand(before);
+  const command = name === undefined ? undefined : await loadCommand(name);
+  const options = command?.options ?? (name === undefined ? COMMON_OPTIONS : {});
+  const { values, operandCount, pending } = readWords(args, options);
+  const [, flag, inline = ""] = /^(-[^=]+)=(.*)$/s.exec(current) ?? [];
+  if (pending !== undefined) return completeValue(pending, current, values);
+  if (flag !== undefined) return completeValue(findOption(options, flag)?.[1], inline, values);
+  if (current.startsWith("-"))
+    return offer(
+      [...Object.keys(options), "help"].map((each) => `--${each}`),
+      current,
+    );
+  if (name === undefined || name === "help")
+    return offer(
+      [...SUMMARIES].map(([each, summary]) => `${each}\t${summary}`),
+      current,
+    );
+  const source = operandCount === 0 ? command?.operand?.completion : undefined;
+  return source === "files" ? [COMPLETE_FILES] : offer(await lookUp(source, values), current);
+}
+
+/** Unlike `parseArguments`, accepts an unfinished line. `pending` is the option whose value comes next. */
+function readWords(
+  args: readonly string[],
+  options: Options,
+): {
+  readonly values: ReadonlyMap<string, string>;
+  readonly operandCount: number;
+  readonly pending?: Option;
+} {
+  const values = new Map<string, string>();
+  let operandCount = 0;
+  for (let at = 0; at < args.length; at += 1) {
+    const [, flag, inline] = /^(-[^=]+)(?:=(.*))?$/s.exec(args[at] ?? "") ?? [];
+    if (flag === undefined) operandCount += 1;
+    const [name, option] = findOption(options, flag ?? "") ?? [];
+    if (name === undefined || option === undefined || option.type === "boolean") continue;
+    if (inline === undefined) at += 1;
+    const value = inline ?? args[at];
+    if (value === undefined) return { values, operandCount, pending: option };
+    values.set(name, value);
+  }
+  return { values, operandCount };
+}
+
+async function completeValue(
+  option: Option | undefined,
+  current: string,
+  values: ReadonlyMap<string, string>,
+): Promise<readonly string[]> {
+  if (option?.completion === "files") return [COMPLETE_FILES];
+  const chosen = option?.type === "list" ? current.split(",").slice(0, -1) : [];
+  const candidates = (await lookUp(option?.completion, values)).filter((each) => !chosen.includes(each));
+  return offer(
+    candidates.map((each) => [...chosen, each].join(",")),
+    current,
+  );
+}
+
+/** A cluster that does not answer gives no candidates. */
+async function lookUp(
+  source: Exclude<Source, "files">,
+  values: ReadonlyMap<string, string>,
+): Promise<readonly string[]> {
+  if (typeof source !== "string") return source ?? [];
+  const context =
+    source === "contexts" ? "" : (values.get("context") ?? values.get("contexts")?.split(",")[0] ?? "");
+  const kubectl = new Kubectl(context, { kubeconfig: values.get("kubeconfig"), timeoutMs: TIMEOUT_MS });
+  const namespace = values.get("namespace");
+  const scope =
+    namespace === undefined
+      ? ["--all-namespaces", NAMES.replace("{.metadata.name}", "{.metadata.namespace}/{.metadata.name}")]
+      : [`--namespace=${namespace}`, NAMES];
+  const names = await kubectl
+    .run([...QUERIES[source], ...(source === "services" ? scope : [])])
+    .catch(() => "");
+  return names.split("\n").filter((each) => each !== "");
+}
+
+function offer(candidates: readonly string[], current: string): readonly string[] {
+  return [...candidates.filter((each) => each.startsWith(current)), NO_FILES];
+}

@@ -1,0 +1,67 @@
+import { CLUSTER_ID_PROPERTY } from "../../kubernetes/clusterset-member/cluster-property-controller.ts";
+import { text } from "../../kubernetes/objects/json.ts";
+import { isClusterId } from "../../model/names.ts";
+import type { DaemonClient } from "../operate/daemon-client.ts";
+import type { Session } from "../operate/session.ts";
+import { usageError } from "../options.ts";
+import { findObject, HELM_ID_CONFIG_MAP, type Installation, parseSettings } from "./installation.ts";
+
+/** Installers give these names to the context of every cluster. */
+const COMMON_CONTEXT_NAMES: ReadonlySet<string> = new Set([
+  "admin",
+  "default",
+  "docker-desktop",
+  "k0s",
+  "kind-kind",
+  "kubernetes",
+  "local",
+  "microk8s",
+  "minikube",
+  "rancher-desktop",
+]);
+
+/**
+ * Chooses the id: `--cluster-id`, else the id that the cluster has, else the name of the context.
+ * @throws DaemonError CONFIG_INVALID with the steps that change an id, if the cluster has another one
+ */
+export function chooseClusterId(
+  session: Session,
+  { context, namespace }: DaemonClient,
+  requested: string | undefined,
+  found: Installation,
+): string {
+  const present = presentId(found);
+  const id = requested ?? (present || context);
+  if (!isClusterId(id))
+    throw usageError(`${JSON.stringify(id)} is not a valid cluster id: choose one with --cluster-id`);
+  if (requested === undefined && present === "" && COMMON_CONTEXT_NAMES.has(id))
+    session.output.error(
+      `! The cluster id will be "${id}", the name of the context. Many clusters have a context of this name, and each needs its own id: see --cluster-id`,
+    );
+  if (present === "" || id === present) return id;
+  const kubectl = (...words: readonly string[]) => session.suggestKubectl(context, ...words);
+  const steps = [
+    ...(found.objects.has("Deployment/causeway") ? [session.suggest(context, "uninstall", "--yes")] : []),
+    kubectl("delete", "namespace", namespace, "--ignore-not-found"),
+    ...(found.propertyId === present ? [kubectl("delete", "clusterproperty", CLUSTER_ID_PROPERTY)] : []),
+  ];
+  throw usageError(
+    `This cluster has the id "${present}", which cannot change to "${id}" while its keys and settings exist. These commands delete them:`,
+    ...steps.map((step) => `  ${step}`),
+    `Then repeat this command, and join the clusters again. Unless another cluster also has the id "${present}", remove it from each other cluster:`,
+    `  ${session.suggestKubectl("OTHER", "delete", "csm", present)}`,
+  );
+}
+
+/** @returns an empty text if the cluster has no id */
+function presentId(found: Installation): string {
+  const settings = findObject(found, "ConfigMap", "causeway");
+  const isRunning = found.objects.has("Deployment/causeway");
+  return (
+    text(settings && parseSettings(settings).get("clusterId")) ||
+    findObject(found, "ConfigMap", HELM_ID_CONFIG_MAP)?.data?.clusterId ||
+    found.propertyId ||
+    // The id may also be a flag or a variable of the pods.
+    (isRunning ? (found.ownMembers[0]?.metadata.name ?? "") : "")
+  );
+}

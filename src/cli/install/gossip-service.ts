@@ -1,0 +1,94 @@
+import type { Document } from "yaml";
+import { fields, omit, parseJson } from "../../kubernetes/objects/json.ts";
+import { usageError } from "../options.ts";
+import { findObject, type Installation, SAVED_SERVICE_ANNOTATION } from "./installation.ts";
+import type { Service } from "./object-types.ts";
+import { DEFAULTS_ANNOTATION } from "./user-changes.ts";
+
+export interface GossipServiceOptions {
+  readonly advertise?: readonly string[] | undefined;
+  readonly serviceType?: string | undefined;
+  readonly serviceAnnotations?: Readonly<Record<string, string>>;
+}
+
+const NODE_PORTS = { min: 30_000, max: 32_767 };
+/** The API server allocates these fields for a new Service. */
+const ALLOCATED_FIELDS = ["clusterIP", "clusterIPs", "healthCheckNodePort"];
+const LOAD_BALANCER_FIELDS = [
+  "loadBalancerClass",
+  "loadBalancerSourceRanges",
+  "loadBalancerIP",
+  "allocateLoadBalancerNodePorts",
+];
+
+/** Returns Service causeway-gossip as it is, or as it was when `uninstall` deleted it. */
+export function findGossipService(found: Installation): Service | undefined {
+  const live = findObject(found, "Service", "causeway-gossip");
+  const saved = findObject(found, "ConfigMap", "causeway")?.metadata.annotations?.[SAVED_SERVICE_ANNOTATION];
+  if (live !== undefined || saved === undefined) return live;
+  const service = parseJson(saved);
+  const { metadata, spec } = fields(service);
+  if (metadata && Array.isArray(fields(spec).ports)) return service as Service;
+  throw usageError(
+    `Annotation ${SAVED_SERVICE_ANNOTATION} of ConfigMap causeway is not a Service: remove it`,
+  );
+}
+
+/** Sets the defaults that depend on the type. The type itself is an option, and is set by {@link applyServiceOptions}. */
+export function setServiceDefaults(
+  service: Document,
+  options: GossipServiceOptions,
+  found: Installation,
+): void {
+  const before = findGossipService(found);
+  // With the policy Local, a node port would work only on the nodes that run the daemon.
+  if (typeOf(options, before) !== "LoadBalancer") service.deleteIn(["spec", "externalTrafficPolicy"]);
+  service.deleteIn(["spec", "type"]);
+}
+
+export function applyServiceOptions(
+  service: Document,
+  options: GossipServiceOptions,
+  found: Installation,
+): void {
+  const before = findGossipService(found);
+  const type = typeOf(options, before);
+  const isRestored = before !== undefined && !found.objects.has("Service/causeway-gossip");
+  if (isRestored) restoreSpec(service, before, type);
+  service.setIn(["spec", "type"], type);
+  if (type === "LoadBalancer" && before !== undefined && before.spec.type !== type)
+    service.setIn(["spec", "externalTrafficPolicy"], "Local");
+  // Copy the existing annotations. Otherwise server-side apply would remove them, and make an internal load balancer public.
+  for (const [key, value] of Object.entries({
+    ...before?.metadata.annotations,
+    ...options.serviceAnnotations,
+  }))
+    if (!key.startsWith("kubectl.kubernetes.io/") && key !== DEFAULTS_ANNOTATION)
+      service.setIn(["metadata", "annotations", key], value);
+  for (const [field, value] of Object.entries(before?.spec ?? {}))
+    if (type === "LoadBalancer" && LOAD_BALANCER_FIELDS.includes(field))
+      service.setIn(["spec", field], value);
+  // The API server derives a missing target port from the port, which the user may have changed.
+  const [first] = before?.spec.ports ?? [];
+  if (first?.targetPort !== undefined) service.setIn(["spec", "ports", 0, "targetPort"], first.targetPort);
+  const port = Number(options.advertise?.[0]?.split(":").at(-1));
+  const nodePort = port >= NODE_PORTS.min && port <= NODE_PORTS.max ? port : first?.nodePort;
+  if (type === "NodePort" && nodePort !== undefined)
+    service.setIn(["spec", "ports", 0, "nodePort"], nodePort);
+}
+
+function typeOf({ serviceType }: GossipServiceOptions, before: Service | undefined): string {
+  return serviceType ?? before?.spec.type ?? "LoadBalancer";
+}
+
+/** Copies the fields that the user had added. Server-side apply keeps them only as long as the Service exists. */
+function restoreSpec(service: Document, saved: Service, type: string): void {
+  const dependOnType = [
+    ...LOAD_BALANCER_FIELDS,
+    ...(type === saved.spec.type ? [] : ["externalTrafficPolicy"]),
+  ];
+  for (const [field, value] of Object.entries(
+    omit(fields(saved.spec), [...ALLOCATED_FIELDS, ...dependOnType]),
+  ))
+    if (!service.hasIn(["spec", field])) service.setIn(["spec", field], value);
+}

@@ -1,0 +1,102 @@
+import type { StatusDocument } from "../../http/status/status-text.ts";
+import type { DaemonClient } from "../operate/daemon-client.ts";
+import { oneLine, type Session } from "../operate/session.ts";
+import { findMember } from "./join-plan.ts";
+import { type Identity, MEMBERS, type Member } from "./members.ts";
+
+interface Cluster {
+  readonly daemon: DaemonClient;
+  readonly identity: Identity;
+}
+
+/** What one cluster reports about its connections. */
+export interface ConnectionView {
+  readonly identity: Identity;
+  readonly members: readonly Member[];
+  /** The results of the daemon's attempts to connect to each address; the error if the daemon does not answer. */
+  readonly seeds: StatusDocument["seeds"] | string;
+}
+
+export interface ConnectionFindings {
+  readonly failures: readonly string[];
+  /** Addresses that do not answer. Two clusters need only one direction, or a third cluster that relays. */
+  readonly warnings: readonly string[];
+}
+
+/** Time for a daemon to try an address again. Its first attempt can arrive before the other cluster trusts it. */
+const RETRY_ADDRESSES_MS = 10_000;
+
+/** Waits until all clusters are connected at the addresses that they have now, and prints the result. */
+export async function waitUntilConnected(session: Session, clusters: readonly Cluster[]): Promise<boolean> {
+  const { output, options } = session;
+  const startedMs = performance.now();
+  let views: readonly ConnectionView[] = [];
+  const read = async () => {
+    views = await Promise.all(clusters.map(readView));
+    return judgeConnections(views);
+  };
+  let found = await session.waitFor(read, ({ failures: [first] }) => first && `the connections: ${first}`);
+  const seconds = Math.round((performance.now() - startedMs) / 1_000);
+  if (found.failures.length === 0 && found.warnings.length > 0)
+    found = await session.waitFor(
+      read,
+      ({ warnings: [first] }) => first && `the addresses: ${first}`,
+      Math.min(options.waitTimeoutMs, RETRY_ADDRESSES_MS),
+    );
+  output.progress(
+    ...found.failures.map((text) => `✗ ${text}`),
+    ...(found.failures.length === 0 ? [`✓ connected after ${seconds} s`] : []),
+    ...found.warnings.map((text) => `! ${text}`),
+    ...views.flatMap(({ identity, seeds }) =>
+      typeof seeds === "string"
+        ? `! Not verified that ${identity.cluster} reaches the addresses of the others: ${seeds}`
+        : [],
+    ),
+  );
+  return found.failures.length === 0;
+}
+
+export function judgeConnections(views: readonly ConnectionView[]): ConnectionFindings {
+  const failures: string[] = [];
+  const warnings: string[] = [];
+  for (const here of views)
+    for (const there of views.filter((each) => each !== here)) {
+      const [from, to] = [here.identity.cluster, there.identity.cluster];
+      const status = findMember(here, to)?.status;
+      if (status?.verdict !== "connected" && status?.verdict !== "relayed") {
+        failures.push(
+          `${from} is not connected to ${to}: ${status?.lastRefusal?.message ?? status?.cause ?? "no connection yet"}`,
+        );
+        continue;
+      }
+      const silent = silentAddresses(here, there);
+      const lines = silent.map((text) => `${from} cannot reach ${to} at ${text}`);
+      // A connection from before a change of the addresses proves nothing: after it ends, the clusters cannot connect again.
+      const isStale = status.verdict === "connected" && !mayReach(here, there) && !mayReach(there, here);
+      if (isStale) failures.push(...lines.map((line) => `${line}; only an earlier connection is still open`));
+      else warnings.push(...lines);
+    }
+  return { failures, warnings };
+}
+
+async function readView({ daemon, identity }: Cluster): Promise<ConnectionView> {
+  const [members, seeds] = await Promise.all([
+    daemon.kubectl.list<Member>(MEMBERS),
+    daemon.status().then((status) => status.seeds, oneLine),
+  ]);
+  return { identity, members, seeds };
+}
+
+function mayReach(here: ConnectionView, there: ConnectionView): boolean {
+  return silentAddresses(here, there).length < there.identity.addresses.length;
+}
+
+/** @returns `ADDRESS: REASON` for each address of `there` at which it has not answered `here` */
+function silentAddresses({ seeds }: ConnectionView, { identity }: ConnectionView): readonly string[] {
+  if (typeof seeds === "string") return [];
+  return identity.addresses.flatMap((address) => {
+    const attempts = seeds.filter((seed) => seed.address === address);
+    if (attempts.some(({ cluster }) => cluster === identity.cluster)) return [];
+    return `${address}: ${attempts[0]?.lastError?.message ?? "no answer yet"}`;
+  });
+}

@@ -1,0 +1,100 @@
+import { fields, items, text } from "../../kubernetes/objects/json.ts";
+import { SERVICE_IMPORTS } from "../../kubernetes/objects/resources.ts";
+import { namespaceOf, type ServiceName, serviceName } from "../../model/names.ts";
+import { MANAGED_BY, MANAGED_BY_LABEL } from "../../model/well-known-labels.ts";
+import type { Forecast } from "../../resolve/what-if.ts";
+import { forecastLines, healthOfForecast, readForecast } from "../inspect/forecast.ts";
+import type { ObjectApi } from "../object-api.ts";
+import type { DaemonClient } from "../operate/daemon-client.ts";
+import type { Session } from "../operate/session.ts";
+import { usageError } from "../options.ts";
+import { hasTerminal } from "../output.ts";
+
+/** A ServiceImport, with the clusters that export the service. */
+export interface Import {
+  readonly service: ServiceName;
+  readonly clusters: readonly string[];
+}
+
+export function listImports(api: ObjectApi): Promise<readonly Import[]> {
+  return api.list(SERVICE_IMPORTS, `${MANAGED_BY_LABEL}=${MANAGED_BY}`, ({ metadata, status }) => ({
+    service: serviceName(metadata.namespace ?? "", metadata.name),
+    clusters: items(fields(status).clusters).map((entry) => text(fields(entry).cluster)),
+  }));
+}
+
+/**
+ * Prints what would happen to some imports of a cluster without the exports of some clusters, as `whatif` does. If the daemon does
+ * not answer, the ServiceImports tell which services have no other cluster.
+ * @param daemon absent in a pod
+ * @returns undefined if no import would be affected
+ */
+export async function forecastLoss(
+  session: Session,
+  daemon: DaemonClient | undefined,
+  imports: readonly Import[],
+  without: readonly string[],
+): Promise<Forecast | undefined> {
+  const affected = imports.filter(({ clusters }) => clusters.some((cluster) => without.includes(cluster)));
+  if (affected.length === 0) return undefined;
+  const report = daemon && (await readForecast(session, daemon, without).catch(() => undefined));
+  session.signal.throwIfAborted();
+  const forecast = report === undefined ? estimate(affected, without) : restrict(report.forecast, affected);
+  const context = daemon?.context ?? "this cluster";
+  session.output.progress(
+    ...forecastLines({ context, health: healthOfForecast(forecast), forecast }, session.output.isWide),
+    ...(report === undefined
+      ? ["  This forecast is from the ServiceImports, and does not consider whether pods are ready."]
+      : []),
+  );
+  return forecast;
+}
+
+/**
+ * Asks before a change that takes services away. Without a terminal it does not ask, so that scripts keep working.
+ * @throws DaemonError CONFIG_INVALID if the user declines
+ */
+export async function confirmLoss(session: Session, question: string, isConfirmed: boolean): Promise<void> {
+  if (!isConfirmed && hasTerminal() && !(await session.confirm(question)))
+    throw usageError("Nothing was changed");
+}
+
+export function inNamespaces(
+  imports: readonly Import[],
+  isSelected: (namespace: string) => boolean,
+): readonly Import[] {
+  return imports.filter(({ service }) => isSelected(namespaceOf(service)));
+}
+
+function restrict(
+  { without, nothing, lastResort, moved, reduced = [] }: Forecast,
+  imports: readonly Import[],
+): Forecast {
+  const services = new Set(imports.map(({ service }) => service));
+  const isSelected = ({ service }: { readonly service: ServiceName }) => services.has(service);
+  return {
+    without,
+    services: services.size,
+    nothing: nothing.filter(isSelected),
+    lastResort: lastResort.filter(isSelected),
+    moved: moved.filter(isSelected),
+    reduced: reduced.filter(isSelected),
+  };
+}
+
+function estimate(imports: readonly Import[], without: readonly string[]): Forecast {
+  const changes = imports.map(({ service, clusters }) => ({
+    service,
+    before: clusters.join(", "),
+    after: clusters.filter((cluster) => !without.includes(cluster)).join(", "),
+  }));
+  return {
+    without,
+    services: imports.length,
+    nothing: changes.flatMap(({ service, before, after }) =>
+      after === "" ? { kind: "nothing", service, before } : [],
+    ),
+    lastResort: [],
+    moved: changes.flatMap((change) => (change.after === "" ? [] : { kind: "moved", ...change })),
+  };
+}

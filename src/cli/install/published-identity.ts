@@ -1,0 +1,115 @@
+import { AUTO_ADDRESS } from "../../config/setting-types.ts";
+import { fields, items, text } from "../../kubernetes/objects/json.ts";
+import { DaemonError } from "../../model/errors.ts";
+import { formatHostPort } from "../../model/host-port.ts";
+import { isUnknownKind, type KubeObject } from "../kubectl.ts";
+import { METADATA_ONLY } from "../object-api.ts";
+import type { DaemonClient } from "../operate/daemon-client.ts";
+import type { Session } from "../operate/session.ts";
+import { usageError } from "../options.ts";
+import { fingerprints } from "./ca-fingerprints.ts";
+import { ANNOTATIONS, CA_SECRET, secretPath } from "./certificate-secrets.ts";
+import { HELM_ID_CONFIG_MAP, parseSettings } from "./installation.ts";
+import { type Identity, isOwnMember, MEMBERS, type Member } from "./members.ts";
+import type { ConfigMap, Service } from "./object-types.ts";
+
+/** The ClusterSetMembers of a cluster, and among them its own. */
+export interface Published {
+  readonly members: readonly Member[];
+  readonly own: Member | undefined;
+  /** Why `own` describes an earlier state of the installation, if it does. */
+  readonly outdated: string | undefined;
+}
+
+/** Reads a cluster's identity and its ClusterSetMembers. Waits, because a new daemon needs seconds to publish the identity. */
+export async function readIdentity(
+  session: Session,
+  daemon: DaemonClient,
+): Promise<Identity & { readonly members: readonly Member[] }> {
+  const { context } = daemon;
+  const notInstalled = `No daemon runs in context "${context}": run causeway install there first`;
+  const { members, own, outdated } = await session
+    .waitFor(
+      () => readPublished(daemon),
+      ({ own, outdated }) =>
+        own && !outdated ? undefined : `the daemon in ${context} to publish its identity`,
+    )
+    .catch((error: unknown) => {
+      throw isUnknownKind(error) ? usageError(notInstalled) : error;
+    });
+  if (own === undefined) throw usageError(notInstalled);
+  if (outdated !== undefined)
+    throw usageError(
+      `ClusterSetMember ${own.metadata.name} in context "${context}" is from a former installation: ${outdated}`,
+      "Run causeway install there. With another tool, see deploy/runbooks/problems/DuplicateClusterId.md",
+    );
+  const { addresses = [], trustBundle } = own.status ?? {};
+  if (trustBundle === undefined)
+    throw usageError(
+      `The daemon in context "${context}" publishes no CA: set tls.caFile in its configuration`,
+    );
+  return { cluster: own.metadata.name, addresses, trustBundle, members };
+}
+
+/** A ClusterSetMember outlives its daemon, so it is compared with the id and the CA that are installed now. */
+export async function readPublished({ kubectl, namespace }: DaemonClient): Promise<Published> {
+  const members = await kubectl.list<Member>(MEMBERS);
+  const read = <T extends KubeObject>(path: string, format = {}) =>
+    kubectl.api.get<T>(path, format).catch((error: unknown) => {
+      // A user may have only the permission to read ClusterSetMembers.
+      if (error instanceof DaemonError && error.code === "API_REFUSED") return undefined;
+      throw error;
+    });
+  const configMaps = `/api/v1/namespaces/${namespace}/configmaps`;
+  const [ca, helmId, settings] = await Promise.all([
+    read(secretPath(CA_SECRET, namespace), METADATA_ONLY),
+    read<ConfigMap>(`${configMaps}/${HELM_ID_CONFIG_MAP}`),
+    read<ConfigMap>(`${configMaps}/causeway`),
+  ]);
+  const { [ANNOTATIONS.cluster]: certifiedId, [ANNOTATIONS.fingerprint]: authority } =
+    ca?.metadata.annotations ?? {};
+  const id =
+    certifiedId ?? helmId?.data?.clusterId ?? text(settings && parseSettings(settings).get("clusterId"));
+  const candidates = members.filter(isOwnMember);
+  const own =
+    candidates.find(({ metadata }) => metadata.name === id) ??
+    candidates.find((each) => !isUninstalled(each)) ??
+    candidates[0];
+  return { members, own, outdated: own && whyOutdated(own, id, authority) };
+}
+
+/** @param id empty if it is not known */
+function whyOutdated(own: Member, id: string, authority: string | undefined): string | undefined {
+  if (id !== "" && own.metadata.name !== id) return `the cluster's id is now "${id}"`;
+  if (isUninstalled(own)) return "Causeway was uninstalled";
+  const bundle = own.status?.trustBundle;
+  const hasOtherCa =
+    authority !== undefined && bundle !== undefined && !fingerprints(bundle).includes(authority);
+  return hasOtherCa ? `the cluster's CA is now ${authority}` : undefined;
+}
+
+/** `uninstall` removes `spec.leave` after it has stopped the daemon. A running daemon would then join again. */
+function isUninstalled({ spec, status }: Member): boolean {
+  return status?.verdict === "left" && spec?.leave === undefined;
+}
+
+/**
+ * Returns the addresses that the daemon publishes once it runs with these settings.
+ * @returns undefined while the load balancer has no address
+ */
+export async function readExpectedAddresses(
+  { kubectl, namespace }: DaemonClient,
+  advertise: readonly string[],
+): Promise<readonly string[] | undefined> {
+  const service = await kubectl.api.get<Service>(`/api/v1/namespaces/${namespace}/services/causeway-gossip`);
+  const port = service?.spec.ports[0]?.port ?? 0;
+  const ingress =
+    service?.spec.type === "LoadBalancer"
+      ? items(fields(fields(service.status).loadBalancer).ingress)
+      : undefined;
+  if (ingress?.length === 0 && advertise.includes(AUTO_ADDRESS)) return undefined;
+  const automatic = (ingress ?? [])
+    .map(fields)
+    .map(({ ip, hostname }) => formatHostPort({ host: text(ip) || text(hostname), port }));
+  return advertise.flatMap((address) => (address === AUTO_ADDRESS ? automatic : address));
+}

@@ -1,0 +1,14 @@
+/** The CRD and the protocol allow only printable ASCII in the reason of a drain, so other characters are stored as in JSON: `\u00fc`. */
+export function encodeReason(reason: string): string {
+  return reason.replace(
+    /[^ -~]/g,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  );
+}
+
+/** The result can have control characters, which `Printer` escapes. */
+export function decodeReason(reason: string): string {
+  return reason.replace(/\\u([0-9a-f]{4})/g, (_match, code: string) =>
+    String.fromCharCode(Number.parseInt(code, 16)),
+  );
+}

@@ -1,0 +1,51 @@
+import assert from "node:assert/strict";
+import { mkdtempDisposableSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { after, test } from "node:test";
+import { stringify } from "yaml";
+import { createAuthority } from "../../../src/certificates/authority.ts";
+import { readConfig } from "../../../src/config/read-config.ts";
+import { ShellCommand } from "../../support/shell.ts";
+import { expectCommand } from "../operate/expect-command.ts";
+
+const folder = mkdtempDisposableSync(`${tmpdir()}/causeway-identity-`);
+after(() => folder.remove());
+const FILE = `${folder.path}/east.yaml`;
+const { certificatePem: trustBundle } = await createAuthority("east");
+const MEMBER = {
+  apiVersion: "causeway.dev/v1alpha1",
+  kind: "ClusterSetMember",
+  metadata: { name: "east" },
+  spec: { trustBundle },
+};
+
+function inspect(text: string, code: number, message: RegExp): Promise<string> {
+  writeFileSync(FILE, text);
+  return expectCommand(`identity -f ${FILE}`, code, message);
+}
+
+test("identity -f ignores empty documents, and reads standard input", async () => {
+  await inspect(`---\n${stringify(MEMBER)}---\n`, 0, /^east {2}SHA256:/);
+  using command = new ShellCommand(`cat ${FILE} | src/cli/causeway identity -f -`);
+  assert.equal(await command.ended(), 0, command.output);
+  assert.match(command.output, /east {2}SHA256:/);
+});
+
+test("identity -f names the key that is wrong or missing", async () => {
+  await inspect(stringify({ ...MEMBER, metadata: { name: "East" } }), 2, /metadata\.name.*got "East"/);
+  await inspect(stringify({ ...MEMBER, kind: undefined }), 2, /must have kind.*it is missing/);
+  await inspect(stringify({ ...MEMBER, spec: {} }), 2, /spec\.trustBundle.*it is missing/);
+  await inspect(stringify({ ...MEMBER, status: {} }), 2, /the key "status"/);
+});
+
+test("identity -f and the daemon refuse input past their limits before they parse it", async () => {
+  await inspect(
+    stringify({ ...MEMBER, spec: { trustBundle: trustBundle.repeat(40) } }),
+    2,
+    /the limit is 16 KiB/,
+  );
+  await inspect("a: [".repeat(300_000), 2, /larger than 128 KiB/);
+  assert.throws(() => readConfig(["--config", FILE], {}), /larger than 1024 KiB/);
+  await expectCommand("identity -f /dev/zero", 2, /larger than 128 KiB/);
+  assert.throws(() => readConfig(["--config", "/dev/zero"], {}), /larger than 1024 KiB/);
+});

@@ -1,0 +1,36 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type ConnectionView, judgeConnections } from "../../../src/cli/install/join-connections.ts";
+import { memberOf } from "../../../src/cli/install/members.ts";
+
+function view(cluster: string, peer: string, verdict: string, isAnswered: boolean): ConnectionView {
+  const address = `${peer}.example:7300`;
+  const lastError = { address, message: "ECONNREFUSED", at: undefined };
+  return {
+    identity: { cluster, addresses: [`${cluster}.example:7300`], trustBundle: "" },
+    members: [{ ...memberOf({ cluster: peer, addresses: [], trustBundle: "" }), status: { verdict } }],
+    seeds: [
+      isAnswered
+        ? { address, cluster: peer, lastError: undefined }
+        : { address, cluster: undefined, lastError },
+    ],
+  };
+}
+
+function judge(verdict: string, eastReachesWest: boolean, westReachesEast: boolean): readonly number[] {
+  const { failures, warnings } = judgeConnections([
+    view("east", "west", verdict, eastReachesWest),
+    view("west", "east", verdict, westReachesEast),
+  ]);
+  return [failures.length, warnings.length];
+}
+
+test("judgeConnections fails if only a connection from before a change of both addresses is open", () => {
+  assert.deepEqual(judge("connected", false, false), [2, 0]);
+});
+
+test("judgeConnections accepts one direction or a relay, and warns of the addresses that do not answer", () => {
+  assert.deepEqual(judge("connected", true, true), [0, 0]);
+  assert.deepEqual(judge("connected", true, false), [0, 1]);
+  assert.deepEqual(judge("relayed", false, false), [0, 2]);
+});

@@ -1,0 +1,46 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { keepUserChanges } from "../../../src/cli/install/user-changes.ts";
+import type { KubeObject } from "../../../src/cli/kubectl.ts";
+
+function deployment(spec: object): KubeObject {
+  return { apiVersion: "apps/v1", kind: "Deployment", metadata: { name: "causeway" }, spec };
+}
+
+test("keepUserChanges keeps changed and removed fields, and updates all others", () => {
+  const first = { a: 1, b: 1, c: 1, containers: [{ name: "causeway", image: "old", args: ["x"], limit: 1 }] };
+  const { object } = keepUserChanges(deployment(first), undefined);
+  const containers = [{ name: "sidecar" }, { name: "causeway", image: "mine", args: ["x"], limit: 5 }];
+  const live = { ...object, spec: { a: 1, b: 7, containers } };
+  const next = {
+    a: 2,
+    b: 2,
+    c: 2,
+    d: 2,
+    containers: [{ name: "causeway", image: "new", args: ["y"], limit: 2 }],
+  };
+  const merged = keepUserChanges(deployment(next), live);
+  assert.deepEqual(merged.object.spec, {
+    a: 2,
+    b: 7,
+    d: 2,
+    containers: [{ name: "causeway", image: "new", args: ["y"], limit: 5 }],
+  });
+  assert.deepEqual(merged.kept, ["spec.b", "spec.c", "spec.containers[causeway].limit"]);
+  assert.deepEqual(keepUserChanges(deployment(next), merged.object), merged);
+});
+
+test("keepUserChanges replaces only the fields that a version depends on, if an older version left no record", () => {
+  const live = deployment({
+    replicas: 3,
+    containers: [{ name: "causeway", args: ["old"], resources: { cpu: 2 } }],
+  });
+  const next = deployment({
+    replicas: 2,
+    containers: [{ name: "causeway", args: ["new"], resources: { cpu: 1 } }],
+  });
+  assert.deepEqual(keepUserChanges(next, live).object.spec, {
+    replicas: 3,
+    containers: [{ name: "causeway", args: ["new"], resources: { cpu: 2 } }],
+  });
+});

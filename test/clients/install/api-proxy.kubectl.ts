@@ -1,0 +1,54 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { mkdtempDisposableSync, writeFileSync } from "node:fs";
+import { createServer, type RequestListener } from "node:http";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { dirname } from "node:path";
+import { test } from "node:test";
+import { Kubectl, readApi } from "../../../src/cli/kubectl.ts";
+import { METADATA_ONLY } from "../../../src/cli/object-api.ts";
+import { SERVICES } from "../../../src/kubernetes/objects/resources.ts";
+import { findKubectl } from "../kubectl.ts";
+
+process.env.PATH = `${dirname(await findKubectl())}:${process.env.PATH}`;
+
+/** Opens a context whose server has a path in its URL, as with Rancher. */
+async function openKubectl(parts: AsyncDisposableStack, listener: RequestListener): Promise<Kubectl> {
+  const server = parts.use(createServer(listener).listen(0, "127.0.0.1"));
+  await once(server, "listening");
+  const kubeconfig = `${parts.use(mkdtempDisposableSync(`${tmpdir()}/causeway-proxy-`)).path}/config`;
+  const cluster = { server: `http://127.0.0.1:${(server.address() as AddressInfo).port}/clusters/east` };
+  const config = {
+    clusters: [{ name: "east", cluster }],
+    contexts: [{ name: "east", context: { cluster: "east" } }],
+  };
+  writeFileSync(kubeconfig, JSON.stringify(config));
+  return parts.use(await Kubectl.open("east", { kubeconfig }));
+}
+
+test("Kubectl.api repeats a request that the server throttles, and requests only the metadata of a Secret", async () => {
+  await using parts = new AsyncDisposableStack();
+  const requests: string[] = [];
+  const { api } = await openKubectl(parts, ({ url, headers }, response) => {
+    requests.push(`${url} ${headers.accept}`);
+    response.writeHead(requests.length < 3 ? 429 : 200, { "retry-after": "0" }).end('{"kind":"Secret"}');
+  });
+  assert.deepEqual(await api.get("/api/v1/secret", METADATA_ONLY), { kind: "Secret" });
+  assert.deepEqual(requests, Array(3).fill(`/clusters/east/api/v1/secret ${METADATA_ONLY.accept}`));
+});
+
+test("Kubectl.api reads all pages of a list", async () => {
+  await using parts = new AsyncDisposableStack();
+  const { api } = await openKubectl(parts, ({ url = "" }, response) => {
+    const isLast = url.includes("continue=next");
+    response.end(JSON.stringify({ metadata: isLast ? {} : { continue: "next" }, items: [{ isLast }] }));
+  });
+  assert.deepEqual(await api.list(SERVICES), [{ isLast: false }, { isLast: true }]);
+});
+
+test("readApi keeps the path of the server's URL", async () => {
+  await using parts = new AsyncDisposableStack();
+  const kubectl = await openKubectl(parts, ({ url }, response) => response.end(JSON.stringify({ url })));
+  assert.deepEqual(await readApi(kubectl, "/api/v1/pods"), { url: "/clusters/east/api/v1/pods" });
+});

@@ -1,0 +1,136 @@
+/** All commands reach a cluster through the user's kubectl, with its wrappers and logins. */
+import assert from "node:assert/strict";
+import { mkdirSync, mkdtempDisposableSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { after, test } from "node:test";
+import { readManifests } from "../../../src/cli/install/deploy-files.ts";
+import { Kubectl, NAMESPACE } from "../../../src/cli/kubectl.ts";
+import type { ObjectApi } from "../../../src/cli/object-api.ts";
+import { MANAGED_BY, MANAGED_BY_LABEL } from "../../../src/model/well-known-labels.ts";
+import { startEmptyApi } from "../../cli/install/empty-api.ts";
+import { expectCommand } from "../../cli/operate/expect-command.ts";
+import { ShellCommand } from "../../support/shell.ts";
+import { findKubectl } from "../kubectl.ts";
+import { ok } from "./expect-task.ts";
+
+const IMPORTED = "/api/v1/namespaces/default/services/derived";
+const INSTALL = "install --image=registry.example/causeway:1 --no-wait --no-dns";
+const parts = new AsyncDisposableStack();
+after(() => parts.disposeAsync());
+const folder = parts.use(mkdtempDisposableSync(`${tmpdir()}/causeway-kubectl-`)).path;
+for (const name of ["own", "other", "bin", "home/.kube"]) mkdirSync(`${folder}/${name}`, { recursive: true });
+const own = await startEmptyApi("default", `${folder}/own`, parts);
+const other = await startEmptyApi("default", `${folder}/other`, parts);
+const OWN_CONFIG = `${folder}/own/default.kubeconfig`;
+const OTHER_CONFIG = `${folder}/other/default.kubeconfig`;
+writeFileSync(`${folder}/home/.kube/config`, readFileSync(OTHER_CONFIG));
+// Like the kubectl of k3s, this one has a kubeconfig of its own. It does not use `exec`, so the real kubectl is its child.
+writeFileSync(
+  `${folder}/bin/kubectl`,
+  `#!/bin/sh\nPATH='${process.env.PATH}' KUBECONFIG=${OWN_CONFIG} '${await findKubectl()}' "$@"\n`,
+  { mode: 0o755 },
+);
+delete process.env.KUBECONFIG;
+Object.assign(process.env, { HOME: `${folder}/home`, PATH: `${folder}/bin:${process.env.PATH}` });
+
+function createImport(api: ObjectApi): Promise<void> {
+  const metadata = { name: "derived", labels: { [MANAGED_BY_LABEL]: MANAGED_BY } };
+  return api.save(IMPORTED, { apiVersion: "v1", kind: "Service", metadata, spec: { ports: [{ port: 80 }] } });
+}
+
+function runningProxies(): readonly string[] {
+  return readdirSync("/proc").filter((pid) => {
+    try {
+      const [command, environment] = ["cmdline", "environ"].map((file) =>
+        readFileSync(`/proc/${pid}/${file}`, "utf8"),
+      );
+      return command?.includes("--unix-socket") && environment?.includes(folder);
+    } catch {
+      return false;
+    }
+  });
+}
+
+test("uninstall acts on the cluster of a kubectl that has its own kubeconfig, and leaves no process", async () => {
+  for (const { api } of [own, other]) await createImport(api);
+  await ok("uninstall --yes");
+  assert.equal(await own.api.get(IMPORTED), undefined);
+  assert.ok(await other.api.get(IMPORTED));
+  assert.deepEqual(runningProxies(), []);
+});
+
+test("--kubeconfig has precedence over the wrapper's own, also before the name of the command", async () => {
+  await ok(`--kubeconfig ${OTHER_CONFIG} uninstall --yes=true`);
+  assert.equal(await other.api.get(IMPORTED), undefined);
+});
+
+test("install warns if the name of the context is a poor cluster id, and prefers the id that Helm has kept", async () => {
+  await expectCommand(`${INSTALL} --dry-run`, 0, /! The cluster id will be "default"/);
+  await using kubectl = await Kubectl.open("default");
+  const metadata = { name: "causeway-cluster-id", namespace: NAMESPACE };
+  await kubectl.apply(readManifests("rbac.yaml").filter(({ kind }) => kind === "Namespace"));
+  await kubectl.apply([{ apiVersion: "v1", kind: "ConfigMap", metadata, data: { clusterId: "east" } }]);
+  assert.match(await ok(`${INSTALL} --dry-run=client`), /clusterId: "east"/);
+  await expectCommand(
+    `${INSTALL} --cluster-id=west`,
+    2,
+    /has the id "east"/,
+    /delete namespace causeway-system/,
+  );
+});
+
+test("the commands find an installation in another namespace", async () => {
+  assert.partialDeepStrictEqual(JSON.parse(await ok(`${INSTALL} -n=platform -o=json --cluster-id=east`)), {
+    namespace: "platform",
+    cluster: "east",
+  });
+  const annotations = { "causeway.dev/cluster": "east", "causeway.dev/not-after": "2030-01-01T00:00:00Z" };
+  for (const name of ["causeway-tls", "causeway-ca"])
+    await own.api.save(`/api/v1/namespaces/platform/secrets/${name}`, {
+      apiVersion: "v1",
+      kind: "Secret",
+      metadata: { name, annotations },
+    });
+  assert.partialDeepStrictEqual(JSON.parse(await ok("certificate -ojson")), {
+    notAfter: "2030-01-01T00:00:00Z",
+  });
+  assert.match(await ok("rotate-ca --dry-run"), /Secret platform\/causeway-ca/);
+  await expectCommand(
+    "certificate --renew --timeout=4s",
+    1,
+    /Waiting for the certificate controller|still pending/,
+    /-n platform logs/,
+  );
+  await expectCommand("status", 3, /namespace platform/);
+  assert.match(await ok("uninstall --yes"), /delete namespace platform/);
+  assert.equal(await own.api.get("/apis/apps/v1/namespaces/platform/deployments/causeway"), undefined);
+});
+
+test("a login that asks for a code works on a terminal, also for calls with input", async () => {
+  const credential = {
+    apiVersion: "client.authentication.k8s.io/v1",
+    kind: "ExecCredential",
+    status: { token: "tests" },
+  };
+  writeFileSync(
+    `${folder}/login`,
+    `#!/bin/sh
+[ -f ${folder}/session ] || { printf 'Code: ' >&2; read -r code; [ "$code" = 1234 ] && touch ${folder}/session; } || exit 1
+echo '${JSON.stringify(credential)}'`,
+    { mode: 0o755 },
+  );
+  const config = JSON.parse(readFileSync(OTHER_CONFIG, "utf8")) as { users: { user: object }[] };
+  config.users[0]!.user = {
+    exec: { apiVersion: credential.apiVersion, command: `${folder}/login`, interactiveMode: "Always" },
+  };
+  writeFileSync(`${folder}/login.kubeconfig`, JSON.stringify(config));
+  const line = `src/cli/causeway ${INSTALL} --cluster-id=west --kubeconfig=${folder}/login.kubeconfig`;
+  using install = new ShellCommand(line, { hasTerminal: true });
+  await install.answer(/Code: /, "1234\n");
+  assert.equal(await install.ended(), 0, install.output);
+  using uninstall = new ShellCommand(
+    `src/cli/causeway uninstall --yes --kubeconfig=${folder}/login.kubeconfig`,
+    { hasTerminal: true },
+  );
+  assert.equal(await uninstall.ended(), 0, uninstall.output);
+});
