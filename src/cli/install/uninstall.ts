@@ -34,6 +34,7 @@ import { connectInPod } from "../pod-client.ts";
 import { refuseHelmRelease, refuseOtherNamespace, SAVED_SERVICE_ANNOTATION } from "./installation.ts";
 import { confirmLoss, forecastLoss, listImports } from "./loss-forecast.ts";
 import { isOwnMember, type Member, rejoinCommand } from "./members.ts";
+import type { Deployment } from "./object-types.ts";
 
 const HELP = `Removes Causeway from a cluster. Traffic moves away from its exports, and the other clusters withdraw them. Then the block in
 CoreDNS, the daemon and all imported services are deleted. The keys, settings and ClusterSetMembers stay, so that a later install
@@ -101,13 +102,19 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
     daemon?.kubectl.api ?? new ObjectApi(await connectInPod(options.contexts[0], options.kubeconfig));
   const namespace = daemon?.namespace ?? options.namespace ?? findNamespace() ?? NAMESPACE;
   const own = await readOwnMember(api);
+  const deployment = await api.get<Deployment>(deploymentPath(namespace));
   const cluster = own?.metadata.name;
-  const steps = await planSteps(session, api, own, {
-    drainSeconds,
-    namespace,
-    isHook,
-    withCrds: values.crds,
-  });
+  const steps = await planSteps(
+    session,
+    api,
+    { own, deployment },
+    {
+      drainSeconds,
+      namespace,
+      isHook,
+      withCrds: values.crds,
+    },
+  );
   const imports = await listImports(api);
   const forecast = await forecastLoss(session, daemon, imports, cluster === undefined ? [] : [cluster]);
   if (imports.length > 0)
@@ -126,7 +133,7 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
         (await setLeave(api, own, own.spec?.leave ?? null).then(Boolean, () => false));
       if (isUndone)
         output.error("The step was undone: the cluster's membership is as it was before this command.");
-      else if (context !== undefined) output.error(...unfinishedLines(session, context, cluster));
+      else if (context !== undefined) output.error(...unfinishedLines(session, context, cluster, deployment));
       throw error;
     }
   }
@@ -156,7 +163,7 @@ function unfinishedLines(
   return [
     "Causeway is partly removed. To finish, repeat the command. To keep Causeway instead:",
     ...(cluster === undefined ? [] : [`  ${rejoinCommand(session, context, cluster)}`]),
-    `  ${session.suggest(context, "install")}`,
+    `  ${session.suggest(context, "install", ...(image === undefined ? [] : ["--image", image]))}`,
   ];
 }
 
@@ -180,12 +187,10 @@ function setLeave(api: ObjectApi, { metadata }: Member, leave: object | null): P
 async function planSteps(
   session: Session,
   api: ObjectApi,
-  own: Member | undefined,
+  { own, deployment }: { readonly own: Member | undefined; readonly deployment: Deployment | undefined },
   options: UninstallOptions,
 ): Promise<readonly Step[]> {
   const { isHook, drainSeconds, namespace } = options;
-  const deploymentPath = `/apis/apps/v1/namespaces/${namespace}/deployments/causeway`;
-  const deployment = await api.get(deploymentPath);
   if (!isHook) {
     refuseHelmRelease(deployment, "uninstall");
     refuseOtherNamespace(await api.get(BINDING_PATH), namespace);
@@ -197,7 +202,7 @@ async function planSteps(
       () => leave(session, api, own, drainSeconds),
     ]);
   steps.push(["Remove Causeway's block from CoreDNS", () => restoreDns(session.output, api, namespace)]);
-  if (deployment) steps.push(["Stop the daemon", () => stopDaemon(session, api, deploymentPath)]);
+  if (deployment) steps.push(["Stop the daemon", () => stopDaemon(session, api, deploymentPath(namespace))]);
   steps.push([
     "Delete the imported Services, EndpointSlices and ServiceImports",
     () => deleteImports(session, api),
@@ -269,6 +274,10 @@ async function saveGossipService(api: ObjectApi, namespace: string): Promise<voi
   await api.patch(`/api/v1/namespaces/${namespace}/configmaps/causeway`, {
     metadata: { annotations: { [SAVED_SERVICE_ANNOTATION]: saved } },
   });
+}
+
+function deploymentPath(namespace: string): string {
+  return `/apis/apps/v1/namespaces/${namespace}/deployments/causeway`;
 }
 
 function installedPaths(namespace: string): readonly string[] {

@@ -31,8 +31,11 @@ test("Kubectl.api repeats a request that the server throttles, and requests only
   await using parts = new AsyncDisposableStack();
   const requests: string[] = [];
   const { api } = await openKubectl(parts, ({ url, headers }, response) => {
-    requests.push(`${url} ${headers.accept}`);
-    response.writeHead(requests.length < 3 ? 429 : 200, { "retry-after": "0" }).end('{"kind":"Secret"}');
+    // Some builds of kubectl first ask for the server's version.
+    if (!url?.includes("/version")) requests.push(`${url} ${headers.accept}`);
+    response
+      .writeHead([1, 2].includes(requests.length) ? 429 : 200, { "retry-after": "0" })
+      .end('{"kind":"Secret"}');
   });
   assert.deepEqual(await api.get("/api/v1/secret", METADATA_ONLY), { kind: "Secret" });
   assert.deepEqual(requests, Array(3).fill(`/clusters/east/api/v1/secret ${METADATA_ONLY.accept}`));

@@ -102,8 +102,17 @@ test("the commands find an installation in another namespace", async () => {
     /-n platform logs/,
   );
   await expectCommand("status", 3, /namespace platform/);
+  // This server has no garbage collector, so the Deployment never ends.
+  await expectCommand(
+    "uninstall --yes --timeout=0",
+    1,
+    /partly removed.*\n.* install --image registry\.example/,
+  );
+  await own.api.patch("/apis/apps/v1/namespaces/platform/deployments/causeway", {
+    metadata: { finalizers: null },
+  });
   assert.match(await ok("uninstall --yes"), /delete namespace platform/);
-  assert.equal(await own.api.get("/apis/apps/v1/namespaces/platform/deployments/causeway"), undefined);
+  assert.equal(await own.api.get("/api/v1/namespaces/platform/services/causeway-dns"), undefined);
 });
 
 test("a login that asks for a code works on a terminal, also for calls with input", async () => {
@@ -128,6 +137,7 @@ echo '${JSON.stringify(credential)}'`,
   using install = new ShellCommand(line, { hasTerminal: true });
   await install.answer(/Code: /, "1234\n");
   assert.equal(await install.ended(), 0, install.output);
+  await other.api.delete(`/apis/apps/v1/namespaces/${NAMESPACE}/deployments/causeway`);
   using uninstall = new ShellCommand(
     `src/cli/causeway uninstall --yes --kubeconfig=${folder}/login.kubeconfig`,
     { hasTerminal: true },
