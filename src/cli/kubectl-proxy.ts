@@ -4,7 +4,6 @@ import { tmpdir } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ApiRequest } from "../kubernetes/client/client.ts";
 import type { ApiResponse } from "../kubernetes/client/response.ts";
-import { parseJson } from "../kubernetes/objects/json.ts";
 import { DaemonError, messageOf } from "../model/errors.ts";
 import type { Kubectl } from "./kubectl.ts";
 import type { KubectlProcess } from "./kubectl-process.ts";
@@ -112,14 +111,20 @@ async function send(
     if (sizeBytes > MAX_BODY_BYTES) throw new Error("the response is above 64 MiB");
     chunks.push(chunk);
   }
-  const text = Buffer.concat(chunks).toString();
   const status = response.statusCode ?? 0;
-  const json = parseJson(text);
-  if (status < 300 && json === undefined) throw new Error("the response is not JSON");
-  // The proxy reports its own errors, such as a failed login, as plain text.
   return {
     status,
-    body: json ?? { message: text.trim().slice(0, 2_000) },
+    body: parseBody(status, Buffer.concat(chunks).toString()),
     retryAfter: response.headers["retry-after"],
   };
+}
+
+function parseBody(status: number, text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch (cause) {
+    if (status < 300) throw new Error("the response is not JSON", { cause });
+    // The proxy reports its own errors, such as a failed login, as plain text.
+    return { message: text.trim().slice(0, 2_000) };
+  }
 }

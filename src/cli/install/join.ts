@@ -97,7 +97,9 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
       )
     : nextLines("find the cause", session.suggest(contexts, "check"));
   const identities = clusters.map(({ context, identity }) => ({ context, ...identity }));
-  await output.result("join", { connected, clusters: identities, warnings }, () => (left.length > 0 ? [] : next));
+  await output.result("join", { connected, clusters: identities, warnings }, () =>
+    left.length > 0 ? [] : next,
+  );
   return connected ? "ok" : "critical";
 }
 

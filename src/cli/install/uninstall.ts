@@ -130,6 +130,7 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
       const isUndone =
         at === 0 &&
         own !== undefined &&
+        deployment !== undefined &&
         (await setLeave(api, own, own.spec?.leave ?? null).then(Boolean, () => false));
       if (isUndone)
         output.error("The step was undone: the cluster's membership is as it was before this command.");
