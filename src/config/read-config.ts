@@ -132,6 +132,8 @@ function readFile(path: string, problems: string[]): ReadonlyMap<string, unknown
   }
 }
 
+/** The search for a similar key is slow, so a file with thousands of unknown keys is not read to its end. */
+const MAX_FILE_PROBLEMS = 50;
 const KEYS = NAMED_SETTINGS.map(({ key }) => key);
 const TEXT_SETTINGS = NAMED_SETTINGS.filter(({ asText }) => asText);
 
@@ -140,6 +142,7 @@ function flatten(document: YamlMap, path: string, problems: string[]): ReadonlyM
   const found = new Map<string, unknown>();
   const walk = (node: YamlMap, prefix: string): void => {
     for (const [name, { value, line }] of node.entries) {
+      if (problems.length >= MAX_FILE_PROBLEMS) return;
       const key = prefix + name;
       const isGroup = NAMED_SETTINGS.some((setting) => setting.key.startsWith(`${key}.`));
       if (NAMED_SETTINGS.some((setting) => setting.key === key)) found.set(key, toPlain(value));

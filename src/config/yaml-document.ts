@@ -34,7 +34,13 @@ const MAX_DEPTH = 64;
  */
 export function parseDocument(text: string): YamlMap | undefined {
   const lines = new LineCounter();
-  const parsed = parseAllDocuments(text, { lineCounter: lines, prettyErrors: false, merge: true });
+  // The library's own search for repeated keys takes quadratic time, so Converter does it.
+  const parsed = parseAllDocuments(text, {
+    lineCounter: lines,
+    prettyErrors: false,
+    merge: true,
+    uniqueKeys: false,
+  });
   const documents: Document.Parsed[] = [...parsed];
   const error = documents.flatMap(({ errors }) => errors)[0];
   if (error !== undefined) throw new Error(describe(error, text, lines));
@@ -98,12 +104,11 @@ class Converter {
     for (const { key, value } of node.items) {
       const converted = this.convert(value, depth + 1);
       if (isScalar(key) && key.type === "PLAIN" && key.source === "<<") merged.push(converted);
-      else if (isScalar(key))
-        map.entries.set(key.source ?? String(key.value), {
-          value: converted,
-          line: lineOf(key, this.#lines),
-        });
-      else throw this.#error(key, "a key must be text");
+      else if (isScalar(key)) {
+        const name = key.source ?? String(key.value);
+        if (map.entries.has(name)) throw this.#error(key, "this key occurs twice");
+        map.entries.set(name, { value: converted, line: lineOf(key, this.#lines) });
+      } else throw this.#error(key, "a key must be text");
     }
     for (const source of merged.flat()) {
       if (!(source instanceof YamlMap)) throw this.#error(node, "<< must name a map, or a list of maps");
@@ -143,7 +148,6 @@ function lineOf(node: unknown, lines: LineCounter): number {
 const BARE_IPV6 = /(?<!["'\w])\[[0-9a-f.]*:[0-9a-f:.]*\]:\d+/i;
 const ADVICE: readonly (readonly [message: RegExp, advice: string])[] = [
   [/^Tabs are not allowed/, "it is indented with a tab: use spaces"],
-  [/^Map keys must be unique/, "this key occurs twice"],
   [/^Alias cannot be/, "put a text that begins with * in quotes"],
   [/^Plain value cannot start with/, "put a text that begins with this character in quotes"],
   [/^Implicit (map )?keys need/, 'write "key: value", with a space after the colon'],

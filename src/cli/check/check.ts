@@ -5,6 +5,7 @@ import { type Health, worstOf } from "../operate/health.ts";
 import { type Answer, answerLines, describeUnhealthy, type Session } from "../operate/session.ts";
 import { MARKS } from "../operate/text.ts";
 import { parseChoice, usageError } from "../options.ts";
+import { findVerifyFlags } from "../verify/granted-namespace.ts";
 import { checkCluster } from "./cluster-checks.ts";
 import { CommandsToCopy } from "./commands-to-copy.ts";
 import { type Finding, findingLines, healthOfFindings } from "./finding.ts";
@@ -53,7 +54,13 @@ export const command: Command = defineCommand({
       isInPod
         ? [{ context: "this cluster", ...reportOf(await checkFromPod(session.options, groups, httpPort)) }]
         : session.queryAll(async (daemon) =>
-            reportOf(await checkCluster(daemon, groups, new CommandsToCopy(session, daemon, known))),
+            reportOf(
+              await checkCluster(
+                daemon,
+                groups,
+                new CommandsToCopy(session, daemon, known, await findVerifyFlags([daemon])),
+              ),
+            ),
           );
     const passes = (reports: readonly Answer<Report>[]) =>
       reports.every(({ health }) => health === "ok" || (health === "warning" && failOn === "critical"));

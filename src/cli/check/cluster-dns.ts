@@ -88,7 +88,7 @@ export function judgeClusterDns(
     ...CHECK,
     result: "info",
     message: `${isSet}, but no query has tested this`,
-    next: commands.operate("verify"),
+    next: commands.operate("verify", "-n", "NAMESPACE_WITH_IMPORTS"),
   };
 }
 

@@ -7,6 +7,7 @@ import type { KnownClusters } from "./known-clusters.ts";
 export class CommandsToCopy {
   readonly context: string;
   readonly known: KnownClusters;
+  readonly #verifyFlags: readonly string[];
   readonly #namespace: string;
   readonly #session: Session;
 
@@ -14,7 +15,9 @@ export class CommandsToCopy {
     session: Session,
     { context, namespace }: Pick<DaemonClient, "context" | "namespace">,
     known: KnownClusters,
+    verifyFlags: readonly string[],
   ) {
+    this.#verifyFlags = verifyFlags;
     this.known = known;
     this.context = context;
     this.#namespace = namespace;
@@ -42,6 +45,11 @@ export class CommandsToCopy {
   /** Formats a command of Causeway for this context and that of another cluster. */
   withPeer(peer: string, ...words: readonly string[]): string {
     return this.#session.suggest([this.context, this.#contextOf(peer)], ...words);
+  }
+
+  /** Formats the command that sends requests between pods of this cluster and of a peer. */
+  verify(peer: string): string {
+    return this.withPeer(peer, "verify", ...this.#verifyFlags);
   }
 
   get logs(): string {

@@ -78,7 +78,7 @@ function peerRemedy(
     case "PathBroken":
     case "PathNotVerified":
     case "UnusedPathBroken":
-      return { next: commands.withPeer(peer, "verify") };
+      return { next: commands.verify(peer) };
     case "CertificateExpired":
     case "CertificateTooOld":
       return { repair: commands.inPeer(peer, "certificate", "--renew") };

@@ -125,7 +125,7 @@ function* checkPaths({ peers }: StatusDocument, commands: CommandsToCopy): Itera
       code: "PathNotChecked",
       result: "info",
       message: `no packets were sent to the pods of ${same.map(({ cluster }) => cluster).join(", ")}. ${message}`,
-      next: commands.withPeer(same[0]!.cluster, "verify"),
+      next: commands.verify(same[0]!.cluster),
     };
   }
 }

@@ -8,7 +8,7 @@ import type { Session } from "../operate/session.ts";
 import { nextLines } from "../operate/text.ts";
 import { usageError } from "../options.ts";
 import { print } from "../output.ts";
-import { NAME_PREFIX } from "../verify/probe-objects.ts";
+import { findVerifyFlags } from "../verify/granted-namespace.ts";
 import { fingerprints } from "./ca-fingerprints.ts";
 import { clustersetUri, parseSettings } from "./installation.ts";
 import { waitUntilConnected } from "./join-connections.ts";
@@ -93,7 +93,7 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
   const next = connected
     ? nextLines(
         "try a service across the clusters",
-        session.suggest(contexts, "verify", ...(await verifyFlags(plans))),
+        session.suggest(contexts, "verify", ...(await findVerifyFlags(await session.daemons()))),
       )
     : nextLines("find the cause", session.suggest(contexts, "check"));
   const identities = clusters.map(({ context, identity }) => ({ context, ...identity }));
@@ -201,24 +201,6 @@ async function forecastGrants(
     }),
   );
   return true;
-}
-
-/** `verify` needs a namespace that all clusters grant each other. If its temporary one is not, it gets one that exists in all. */
-async function verifyFlags(plans: ReadonlyMap<Cluster, readonly Member[]>): Promise<readonly string[]> {
-  const isGrantedByAll = (namespace: string) =>
-    [...plans].every(([here, members]) =>
-      othersOf(here, members).every(({ spec }) =>
-        isGranted(spec?.grants?.namespaces ?? ["*"], namespace, here.daemon.namespace),
-      ),
-    );
-  if (isGrantedByAll(NAME_PREFIX)) return [];
-  const lists = await Promise.all(
-    [...plans.keys()].map(({ daemon }) => daemon.kubectl.list("namespaces").catch(() => [])),
-  );
-  const existing = lists
-    .map((list) => new Set(list.map(({ metadata }) => metadata.name)))
-    .reduce((a, b) => a.intersection(b));
-  return ["-n", [...existing].find(isGrantedByAll) ?? "GRANTED_NAMESPACE"];
 }
 
 function othersOf(here: Cluster, members: readonly Member[]): readonly Member[] {

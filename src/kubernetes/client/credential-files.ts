@@ -1,10 +1,14 @@
 import { X509Certificate } from "node:crypto";
-import { accessSync, constants, readFileSync, statSync } from "node:fs";
+import { accessSync, constants, statSync } from "node:fs";
 import { delimiter, isAbsolute, join } from "node:path";
 import { createSecureContext } from "node:tls";
 import { unreadable } from "../../model/text-file.ts";
+import { readFileAtMost } from "../../runtime/read-file.ts";
 import type { Account } from "./kubeconfig.ts";
 import type { ExecPlugin } from "./kubeconfig-entries.ts";
+
+/** Enough for a bundle of all public CAs. */
+const MAX_FILE_BYTES = 4 * 1_024 * 1_024;
 
 /**
  * Checks the credentials for the API server without running a plugin. A file is not checked if the kubeconfig has the same
@@ -36,7 +40,7 @@ function contentOf(
 ): string | undefined {
   if (data !== undefined) return Buffer.from(data, "base64").toString("utf8");
   try {
-    return path === undefined ? undefined : readFileSync(path, "utf8");
+    return path === undefined ? undefined : readFileAtMost(path, MAX_FILE_BYTES).toString();
   } catch (cause) {
     problems.push(unreadable(what, path ?? "", cause));
     return undefined;

@@ -49,3 +49,11 @@ test("identity -f and the daemon refuse input past their limits before they pars
   await expectCommand("identity -f /dev/zero", 2, /larger than 128 KiB/);
   assert.throws(() => readConfig(["--config", "/dev/zero"], {}), /larger than 1024 KiB/);
 });
+
+test("the daemon reports only the first of thousands of unknown keys", () => {
+  writeFileSync(FILE, Array.from({ length: 5_000 }, (_, at) => `key${at}: 1\n`).join(""));
+  assert.throws(
+    () => readConfig(["--config", FILE], {}),
+    ({ message }: Error) => message.split("\n").length < 100,
+  );
+});

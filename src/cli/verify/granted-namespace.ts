@@ -1,0 +1,42 @@
+import { fields, items, text } from "../../kubernetes/objects/json.ts";
+import { isGranted } from "../../trust/import-grants.ts";
+import { parseSettings } from "../install/installation.ts";
+import { isOwnMember, MEMBERS, type Member } from "../install/members.ts";
+import type { ConfigMap } from "../install/object-types.ts";
+import type { DaemonClient } from "../operate/daemon-client.ts";
+import { NAME_PREFIX } from "./probe-objects.ts";
+
+/**
+ * Returns the flags that a suggested `verify` needs. If the clusters do not grant each other its temporary namespace, `-n` names a
+ * granted one that exists in all of them.
+ */
+export async function findVerifyFlags(daemons: readonly DaemonClient[]): Promise<readonly string[]> {
+  const grants = await Promise.all(daemons.map((daemon) => readGrants(daemon).catch(() => [])));
+  const isGrantedByAll = (name: string) =>
+    daemons.every(({ namespace }, at) => grants[at]?.every((granted) => isGranted(granted, name, namespace)));
+  if (isGrantedByAll(NAME_PREFIX)) return [];
+  const lists = await Promise.all(daemons.map(({ kubectl }) => kubectl.list("namespaces").catch(() => [])));
+  const existing = lists
+    .map((list) => new Set(list.map(({ metadata }) => metadata.name)))
+    .reduce((a, b) => a.intersection(b));
+  return ["-n", [...existing].find(isGrantedByAll) ?? "GRANTED_NAMESPACE"];
+}
+
+/** @returns for each other member, the namespaces that its ClusterSetMember grants, or else the daemon's setting `grants` */
+async function readGrants({ kubectl, namespace }: DaemonClient): Promise<readonly (readonly string[])[]> {
+  const [members, configMap] = await Promise.all([
+    kubectl.list<Member>(MEMBERS),
+    kubectl.get<ConfigMap>("configmap", "causeway", namespace),
+  ]);
+  const entries = items(fields(configMap && parseSettings(configMap).toJS()).grants).map(fields);
+  const configured = (cluster: string) => {
+    const entry = entries.find(({ clusters, namespaces }) => namespaces && items(clusters).includes(cluster));
+    return entry && items(entry.namespaces).map((item) => text(item));
+  };
+  return members
+    .filter((member) => !isOwnMember(member))
+    .map(
+      ({ metadata, spec }) =>
+        spec?.grants?.namespaces ?? configured(metadata.name) ?? configured("*") ?? ["*"],
+    );
+}
