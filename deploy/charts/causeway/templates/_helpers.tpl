@@ -79,6 +79,12 @@ auxiliaryPods for the others), and the pod's additions to the default security c
 {{/* Returns the fields that all containers share. */}}
 {{- define "causeway.container" -}}
 {{- $image := .Values.image -}}
+{{- if hasPrefix "REGISTRY/" $image.repository -}}
+{{- $problem := "image.repository is the placeholder of a clone: set it to the image that you have pushed, or use the chart of a release" -}}
+{{- /* lookup finds nothing during helm template, whose output a later step may still correct. */ -}}
+{{- if lookup "v1" "Namespace" "" "kube-system" }}{{ fail $problem }}{{ end -}}
+# WARNING: {{ $problem }}
+{{ end -}}
 image: {{ list (printf "%s:%s" $image.repository ($image.tag | default .Chart.AppVersion)) $image.digest | compact | join "@" | quote }}
 {{- with $image.pullPolicy }}
 imagePullPolicy: {{ . }}
