@@ -14,6 +14,9 @@ test("the chart of a clone cannot be installed with the placeholder in place of 
 });
 
 test("helm template keeps the placeholder for a later step to replace, with a warning", async () => {
-  assert.match(await helm.ok(`template ${CHART}`), /# WARNING: image\.repository is the placeholder.*\n +image: "REGISTRY/);
+  assert.match(
+    await helm.ok(`template ${CHART}`),
+    /# WARNING: image\.repository is the placeholder.*\n +image: "REGISTRY/,
+  );
   assert.doesNotMatch(await helm.ok(`template ${CHART} ${OWN_IMAGE}`), /WARNING/);
 });
