@@ -33,6 +33,10 @@ export function findDifferences(
   slices: readonly EndpointSliceObject[],
 ): ReadonlyMap<string, Difference> {
   const found = new Map<string, Difference>();
+  if (derived.internalTrafficPolicy === "Local" && imported.internalTrafficPolicy !== "Local") {
+    const message = `Service ${derived.meta.name} has internalTrafficPolicy Local, which excludes other clusters`;
+    found.set("internalTrafficPolicy", { isHarmful: true, message });
+  }
   const plans = planSlices(imported, NO_HINTS);
   for (const port of imported.ports) {
     const isSame = ({ name, protocol }: Pick<ServicePort, "name" | "protocol">) =>

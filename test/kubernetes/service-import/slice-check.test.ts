@@ -55,7 +55,10 @@ for (const [what, labels] of [
     await using world = await importing();
     addForeignSlice(world, { ready: true }, labels);
     await world.settle(REPORTED_MS);
-    assert.match(reportOf(world), /^WrongEndpoints: .*EndpointSlice foreign of example.com sends traffic of port 80/);
+    assert.match(
+      reportOf(world),
+      /^WrongEndpoints: .*EndpointSlice foreign of example.com sends traffic of port 80/,
+    );
     world.api.remove(SLICES, "shop/foreign");
     await world.settle(6_000);
     assert.equal(reportOf(world), "");
@@ -73,8 +76,16 @@ test("SliceCheck reports a terminating foreign endpoint only while no endpoint i
 });
 
 for (const [what, change, report] of [
-  ["changes the port", (slice) => Object.assign(fields(items(slice.ports)[0]), { port: 1 }), /^WrongEndpoints: .*causeway-/],
-  ["removes all endpoints", (slice) => Object.assign(slice, { endpoints: [] }), /^WrongEndpoints: .*no endpoint gets traffic/],
+  [
+    "changes the port",
+    (slice) => Object.assign(fields(items(slice.ports)[0]), { port: 1 }),
+    /^WrongEndpoints: .*causeway-/,
+  ],
+  [
+    "removes all endpoints",
+    (slice) => Object.assign(slice, { endpoints: [] }),
+    /^WrongEndpoints: .*no endpoint gets traffic/,
+  ],
   [
     "removes one endpoint",
     (slice) => Object.assign(slice, { endpoints: items(slice.endpoints).slice(1) }),
@@ -108,12 +119,27 @@ for (const [what, fault] of [
   });
 }
 
+for (const [change, report] of [
+  [{ internalTrafficPolicy: "Local" }, /^WrongEndpoints: .*internalTrafficPolicy Local/],
+  [{ ports: [{ name: "http", protocol: "TCP", port: 81 }] }, /^WrongEndpoints: .*lacks port 80/],
+] as const) {
+  test(`SliceCheck reports a webhook that changes ${Object.keys(change).join()} of the derived Service`, async () => {
+    await using world = await importing();
+    const edit = (service: JsonObject) => void Object.assign(fields(service.spec), change);
+    world.api.edit("services", DERIVED, edit);
+    await mutate(world, "services", edit);
+    assert.match(reportOf(world), report);
+  });
+}
+
 test("SliceCheck reports nothing during constant changes with slow writes, or in a failover", async () => {
   await using world = await importing();
   world.setExport(makeState(NORTH, {}, [makeEndpoint("10.3.0.1")]));
   world.api.fault = () => world.clock.sleep(700).then(() => undefined);
   for (let step = 1; step <= 80; step += 1) {
-    world.setExport(makeState(WEST, {}, [makeEndpoint(`10.2.1.${step}`), makeEndpoint(`10.2.1.${step + 1}`)]));
+    world.setExport(
+      makeState(WEST, {}, [makeEndpoint(`10.2.1.${step}`), makeEndpoint(`10.2.1.${step + 1}`)]),
+    );
     if (step % 20 === 0) world.setPeerState(NORTH, step % 40 === 0 ? "connected" : "unreachable");
     await world.settle(500);
     assert.equal(reportOf(world), "", `step ${step}`);
