@@ -52,8 +52,8 @@ export class Kubectl {
   }
 
   /** Starts a command that keeps running, such as `get -w`. */
-  start(command: string): ChildProcess {
-    return spawn(this.#program, command.split(" "), { env: this.#environment });
+  start(command: string, more: readonly string[] = []): ChildProcess {
+    return spawn(this.#program, [...command.split(" "), ...more], { env: this.#environment });
   }
 }
 

@@ -38,6 +38,8 @@ export interface Options {
   readonly times: number;
   /** Test files to run. Default: all. For the public conformance suite: its folder or version. */
   readonly files: readonly string[];
+  /** Pattern for the names of the tests to run. Default: all. */
+  readonly only: string | undefined;
   readonly programs: ProgramOptions;
   /** Whether to install the programs into the cache without starting anything. */
   readonly isInstallOnly: boolean;
@@ -72,6 +74,7 @@ Usage: npm run test:cluster -- [options] [test files]   runs the tests against t
   --api            start only one API server, and run the tests of the embedded API server and of the Kubernetes
                    controllers against it
   --all            run the tests in all combinations: 2 and 3 clusters, each family, both orders
+  --only PATTERN   run only the tests whose name matches this regular expression
   --times N        run the tests N times for each combination (default 1)
   --no-daemons     install the CRDs and roles, but start no daemons
   --bare           start clusters without Causeway, and run the tests that install its image (*.bare.ts)
@@ -108,6 +111,7 @@ export function readOptions(argv: readonly string[]): Options | undefined {
     rounds,
     times: readCount("--times", values.times, MAX_TIMES),
     files: positionals,
+    only: values.only,
     programs: { folder: values.programs, kubernetes: readVersion(values.kubernetes) },
     isInstallOnly: values.install,
     isKeptOnFailure: values.keep,
@@ -198,6 +202,7 @@ function parse(argv: readonly string[]) {
         all: { type: "boolean", default: false },
         "no-daemons": { type: "boolean", default: false },
         bare: { type: "boolean", default: false },
+        only: { type: "string" },
         logs: { type: "string" },
         install: { type: "boolean", default: false },
         programs: { type: "string" },

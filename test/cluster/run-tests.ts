@@ -16,7 +16,7 @@ const FAILED = 1;
 export async function runTests(
   clusters: Clusters,
   round: Round,
-  { files, times }: Options,
+  { files, times, only }: Options,
   signal: AbortSignal,
 ): Promise<number> {
   let worst = 0;
@@ -26,6 +26,7 @@ export async function runTests(
       clusters,
       round.suites,
       files.length > 0 ? files : filesOf(round.suites),
+      only === undefined ? [] : [`--test-name-pattern=${only}`],
       signal,
     );
     const result = `${status === 0 ? "passed" : "FAILED"} after ${seconds(startedMs)}`;
@@ -51,25 +52,26 @@ async function runFiles(
   clusters: Clusters,
   suites: SuiteName,
   files: readonly string[],
+  flags: readonly string[],
   signal: AbortSignal,
 ): Promise<number> {
   const isQuiet = (file: string) => PARALLEL_FILES.has(basename(file));
   const quiet = files.filter(isQuiet);
   const others = files.filter((file) => !isQuiet(file));
   return Math.max(
-    quiet.length === 0 ? 0 : await runTogether(clusters, suites, quiet, AT_ONCE, signal),
-    others.length === 0 ? 0 : await runTogether(clusters, suites, others, 1, signal),
+    quiet.length === 0 ? 0 : await runTogether(clusters, suites, [...flags, ...quiet], AT_ONCE, signal),
+    others.length === 0 ? 0 : await runTogether(clusters, suites, [...flags, ...others], 1, signal),
   );
 }
 
 async function runTogether(
   { factsFile, facts }: Clusters,
   suites: SuiteName,
-  files: readonly string[],
+  args: readonly string[],
   atOnce: number,
   signal: AbortSignal,
 ): Promise<number> {
-  const runner = spawn(process.execPath, ["--test", `--test-concurrency=${atOnce}`, ...files], {
+  const runner = spawn(process.execPath, ["--test", `--test-concurrency=${atOnce}`, ...args], {
     stdio: "inherit",
     env: {
       ...process.env,

@@ -8,7 +8,11 @@ import type { RunningCluster } from "../../src/demo/demo.ts";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
 import { eventually, openDemoClusters, ready, status } from "./demo-clusters.ts";
 
-async function restartWithChecks(cluster: RunningCluster, path: "on" | "off", takenPort?: number): Promise<void> {
+async function restartWithChecks(
+  cluster: RunningCluster,
+  path: "on" | "off",
+  takenPort?: number,
+): Promise<void> {
   const free = createServer().listen(0, DEMO_HOST);
   await once(free, "listening");
   const listen = `${DEMO_HOST}:${takenPort ?? (free.address() as AddressInfo).port}`;

@@ -1,5 +1,5 @@
 /**
- * A webhook that denies all requests with the text in the environment variable MESSAGE. The variables CERTIFICATE and KEY
+ * A webhook that responds to all requests with the JSON in the environment variable RESPONSE. The variables CERTIFICATE and KEY
  * contain its certificate and key as PEM. It runs in the network namespace of a node, where the API server can reach it, and
  * prints its port.
  */
@@ -7,7 +7,7 @@ import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { json } from "node:stream/consumers";
 
-const { CERTIFICATE: cert, KEY: key, MESSAGE: message } = process.env;
+const { CERTIFICATE: cert, KEY: key, RESPONSE = "" } = process.env;
 
 const server = createServer({ cert, key }, (request, response) => {
   void json(request).then((review) => {
@@ -17,7 +17,7 @@ const server = createServer({ cert, key }, (request, response) => {
       JSON.stringify({
         apiVersion: "admission.k8s.io/v1",
         kind: "AdmissionReview",
-        response: { uid, allowed: false, status: { code: 403, message } },
+        response: { uid, ...(JSON.parse(RESPONSE) as object) },
       }),
     );
   });

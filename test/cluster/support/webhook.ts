@@ -7,17 +7,53 @@ import type { KubeObject } from "./api-client.ts";
 import type { TestCluster } from "./test-cluster.ts";
 
 const PROCESS = fileURLToPath(new URL("webhook-process.ts", import.meta.url));
-const CONFIGURATIONS = "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations";
+const API = "/apis/admissionregistration.k8s.io/v1";
+const SLICE_WRITES = {
+  apiGroups: ["discovery.k8s.io"],
+  operations: ["CREATE", "UPDATE"],
+  resources: ["endpointslices"],
+};
 
 /** Registers a validating webhook for new Services in one namespace, until disposal. */
-export async function refuseServices(
+export function refuseServices(
   cluster: TestCluster,
   namespace: string,
   url: string,
   caPem: string,
 ): Promise<AsyncDisposable> {
+  const rule = { apiGroups: [""], operations: ["CREATE"], resources: ["services"] };
+  return register(cluster, namespace, "validating", { url, caPem }, rule);
+}
+
+/** Registers a validating webhook for the EndpointSlices of one namespace, at a port where no server listens. */
+export function refuseSlices(cluster: TestCluster, namespace: string): Promise<AsyncDisposable> {
+  return register(cluster, namespace, "validating", { url: "https://127.0.0.1:1/", caPem: "" }, SLICE_WRITES);
+}
+
+/** Applies a JSON Patch to each EndpointSlice that is written in one namespace, until disposal. */
+export async function mutateSlices(
+  cluster: TestCluster,
+  namespace: string,
+  patch: readonly object[],
+): Promise<AsyncDisposable> {
+  await using parts = new AsyncDisposableStack();
+  const webhook = parts.use(
+    await serve(cluster, { allowed: true, patchType: "JSONPatch", patch: btoa(JSON.stringify(patch)) }),
+  );
+  parts.use(await register(cluster, namespace, "mutating", webhook, SLICE_WRITES));
+  return parts.move();
+}
+
+async function register(
+  cluster: TestCluster,
+  namespace: string,
+  kind: "validating" | "mutating",
+  { url, caPem }: Pick<Webhook, "url" | "caPem">,
+  rule: object,
+): Promise<AsyncDisposable> {
   const name = `${namespace}.example.com`;
-  await cluster.create<KubeObject & { readonly webhooks: readonly object[] }>(CONFIGURATIONS, {
+  const configurations = `${API}/${kind}webhookconfigurations`;
+  await cluster.create<KubeObject & { readonly webhooks: readonly object[] }>(configurations, {
     metadata: { name },
     webhooks: [
       {
@@ -28,11 +64,11 @@ export async function refuseServices(
         timeoutSeconds: 2,
         clientConfig: { url, caBundle: Buffer.from(caPem).toString("base64") },
         namespaceSelector: { matchLabels: { "kubernetes.io/metadata.name": namespace } },
-        rules: [{ apiGroups: [""], apiVersions: ["v1"], operations: ["CREATE"], resources: ["services"] }],
+        rules: [{ apiVersions: ["v1"], ...rule }],
       },
     ],
   });
-  return { [Symbol.asyncDispose]: () => cluster.api.delete(`${CONFIGURATIONS}/${name}`) };
+  return { [Symbol.asyncDispose]: () => cluster.api.delete(`${configurations}/${name}`) };
 }
 
 export interface Webhook extends Disposable {
@@ -41,12 +77,16 @@ export interface Webhook extends Disposable {
 }
 
 /** Starts a webhook server that denies all requests, where the cluster's API server can reach it. */
-export async function startWebhook(cluster: TestCluster, message: string): Promise<Webhook> {
+export function startWebhook(cluster: TestCluster, message: string): Promise<Webhook> {
+  return serve(cluster, { allowed: false, status: { code: 403, message } });
+}
+
+async function serve(cluster: TestCluster, response: object): Promise<Webhook> {
   const { coreDns: address, nodes } = cluster.facts;
   const authority = await createAuthority("Webhooks");
   const { certificatePem, keyPem } = await authority.issueServer({ hosts: [address] });
   const server = spawn("ip", ["netns", "exec", nodes[0]!.namespace, process.execPath, PROCESS], {
-    env: { ...process.env, CERTIFICATE: certificatePem, KEY: keyPem, MESSAGE: message },
+    env: { ...process.env, CERTIFICATE: certificatePem, KEY: keyPem, RESPONSE: JSON.stringify(response) },
     stdio: ["ignore", "pipe", "inherit"],
   });
   const [port] = (await once(server.stdout, "data")) as [Buffer];

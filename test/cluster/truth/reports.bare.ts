@@ -1,0 +1,119 @@
+/** Compares what Causeway reports with what a client in a pod gets, while one fault after another is applied. */
+import assert from "node:assert/strict";
+import { dirname } from "node:path";
+import { after, before, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { expectCommand } from "../../cli/operate/expect-command.ts";
+import { readFacts } from "../harness/facts.ts";
+import { IMAGE } from "../harness/images.ts";
+import { Shell, startShop } from "../install/user.ts";
+import { seconds } from "../log.ts";
+import { openClusters } from "../support/test-cluster.ts";
+import { Client } from "./client.ts";
+import {
+  dropAllExceptGossip,
+  FAULTS,
+  HARMLESS_CHANGES,
+  restartCoreDns,
+  untilPath,
+  untilRolledOut,
+} from "./faults.ts";
+import { Reports, type Status } from "./reports.ts";
+
+/** `status` is read for this long after a harmless change, because checks need some seconds to conclude. */
+const AFTERMATH_MS = 12_000;
+
+const { clusters } = openClusters();
+const scene = { server: clusters[0]!, client: clusters[1]! };
+const shell = new Shell();
+const parts = new AsyncDisposableStack();
+/** The clusters are joined behind a firewall. The first test that needs a working client removes it. */
+const firstFirewall = parts.use(new AsyncDisposableStack());
+let client: Client;
+let reports: Reports;
+
+before(async () => {
+  const { kubeconfig, kubectl } = readFacts();
+  const path = `${dirname(process.execPath)}:${dirname(kubectl)}:${process.env.PATH}`;
+  Object.assign(process.env, { KUBECONFIG: kubeconfig, KUBECACHEDIR: `${shell.folder}/cache`, PATH: path });
+  await dropAllExceptGossip({ ...scene, undo: firstFirewall });
+  await startShop(shell, scene.server, scene.client);
+  await Promise.all(clusters.map((cluster) => shell.run(`causeway install --image ${IMAGE}`, cluster)));
+  await Promise.all([restartCoreDns(scene.client), untilRolledOut(scene.server, "shop", "orders")]);
+  await scene.server.export("shop", "orders");
+  await shell.run(`causeway join --contexts ${clusters.map(({ id }) => id).join()} --timeout 4m`);
+  reports = parts.use(await Reports.open(scene.client));
+  client = parts.use(new Client(scene.client));
+});
+after(() => parts.disposeAsync());
+
+async function untilHealthy(): Promise<void> {
+  await firstFirewall.disposeAsync();
+  await reports.untilRecovered();
+  await client.untilWorking();
+}
+
+test("a path that never worked is not shown as healthy", async () => {
+  await client.untilFailure(0);
+  await reports.untilPageShows(await reports.untilProblem(1, /^PathNotVerified east: .*timed out.* verify/));
+  await expectCommand(
+    "check --context west --only peers",
+    1,
+    /! PathNotVerified/,
+    /next: .* verify --contexts/,
+  );
+  await expectCommand("explain shop/orders --context west", 1, /path: not verified/);
+  await expectCommand("peers --context west", 1, /! path not verified/);
+  await untilPath(scene.client, scene.server, "NotVerified");
+});
+
+for (const { name, apply, cause } of FAULTS) {
+  test(`status, the page and an alert report that ${name}`, async (t) => {
+    await untilHealthy();
+    {
+      await using undo = new AsyncDisposableStack();
+      const startMs = performance.now();
+      const reported = reports
+        .untilProblem(2, cause)
+        .then((problem) => ({ problem, atMs: performance.now() }));
+      const steps = [apply({ ...scene, undo }), client.untilFailure(startMs), reported] as const;
+      await Promise.allSettled(steps); // No step may outlast its test.
+      const [, failedMs, { problem, atMs }] = await Promise.all(steps);
+      const [alert] = await Promise.all([reports.untilAlert(problem), reports.untilPageShows(problem)]);
+      const delay = ((atMs - failedMs) / 1_000).toFixed(1);
+      t.diagnostic(
+        `reported ${delay} s after the first failed request: ${alert}, ${problem.code}: ${problem.message}`,
+      );
+    }
+    const repairedMs = performance.now();
+    await reports.untilRecovered();
+    t.diagnostic(`the report ended ${seconds(repairedMs)} after the repair`);
+  });
+}
+
+for (const { name, apply } of HARMLESS_CHANGES) {
+  test(`status never exits with 2 during ${name}`, async (t) => {
+    await untilHealthy();
+    const seen: Status[] = [];
+    const stop = new AbortController();
+    const reading = (async () => {
+      for (; !stop.signal.aborted; await sleep(500)) seen.push(await reports.status());
+    })();
+    try {
+      await using undo = new AsyncDisposableStack();
+      await apply({ ...scene, undo });
+      await client.untilWorking();
+      await sleep(AFTERMATH_MS);
+    } finally {
+      stop.abort();
+      await reading;
+    }
+    assert.deepEqual(
+      seen.filter(({ exitStatus }) => exitStatus === 2),
+      [],
+    );
+    assert.ok(seen.some(({ exitStatus }) => exitStatus < 2));
+    const codes = new Set(seen.flatMap(({ problems }) => problems.map(({ code }) => code)));
+    t.diagnostic(`${seen.length} reports, with these problems: ${[...codes].join(", ") || "none"}`);
+  });
+}

@@ -1,0 +1,139 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import type { Page } from "playwright-core";
+import type { Problem } from "../../../src/http/status/problems.ts";
+import { kindOf, runbookOf } from "../../../src/model/problems.ts";
+import { openPage, startBrowser, untilText } from "../../clients/monitoring/browser.ts";
+import { type Prometheus, startPrometheus } from "../../clients/monitoring/prometheus.ts";
+import { startUi } from "../../clients/monitoring/ui.ts";
+import { causeway } from "../../support/run-command.ts";
+import { DAEMON_HTTP_PORT } from "../harness/daemon.ts";
+import { readFacts } from "../harness/facts.ts";
+import type { TestCluster } from "../support/test-cluster.ts";
+import { waitFor } from "../wait.ts";
+
+/** This limit only ends a test that hangs. */
+const WAIT = { timeoutMs: 120_000, everyMs: 1_000 };
+const REPLICAS = 2;
+
+export interface Status {
+  readonly exitStatus: number;
+  readonly problems: readonly Problem[];
+  readonly paths: readonly string[];
+}
+
+interface StatusOutput {
+  readonly clusters: readonly {
+    readonly problems?: readonly Problem[];
+    readonly peers?: readonly { readonly path: { readonly state: string } }[];
+  }[];
+}
+
+/** What one cluster reports: `causeway status`, the page of `causeway ui` in Chromium, and the alerts of a Prometheus. */
+export class Reports implements AsyncDisposable {
+  readonly #cluster: TestCluster;
+  readonly #page: Page;
+  readonly #prometheus: Prometheus;
+  readonly #parts: AsyncDisposableStack;
+
+  private constructor(cluster: TestCluster, page: Page, prometheus: Prometheus, parts: AsyncDisposableStack) {
+    this.#cluster = cluster;
+    this.#page = page;
+    this.#prometheus = prometheus;
+    this.#parts = parts;
+  }
+
+  static async open(cluster: TestCluster): Promise<Reports> {
+    await using parts = new AsyncDisposableStack();
+    const ui = parts.use(await startUi(readFacts().kubeconfig, [cluster.id]));
+    const page = await openPage(parts.use(await startBrowser()), ui.url);
+    const targets = [];
+    for (let replica = 0; replica < REPLICAS; replica += 1)
+      targets.push({ cluster: cluster.id, address: await serveMetrics(cluster, replica, parts) });
+    return new Reports(cluster, page, parts.use(await startPrometheus(targets)), parts.move());
+  }
+
+  async status(): Promise<Status> {
+    const { code, stdout } = await causeway("status", "--context", this.#cluster.id, "-o", "json");
+    const { problems = [], peers = [] } = (JSON.parse(stdout) as StatusOutput).clusters[0]!;
+    return { exitStatus: code, problems, paths: peers.map(({ path }) => path.state) };
+  }
+
+  /** Waits until `status` has this exit status, and a problem of the same severity whose code and message match. */
+  untilProblem(exitStatus: 1 | 2, cause: RegExp): Promise<Problem> {
+    const find = async () => {
+      const status = await this.status();
+      const found = status.problems.find(
+        ({ severity, code, object, message }) =>
+          severity === (exitStatus === 2 ? "critical" : "warning") &&
+          cause.test(`${code} ${object}: ${message}`),
+      );
+      return (status.exitStatus === exitStatus && found) || assert.fail(JSON.stringify(status));
+    };
+    return waitFor(`status to report ${cause}`, find, WAIT);
+  }
+
+  async untilPageShows({ severity, code }: Problem): Promise<void> {
+    await untilText(this.#page, "#problems", kindOf(code).title);
+    await this.#page.locator(`#banner.${severity}`).waitFor();
+  }
+
+  /** @returns the name of the critical alert that reports the problem */
+  untilAlert({ code }: Problem): Promise<string> {
+    const find = async () =>
+      (await this.#criticalAlerts()).find(
+        ({ labels, annotations }) => labels.code === code || annotations.runbook_url === runbookOf(code),
+      )?.labels.alertname;
+    return waitFor(`an alert for ${code}`, find, WAIT);
+  }
+
+  /** Waits until no report shows a critical problem, and the path works. An earlier fault then cannot satisfy the next test. */
+  async untilRecovered(): Promise<void> {
+    const check = async () => {
+      const { exitStatus, problems, paths } = await this.status();
+      assert.ok(exitStatus < 2 && paths.join() === "working", JSON.stringify({ paths, problems }));
+      assert.deepEqual(await this.#criticalAlerts(), []);
+      return true;
+    };
+    await waitFor("the problems to end", check, WAIT);
+    await this.#page.locator("#banner:not(.critical, .unknown)").waitFor();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#parts.disposeAsync();
+  }
+
+  async #criticalAlerts(): ReturnType<Prometheus["alerts"]> {
+    return (await this.#prometheus.alerts()).filter(({ labels }) => labels.severity === "critical");
+  }
+}
+
+/** Serves the metrics of one of the daemon's pods on loopback, because Prometheus runs outside the cluster. @returns `host:port` */
+async function serveMetrics(
+  cluster: TestCluster,
+  replica: number,
+  parts: AsyncDisposableStack,
+): Promise<string> {
+  const scrape = async () => {
+    const pods = await cluster.pods("causeway-system", "app.kubernetes.io/name=causeway");
+    const request = `printf 'GET /metrics HTTP/1.0\\r\\n\\r\\n' | nc -w 2 "$0" ${DAEMON_HTTP_PORT}`;
+    const response = await cluster.inside([
+      "sh",
+      "-c",
+      request,
+      pods[replica]?.status?.podIPs?.[0]?.ip ?? assert.fail(),
+    ]);
+    return response.slice(response.indexOf("\r\n\r\n") + 4);
+  };
+  const server = createServer((_request, response) => {
+    scrape().then(
+      (metrics) => response.setHeader("content-type", "text/plain; version=0.0.4").end(metrics),
+      () => response.writeHead(503).end(),
+    );
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  parts.defer(() => server.close().closeAllConnections());
+  return `127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
