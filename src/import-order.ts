@@ -125,7 +125,7 @@ export default defineConfig({
   ...(rules as OxlintConfig),
   overrides: [
     ...FOLDERS.flatMap((folders, row) => folders.flatMap((folder) => restrictFolder(folder, row))),
-    restrictImports("cli/install/**", [
+    restrictImports("cli/{install,join}/**", [
       ...forbiddenImports("cli", 0),
       { regex: "/(demo|embedded-kubernetes)/", message: "An installation must not depend on the demo." },
     ]),

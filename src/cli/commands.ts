@@ -45,7 +45,7 @@ const COMMANDS: Readonly<Record<string, Entry>> = {
     load: () => import("./drills/game-day.ts"),
   },
   install: { summary: "install or update Causeway in a cluster", load: () => import("./install/install.ts") },
-  join: { summary: "make clusters accept each other", load: () => import("./install/join.ts") },
+  join: { summary: "make clusters accept each other", load: () => import("./join/join.ts") },
   identity: {
     summary: "print the object by which other clusters accept this one",
     load: () => import("./install/identity.ts"),

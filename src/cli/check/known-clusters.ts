@@ -1,4 +1,4 @@
-import { isOwnMember, MEMBERS, type Member } from "../install/members.ts";
+import { findOwnMember, MEMBERS, type Member } from "../install/members.ts";
 import type { Session } from "../operate/session.ts";
 
 /** The clusters for which a context is known, by their id. `addresses` are those that the cluster itself publishes. */
@@ -20,7 +20,7 @@ export async function findKnownClusters(session: Session): Promise<KnownClusters
   const asked = await (contexts.length < 2
     ? []
     : session.queryAll(async ({ kubectl }) => ({
-        own: (await kubectl.list<Member>(MEMBERS)).find(isOwnMember),
+        own: findOwnMember(await kubectl.list<Member>(MEMBERS)),
       })));
   const identified = asked.flatMap((answer) =>
     answer.error === undefined && answer.own ? { context: answer.context, own: answer.own } : [],

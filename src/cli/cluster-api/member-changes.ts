@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
-import { findMember, type JoiningCluster, planMembers } from "../install/join-plan.ts";
 import type { Member } from "../install/members.ts";
+import { findMember, type JoiningCluster, planMembers } from "../join/join-plan.ts";
 import { type Cluster, isDeleting, isPaused } from "./management-cluster.ts";
 
 /** `causeway joiner` deletes only ClusterSetMembers with this label. Its value is the namespace of the Cluster API Clusters. */

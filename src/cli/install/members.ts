@@ -41,6 +41,17 @@ export function isOwnMember({ status }: Member): boolean {
   return status?.trustBundle !== undefined || status?.sequencer !== undefined;
 }
 
+/** `uninstall` removes `spec.leave` after it has stopped the daemon. A running daemon would then join again. */
+export function isUninstalled({ spec, status }: Member): boolean {
+  return status?.verdict === "left" && spec?.leave === undefined;
+}
+
+/** Prefers the present ClusterSetMember to one that is left from an installation with another id. */
+export function findOwnMember(members: readonly Member[]): Member | undefined {
+  const candidates = members.filter(isOwnMember);
+  return candidates.find((member) => !isUninstalled(member)) ?? candidates[0];
+}
+
 /** Builds the ClusterSetMember for an identity. A cluster that has this object accepts the identified cluster. */
 export function memberOf({ cluster, addresses, trustBundle }: Identity): Member {
   return {

@@ -10,7 +10,7 @@ import { usageError } from "../options.ts";
 import { fingerprints } from "./ca-fingerprints.ts";
 import { ANNOTATIONS, CA_SECRET, secretPath } from "./certificate-secrets.ts";
 import { HELM_ID_CONFIG_MAP, parseSettings } from "./installation.ts";
-import { type Identity, isOwnMember, MEMBERS, type Member } from "./members.ts";
+import { findOwnMember, type Identity, isOwnMember, isUninstalled, MEMBERS, type Member } from "./members.ts";
 import type { ConfigMap, Service } from "./object-types.ts";
 
 /** The ClusterSetMembers of a cluster, and among them its own. */
@@ -56,8 +56,8 @@ export async function readPublished({ kubectl, namespace }: DaemonClient): Promi
   const members = await kubectl.list<Member>(MEMBERS);
   const read = <T extends KubeObject>(path: string, format = {}) =>
     kubectl.api.get<T>(path, format).catch((error: unknown) => {
-      // A user may have only the permission to read ClusterSetMembers.
-      if (error instanceof DaemonError && error.code === "API_REFUSED") return undefined;
+      // The comparison is optional: a user may have only the permission to read ClusterSetMembers.
+      if (error instanceof DaemonError) return undefined;
       throw error;
     });
   const configMaps = `/api/v1/namespaces/${namespace}/configmaps`;
@@ -70,11 +70,8 @@ export async function readPublished({ kubectl, namespace }: DaemonClient): Promi
     ca?.metadata.annotations ?? {};
   const id =
     certifiedId ?? helmId?.data?.clusterId ?? text(settings && parseSettings(settings).get("clusterId"));
-  const candidates = members.filter(isOwnMember);
   const own =
-    candidates.find(({ metadata }) => metadata.name === id) ??
-    candidates.find((each) => !isUninstalled(each)) ??
-    candidates[0];
+    members.find((each) => isOwnMember(each) && each.metadata.name === id) ?? findOwnMember(members);
   return { members, own, outdated: own && whyOutdated(own, id, authority) };
 }
 
@@ -86,11 +83,6 @@ function whyOutdated(own: Member, id: string, authority: string | undefined): st
   const hasOtherCa =
     authority !== undefined && bundle !== undefined && !fingerprints(bundle).includes(authority);
   return hasOtherCa ? `the cluster's CA is now ${authority}` : undefined;
-}
-
-/** `uninstall` removes `spec.leave` after it has stopped the daemon. A running daemon would then join again. */
-function isUninstalled({ spec, status }: Member): boolean {
-  return status?.verdict === "left" && spec?.leave === undefined;
 }
 
 /**

@@ -19,7 +19,7 @@ import {
   sendRequest,
 } from "./certificate-secrets.ts";
 import { forecastLoss, listImports } from "./loss-forecast.ts";
-import { isOwnMember, type Member } from "./members.ts";
+import { findOwnMember, type Member } from "./members.ts";
 
 const HELP = `Replaces the CA of a cluster. In this order, the other clusters accept its certificate at all times:
 
@@ -131,7 +131,7 @@ async function checkPeers(
   const verified = new Set([cluster]);
   for (const context of contexts) {
     const members = await session.kubectl(context).api.list<Member>(CLUSTERSET_MEMBERS);
-    const id = members.find(isOwnMember)?.metadata.name;
+    const id = findOwnMember(members)?.metadata.name;
     const bundle = members.find(({ metadata }) => metadata.name === cluster)?.spec?.trustBundle;
     if (id !== cluster && (bundle === undefined || !fingerprints(bundle).includes(next)))
       throw usageError(`Context "${context}" does not trust the new CA yet: run causeway join first`);
@@ -154,7 +154,7 @@ async function waitUntilPublished(
   wanted: readonly string[],
 ): Promise<void> {
   const isPublished = async () => {
-    const bundle = (await api.list<Member>(CLUSTERSET_MEMBERS)).find(isOwnMember)?.status?.trustBundle;
+    const bundle = findOwnMember(await api.list<Member>(CLUSTERSET_MEMBERS))?.status?.trustBundle;
     return bundle !== undefined && fingerprints(bundle).join() === wanted.join();
   };
   const missing = "the kubelet to deliver the change to the daemon, which can take some minutes";

@@ -33,7 +33,7 @@ import { hasTerminal } from "../output.ts";
 import { connectInPod } from "../pod-client.ts";
 import { refuseHelmRelease, refuseOtherNamespace, SAVED_SERVICE_ANNOTATION } from "./installation.ts";
 import { confirmLoss, forecastLoss, listImports } from "./loss-forecast.ts";
-import { isOwnMember, type Member, rejoinCommand } from "./members.ts";
+import { findOwnMember, type Member, rejoinCommand } from "./members.ts";
 import type { Deployment } from "./object-types.ts";
 
 const HELP = `Removes Causeway from a cluster. Traffic moves away from its exports, and the other clusters withdraw them. Then the block in
@@ -168,13 +168,8 @@ function unfinishedLines(
   ];
 }
 
-/** A member from an earlier id has left already, so the other one is preferred. */
 async function readOwnMember(api: ObjectApi): Promise<Member | undefined> {
-  const candidates = (await api.list<Member>(CLUSTERSET_MEMBERS)).filter(isOwnMember);
-  return (
-    candidates.find(({ spec, status }) => spec?.leave !== undefined || status?.verdict !== "left") ??
-    candidates[0]
-  );
+  return findOwnMember(await api.list<Member>(CLUSTERSET_MEMBERS));
 }
 
 function setLeave(api: ObjectApi, { metadata }: Member, leave: object | null): Promise<unknown> {

@@ -49,6 +49,26 @@ test("no container has crashed, and repeating the commands replaces no pod and n
   assert.equal(await list("pods -o jsonpath={..restartCount}"), "0 0 0");
 });
 
+test("a repeated install keeps the user's changes, also in objects without recorded defaults", async () => {
+  const kubectl = (command: string) => client.kubectl.ok(`-n causeway-system ${command}`);
+  const ports = '[{"name":"gossip","port":443,"targetPort":7300}]';
+  await kubectl(
+    `patch service causeway-gossip --type merge -p {"spec":{"externalTrafficPolicy":"Cluster","ports":${ports}}}`,
+  );
+  await kubectl('patch pdb causeway --type merge -p {"spec":{"minAvailable":null,"maxUnavailable":1}}');
+  await kubectl(
+    "annotate service/causeway-gossip pdb/causeway deployment/causeway install.causeway.dev/defaults-",
+  );
+  const read = () =>
+    kubectl("get service/causeway-gossip pdb/causeway deployment/causeway -o jsonpath={.items[*].spec}");
+  const changed = await read();
+  for (let round = 0; round < 2; round += 1) {
+    const output = await shell.run("kubectl causeway install --no-wait", client);
+    assert.equal(output.match(/kept your change/g)?.length, 3, output);
+    assert.equal(await read(), changed);
+  }
+});
+
 test("uninstall withdraws the cluster's exports, and leaves no pod and no derived Service", async () => {
   await shell.run("kubectl causeway uninstall --yes --drain 1", server);
   const isGone = async () =>

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseDocument } from "yaml";
-import { overlapWarnings, readPodNetwork } from "../../../src/cli/install/pod-range-overlap.ts";
+import { overlapWarnings, readPodNetwork } from "../../../src/cli/join/pod-range-overlap.ts";
 import { DaemonError } from "../../../src/model/errors.ts";
 
 /** A cluster with one pod of the daemon. @param outputs what `kubectl get` prints for each other kind that exists */

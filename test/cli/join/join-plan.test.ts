@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createAuthority } from "../../../src/certificates/authority.ts";
-import { checkClusters, type JoiningCluster, planMembers } from "../../../src/cli/install/join-plan.ts";
 import { memberOf } from "../../../src/cli/install/members.ts";
+import { checkClusters, type JoiningCluster, planMembers } from "../../../src/cli/join/join-plan.ts";
 
 const OPTIONS = { namespaces: undefined, isReplaceAllowed: false, nowMs: Date.UTC(2027, 0, 1) };
 const NOW = "2027-01-01T00:00:00Z";

@@ -1,6 +1,12 @@
 import { isDeepStrictEqual } from "node:util";
 import { isGranted } from "../../trust/import-grants.ts";
 import type { Values } from "../arguments.ts";
+import { fingerprints } from "../install/ca-fingerprints.ts";
+import { clustersetUri, parseSettings } from "../install/installation.ts";
+import { confirmLoss, forecastLoss, inNamespaces, listImports } from "../install/loss-forecast.ts";
+import { leftLines, MEMBERS, type Member } from "../install/members.ts";
+import type { ConfigMap } from "../install/object-types.ts";
+import { readIdentity } from "../install/published-identity.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import type { Health } from "../operate/health.ts";
@@ -9,15 +15,9 @@ import { nextLines } from "../operate/text.ts";
 import { usageError } from "../options.ts";
 import { print } from "../output.ts";
 import { findVerifyFlags } from "../verify/granted-namespace.ts";
-import { fingerprints } from "./ca-fingerprints.ts";
-import { clustersetUri, parseSettings } from "./installation.ts";
 import { waitUntilConnected } from "./join-connections.ts";
 import { checkClusters, findMember, type JoiningCluster, planMembers } from "./join-plan.ts";
-import { confirmLoss, forecastLoss, inNamespaces, listImports } from "./loss-forecast.ts";
-import { leftLines, MEMBERS, type Member } from "./members.ts";
-import type { ConfigMap } from "./object-types.ts";
 import { overlapWarnings, type PodNetwork, readPodNetwork } from "./pod-range-overlap.ts";
-import { readIdentity } from "./published-identity.ts";
 
 const HELP = `Makes clusters accept each other: each gets a ClusterSetMember with the addresses and CA certificates of the others.
 Repeat it with all contexts to add a cluster.

@@ -1,8 +1,8 @@
 import { timestamp } from "../../kubernetes/objects/conditions.ts";
 import { parseTrustBundle } from "../../trust/identity.ts";
+import { fingerprints, readAuthorities } from "../install/ca-fingerprints.ts";
+import { type Identity, type Member, memberOf } from "../install/members.ts";
 import { usageError } from "../options.ts";
-import { fingerprints, readAuthorities } from "./ca-fingerprints.ts";
-import { type Identity, type Member, memberOf } from "./members.ts";
 
 export interface JoiningCluster {
   readonly context: string;
