@@ -92,6 +92,11 @@ test("pods get no connections over an IP family that their cluster does not expo
 test("an endpoint of another cluster at the address of a local pod is left out and reported", async () => {
   await using scene = await Scene.open([other, own]);
   const unrelated = await startOtherPod(scene, own);
+  // A selected pod proves that the Nodes' ranges are in use. These clusters run CoreDNS and the daemon outside of pods.
+  await own.create(scene.path("services"), {
+    ...helloService({ selector: { app: "other" } }),
+    metadata: { name: "other" },
+  });
   const remote = await scene.deploy(other, {
     service: helloService({ ...PLAIN, ipFamilyPolicy: "SingleStack" }),
   });

@@ -119,10 +119,10 @@ export class FailoverCluster {
     this.api.put(SLICES, { metadata, addressType: "IPv4", ports, endpoints: machines.map(endpointJson) });
   }
 
-  /** Sets the IP families of a Service. Its pods always have addresses of both. */
-  setFamilies(service: ServiceName, ipFamilies: readonly IpFamily[]): void {
+  /** Gives a Service both IP families, or only IPv4. Its pods always have addresses of both. */
+  setDualStack(service: ServiceName, isDualStack: boolean): void {
     this.api.edit("services", service, (object) => {
-      object.spec = { ...fields(object.spec), ipFamilies };
+      object.spec = { ...fields(object.spec), ipFamilyPolicy: isDualStack ? "PreferDualStack" : "SingleStack" };
     });
     this.control();
   }
@@ -228,10 +228,11 @@ export class FailoverCluster {
     this.#closed.abort();
   }
 
-  /** Number of hinted zones of each ready endpoint. */
+  /** Number of hinted zones of each ready IPv4 endpoint. kube-proxy reads the hints of each IP family separately. */
   hintsOf(service: ServiceName): readonly number[] {
     const derived = text(fields(this.derivedOf(service)?.metadata).name);
     return this.#slices(({ labels }) => fields(labels)[SERVICE_NAME_LABEL] === derived)
+      .filter(({ addressType }) => addressType === "IPv4")
       .flatMap(({ endpoints }) => items(endpoints).map(fields))
       .filter(({ conditions }) => fields(conditions).ready !== false)
       .map(({ hints }) => items(fields(hints).forZones).length);

@@ -5,8 +5,8 @@ import { playFailover } from "./play.ts";
 
 const SEEDS = 8;
 const GROUPS = 4;
-/** Each of these seeds found a bug that the seeds below `SEEDS` do not find. */
-const REGRESSIONS = [19, 52, 1_267, 5_132];
+/** These seeds add an endpoint beside the pods, and remove an IP family, while the derived Service has a selector. */
+const REGRESSIONS = [9, 11];
 
 for (let group = 0; group < GROUPS; group += 1) {
   test(`failover keeps its rules under random changes (seeds ${group}, ${group + GROUPS}, …)`, async () => {

@@ -117,7 +117,7 @@ export function checkSlices(imported: ImportedService): void {
     planned.every(({ endpoint, ready }) => endpoint.ready || !ready),
     "an endpoint that is not ready is never written as ready",
   );
-  checkHints(planned);
+  for (const family of imported.ipFamilies) checkHints(planned.filter(({ endpoint }) => endpoint.family === family));
   for (const { name } of imported.ports) checkPort(imported, plans, name);
 }
 
@@ -149,7 +149,9 @@ export function checkAgreement(
 ): void {
   const { type, ports, sessionAffinity, labels, conflicts } = imported;
   for (const self of clusters) {
-    const theirs = resolveService({ ...makeInput(states.toReversed(), { self }), service: imported.service });
+    // An import keeps the IP families that it has in use, so clusters agree only if these are the same.
+    const input = makeInput(states.toReversed(), { self, familiesInUse: imported.ipFamilies });
+    const theirs = resolveService({ ...input, service: imported.service });
     const shared = { type, ports, sessionAffinity, labels, conflicts };
     assert.deepEqual(
       theirs && {

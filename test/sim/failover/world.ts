@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { FailoverPolicy } from "../../../src/model/failover.ts";
+import { DEFAULT_RULES, type FailoverPolicy } from "../../../src/model/failover.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import type { MemberPolicy, MemberView, PeerState } from "../../../src/model/member.ts";
 import {
@@ -90,6 +90,8 @@ export class FailoverWorld implements AsyncDisposable {
   readonly #ports = new Map<ClusterId, readonly Port[]>();
   /** Other clusters that export `cart` with both IP families. */
   readonly #dualStack = new Set(OTHERS);
+  /** Age of the exports of the other clusters. If they are older than those of east, they decide the IP families of the import. */
+  readonly #exportedAtMs: number;
   readonly #memberPolicies = new Map<ClusterId, Partial<MemberPolicy>>();
   #policies: readonly FailoverPolicy[] = [];
   readonly #clients = [new DnsClient(), new DnsClient()];
@@ -112,6 +114,7 @@ export class FailoverWorld implements AsyncDisposable {
 
   constructor(seed: string) {
     this.#random = seededRandom(seed);
+    this.#exportedAtMs = pick(this.#random, [1, 1, Date.UTC(2100, 0, 1)]);
     const podPorts = [
       { ...HTTP, targetPort: 8080 },
       { ...DNS_PORT, targetPort: 53 },
@@ -125,10 +128,12 @@ export class FailoverWorld implements AsyncDisposable {
       this.#cluster.serve(service, service === DB);
       for (const cluster of CLUSTERS) this.#export(service, cluster);
     }
-    this.#cluster.setFamilies(CART, ["IPv4", "IPv6"]);
+    this.#cluster.setDualStack(CART, true);
     this.steps.push(this.#changePolicy());
     await this.#start();
     await this.#passTime(SETTLE_MS);
+    // These changes matter most while the derived Service has a selector, which later steps often remove.
+    this.steps.push(await (this.#random() < 0.5 ? this.#changeMachines() : this.#changeFamilies(EAST)));
   }
 
   /** Makes a random change, or lets time pass, and checks all rules. */
@@ -151,7 +156,7 @@ export class FailoverWorld implements AsyncDisposable {
         () => this.#export(pick(random, SERVICES), pick(random, OTHERS)),
         () => this.#movePort(),
         () => this.#changeMachines(),
-        () => this.#changeFamilies(pick(random, [EAST, ...CLUSTERS])),
+        () => this.#changeFamilies(random() < 0.7 ? EAST : pick(random, OTHERS)),
         () => this.#changeReachability([pick(random, OTHERS)]),
         () => this.#changeReachability([pick(random, OTHERS)]),
         () => this.#changeReachability(OTHERS),
@@ -198,21 +203,28 @@ export class FailoverWorld implements AsyncDisposable {
     return "all pods of cart in east are removed";
   }
 
-  #changeMachines(): string {
-    const count = pick(this.#random, [0, 0, 1, 2]);
+  async #changeMachines(): Promise<string> {
+    const count = pick(this.#random, [0, 1, 2]);
     const machines = Array.from({ length: count }, (_, at) => this.#endpoint(`10.1.9.${at + 1}`, EAST));
     this.#cluster.setMachines(CART, machines);
-    return `east lists ${count} machines beside the pods of cart`;
+    return this.#complete(`east lists ${count} machines beside the pods of cart`);
   }
 
-  #changeFamilies(cluster: ClusterId): string {
-    const isDualStack = this.#random() < 0.5;
-    if (cluster === EAST) this.#cluster.setFamilies(CART, isDualStack ? ["IPv4", "IPv6"] : ["IPv4"]);
+  async #changeFamilies(cluster: ClusterId): Promise<string> {
+    const isDualStack = this.#random() < 0.4;
+    if (cluster === EAST) this.#cluster.setDualStack(CART, isDualStack);
     else {
       this.#dualStack[isDualStack ? "add" : "delete"](cluster);
       this.#setEndpoints(CART, cluster, this.#endpointsOf(CART, cluster));
     }
-    return `${cluster} exports cart with ${isDualStack ? "both IP families" : "IPv4 only"}`;
+    return this.#complete(`${cluster} exports cart with ${isDualStack ? "both IP families" : "IPv4 only"}`);
+  }
+
+  /** Usually lets the daemon complete a change before the next one, so that its result is checked. */
+  async #complete(change: string): Promise<string> {
+    this.#disturbedMs = this.#clock.now();
+    if (this.#random() < 0.8) await this.#clock.advance(WRITTEN_MS);
+    return change;
   }
 
   #endpoint(address: string, cluster: ClusterId): Endpoint {
@@ -267,6 +279,7 @@ export class FailoverWorld implements AsyncDisposable {
       service,
       ipFamilies: isDualStack ? (["IPv4", "IPv6"] as const) : (["IPv4"] as const),
       type,
+      exportedAtMs: this.#exportedAtMs,
       ports,
       trafficDistribution: "PreferClose",
       ...externalAddresses,
@@ -343,7 +356,8 @@ export class FailoverWorld implements AsyncDisposable {
   }
 
   #changePolicy(): string {
-    const rules = randomRules(this.#random, CLUSTERS);
+    // The default rules prefer the own cluster, so the derived Service can have a selector.
+    const rules = this.#random() < 0.4 ? DEFAULT_RULES : randomRules(this.#random, CLUSTERS);
     const of = (service: ServiceName): FailoverPolicy => {
       return { namespace: "shop", name: service, createdAtMs: 0, target: { kind: "import", service }, rules };
     };
