@@ -122,7 +122,10 @@ export class FailoverCluster {
   /** Gives a Service both IP families, or only IPv4. Its pods always have addresses of both. */
   setDualStack(service: ServiceName, isDualStack: boolean): void {
     this.api.edit("services", service, (object) => {
-      object.spec = { ...fields(object.spec), ipFamilyPolicy: isDualStack ? "PreferDualStack" : "SingleStack" };
+      object.spec = {
+        ...fields(object.spec),
+        ipFamilyPolicy: isDualStack ? "PreferDualStack" : "SingleStack",
+      };
     });
     this.control();
   }

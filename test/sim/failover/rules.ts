@@ -117,7 +117,8 @@ export function checkSlices(imported: ImportedService): void {
     planned.every(({ endpoint, ready }) => endpoint.ready || !ready),
     "an endpoint that is not ready is never written as ready",
   );
-  for (const family of imported.ipFamilies) checkHints(planned.filter(({ endpoint }) => endpoint.family === family));
+  for (const family of imported.ipFamilies)
+    checkHints(planned.filter(({ endpoint }) => endpoint.family === family));
   for (const { name } of imported.ports) checkPort(imported, plans, name);
 }
 
