@@ -20,6 +20,8 @@ const IN_USE_INTERVAL_MS = 3_000;
 const UNUSED_INTERVAL_MS = 30_000;
 /** Maximum number of further checks per tick: of new addresses, and to confirm a failure or a recovery. */
 export const MAX_DUE_CHECKS = 8;
+/** A peer that keeps changing its addresses must leave some of these checks to the others. */
+const MAX_DUE_CHECKS_PER_PEER = 4;
 /** Maximum number of peers per tick whose endpoints are tried. */
 const MAX_ENDPOINT_ROUNDS = 2;
 export const ENDPOINTS_PER_PEER = 3;
@@ -149,7 +151,10 @@ export class PathCheck implements Disposable {
   #startDueChecks(peers: readonly Peer[]): void {
     const isWaiting = ({ isDue, isBeingChecked }: DaemonTarget) => isDue && !isBeingChecked;
     const due = this.#inUseFirst(peers.filter(({ path }) => path.daemons.some(isWaiting))).flatMap((peer) =>
-      peer.path.daemons.filter(isWaiting).map((daemon) => ({ peer, daemon })),
+      peer.path.daemons
+        .filter(isWaiting)
+        .slice(0, MAX_DUE_CHECKS_PER_PEER)
+        .map((daemon) => ({ peer, daemon })),
     );
     for (const { peer, daemon } of due.slice(0, MAX_DUE_CHECKS)) void this.#checkDaemon(peer, daemon);
   }

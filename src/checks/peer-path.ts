@@ -36,6 +36,7 @@ export class PeerPath {
   #peerState: PeerState = "unknown";
   #conclusion: Pick<PathView, "state" | "message">;
   #hasWorked: boolean;
+  /** Whether endpoints admit the check. A NetworkPolicy of their service may not, and their failure is then no evidence. */
   #hasAnyEndpointResponded = false;
   /** Describes the silent daemons for which the endpoints were last tried. */
   #confirmedSilence = "";
@@ -63,6 +64,10 @@ export class PeerPath {
 
   /** @param addresses `IP:port` of the peer's daemons; at least one */
   setPeer(peerState: PeerState, addresses: readonly string[]): void {
+    const wasDown = this.#peerState === "unreachable" || this.#peerState === "restarting";
+    // Traffic returns together with the peer. The results from its outage must not report that traffic as failing.
+    if (wasDown && isRunning(peerState) && this.state === "broken" && this.daemons.some(isSilent))
+      this.#conclusion = { state: "checking", message: `${this.cluster} has returned, and is checked again` };
     const known = new Map(this.daemons.map((daemon) => [formatHostPort(daemon), daemon]));
     this.daemons = addresses.map((address) => known.get(address) ?? newDaemon(address));
     if (peerState !== this.#peerState) {
@@ -101,6 +106,7 @@ export class PeerPath {
     this.#confirmedSilence = silence;
     const tried = this.endpoints.filter(({ last }) => last !== undefined);
     if (tried.length === 0 && this.endpoints.length > 0) return;
+    if (silent.length === 0 && tried.length > 0) this.#hasAnyEndpointResponded = !tried.every(hasFailed);
     const state = this.#stateOf(silent, tried);
     this.#conclusion = { state, message: describe(this.cluster, state, this.daemons, tried) };
   }
@@ -108,14 +114,17 @@ export class PeerPath {
   #stateOf(silent: readonly DaemonTarget[], tried: readonly EndpointTarget[]): PathState {
     const hasResponse = tried.some((endpoint) => !hasFailed(endpoint));
     const unchanged = this.state === "broken" ? "broken" : "notVerified";
-    if (silent.length === 0) return hasResponse || tried.length === 0 ? "working" : unchanged;
+    const hasLostEndpoint = tried.some((endpoint) => endpoint.hasResponded && hasFailed(endpoint));
+    if (silent.length === 0) {
+      if (hasResponse || tried.length === 0) return "working";
+      return hasLostEndpoint ? unchanged : "notVerified";
+    }
     if (!this.#hasWorked) return "notVerified";
-    if (tried.some((endpoint) => endpoint.hasResponded && hasFailed(endpoint))) return "broken";
+    if (hasLostEndpoint) return "broken";
     if (hasResponse || silent.length < this.daemons.length) return "notVerified";
     if (tried.length > 0 && this.#hasAnyEndpointResponded) return "broken";
     // No endpoint can confirm the failure. Then only gossip can show that the daemons run and should respond.
-    const isRunning = this.#peerState === "connected" || this.#peerState === "relayed";
-    return isRunning && silent.every(({ failures }) => failures >= UNCONFIRMED_FAILURES)
+    return isRunning(this.#peerState) && silent.every(({ failures }) => failures >= UNCONFIRMED_FAILURES)
       ? "broken"
       : unchanged;
   }
@@ -129,6 +138,10 @@ function newDaemon(address: string): DaemonTarget {
     isBeingChecked: false,
     startedMs: -Infinity,
   };
+}
+
+function isRunning(peerState: PeerState): boolean {
+  return peerState === "connected" || peerState === "relayed";
 }
 
 function isSilent({ failures }: DaemonTarget): boolean {

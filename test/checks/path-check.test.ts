@@ -211,6 +211,64 @@ test("PathCheck notices pods that stop after their cluster has announced a resta
   assert.equal(world.west.state, "broken");
 });
 
+test("PathCheck ends a broken path when the daemons respond again, even if the endpoints never admitted it", async () => {
+  using world = new World();
+  world.setWest("connected", DAEMONS.slice(0, 1));
+  for (const isDropped of [
+    (host: string) => !isDaemon(host),
+    () => true,
+    (host: string) => !isDaemon(host),
+  ]) {
+    world.isDropped = isDropped;
+    await world.run(40);
+  }
+  assert.deepEqual(world.states, ["notVerified", "broken", "notVerified"]);
+});
+
+test("PathCheck does not report a broken path in a restart, after endpoints that admit it were replaced by others", async () => {
+  using world = new World();
+  await world.run(10);
+  world.isDropped = (host) => !isDaemon(host);
+  world.import([exportOf(WEST, ["10.2.2.1"])]);
+  await world.run(10);
+  world.isDropped = () => true;
+  world.setWest("restarting");
+  await world.run(50);
+  assert.deepEqual(world.states, ["working", "notVerified"]);
+});
+
+test("PathCheck checks a peer that returns from an outage before it reports a broken path", async () => {
+  for (const isRepaired of [true, false]) {
+    using world = new World();
+    await world.run(10);
+    world.isDropped = () => true;
+    world.setWest("unreachable");
+    await world.run(60);
+    assert.equal(world.west.state, "broken");
+    world.isDropped = () => !isRepaired;
+    world.setWest("connected");
+    for (let second = 0; second < 2; second += 1) {
+      assert.notEqual(world.west.state, "broken");
+      await world.run(1);
+    }
+    await world.run(10);
+    assert.equal(world.west.state, isRepaired ? "working" : "broken");
+  }
+});
+
+test("PathCheck checks a new peer while another one keeps changing its addresses", async () => {
+  using world = new World();
+  for (let round = 0; round < 5; round += 1) {
+    const checkAddresses = Array.from({ length: MAX_DUE_CHECKS }, (_, at) => `10.2.${round + 2}.${at}:7301`);
+    world.check.membersChanged([
+      memberOf(WEST, "connected", { checkAddresses }),
+      memberOf(EAST, "connected", { checkAddresses: ["10.1.0.1:7301"] }),
+    ]);
+    await world.run(1);
+  }
+  assert.equal(world.check.viewOf(EAST).state, "working");
+});
+
 test("PathCheck replaces an endpoint that is gone, and counts no traffic to a cluster after a failover", async () => {
   using world = new World();
   await world.run(5);
