@@ -65,6 +65,7 @@ export class ControllerManager implements AsyncDisposable {
   /** A new leader reconciles everything: the previous one may have stopped in the middle of its work. */
   leaderChanged(): void {
     if (this.#context.isLeader()) this.enqueueAll();
+    else this.imports.enqueueAll(); // Clears the errors and findings, which only the leader keeps up to date.
   }
 
   enqueueAll(): void {

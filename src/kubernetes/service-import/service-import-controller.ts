@@ -186,7 +186,10 @@ export class ServiceImportController {
   }
 
   async #reconcile(service: ServiceName, signal: AbortSignal): Promise<ReconcileResult> {
-    if (!this.#context.isLeader()) return DONE;
+    if (!this.#context.isLeader()) {
+      this.errors.clear(service);
+      return DONE;
+    }
     const namespace = this.#context.local.namespaceState(namespaceOf(service));
     // Nothing can be created in a terminating namespace, and Kubernetes deletes what is in it.
     const isUsable = namespace !== "absent" && namespace !== "terminating";

@@ -1262,3 +1262,15 @@ function spec(object: Json, changed: Json): void {
 function meta(object: Json, changed: Json): void {
   object.metadata = { ...fields(object.metadata), ...changed };
 }
+
+test("ServiceImportController forgets its errors when the replica is no longer the leader", async () => {
+  const foreign = { metadata: { namespace: "shop", name: "cart" }, spec: { type: "Headless", ports: [] } };
+  await using world = await World.begun((api) => api.put(IMPORTS, foreign));
+  world.setExport(WEST_CART);
+  await world.settle();
+  assert.notEqual(world.controllers.imports.errors.messageOf(CART), undefined);
+  world.isLeader = false;
+  world.controllers.leaderChanged();
+  await world.settle();
+  assert.equal(world.controllers.imports.errors.messageOf(CART), undefined);
+});
