@@ -1,7 +1,7 @@
 import { table } from "../../http/status/safe-text.ts";
 import type { Condition } from "../../kubernetes/objects/types.ts";
 import { namespaceOf, type ServiceName } from "../../model/names.ts";
-import type { Severity } from "../../model/problems.ts";
+import { isProblemCode, kindOf, PROBLEMS, type Severity } from "../../model/problems.ts";
 import type { Kubectl } from "../kubectl.ts";
 import { type Health, healthOf, worstOf } from "../operate/health.ts";
 import type { Session } from "../operate/session.ts";
@@ -90,9 +90,9 @@ function reportOf(
 function exportProblems(view: ObjectView): readonly ObjectProblem[] {
   const isRefused = conditionOf(view, "Valid")?.status === "False";
   const isReady = conditionOf(view, "Ready")?.status === "True";
-  return problemsOf("ServiceExport", view, ({ type, status }) => {
+  return problemsOf("ServiceExport", view, ({ type, status, reason }) => {
     if (!isReady) return type === (isRefused ? "Valid" : "Ready") ? "warning" : undefined;
-    if (type === "Conflict") return status === "True" ? "warning" : undefined;
+    if (type === "Conflict") return status === "True" ? kindOf(reason).severity : undefined;
     if (status === "True" || (type !== "Imported" && type !== "EndpointsAvailable")) return undefined;
     return status === "False" ? "warning" : "info";
   });
@@ -102,6 +102,8 @@ function importProblems(view: ImportView): readonly ObjectProblem[] {
   return problemsOf("ServiceImport", view, ({ type, status, reason }) => {
     if (type === "Ready") return status === "True" ? undefined : "warning";
     if (type !== "EndpointsAvailable" || reason === "EndpointsReady") return undefined;
+    if (reason === "WriteFailed") return PROBLEMS.ImportRefused.severity;
+    if (isProblemCode(reason)) return PROBLEMS[reason].severity;
     return status === "False" ? "critical" : "warning";
   });
 }

@@ -1,9 +1,10 @@
 import { table } from "../../http/status/safe-text.ts";
 import { byText } from "../../model/names.ts";
 import { PATH_TEXTS, pathProblemCode } from "../../model/path.ts";
+import { PROBLEMS } from "../../model/problems.ts";
 import { isMember } from "../operate/clusterset.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
-import { type Health, worstOf } from "../operate/health.ts";
+import { type Health, healthOf, worstOf } from "../operate/health.ts";
 import { type Answer, noAnswerLine } from "../operate/session.ts";
 import { durationText, MARKS } from "../operate/text.ts";
 import { daemonTimeMs, isReachable, type Peer, pathOf, rttText, type StatusReport } from "./status-report.ts";
@@ -25,7 +26,10 @@ export const command: Command = defineCommand({
   async run(session) {
     const clusters = await session.queryAll(async (daemon): Promise<View> => {
       const { self, peers } = await daemon.status();
-      const health = self.isolated ? "critical" : worstOf(["ok", ...peers.map(healthOfPeer)]);
+      const health = worstOf([
+        self.isolated ? healthOf(PROBLEMS.Isolated) : "ok",
+        ...peers.map(healthOfPeer),
+      ]);
       return { health, self, peers };
     });
     const health = worstOf(clusters.map((cluster) => cluster.health));
@@ -42,8 +46,8 @@ function isSilent(peer: Peer): boolean {
 
 function healthOfPeer(peer: Peer): Health {
   const code = peer.path && pathProblemCode(peer.path, peer.verdict);
-  if (code === "PathBroken") return "critical";
-  return code !== undefined || isSilent(peer) ? "warning" : "ok";
+  if (code !== undefined) return healthOf(PROBLEMS[code]);
+  return isSilent(peer) ? "warning" : "ok";
 }
 
 /** Names the paths between pods that are not checked, by reason. A mark in the matrix then shows only that the daemons are connected. */

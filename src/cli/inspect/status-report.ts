@@ -22,7 +22,7 @@ export interface StatusReport
 }
 
 export interface StatusFilter {
-  /** Omits the services of other namespaces, and their problems. */
+  /** Omits the services and policies of other namespaces, and their problems. */
   readonly namespace?: string | undefined;
   readonly listsServices: boolean;
 }
@@ -36,7 +36,7 @@ export function reportStatus(
 ): StatusReport {
   const isSelected = (object: string) =>
     namespace === undefined || !isServiceName(object) || object.startsWith(`${namespace}/`);
-  const problems = status.problems.filter(({ object }) => isSelected(object));
+  const problems = status.problems.filter(({ object }) => isSelected(object.replace(/^FailoverPolicy /, "")));
   const exports = status.exports.filter(({ service }) => isSelected(service));
   const imports = status.imports.filter(({ service }) => isSelected(service));
   return {

@@ -65,6 +65,17 @@ test("status -n rates the conditions of exports and imports by their effect", as
   await expectCommand("status -n shop", 2, /! Pending ServiceImport shop\/cart: quota/, /✗ NoAddress/);
 });
 
+test("status -n has the same exit status from the objects as from the daemon", async () => {
+  await using cluster = await asDeveloper();
+  const setImport = (...conditions: readonly string[]) =>
+    cluster.answer("get serviceimports", cart(conditions));
+  cluster.answer("get serviceexports", cart([READY, "Conflict True PortConflict,TypeConflict"]));
+  setImport(READY, "EndpointsAvailable False NodeLocalElsewhere");
+  await expectCommand("status -n shop", 0, /- NodeLocalElsewhere/, /- PortConflict/);
+  setImport("Ready False Pending webhook", "EndpointsAvailable Unknown WriteFailed");
+  await expectCommand("status -n shop", 2, /✗ WriteFailed/);
+});
+
 test("explain shows the endpoints of the EndpointSlices if the user may not query the daemon", async () => {
   await using cluster = await asDeveloper();
   const slice = (labels: object, address: string, conditions: object) => ({

@@ -65,3 +65,19 @@ test("explain shows which clusters import a service that this cluster exports", 
   });
   await expectCommand("explain shop/cart", 0, /\n +Imported by 1 of 2 clusters\n/);
 });
+
+test("peers only warns in a set of two whose other cluster has failed", async () => {
+  const status = facts(SILENT_WEST);
+  await using _ = await fakeCluster({
+    leader: { status: () => ({ ...status, self: { ...status.self, isolated: true } }) },
+  });
+  await expectCommand("peers", 1, /^east +west +✗ unreachable/m);
+});
+
+test("status -n ignores the policies of other namespaces", async () => {
+  const warnings = [{ policy: "shop/cart", reason: "UnknownCluster", message: "" }] as const;
+  const policies = { inEffect: 1, idle: 0, warnings };
+  await using _ = await fakeCluster({ leader: { status: () => facts({ policies }) } });
+  await expectCommand("status -n shop", 1, /UnknownCluster/);
+  await expectCommand("status -n bank", 0, /^✓ east/);
+});
