@@ -3,8 +3,11 @@ import { SLICE_MS } from "../runtime/event-loop.ts";
 import type { TcpLimits } from "./sockets/tcp.ts";
 
 export const MAX_TABLE_BYTES = 512 * 1_024 * 1_024;
-/** Size of the hash table for the names of all zones. It is filled to at most 70 %, which allows 734,000 names. */
-export const SLOT_COUNT = 2 ** 20;
+/**
+ * Size of the hash table for the names of all zones. It is filled to at most 70 %, which allows 1,468,000 names. A pod of a
+ * headless service has one in each zone, and one for each address.
+ */
+export const SLOT_COUNT = 2 ** 21;
 /** Maximum number of A or AAAA records per name. The most preferred endpoints are kept, and the omitted ones are counted. */
 export const MAX_ADDRESSES = 1_000;
 

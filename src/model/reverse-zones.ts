@@ -1,4 +1,5 @@
 import ipaddr from "ipaddr.js";
+import { readIpv6 } from "./address.ts";
 
 /** CoreDNS gets one forwarding rule for each zone. A range such as 10.0.0.0/17 needs 128. */
 export const MAX_REVERSE_ZONES = 1_024;
@@ -12,6 +13,14 @@ export function reverseZonesOf(ranges: readonly string[]): readonly string[] {
   return [...zones].filter((zone) => !parentsOf(zone).some((parent) => zones.has(parent)));
 }
 
+/** For example, `10.1.2.3` becomes `3.2.1.10.in-addr.arpa`. */
+export function reverseName(address: string): string {
+  const groups = readIpv6(address);
+  if (groups === undefined) return `${address.split(".").reverse().join(".")}.in-addr.arpa`;
+  const digits = Array.from(groups, (group) => group.toString(16).padStart(4, "0")).join("");
+  return `${digits.split("").reverse().join(".")}.ip6.arpa`;
+}
+
 /** Whether a name is the zone itself or lies below it. Both are in lower case without a final dot; the root is empty. */
 export function isInZone(name: string, zone: string): boolean {
   return zone === "" || name === zone || name.endsWith(`.${zone}`);
@@ -23,18 +32,13 @@ export function isReverseZone(zone: string): boolean {
 
 function zonesOfRange(range: string): readonly string[] {
   const [address, prefixBits] = ipaddr.parseCIDR(range);
-  const isIpv4 = address.kind() === "ipv4";
-  const labelBits = isIpv4 ? 8 : 4;
-  const values = address.toByteArray().flatMap((byte) => (isIpv4 ? [byte] : [byte >> 4, byte & 15]));
+  const [labelBits, radix] = address.kind() === "ipv4" ? [8, 10] : [4, 16];
   const labelCount = Math.ceil(prefixBits / labelBits);
+  const labels = reverseName(address.toString()).split(".").slice(-2 - labelCount);
   const zoneCount = 2 ** (labelCount * labelBits - prefixBits);
-  return Array.from({ length: zoneCount }, (_, offset) => {
-    const labels = values
-      .slice(0, labelCount)
-      .map((value, at) => (at === labelCount - 1 ? value - (value % zoneCount) + offset : value))
-      .map((value) => value.toString(isIpv4 ? 10 : 16));
-    return [...labels.reverse(), isIpv4 ? "in-addr.arpa" : "ip6.arpa"].join(".");
-  });
+  if (zoneCount === 1) return [labels.join(".")];
+  const first = Number.parseInt(labels[0]!, radix) & -zoneCount;
+  return Array.from({ length: zoneCount }, (_, at) => labels.with(0, (first + at).toString(radix)).join("."));
 }
 
 function parentsOf(zone: string): readonly string[] {

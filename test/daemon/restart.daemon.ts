@@ -307,6 +307,27 @@ describe("a daemon", () => {
       async () => String(await answersOf(east)) === String(before),
     );
   });
+
+  test("keeps the names of another cluster's pods after their expiry and a restart", async (t) => {
+    const pod = "db-0.west.db.shop.svc.clusterset.local";
+    const address = await dig(north, pod);
+    assert.match(address, /^10\.20\./);
+    await restartedWith(north, `${readFileSync(north.configFile, "utf8")}\nfailover: {expireAfterSeconds: 1}\n`);
+    west.daemon.kill("SIGSTOP");
+    t.after(() => west.daemon.kill("SIGCONT"));
+    const labelSelector = "multicluster.kubernetes.io/service-name=db,multicluster.kubernetes.io/source-cluster=west";
+    await eventually("the endpoints of west have expired", () =>
+      north.api.storage
+        .list(SLICES, { labelSelector })
+        .every(({ endpoints }) => (endpoints ?? []).every(({ conditions }) => conditions?.ready === false)),
+    );
+    // Otherwise east would relay the records of west to the new process.
+    east.daemon.kill("SIGSTOP");
+    t.after(() => east.daemon.kill("SIGCONT"));
+    await restarted(north);
+    await ready(north);
+    assert.equal(await dig(north, pod), address);
+  });
 });
 
 function isAlive(pid: number | undefined): boolean {

@@ -1,4 +1,3 @@
-import { readIpv6 } from "../../model/address.ts";
 import { parseZones, type Zone } from "./name.ts";
 
 /** A zone of reverse names (RFC 1035, section 3.5; RFC 3596, section 2.5). */
@@ -11,11 +10,3 @@ export const REVERSE_ZONES: readonly ReverseZone[] = [
   { ...parseZones(["in-addr.arpa"])[0]!, addressLabelCount: 4 + 2 },
   { ...parseZones(["ip6.arpa"])[0]!, addressLabelCount: 32 + 2 },
 ];
-
-/** For example, `10.1.2.3` becomes `3.2.1.10.in-addr.arpa`. */
-export function reverseName(address: string): string {
-  const groups = readIpv6(address);
-  if (groups === undefined) return `${address.split(".").reverse().join(".")}.in-addr.arpa`;
-  const digits = Array.from(groups, (group) => group.toString(16).padStart(4, "0")).join("");
-  return `${digits.split("").reverse().join(".")}.ip6.arpa`;
-}

@@ -1,7 +1,7 @@
 import type { ImportedService } from "../../model/imported-service.ts";
 import { namespaceOf, parseServiceName, type ServiceName } from "../../model/names.ts";
+import { reverseName } from "../../model/reverse-zones.ts";
 import { wireName, type Zone } from "../message/name.ts";
-import { reverseName } from "../message/reverse-zones.ts";
 import { answersOf, zoneAnswers } from "./answers.ts";
 import { compileName, compileReverseName, inZone } from "./compile-answers.ts";
 import { isSameAnswers, type NameAnswers } from "./name-answers.ts";
@@ -27,9 +27,17 @@ export interface DnsOmission {
   readonly isTableFull: boolean;
 }
 
+/** A service whose names did not all fit into the table. */
+interface Unplaced {
+  /** Usage of the table at that time. */
+  readonly usage: TableUsage;
+  /** Addresses whose reverse names are missing or outdated. The service may no longer have them. */
+  readonly addresses: readonly string[];
+}
+
 /**
- * Decides which names are in the DNS table: those of the services, of their namespaces and of their addresses. A change of a service rewrites only
- * the names of this service.
+ * Decides which names are in the DNS table: those of the services, of their namespaces and of their addresses. A change of a
+ * service rewrites only the names of this service.
  */
 export class Catalog {
   readonly #table: TableWriter;
@@ -41,8 +49,7 @@ export class Catalog {
   readonly #omittedOfService = new Map<ServiceName, number>();
   /** Number of records that do not fit in a message, by name. */
   readonly #omittedOfName = new Map<string, number>();
-  /** Services whose names did not all fit into the table, each with the usage of the table at that time. */
-  readonly #unplaced = new Map<ServiceName, TableUsage>();
+  readonly #unplaced = new Map<ServiceName, Unplaced>();
   readonly #reverseNames = new ReverseNames();
   #hasChanges = true;
   #omittedCount = 0;
@@ -92,11 +99,11 @@ export class Catalog {
     const namespace = namespaceOf(service);
     const isServed = names.length > 0;
     if (isServed && before.length === 0) this.#countServed(namespace, 1);
-    const isUnplaced = this.#unplaced.has(service);
-    const namesFit = this.#putAll(names, before, namespace, isUnplaced);
-    const changed = this.#reverseNames.replace(hostsBefore, hosts);
-    const missing = isUnplaced ? [...(hosts?.values() ?? [])].flat() : [];
-    const fits = this.#putReverseNames([...changed, ...missing]) && namesFit;
+    const unplaced = this.#unplaced.get(service);
+    const fits = this.#putAll(names, before, namespace, unplaced !== undefined);
+    const changed = hosts || hostsBefore ? this.#reverseNames.replace(hostsBefore, hosts) : [];
+    const pending = unplaced === undefined ? changed : [...new Set([...changed, ...unplaced.addresses])];
+    const addresses = pending.filter((address) => !this.#putReverseName(address));
     const kept = new Set(names.map(({ name }) => name));
     for (const { name } of before) {
       if (!kept.has(name)) this.#remove(name);
@@ -105,11 +112,8 @@ export class Catalog {
     if (imported === undefined) this.#services.delete(service);
     else this.#services.set(service, imported);
     this.#countOmitted(this.#omittedOfService, service, omittedCount);
-    if (fits) this.#unplaced.delete(service);
-    else {
-      this.#unplaced.delete(service); // Move the service to the end, so that all services are retried in turn.
-      this.#unplaced.set(service, this.#table.usage);
-    }
+    this.#unplaced.delete(service); // A service that stays moves to the end, so that all services are retried in turn.
+    if (!fits || addresses.length > 0) this.#unplaced.set(service, { usage: this.#table.usage, addresses });
   }
 
   /**
@@ -120,7 +124,7 @@ export class Catalog {
    */
   retry(force = false): boolean {
     const { names, liveBytes } = this.#table.usage;
-    for (const [service, usageBefore] of this.#unplaced) {
+    for (const [service, { usage: usageBefore }] of this.#unplaced) {
       if (!force && names >= usageBefore.names && liveBytes >= usageBefore.liveBytes) continue;
       this.apply(service, this.#services.get(service));
       return true;
@@ -180,18 +184,17 @@ export class Catalog {
     return fits;
   }
 
-  /** @returns whether the table had room for all names */
-  #putReverseNames(addresses: readonly string[]): boolean {
+  /** Writes the PTR records of an address, or removes its name if it has none. @returns whether the table had room */
+  #putReverseName(address: string): boolean {
+    const key = wireName(reverseName(address))!;
+    const targets = this.#reverseNames.namesOf(address);
+    if (targets.length === 0) {
+      this.#table.remove(key);
+      return true;
+    }
     const { zones, ttlSeconds } = this.#settings;
     const zone = zones.find(({ text }) => text === STANDARD_ZONE) ?? zones[0]!;
-    let fits = true;
-    for (const address of addresses) {
-      const key = wireName(reverseName(address))!;
-      const targets = this.#reverseNames.namesOf(address);
-      if (targets.length === 0) this.#table.remove(key);
-      else if (this.#table.put(compileReverseName(key, targets, zone, ttlSeconds)) === "full") fits = false;
-    }
-    return fits;
+    return this.#table.put(compileReverseName(key, targets, zone, ttlSeconds)) !== "full";
   }
 
   #remove(name: string): void {

@@ -41,7 +41,8 @@ interface NamedEndpoint {
 
 /**
  * Names of a headless service. The service's own name resolves to the selected endpoints. Each ready endpoint also has its own
- * name, for clients that need one pod, even if its cluster has long been unreachable: no other pod can replace it. Without a ready endpoint, no name exists (KEP-1645: NXDOMAIN).
+ * name, for clients that need one pod, even if its cluster has long been unreachable: no other pod can replace it. Without a
+ * ready endpoint, no name exists (KEP-1645: NXDOMAIN).
  */
 export function headlessAnswers(
   service: ImportedService,

@@ -12,7 +12,7 @@ export class ReverseNames {
    * Replaces the endpoints of one service.
    * @returns the addresses whose names changed
    */
-  replace(before: Hosts = new Map(), after: Hosts = new Map()): ReadonlySet<string> {
+  replace(before: Hosts = new Map(), after: Hosts = new Map()): readonly string[] {
     const changed = new Set<string>();
     for (const [host, address] of missingIn(after, before)) {
       const names = this.#names.get(address);
@@ -26,7 +26,7 @@ export class ReverseNames {
       else this.#names.set(address, names === undefined ? host : new Set([names, host]));
       changed.add(address);
     }
-    return changed;
+    return [...changed];
   }
 
   /** Names relative to the zone. Above the limit, the names that were added first stay. */
@@ -39,7 +39,7 @@ export class ReverseNames {
 /** The pairs of name and address in `hosts` that `others` lacks. */
 function* missingIn(others: Hosts, hosts: Hosts): Generator<readonly [string, string]> {
   for (const [host, addresses] of hosts) {
-    const known = new Set(others.get(host));
-    for (const address of addresses) if (!known.has(address)) yield [host, address];
+    const known = others.get(host);
+    for (const address of addresses) if (!known?.includes(address)) yield [host, address];
   }
 }

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { mock, test } from "node:test";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import { parseServiceName } from "../../../src/model/names.ts";
 import * as fc from "../../support/fast-check.ts";
@@ -145,4 +145,17 @@ test("Catalog.retry adds a service for which the table had no room, and no name 
   assert.equal(dns.catalog.unplacedCount, 0);
   assert.equal(rcode(dns, `db-${count - 1}.shop.svc`), "NOERROR");
   assert.equal(rcode(dns, "no.shop.svc"), "NXDOMAIN");
+});
+
+test("Catalog.retry removes the PTR record of a service that was deleted while the table was full", () => {
+  const withPod = (name: string, address: string) =>
+    headless(name, [{ cluster: "east", endpoints: [{ address, hostname: "a", ports: [] }] }]);
+  const dns = InProcess.of([withPod("shop/kept", "10.0.0.1"), withPod("shop/deleted", "10.0.0.1")]);
+  const targets = () => decode(dns.ask(query("1.0.0.10.in-addr.arpa", "PTR"))!).answers.length;
+  const put = mock.method(dns.table, "put", () => "full");
+  dns.remove(parseServiceName("shop/deleted"));
+  assert.equal(targets(), 2);
+  put.mock.restore();
+  dns.catalog.retry(true);
+  assert.deepEqual([targets(), dns.catalog.unplacedCount], [1, 0]);
 });
