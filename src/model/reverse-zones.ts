@@ -34,7 +34,9 @@ function zonesOfRange(range: string): readonly string[] {
   const [address, prefixBits] = ipaddr.parseCIDR(range);
   const [labelBits, radix] = address.kind() === "ipv4" ? [8, 10] : [4, 16];
   const labelCount = Math.ceil(prefixBits / labelBits);
-  const labels = reverseName(address.toString()).split(".").slice(-2 - labelCount);
+  const labels = reverseName(address.toString())
+    .split(".")
+    .slice(-2 - labelCount);
   const zoneCount = 2 ** (labelCount * labelBits - prefixBits);
   if (zoneCount === 1) return [labels.join(".")];
   const first = Number.parseInt(labels[0]!, radix) & -zoneCount;

@@ -20,10 +20,7 @@ export const CILIUM_SCHEMA_LABEL = "io.cilium.k8s.crd.schema.version";
 
 /** On an EndpointSlice: the Service for which kube-proxy uses it. */
 export const SERVICE_NAME_LABEL = "kubernetes.io/service-name";
-/**
- * On an EndpointSlice that kube-proxy must ignore. kube-proxy logs an error for a slice that has neither this label nor
- * {@link SERVICE_NAME_LABEL}.
- */
+/** On an EndpointSlice that kube-proxy must ignore. */
 export const HEADLESS_LABEL = "service.kubernetes.io/headless";
 /**
  * On an EndpointSlice: the controller that manages it. {@link MANAGED_BY_LABEL} is unsuitable, because Kubernetes copies the

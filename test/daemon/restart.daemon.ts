@@ -312,10 +312,14 @@ describe("a daemon", () => {
     const pod = "db-0.west.db.shop.svc.clusterset.local";
     const address = await dig(north, pod);
     assert.match(address, /^10\.20\./);
-    await restartedWith(north, `${readFileSync(north.configFile, "utf8")}\nfailover: {expireAfterSeconds: 1}\n`);
+    await restartedWith(
+      north,
+      `${readFileSync(north.configFile, "utf8")}\nfailover: {expireAfterSeconds: 1}\n`,
+    );
     west.daemon.kill("SIGSTOP");
     t.after(() => west.daemon.kill("SIGCONT"));
-    const labelSelector = "multicluster.kubernetes.io/service-name=db,multicluster.kubernetes.io/source-cluster=west";
+    const labelSelector =
+      "multicluster.kubernetes.io/service-name=db,multicluster.kubernetes.io/source-cluster=west";
     await eventually("the endpoints of west have expired", () =>
       north.api.storage
         .list(SLICES, { labelSelector })

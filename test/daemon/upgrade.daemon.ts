@@ -91,7 +91,7 @@ for (const release of RELEASES)
         const isRelabelled = ({ metadata }: KubeObject) =>
           /^causeway-\w+-\d+$/.test(metadata.name) &&
           metadata.ownerReferences?.[0]?.kind === "Service" &&
-          metadata.labels?.["kubernetes.io/service-name"] === undefined;
+          !metadata.labels?.["kubernetes.io/service-name"]?.startsWith("derived-");
         const slices = "endpointslices.discovery.k8s.io";
         const stored = releasedObjects(release, id, slices).filter(isRelabelled);
         const uids = new Set(stored.map(({ metadata }) => metadata.uid));

@@ -1,4 +1,4 @@
-import type { ServiceName } from "../../model/names.ts";
+import { isDnsLabel, type ServiceName } from "../../model/names.ts";
 import { HEADLESS_LABEL, MOVED_ANNOTATION, SERVICE_NAME_LABEL } from "../../model/well-known-labels.ts";
 import { portsKey } from "../../resolve/merge/merge-ports.ts";
 import type { SlicePlan } from "../../resolve/slices/plan-slices.ts";
@@ -81,9 +81,9 @@ export class EndpointMoves {
   }
 }
 
-/** Whether kube-proxy and Cilium use a slice with these labels. */
+/** Whether kube-proxy and Cilium use a slice with these labels, because they name a Service. */
 export function isRead(labels: StringMap): boolean {
-  return SERVICE_NAME_LABEL in labels;
+  return isDnsLabel(labels[SERVICE_NAME_LABEL] ?? "");
 }
 
 /** Whether a slice is marked as one that kube-proxy and Cilium ignore. False for a slice whose labels were removed by hand. */

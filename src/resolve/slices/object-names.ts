@@ -1,6 +1,6 @@
 import { hash } from "node:crypto";
 import { LRUCache } from "lru-cache";
-import type { ClusterId, ServiceName } from "../../model/names.ts";
+import { type ClusterId, nameOf, type ServiceName } from "../../model/names.ts";
 import type { IpFamily } from "../../model/record.ts";
 
 const BASE32_HEX = "0123456789abcdefghijklmnopqrstuv";
@@ -15,6 +15,18 @@ const recentDigests = new LRUCache<string, string>({ max: 4_096, memoMethod: dig
  */
 export function derivedServiceName(service: ServiceName): string {
   return `derived-${recentDigests.memo(service)}`;
+}
+
+/**
+ * Value of `kubernetes.io/service-name` on a slice that data planes must ignore. No Service can have this name.
+ *
+ * CoreDNS builds a reverse name from the label of every slice that has the address (plugin/kubernetes/reverse.go). Without the
+ * label that name is malformed, and the lookup gets no reply. An own pod gets the name of the exported Service in capitals: DNS
+ * ignores case, so a client that takes the first record always gets the pod's name.
+ */
+export function nameOfNoService(service: ServiceName, isOwn: boolean): string {
+  const name = nameOf(service);
+  return isOwn && /[a-z]/.test(name) ? name.toUpperCase() : "imported.causeway";
 }
 
 /** Returns the name prefix of the EndpointSlices for one service, cluster and IP family. A full name adds a number. */

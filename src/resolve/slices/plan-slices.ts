@@ -13,7 +13,7 @@ import { memoizeByPorts, portsKey } from "../merge/merge-ports.ts";
 import { hashText } from "../selection/hash.ts";
 import { unpacked } from "../table/compact-endpoints.ts";
 import { EndpointConditions, type PartWithConditions } from "./endpoint-conditions.ts";
-import { derivedServiceName, sliceNamePrefix, sliceNumber } from "./object-names.ts";
+import { derivedServiceName, nameOfNoService, sliceNamePrefix, sliceNumber } from "./object-names.ts";
 import { cutIntoChunks, MAX_CHUNK_NUMBER } from "./slice-partition.ts";
 import { type Ports, portSplitter } from "./split-by-port.ts";
 import { createHints, type Hints, isZone } from "./topology-hints.ts";
@@ -238,12 +238,12 @@ export function planEmptySlice(
   addressType: IpFamily,
   name: string,
 ): SlicePlan {
-  const labels = createLabels(imported, cluster, false);
+  const labels = createLabels(imported, cluster, derivedServiceName(imported.service));
   return { name, cluster, addressType, labels, ports: [], endpoints: [] };
 }
 
 /**
- * Chooses the labels and the name prefix for the slices of one cluster and IP family. A slice never changes its Service label,
+ * Chooses the labels and the name prefix for the slices of one cluster and IP family. A slice never leaves its Service,
  * because Cilium up to 1.17 would keep its endpoints forever (pkg/k8s/service_cache.go, UpdateEndpoints). So the letter before a
  * slice's number depends on the label:
  * - `i`: kube-proxy ignores the slice.
@@ -259,7 +259,9 @@ function chooseSeries(
   const plain = sliceNamePrefix(imported.service, cluster, family);
   const isHeadless = imported.type === "Headless";
   const isIgnored = isHeadless || (own && hasSelector);
-  const labels = createLabels(imported, cluster, isIgnored);
+  const labels = isIgnored
+    ? { ...createLabels(imported, cluster, nameOfNoService(imported.service, own)), [HEADLESS_LABEL]: "" }
+    : createLabels(imported, cluster, derivedServiceName(imported.service));
   const ignoredCount = listNumbers(ignored, plain).length;
   if (isIgnored) {
     const isKept = isHeadless && ignoredCount > 0 && ignoredCount === listNumbers(existing, plain).length;
@@ -271,17 +273,12 @@ function chooseSeries(
 
 const NO_NAMES: ReadonlySet<string> = new Set();
 
-function createLabels(
-  { service }: ImportedService,
-  cluster: ClusterId,
-  isIgnored: boolean,
-): SlicePlan["labels"] {
+function createLabels({ service }: ImportedService, cluster: ClusterId, parent: string): SlicePlan["labels"] {
   return {
     [SOURCE_SERVICE_LABEL]: nameOf(service),
     [SOURCE_CLUSTER_LABEL]: cluster,
     [SLICE_MANAGED_BY_LABEL]: SLICE_MANAGED_BY,
-    // kube-proxy logs an error for a slice that names no Service, unless it is marked as headless.
-    ...(isIgnored ? { [HEADLESS_LABEL]: "" } : { [SERVICE_NAME_LABEL]: derivedServiceName(service) }),
+    [SERVICE_NAME_LABEL]: parent,
   };
 }
 

@@ -21,10 +21,15 @@ const shell = new Shell();
 const ZONE = "etcd.db.svc.clusterset.local";
 const PAGE = readManual("statefulsets");
 
-/** The example for pods of the test clusters, which run this machine's programs, and use its folders instead of volumes. */
+/**
+ * The example for pods of the test clusters. They run this machine's programs, use its folders instead of volumes, and do not
+ * expand variables in commands.
+ */
 function writeManifest(): void {
   const text = readFileSync("deploy/examples/etcd.yaml", "utf8")
     .replace("/usr/local/bin/etcd", readFacts().etcd)
+    .replaceAll("$(HOST)", `$(POD).CLUSTER_ID.${ZONE}`)
+    .replaceAll("$(POD)", "etcd-0")
     .replaceAll(/(?<==)\/(etc|var\/lib)\/etcd/g, join(shell.folder, "CLUSTER_ID"));
   const documents = parseAllDocuments(text);
   const pod = ["spec", "template", "spec"];
@@ -81,6 +86,22 @@ test(
   },
 );
 
+test(
+  "a pod of another cluster has its name in clusterset.local, and an own pod in cluster.local",
+  needsThree,
+  async () => {
+    const reverseNames = async ({ id }: TestCluster) => {
+      const names = await east.exec("db", "etcd-0", `dig +short -x $(dig +short etcd-0.${id}.${ZONE})`);
+      return names.trim().split("\n").toSorted();
+    };
+    assert.deepEqual(await reverseNames(west), [`etcd-0.${west.id}.${ZONE}.`]);
+    assert.deepEqual(await reverseNames(east), [
+      "etcd-0.ETCD.db.svc.cluster.local.",
+      "etcd-0.etcd.db.svc.cluster.local.",
+    ]);
+  },
+);
+
 test("etcd keeps its quorum while one cluster is cut off, and heals", needsThree, async () => {
   {
     await using _cut = await unplug(west.facts.nodes);
@@ -112,7 +133,7 @@ test(
     const startOf = () =>
       east.exec("db", "etcd-0", `${request(east, "/metrics")} | grep ^process_start_time`);
     const before = await startOf();
-    await east.exec("db", "etcd-0", "pkill -x etcd");
+    await east.exec("db", "etcd-0", `kill $(ss -Hltnp sport = :2380 | grep -oP 'pid=\\K\\d+')`);
     await waitFor(
       "another etcd process",
       async () => ![before, ""].includes(await startOf()) || undefined,

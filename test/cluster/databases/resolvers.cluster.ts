@@ -12,6 +12,7 @@ const [own, other] = [clusters[0]!, clusters[1]!];
 const CONNECTIONS = 1_000;
 /** Four standard deviations of a share of 1,000 random choices. */
 const TOLERANCE = 0.065;
+const JAVA_CACHE_MS = 30_000;
 const missing = ["gcc", "musl-gcc", "go", "javac"].filter((name) => spawnSync("which", [name]).status !== 0);
 
 test("connections to a headless name are spread as the policy says, within the limits of each resolver", {
@@ -23,28 +24,31 @@ test("connections to a headless name are spread as the policy says, within the l
   await scene.deploy(other, { service: headlessService(), replicas: 3 });
   for (const cluster of [own, other]) await scene.export(cluster);
 
-  const ownShare = async (command: string): Promise<number> => {
+  const reachedPods = async (command: string): Promise<readonly string[]> => {
     const pods = (await own.exec(scene.namespace, REQUEST, command)).match(/(?<=pod ip )\S+/g) ?? [];
     assert.equal(pods.length, CONNECTIONS, command);
-    return pods.filter((pod) => pod === ownPod).length / CONNECTIONS;
+    return pods;
+  };
+  const args = `${scene.name} ${CONNECTIONS}`;
+  // The name has only IPv4 addresses, and a pod's interface has no subnet: no resolver sorts the addresses.
+  const commands = {
+    Go: `${clients.go} ${args}`,
+    glibc: `${clients.glibc} ${args}`,
+    musl: `${clients.musl} ${args}`,
+    "Java without its cache": `${clients.java} ${args} 0`,
   };
   const expectShare = async (situation: string, addressCount: number, share: number): Promise<void> => {
     await scene.lookedUp(own, "A", ({ addresses }) => addresses.length === addressCount);
-    const args = `${scene.name} ${CONNECTIONS}`;
-    const shares = {
-      go: await ownShare(`${clients.go} ${args}`),
-      glibc: await ownShare(`${clients.glibc} ${args}`),
-      musl: await ownShare(`${clients.musl} ${args}`),
-      java: await ownShare(`${clients.java} ${args}`),
-      javaWithoutCache: await ownShare(`${clients.java} ${args} 0`),
-    };
-    t.diagnostic(`${situation}: the own pod should get ${share}, and gets ${JSON.stringify(shares)}`);
-    const isRight = (found: number) => Math.abs(found - share) < TOLERANCE;
-    assert.ok(isRight(shares.go), "Go");
-    for (const found of [shares.glibc, shares.javaWithoutCache])
-      assert.ok(isRight(found) || (found === 1 && share > 0), "glibc may prefer a pod in its subnet");
-    assert.equal(shares.musl, Math.ceil(share), "musl takes the longest common prefix");
-    assert.ok(share > 0 || shares.java === 0, "Java keeps any address of the answer");
+    for (const [resolver, command] of Object.entries(commands)) {
+      const found = (await reachedPods(command)).filter((pod) => pod === ownPod).length / CONNECTIONS;
+      const report = `${situation}, ${resolver}: the own pod should get ${share}, and gets ${found}`;
+      t.diagnostic(report);
+      assert.ok(Math.abs(found - share) <= (share === 0 ? 0 : TOLERANCE), report);
+    }
+    const startMs = performance.now();
+    const pods = new Set(await reachedPods(`${clients.java} ${args}`));
+    assert.ok(pods.size <= 1 + (performance.now() - startMs) / JAVA_CACHE_MS, "Java keeps one address");
+    assert.ok(share > 0 || !pods.has(ownPod!), "Java's address is one of the answer");
   };
   const policy = scene.path("failoverpolicies", HELLO);
   const expectReported = (pattern: RegExp) =>

@@ -35,7 +35,7 @@ export async function startCluster(options: ClusterOptions, signal: AbortSignal)
     const otherNodes = options.clusters.flatMap((other) => (other === plan ? [] : other.nodes));
     site.parts.use(new LoadBalancers(plan, api, otherNodes.map(namespaceOf)));
     await deployCoreDns(site, signal);
-  } else await startCoreDns(site, signal);
+  } else await startCoreDns(site, options.clusters, signal);
   if (withDaemon) await startDaemon(site, { ...options, httpUrl: forwards.httpUrl }, signal);
   const replicas = replicaFacts(site, isReplicated);
   return {

@@ -1,11 +1,12 @@
 import { readFileSync } from "node:fs";
 import { blockLines } from "../../../src/cli/cluster-dns/own-blocks.ts";
 import { templateFor } from "../../../src/cli/cluster-dns/plan-coredns.ts";
+import { reverseZonesOf } from "../../../src/model/reverse-zones.ts";
 import { versionOf } from "../programs/programs.ts";
 import { waitFor } from "../wait.ts";
 import { DAEMON_DNS_PORT } from "./daemon.ts";
 import type { Site } from "./site.ts";
-import { hostPort } from "./topology.ts";
+import { type ClusterPlan, hostPort } from "./topology.ts";
 
 /** On this port, CoreDNS answers multicluster names itself, for comparison with the daemon. */
 export const COREDNS_MULTICLUSTER_PORT = 1153;
@@ -14,13 +15,18 @@ const READY_WITHIN_MS = 60_000;
 
 /**
  * Starts the DNS server that the pods of a cluster use. It answers `cluster.local` from the API server, and forwards
- * `clusterset.local` with the block of deploy/dns to the cluster's daemon, which can start later. It also forwards the reverse
- * names of all pods, as `install --reverse-ranges 10.0.0.0/8` makes it do.
+ * `clusterset.local` with the block of deploy/dns to the cluster's daemon, which can start later. A second such block forwards
+ * the reverse names of the other clusters' pods, as after `install --reverse-ranges`.
  */
-export async function startCoreDns(site: Site, signal: AbortSignal): Promise<void> {
+export async function startCoreDns(
+  site: Site,
+  clusters: readonly ClusterPlan[],
+  signal: AbortSignal,
+): Promise<void> {
   await site.apply("coredns-role", role());
   const version = await versionOf(site.programs.coredns, ["-version"]);
-  const config = site.write("Corefile", corefile(site, site.writeKubeconfig("coredns"), version));
+  const otherPods = clusters.flatMap(({ id, podCidrs }) => (id === site.plan.id ? [] : podCidrs));
+  const config = site.write("Corefile", corefile(site, version, reverseZonesOf(otherPods)));
   site.parts.use(site.start(site.programs.coredns, [`-conf=${config}`], { name: "coredns" }));
   await waitFor(`the CoreDNS of ${site.plan.id}`, () => checkReady(site), {
     timeoutMs: READY_WITHIN_MS,
@@ -46,16 +52,19 @@ function checkReady(site: Site): Promise<string> {
   return site.runInside(["nslookup", "-timeout=1", name, site.address]);
 }
 
-function corefile(site: Site, kubeconfigFile: string, version: string): string {
+function corefile(site: Site, version: string, reverseZones: readonly string[]): string {
   const { address } = site;
-  const [first, ...body] = blockLines({
-    template: templateFor(version),
-    zones: ["clusterset.local"],
-    port: "53",
-    binds: [],
-    address: hostPort(address, DAEMON_DNS_PORT),
-  });
-  const kubernetes = `kubeconfig ${kubeconfigFile}`;
+  const forwarded = (zones: readonly string[]): string => {
+    const [first, ...body] = blockLines({
+      template: templateFor(version),
+      zones,
+      port: "53",
+      binds: [],
+      address: hostPort(address, DAEMON_DNS_PORT),
+    });
+    return [first, `bind ${address}`, ...body].join("\n");
+  };
+  const kubernetes = `kubeconfig ${site.writeKubeconfig("coredns")}`;
   return `
 cluster.local:53 in-addr.arpa:53 ip6.arpa:53 {
   bind ${address}
@@ -63,11 +72,10 @@ cluster.local:53 in-addr.arpa:53 ip6.arpa:53 {
   ready ${hostPort(address, READY_PORT)}
   kubernetes cluster.local in-addr.arpa ip6.arpa {
     ${kubernetes}
-    fallthrough 10.in-addr.arpa
   }
-  forward 10.in-addr.arpa ${hostPort(address, DAEMON_DNS_PORT)}
 }
-${[first, `bind ${address}`, ...body].join("\n")}
+${forwarded(["clusterset.local"])}
+${reverseZones.length > 0 ? forwarded(reverseZones) : ""}
 clusterset.local:${COREDNS_MULTICLUSTER_PORT} {
   bind ${address}
   errors

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fields, items, text } from "../../../src/kubernetes/objects/json.ts";
+import { fields, items, omit, text } from "../../../src/kubernetes/objects/json.ts";
 import { CART, EAST, HTTP, makeEndpoint, makeState, NORTH, WEST } from "../../resolve/builders.ts";
 import { type Json, type MemoryApi, status } from "../memory-api.ts";
 import {
@@ -107,7 +107,7 @@ test("ServiceImportController creates a headless import without addresses, whose
   assert.equal(world.derived, undefined);
   const [slice] = world.slices();
   assert.equal(labelsOf(slice)["service.kubernetes.io/headless"], "");
-  assert.equal(labelsOf(slice)["kubernetes.io/service-name"], undefined);
+  assert.equal(labelsOf(slice)["kubernetes.io/service-name"], "imported.causeway");
   assert.deepEqual(items(fields(slice?.metadata).ownerReferences), [
     {
       apiVersion: "multicluster.x-k8s.io/v1beta1",
@@ -120,6 +120,21 @@ test("ServiceImportController creates a headless import without addresses, whose
   ]);
 });
 
+test("ServiceImportController adds the Service label to a stored headless slice, and does not replace the slice", async () => {
+  await using world = await World.begun();
+  world.setExport(WEST_HEADLESS);
+  await world.settle();
+  await world.stop();
+  const slice = world.slices()[0]!;
+  const labels = omit(labelsOf(slice), ["kubernetes.io/service-name"]);
+  world.api.put(SLICES, { ...slice, metadata: { ...fields(slice.metadata), labels } });
+  await world.restart();
+  assert.deepEqual(
+    world.slices().map((each) => [fields(each.metadata).uid, labelsOf(each)]),
+    [[fields(slice.metadata).uid, labelsOf(slice)]],
+  );
+});
+
 test("ServiceImportController changes the type of an import, and keeps its address for a minute", async () => {
   await using world = await importing();
   const ips = ipsOf(world);
@@ -127,7 +142,7 @@ test("ServiceImportController changes the type of an import, and keeps its addre
   await world.settle();
   assert.deepEqual([fields(world.import?.spec).type, ipsOf(world)], ["Headless", []]);
   assert.equal(annotationsOf(world.import)["multicluster.kubernetes.io/derived-service"], undefined);
-  assert.equal(labelsOf(world.slices()[0])["kubernetes.io/service-name"], undefined);
+  assert.equal(labelsOf(world.slices()[0])["kubernetes.io/service-name"], "imported.causeway");
   assert.notEqual(world.derived, undefined);
   world.setExport(WEST_CART);
   await world.settle(30_000);

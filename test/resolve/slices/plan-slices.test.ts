@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { sortEndpoints } from "../../../src/model/address.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
-import { type ClusterId, parseClusterId } from "../../../src/model/names.ts";
+import { type ClusterId, parseClusterId, parseServiceName } from "../../../src/model/names.ts";
 import type { Endpoint, ServiceExportState } from "../../../src/model/record.ts";
 import type { ClusterFacts } from "../../../src/resolve/selection/cluster-facts.ts";
 import { type PlannedEndpoint, planSlices, type SlicePlan } from "../../../src/resolve/slices/plan-slices.ts";
@@ -454,8 +454,17 @@ test("planSlices labels slices with the derived Service, and headless ones as he
     "kubernetes.io/service-name": "derived-bsqa4s8pq5",
   });
   const [headless] = planSlices(resolve([makeState(WEST, { type: "Headless" })]), makeContext());
-  assert.equal(headless?.labels["kubernetes.io/service-name"], undefined);
+  assert.equal(headless?.labels["kubernetes.io/service-name"], "imported.causeway");
   assert.equal(headless?.labels["service.kubernetes.io/headless"], "");
+});
+
+test("planSlices gives ignored own slices a Service label that keeps reverse names, and that no Service has", () => {
+  const labelOf = (type: "Headless" | "ClusterSetIP", service = "shop/cart") => {
+    const imported = { ...resolve([makeState(EAST, { type })]), service: parseServiceName(service) };
+    return planSlices(imported, makeContext({ hasSelector: true }))[0]?.labels["kubernetes.io/service-name"];
+  };
+  assert.deepEqual([labelOf("Headless"), labelOf("ClusterSetIP")], ["CART", "CART"]);
+  assert.equal(labelOf("Headless", "shop/1-2"), "imported.causeway");
 });
 
 test("planSlices sets nodeName only for endpoints of this cluster", () => {
