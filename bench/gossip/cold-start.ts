@@ -4,6 +4,7 @@ import { parseArgs } from "node:util";
 import { isMainThread, workerData } from "node:worker_threads";
 import { createAuthority } from "../../src/certificates/authority.ts";
 import type { Demo } from "../../src/demo/demo.ts";
+import { DEMO_HOST } from "../../src/demo/ports.ts";
 import { GOSSIP_LIMITS } from "../../src/gossip/context/limits.ts";
 import { deltaChunk, endOfChunk } from "../../src/gossip/log-sync/deltas.ts";
 import { parseClusterId } from "../../src/model/names.ts";
@@ -11,7 +12,7 @@ import { sizeOf } from "../../src/store/hash-tree.ts";
 import type { LogState } from "../../src/store/log-state.ts";
 import { MEMORY_REMEDY } from "../../src/store/memory-budget.ts";
 import { encodeFrame } from "../../src/wire/encode-frame.ts";
-import { status } from "../../test/daemon/demo-clusters.ts";
+import type { Status } from "../../test/daemon/demo-clusters.ts";
 import { Origin } from "../../test/gossip/origin.ts";
 import { exportState } from "../../test/sim/world/exports.ts";
 import { DelayProxy } from "../../test/support/delay-proxy.ts";
@@ -169,7 +170,8 @@ async function coldStart(demo: Demo, processProbe: ProcessProbe, options: Simula
   const restMs = performance.now() - beginMs;
   const { p99Ms, maxMs, memory } = await processProbe.read(pid);
   const cpu = cpuSecondsOf(pid) - beginCpu;
-  const importedCount = (await status(east)).peers.reduce((sum, { services }) => sum + services, 0);
+  const status = (await (await fetch(`http://${DEMO_HOST}:${east.ports.http}/status`)).json()) as Status;
+  const importedCount = status.peers.reduce((sum, { services }) => sum + services, 0);
   await worker.terminate();
   const seconds = (ms: number): string => (ms / 1_000).toFixed(1);
   console.log(
