@@ -1,5 +1,5 @@
 import { watch } from "node:fs";
-import { dirname } from "node:path";
+import { basename, dirname } from "node:path";
 import type { Logger } from "pino";
 import { DaemonError } from "../model/errors.ts";
 import type { ClusterId } from "../model/names.ts";
@@ -138,7 +138,10 @@ export class TlsCredentials implements AsyncDisposable {
         log.warn({ err, directory }, "cannot watch directory of TLS credentials; reading it periodically");
       try {
         const watcher = watch(directory, { persistent: false, signal: this.#stop.signal });
-        watcher.on("change", () => void this.reload());
+        // Ignore writes to other files, such as a log. Any file that appears may be the target of a symbolic link.
+        watcher.on("change", (event, name) => {
+          if (event === "rename" || files.some((file) => basename(file) === name)) void this.reload();
+        });
         watcher.on("error", warn);
       } catch (error) {
         warn(error);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
-import { rename, rm, symlink, unlink, writeFile } from "node:fs/promises";
+import { open, rename, rm, symlink, unlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { pino } from "pino";
@@ -208,6 +208,17 @@ test("TlsCredentials reads the files every 10 s, even without a file system even
   await setup.clock.advance(10_000);
   await changed;
   assert.notEqual(setup.source.current, before);
+});
+
+test("TlsCredentials does not read its files again when another file in their folder grows", async (t) => {
+  await using setup = await setUp();
+  const reload = t.mock.method(setup.source, "reload");
+  await using log = await open(join(setup.files.directory, "audit.log"), "a");
+  for (let line = 0; line < 100; line += 1) await log.write("request\n");
+  const changed = new Promise<void>((resolve) => setup.source.onChange(() => resolve()));
+  await setup.files.writePair(await issue());
+  await changed;
+  assert.ok(reload.mock.callCount() < 20, `${reload.mock.callCount()} reloads`);
 });
 
 test("TlsCredentials notices a replaced symbolic link, as in a mounted Secret", async () => {
