@@ -142,7 +142,7 @@ function addExplain(server: FastifyInstance, sources: HttpSources, queue: Reques
         const explained = sources.explain(key);
         return explained && render(request, reply, explained, explanationText);
       });
-      return body ?? sendError(reply, 404, sources.whyNotImported(key));
+      return body ?? sendError(reply, 404, await queue.runFor(request, () => sources.whyNotImported(key)));
     },
   );
 }
@@ -187,7 +187,7 @@ function addTrace(server: FastifyInstance, sources: HttpSources, queue: RequestQ
         trace.changes.length > 0 || (await queue.runFor(request, () => sources.explain(key))) !== undefined;
       return isKnown
         ? render(request, reply, trace, traceText)
-        : sendError(reply, 404, sources.whyNotImported(key));
+        : sendError(reply, 404, await queue.runFor(request, () => sources.whyNotImported(key)));
     },
   );
 }

@@ -86,3 +86,16 @@ test("/metrics shares one rendering among waiting requests, and never returns an
   assert.equal(await pipeline(await open(server.url), "/metrics", 50), 50);
   assert.equal(await (await fetch(`${server.url}metrics`)).text(), "2");
 });
+
+for (const route of ["explain", "trace"]) {
+  test(`/${route} waits in the queue before it searches all exports for the reason of a 404`, async () => {
+    const calls: string[] = [];
+    await using server = await serveSources({
+      trace: (service) => ({ service, cluster: "east", leader: true, changes: [] }),
+      explain: () => void calls.push("explain"),
+      whyNotImported: () => `${calls.push("why")}`,
+    });
+    assert.equal(await pipeline(await open(server.url), `/${route}/shop/other`, 2), 2);
+    assert.deepEqual(calls, ["explain", "explain", "why", "why"]);
+  });
+}
