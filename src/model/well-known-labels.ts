@@ -58,3 +58,5 @@ export const EXPORTED_ANNOTATION = "causeway.dev/exported";
 export const LEFT_OUT_ANNOTATION = "causeway.dev/left-out";
 /** Labels and annotations with this prefix are never exported or imported. */
 export const OWN_PREFIX = "causeway.dev/";
+/** vcluster sets it on the Nodes that it copies from its host (loft-sh/vcluster, pkg/controllers/resources/nodes/translate.go). */
+export const COPIED_NODE_ANNOTATION = "vcluster.loft.sh/managed-labels";

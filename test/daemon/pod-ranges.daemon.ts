@@ -34,6 +34,7 @@ test("endpoints of another cluster in this cluster's pod ranges are left out, re
   setRange("10.0.0.0/11");
   await eventually("west leaves them out", () => countImported() === 0);
   assert.ok((await overlaps()).includes("critical east"));
+  assert.deepEqual((JSON.parse(await get("/status")) as { podRanges: unknown }).podRanges, ["10.0.0.0/11"]);
   assert.match(
     await get("/explain/shop/orders"),
     /refused: \d+, such as 10\.10\.\S+: it is in a pod range of this cluster.*--network/,

@@ -16,6 +16,8 @@ export type Problem = StatusDocument["problems"][number];
 export interface StatusReport
   extends Pick<StatusDocument, "self" | "peers" | "problems">,
     Partial<Pick<StatusDocument, "exports" | "imports">> {
+  /** Undefined for daemons before 0.2.0. */
+  readonly podRanges: readonly string[] | undefined;
   readonly health: Health;
   readonly exported: number;
   readonly imported: number;
@@ -45,6 +47,7 @@ export function reportStatus(
     imported: imports.filter(({ namespaceExists }) => namespaceExists).length,
     problems,
     self: status.self,
+    podRanges: status.podRanges,
     peers: status.peers,
     ...(listsServices && { exports, imports }),
   };

@@ -3,6 +3,7 @@ import { fields, items, text } from "../../kubernetes/objects/json.ts";
 import { familyOf } from "../../model/address.ts";
 import { DaemonError } from "../../model/errors.ts";
 import { AddressRanges, addressOfRange, familyOfRange, isAddressRange } from "../../model/ranges.ts";
+import { COPIED_NODE_ANNOTATION } from "../../model/well-known-labels.ts";
 import { isOtherNetwork } from "../../resolve/selection/cross-network.ts";
 import type { Kubectl } from "../kubectl.ts";
 
@@ -40,7 +41,7 @@ export async function readPodNetwork(
   ];
   const lists = await Promise.all(selections.map((each) => tryList(kubectl, ["pods", ...each])));
   const pods = lists.flat().flatMap(addressesOf);
-  if (pods.length === 0) return { network, ranges: [] };
+  if (pods.length === 0 || (await isVirtual(kubectl))) return { network, ranges: [] };
   const ranges = (await readCandidates(kubectl)).flatMap((candidates) => rangesInUse(candidates, pods));
   return { network, ranges: [...new Set(ranges)] };
 }
@@ -59,6 +60,12 @@ export function overlapWarnings(
         : `The pods of ${first.context} and ${second.context} both have addresses in ${range}, so they cannot reach each other. Repeat install in each with a different --network NAME, and export Services of type LoadBalancer or NodePort`;
     }),
   );
+}
+
+/** Whether the nodes are copies of those of a host cluster. Virtual clusters share their ranges, and do reach each other. */
+async function isVirtual(kubectl: Pick<Kubectl, "run">): Promise<boolean> {
+  const path = `{.items[0].metadata.annotations.${COPIED_NODE_ANNOTATION.replaceAll(".", "\\.")}}`;
+  return (await tryGet(kubectl, ["nodes", `--output=jsonpath=${path}`])) !== "";
 }
 
 /** Returns the ranges of each kind. Of the nodes only the ranges are requested, because the whole list can be very large. */

@@ -58,6 +58,7 @@ export function gatherStatus(components: Components): StatusFacts {
       return { imported, ...(refusal !== undefined && { refusal }) };
     }),
     objectsOf: (service) => kubernetes?.objectsOf(service) ?? { slices: [], conditions: [] },
+    podRanges: kubernetes?.local.podRanges ?? [],
   };
 }
 

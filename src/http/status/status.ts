@@ -32,6 +32,8 @@ export interface StatusFacts {
   readonly withdrawnImports?: readonly WithdrawnImport[];
   /** Returns the Kubernetes objects of an import. They are looked up on demand, because the metrics do not need them. */
   readonly objectsOf: (service: ServiceName) => ObjectFacts;
+  /** The pod ranges of this cluster, in which endpoints of other clusters are left out. */
+  readonly podRanges?: readonly string[];
   readonly policies: PolicyFacts;
   /** Settings of the default failover policy that have no effect. */
   readonly defaultPolicyWarnings: readonly PolicyWarning[];
@@ -236,6 +238,7 @@ export function buildStatus(
   return {
     schema: STATUS_SCHEMA,
     self: showSelf(facts),
+    podRanges: facts.podRanges ?? [],
     peers: showPeers(facts),
     seeds: facts.seeds.map(showSeed),
     strangers: { refused: facts.strangers.refused, lastRefusal: showRefusal(facts.strangers.last) },

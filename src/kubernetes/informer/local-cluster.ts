@@ -61,6 +61,11 @@ export class LocalCluster {
     return this.#nodeZones;
   }
 
+  /** The ranges in which {@link ownerOf} returns `pods`. */
+  get podRanges(): readonly string[] {
+    return this.#podRanges.list();
+  }
+
   /** How many Services can have a ClusterIP. Undefined for a cluster without ServiceCIDRs. */
   get serviceAddressCount(): number | undefined {
     return countServiceAddresses(this.#serviceCidrs);

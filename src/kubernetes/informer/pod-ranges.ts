@@ -17,11 +17,12 @@ export interface PodRangeOptions {
 /**
  * The address ranges of this cluster's pods: those that the administrator has set, and those that are detected.
  *
- * Many CNIs ignore `spec.podCIDRs` of the Nodes, and another cluster may then really use these ranges. So they count, for each IP
- * family, only with this evidence:
- * - Some pod has an address in the range of its node.
- * - No pod of a system namespace or of the daemon's namespace has an address outside the range of its node. Other namespaces do
- *   not count here, so that a tenant cannot switch the protection off.
+ * Many CNIs ignore `spec.podCIDRs` of the Nodes, and another cluster may then really use these ranges. So the ranges of an IP
+ * family count only with this evidence:
+ * - Some pod has an address of that family in the range of its node.
+ * - No pod of a system namespace or of the daemon's namespace has an address outside the range of its node. This applies to both
+ *   families, because the Services of these pods often have only one. Other namespaces do not count here, so that a tenant cannot
+ *   switch the protection off.
  *
  * The daemon does not watch pods. It sees those that a Service selects, such as CoreDNS and its own replicas.
  */
@@ -36,7 +37,7 @@ export class PodRanges {
   readonly #rangesByNode = new WeakMap<NodeObject, AddressRanges>();
   /** For each confirmed IP family, the key of a slice with a pod in the range of its node. */
   readonly #confirmed = new Map<IpFamily, string>();
-  #contradicted: ReadonlySet<IpFamily> = new Set();
+  #isContradicted = false;
   /** Undefined after a change, until the next use. */
   #ranges: AddressRanges | undefined;
 
@@ -57,8 +58,13 @@ export class PodRanges {
   }
 
   has(address: Pick<Address, "address">): boolean {
-    this.#ranges ??= new AddressRanges([...this.#configured, ...this.#detected()]);
+    this.#ranges ??= new AddressRanges(this.list());
     return this.#ranges.has(address);
+  }
+
+  /** Returns the ranges that count, the configured ones first. */
+  list(): readonly string[] {
+    return [...new Set([...this.#configured, ...this.#detected()])];
   }
 
   #detected(): readonly string[] {
@@ -70,15 +76,14 @@ export class PodRanges {
 
   /** The IP families for which the ranges of the Nodes count. */
   get #families(): ReadonlySet<IpFamily> {
-    return new Set(this.#confirmed.keys()).difference(this.#contradicted);
+    return new Set(this.#isContradicted ? [] : this.#confirmed.keys());
   }
 
   #nodeChanged(next: readonly string[], previous: readonly string[]): void {
     if (next.join() === previous.join() || this.#informers.nodes.state !== "synced") return;
     // The node may have pods in slices that arrived before it.
-    const isUndecided = next
-      .map(familyOfRange)
-      .some((family) => !this.#confirmed.has(family) && !this.#contradicted.has(family));
+    const isUndecided =
+      !this.#isContradicted && next.some((range) => !this.#confirmed.has(familyOfRange(range)));
     this.#update(isUndecided ? this.#informers.slices.values() : []);
     if (this.#families.size === 0) return;
     this.#ranges = undefined;
@@ -101,8 +106,7 @@ export class PodRanges {
     const before = this.#families;
     if (isSystemChanged) {
       const pods = [...this.#systemSlices.values()].flatMap(({ endpoints }) => endpoints);
-      const outside = pods.filter((pod) => this.#isInRangeOfNode(pod) === false);
-      this.#contradicted = new Set(outside.map(({ family }) => family));
+      this.#isContradicted = pods.some((pod) => this.#isInRangeOfNode(pod) === false);
     }
     const all = this.#informers.slices;
     const lost = [...this.#confirmed].filter(([, key]) => !this.#confirms(all.get(key)));

@@ -3,6 +3,7 @@ import { isAddressRange } from "../../model/ranges.ts";
 import { readFailoverPolicy } from "../../model/read-failover.ts";
 import {
   CILIUM_SCHEMA_LABEL,
+  COPIED_NODE_ANNOTATION,
   SERVICE_NAME_LABEL,
   SLICE_MANAGED_BY,
   SLICE_MANAGED_BY_LABEL,
@@ -181,12 +182,13 @@ export function decodeNode(raw: unknown, intern: StringInterner): NodeObject | u
   const meta = decodeMeta(raw, intern, []);
   if (meta === undefined) return undefined;
   const labels = fields(fields(fields(raw).metadata).labels);
+  const isCopied = COPIED_NODE_ANNOTATION in fields(fields(fields(raw).metadata).annotations);
   const podCidrs = items(fields(fields(raw).spec).podCIDRs)
     .map(text)
     .filter(isAddressRange);
   return {
     meta,
-    ...(podCidrs.length > 0 && { podCidrs }),
+    ...(podCidrs.length > 0 && !isCopied && { podCidrs }),
     zone: intern(text(labels["topology.kubernetes.io/zone"])),
     addresses: items(fields(fields(raw).status).addresses).flatMap(
       (item) => parseAddress(text(fields(item).address))?.address ?? [],

@@ -150,7 +150,7 @@ export interface NodeObject {
   readonly addresses: readonly string[];
   /** One address of each IP family for connections to node ports. Empty while load balancers exclude the node. */
   readonly nodePortAddresses: readonly string[];
-  /** `spec.podCIDRs`; absent if empty. Many CNIs ignore them: see `PodRanges`. */
+  /** `spec.podCIDRs`; absent if empty, and in a virtual cluster, which shares them with others. Many CNIs ignore them: see `PodRanges`. */
   readonly podCidrs?: readonly string[];
   /** The cluster autoscaler is about to delete the node. */
   readonly isToBeDeleted?: true;

@@ -8,8 +8,8 @@ import { DaemonError } from "../../../src/model/errors.ts";
 function read(address: string, outputs: Readonly<Record<string, string>>, settings = "{}") {
   const pod = { spec: {}, status: { phase: "Running", podIPs: [{ ip: address }] } };
   const all: typeof outputs = { pods: JSON.stringify({ items: [pod] }), ...outputs };
-  const run = async ([, kind = ""]: readonly string[]) => {
-    const output = all[kind];
+  const run = async ([, kind = "", format = ""]: readonly string[]) => {
+    const output = all[format.includes("vcluster") ? "annotation" : kind];
     if (output === undefined) throw new DaemonError("API_REFUSED", "the server doesn't have a resource type");
     return output;
   };
@@ -26,6 +26,10 @@ test("readPodNetwork takes only the ranges from which the pods have their addres
   const pools = [{ spec: { cidr: "192.168.0.0/16" } }, { spec: { cidr: "10.2.0.0/16", disabled: true } }];
   const calico = { ...NODES, "ippools.crd.projectcalico.org": JSON.stringify({ items: pools }) };
   assert.deepEqual((await read("192.168.7.5", calico)).ranges, ["192.168.0.0/16"]);
+});
+
+test("readPodNetwork finds no ranges in a virtual cluster, whose nodes belong to its host", async () => {
+  assert.deepEqual((await read("10.244.1.5", { ...NODES, annotation: "kubernetes.io/hostname" })).ranges, []);
 });
 
 test("readPodNetwork prefers the settings of the daemon", async () => {

@@ -49,6 +49,11 @@ const CASES: readonly (readonly [string, readonly Json[], readonly string[], Pod
     [],
   ],
   [
+    "do not count for IPv6 either if the CNI ignores them for IPv4",
+    [pod("kube-system", "172.16.0.2"), pod("shop", "fd00:244::2")],
+    [],
+  ],
+  [
     "count although a tenant lists a pod outside them",
     [pod("kube-system", "10.244.0.2"), pod("shop", "172.16.0.2")],
     ["10.244.1.7"],
@@ -74,6 +79,23 @@ for (const [name, slices, expected, options] of CASES) {
     assert.deepEqual(ownedIn(world), expected);
   });
 }
+
+test("the podCIDRs of the Nodes do not count in a virtual cluster, which shares them with others", async () => {
+  await using world = await start([pod("kube-system", "10.244.0.2")]);
+  const annotations = { "vcluster.loft.sh/managed-labels": "kubernetes.io/hostname" };
+  for (const [at, name] of ["a", "b"].entries())
+    world.api.put("nodes", { ...node(name, `10.244.${at}.0/24`), metadata: { name, annotations } });
+  await world.settle();
+  assert.deepEqual(ownedIn(world), []);
+});
+
+test("LocalCluster.podRanges lists the configured ranges, and the detected ones that count", async () => {
+  await using world = await start([pod("shop", "10.244.0.2")], { podRanges: ["auto", "172.16.0.0/16"] });
+  assert.deepEqual(world.kubernetes.local.podRanges, ["172.16.0.0/16", "10.244.0.0/24", "10.244.1.0/24"]);
+  world.api.put(SLICES, pod("kube-system", "172.16.0.2"));
+  await world.settle();
+  assert.deepEqual(world.kubernetes.local.podRanges, ["172.16.0.0/16"]);
+});
 
 test("PodRanges follows nodes and pods, and reports which addresses are affected", async () => {
   await using world = await start([]);
