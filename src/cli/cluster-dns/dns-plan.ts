@@ -40,8 +40,8 @@ export const NOTHING_TO_DO: DnsPlan = {
 export const MANUAL = "see deploy/manual/dns.md";
 
 /**
- * For a server that forwards a zone without looking at its own names first: returns the reverse zones of the ranges without own
- * addresses, and an instruction for each other range.
+ * Returns the reverse zones of the ranges without own addresses, and an instruction for each other range: a forwarded zone hides
+ * the names that its addresses have in the cluster's domain.
  */
 export function separateReverseZones({ reverseRanges, ownRanges }: Wanted): {
   readonly zones: readonly string[];
@@ -61,7 +61,7 @@ export function separateReverseZones({ reverseRanges, ownRanges }: Wanted): {
     refusedZones: reverseZonesOf([...refused.keys()]),
     instructions: [...refused].map(
       ([range, own]) =>
-        `Reverse names of ${range} are not forwarded: this cluster uses ${own}, and its pods or Services would lose their names. On this platform, list only the ranges of other clusters: ${MANUAL}`,
+        `Reverse names of ${range} are not forwarded: this cluster uses ${own}, and its pods or Services would lose their names. List only the ranges of other clusters: ${MANUAL}`,
     ),
   };
 }

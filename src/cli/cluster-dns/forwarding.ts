@@ -18,6 +18,7 @@ export interface DaemonView {
   readonly zones?: readonly string[] | undefined;
 }
 
+/** Selects the slices of this cluster's pods. Imported endpoints are in slices of other controllers. */
 const OWN_SLICES = "endpointslice.kubernetes.io/managed-by=endpointslice-controller.k8s.io";
 
 /** Plans the changes that make the cluster's DNS forward the zones and the reverse ranges of the daemon's settings. */

@@ -1,15 +1,7 @@
-/** Recognises, writes, updates and removes Causeway's parts of a Corefile. */
-import { isReverseZone } from "../../model/reverse-zones.ts";
+/** Recognises, writes, updates and removes Causeway's server blocks in a Corefile. */
 import { readDeployFile } from "../install/deploy-files.ts";
 import { argumentsOf, contentOf, named, nameOf, parseCorefile, type Statement } from "./corefile.ts";
-import {
-  type Directive,
-  hostOfUpstream,
-  IMPORTED_KEY,
-  type ServerBlock,
-  textOf,
-  zonesOf,
-} from "./server-blocks.ts";
+import { type Directive, hostOfUpstream, IMPORTED_KEY, type ServerBlock, textOf } from "./server-blocks.ts";
 import { append, type Edit, insertBefore, remove } from "./text-edits.ts";
 
 /** A file of deploy/dns. */
@@ -25,29 +17,22 @@ export interface WantedBlock {
   readonly address: string;
 }
 
-/** What Causeway has written into a configuration. */
-export interface OwnParts {
-  readonly blocks: readonly ServerBlock[];
-  /** The `forward` directives for reverse zones in other blocks. */
-  readonly forwards: readonly { readonly block: ServerBlock; readonly statement: Statement }[];
-}
-
 const BEGIN = "# BEGIN causeway";
 const END = "# END causeway";
 const INDENT = "    ";
 const COREDNS_TEMPLATES: readonly Template[] = ["coredns", "coredns-1.14.4"];
 
 /**
- * Finds Causeway's parts, also after a tool has removed the comments. A block with Causeway's options for another zone and
+ * Finds Causeway's blocks, also after a tool has removed the comments. A block with Causeway's options for another zone and
  * another server is a copy that the administrator made, and is not included.
  * @param zones the daemon's zones
  * @param address the daemon's present address, if it is known
  */
-export function findOwnParts(
+export function findOwnBlocks(
   all: readonly ServerBlock[],
   zones: readonly string[],
   address: string | undefined,
-): OwnParts {
+): readonly ServerBlock[] {
   const isForDaemon = (block: ServerBlock) =>
     block.file.key === IMPORTED_KEY ||
     (markedSpan(block) !== undefined && forwardOf(block) !== undefined) ||
@@ -57,19 +42,9 @@ export function findOwnParts(
     ...all.filter(isForDaemon).map((block) => upstreamOf(forwardOf(block))),
   ]);
   addresses.delete(undefined);
-  const blocks = all.filter(
+  return all.filter(
     (block) => isForDaemon(block) || (hasOwnOptions(block) && addresses.has(upstreamOf(forwardOf(block)))),
   );
-  const isOwnForward = (statement: Statement) =>
-    isReverseZone(zonesOf(argumentsOf(statement)[0] ?? "")[0] ?? "") && addresses.has(upstreamOf(statement));
-  const forwards = all
-    .filter((block) => !blocks.includes(block))
-    .flatMap((block) =>
-      named(block.statement.body, "forward")
-        .filter(isOwnForward)
-        .map((statement) => ({ block, statement })),
-    );
-  return { blocks, forwards };
 }
 
 /** Returns the lines of a new block. */

@@ -1,4 +1,4 @@
-import { isInZone, reverseZonesOf } from "../../model/reverse-zones.ts";
+import { isReverseZone, reverseZonesOf } from "../../model/reverse-zones.ts";
 import { argumentsOf, named } from "./corefile.ts";
 import {
   type DnsChange,
@@ -11,8 +11,7 @@ import {
 import { type CoreDns, SYSTEM_NAMESPACE } from "./find-servers.ts";
 import {
   addBlock,
-  findOwnParts,
-  type OwnParts,
+  findOwnBlocks,
   removeBlock,
   type Template,
   updateBlock,
@@ -24,14 +23,12 @@ import {
   type Configuration,
   findServingBlock,
   IMPORTED_KEY,
-  isSameFile,
   readConfiguration,
   type ServerBlock,
   textOf,
   upstreamsOf,
-  zonesOf,
 } from "./server-blocks.ts";
-import { applyEdits, type Edit, insertBefore, remove } from "./text-edits.ts";
+import { applyEdits, type Edit } from "./text-edits.ts";
 
 interface FileEdit extends Edit {
   readonly file: ConfigFile;
@@ -48,8 +45,8 @@ const OLDEST_VERSION = "1.9.4";
 /** @throws CorefileError */
 export function planCoreDns(server: CoreDns, wanted: Wanted, isKubespray: boolean): DnsPlan {
   const configuration = readConfiguration(server);
-  const own = findOwnParts(configuration.blocks, wanted.zones, wanted.address);
-  const others = configuration.blocks.filter((block) => !own.blocks.includes(block));
+  const own = findOwnBlocks(configuration.blocks, wanted.zones, wanted.address);
+  const others = configuration.blocks.filter((block) => !own.includes(block));
   const listener = findListener(others, server.port);
   const allZones = [...wanted.zones, ...reverseZonesOf(wanted.reverseRanges)];
   if (listener === undefined)
@@ -60,7 +57,7 @@ export function planCoreDns(server: CoreDns, wanted: Wanted, isKubespray: boolea
     };
   const { main, port } = listener;
   const isForwarded = (blocks: readonly ServerBlock[], zone: string) =>
-    upstreamsOf(findServingBlock(listeningWith(main, blocks), zone, port), zone).includes(wanted.address);
+    forwardsTo(findServingBlock(listeningWith(main, blocks), zone, port), zone, wanted.address);
   const missingZones = allZones.filter((zone) => !isForwarded(configuration.blocks, zone));
   const version = /:v?(\d+\.\d+\.\d+)/.exec(server.image)?.[1] ?? OLDEST_VERSION;
   if (isBefore(version, OLDEST_VERSION)) {
@@ -68,21 +65,17 @@ export function planCoreDns(server: CoreDns, wanted: Wanted, isKubespray: boolea
     return { ...NOTHING_TO_DO, missingZones, instructions: missingZones.length > 0 ? [tooOld] : [] };
   }
 
-  const target = own.blocks[0]?.file ?? configuration.importedFile ?? main.file;
-  const isInline = isSameFile(target, main.file) && answersOwnNamesFirst(listener, wanted);
-  const separate = separateReverseZones(isInline ? { ...wanted, reverseRanges: [] } : wanted);
+  const target = own[0]?.file ?? configuration.importedFile ?? main.file;
+  const separate = separateReverseZones(wanted);
   // CoreDNS does not start with a second block for a zone and port.
   const isTaken = (zone: string) =>
     others.some(({ addresses }) => addresses.some((each) => each.port === port && each.zone === zone));
   const zones = [...wanted.zones, ...separate.zones].filter(
-    (zone) => !isTaken(zone) && (own.blocks.length > 0 || missingZones.includes(zone)),
+    (zone) => !isTaken(zone) && (own.length > 0 || missingZones.includes(zone)),
   );
   const template = templateFor(version);
   const block = { template, zones, port, binds: named(main.directives, "bind"), address: wanted.address };
-  const forwards = (isInline ? reverseZonesOf(wanted.reverseRanges) : []).map(
-    (zone) => `forward ${zone} ${wanted.address}`,
-  );
-  const changes = toChanges([...editBlocks(own, block, target), ...editForwards(own, main, forwards)]);
+  const changes = toChanges(editBlocks(own, block, target));
   const conflicts = [...wanted.zones.flatMap((zone) => [zone, `svc.${zone}`]), ...separate.zones]
     .filter((zone) => isTaken(zone) && !isForwarded(others, zone))
     .map(
@@ -93,7 +86,7 @@ export function planCoreDns(server: CoreDns, wanted: Wanted, isKubespray: boolea
     missingZones,
     changes,
     instructions: [...conflicts, ...separate.instructions],
-    warnings: changes.flatMap((change) => revertWarnings(change, block, forwards, isKubespray)),
+    warnings: changes.flatMap((change) => revertWarnings(change, block, isKubespray)),
     requirements: [
       ...reloadRequirements(server, configuration, main),
       ...platformRequirements(main.file.configMap),
@@ -106,11 +99,8 @@ export function planCoreDns(server: CoreDns, wanted: Wanted, isKubespray: boolea
 }
 
 /** Plans the removal of all that {@link planCoreDns} adds. */
-export function planRemoval({ blocks, forwards }: OwnParts): readonly DnsChange[] {
-  return toChanges([
-    ...blocks.map((block) => ({ file: block.file, ...removeBlock(block) })),
-    ...removeForwards(forwards),
-  ]);
+export function planRemoval(own: readonly ServerBlock[]): readonly DnsChange[] {
+  return toChanges(removeBlocks(own));
 }
 
 /** @param servicePort the port to which the Service sends queries, if it is known */
@@ -140,25 +130,21 @@ function listeningWith(main: ServerBlock, blocks: readonly ServerBlock[]): reado
 }
 
 /**
- * Whether the main block answers the reverse names of own pods, and passes all others on. A `forward` there gets only the names
- * that the cluster does not know, so the ranges may include its own.
+ * The `kubernetes` plugin answers the reverse name of each address in an EndpointSlice, also in an imported one
+ * (plugin/kubernetes/reverse.go). A `forward` in the same block never gets those queries.
  */
-function answersOwnNamesFirst({ main, port }: Listener, { reverseRanges }: Wanted): boolean {
-  const options = named(main.directives, "kubernetes").flatMap(({ body }) => body);
-  const passedOn = named(options, "fallthrough").flatMap((option) =>
-    argumentsOf(option).length === 0 ? [""] : argumentsOf(option).flatMap(zonesOf),
-  );
-  return reverseZonesOf(reverseRanges).every(
-    (zone) =>
-      findServingBlock([main], zone, port) !== undefined && passedOn.some((each) => isInZone(zone, each)),
-  );
+function forwardsTo(block: ServerBlock | undefined, zone: string, address: string): boolean {
+  if (isReverseZone(zone) && named(block?.directives ?? [], "kubernetes").length > 0) return false;
+  return upstreamsOf(block, zone).includes(address);
 }
 
-function editBlocks(own: OwnParts, wanted: WantedBlock, target: ConfigFile): readonly FileEdit[] {
-  const kept = wanted.zones.length > 0 ? own.blocks[0] : undefined;
-  const removals = own.blocks
-    .filter((block) => block !== kept)
-    .map((block) => ({ file: block.file, ...removeBlock(block) }));
+function editBlocks(
+  own: readonly ServerBlock[],
+  wanted: WantedBlock,
+  target: ConfigFile,
+): readonly FileEdit[] {
+  const kept = wanted.zones.length > 0 ? own[0] : undefined;
+  const removals = removeBlocks(own.filter((block) => block !== kept));
   if (wanted.zones.length === 0) return removals;
   const edits = kept
     ? updateBlock(kept, wanted)
@@ -166,22 +152,8 @@ function editBlocks(own: OwnParts, wanted: WantedBlock, target: ConfigFile): rea
   return [...removals, ...edits.map((edit) => ({ file: target, ...edit }))];
 }
 
-/** The first matching `forward` of a block decides, so these become its first directives. */
-function editForwards(
-  { forwards }: OwnParts,
-  main: ServerBlock,
-  lines: readonly string[],
-): readonly FileEdit[] {
-  const present = forwards.map(({ statement }) => `forward ${argumentsOf(statement).join(" ")}`);
-  if (present.join() === lines.join()) return [];
-  const first = main.statement.body.find((each) => !forwards.some(({ statement }) => statement === each));
-  const added =
-    first === undefined ? [] : [{ file: main.file, ...insertBefore(textOf(main.file), first, lines) }];
-  return [...removeForwards(forwards), ...added];
-}
-
-function removeForwards(forwards: OwnParts["forwards"]): readonly FileEdit[] {
-  return forwards.map(({ block: { file }, statement }) => ({ file, ...remove(textOf(file), statement) }));
+function removeBlocks(blocks: readonly ServerBlock[]): readonly FileEdit[] {
+  return blocks.map((block) => ({ file: block.file, ...removeBlock(block) }));
 }
 
 function toChanges(edits: readonly FileEdit[]): readonly DnsChange[] {

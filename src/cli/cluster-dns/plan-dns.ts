@@ -1,6 +1,5 @@
 /** Decides what makes the cluster's DNS forward the zones to the daemon. */
 import { fields, items, parseJson, text } from "../../kubernetes/objects/json.ts";
-import { reverseZonesOf } from "../../model/reverse-zones.ts";
 import type { KubeObject } from "../kubectl.ts";
 import { CorefileError, named } from "./corefile.ts";
 import { type DnsPlan, MANUAL, NOTHING_TO_DO, separateReverseZones, type Wanted } from "./dns-plan.ts";
@@ -89,7 +88,7 @@ function planCache(cache: ConfigSource, dns: ClusterDns, wanted: Wanted): DnsPla
   if (listener === undefined) return NOTHING_TO_DO;
   const { main, port } = listener;
   const subject = showConfigMap(main.file.configMap);
-  const zones = [...wanted.zones, ...reverseZonesOf(wanted.reverseRanges)];
+  const zones = [...wanted.zones, ...separateReverseZones(wanted).zones];
   const hasBlock = (zone: string) =>
     blocks.some(({ addresses }) => addresses.some((each) => each.zone === zone));
   // The cache generates a block for each stub domain, and does not start with a second one.

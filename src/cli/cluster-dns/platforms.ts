@@ -26,7 +26,6 @@ export function eksInstruction(corefile: string): string {
 export function revertWarnings(
   { configMap, key, after }: DnsChange,
   block: WantedBlock,
-  forwards: readonly string[],
   isKubespray: boolean,
 ): readonly string[] {
   if (key === IMPORTED_KEY) return [];
@@ -49,8 +48,7 @@ export function revertWarnings(
   const owner = Object.entries(owners).find(([, isOwner]) => isOwner)?.[0];
   if (owner === undefined) return [];
   const start = `${owner} manages ${subject}, and may revert the change. To keep it, make the source of that ConfigMap contain this block once:`;
-  const rest = forwards.length === 0 ? [] : ["Add these lines at the start of the main block:", ...forwards];
-  return [[start, ...blockLines(block), ...rest].join("\n")];
+  return [[start, ...blockLines(block)].join("\n")];
 }
 
 export function platformRequirements(corefile: ConfigMap): readonly string[] {

@@ -13,7 +13,7 @@ import {
   SYSTEM_NAMESPACE,
 } from "./find-servers.ts";
 import { applyDnsChanges, readDaemonAddress, readDnsSettings } from "./forwarding.ts";
-import { findOwnParts } from "./own-blocks.ts";
+import { findOwnBlocks } from "./own-blocks.ts";
 import { planRemoval } from "./plan-coredns.ts";
 import { isEks, RKE2_CONFIG_MAP, showConfigMap } from "./platforms.ts";
 import { type ConfigFile, readConfiguration, textOf } from "./server-blocks.ts";
@@ -58,9 +58,9 @@ export function planFileRemoval(
     const mounts = [{ folder: "/", configMap, keys: new Map([["Corefile", key]]) }];
     const { blocks } = readConfiguration({ path: "/Corefile", mounts, defaultPort: "53" });
     const isEditedByUser = isEks(configMap) || CACHE_NAMES.includes(configMap.metadata.name);
-    const own = findOwnParts(isEditedByUser ? [] : blocks, zones, address);
+    const own = findOwnBlocks(isEditedByUser ? [] : blocks, zones, address);
     const isLeft = blocks.some(
-      (block) => !own.blocks.includes(block) && block.addresses.some(({ zone }) => zones.includes(zone)),
+      (block) => !own.includes(block) && block.addresses.some(({ zone }) => zones.includes(zone)),
     );
     return { changes: planRemoval(own), warnings: isLeft ? [stays] : [] };
   } catch (error) {

@@ -62,10 +62,6 @@ export function textOf({ configMap, key }: ConfigFile): string {
   return configMap.data?.[key] ?? "";
 }
 
-export function isSameFile(a: ConfigFile, b: ConfigFile): boolean {
-  return a.configMap === b.configMap && a.key === b.key;
-}
-
 /** @param pattern an absolute path, which may contain wildcards */
 export function findFiles(mounts: readonly Mount[], pattern: string): readonly ConfigFile[] {
   return mounts.flatMap(({ folder, configMap, keys }) =>

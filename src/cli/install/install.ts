@@ -36,7 +36,8 @@ Usage: causeway install [OPTION …]
                             from 30000 to 32767 becomes the node port
   --cert-manager            let cert-manager create the cluster's CA and certificate
   --issuer NAME             let this ClusterIssuer of cert-manager issue the certificate; Issuer/NAME names an Issuer
-  --reverse-ranges CIDR,…   pod ranges whose reverse names the cluster's DNS forwards to the daemon; "none" removes them
+  --reverse-ranges CIDR,…   pod ranges of other clusters, whose reverse names the cluster's DNS forwards to the daemon;
+                            "none" removes them
   --no-dns                  leave the configuration of the cluster's DNS server as it is
   --no-wait                 do not wait until the daemon is ready and the cluster's DNS forwards to it
   --yes                     do not ask before a change of --network that can cut off imported services

@@ -5,6 +5,7 @@ import { stepsOf } from "../../../src/cli/cluster-dns/configure-dns.ts";
 import { likelyCauses, NOTHING_TO_DO } from "../../../src/cli/cluster-dns/dns-plan.ts";
 import { removeForwarding } from "../../../src/cli/cluster-dns/remove-forwarding.ts";
 import { type KubeObject, NAMESPACE } from "../../../src/cli/kubectl.ts";
+import { SLICE_MANAGED_BY, SLICE_MANAGED_BY_LABEL } from "../../../src/model/well-known-labels.ts";
 import {
   CLUSTER_DNS,
   configMap,
@@ -250,34 +251,55 @@ test("planClusterDns and removeForwarding use the usual names if they may not li
   assert.deepEqual(cluster.filesOf("coredns-custom"), {});
 });
 
-test("planClusterDns forwards reverse ranges in the main block, where the cluster's own names come first", async () => {
+test("planClusterDns adds the reverse zones to its server block, and leaves the main block", async () => {
   const settings = daemonSettings({ reverseRanges: ["10.1.2.0/23", "fd00:1::/32"] });
-  const corefile = await installed([OLD_DAEMON, OWN_NODE, settings, ...coreDns(mainBlock())]);
-  const forwards = ["2.1.10.in-addr.arpa", "3.1.10.in-addr.arpa", "1.0.0.0.0.0.d.f.ip6.arpa"];
-  assert.ok(
-    corefile.startsWith(
-      `.:53 {\n${forwards.map((zone) => `    forward ${zone} 10.96.0.99\n`).join("")}    errors\n`,
-    ),
-    corefile,
-  );
-  assert.equal(await installed([settings, ...coreDns(corefile)]), corefile.replaceAll("10.96.0.99", DAEMON));
-  assert.equal(await installed(coreDns(corefile)), await installed(coreDns(mainBlock())));
+  const plain = await installed(coreDns(mainBlock()));
+  const zones = "2.1.10.in-addr.arpa:53 3.1.10.in-addr.arpa:53 1.0.0.0.0.0.d.f.ip6.arpa:53";
+  const expected = plain.replace("clusterset.local:53", `clusterset.local:53 ${zones}`);
+  for (const corefile of [mainBlock(), plain])
+    assert.equal(await installed([settings, ...coreDns(corefile)]), expected);
+  assert.equal(await installed(coreDns(expected)), plain);
 });
 
-test("planClusterDns forwards no range with own pods where it cannot change the main block", async () => {
-  const settings = daemonSettings({ reverseRanges: ["10.1.0.0/16", "10.2.0.0/16"] });
-  const cluster = new DnsObjects([OWN_NODE, settings, ...platform("AKS")]);
+test("planClusterDns does not count a forward behind the kubernetes plugin for a reverse zone", async () => {
+  const corefile = mainBlock(".:53", `forward 2.10.in-addr.arpa ${DAEMON}`);
+  const cluster = new DnsObjects([daemonSettings({ reverseRanges: ["10.2.0.0/16"] }), ...coreDns(corefile)]);
+  assert.deepEqual((await cluster.install()).missingZones, ["clusterset.local", "2.10.in-addr.arpa"]);
+  assert.deepEqual((await cluster.plan()).missingZones, []);
+  await removeForwarding(cluster.api, NAMESPACE);
+  assert.equal(cluster.filesOf("coredns").Corefile, corefile);
+});
+
+test("planClusterDns forwards no range with own pods", async () => {
+  const own = [OWN_NODE, daemonSettings({ reverseRanges: ["10.1.0.0/16", "10.2.0.0/16"] })];
+  for (const name of ["kubeadm", "AKS"]) {
+    const cluster = new DnsObjects([...own, ...platform(name)]);
+    const { instructions, changes } = await cluster.install();
+    assert.match(instructions.join(), /^Reverse names of 10\.1\.0\.0\/16 .* uses 10\.1\.3\.0\/24/);
+    assert.match(changes[0]!.after, /^clusterset\.local:53 2\.10\.in-addr\.arpa:53 \{/m);
+    assert.deepEqual((await cluster.plan()).missingZones, ["1.10.in-addr.arpa"]);
+  }
   assert.match(
-    (await cluster.install()).instructions.join(),
-    /^Reverse names of 10\.1\.0\.0\/16 .* uses 10\.1\.3\.0\/24/,
-  );
-  assert.match(
-    cluster.filesOf("coredns-custom")["causeway.server"]!,
-    /^clusterset\.local:53 2\.10\.in-addr\.arpa:53 \{/,
-  );
-  assert.deepEqual((await cluster.plan()).missingZones, ["1.10.in-addr.arpa"]);
-  assert.match(
-    await stepsFor([OWN_NODE, settings, ...kubeDns()]),
+    await stepsFor([...own, ...kubeDns()]),
     /\n\{"clusterset.local":[^,]*,"2\.10\.in-addr\.arpa":[^,]*\}\nReverse/,
   );
+  const cache = nodeCache("node-local-dns", { more: "10.in-addr.arpa:53 {\n    forward . 10.0.0.2\n}\n" });
+  assert.match(
+    await stepsFor([...own, ...coreDns(mainBlock()), ...cache], NODE_CACHE),
+    /^clusterset\.local:53 2\.10\.in-addr\.arpa:53 \{/m,
+  );
+});
+
+test("planClusterDns counts the endpoints of own pods as own addresses, but not imported endpoints", async () => {
+  const stepsWithSliceOf = (manager: string) => {
+    const slice = {
+      apiVersion: "discovery.k8s.io/v1",
+      kind: "EndpointSlice",
+      metadata: { name: "db", namespace: "shop", labels: { [SLICE_MANAGED_BY_LABEL]: manager } },
+      endpoints: [{ addresses: ["10.2.0.7"] }],
+    };
+    return stepsFor([slice, daemonSettings({ reverseRanges: ["10.2.0.0/16"] }), ...coreDns(mainBlock())]);
+  };
+  assert.match(await stepsWithSliceOf("endpointslice-controller.k8s.io"), /uses 10\.2\.0\.7\/32/);
+  assert.equal(await stepsWithSliceOf(SLICE_MANAGED_BY), "");
 });

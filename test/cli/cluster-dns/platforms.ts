@@ -273,14 +273,16 @@ export class DnsObjects {
     return (found?.data ?? {}) as Record<string, string>;
   }
 
-  async #respond({ method, path, body }: { method: string; path: string; body?: unknown }): Promise<object> {
+  async #respond({ method, path, query, body }: Parameters<ApiTransport["request"]>[0]): Promise<object> {
     if (this.forbidden.test(path)) return { status: 403, body: { message: "forbidden" } };
     const [, namespace, resource, name] =
       /\/v1(?:\/namespaces\/([^/]+))?\/([^/]+)(?:\/(.+))?$/.exec(path) ?? [];
+    const [label, value] = (query?.labelSelector ?? "").split("=");
     const items = this.objects.filter(
       ({ kind, metadata }) =>
         new RegExp(`^${kind}e?s$`, "i").test(resource ?? "") &&
-        (namespace ?? metadata.namespace) === metadata.namespace,
+        (namespace ?? metadata.namespace) === metadata.namespace &&
+        (!label || metadata.labels?.[label] === value),
     );
     const sent = body as ConfigMap;
     if (method === "POST")

@@ -9,6 +9,7 @@ import { test } from "node:test";
 import { queryDns } from "../../../src/dns/dns-client.ts";
 import { PodResolver } from "../../../src/dns/pod-resolver.ts";
 import type { HostPort } from "../../../src/model/host-port.ts";
+import { reverseName } from "../../../src/model/reverse-zones.ts";
 import {
   coreDns,
   DAEMON,
@@ -21,7 +22,7 @@ import {
 } from "../../cli/cluster-dns/platforms.ts";
 import { buildProgram } from "../../cluster/programs/build.ts";
 import { serveServices } from "../../dns/server-under-test.ts";
-import { clusterSetIp } from "../../dns/services.ts";
+import { clusterSetIp, headless } from "../../dns/services.ts";
 import { until } from "../../support/until.ts";
 
 const program = await buildProgram("coredns", undefined, console.log, new AbortController().signal);
@@ -29,7 +30,7 @@ if (process.env.HAS_OWN_NETWORK === undefined) {
   const command = [
     "env",
     "unshare",
-    "--map-root-user",
+    ...(process.getuid?.() === 0 ? [] : ["--map-root-user"]),
     "--net",
     process.execPath,
     ...process.execArgv,
@@ -49,8 +50,16 @@ const OMITTED_PLUGINS = /^ +(?:(?:kubernetes|template) .*\n.*\n +\}|rewrite .*)\
 /** With a port of its own, the daemon does not collide with a CoreDNS that listens on all addresses. */
 const DAEMON_PORT = 5300;
 
+const IMPORTED_PODS = [
+  { address: "10.2.1.7", hostname: "db-0" },
+  { address: "fd00:2:1::7", hostname: "db-1" },
+];
+
 function startDaemon() {
-  return serveServices([clusterSetIp("shop/cart", ["10.1.2.3"])], {
+  const db = headless("shop/db", [{ cluster: "west", endpoints: IMPORTED_PODS }], {
+    ipFamilies: ["IPv4", "IPv6"],
+  });
+  return serveServices([clusterSetIp("shop/cart", ["10.1.2.3"]), db], {
     listen: [{ host: DAEMON, port: DAEMON_PORT }],
   });
 }
@@ -104,7 +113,7 @@ async function assertForwards(server: HostPort): Promise<void> {
 }
 
 for (const { name, objects, changed, host = "127.0.0.1", port = 53 } of PLATFORMS)
-  test(`CoreDNS starts and forwards the zone after install, for ${name}`, async () => {
+  test(`CoreDNS starts and forwards the zone and the reverse ranges after install, for ${name}`, async () => {
     const cluster = new DnsObjects([
       ...objects,
       daemonSettings({ reverseRanges: ["10.2.0.0/23", "fd00:2::/47"] }),
@@ -113,6 +122,11 @@ for (const { name, objects, changed, host = "127.0.0.1", port = 53 } of PLATFORM
     await using _daemon = await startDaemon();
     await using _ = await startCoreDns(filesOf(cluster, changed.replace("-custom", "")), { host, port });
     await assertForwards({ host, port });
+    for (const { address, hostname } of IMPORTED_PODS) {
+      const query = { name: reverseName(address), type: "PTR", timeoutMs: 30_000 } as const;
+      const { answers } = await queryDns({ server: { host, port }, transport: "udp", ...query });
+      assert.equal(answers[0]?.domain, `${hostname}.west.db.shop.svc.${ZONE}`);
+    }
   });
 
 test("a node cache starts and forwards the zone with the block that install prints", async () => {
