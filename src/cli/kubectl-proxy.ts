@@ -30,6 +30,7 @@ export class KubectlProxy implements ApiTransport {
   readonly #timeoutMs: number;
   readonly #parts = new DisposableStack();
   #proxy: Promise<Proxy> | undefined;
+  #isDisposed = false;
 
   constructor(kubectl: Kubectl, timeoutMs: number) {
     this.#kubectl = kubectl;
@@ -50,6 +51,7 @@ export class KubectlProxy implements ApiTransport {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    this.#isDisposed = true;
     await this.#proxy?.catch(() => undefined);
     this.#parts.dispose();
   }
@@ -78,6 +80,8 @@ export class KubectlProxy implements ApiTransport {
   }
 
   async #start(): Promise<Proxy> {
+    // After an error, other requests may still be running. They must not start a proxy that nothing would end.
+    if (this.#isDisposed) throw new DaemonError("API_UNAVAILABLE", "The command has ended");
     const socketPath = `${this.#parts.use(mkdtempDisposableSync(`${tmpdir()}/causeway-`)).path}/api`;
     // A server's URL can have a path, for example with Rancher.
     const args = ["proxy", `--unix-socket=${socketPath}`, "--append-server-path"];

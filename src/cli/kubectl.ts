@@ -70,10 +70,7 @@ export class Kubectl implements AsyncDisposable {
 
   /** Opens the named context, or the current one. */
   static async open(context: string | undefined, options: KubectlOptions = {}): Promise<Kubectl> {
-    return new Kubectl(
-      context ?? (await new Kubectl("", options).run(["config", "current-context"])).trim(),
-      options,
-    );
+    return new Kubectl(context ?? (await new Kubectl("", options).#readCurrentContext()), options);
   }
 
   /**
@@ -131,11 +128,9 @@ export class Kubectl implements AsyncDisposable {
 
   /** `kubectl get --raw` ignores the path in the server's URL. With Rancher, it would then read the management cluster. */
   async getRaw(path: string): Promise<string> {
-    this.#serverPath ??= this.#execute(
-      ["config", "view", "--minify", "--output=jsonpath={.clusters[0].cluster.server}"],
-      false,
-    ).then(
-      (server) => URL.parse(server)?.pathname.replace(/\/$/, "") ?? "",
+    this.#serverPath ??= this.#readConfig("{.clusters[0].cluster.server}").then(
+      // kubectl also accepts `HOST:PORT`, in which a URL parser would take the port for the path.
+      (server) => (server.includes("://") ? (URL.parse(server)?.pathname.replace(/\/$/, "") ?? "") : ""),
       () => "",
     );
     return this.run(["get", `--raw=${await this.#serverPath}${path}`]);
@@ -200,6 +195,23 @@ export class Kubectl implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.api[Symbol.asyncDispose]();
+  }
+
+  /** `kubectl config current-context` would ignore a `--context` that a wrapper adds, and so name another cluster. */
+  async #readCurrentContext(): Promise<string> {
+    try {
+      return await this.#readConfig("{.current-context}");
+    } catch (error) {
+      if (!messageOf(error).includes("current-context must exist")) throw error;
+      throw new DaemonError("API_REFUSED", "The kubeconfig has no current context: name one with --context");
+    }
+  }
+
+  /** Reads a field from the part of the kubeconfig that kubectl uses. */
+  async #readConfig(jsonPath: string): Promise<string> {
+    return (
+      await this.#execute(["config", "view", "--minify", `--output=jsonpath=${jsonPath}`], false)
+    ).trim();
   }
 
   async #execute(args: readonly string[], readsTerminal: boolean, input?: string): Promise<string> {

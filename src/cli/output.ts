@@ -20,9 +20,14 @@ export function printPrompt(text: string): void {
   process.stderr.write(text.replaceAll(CONTROL_CHARACTERS, "?"));
 }
 
-/** Whether a user can answer a question. */
+/** Whether a user can type an answer. */
 export function hasTerminal(): boolean {
   return isatty(0);
+}
+
+/** Whether a user would also see the question. A script that runs on a terminal may capture standard error. */
+export function isInteractive(): boolean {
+  return hasTerminal() && isatty(2);
 }
 
 /** Quotes a text if a shell would not read it as one literal word. */

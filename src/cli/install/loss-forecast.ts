@@ -8,7 +8,7 @@ import type { ObjectApi } from "../object-api.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import type { Session } from "../operate/session.ts";
 import { usageError } from "../options.ts";
-import { hasTerminal } from "../output.ts";
+import { isInteractive } from "../output.ts";
 
 /** A ServiceImport, with the clusters that export the service. */
 export interface Import {
@@ -55,7 +55,7 @@ export async function forecastLoss(
  * @throws DaemonError CONFIG_INVALID if the user declines
  */
 export async function confirmLoss(session: Session, question: string, isConfirmed: boolean): Promise<void> {
-  if (!isConfirmed && hasTerminal() && !(await session.confirm(question)))
+  if (!isConfirmed && isInteractive() && !(await session.confirm(question)))
     throw usageError("Nothing was changed");
 }
 

@@ -29,7 +29,7 @@ import type { Printer } from "../operate/printer.ts";
 import type { Session } from "../operate/session.ts";
 import { countText, nextLines } from "../operate/text.ts";
 import { parseSeconds, usageError } from "../options.ts";
-import { hasTerminal } from "../output.ts";
+import { isInteractive } from "../output.ts";
 import { connectInPod } from "../pod-client.ts";
 import { refuseHelmRelease, refuseOtherNamespace, SAVED_SERVICE_ANNOTATION } from "./installation.ts";
 import { confirmLoss, forecastLoss, listImports } from "./loss-forecast.ts";
@@ -93,7 +93,7 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
   const { hook: isHook, "dry-run": dryRun } = values;
   const drainSeconds = parseSeconds("--drain", values.drain);
   const context = isHook ? undefined : await session.context();
-  if (!values.yes && !dryRun && !hasTerminal())
+  if (!values.yes && !dryRun && !isInteractive())
     throw usageError(
       `This removes Causeway and all imported services from ${context ?? "this cluster"}. Repeat the command with --yes`,
     );

@@ -22,7 +22,7 @@ for rule in $(ls -r rule-* 2>/dev/null); do
   esac
 done
 case "$*" in
-  *"config current-context") echo east ;;
+  *"{.current-context}") echo east ;;
   *port-forward*)
     echo $$ >> tunnels
     cat "\${5#pod/}.forward" 2>/dev/null || { echo "error: pod not found" >&2; exit 1; }

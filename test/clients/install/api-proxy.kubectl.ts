@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { mkdtempDisposableSync, writeFileSync } from "node:fs";
+import { mkdtempDisposableSync, readdirSync, writeFileSync } from "node:fs";
 import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
@@ -14,11 +14,15 @@ import { findKubectl } from "../kubectl.ts";
 process.env.PATH = `${dirname(await findKubectl())}:${process.env.PATH}`;
 
 /** Opens a context whose server has a path in its URL, as with Rancher. */
-async function openKubectl(parts: AsyncDisposableStack, listener: RequestListener): Promise<Kubectl> {
+async function openKubectl(
+  parts: AsyncDisposableStack,
+  listener: RequestListener,
+  urlOf = (port: number) => `http://127.0.0.1:${port}/clusters/east`,
+): Promise<Kubectl> {
   const server = parts.use(createServer(listener).listen(0, "127.0.0.1"));
   await once(server, "listening");
   const kubeconfig = `${parts.use(mkdtempDisposableSync(`${tmpdir()}/causeway-proxy-`)).path}/config`;
-  const cluster = { server: `http://127.0.0.1:${(server.address() as AddressInfo).port}/clusters/east` };
+  const cluster = { server: urlOf((server.address() as AddressInfo).port) };
   const config = {
     clusters: [{ name: "east", cluster }],
     contexts: [{ name: "east", context: { cluster: "east" } }],
@@ -54,4 +58,27 @@ test("readApi keeps the path of the server's URL", async () => {
   await using parts = new AsyncDisposableStack();
   const kubectl = await openKubectl(parts, ({ url }, response) => response.end(JSON.stringify({ url })));
   assert.deepEqual(await readApi(kubectl, "/api/v1/pods"), { url: "/clusters/east/api/v1/pods" });
+});
+
+test("readApi accepts a server without a scheme, as kubectl does", async () => {
+  await using parts = new AsyncDisposableStack();
+  const echo: RequestListener = ({ url }, response) => response.end(JSON.stringify({ url }));
+  const kubectl = await openKubectl(parts, echo, (port) => `localhost:${port}`);
+  assert.deepEqual(await readApi(kubectl, "/api/v1/pods"), { url: "/api/v1/pods" });
+});
+
+test("Kubectl.api leaves no folder if it is disposed of during a request", async () => {
+  await using parts = new AsyncDisposableStack();
+  const received = Promise.withResolvers<void>();
+  const { api } = await openKubectl(parts, ({ url }, response) =>
+    url?.includes("/version") ? response.end("{}") : received.resolve(),
+  );
+  const folder = parts.use(mkdtempDisposableSync(`${tmpdir()}/causeway-temporary-`)).path;
+  parts.adopt(tmpdir(), (TMPDIR) => void Object.assign(process.env, { TMPDIR }));
+  process.env.TMPDIR = folder;
+  const failed = assert.rejects(api.get("/api/v1/pods"));
+  await received.promise;
+  await api[Symbol.asyncDispose]();
+  await failed;
+  assert.deepEqual(readdirSync(folder), []);
 });

@@ -64,6 +64,32 @@ test("--kubeconfig has precedence over the wrapper's own, also before the name o
   assert.equal(await other.api.get(IMPORTED), undefined);
 });
 
+test("a command uses the context that a wrapper passes to kubectl, and not the current one of the kubeconfig", async () => {
+  const contexts = ["current", "wrapped"].map((name) => ({ name, context: {} }));
+  mkdirSync(`${folder}/wrapper`);
+  const config = `${folder}/wrapper/config`;
+  writeFileSync(config, JSON.stringify({ contexts, "current-context": "current" }));
+  const script = `#!/bin/sh\nPATH='${process.env.PATH}' exec kubectl --kubeconfig=${config} --context=wrapped "$@"\n`;
+  writeFileSync(`${folder}/wrapper/kubectl`, script, { mode: 0o755 });
+  const env = { ...process.env, PATH: `${folder}/wrapper:${process.env.PATH}` };
+  // Without --yes, the command names the context and contacts no server.
+  using uninstall = new ShellCommand("src/cli/causeway uninstall", { env });
+  assert.equal(await uninstall.ended(), 2);
+  assert.match(uninstall.output, /from wrapped\./);
+});
+
+test("a command says so if the kubeconfig has no current context", async () => {
+  await expectCommand("uninstall --kubeconfig=/dev/null", 1, /no current context: name one with --context/);
+});
+
+test("a script that runs on a terminal and captures the output does not wait at a hidden question", async () => {
+  const line = `src/cli/causeway uninstall 2> ${folder}/captured`;
+  using uninstall = new ShellCommand(line, { hasTerminal: true });
+  await uninstall.answer(/^/, "n\n");
+  assert.equal(await uninstall.ended(), 2);
+  assert.match(readFileSync(`${folder}/captured`, "utf8"), /Repeat the command with --yes/);
+});
+
 test("install warns if the name of the context is a poor cluster id, and prefers the id that Helm has kept", async () => {
   await expectCommand(`${INSTALL} --dry-run`, 0, /! The cluster id will be "default"/);
   await using kubectl = await Kubectl.open("default");
