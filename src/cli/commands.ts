@@ -91,7 +91,12 @@ causeway COMMAND --help describes a command. Installed with npm, kubectl finds t
  * @returns the exit status
  */
 export async function runCommand(words: readonly string[]): Promise<number> {
-  const { name = "help", args } = splitCommand(words);
+  const { name, args } = splitCommand(words.length === 0 ? ["help"] : words);
+  if (name === undefined) {
+    // For example `--context $UNSET status`. A script must not read the exit status as success.
+    printError("No command follows the options and their values (see --help)");
+    return EXIT_STATUS.task.wrongUse;
+  }
   if (["version", "--version"].includes(name)) print(VERSION);
   else if (name === "__complete")
     print((await (await import("./completion/candidates.ts")).complete(args)).join("\n"));

@@ -38,7 +38,7 @@ export async function checkClusterDns(daemon: DaemonClient, commands: CommandsTo
       repair: commands.operate("install"),
     };
   return judgeClusterDns(
-    await planClusterDns(api, namespace, viewOf(status)),
+    await planClusterDns(api, namespace, viewOf(status), commands.kubectl()),
     forwardingOf(status),
     address,
     commands,
@@ -104,7 +104,8 @@ export async function fixClusterDns(
     kubectl: { api },
     namespace,
   } = daemon;
-  const plan = await planClusterDns(api, namespace, viewOf(await readStatus(daemon)));
+  const view = viewOf(await readStatus(daemon));
+  const plan = await planClusterDns(api, namespace, view, session.suggestKubectl(context));
   if (plan.changes.length === 0)
     return output.progress(`${context}: no change that this command can make`, "");
   for (const change of plan.changes)

@@ -151,7 +151,12 @@ export class Joiner {
   }
 
   async #configureDns({ cluster, api }: Workload): Promise<void> {
-    const plan = await planClusterDns(api, NAMESPACE);
+    const plan = await planClusterDns(
+      api,
+      NAMESPACE,
+      {},
+      `kubectl --context CONTEXT_OF_${cluster.metadata.name}`,
+    );
     await applyDnsChanges(api, plan.changes);
     if (plan.changes.length > 0)
       await this.#management.report(

@@ -16,12 +16,13 @@ const RELOAD_TIMEOUT_MS = 150_000;
  * @param previous the result of an earlier call, whose messages are not repeated
  */
 export async function configureDns(
-  { output }: Session,
-  { kubectl: { api }, namespace }: DaemonClient,
+  session: Session,
+  { context, kubectl: { api }, namespace }: DaemonClient,
   view: DaemonView,
   previous?: DnsPlan,
 ): Promise<DnsPlan> {
-  const plan = await planClusterDns(api, namespace, view);
+  const { output } = session;
+  const plan = await planClusterDns(api, namespace, view, session.suggestKubectl(context));
   await applyDnsChanges(api, plan.changes);
   for (const { configMap } of plan.changes) output.progress(`- ${showConfigMap(configMap)} changed`);
   const printed = previous === undefined ? [] : stepsOf(previous);

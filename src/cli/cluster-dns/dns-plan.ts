@@ -9,10 +9,11 @@ export interface Wanted {
   readonly reverseRanges: readonly string[];
   /** Addresses and ranges of this cluster's pods and Services. Needed only with `reverseRanges`. */
   readonly ownRanges: readonly string[];
+  /** The start of a suggested kubectl command, with the flags that select this cluster. */
+  readonly kubectl: string;
 }
 
 export interface DnsChange extends ConfigFile {
-  /** An empty text removes the key. */
   readonly after: string;
 }
 

@@ -7,9 +7,10 @@ import { parseSettings } from "../install/installation.ts";
 import type { ConfigMap, Service } from "../install/object-types.ts";
 import type { ObjectApi } from "../object-api.ts";
 import { usageError } from "../options.ts";
-import { type DnsChange, type DnsPlan, MANUAL, NOTHING_TO_DO } from "./dns-plan.ts";
+import { type DnsChange, type DnsPlan, MANUAL, NOTHING_TO_DO, type Wanted } from "./dns-plan.ts";
 import { configMapPath, findClusterDns } from "./find-servers.ts";
 import { planDns } from "./plan-dns.ts";
+import { IMPORTED_KEY } from "./server-blocks.ts";
 
 /** What a running daemon knows better than the objects of the cluster. */
 export interface DaemonView {
@@ -25,7 +26,8 @@ const OWN_SLICES = "endpointslice.kubernetes.io/managed-by=endpointslice-control
 export async function planClusterDns(
   api: ObjectApi,
   namespace: string,
-  view: DaemonView = {},
+  view: DaemonView,
+  kubectl: Wanted["kubectl"],
 ): Promise<DnsPlan> {
   const [address, settings, dns] = await Promise.all([
     readDaemonAddress(api, namespace),
@@ -39,13 +41,16 @@ export async function planClusterDns(
     return { ...NOTHING_TO_DO, missingZones: zones, instructions: [instruction] };
   }
   const ownRanges = reverseRanges.length === 0 ? [] : await listOwnRanges(api);
-  return planDns(dns, { address, zones, reverseRanges, ownRanges });
+  return planDns(dns, { address, zones, reverseRanges, ownRanges, kubectl });
 }
 
 /** Fails if a ConfigMap has changed since the plan was made. */
 export async function applyDnsChanges(api: ObjectApi, changes: readonly DnsChange[]): Promise<void> {
   for (const [{ metadata }, ofConfigMap] of Map.groupBy(changes, ({ configMap }) => configMap)) {
-    const data = Object.fromEntries(ofConfigMap.map(({ key, after }) => [key, after === "" ? null : after]));
+    // Other empty files stay: CoreDNS does not start if an `import` or a volume names a missing one.
+    const data = Object.fromEntries(
+      ofConfigMap.map(({ key, after }) => [key, key === IMPORTED_KEY && after === "" ? null : after]),
+    );
     const { resourceVersion } = metadata;
     if (resourceVersion === undefined)
       await api.save(configMapPath(metadata), { apiVersion: "v1", kind: "ConfigMap", metadata, data });

@@ -33,10 +33,13 @@ export function findOwnBlocks(
   zones: readonly string[],
   address: string | undefined,
 ): readonly ServerBlock[] {
+  const hasZone = ({ addresses }: ServerBlock) => addresses.some(({ zone }) => zones.includes(zone));
+  const hasAddress = (block: ServerBlock) =>
+    address !== undefined && upstreamOf(forwardOf(block)) === address;
   const isForDaemon = (block: ServerBlock) =>
-    block.file.key === IMPORTED_KEY ||
+    (block.file.key === IMPORTED_KEY && (hasZone(block) || hasAddress(block))) ||
     (markedSpan(block) !== undefined && forwardOf(block) !== undefined) ||
-    (hasOwnOptions(block) && block.addresses.some(({ zone }) => zones.includes(zone)));
+    (hasOwnOptions(block) && hasZone(block));
   const addresses = new Set([
     address,
     ...all.filter(isForDaemon).map((block) => upstreamOf(forwardOf(block))),

@@ -45,8 +45,8 @@ const OLDEST_VERSION = "1.9.4";
 /** @throws CorefileError */
 export function planCoreDns(server: CoreDns, wanted: Wanted, isKubespray: boolean): DnsPlan {
   const configuration = readConfiguration(server);
-  const own = findOwnBlocks(configuration.blocks, wanted.zones, wanted.address);
-  const others = configuration.blocks.filter((block) => !own.includes(block));
+  const recognised = findOwnBlocks(configuration.blocks, wanted.zones, wanted.address);
+  const others = configuration.blocks.filter((block) => !recognised.includes(block));
   const listener = findListener(others, server.port);
   const allZones = [...wanted.zones, ...reverseZonesOf(wanted.reverseRanges)];
   if (listener === undefined)
@@ -56,10 +56,12 @@ export function planCoreDns(server: CoreDns, wanted: Wanted, isKubespray: boolea
       instructions: [`The Corefile has no server block for plain DNS: ${MANUAL}`],
     };
   const { main, port } = listener;
+  const own = recognised.filter((block) => !isForOtherPort(block, others, port));
   const isForwarded = (blocks: readonly ServerBlock[], zone: string) =>
     forwardsTo(findServingBlock(listeningWith(main, blocks), zone, port), zone, wanted.address);
   const missingZones = allZones.filter((zone) => !isForwarded(configuration.blocks, zone));
-  const version = /:v?(\d+\.\d+\.\d+)/.exec(server.image)?.[1] ?? OLDEST_VERSION;
+  // A tag with another major version is a vendor's own number.
+  const version = /:v?(1\.\d+\.\d+)/.exec(server.image)?.[1] ?? OLDEST_VERSION;
   if (isBefore(version, OLDEST_VERSION)) {
     const tooOld = `CoreDNS ${version} is too old: update it to ${OLDEST_VERSION} or newer, and repeat the command`;
     return { ...NOTHING_TO_DO, missingZones, instructions: missingZones.length > 0 ? [tooOld] : [] };
@@ -88,7 +90,7 @@ export function planCoreDns(server: CoreDns, wanted: Wanted, isKubespray: boolea
     instructions: [...conflicts, ...separate.instructions],
     warnings: changes.flatMap((change) => revertWarnings(change, block, isKubespray)),
     requirements: [
-      ...reloadRequirements(server, configuration, main),
+      ...reloadRequirements(server, configuration, main, wanted),
       ...platformRequirements(main.file.configMap),
     ],
   };
@@ -116,6 +118,12 @@ export function findListener(
     candidates.find(({ zone }) => zone === "") ??
     candidates[0]
   );
+}
+
+/** Whether a block is the administrator's copy for another port at which the server answers. */
+function isForOtherPort(block: ServerBlock, others: readonly ServerBlock[], port: string): boolean {
+  const served = new Set(others.flatMap(({ addresses }) => addresses.map((each) => each.port)));
+  return block.addresses.every((each) => each.port !== port && served.has(each.port));
 }
 
 /** Returns the blocks that listen at an address of the main block. CoreDNS has one socket for each address and port. */
@@ -169,10 +177,11 @@ function reloadRequirements(
   { workload }: CoreDns,
   { blocks }: Configuration,
   main: ServerBlock,
+  { kubectl }: Wanted,
 ): readonly string[] {
   if (blocks.some(({ directives }) => named(directives, "reload").length > 0)) return [];
   const { namespace = SYSTEM_NAMESPACE } = main.file.configMap.metadata;
-  return [`CoreDNS does not reload its Corefile: run kubectl -n ${namespace} rollout restart ${workload}`];
+  return [`CoreDNS does not reload its Corefile: run ${kubectl} -n ${namespace} rollout restart ${workload}`];
 }
 
 /** CoreDNS does not start with an option that it does not know. */

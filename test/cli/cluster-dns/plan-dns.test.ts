@@ -66,6 +66,7 @@ test("planClusterDns uses the newer block only if CoreDNS is known to accept it,
       "1.9.4": false,
       "v1.14.3": false,
       latest: false,
+      "2025.3.1": false,
       "v1.14.4-build.1": true,
       "1.14.10": true,
     }))
@@ -112,6 +113,33 @@ test("planClusterDns and removeForwarding leave a copy of the block for another 
   await cluster.install();
   await removeForwarding(cluster.api, NAMESPACE);
   assert.equal(cluster.filesOf("coredns").Corefile, copy + mainBlock());
+});
+
+test("planClusterDns and removeForwarding keep a block that the administrator has added to Causeway's file", async () => {
+  const added = "corp.example:53 {\n    forward . 10.0.0.2\n}\n";
+  const cluster = new DnsObjects(platform("AKS"));
+  await cluster.install();
+  const files = cluster.filesOf("coredns-custom");
+  files["causeway.server"] = added + files["causeway.server"];
+  assert.deepEqual((await cluster.plan()).changes, []);
+  await removeForwarding(cluster.api, NAMESPACE);
+  assert.equal(cluster.filesOf("coredns-custom")["causeway.server"], added);
+});
+
+test("planClusterDns keeps a copy of its block for another port of the server", async () => {
+  const written = await installed(coreDns(mainBlock()));
+  const copy = written.replaceAll(":53 {", ":5353 {").replaceAll(/^#.*\n/gm, "");
+  assert.equal(await installed(coreDns(copy + written)), copy + written);
+});
+
+test("removeForwarding keeps the administrator's file when it becomes empty, because CoreDNS may import it by name", async () => {
+  const block = (await installed(coreDns(mainBlock()))).replace(mainBlock(), "");
+  const cluster = new DnsObjects([
+    ...coreDns(`${mainBlock()}import custom/mesh.server\n`, { hasCustom: true }),
+    configMap("coredns-custom", { "mesh.server": block }),
+  ]);
+  await removeForwarding(cluster.api, NAMESPACE);
+  assert.deepEqual(cluster.filesOf("coredns-custom"), { "mesh.server": "" });
 });
 
 test("planClusterDns gives instructions where a change would be reverted or would stop CoreDNS", async () => {
@@ -174,7 +202,10 @@ test("planClusterDns accepts forwarding that the administrator has set up, and r
 test("planClusterDns says what each platform needs after the change", async () => {
   assert.equal(await stepsFor(platform("kubeadm")), "");
   assert.equal(await stepsFor(platform("AKS")), "");
-  assert.match(await stepsFor(platform("vcluster")), /rollout restart deployment coredns$/);
+  assert.match(
+    await stepsFor(platform("vcluster")),
+    / kubectl --context east -n kube-system rollout restart deployment coredns$/,
+  );
   assert.match(await stepsFor(platform("Gardener")), /NetworkPolicies.*1053/);
   assert.match(await stepsFor(coreDns(mainBlock(), { labels: RECONCILE })), /add-on manager.*may revert/);
   assert.match(

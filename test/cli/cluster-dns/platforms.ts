@@ -258,7 +258,7 @@ export class DnsObjects {
   }
 
   plan(resolver?: string): Promise<DnsPlan> {
-    return planClusterDns(this.api, NAMESPACE, { resolver });
+    return planClusterDns(this.api, NAMESPACE, { resolver }, "kubectl --context east");
   }
 
   async install(resolver?: string): Promise<DnsPlan> {

@@ -5,6 +5,7 @@ import { causeway } from "../../support/run-command.ts";
 test("the installation commands refuse wrong options before they contact a cluster", async () => {
   for (const [command, message] of [
     ["instal", /did you mean install/],
+    ["--context status", /No command follows the options/],
     ["install --context=none --nothing", /Option --nothing is unknown/],
     ["install --context=none --cluster-id=East", /--cluster-id must be one or two DNS labels/],
     ["install --context=none --advertise=host:99999", /--advertise must be/],
