@@ -99,6 +99,11 @@ export class Core {
     return this.#parts.replicas.views();
   }
 
+  /** Services that are no longer imported, and whose names clients look up at another replica. */
+  get missedElsewhere(): readonly ServiceName[] {
+    return this.#parts.replicas.missedElsewhere;
+  }
+
   get seeds(): readonly SeedView[] {
     return this.#parts.links.seeds.views;
   }
@@ -168,6 +173,9 @@ export class Core {
         break;
       case "replicaAddresses":
         replicas.setAddresses(event.addresses);
+        break;
+      case "missedServices":
+        replicas.setMissedHere(event.services);
         break;
       case "ownAddresses":
         this.#parts.ownMember.setAddresses(event.addresses, event.checkAddresses);

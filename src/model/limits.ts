@@ -24,3 +24,6 @@ export const CRD_REMOVAL_GRACE_MS = 11 * 60_000;
 
 /** Maximum number of addresses that a cluster publishes for the path check. */
 export const MAX_CHECK_ADDRESSES = 8;
+
+/** Maximum number of ended imports whose DNS queries are observed. */
+export const MAX_WITHDRAWN_IMPORTS = 200;

@@ -1,4 +1,5 @@
 import { inflateRawSync, constants as zlib } from "node:zlib";
+import { isServiceName } from "../model/names.ts";
 import { toPrintable } from "../model/printable.ts";
 import { DIGEST_BYTES, toBinary } from "./binary.ts";
 import { checkCount, checkInteger, checkText, type FieldError, fieldError } from "./checks.ts";
@@ -108,8 +109,11 @@ export function decodeFrame(bytes: Uint8Array): Frame {
       return decodeGoAway(body.value);
     case "beacons":
       return decodeBeacons(invalid, body.value);
-    case "heard":
-      return { kind: "heard", clusters: body.value.clusters.map((id) => clusterId(invalid, "clusters", id)) };
+    case "heard": {
+      const clusters = body.value.clusters.map((id) => clusterId(invalid, "clusters", id));
+      const missedServices = body.value.missedServices.filter(isServiceName);
+      return { kind: "heard", clusters, ...(missedServices.length > 0 && { missedServices }) };
+    }
   }
 }
 

@@ -103,7 +103,10 @@ function bodyOf(frame: Exclude<Frame, { kind: "unknown" }>): Body {
         value: { beacons: frame.beacons.map((each) => ({ ...each, base: toBytes(each.base) })) },
       };
     case "heard":
-      return { case: "heard", value: { clusters: [...frame.clusters] } };
+      return {
+        case: "heard",
+        value: { clusters: [...frame.clusters], missedServices: [...(frame.missedServices ?? [])] },
+      };
     case "goAway":
       break;
   }

@@ -1,5 +1,5 @@
 import type { HeadMark, MemberRecord } from "../model/member.ts";
-import type { ClusterId } from "../model/names.ts";
+import type { ClusterId, ServiceName } from "../model/names.ts";
 import type { Version } from "../model/record.ts";
 import type { BinaryText } from "./binary.ts";
 import type { KeyBinary } from "./keys.ts";
@@ -217,7 +217,11 @@ export type Frame =
   | GoAway
   | { readonly kind: "beacons"; readonly beacons: readonly Beacon[] }
   /** Between replicas of one cluster: clusters with a direct connection to the sender. */
-  | { readonly kind: "heard"; readonly clusters: readonly ClusterId[] }
+  | {
+      readonly kind: "heard";
+      readonly clusters: readonly ClusterId[];
+      readonly missedServices?: readonly ServiceName[];
+    }
   /** A frame of a kind that only later versions define. It is counted and ignored. */
   | { readonly kind: "unknown" };
 

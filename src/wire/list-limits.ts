@@ -1,5 +1,10 @@
 import type { GenMessage } from "@bufbuild/protobuf/codegenv2";
-import { MAX_CHECK_ADDRESSES, MAX_EXPORTED_ENTRIES, MAX_PORTS_PER_SERVICE } from "../model/limits.ts";
+import {
+  MAX_CHECK_ADDRESSES,
+  MAX_EXPORTED_ENTRIES,
+  MAX_PORTS_PER_SERVICE,
+  MAX_WITHDRAWN_IMPORTS,
+} from "../model/limits.ts";
 import type * as Wire from "./gen/gossip_pb.js";
 
 /** Maximum length of a list with one entry per log (the records of one cluster). It is higher than the number of clusters. */
@@ -36,6 +41,7 @@ export const LIST_LIMITS: Readonly<Record<string, number>> = {
   "BucketHashes.nodes": 17,
   "Losses.losses": 256,
   "Heard.clusters": MAX_LOGS,
+  "Heard.missedServices": MAX_WITHDRAWN_IMPORTS,
   "MemberPayload.addresses": 8,
   "MemberPayload.checkAddresses": MAX_CHECK_ADDRESSES,
   "ServicePayload.ports": MAX_PORTS_PER_SERVICE,

@@ -78,6 +78,17 @@ describe("two replicas of a daemon", () => {
     assert.deepEqual([...changed], []);
   }
 
+  test("report an import that has ended, although clients look up its name at the other replica", async () => {
+    const [leader, follower] = await inRoles("east");
+    exportService(leader, "orders");
+    await eventually("orders is imported", async () => (await dig(follower, ORDERS)).startsWith("10."));
+    unexportService(leader, "orders");
+    await eventually("the leader reports it", async () => {
+      await dig(follower, ORDERS);
+      return (await status(leader)).problems.some(({ code }) => code === "ImportWithdrawn");
+    });
+  });
+
   for (const [signal, role] of [
     ["SIGKILL", "sequencer"],
     ["SIGKILL", "follower"],

@@ -349,6 +349,11 @@ const small = fc.oneof(
   }),
   record({ kind: fc.constant("losses" as const), losses: fc.array(loss, { maxLength: 3 }) }),
   record({ kind: fc.constant("heard" as const), clusters: fc.array(clusterId, { maxLength: 3 }) }),
+  record({
+    kind: fc.constant("heard" as const),
+    clusters: fc.constant([]),
+    missedServices: fc.array(service, { minLength: 1, maxLength: 3 }),
+  }),
   record({ kind: fc.constant("trust" as const), certificates: fc.array(certificate, { maxLength: 2 }) }),
 );
 

@@ -88,7 +88,7 @@ function gatherExceptImports(components: Components): Omit<StatusFacts, "imports
     seeds: components.gossip?.view.seeds ?? [],
     strangers: gatherUnverifiedClusters(components),
     exports: gatherExports(components),
-    withdrawnImports: components.withdrawnImports?.inUse() ?? [],
+    withdrawnImports: components.withdrawnImports?.inUse(components.gossip?.view.missedElsewhere) ?? [],
     clusterWarnings: findClusterWarnings(components),
     defaultPolicyWarnings: findDefaultPolicyWarnings(components),
     policies: kubernetes ? countPolicies(kubernetes.informers.policies) : { inEffect: 0, idle: 0 },

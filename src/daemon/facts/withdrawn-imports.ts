@@ -1,6 +1,7 @@
 import { LRUCache } from "lru-cache";
 import type { DnsServer } from "../../dns/server.ts";
 import type { WithdrawnImport } from "../../http/status/status.ts";
+import { MAX_WITHDRAWN_IMPORTS } from "../../model/limits.ts";
 import type { ServiceName } from "../../model/names.ts";
 import type { Table } from "../../resolve/table/table.ts";
 import type { Clock } from "../../runtime/clock.ts";
@@ -10,13 +11,12 @@ import type { ResolvedChanges } from "../resolver.ts";
 const GRACE_MS = 8_000;
 /** A name counts as in use for this time after a query. */
 const IN_USE_MS = 30_000;
-const MAX_REMEMBERED = 200;
 
 /** Finds clients that fail because an import has ended: they keep looking up its name. */
 export class WithdrawnImports {
   readonly #dns: Pick<DnsServer, "watchDenials" | "lastDeniedAtMs">;
   readonly #clock: Clock;
-  readonly #withdrawn = new LRUCache<ServiceName, WithdrawnImport>({ max: MAX_REMEMBERED });
+  readonly #withdrawn = new LRUCache<ServiceName, WithdrawnImport>({ max: MAX_WITHDRAWN_IMPORTS });
 
   constructor(dns: Pick<DnsServer, "watchDenials" | "lastDeniedAtMs">, clock: Clock) {
     this.#dns = dns;
@@ -36,10 +36,12 @@ export class WithdrawnImports {
     }
   }
 
-  inUse(): readonly WithdrawnImport[] {
+  /** @param elsewhere results of the other replicas. A DNS server can send all its queries to one replica, over one connection */
+  inUse(elsewhere: readonly ServiceName[] = []): readonly WithdrawnImport[] {
     const sinceMs = this.#clock.wall() - IN_USE_MS;
     return [...this.#withdrawn.values()].filter(
-      ({ service, atMs }) => this.#dns.lastDeniedAtMs(service) > Math.max(sinceMs, atMs + GRACE_MS),
+      ({ service, atMs }) =>
+        elsewhere.includes(service) || this.#dns.lastDeniedAtMs(service) > Math.max(sinceMs, atMs + GRACE_MS),
     );
   }
 }

@@ -358,6 +358,8 @@ export class Pipeline {
     });
     const timer = setInterval(() => {
       this.#publishAddresses();
+      const missed = this.#options.components.withdrawnImports?.inUse() ?? [];
+      gossip.handle({ kind: "missedServices", services: missed.map(({ service }) => service) });
       this.#onMembersChanged();
     }, MEMBERS_INTERVAL_MS);
     stack.defer(() => clearInterval(timer));

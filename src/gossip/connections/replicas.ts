@@ -1,4 +1,4 @@
-import type { ClusterId } from "../../model/names.ts";
+import type { ClusterId, ServiceName } from "../../model/names.ts";
 import { compareVersions } from "../../model/record.ts";
 import type { Store } from "../../store/store.ts";
 import type { Held, Hello } from "../../wire/frames.ts";
@@ -49,7 +49,10 @@ export class Replicas {
   /** The clusters that each other replica is connected to, as it last reported. */
   readonly #connectedTo = new Map<Session, ReadonlySet<ClusterId>>();
   readonly #heldBy = new Map<Session, readonly Held[]>();
-  /** For each session: the connected clusters that this replica last reported on it. */
+  /** The services that clients of each other replica miss, as it last reported. */
+  readonly #missedBy = new Map<Session, readonly ServiceName[]>();
+  #missedHere: readonly ServiceName[] = [];
+  /** For each session: what this replica last reported on it. */
   readonly #reported = new Map<Session, string>();
   /** For each deleted member: the time until which reports of other replicas do not add it again. */
   readonly #forgottenUntilMs = new Map<ClusterId, number>();
@@ -137,6 +140,7 @@ export class Replicas {
     this.#setConnections(session, new Set());
     this.#connectedTo.delete(session);
     this.#heldBy.delete(session);
+    this.#missedBy.delete(session);
     this.#reported.delete(session);
     for (const { address, dialer } of this.#addresses) {
       if (address === session.address && !wasOpen) dialer.recordFailure();
@@ -159,8 +163,20 @@ export class Replicas {
     this.reportConnections();
   }
 
-  receiveConnections(session: Session, clusters: readonly ClusterId[]): void {
-    if (this.sessions.includes(session)) this.#setConnections(session, new Set(clusters));
+  receiveReport(session: Session, clusters: readonly ClusterId[], missed: readonly ServiceName[] = []): void {
+    if (!this.sessions.includes(session)) return;
+    this.#setConnections(session, new Set(clusters));
+    this.#missedBy.set(session, missed);
+  }
+
+  /** Services that are no longer imported, and whose names clients look up at another replica. */
+  get missedElsewhere(): readonly ServiceName[] {
+    return [...this.#missedBy.values()].flat();
+  }
+
+  setMissedHere(services: readonly ServiceName[]): void {
+    this.#missedHere = services;
+    this.reportConnections();
   }
 
   /** Reports to the other replicas which clusters this one is connected to, if that changed. */
@@ -200,10 +216,11 @@ export class Replicas {
   }
 
   #report(session: Session, clusters: readonly ClusterId[]): void {
-    const text = clusters.join();
+    const missedServices = this.#missedHere;
+    const text = [...clusters, ...missedServices].join();
     if (text === this.#reported.get(session)) return;
     this.#reported.set(session, text);
-    session.send({ kind: "heard", clusters });
+    session.send({ kind: "heard", clusters, ...(missedServices.length > 0 && { missedServices }) });
   }
 
   #setConnections(session: Session, clusters: ReadonlySet<ClusterId>): void {

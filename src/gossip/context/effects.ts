@@ -42,6 +42,7 @@ export type GossipEvent =
   /** This replica became the leader, or stopped being the leader. */
   | { readonly kind: "role" }
   /** The addresses of this cluster's replicas changed. */
+  | { readonly kind: "missedServices"; readonly services: readonly ServiceName[] }
   | { readonly kind: "replicaAddresses"; readonly addresses: readonly string[] }
   /** The addresses at which other clusters reach this one changed. */
   | {

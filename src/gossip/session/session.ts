@@ -272,7 +272,7 @@ export class Session {
     } else if (frame.kind === "losses") {
       this.#receiveLosses(frame.losses);
     } else if (frame.kind === "heard") {
-      replicas.receiveConnections(this, frame.clusters);
+      replicas.receiveReport(this, frame.clusters, frame.missedServices);
     } else if (isSyncFrame(frame)) {
       this.#synchronise(frame, "session", sizeBytes, logSync);
       if (frame.kind === "heads" && frame.forwardTo !== undefined) stallBypass.forward(this, frame.forwardTo);

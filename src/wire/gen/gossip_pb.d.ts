@@ -1391,6 +1391,14 @@ export declare type Heard = Message<"causeway.gossip.v1.Heard"> & {
    * @generated from field: repeated string clusters = 1;
    */
   clusters: string[];
+
+  /**
+   * Services, as `namespace/name`, that are no longer imported, and whose names clients still look up at the sender. Replaces the
+   * previous list.
+   *
+   * @generated from field: repeated string missed_services = 2;
+   */
+  missedServices: string[];
 };
 
 /**

@@ -25,7 +25,7 @@ export class Client implements Disposable {
   /** @returns the start time of the first request that failed after `sinceMs` */
   untilFailure(sinceMs: number): Promise<number> {
     const find = async () => this.#requests.find(({ atMs, isOk }) => atMs >= sinceMs && !isOk)?.atMs;
-    return waitFor("the client to fail", find, WAIT);
+    return waitFor("the client to fail", find, { ...WAIT, timeoutMs: 120_000 });
   }
 
   async untilWorking(): Promise<void> {

@@ -151,7 +151,7 @@ export const FAULTS: readonly Fault[] = [
           apiVersion: "causeway.dev/v1alpha1",
           kind: "FailoverPolicy",
           metadata: { name: "orders" },
-          spec: { targetRef: { name: "orders" }, tiers: [{ type: "OwnCluster" }] },
+          spec: { targetRef: { name: "orders" }, tiers: [{ type: "OwnCluster" }], after: "Nothing" },
         },
         undo,
       ),
