@@ -19,7 +19,14 @@ export interface GossipOptions extends CoreOptions {
 
 type GossipView = Pick<
   Core,
-  "members" | "replicas" | "seeds" | "isIsolated" | "publicationOf" | "counters" | "unidentifiedRefusals" | "missedElsewhere"
+  | "members"
+  | "replicas"
+  | "seeds"
+  | "isIsolated"
+  | "publicationOf"
+  | "counters"
+  | "unidentifiedRefusals"
+  | "missedElsewhere"
 >;
 
 type SignedListener = (services: readonly ServiceName[], connected: Iterable<ClusterId>) => void;
