@@ -23,6 +23,11 @@ const BENCHES: readonly {
     isLong: true,
   },
   {
+    name: "idle",
+    about: "CPU time of an idle daemon among 50 clusters, compared with the last release",
+    isLong: true,
+  },
+  {
     name: "demo-start",
     about: "start time and memory of `npm start`, compared with another checkout: --beside DIR",
     isLong: true,

@@ -1,8 +1,10 @@
 import { randomBytes } from "node:crypto";
 import type { Authority } from "../../src/certificates/authority.ts";
+import { PathServer } from "../../src/checks/path-protocol.ts";
 import { GOSSIP_LIMITS, type GossipLimits } from "../../src/gossip/context/limits.ts";
 import type { DialTarget, Link, LinkListener } from "../../src/gossip/context/transport.ts";
 import { Gossip } from "../../src/gossip/driver.ts";
+import { formatHostPort } from "../../src/model/host-port.ts";
 import type { MemberPolicy } from "../../src/model/member.ts";
 import type { ClusterId } from "../../src/model/names.ts";
 import { parseClusterId } from "../../src/model/names.ts";
@@ -29,6 +31,8 @@ export interface NodeOptions {
   readonly publish: (store: Store) => void;
   /** If nodes share this cache, only one of them verifies each head. */
   readonly knownHeads?: KnownHeads;
+  /** Whether the node responds to path checks, on a loopback address. */
+  readonly hasPathServer?: boolean;
   readonly limits?: Partial<GossipLimits>;
   readonly policyOf?: (cluster: ClusterId) => MemberPolicy;
 }
@@ -39,8 +43,10 @@ export class GossipNode implements AsyncDisposable {
   readonly store: Store;
   readonly gossip: Gossip;
   readonly peer: Peer;
+  readonly #pathServer: PathServer | undefined;
 
-  private constructor(store: Store, gossip: Gossip, peer: Peer) {
+  private constructor(store: Store, gossip: Gossip, peer: Peer, pathServer: PathServer | undefined) {
+    this.#pathServer = pathServer;
     this.cluster = store.self;
     this.store = store;
     this.gossip = gossip;
@@ -59,6 +65,11 @@ export class GossipNode implements AsyncDisposable {
       accept: (...link) =>
         gossip?.accept(...link) ?? { kind: "refused", reason: "NotAdmitted", message: "Not ready yet" },
     });
+    const identity = () => peer.credentials.current.identity;
+    const listen = { host: "127.0.0.1", port: 0 };
+    const pathServer = options.hasPathServer
+      ? await PathServer.start({ listen, identity, clock: systemClock, log: silentLog })
+      : undefined;
     const store = new Store(cluster);
     publish(store);
     let claimed = 0n;
@@ -69,13 +80,14 @@ export class GossipNode implements AsyncDisposable {
         instanceUid: `uid-of-${cluster}`,
         replica: randomBytes(8).toString("hex"),
         addresses: isReachable ? [peer.address] : [],
+        checkAddresses: pathServer ? [formatHostPort(pathServer.address)] : [],
         region: "",
         zone: "",
         network: "",
         softwareVersion: "bench",
       },
       store,
-      identity: () => peer.credentials.current.identity,
+      identity,
       verifier: { identify: (...question) => peer.credentials.current.verifier.identify(...question) },
       transport: { dial: (...link) => options.dial?.(peer, ...link) ?? peer.transport.dial(...link) },
       seeds,
@@ -94,7 +106,7 @@ export class GossipNode implements AsyncDisposable {
       log: silentLog,
     });
     gossip.handle({ kind: "complete" });
-    return new GossipNode(store, gossip, peer);
+    return new GossipNode(store, gossip, peer, pathServer);
   }
 
   /** Resolves when the condition is true. It is checked every millisecond. */
@@ -103,6 +115,7 @@ export class GossipNode implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    this.#pathServer?.[Symbol.dispose]();
     await this.gossip[Symbol.asyncDispose]();
     await this.peer[Symbol.asyncDispose]();
   }

@@ -5,10 +5,13 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
 import { LRUCache } from "lru-cache";
 import { createAuthority } from "../../src/certificates/authority.ts";
+import { PathClient } from "../../src/checks/path-protocol.ts";
 import type { Demo } from "../../src/demo/demo.ts";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
 import { GOSSIP_LIMITS, heartbeatMs } from "../../src/gossip/context/limits.ts";
 import type { Channel, Link, LinkListener, LinkPeer } from "../../src/gossip/context/transport.ts";
+import { parseHostPort } from "../../src/model/host-port.ts";
+import { systemClock } from "../../src/runtime/clock.ts";
 import type { VerifiedHead } from "../../src/wire/heads.ts";
 import type { Peer } from "../../test/support/grpc-peer.ts";
 import { GossipNode } from "./gossip-node.ts";
@@ -29,14 +32,21 @@ const QUIET_UTILIZATION = 0.6;
 
 interface Options {
   readonly count: number;
+  /** Whether the clusters respond to path checks, and check the paths to the daemons. */
+  readonly checksPaths: boolean;
   readonly caFiles: readonly string[];
   /** Gossip address by cluster id. */
   readonly daemons: Readonly<Record<string, string>>;
 }
 
 /** Adds clusters to the demo's clusterset, and resolves when the mesh is complete. */
-export async function addIdleClusters({ clusters }: Demo, count: number): Promise<AsyncDisposable> {
+export async function addIdleClusters(
+  { clusters }: Demo,
+  count: number,
+  { checksPaths = false } = {},
+): Promise<AsyncDisposable> {
   const options: Options = {
+    checksPaths,
     count,
     caFiles: clusters.map(({ configFile }) => `${dirname(configFile)}/ca.crt`),
     daemons: Object.fromEntries(clusters.map(({ id, ports }) => [id, `${DEMO_HOST}:${ports.gossip}`])),
@@ -51,7 +61,7 @@ export async function addIdleClusters({ clusters }: Demo, count: number): Promis
   };
 }
 
-async function run({ count, caFiles, daemons }: Options): Promise<void> {
+async function run({ count, checksPaths, caFiles, daemons }: Options): Promise<void> {
   const authority = await createAuthority("idle clusters");
   const otherCaPem = readFileSync(caFiles[0]!, "utf8");
   for (const file of caFiles) appendFileSync(file, authority.certificatePem);
@@ -75,6 +85,7 @@ async function run({ count, caFiles, daemons }: Options): Promise<void> {
       isReachable: true,
       publish: () => {},
       knownHeads,
+      hasPathServer: checksPaths,
       limits,
       policyOf: (cluster) => ({ pinned: cluster in daemons || group.includes(cluster), revoked: false }),
       dial: (from, { address, channel }, listener) => {
@@ -87,9 +98,21 @@ async function run({ count, caFiles, daemons }: Options): Promise<void> {
     await node.until(() => connected().length === seeds.length + 1);
     await untilQuiet(100);
   }
+  if (checksPaths) checkDaemons([...nodes.values()][0]!, daemons);
   await untilQuiet(5_000);
   parentPort!.postMessage("ready");
   await once(parentPort!, "message");
+}
+
+/** Checks each daemon once per second. It receives as many checks if each cluster spreads one check per second over all peers. */
+function checkDaemons({ gossip, peer }: GossipNode, daemons: Options["daemons"]): void {
+  const verifier = () => peer.credentials.current.verifier;
+  const client = new PathClient({ clock: systemClock, verifier, whyForbidden: () => undefined });
+  setInterval(() => {
+    for (const { cluster, record } of gossip.view.members().filter((member) => member.cluster in daemons))
+      for (const address of record?.checkAddresses ?? [])
+        void client.checkDaemon(cluster, parseHostPort(address)!);
+  }, 1_000);
 }
 
 /** In an overloaded thread, all heartbeats are late, and the probes for them keep the thread overloaded. */
