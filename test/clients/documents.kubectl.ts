@@ -7,10 +7,11 @@ import { untilReady } from "../../src/demo/ready.ts";
 import { walkthrough } from "../../src/demo/walkthrough.ts";
 import { startDemoOnFreePorts } from "../support/start-demo.ts";
 import { until } from "../support/until.ts";
-import { adaptTo, commandsOf, runInShell } from "./documents.ts";
+import { adaptTo, allCommandsOf, commandsOf, runInShell } from "./documents.ts";
 import { findKubectl } from "./kubectl.ts";
 
 const README = readFileSync(new URL("../../README.md", import.meta.url), "utf8");
+const TUTORIAL = readFileSync(new URL("../../deploy/manual/tutorial.md", import.meta.url), "utf8");
 const FIRST_PORT_BASE = 13_300;
 const EXPORT_KUBECONFIG = "export KUBECONFIG=.causeway/kubeconfig\n";
 
@@ -61,5 +62,10 @@ for (const replicas of [1, 2])
         );
         const commands = EXPORT_KUBECONFIG + commandsOf(README, "## Break it");
         await runInShell(folder, kubectl, adaptTo(demo, commands));
+      });
+
+    if (replicas === 1)
+      test("every command of the tutorial succeeds", async () => {
+        await runInShell(folder, kubectl, adaptTo(demo, allCommandsOf(TUTORIAL)));
       });
   });

@@ -17,7 +17,12 @@ const RUN_TIMEOUT_MS = 120_000;
 export function commandsOf(markdown: string, heading: string): string {
   const part = markdown.split(/^(?=## )/m).find((each) => each.startsWith(`${heading}\n`));
   if (part === undefined) throw new Error(`There is no ${heading}`);
-  const blocks = [...part.matchAll(/^( *)```sh\n([\s\S]*?)^ *```$/gm)];
+  return allCommandsOf(part);
+}
+
+/** Returns the commands in all `sh` blocks of a Markdown text. */
+export function allCommandsOf(markdown: string): string {
+  const blocks = [...markdown.matchAll(/^( *)```sh\n([\s\S]*?)^ *```$/gm)];
   return blocks
     .map(([, indent = "", text = ""]) => text.replaceAll(new RegExp(`^${indent}`, "gm"), ""))
     .join("");

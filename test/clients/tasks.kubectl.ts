@@ -1,0 +1,69 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { after, before, test } from "node:test";
+import ipaddr from "ipaddr.js";
+import { parse } from "yaml";
+import type { Demo } from "../../src/demo/demo.ts";
+import { untilReady } from "../../src/demo/ready.ts";
+import { startDemoOnFreePorts } from "../support/start-demo.ts";
+import { allCommandsOf, commandsOf, runInShell } from "./documents.ts";
+import { findKubectl } from "./kubectl.ts";
+
+const FIRST_PORT_BASE = 15_300;
+const folder = mkdtempSync(`${tmpdir()}/causeway-tasks-`);
+let demo: Demo;
+let kubectl: string;
+
+before(async () => {
+  kubectl = await findKubectl();
+  demo = await startDemoOnFreePorts(FIRST_PORT_BASE, { folder: `${folder}/.causeway` });
+  await untilReady(demo, new AbortController().signal);
+});
+after(async () => {
+  await demo[Symbol.asyncDispose]();
+  rmSync(folder, { recursive: true });
+});
+
+function readPage(name: string): string {
+  return readFileSync(new URL(`../../deploy/manual/${name}.md`, import.meta.url), "utf8");
+}
+
+function firstYamlOf(page: string): string {
+  return /^```yaml\n([\s\S]*?)^```$/m.exec(page)?.[1] ?? assert.fail("The page has no YAML");
+}
+
+function run(commands: string): Promise<string> {
+  return runInShell(folder, kubectl, `export KUBECONFIG=.causeway/kubeconfig\n${commands}`);
+}
+
+// Each of these pages checks its own result with `kubectl wait`, and ends by undoing its changes.
+for (const name of ["prefer-own-cluster", "active-passive", "keep-data-in-region", "replace-cluster"])
+  test(`the commands of ${name}.md have the results that they wait for`, async () => {
+    assert.match(await run(allCommandsOf(readPage(`tasks/${name}`))), /condition met/);
+  });
+
+test("the policy of failover.md moves all traffic to west when one own pod is left", async () => {
+  const printed = await run(`kubectl --context east apply -f - <<'END'
+${firstYamlOf(readPage("failover"))}END
+kubectl --context east -n shop scale deployment cart --replicas=1
+kubectl --context east -n shop wait failoverpolicy cart --for=jsonpath='{.status.services[0].clusters[?(@.cluster=="west")].sharePercent}'=100
+kubectl --context east -n shop scale deployment cart --replicas=2
+kubectl --context east -n shop delete failoverpolicy cart`);
+  assert.match(printed, /condition met/);
+});
+
+test("the NetworkPolicy of network-policy.md contains the addresses that its command prints", async () => {
+  const page = readPage("tasks/network-policy");
+  const addresses = (await run(allCommandsOf(page))).split(" ");
+  const admitted = ipaddr.IPv4.parseCIDR(parse(firstYamlOf(page)).spec.ingress[0].from[1].ipBlock.cidr);
+  for (const address of addresses) assert.ok(ipaddr.IPv4.parse(address).match(admitted), address);
+});
+
+// The page's other command connects to a ClusterSet IP. Those of the demo are made up, so it must not run.
+test("the patch of clients-and-servers.md adds the hook, and keeps the container", async () => {
+  const patch = commandsOf(readPage("tasks/clients-and-servers"), "# Settings for clients and servers");
+  const fields = "{..containers[0].image} {..containers[0].lifecycle.preStop.sleep.seconds}";
+  const printed = await run(`${patch}kubectl --context east -n shop get deployment cart -o jsonpath='${fields}'`);
+  assert.match(printed, /whoami\S* 5$/);
+});
