@@ -1,0 +1,539 @@
+openapi: 3.0.3
+info:
+  title: Causeway daemon
+  version: v1
+  description: Read-only routes. Later versions may add fields. The fields of an object without properties are not specified here.
+servers:
+  - url: http://127.0.0.1:8310
+paths:
+  /livez:
+    servers:
+      - url: http://127.0.0.1:8300
+    get:
+      summary: Whether the process responds
+      responses:
+        "200":
+          description: It does.
+          content:
+            text/plain:
+              schema: {type: string}
+  /readyz:
+    servers:
+      - url: http://127.0.0.1:8300
+    get:
+      summary: Whether the daemon is ready
+      responses:
+        "200":
+          description: It is.
+          content:
+            text/plain:
+              schema: {type: string}
+        "503":
+          description: The reasons why it is not.
+          content:
+            text/plain:
+              schema: {type: string}
+  /metrics:
+    servers:
+      - url: http://127.0.0.1:8300
+    get:
+      summary: Metrics for Prometheus
+      responses:
+        "200":
+          description: The metrics of metrics.md.
+          content:
+            text/plain:
+              schema: {type: string}
+        "503": {$ref: "#/components/responses/Busy"}
+  /status:
+    get:
+      summary: This cluster, its peers, services and problems
+      responses:
+        "200":
+          description: "JSON, or text for Accept: text/plain."
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Status"}
+            text/plain:
+              schema: {type: string}
+        "403": {$ref: "#/components/responses/HostNotServed"}
+        "503": {$ref: "#/components/responses/Busy"}
+  /explain/{namespace}/{service}:
+    get:
+      summary: Where the traffic of an import goes, and why
+      parameters:
+        - {name: namespace, in: path, required: true, schema: {type: string}}
+        - {name: service, in: path, required: true, schema: {type: string}}
+      responses:
+        "200":
+          description: "JSON, or text for Accept: text/plain."
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Explanation"}
+            text/plain:
+              schema: {type: string}
+        "403": {$ref: "#/components/responses/HostNotServed"}
+        "404": {$ref: "#/components/responses/NotImported"}
+        "503": {$ref: "#/components/responses/Busy"}
+  /whatif:
+    get:
+      summary: The effect of losing clusters, regions or zones
+      parameters:
+        - {name: without, in: query, required: true, description: "CLUSTER, region:NAME or zone:NAME", schema: {type: array, minItems: 1, maxItems: 16, items: {type: string}}}
+      responses:
+        "200":
+          description: "JSON, or text for Accept: text/plain."
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Forecast"}
+            text/plain:
+              schema: {type: string}
+        "400":
+          description: The parameter is missing or malformed, or has an unknown name.
+          content:
+            text/plain:
+              schema: {type: string}
+        "403": {$ref: "#/components/responses/HostNotServed"}
+        "503": {$ref: "#/components/responses/Busy"}
+  /trace/{namespace}/{service}:
+    get:
+      summary: The time of each step of the last changes
+      parameters:
+        - {name: namespace, in: path, required: true, schema: {type: string}}
+        - {name: service, in: path, required: true, schema: {type: string}}
+      responses:
+        "200":
+          description: "JSON, or text for Accept: text/plain."
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Trace"}
+            text/plain:
+              schema: {type: string}
+        "403": {$ref: "#/components/responses/HostNotServed"}
+        "404": {$ref: "#/components/responses/NotImported"}
+        "503": {$ref: "#/components/responses/Busy"}
+components:
+  responses:
+    HostNotServed:
+      description: The host name is not in status.allowedHosts.
+      content:
+        text/plain:
+          schema: {type: string}
+    NotImported:
+      description: Why the service is not imported.
+      content:
+        text/plain:
+          schema: {type: string}
+    Busy:
+      description: The daemon is starting or busy.
+      content:
+        text/plain:
+          schema: {type: string}
+  schemas:
+    Status:
+      type: object
+      required: [schema, self, peers, seeds, strangers, exports, imports, dns, api, problems]
+      properties:
+        schema: {type: string, enum: [causeway.dev/status/v1]}
+        self: {$ref: "#/components/schemas/Self"}
+        podRanges: {type: array, description: Endpoints of other clusters in these ranges are left out., items: {type: string}}
+        peers: {type: array, items: {$ref: "#/components/schemas/Peer"}}
+        seeds:
+          type: array
+          description: Configured addresses of peers.
+          items:
+            type: object
+            required: [address]
+            properties:
+              address: {type: string}
+              cluster: {type: string, description: Absent until it responds.}
+              lastError: {$ref: "#/components/schemas/DialError"}
+        strangers:
+          type: object
+          description: Refused connections whose cluster id was not verified.
+          required: [refused]
+          properties:
+            refused: {type: integer}
+            lastRefusal: {$ref: "#/components/schemas/Refusal"}
+        exports: {type: array, items: {$ref: "#/components/schemas/Export"}}
+        imports: {type: array, items: {$ref: "#/components/schemas/Import"}}
+        dns: {$ref: "#/components/schemas/Dns"}
+        api: {$ref: "#/components/schemas/Api"}
+        problems: {type: array, description: The most severe first., items: {$ref: "#/components/schemas/Problem"}}
+    Problem:
+      type: object
+      required: [severity, code, object, message]
+      properties:
+        severity: {type: string, enum: [critical, warning, info]}
+        code: {type: string, description: "A code of problems.md, or several with commas."}
+        object: {type: string, description: "A cluster, service, kind or address."}
+        message: {type: string}
+    Self:
+      type: object
+      required: [cluster, clusterset, version, sequencer, isolated]
+      properties:
+        cluster: {type: string}
+        clusterset: {type: string}
+        trustDomain: {type: string}
+        instanceUid: {type: string}
+        region: {type: string}
+        zone: {type: string}
+        network: {type: string}
+        version: {type: string}
+        sequencer: {type: boolean, description: Whether this replica is the leader.}
+        replica:
+          type: object
+          properties:
+            name: {type: string}
+            sequencer: {type: string, description: Name of the leader.}
+            cause: {type: string}
+            since: {type: string, format: date-time}
+            isCandidate: {type: boolean}
+            siblings:
+              type: array
+              description: Other connected replicas.
+              items:
+                type: object
+                properties:
+                  replica: {type: string}
+                  softwareVersion: {type: string}
+                  rttMs: {type: number}
+        isolated: {type: boolean}
+        certificateProblems: {type: array, items: {type: string}}
+        numberingProblem: {type: string, description: Why the leader cannot publish changes.}
+        memberPoliciesLost: {type: boolean, description: Whether revocations and grants are unknown.}
+        startedAt: {type: string, format: date-time}
+        uptimeSeconds: {type: integer}
+        certificateNotAfter: {type: string, format: date-time}
+        caNotAfter: {type: string, format: date-time}
+        restriction: {$ref: "#/components/schemas/Restriction"}
+        head: {$ref: "#/components/schemas/Version"}
+    Peer:
+      type: object
+      required: [cluster, verdict]
+      properties:
+        cluster: {type: string}
+        verdict: {type: string, description: "Its state, as in status.verdict of its ClusterSetMember."}
+        since: {type: string, format: date-time}
+        cause: {type: string}
+        addresses: {type: array, items: {type: string}}
+        region: {type: string}
+        zone: {type: string}
+        network: {type: string}
+        version: {type: string}
+        protocol: {type: integer}
+        lastError: {$ref: "#/components/schemas/DialError"}
+        path: {type: object, description: Whether pods of this cluster reach its pods.}
+        rttMs: {type: number}
+        lastHeard: {type: string, format: date-time}
+        head: {$ref: "#/components/schemas/Version"}
+        sentSeq: {type: string}
+        ackedSeq: {type: string}
+        lagSeconds: {type: number, description: For how long it has not confirmed the latest changes of this cluster.}
+        services: {type: integer}
+        endpoints: {type: integer}
+        records: {type: integer}
+        refused: {type: object, description: Counts by reason., additionalProperties: {type: integer}}
+        lastRefusal: {$ref: "#/components/schemas/Refusal"}
+        withheld: {type: array, description: Its exports that are not granted here., items: {type: object}}
+        certificateNotAfter: {type: string, format: date-time}
+        restriction: {$ref: "#/components/schemas/Restriction"}
+    Export:
+      type: object
+      required: [service, valid, conflict]
+      properties:
+        service: {type: string, description: NAMESPACE/NAME}
+        valid: {type: boolean}
+        conflict: {type: boolean}
+        held: {type: boolean, description: Whether it stays exported although its CRD was deleted.}
+        heldUntilMs: {type: number}
+        reason: {type: string}
+        message: {type: string}
+        published: {type: boolean}
+        imported: {$ref: "#/components/schemas/Condition"}
+        ackedBy: {type: integer, description: Connected peers that have the latest version.}
+        peers: {type: integer, description: Connected peers.}
+    Import:
+      type: object
+      required: [service, type, ips, clusters]
+      properties:
+        service: {type: string, description: NAMESPACE/NAME}
+        type: {type: string, enum: [ClusterSetIP, Headless]}
+        ips: {type: array, items: {type: string}}
+        ipFamilies: {type: array, items: {type: string}}
+        ports: {type: array, items: {type: object}}
+        namespaceExists: {type: boolean}
+        failover: {type: object, description: "The rule that applies, and the active tier."}
+        traffic: {type: object, description: Where the traffic goes.}
+        clusters:
+          type: array
+          description: The exporting clusters.
+          items:
+            type: object
+            required: [cluster]
+            properties:
+              cluster: {type: string}
+              verdict: {type: string}
+              since: {type: string, format: date-time}
+              tier: {type: integer}
+              nearness: {type: string}
+              standing: {type: string, description: Why its endpoints may or may not be used.}
+              exportedAt: {type: string, format: date-time}
+              endpoints: {type: integer}
+              ready: {type: integer}
+              version: {$ref: "#/components/schemas/Version"}
+        conflicts: {type: array, items: {type: object}}
+        problem: {type: object}
+        refusal: {type: string, description: The error with which the API server rejects one of its objects.}
+        derivedService: {type: string}
+        slices: {type: array, items: {type: string}}
+        conditions: {type: array, items: {$ref: "#/components/schemas/Condition"}}
+    Dns:
+      type: object
+      required: [synced]
+      properties:
+        listening: {type: array, items: {type: string}}
+        zones: {type: array, items: {type: string}}
+        synced: {type: boolean}
+        serial: {type: integer}
+        names: {type: integer}
+        queries: {type: integer}
+        dropped: {type: integer}
+        load:
+          type: object
+          description: During the last minute.
+          properties:
+            queriesPerSecond: {type: number}
+            p99Ms: {type: number}
+        selfCheck:
+          type: object
+          properties:
+            ok: {type: boolean}
+            message: {type: string}
+        forwarding: {type: array, description: Results of queries through the cluster's DNS., items: {type: object}}
+        notForwarded: {type: array, items: {type: string}}
+        omissions: {type: array, description: Services with records that DNS omits., items: {type: object}}
+    Api:
+      type: object
+      description: The cluster's Kubernetes API.
+      required: [available]
+      properties:
+        server: {type: string}
+        available: {type: boolean}
+        lastError: {type: string}
+        kinds:
+          type: array
+          items:
+            type: object
+            properties:
+              kind: {type: string}
+              state: {type: string, enum: [unknown, synced, absent, forbidden]}
+              optional: {type: boolean}
+              objects: {type: integer}
+              held: {type: object, description: Objects that stay in use although their CRD was deleted.}
+              lastFault:
+                type: object
+                properties:
+                  message: {type: string}
+                  atMs: {type: number}
+              version: {type: string}
+              lastHeardSeconds: {type: number}
+              restarts: {type: integer}
+              problem: {type: string}
+        queues:
+          type: array
+          items:
+            type: object
+            properties:
+              name: {type: string}
+              depth: {type: integer}
+              oldestSeconds: {type: number}
+              runs: {type: integer}
+              retries: {type: integer}
+              refusals: {type: integer}
+        writes: {type: integer}
+        droppedEvents: {type: integer}
+    Explanation:
+      type: object
+      required: [service, type, ips, rule, places, clusters]
+      properties:
+        service: {type: string}
+        type: {type: string}
+        ips: {type: array, items: {type: string}}
+        rule: {type: string, description: The policy or default that applies.}
+        passedOver: {type: array, description: Rules with a lower precedence., items: {type: string}}
+        places:
+          type: array
+          description: Where the traffic goes, for each IP family and group of ports.
+          items:
+            type: object
+            properties:
+              family: {type: string}
+              ports: {type: array, items: {type: string}}
+              active: {type: string}
+              because: {type: string}
+              tiers:
+                type: array
+                items:
+                  type: object
+                  properties:
+                    title: {type: string}
+                    meantPercent: {type: number, description: The intended share.}
+                    reachedPercent: {type: number, description: The actual share.}
+                    panic: {type: boolean}
+        clusters:
+          type: array
+          items:
+            type: object
+            required: [cluster]
+            properties:
+              cluster: {type: string}
+              verdict: {type: string}
+              tier: {type: string}
+              weight: {type: number}
+              through: {type: string, description: "Its external addresses, if it is in another network."}
+              path:
+                type: object
+                properties:
+                  state: {type: string}
+                  message: {type: string}
+              record: {$ref: "#/components/schemas/Version"}
+              endpoints:
+                type: array
+                items:
+                  type: object
+                  required: [address, decision, because]
+                  properties:
+                    address: {type: string}
+                    ports: {type: array, items: {type: integer}}
+                    zone: {type: string}
+                    decision: {type: string}
+                    because: {type: string}
+              refused: {type: string}
+        notGranted: {type: array, description: Clusters that export the service without permission., items: {type: string}}
+        conflicts: {type: array, items: {type: string}}
+        problems: {type: array, items: {type: string}}
+        warnings: {type: array, items: {type: string}}
+    Forecast:
+      type: object
+      required: [without, services, nothing, lastResort, moved]
+      properties:
+        without: {type: array, items: {type: string}}
+        services: {type: integer}
+        nothing:
+          type: array
+          description: Services that would have no endpoints.
+          items:
+            type: object
+            required: [service]
+            properties:
+              service: {type: string}
+              kind: {type: string}
+              before: {type: string}
+        lastResort:
+          type: array
+          description: Services that would use their last resort.
+          items:
+            type: object
+            required: [service]
+            properties:
+              service: {type: string}
+              kind: {type: string}
+              before: {type: string}
+              after: {type: string}
+              because: {type: string}
+        moved:
+          type: array
+          description: Services whose traffic would go to other clusters.
+          items:
+            type: object
+            required: [service]
+            properties:
+              service: {type: string}
+              kind: {type: string}
+              before: {type: string}
+              after: {type: string}
+        reduced:
+          type: array
+          description: Services that would have fewer endpoints in the same clusters.
+          items:
+            type: object
+            required: [service]
+            properties:
+              service: {type: string}
+              kind: {type: string}
+              clusters: {type: string}
+              before: {type: integer}
+              after: {type: integer}
+    Trace:
+      type: object
+      required: [service, cluster, leader, changes]
+      properties:
+        service: {type: string}
+        cluster: {type: string}
+        leader: {type: boolean}
+        changes:
+          type: array
+          description: The last change from each exporting cluster, the newest first.
+          items:
+            type: object
+            required: [origin, startedAt, steps]
+            properties:
+              origin: {type: string}
+              signed:
+                type: object
+                properties:
+                  epoch: {type: string}
+                  seq: {type: string}
+                  traceId: {type: string}
+              startedAt: {type: string, format: date-time}
+              steps:
+                type: array
+                description: Times count from startedAt.
+                items:
+                  type: object
+                  required: [name, startMs, endMs]
+                  properties:
+                    name: {type: string}
+                    startMs: {type: number}
+                    endMs: {type: number}
+                    peer: {type: string}
+                    error: {type: string}
+              waitingFor: {type: array, items: {type: string}}
+    Version:
+      type: object
+      description: The version of a cluster's data. The numbers have 64 bits, so they are decimal strings.
+      required: [epoch, seq]
+      properties:
+        epoch: {type: string}
+        seq: {type: string}
+        beacon: {type: string}
+    Condition:
+      type: object
+      required: [status, reason, message]
+      properties:
+        type: {type: string}
+        status: {type: string}
+        reason: {type: string}
+        message: {type: string}
+    Restriction:
+      type: object
+      description: A drain or maintenance.
+      required: [kind]
+      properties:
+        kind: {type: string}
+        reason: {type: string}
+        onlyHere: {type: boolean}
+        endsAt: {type: string, format: date-time}
+    Refusal:
+      type: object
+      properties:
+        reason: {type: string}
+        message: {type: string}
+        at: {type: string, format: date-time}
+    DialError:
+      type: object
+      properties:
+        address: {type: string}
+        message: {type: string}
+        at: {type: string, format: date-time}
