@@ -79,7 +79,7 @@ for (const [route, path, status] of REQUESTS)
 
 test("openapi.yaml, http.md and this test have the routes of the server", () => {
   const source = readFileSync(new URL("../../src/http/server.ts", import.meta.url), "utf8");
-  const served = source.match(/(?<=server\.get\b.*\(\s*")[^"]+/g) ?? [];
+  const served = source.match(/(?<=server\.get(?:<.*>)?\(\s*")[^"]+/g) ?? [];
   const routes = new Set(served.map((route) => route.replaceAll(/:(\w+)/g, "{$1}")));
   const page = readFileSync(new URL("http.md", REFERENCE), "utf8");
   assert.deepEqual(new Set(Object.keys(paths)), routes);

@@ -516,6 +516,8 @@ components:
         status: {type: string}
         reason: {type: string}
         message: {type: string}
+        lastTransitionTime: {type: string, format: date-time}
+        observedGeneration: {type: integer}
     Restriction:
       type: object
       description: A drain or maintenance.
