@@ -64,6 +64,8 @@ test("the NetworkPolicy of network-policy.md contains the addresses that its com
 test("the patch of clients-and-servers.md adds the hook, and keeps the container", async () => {
   const patch = commandsOf(readPage("tasks/clients-and-servers"), "# Settings for clients and servers");
   const fields = "{..containers[0].image} {..containers[0].lifecycle.preStop.sleep.seconds}";
-  const printed = await run(`${patch}kubectl --context east -n shop get deployment cart -o jsonpath='${fields}'`);
+  const printed = await run(
+    `${patch}kubectl --context east -n shop get deployment cart -o jsonpath='${fields}'`,
+  );
   assert.match(printed, /whoami\S* 5$/);
 });

@@ -75,7 +75,8 @@ function fieldRows({ properties = {}, required = [] }: Schema, prefix: string): 
 
 function valuesOf({ type = "", format, enum: choices, items, minimum, maximum, maxItems }: Schema): string {
   if (choices !== undefined) return choices.map((choice) => `\`${choice as string}\``).join(", ");
-  if (items !== undefined) return `list of ${maxItems === undefined ? "" : `up to ${maxItems} `}${items.type}s`;
+  if (items !== undefined)
+    return `list of ${maxItems === undefined ? "" : `up to ${maxItems} `}${items.type}s`;
   if (minimum !== undefined && maximum !== undefined) return `${minimum} to ${maximum}`;
   return format === "date-time" ? "time (RFC 3339)" : type;
 }

@@ -54,7 +54,9 @@ function differences(value: Json, schema: Schema, path: string): readonly string
   return [
     ...required.filter((name) => !(name in value)).map((name) => `${path}.${name} is missing`),
     ...Object.entries(value).flatMap(([name, field]) =>
-      properties[name] ? differences(field, properties[name], `${path}.${name}`) : `${path}.${name} is not described`,
+      properties[name]
+        ? differences(field, properties[name], `${path}.${name}`)
+        : `${path}.${name} is not described`,
     ),
   ];
 }
