@@ -26,7 +26,7 @@ const PAGE = readManual("statefulsets");
  * expand variables in commands.
  */
 function writeManifest(): void {
-  const text = readFileSync("deploy/examples/etcd.yaml", "utf8")
+  const text = readFileSync("deploy/examples/etcd/member.yaml", "utf8")
     .replace("/usr/local/bin/etcd", readFacts().etcd)
     .replaceAll("$(HOST)", `$(POD).CLUSTER_ID.${ZONE}`)
     .replaceAll("$(POD)", "etcd-0")
@@ -80,7 +80,7 @@ test(
     await shell.run(
       commandsOf(PAGE, "## An etcd in three clusters")
         .replace("east west north", clusters.map(({ id }) => id).join(" "))
-        .replace("deploy/examples/etcd.yaml", "etcd.yaml"),
+        .replace("deploy/examples/etcd/member.yaml", "etcd.yaml"),
     );
     for (const cluster of clusters) await expectHealthy(cluster, 2);
   },

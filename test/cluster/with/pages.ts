@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { globSync, readFileSync } from "node:fs";
+import { PROJECT } from "../../../deploy/release/project.ts";
 import type { StatusReport } from "../../../src/cli/inspect/status-report.ts";
 import { commandsOf } from "../../clients/documents.ts";
 import { IMAGE } from "../harness/images.ts";
@@ -8,9 +9,10 @@ import type { TestCluster } from "../support/test-cluster.ts";
 import { isOf } from "../support/traffic.ts";
 import { waitFor } from "../wait.ts";
 
-/** Returns the commands under a heading of a page in deploy/with. */
+/** Returns the commands under a heading of a system's pages in deploy/with. */
 export function stepsOf(system: string, heading: string): string {
-  const page = readFileSync(new URL(`../../../deploy/with/${system}/README.md`, import.meta.url), "utf8");
+  const files = globSync(`deploy/with/${system}/*.md`, { cwd: PROJECT });
+  const page = files.map((file) => readFileSync(`${PROJECT}${file}`, "utf8")).join("\n## \n");
   return `IMAGE=${IMAGE}\n${commandsOf(page, `## ${heading}`)}`;
 }
 
