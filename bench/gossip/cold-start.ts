@@ -7,12 +7,12 @@ import type { Demo } from "../../src/demo/demo.ts";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
 import { GOSSIP_LIMITS } from "../../src/gossip/context/limits.ts";
 import { deltaChunk, endOfChunk } from "../../src/gossip/log-sync/deltas.ts";
+import type { Overview } from "../../src/http/page/overview.ts";
 import { parseClusterId } from "../../src/model/names.ts";
 import { sizeOf } from "../../src/store/hash-tree.ts";
 import type { LogState } from "../../src/store/log-state.ts";
 import { MEMORY_REMEDY } from "../../src/store/memory-budget.ts";
 import { encodeFrame } from "../../src/wire/encode-frame.ts";
-import type { Status } from "../../test/daemon/demo-clusters.ts";
 import { Origin } from "../../test/gossip/origin.ts";
 import { exportState } from "../../test/sim/world/exports.ts";
 import { DelayProxy } from "../../test/support/delay-proxy.ts";
@@ -170,8 +170,11 @@ async function coldStart(demo: Demo, processProbe: ProcessProbe, options: Simula
   const restMs = performance.now() - beginMs;
   const { p99Ms, maxMs, memory } = await processProbe.read(pid);
   const cpu = cpuSecondsOf(pid) - beginCpu;
-  const status = (await (await fetch(`http://${DEMO_HOST}:${east.ports.http}/status`)).json()) as Status;
-  const importedCount = status.peers.reduce((sum, { services }) => sum + services, 0);
+  // /status would list every pair of service and cluster.
+  const url = `http://${DEMO_HOST}:${east.ports.http}/page/overview?limit=0`;
+  const overview = (await (await fetch(url)).json()) as Overview;
+  console.log(`  problems: ${overview.problems.map(({ code }) => code).join(", ")}`);
+  const importedCount = overview.peers.reduce((sum, { services }) => sum + services, 0);
   await worker.terminate();
   const seconds = (ms: number): string => (ms / 1_000).toFixed(1);
   console.log(
