@@ -24,7 +24,7 @@ test("check prints a command that repairs the finding", async () => {
     1,
     /InvalidServiceType: shop\/kart/,
   );
-  await run("sh", ["-c", /repair: +(.*)\n$/.exec(output)![1]!]);
+  await run("sh", ["-c", /InvalidServiceType:[\s\S]*?repair: +(.*)/.exec(output)![1]!]);
   await expectCommand("check --context west --only services --wait", 0);
 });
 
