@@ -1,7 +1,8 @@
 import type { Logger } from "pino";
 import type { Problem } from "../../http/status/problems.ts";
+import { kindOf, type Severity } from "../../model/problems.ts";
 
-/** Logs when a critical problem begins and when it ends. */
+/** Logs the beginning and the end of each critical problem, and of each that leaves this cluster with outdated endpoints. */
 export class ProblemLog {
   readonly #log: Logger;
   #known = new Map<string, Problem>();
@@ -12,12 +13,19 @@ export class ProblemLog {
 
   /** @param problems all current problems, not only new ones */
   update(problems: readonly Problem[]): void {
-    const critical = problems.filter(({ severity }) => severity === "critical");
-    const present = new Map(critical.map((problem) => [`${problem.code} ${problem.object}`, problem]));
-    for (const [key, { code, message }] of present)
-      if (!this.#known.has(key)) this.#log.error({ code, detail: message }, "critical problem");
-    for (const [key, { code }] of this.#known)
-      if (!present.has(key)) this.#log.info({ code }, "critical problem is over");
+    const logged = problems.filter(
+      ({ severity, code }) => severity === "critical" || kindOf(code).effect === "outdatedHere",
+    );
+    const present = new Map(logged.map((problem) => [`${problem.code} ${problem.object}`, problem]));
+    for (const [key, { severity, code, message }] of present)
+      if (!this.#known.has(key))
+        this.#log[severity === "critical" ? "error" : "warn"]({ code, detail: message }, titleOf(severity));
+    for (const [key, { severity, code }] of this.#known)
+      if (!present.has(key)) this.#log.info({ code }, `${titleOf(severity)} is over`);
     this.#known = present;
   }
+}
+
+function titleOf(severity: Severity): string {
+  return severity === "critical" ? "critical problem" : "problem";
 }
