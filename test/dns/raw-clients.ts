@@ -7,6 +7,8 @@ import { uint16 } from "./wire.ts";
 
 /** This timeout is much longer than any reply over loopback takes. */
 const TIMEOUT_MS = 20_000;
+/** The default buffer holds about 250 replies. On a busy machine, more can arrive before the test reads one. */
+const RECEIVE_BUFFER_BYTES = 4 * 1024 * 1024;
 
 /** Sends packets from one UDP socket, and returns the replies in order. */
 export class UdpClient implements AsyncDisposable {
@@ -25,7 +27,7 @@ export class UdpClient implements AsyncDisposable {
   }
 
   static async open(server: HostPort): Promise<UdpClient> {
-    const socket = createSocket(server.host.includes(":") ? "udp6" : "udp4");
+    const socket = createSocket({ type: server.host.includes(":") ? "udp6" : "udp4", recvBufferSize: RECEIVE_BUFFER_BYTES });
     socket.bind();
     await once(socket, "listening");
     return new UdpClient(socket, server);

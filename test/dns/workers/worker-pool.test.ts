@@ -89,17 +89,16 @@ for (const backend of BACKENDS) {
       await using unchanged = await UdpClient.open({ host: "127.0.0.1", port });
       const added = { host: "127.0.0.2", port };
       await sourceOfReply(added); // The wildcard socket answers for addresses that have no socket of their own.
-      let sentCount = 0;
       for (let turn = 0; turn < 5; turn += 1) {
         for (const known of [["127.0.0.1", added.host], ["127.0.0.1"]]) {
           hosts = known;
           for (let i = 0; i < 50; i += 1) unchanged.send(CART);
-          sentCount += 50;
           await clock.advance(1_000);
           while (known.includes(added.host) && (await sourceOfReply(added)) !== added.host);
+          // The replies of all turns together would not fit into the client's receive buffer.
+          for (let i = 0; i < 50; i += 1) await unchanged.receive();
         }
       }
-      for (let answered = 0; answered < sentCount; answered += 1) await unchanged.receive();
       await sourceOfReply(added);
     });
 
