@@ -1,5 +1,5 @@
 import { dirname, relative } from "node:path";
-import { table } from "../http/status/safe-text.ts";
+import { table } from "../model/safe-text.ts";
 import { SOURCE_CLUSTER_LABEL, SOURCE_SERVICE_LABEL } from "../model/well-known-labels.ts";
 import { CLI_COMMAND } from "../runtime/command-names.ts";
 import type { Demo, RunningCluster } from "./demo.ts";

@@ -9,7 +9,6 @@ import { Handshake } from "./connections/handshake.ts";
 import { Links } from "./connections/links.ts";
 import { Replicas } from "./connections/replicas.ts";
 import { Violations } from "./connections/violations.ts";
-import { WantedSessions } from "./connections/wanted-sessions.ts";
 import { Context } from "./context/context.ts";
 import type { Instant } from "./context/effects.ts";
 import type { GossipLimits } from "./context/limits.ts";
@@ -28,6 +27,7 @@ import { RefusalLog } from "./membership/refusals.ts";
 import { Dissemination } from "./overlay/dissemination.ts";
 import { StallBypass } from "./overlay/stall-bypass.ts";
 import type { TopologyPreset } from "./overlay/topology.ts";
+import { WantedSessions } from "./overlay/wanted-sessions.ts";
 import { Sessions } from "./session/sessions.ts";
 
 export interface CoreOptions {
@@ -49,7 +49,7 @@ export interface CoreOptions {
   readonly limits: GossipLimits;
   /** Default: `auto`. */
   readonly topology?: TopologyPreset;
-  /** Cache of verified heads (signed summaries of logs). In a simulation, all simulated daemons share it. */
+  /** Cache of verified heads. In a simulation, all simulated daemons share it. */
   readonly knownHeads?: KnownHeads;
 }
 

@@ -13,7 +13,7 @@ import { DaemonError } from "../model/errors.ts";
 import { formatHostPort, type HostPort } from "../model/host-port.ts";
 import { quote, toPrintable } from "../model/printable.ts";
 import type { ProblemCode } from "../model/problems.ts";
-import { isoTime } from "../trust/certificate.ts";
+import { isoTime } from "../runtime/format-time.ts";
 import { asBuffer } from "../wire/binary.ts";
 import type { GrpcClient } from "./client.ts";
 import { describeConnectionError, isCertificateRefused } from "./connection-errors.ts";

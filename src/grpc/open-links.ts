@@ -1,6 +1,6 @@
 import type { LinkRefusal } from "../gossip/context/transport.ts";
 import type { Clock } from "../runtime/clock.ts";
-import { isoTime } from "../trust/certificate.ts";
+import { isoTime } from "../runtime/format-time.ts";
 import type { GrpcLimits } from "./grpc-limits.ts";
 import type { VerifiedPeer } from "./tls.ts";
 import type { TlsCredentials } from "./tls-credentials.ts";

@@ -4,7 +4,7 @@ import type { Logger } from "pino";
 import { DaemonError } from "../model/errors.ts";
 import type { ClusterId } from "../model/names.ts";
 import type { Clock } from "../runtime/clock.ts";
-import { isoTime } from "../trust/certificate.ts";
+import { isoTime } from "../runtime/format-time.ts";
 import { identifyChain, type OwnIdentity, parseTrustBundle, type Verifier } from "../trust/identity.ts";
 import type { LoadedIdentity } from "../trust/own-identity.ts";
 import {

@@ -1,5 +1,6 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { isServiceName, type ServiceName } from "../model/names.ts";
+import { escapeStrings, toJson } from "../model/safe-text.ts";
 import { type Explanation, explanationText } from "../resolve/report/explain.ts";
 import {
   type Forecast,
@@ -15,7 +16,6 @@ import { isAllowedHost } from "./allowed-hosts.ts";
 import { BusyError, createListener, type ErrorLog, type HttpAddress, listen, sendError } from "./listener.ts";
 import { addPageData, addPageFiles } from "./page-routes.ts";
 import { RequestQueue, shareNext } from "./request-queue.ts";
-import { escapeStrings, toJson } from "./status/safe-text.ts";
 import type { StatusFacts } from "./status/status.ts";
 
 /** Data for the routes, gathered for each request. */

@@ -121,7 +121,7 @@ export interface ImportedCluster {
   readonly demotions?: readonly Demotion[];
   readonly refused?: RefusedEndpoints;
   /** Number of pods behind `endpoints`. Present only if the endpoints are load balancers or nodes in another network. */
-  readonly behind?: PodCount;
+  readonly backingPods?: PodCount;
 }
 
 /** A service as this cluster imports it: the result of merging the exports of all clusters. */

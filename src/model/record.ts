@@ -104,7 +104,7 @@ export interface ServiceExportState {
   /** Endpoints that were removed: their addresses are invalid, not allowed for their cluster, or in an unreachable network. */
   readonly refused?: RefusedEndpoints;
   /** The pods behind the endpoints. Present only if the endpoints are load balancers or nodes of another network. */
-  readonly behind?: PodCount;
+  readonly backingPods?: PodCount;
 }
 
 export interface RefusedEndpoints {

@@ -217,7 +217,7 @@ function importCluster(
   unresponsive: ReadonlySet<string>,
 ): ImportedCluster {
   const { endpoints, refused } = importEndpoints(state, ports, unresponsive);
-  const { cluster, record, version, countsFromMs, behind } = state;
+  const { cluster, record, version, countsFromMs, backingPods } = state;
   return {
     cluster,
     own: cluster === self.cluster,
@@ -231,7 +231,7 @@ function importCluster(
     ...(countsFromMs !== undefined && { countsFromMs }),
     endpoints,
     ...(refused && { refused }),
-    ...(behind && { behind }),
+    ...(backingPods && { backingPods }),
   };
 }
 

@@ -6,3 +6,8 @@ export function timeText(ms: number): string {
   if (!Number.isSafeInteger(ms) || Math.abs(ms) > MAX_MS) return String(ms);
   return `${new Date(ms).toISOString().slice(0, -".000Z".length)}Z`;
 }
+
+/** Formats a time in ISO 8601, with milliseconds only if it has any. */
+export function isoTime(ms: number): string {
+  return Temporal.Instant.fromEpochMilliseconds(ms).toString();
+}

@@ -101,7 +101,7 @@ export class LogSightings {
   }
 
   /**
-   * Records that a later head (signed summary of the log) of the origin is accepted.
+   * Records that a later head of the origin is accepted.
    * @param isCurrent whether this is the newest head that the origin has signed, and not an old one from a relay
    */
   accept(origin: ClusterId, nowMs: number, isCurrent: boolean): Evidence {

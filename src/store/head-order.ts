@@ -3,7 +3,7 @@ import { compareVersions } from "../model/record.ts";
 import type { Head } from "../wire/heads.ts";
 import type { LogState } from "./log-state.ts";
 
-/** How a received head (the signed summary of a log) compares with the newest accepted head of the same origin cluster. */
+/** How a received head compares with the newest accepted head of the same origin cluster. */
 export type HeadOrder =
   | "newer"
   /** The same version and content, signed again with a higher beacon counter. This proves that the origin is alive. */

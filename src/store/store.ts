@@ -36,7 +36,7 @@ export const STORE_LIMITS: StoreLimits = {
   changesAtOnce: 512, // Indexing them takes a few milliseconds.
 };
 
-/** The newest head (signed summary of a log) that was accepted before this process started. Older heads are refused. */
+/** The newest head that was accepted before this process started. Older heads are refused. */
 interface Floor {
   readonly mark: HeadMark;
   readonly proof: HeadProof | undefined;

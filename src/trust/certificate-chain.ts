@@ -1,9 +1,9 @@
 import { DaemonError } from "../model/errors.ts";
 import type { ClusterId } from "../model/names.ts";
+import { isoTime } from "../runtime/format-time.ts";
 import {
   type Certificate,
   isIssuedBy,
-  isoTime,
   issuerProblem,
   leafProblem,
   parseCertificate,

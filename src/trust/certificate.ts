@@ -108,7 +108,3 @@ export function keyName(key: KeyObject): string {
 export function quote(text: string): string {
   return JSON.stringify(clip(text, 120));
 }
-
-export function isoTime(ms: number): string {
-  return Temporal.Instant.fromEpochMilliseconds(ms).toString();
-}

@@ -1,10 +1,10 @@
 import { LRUCache } from "lru-cache";
 import { DaemonError } from "../model/errors.ts";
 import type { ClusterId } from "../model/names.ts";
+import { isoTime } from "../runtime/format-time.ts";
 import { sha256, toBinary, toBytes } from "../wire/binary.ts";
 import type { CertificateChain, Loss, SignedHead } from "../wire/frames.ts";
 import { decodeHead, encodeHead, type Head, type VerifiedHead } from "../wire/heads.ts";
-import { isoTime } from "./certificate.ts";
 import {
   type IdentifyOptions,
   type Identity,

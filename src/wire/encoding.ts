@@ -45,18 +45,18 @@ for (const message of file_gossip.messages) {
  * Checks the size of a message, including nested ones, before the parser allocates memory. Protobuf allows singular fields to
  * occur several times, and the parser creates an object for each. Here a singular field may occur only once, and repeated fields
  * have limits.
- * @param unknownMaxBytes the unknown fields may be as large as the known fields plus this number of bytes
+ * @param unknownSurplusBytes how far the unknown bytes may exceed the known bytes
  * @throws Error with the invalid field
  */
 export function checkEncoding(
   { typeName }: DescMessage,
   bytes: Uint8Array,
-  unknownMaxBytes = Number.POSITIVE_INFINITY,
+  unknownSurplusBytes = Number.POSITIVE_INFINITY,
 ): void {
   const scan = new Scan(bytes);
   scan.message(shapes.get(typeName)!, bytes.length);
   const { unknownBytes } = scan;
-  if (unknownBytes > unknownMaxBytes + bytes.length - unknownBytes)
+  if (unknownBytes > unknownSurplusBytes + bytes.length - unknownBytes)
     throw new Error(`${unknownBytes} of ${bytes.length} bytes are unknown fields`);
 }
 

@@ -11,9 +11,9 @@ export const PAYLOAD_MAX_BYTES = 64 * 1024;
 export function readMessage<Desc extends DescMessage>(
   schema: Desc,
   bytes: Uint8Array,
-  unknownMaxBytes?: number,
+  unknownSurplusBytes?: number,
 ): MessageShape<Desc> {
-  checkEncoding(schema, bytes, unknownMaxBytes);
+  checkEncoding(schema, bytes, unknownSurplusBytes);
   return fromBinary(schema, bytes, { readUnknownFields: false });
 }
 
@@ -23,11 +23,11 @@ export function parseMessage<Desc extends DescMessage>(
   schema: Desc,
   bytes: Uint8Array,
   maxBytes: number,
-  unknownMaxBytes?: number,
+  unknownSurplusBytes?: number,
 ): MessageShape<Desc> {
   if (bytes.length > maxBytes) throw invalid("its encoding", `at most ${maxBytes} bytes`, bytes);
   try {
-    return readMessage(schema, bytes, unknownMaxBytes);
+    return readMessage(schema, bytes, unknownSurplusBytes);
   } catch (cause) {
     throw invalid("its encoding", "a protobuf message", cause);
   }

@@ -9,9 +9,8 @@ import type { Demo, DemoOptions, RunningCluster } from "../../src/demo/demo.ts";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
 import { type Query, queryDns } from "../../src/dns/dns-client.ts";
 import type { buildStatus } from "../../src/http/status/status.ts";
-import { waitForNextPoll } from "../support/next-poll.ts";
+import { type Check, eventually, poll } from "../support/eventually.ts";
 import { startDemoOnFreePorts } from "../support/start-demo.ts";
-import { HANGS_AFTER_MS } from "../support/until.ts";
 import { EXPORTS } from "./kinds.ts";
 
 export type Status = ReturnType<typeof buildStatus>;
@@ -120,31 +119,11 @@ function showAnswer(answer: object): string {
   return fields.target === undefined ? String(fields.data) : `${fields.port} ${fields.target}`;
 }
 
-type Check = () => Promise<boolean> | boolean;
-
-/** Repeats the check until it passes. */
-export function eventually(what: string, holds: Check): Promise<void> {
-  return poll(what, holds, waitForNextPoll);
-}
+export { eventually };
 
 /** Repeats the check every 20 ms until it passes. Use it for a check that also records short changes. */
 export function sampleUntil(what: string, holds: Check): Promise<void> {
   return poll(what, holds, () => sleep(20));
-}
-
-async function poll(what: string, holds: Check, wait: (startMs: number) => Promise<void>): Promise<void> {
-  const startMs = performance.now();
-  let last: unknown;
-  while (performance.now() - startMs < HANGS_AFTER_MS) {
-    try {
-      if (await holds()) return;
-      last = undefined;
-    } catch (error) {
-      last = error;
-    }
-    await wait(startMs);
-  }
-  assert.fail(`not within ${HANGS_AFTER_MS} ms: ${what}${last instanceof Error ? ` (${last.message})` : ""}`);
 }
 
 export function exportService({ api }: RunningCluster, name: string, namespace = "shop"): void {

@@ -27,7 +27,10 @@ export class UdpClient implements AsyncDisposable {
   }
 
   static async open(server: HostPort): Promise<UdpClient> {
-    const socket = createSocket({ type: server.host.includes(":") ? "udp6" : "udp4", recvBufferSize: RECEIVE_BUFFER_BYTES });
+    const socket = createSocket({
+      type: server.host.includes(":") ? "udp6" : "udp4",
+      recvBufferSize: RECEIVE_BUFFER_BYTES,
+    });
     socket.bind();
     await once(socket, "listening");
     return new UdpClient(socket, server);

@@ -163,7 +163,7 @@ test("any slice, annotation and ServiceImport can be restored, resolved and writ
     }),
     version: { epoch: 1n, seq: 2n },
     countsFromMs: 3,
-    behind: { ready: 1, total: 2 },
+    backingPods: { ready: 1, total: 2 },
     refused: { count: 1, example: "10.0.0.1" },
   });
   const managed = { "causeway.dev/managed-by": "causeway", team: "a" };

@@ -78,7 +78,7 @@ function planAcceptance(
       message: `ClusterSetMember ${name} was created for a cluster with another CA: delete it, or rename the Cluster`,
     };
   const spec = { ...planned.spec };
-  // End the drain of a deleted Cluster: a new Cluster now has its name.
+  // The Cluster was deleted and created again: remove the drain that we set.
   if (spec.drain?.reason === DRAIN_REASON) delete spec.drain;
   if (options.isPodCidrsOnly && isPeer)
     spec.grants = {

@@ -1,8 +1,8 @@
 import { access, constants } from "node:fs/promises";
 import { resolve } from "node:path";
 import { FAULT_STATE_ANNOTATION } from "../../demo/cli-annotations.ts";
-import { table } from "../../http/status/safe-text.ts";
 import { byText } from "../../model/names.ts";
+import { table } from "../../model/safe-text.ts";
 import { isReachable, restrictionText } from "../inspect/status-report.ts";
 import { type Cluster, identifyClusters, isMember, membersWithoutContext } from "../operate/clusterset.ts";
 import { type Command, defineCommand } from "../operate/command.ts";

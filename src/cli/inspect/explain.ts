@@ -1,6 +1,6 @@
-import { escapeStrings } from "../../http/status/safe-text.ts";
 import type { ServiceName } from "../../model/names.ts";
 import type { ProblemCode } from "../../model/problems.ts";
+import { escapeStrings } from "../../model/safe-text.ts";
 import { type Explanation, explanationText } from "../../resolve/report/explain.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.ts";
 import { type DaemonClient, parseResponse } from "../operate/daemon-client.ts";

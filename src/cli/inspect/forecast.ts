@@ -1,4 +1,4 @@
-import { escapeStrings } from "../../http/status/safe-text.ts";
+import { escapeStrings } from "../../model/safe-text.ts";
 import { type Forecast, forecastText } from "../../resolve/what-if.ts";
 import { type DaemonClient, parseResponse } from "../operate/daemon-client.ts";
 import type { Health } from "../operate/health.ts";

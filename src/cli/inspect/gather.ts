@@ -1,7 +1,7 @@
 import { mkdir, readdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { escapeLines, toJson } from "../../http/status/safe-text.ts";
 import { isServiceName } from "../../model/names.ts";
+import { escapeLines, toJson } from "../../model/safe-text.ts";
 import { MANAGED_BY, MANAGED_BY_LABEL, SOURCE_CLUSTER_LABEL } from "../../model/well-known-labels.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
 import { bodyOf, type DaemonClient } from "../operate/daemon-client.ts";

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { writeFile } from "node:fs/promises";
-import { table } from "../../http/status/safe-text.ts";
 import { isDnsLabel } from "../../model/names.ts";
+import { table } from "../../model/safe-text.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.ts";
 import { parseChoices, parseNamespace } from "../operate/flags.ts";
 import type { Session } from "../operate/session.ts";

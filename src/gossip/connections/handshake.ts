@@ -10,11 +10,11 @@ import type { ReplicatedLogs } from "../logs/replicated-logs.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { OwnMember, Self } from "../membership/own-member.ts";
 import type { RefusalLog } from "../membership/refusals.ts";
+import type { WantedSessions } from "../overlay/wanted-sessions.ts";
 import { PROTOCOL, type Session } from "../session/session.ts";
 import type { Admission, Rejection } from "./admission.ts";
 import { duplicateToClose } from "./duplicate-sessions.ts";
 import type { Replicas } from "./replicas.ts";
-import type { WantedSessions } from "./wanted-sessions.ts";
 
 interface HandshakeParts {
   readonly self: Self;

@@ -187,7 +187,7 @@ export class Replicas {
   }
 
   /**
-   * Forwards a signed summary (head) of this cluster's own log to the other replicas, if it has a later epoch than the stored
+   * Forwards a head of this cluster's own log to the other replicas, if it has a later epoch than the stored
    * log. The leader must learn of that epoch, but the peer that sent the head may be connected to this replica only.
    */
   forwardOwnHead(verified: VerifiedHead): void {

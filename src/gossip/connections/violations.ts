@@ -7,7 +7,7 @@ import type { Session, ViolationReason } from "../session/session.ts";
 /** These refusals are the fault of the peer that sent the log. All others are the fault of its author (`log.origin`). */
 const CAUSED_BY_SENDER: ReadonlySet<string> = new Set(["RootMismatch", "RepairFailed"]);
 
-/** Refusals of a head (the signed summary of a log) that count as violations. A correct peer relays only verified heads. */
+/** Refusals of a head that count as violations. A correct peer relays only verified heads. */
 const FORGERIES: ReadonlySet<string> = new Set(["BadSignature", "HeadInvalid", "WrongCluster"]);
 
 /** Attributes refused data to the cluster that caused it, and bans peers that violate the protocol repeatedly. */

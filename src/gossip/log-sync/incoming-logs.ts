@@ -40,7 +40,7 @@ type LogRefusal =
   | "Equivocation"
   | "Rollback";
 
-/** For this time after a session begins, the peer may relay old heads (signed summaries of logs) from its store. */
+/** For this time after a session begins, the peer may relay old heads from its store. */
 const RELAY_CATCHES_UP_MS = 60_000;
 
 /** This much may be received even if memory is full, because the changes may make a log smaller. */

@@ -8,10 +8,7 @@ import { baseOf, type VerifiedHead } from "../../wire/heads.ts";
 import { type Deltas, deltaChunk, endOfChunk } from "./deltas.ts";
 import { TreeSyncSender } from "./tree-sync-sender.ts";
 
-/**
- * The next message for one log. A head is the signed summary of a log: its version and root hash. A beacon is a counter in the
- * head that rises with each signature.
- */
+/** The next message for one log. A beacon is a counter in the head that rises with each signature. */
 export type LogMessage =
   | { readonly kind: "head"; readonly head: VerifiedHead }
   /** The peer has this head with an earlier beacon. */

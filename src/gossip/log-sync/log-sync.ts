@@ -25,8 +25,7 @@ import { type SyncFrame, SyncStream } from "./sync-stream.ts";
 
 /**
  * Synchronises logs with one peer, in both directions. A frame is built only when its stream is ready to send, so that it
- * contains the newest state. Flow control credit is sent first, then acks and requests, then heads (signed summaries of logs),
- * then records.
+ * contains the newest state. Flow control credit is sent first, then acks and requests, then heads, then records.
  */
 export class LogSync {
   readonly acks: PendingAcks;

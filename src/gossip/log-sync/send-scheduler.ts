@@ -93,7 +93,7 @@ export class SendScheduler {
   }
 
   /**
-   * Requests the peer's signed summary (head) of the log, once per version. It can prove that the log's author signed two
+   * Requests the peer's head of the log, once per version. It can prove that the log's author signed two
    * different contents.
    */
   #receiveConflict({ log, mark }: Held): void {

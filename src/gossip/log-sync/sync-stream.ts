@@ -41,7 +41,7 @@ const CERTIFICATES_PER_FRAME = 32;
 /** One stream of a session: its flow control, and the frames that are sent next. */
 export class SyncStream {
   readonly credit: Credit;
-  /** The next frames, in this order: certificates, heads (signed summaries of logs), and at most one frame of records. */
+  /** The next frames, in this order: certificates, heads, and at most one frame of records. */
   readonly queue: SyncFrame[] = [];
   readonly #window: Window;
   readonly #quota: CpuQuota;

@@ -10,7 +10,7 @@ const REPORT_AFTER_MS = 10_000;
 const CALM_MS = 3_000;
 
 /**
- * Limits how often the heads (signed summaries of a log) of one origin are accepted. After a pause of this process or of the
+ * Limits how often the heads of one origin are accepted. After a pause of this process or of the
  * network, the heads of a correct origin arrive all at once, so a short excess proves nothing about the origin.
  */
 export class HeadRate {

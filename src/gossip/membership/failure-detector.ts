@@ -19,7 +19,7 @@ export interface PeerAssessment {
 
 /**
  * How a relayed message proves that a peer is alive.
- * - `beacon`: a head (the peer's signed summary of its log) that is newer than the last one received. A relay could have delayed
+ * - `beacon`: a head that is newer than the last one received. A relay could have delayed
  *   it.
  * - `nonce`: the peer's signature over a random number that this cluster chose. A relay cannot replay it.
  */

@@ -1,9 +1,9 @@
 import { isReachable } from "../../model/member.ts";
 import type { ClusterId } from "../../model/names.ts";
-import type { WantedSessions } from "../connections/wanted-sessions.ts";
 import type { Context } from "../context/context.ts";
 import type { Timer } from "../context/timer-queue.ts";
 import type { Delivery } from "../context/transport.ts";
+import type { WantedSessions } from "../overlay/wanted-sessions.ts";
 import type { Session } from "../session/session.ts";
 import { CONFIRMATIONS_MAX } from "./failure-detector.ts";
 import type { FailureReports } from "./failure-reports.ts";

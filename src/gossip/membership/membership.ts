@@ -2,9 +2,9 @@ import type { MemberPolicy, PeerState, RestoredMember } from "../../model/member
 import { byText, type ClusterId } from "../../model/names.ts";
 import { compareVersions, type Version } from "../../model/record.ts";
 import type { Store } from "../../store/store.ts";
-import type { WantedSessions } from "../connections/wanted-sessions.ts";
 import type { Context } from "../context/context.ts";
 import type { Candidate } from "../overlay/topology.ts";
+import type { WantedSessions } from "../overlay/wanted-sessions.ts";
 import { isActive, Peer, type PeerParts } from "./peer.ts";
 
 /** All other clusters that this one knows. */

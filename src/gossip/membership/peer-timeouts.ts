@@ -1,6 +1,6 @@
-import type { WantedSessions } from "../connections/wanted-sessions.ts";
 import type { Context } from "../context/context.ts";
 import { relayedMs } from "../context/limits.ts";
+import type { WantedSessions } from "../overlay/wanted-sessions.ts";
 import type { DetectorTimeouts } from "./failure-detector.ts";
 import type { LocalHealth } from "./local-health.ts";
 import type { Membership } from "./membership.ts";

@@ -1,8 +1,8 @@
 import type { HeadMark, MemberPolicy, MemberRecord, PeerState, RestoredMember } from "../../model/member.ts";
 import type { ClusterId } from "../../model/names.ts";
 import type { Version } from "../../model/record.ts";
+import { isoTime } from "../../runtime/format-time.ts";
 import { compareMarks } from "../../store/log-state.ts";
-import { isoTime } from "../../trust/certificate.ts";
 import type { Head } from "../../wire/heads.ts";
 import type { Links } from "../connections/links.ts";
 import type { Replicas } from "../connections/replicas.ts";
@@ -183,7 +183,7 @@ export class Peer {
   }
 
   /**
-   * Handles a head (the signed summary of the peer's log) that another cluster relayed. The first head may be old. Each newer one
+   * Handles a head that another cluster relayed. The first head may be old. Each newer one
    * proves that the peer is alive.
    */
   receiveRelayedHead({ mark, instanceUid }: Head): void {

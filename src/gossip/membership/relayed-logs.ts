@@ -1,10 +1,10 @@
 import type { ClusterId } from "../../model/names.ts";
 import type { Store } from "../../store/store.ts";
 import type { Held } from "../../wire/frames.ts";
-import type { WantedSessions } from "../connections/wanted-sessions.ts";
 import type { Context } from "../context/context.ts";
 import type { Timer } from "../context/timer-queue.ts";
 import { FetchCandidates } from "../logs/fetch-candidates.ts";
+import type { WantedSessions } from "../overlay/wanted-sessions.ts";
 import type { Session } from "../session/session.ts";
 import type { Peer } from "./peer.ts";
 import type { Relays } from "./relays.ts";

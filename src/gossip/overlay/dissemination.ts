@@ -2,12 +2,12 @@ import type { ClusterId } from "../../model/names.ts";
 import { compareVersions, type Version } from "../../model/record.ts";
 import type { Store } from "../../store/store.ts";
 import type { LogId } from "../../wire/frames.ts";
-import type { WantedSessions } from "../connections/wanted-sessions.ts";
 import type { Context } from "../context/context.ts";
 import type { Timer } from "../context/timer-queue.ts";
 import type { Session } from "../session/session.ts";
 import type { Sessions } from "../session/sessions.ts";
 import { byRendezvous } from "./rendezvous.ts";
+import type { WantedSessions } from "./wanted-sessions.ts";
 
 /** Number of neighbours that receive new records at once: those with the lowest round-trip time (near), and others (far). */
 const EAGER_NEAR = 2;

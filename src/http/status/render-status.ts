@@ -1,5 +1,5 @@
+import { toJson } from "../../model/safe-text.ts";
 import { mapInSlices } from "./map-in-slices.ts";
-import { toJson } from "./safe-text.ts";
 import { buildStatus, reportImport, type StatusFacts } from "./status.ts";
 import { statusText } from "./status-text.ts";
 

@@ -1,4 +1,4 @@
-import { table } from "./safe-text.ts";
+import { table } from "../../model/safe-text.ts";
 import type { buildStatus } from "./status.ts";
 
 export type StatusDocument = ReturnType<typeof buildStatus>;

@@ -49,7 +49,7 @@ export class ClusterSetMemberController {
       reconcile: (key, signal) => this.#reconcile(key, signal),
       limits: { ...limits, rewriteMs: STATISTICS_INTERVAL_MS, secondRewriteMs: STATISTICS_INTERVAL_MS },
     });
-    informers.members.onChange((key) => this.queue.add(key, { creation: true }));
+    informers.members.onChange((key) => this.queue.add(key, { skipsRateLimit: true }));
     informers.members.onState((state) => {
       if (state === "synced") this.enqueueAll();
     });
@@ -57,13 +57,13 @@ export class ClusterSetMemberController {
       if (name === resourceName(CLUSTERSET_MEMBERS)) this.enqueueAll();
     });
     retained.onRetained((key, { endsAtMs }) => {
-      if (endsAtMs !== undefined) this.queue.add(key, { creation: true });
+      if (endsAtMs !== undefined) this.queue.add(key, { skipsRateLimit: true });
     });
     retained.onChange((key, next) => {
       if (next !== undefined) return;
       // An administrator deleted the member: it is created again only if its cluster connects again.
       if (key !== context.cluster) this.#members.delete(key);
-      this.queue.add(key, { creation: true });
+      this.queue.add(key, { skipsRateLimit: true });
     });
   }
 
@@ -90,11 +90,11 @@ export class ClusterSetMemberController {
     const { informers, isLeader, crds, writer } = this.#context;
     if (informers.members.state !== "synced" || !isLeader()) return DONE;
     const missing = this.#retained.missing(key);
-    // Wait while the object is missing for an unknown reason, or its CRD is missing. `onRetained` or `onChange` enqueues the key
-    // again.
+    // The object is gone. Wait until we know whether a user deleted it, and until its CRD exists. `onRetained` or `onChange`
+    // enqueues the key again.
     if (missing !== undefined && missing.retained?.endsAtMs === undefined) return DONE;
     const member = this.#members.get(key);
-    // Do not create this cluster's own member: `claimEpoch` does that. `head` is set only afterwards.
+    // `claimEpoch` creates our own member. Without a `head`, it has not run yet.
     if (member?.self && member.head === undefined) return DONE;
     this.#schema = await crds.schemaOf(CLUSTERSET_MEMBERS);
     const object = informers.members.get(key);
@@ -229,7 +229,7 @@ function generationOf({ conditions }: JsonObject): number | undefined {
   return generations.length === 0 ? undefined : Math.max(...generations);
 }
 
-/** `creation: true` skips the queue's minimum interval between writes. Only a change of statistics waits for that interval. */
+/** Only a change of statistics waits for the queue's minimum interval between writes. */
 function addOptionsOf(urgency: Urgency): AddOptions {
-  return urgency === "statistics" ? { priority: "background" } : { creation: true };
+  return urgency === "statistics" ? { priority: "background" } : { skipsRateLimit: true };
 }

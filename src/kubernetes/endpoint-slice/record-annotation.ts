@@ -28,11 +28,11 @@ import type { JsonObject, JsonValue, ServiceImportObject, StringMap } from "../o
 
 export type PersistedRecord = Pick<
   ServiceExportState,
-  "record" | "version" | "countsFromMs" | "behind" | "refused"
+  "record" | "version" | "countsFromMs" | "backingPods" | "refused"
 >;
 
 /** Encodes a record as the value of an annotation. A record describes one cluster's export of a service, without endpoints. */
-export function recordText({ record, version, countsFromMs, behind, refused }: PersistedRecord): string {
+export function recordText({ record, version, countsFromMs, backingPods, refused }: PersistedRecord): string {
   const { service: _, labels, annotations, externalAddresses: entrances, ...rest } = record;
   return JSON.stringify({
     v: 1,
@@ -41,7 +41,7 @@ export function recordText({ record, version, countsFromMs, behind, refused }: P
     labels: Object.fromEntries(labels),
     annotations: Object.fromEntries(annotations),
     ...(countsFromMs === undefined ? {} : { countsFromMs }),
-    ...(behind === undefined ? {} : { behind }),
+    ...(backingPods === undefined ? {} : { behind: backingPods }),
     ...(refused === undefined ? {} : { refused }),
     ...(version === undefined ? {} : { epoch: String(version.epoch), seq: String(version.seq) }),
   });
@@ -77,9 +77,13 @@ export function readRecord(text: string, service: ServiceName): ReadRecord {
     record.exportedAtMs === UNKNOWN_AGE_MS ? { ...record, exportedAtMs: 0 } : record,
   );
   if (problem !== undefined) return { kind: "invalid", problem };
-  const [version, behind, refused] = [readVersion(parsed), readBehind(parsed), readRefused(parsed)];
+  const [version, backingPods, refused] = [readVersion(parsed), readBackingPods(parsed), readRefused(parsed)];
   const countsFromMs = integer(parsed.countsFromMs, 0, Number.MAX_SAFE_INTEGER);
-  const more = { ...(version && { version }), ...(behind && { behind }), ...(refused && { refused }) };
+  const more = {
+    ...(version && { version }),
+    ...(backingPods && { backingPods }),
+    ...(refused && { refused }),
+  };
   const age = countsFromMs === undefined ? {} : { countsFromMs };
   return { kind: "valid", record: { record, ...more, ...age } };
 }
@@ -155,7 +159,7 @@ function readExternalAddresses(value: JsonValue | undefined): ExternalAddresses 
   return { kind, addresses: read, ports: readEndpointPorts(ports) };
 }
 
-function readBehind({ behind }: JsonObject): PodCount | undefined {
+function readBackingPods({ behind }: JsonObject): PodCount | undefined {
   const count = (value: unknown) => integer(value, 0, MAX_ENDPOINTS_PER_SERVICE);
   const [ready, total] = [count(fields(behind).ready), count(fields(behind).total)];
   return ready === undefined || total === undefined ? undefined : { ready, total };

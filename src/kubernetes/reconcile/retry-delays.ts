@@ -29,12 +29,12 @@ export class RetryDelays {
     return this.#failures.count + this.#refusals.count > 0;
   }
 
-  /** @param creation whether the run creates a missing object, which does not wait for the interval between rewrites */
-  earliestMs(priority: Priority, creation: boolean): number {
+  /** @param skipsRateLimit whether the run need not wait for the interval between rewrites */
+  earliestMs(priority: Priority, skipsRateLimit: boolean): number {
     const nextRewriteMs = URGENT_PRIORITIES.includes(priority)
       ? this.#nextUrgentRewriteMs
       : this.#nextRewriteMs;
-    return Math.max(this.#notBeforeMs, creation ? 0 : nextRewriteMs);
+    return Math.max(this.#notBeforeMs, skipsRateLimit ? 0 : nextRewriteMs);
   }
 
   onWrite(startedMs: number): void {

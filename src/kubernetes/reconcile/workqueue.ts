@@ -14,8 +14,8 @@ export interface AddOptions {
   readonly priority?: Priority;
   /** Minimum delay of the run. If a key is added several times, the earliest time counts. */
   readonly afterMs?: number;
-  /** Whether the run creates a missing object. Such a run is exempt from the rate limit for repeated writes of one key. */
-  readonly creation?: boolean;
+  /** Whether the run is exempt from the rate limit for repeated writes of one key, for example because it creates a missing object. */
+  readonly skipsRateLimit?: boolean;
 }
 
 interface WorkQueueOptions {
@@ -61,7 +61,7 @@ interface Entry {
 interface RunRequest {
   readonly priority: Priority;
   readonly dueMs: number;
-  readonly creation: boolean;
+  readonly skipsRateLimit: boolean;
 }
 
 /** A queue of keys to reconcile, like client-go's `workqueue`. A key is queued at most once, and its runs never overlap. */
@@ -111,9 +111,9 @@ export class WorkQueue implements AsyncDisposable {
     return nowMs - oldestMs;
   }
 
-  add(key: string, { priority = "default", afterMs = 0, creation = false }: AddOptions = {}): void {
+  add(key: string, { priority = "default", afterMs = 0, skipsRateLimit = false }: AddOptions = {}): void {
     if (this.#isClosing) return;
-    const request = { priority, dueMs: this.#options.clock.now() + afterMs, creation };
+    const request = { priority, dueMs: this.#options.clock.now() + afterMs, skipsRateLimit };
     const entry = this.#entries.get(key) ?? this.#create(key);
     if (entry.state === "running") entry.next = entry.next ? merge(entry.next, request) : request;
     else this.#schedule(entry, request);
@@ -125,7 +125,7 @@ export class WorkQueue implements AsyncDisposable {
     for (const entry of this.#entries.values()) {
       if (entry.state !== "waiting" || !entry.delays.isBackingOff) continue;
       entry.delays.resetBackoff();
-      this.#schedule(entry, { priority: entry.priority, dueMs: 0, creation: true });
+      this.#schedule(entry, { priority: entry.priority, dueMs: 0, skipsRateLimit: true });
     }
     this.#update();
   }
@@ -169,7 +169,7 @@ export class WorkQueue implements AsyncDisposable {
   /** Schedules the next run of an entry that is not running. */
   #schedule(entry: Entry, request: RunRequest): void {
     const nowMs = this.#options.clock.now();
-    const dueMs = Math.max(request.dueMs, entry.delays.earliestMs(request.priority, request.creation));
+    const dueMs = Math.max(request.dueMs, entry.delays.earliestMs(request.priority, request.skipsRateLimit));
     const isQueued = entry.state === "waiting" || entry.state === "ready";
     const priority = isQueued ? moreUrgent(entry.priority, request.priority) : request.priority;
     if (entry.state === "idle") this.#idleCount -= 1;
@@ -243,7 +243,7 @@ export class WorkQueue implements AsyncDisposable {
     }
     delays.onWrite(startedMs);
     const dueMs = this.#options.clock.now() + this.#retryDelayMs(entry, result);
-    const retry = { priority, dueMs, creation: true };
+    const retry = { priority, dueMs, skipsRateLimit: true };
     this.#schedule(entry, next === undefined ? retry : merge(retry, next));
   }
 
@@ -294,7 +294,7 @@ function merge(a: RunRequest, b: RunRequest): RunRequest {
   return {
     priority: moreUrgent(a.priority, b.priority),
     dueMs: Math.min(a.dueMs, b.dueMs),
-    creation: a.creation || b.creation,
+    skipsRateLimit: a.skipsRateLimit || b.skipsRateLimit,
   };
 }
 

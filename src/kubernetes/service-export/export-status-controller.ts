@@ -81,7 +81,7 @@ export class ExportStatusController {
   }
 
   recordsSigned(): void {
-    for (const key of this.#unsignedSinceMs.keys()) this.queue.add(key, { creation: true });
+    for (const key of this.#unsignedSinceMs.keys()) this.queue.add(key, { skipsRateLimit: true });
   }
 
   membersChanged(members: readonly MemberView[]): void {

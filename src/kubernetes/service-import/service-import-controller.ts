@@ -101,7 +101,7 @@ export class ServiceImportController {
   servicesResolved(services: Iterable<ServiceName>, priorities?: ReadonlyMap<ServiceName, Priority>): void {
     for (const service of services) {
       const priority = priorities?.get(service) ?? "default";
-      this.queue.add(service, { priority, creation: this.#isIncomplete(service) });
+      this.queue.add(service, { priority, skipsRateLimit: this.#isIncomplete(service) });
     }
   }
 
@@ -132,7 +132,7 @@ export class ServiceImportController {
   }
 
   #enqueue(key: string, isDeleted = false): void {
-    if (isServiceName(key)) this.queue.add(key, { creation: isDeleted });
+    if (isServiceName(key)) this.queue.add(key, { skipsRateLimit: isDeleted });
   }
 
   #serviceChanged(key: string, next: ServiceObject | undefined, previous: ServiceObject | undefined): void {

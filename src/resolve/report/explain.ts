@@ -157,7 +157,7 @@ function explainClusters(
     ({ endpoint }) => endpoint,
   );
   return imported.clusters.map((cluster): ExplainedCluster => {
-    const { version, refused, weight, behind, record, endpoints } = cluster;
+    const { version, refused, weight, backingPods, record, endpoints } = cluster;
     const path = cluster.own ? undefined : pathTo?.(cluster.cluster);
     const isShared = (at: number) =>
       [at - 1, at + 1].some((next) => endpoints[next]?.endpoint.address === endpoints[at]!.endpoint.address);
@@ -166,7 +166,7 @@ function explainClusters(
       verdict: cluster.verdict,
       tier: tierText(cluster, imported),
       ...(weight !== undefined && { weight }),
-      ...(behind !== undefined && { through: throughText(record.externalAddresses, behind) }),
+      ...(backingPods !== undefined && { through: throughText(record.externalAddresses, backingPods) }),
       ...(path && { path: { state: path.state, message: path.message } }),
       record: version && { epoch: String(version.epoch), seq: String(version.seq) },
       endpoints: endpoints.map((each, at) => ({

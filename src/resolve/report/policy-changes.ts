@@ -17,14 +17,14 @@ export function findPolicyChanges(before: ImportedService, after: ImportedServic
 }
 
 /** Whether a cluster moved to another tier of the failover policy, for example because its labels or round-trip time changed. */
-export function hasOtherOrder(before: ImportedService, after: ImportedService): boolean {
+export function hasTierChanged(before: ImportedService, after: ImportedService): boolean {
   return pairClusters(before, after).some(
     ({ was, now }) => was.policyTier && now.policyTier && was.policyTier.index !== now.policyTier.index,
   );
 }
 
 /** Whether a drain or weight only seems to have changed: this daemon lost the value in a restart, and has received it again. */
-export function isKnownAfterRestart(before: ImportedService, after: ImportedService): boolean {
+export function isRelearnedAfterRestart(before: ImportedService, after: ImportedService): boolean {
   return pairClusters(before, after).some(
     (pair) => pair.was.version === undefined && !pair.was.own && findClusterChange(pair).length > 0,
   );

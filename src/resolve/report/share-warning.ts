@@ -65,7 +65,7 @@ function isFarOff({ meantRatio, reachedRatio, isWeighted }: NamedShare): boolean
 }
 
 function adviceFor({ clusters }: ImportedService): string {
-  const remote = clusters.find(({ behind }) => behind !== undefined);
+  const remote = clusters.find(({ backingPods }) => backingPods !== undefined);
   return remote === undefined
     ? "run more pods for finer shares"
     : `${remote.cluster} is in another network, so only its load balancer or nodes count, and not its pods`;

@@ -6,8 +6,8 @@ import { isServed, whyNotServed, whyUnused } from "./availability.ts";
 import { activeText, causeText, listCauses } from "./failover-text.ts";
 import {
   findPolicyChanges,
-  hasOtherOrder,
-  isKnownAfterRestart,
+  hasTierChanged,
+  isRelearnedAfterRestart,
   type PolicyChange,
 } from "./policy-changes.ts";
 import { effectiveRoutes, TERMINATING } from "./traffic-share.ts";
@@ -43,7 +43,7 @@ export function findShift(before: ImportedService, after: ImportedService): Shif
       to: routeText(after),
       cause: causeOf(after) || "endpoints are ready",
     };
-  if (isKnownAfterRestart(before, after) || isSameOutline(before, after)) return undefined;
+  if (isRelearnedAfterRestart(before, after) || isSameOutline(before, after)) return undefined;
   const [was, is] = [before, after].map((imported) => ({ imported, routes: effectiveRoutes(imported) }));
   return findShiftByPolicy(was!, is!) ?? findShiftByPort(was!, is!);
 }
@@ -132,7 +132,7 @@ export function isSharedAt({ active, tiers }: TrafficRoute): boolean {
 
 /** Finds the first port whose traffic moved. */
 function findShiftByPort(before: Moment, after: Moment): Shift | undefined {
-  const isReordered = hasOtherOrder(before.imported, after.imported);
+  const isReordered = hasTierChanged(before.imported, after.imported);
   for (const port of commonPorts(before.imported, after.imported)) {
     const [old, route] = [nearestRoute(before.routes, port), nearestRoute(after.routes, port)];
     const [from, to] = [textOf(old), textOf(route)];

@@ -18,15 +18,15 @@ export function isOtherNetwork(self: Location, { network }: Location): boolean {
 
 /**
  * For a cluster in another network, replaces the pod endpoints by the external addresses of the Service. These addresses are
- * ready while at least one pod is ready. If `state.behind` is set, the endpoints were replaced already.
+ * ready while at least one pod is ready. If `state.backingPods` is set, the endpoints were replaced already.
  */
 export function withReachableEndpoints(
   state: ServiceExportState,
   self: Location,
   exporter: Location,
 ): ServiceExportState {
-  const { endpoints: pods, record, behind } = state;
-  if (!isOtherNetwork(self, exporter) || behind !== undefined) return state;
+  const { endpoints: pods, record, backingPods } = state;
+  if (!isOtherNetwork(self, exporter) || backingPods !== undefined) return state;
   const { externalAddresses } = record;
   if (externalAddresses === undefined) return pods.length === 0 ? state : refuseAll(state, self, exporter);
   const reachable = { ...state, record: withFamiliesOf(externalAddresses, record) };
@@ -36,7 +36,7 @@ export function withReachableEndpoints(
   const endpoints = externalAddresses.addresses.map(
     (address): Endpoint => ({ ...address, ...conditions, ports }),
   );
-  return { ...reachable, endpoints, behind: countPods(pods) };
+  return { ...reachable, endpoints, backingPods: countPods(pods) };
 }
 
 /** Removes the IP families that have no external address. A ClusterSet IP of such a family would have no endpoints. */

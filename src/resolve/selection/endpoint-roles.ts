@@ -36,8 +36,8 @@ export interface RoleContext {
 /** What the ready endpoints of one cluster are used for. */
 export interface PoolRoles {
   readonly chosen: "all" | "none" | ReadonlySet<ImportedEndpoint>;
-  /** Role of the ready endpoints that are not chosen for traffic. Undefined if no endpoint needs a role. */
-  readonly others: EndpointRole | undefined;
+  /** Role of the ready endpoints that are not chosen for traffic. Undefined if all of them are chosen, or if no cluster's are. */
+  readonly unchosenRole: EndpointRole | undefined;
   /** Role of the ready endpoints that do not respond to probes ({@link EndpointPool.leftOut}). */
   readonly leftOut: EndpointRole;
 }
@@ -174,8 +174,8 @@ class RoleAssigner {
   /** Counts the endpoints of a cluster. If these are external addresses, the pods behind them are counted instead. */
   #countPods(at: number): { readonly ready: number; readonly total: number } {
     const { ready, total } = this.#pools[at]!;
-    const { behind } = this.#candidates[at]!.imported;
-    return behind !== undefined && ready.length > 0 ? behind : { ready: ready.length, total };
+    const { backingPods } = this.#candidates[at]!.imported;
+    return backingPods !== undefined && ready.length > 0 ? backingPods : { ready: ready.length, total };
   }
 
   /**
@@ -208,10 +208,10 @@ class RoleAssigner {
    */
   #divideLoad(members: readonly number[], { loadRatio }: TierLoad): readonly number[] {
     const sizeOf = (at: number) => this.#candidates[at]!.weight * this.#countPods(at).ready;
-    const having = members.filter((at) => sizeOf(at) > 0);
-    const total = having.reduce((sum, at) => sum + sizeOf(at), 0);
-    for (const at of having) this.#meantRatios.set(at, (loadRatio * sizeOf(at)) / total);
-    return having;
+    const withReadyEndpoints = members.filter((at) => sizeOf(at) > 0);
+    const total = withReadyEndpoints.reduce((sum, at) => sum + sizeOf(at), 0);
+    for (const at of withReadyEndpoints) this.#meantRatios.set(at, (loadRatio * sizeOf(at)) / total);
+    return withReadyEndpoints;
   }
 
   /** @param sharers the clusters of each share */
@@ -247,9 +247,9 @@ class RoleAssigner {
 
   /** Chooses all endpoints of the cluster with the highest weight, and fewer of the others, in proportion to their weights. */
   #chooseByWeight(members: readonly number[]): void {
-    const having = members.filter((at) => this.#readyOf(at).length > 0);
-    const highest = Math.max(0, ...having.map((at) => this.#candidates[at]!.weight));
-    for (const at of having) {
+    const withReadyEndpoints = members.filter((at) => this.#readyOf(at).length > 0);
+    const highest = Math.max(0, ...withReadyEndpoints.map((at) => this.#candidates[at]!.weight));
+    for (const at of withReadyEndpoints) {
       const ratio = this.#candidates[at]!.weight / highest;
       this.#chooseSome([at], Math.max(1, Math.round(this.#readyOf(at).length * ratio)));
     }
@@ -257,13 +257,13 @@ class RoleAssigner {
 
   /** Chooses `count` endpoints of all `members` together, by weight. */
   #chooseSome(members: readonly number[], count: number): void {
-    const having = members.filter((at) => this.#readyOf(at).length > 0);
-    if (count >= having.reduce((sum, at) => sum + this.#readyOf(at).length, 0)) {
-      for (const at of having) this.#chosen.set(at, "all");
+    const withReadyEndpoints = members.filter((at) => this.#readyOf(at).length > 0);
+    if (count >= withReadyEndpoints.reduce((sum, at) => sum + this.#readyOf(at).length, 0)) {
+      for (const at of withReadyEndpoints) this.#chosen.set(at, "all");
       return;
     }
     const { importer, service } = this.#context;
-    const pool = having.flatMap((at) =>
+    const pool = withReadyEndpoints.flatMap((at) =>
       this.#readyOf(at).map((item) => {
         return { at, item, address: item.endpoint.address, weight: this.#candidates[at]!.weight };
       }),
@@ -279,14 +279,17 @@ class RoleAssigner {
     const reserve = this.#findReserve(groups);
     return this.#candidates.map((candidate, at) => {
       const chosen = this.#chosen.get(at) ?? "none";
-      const isUntouched = this.#chosen.size === 0 && candidate.policyTier !== undefined;
-      const hasOthers = chosen !== "all" && this.#pools[at] !== undefined && !isUntouched;
-      const others = hasOthers ? demotionOf(candidate, reserve.includes(at), this.#context.rules) : undefined;
+      const nothingIsChosen = this.#chosen.size === 0 && candidate.policyTier !== undefined;
+      const hasUnchosen = chosen !== "all" && this.#pools[at] !== undefined && !nothingIsChosen;
+      const unchosenRole = hasUnchosen
+        ? demotionOf(candidate, reserve.includes(at), this.#context.rules)
+        : undefined;
       // Unresponsive endpoints become a last resort only if there are no healthy reserve endpoints. EndpointSlices mark both
       // kinds as terminating (see endpoint-conditions.ts), so kube-proxy could not prefer the healthy ones.
-      const isOffered = chosen !== "none" && reserve.length === 0;
-      const leftOut = others === "removed" ? others : isOffered ? "lastResort" : "idle";
-      return { chosen, others, leftOut };
+      const unresponsiveMayServe = chosen !== "none" && reserve.length === 0;
+      const leftOut =
+        unchosenRole === "removed" ? unchosenRole : unresponsiveMayServe ? "lastResort" : "idle";
+      return { chosen, unchosenRole, leftOut };
     });
   }
 
@@ -327,7 +330,7 @@ class RoleAssigner {
         ...(this.#held.has(at) && { isHeld: true as const }),
         reachedRatio: chosenCount === 0 ? 0 : chosen / chosenCount,
         leftOut: leftOut.length,
-        reserve: roles[at]!.others === "reserve" ? ready.length - chosen : 0,
+        reserve: roles[at]!.unchosenRole === "reserve" ? ready.length - chosen : 0,
       };
     });
     const reachedRatio = clusters.reduce((sum, each) => sum + each.reachedRatio, 0);
@@ -340,7 +343,7 @@ function fallbackKindOf({ eligibility, weight }: Candidate): FallbackKind | unde
   return eligibility.kind === "expired" ? "unreachable" : eligibility.kind;
 }
 
-/** Whether the ready endpoints of the cluster count as ready in its tier. */
+/** Whether the cluster may receive traffic in normal operation. */
 export function isUsable({ eligibility, weight }: Candidate): boolean {
   return isEligible(eligibility) && weight > 0;
 }

@@ -79,16 +79,16 @@ function demote(imported: ImportedCluster, at: number, groups: readonly Assigned
   for (const { family, ports, pools, roles } of groups) {
     const pool = pools[at];
     if (pool === undefined) continue;
-    const { chosen, others, leftOut } = roles[at]!;
+    const { chosen, unchosenRole, leftOut } = roles[at]!;
     const forPorts = (role: EndpointRole) => ports.map((port): Demotion => ({ role, family, port }));
-    if (others !== undefined && typeof chosen !== "string") {
+    if (unchosenRole !== undefined && typeof chosen !== "string") {
       const endpoints = pool.ready.filter((each) => !chosen.has(each));
-      parts.push({ endpoints, demotions: forPorts(others) });
-    } else if (others !== undefined && chosen === "none") {
+      parts.push({ endpoints, demotions: forPorts(unchosenRole) });
+    } else if (unchosenRole !== undefined && chosen === "none") {
       // Demotions apply to ready endpoints. `lastResort` and `removed` also apply to terminating endpoints that still serve,
       // so these two are needed even if no endpoint is ready.
-      const affectsTerminating = others === "lastResort" || others === "removed";
-      if (pool.ready.length > 0 || affectsTerminating) demotions.push(...forPorts(others));
+      const affectsTerminating = unchosenRole === "lastResort" || unchosenRole === "removed";
+      if (pool.ready.length > 0 || affectsTerminating) demotions.push(...forPorts(unchosenRole));
     }
     if (pool.leftOut.length > 0) parts.push({ endpoints: pool.leftOut, demotions: forPorts(leftOut) });
   }

@@ -32,8 +32,8 @@ export function selectHeadless(
   for (const { family, pools, roles, tiers, active } of groups) {
     const pool = pools[at];
     if (pool === undefined) continue;
-    const { chosen, others } = roles[at]!;
-    if (others === "removed") demotions.push({ role: "idle", family });
+    const { chosen, unchosenRole } = roles[at]!;
+    if (unchosenRole === "removed") demotions.push({ role: "idle", family });
     const isInTier = isUsable(candidate) && candidate.policyTier !== undefined;
     const isAllListed = dns.headless === "all" && active.kind === "tier" && isInTier;
     const hasPriority = dns.srv === "tiered" && pool.ready.length > 0 && (isInTier || chosen !== "none");

@@ -45,7 +45,10 @@ export interface SlicePlan {
   /** Ports as the exporting cluster reports them, if they differ from `ports`. */
   readonly originPorts?: readonly EndpointPort[];
   /** What the cluster exported, so that it can be restored after a restart. Only the first slice of each cluster has it. */
-  readonly record?: Pick<ServiceExportState, "record" | "version" | "countsFromMs" | "behind" | "refused">;
+  readonly record?: Pick<
+    ServiceExportState,
+    "record" | "version" | "countsFromMs" | "backingPods" | "refused"
+  >;
 }
 
 export interface SliceContext {
@@ -79,12 +82,12 @@ export function planSlices(packed: ImportedService, context: SliceContext): read
     const plans = families.flatMap((family) => planFamily(imported, cluster, family, context));
     const family = families[0]?.family ?? cluster.record.ipFamilies[0] ?? "IPv4";
     const first = plans[0] ?? planRecordSlice(imported, cluster, family, context);
-    const { version, countsFromMs, behind, refused } = cluster;
+    const { version, countsFromMs, backingPods, refused } = cluster;
     const record = {
       record: cluster.record,
       ...(countsFromMs !== undefined && { countsFromMs }),
       ...(version && { version }),
-      ...(behind && { behind }),
+      ...(backingPods && { backingPods }),
       ...(refused && { refused }),
     };
     return [{ ...first, record }, ...plans.slice(1)];

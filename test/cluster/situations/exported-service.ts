@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { endpointsOf } from "../support/objects.ts";
 import { resourcePath, type TestCluster } from "../support/test-cluster.ts";
-import { eventually } from "./on-call.ts";
+import { waitForResult } from "./on-call.ts";
 
 export async function ensureNamespace(clusters: readonly TestCluster[], name: string): Promise<void> {
   for (const cluster of clusters)
@@ -36,7 +36,7 @@ export class ExportedService implements AsyncDisposable {
 
   /** Waits until a cluster has a ready import with the endpoint. */
   async isIn(importer: TestCluster): Promise<void> {
-    await eventually(`${this.#name} in ${importer.id}`, async () => {
+    await waitForResult(`${this.#name} in ${importer.id}`, async () => {
       const found = await importer.serviceImport(this.#namespace, this.#name);
       assert.partialDeepStrictEqual(found?.status?.conditions, [{ type: "Ready", status: "True" }]);
       return (await this.#countEndpoints(importer)) === 1;
@@ -44,7 +44,7 @@ export class ExportedService implements AsyncDisposable {
   }
 
   async isGoneFrom(importer: TestCluster): Promise<void> {
-    await eventually(
+    await waitForResult(
       `no ${this.#name} in ${importer.id}`,
       async () => (await this.#countEndpoints(importer)) === 0,
     );

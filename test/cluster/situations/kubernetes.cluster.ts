@@ -6,7 +6,7 @@ import { writes } from "../support/audit.ts";
 import { blackholeApiConnections } from "../support/packets.ts";
 import { openClusters, resourcePath } from "../support/test-cluster.ts";
 import { ExportedService, ensureNamespace } from "./exported-service.ts";
-import { eventually, OnCall } from "./on-call.ts";
+import { OnCall, waitForResult } from "./on-call.ts";
 import { WatchProxy } from "./watch-proxy.ts";
 
 const { clusters } = openClusters();
@@ -134,5 +134,5 @@ test("5. an export is removed while the importer's API server is down", async ()
   }
   await onCall.readsLog(west, /Kubernetes API answers again/);
   await coupons.isGoneFrom(west);
-  await eventually("the import to be deleted", async () => !(await west.serviceImport("shop", "coupons")));
+  await waitForResult("the import to be deleted", async () => !(await west.serviceImport("shop", "coupons")));
 });

@@ -27,7 +27,7 @@ export interface Signs {
 }
 
 /** Repeats a check until it returns a truthy value without an error. */
-export function eventually<T>(what: string, check: () => Promise<T | false | undefined>): Promise<T> {
+export function waitForResult<T>(what: string, check: () => Promise<T | false | undefined>): Promise<T> {
   return waitFor(what, async () => (await check()) || undefined, {
     timeoutMs: HANGS_AFTER_MS,
     everyMs: 1_000,
@@ -78,7 +78,7 @@ export class OnCall {
   }
 
   async runs(cluster: TestCluster, command: readonly string[], expected: RegExp): Promise<void> {
-    const output = await eventually(`causeway ${command[0]}`, async () => {
+    const output = await waitForResult(`causeway ${command[0]}`, async () => {
       const { code, stdout, stderr } = await causeway(...command, "--context", cluster.id);
       assert.match(stdout + stderr, expected);
       return `(exit status ${code}) ${stdout}${stderr}`;
@@ -88,7 +88,7 @@ export class OnCall {
 
   /** Waits for a line that was logged during this test. Lines have the form `level message key=value …`. */
   async readsLog(cluster: TestCluster, expected: RegExp): Promise<void> {
-    const found = await eventually(`${expected} in the log of ${cluster.id}`, async () => {
+    const found = await waitForResult(`${expected} in the log of ${cluster.id}`, async () => {
       const lines = this.#logOf(cluster);
       return lines.find((line) => expected.test(line)) ?? assert.fail(lines.join("\n"));
     });
@@ -109,7 +109,7 @@ export class OnCall {
       await untilAlerts(this.#prometheus, [], IGNORED_ALERTS);
       return "none";
     }
-    return eventually(`alert ${expected}`, async () => {
+    return waitForResult(`alert ${expected}`, async () => {
       const alerts = await this.#prometheus.alerts();
       const ids = alerts.map(({ id }) => id);
       const found =
@@ -120,7 +120,7 @@ export class OnCall {
   }
 
   async #reset(clusters: readonly TestCluster[]): Promise<void> {
-    await eventually("no problems and no alerts", async () => {
+    await waitForResult("no problems and no alerts", async () => {
       for (const cluster of clusters) {
         const codes = (await cluster.status()).problems.map(({ code }) => code);
         // The daemon reports these problems for some minutes.

@@ -145,12 +145,12 @@ test("WorkQueue delays neither creations nor other keys after a write", async ()
         await clock.advance(atMs + 10);
       }
       queue.add("b");
-      queue.add("a", { creation: true });
+      queue.add("a", { skipsRateLimit: true });
       await clock.advance(1);
       assert.deepEqual(timesOf(runs, "a"), [0, 30]);
       assert.deepEqual(timesOf(runs, "b"), [30]);
       for (let count = 0; count < 20; count += 1) {
-        queue.add("a", { creation: true });
+        queue.add("a", { skipsRateLimit: true });
         await clock.advance(1);
       }
       runs.length = 0;
@@ -256,7 +256,7 @@ test("WorkQueue limits the back-off, and resets it after a success", async () =>
       fails = false;
       while (queue.depth > 0) await clock.advance(100);
       fails = true;
-      queue.add("a", { creation: true });
+      queue.add("a", { skipsRateLimit: true });
       const at = clock.now();
       await clock.advance(400);
       assert.deepEqual(timesOf(runs, "a").slice(-2), [at, at + 300]);
@@ -333,7 +333,7 @@ test("WorkQueue waits for Retry-After even when the key changes", async () => {
     async ({ queue, clock, runs }) => {
       queue.add("a");
       await clock.advance(1_000);
-      queue.add("a", { creation: true });
+      queue.add("a", { skipsRateLimit: true });
       await clock.advance(4_500);
       assert.deepEqual(timesOf(runs, "a"), [0, 5_000]);
     },
@@ -518,7 +518,7 @@ test("WorkQueue runs every added key once at a time within the concurrency limit
       key,
       priority: fc.constantFrom(...PRIORITIES),
       afterMs: fc.constantFrom(0, 0, 100, 2_000),
-      creation: fc.boolean(),
+      skipsRateLimit: fc.boolean(),
     }),
     fc.record({ kind: fc.constant("wait" as const), ms: fc.nat(1_000) }),
     fc.record({ kind: fc.constant("retry now" as const) }),

@@ -143,7 +143,7 @@ test("restoreRecords returns external addresses, and the number of pods behind t
   const seen = withReachableEndpoints(makeState(WEST, { externalAddresses }, pods), here, there);
   const written = planAll([seen]).map((plan) => write(plan));
   const [read] = restoreRecords(CART, written, undefined).states;
-  assert.deepEqual(read?.behind, { ready: 1, total: 2 });
+  assert.deepEqual(read?.backingPods, { ready: 1, total: 2 });
   assert.deepEqual(read, seen);
 });
 

@@ -42,10 +42,10 @@ for (const [here, there] of [
 }
 
 test("withReachableEndpoints replaces pods in another network by external addresses", () => {
-  const { endpoints, behind } = withReachableEndpoints(west(NODES, [true, false, true]), HERE, THERE);
+  const { endpoints, backingPods } = withReachableEndpoints(west(NODES, [true, false, true]), HERE, THERE);
   const reported = endpoints.map(({ address, ready, ports }) => `${address}:${ports[0]?.port} ${ready}`);
   assert.deepEqual(reported, ["192.0.2.11:30080 true", "192.0.2.12:30080 true"]);
-  assert.deepEqual(behind, { ready: 2, total: 3 });
+  assert.deepEqual(backingPods, { ready: 2, total: 3 });
 });
 
 test("withReachableEndpoints reports external addresses as ready while a pod is ready", () => {

@@ -23,7 +23,7 @@ function pods(cluster: ClusterId, ready: number, total = ready): ServiceExportSt
 /** 30 ready pods behind one load balancer address. */
 const BEHIND_LOAD_BALANCER = {
   ...makeState(WEST, {}, [makeEndpoint("192.0.2.1")]),
-  behind: { ready: 30, total: 30 },
+  backingPods: { ready: 30, total: 30 },
 };
 
 function weighted(east: number, west: number): Partial<FailoverRules> {

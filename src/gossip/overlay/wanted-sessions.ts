@@ -2,9 +2,9 @@ import type { ClusterId } from "../../model/names.ts";
 import type { Context } from "../context/context.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { Self } from "../membership/own-member.ts";
-import { Topology, type TopologyPreset } from "../overlay/topology.ts";
 import type { Session } from "../session/session.ts";
 import type { Sessions } from "../session/sessions.ts";
+import { Topology, type TopologyPreset } from "./topology.ts";
 
 /** Neighbours are chosen again after this time, because round-trip times change. */
 const REVIEW_MS = 10_000;

@@ -1,6 +1,6 @@
 // Escapes untrusted text. HTTP responses and CLI output contain text from other clusters, such as exported annotations.
 
-import { escapeText } from "../../model/printable.ts";
+import { escapeText } from "./printable.ts";
 
 /** Copies a JSON value and escapes all its strings, so that they cannot add lines to formatted output. */
 export function escapeStrings<T>(value: T): T {
