@@ -108,6 +108,7 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
   const dnsPlan = values["no-dns"] ? undefined : await configureDns(session, daemon, { resolver });
   if (!values["no-wait"]) {
     await waitForDaemon(session, daemon);
+    daemon.forgetReplica();
     await reportIdentity(session, daemon, plan);
     if (dnsPlan !== undefined) await verifyDns(session, daemon, dnsPlan);
   }

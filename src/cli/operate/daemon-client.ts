@@ -91,6 +91,11 @@ export class DaemonClient implements AsyncDisposable {
       : new DaemonDownError(`No pod of the daemon can start (${causes})`);
   }
 
+  /** Lets the next request choose a replica again, for example after a rollout. */
+  forgetReplica(): void {
+    this.#lastAnswering = undefined;
+  }
+
   async #explainAbsence(): Promise<DaemonError> {
     const { kubectl, namespace } = this;
     const deployment = await kubectl.get("deployment", "causeway", namespace).catch(() => undefined);

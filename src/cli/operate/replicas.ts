@@ -11,6 +11,8 @@ export interface Replica {
   /** Why the pod is not ready, such as `CrashLoopBackOff`. */
   readonly notReady?: string;
   readonly isRunning: boolean;
+  /** The pod is being deleted. It still answers for some seconds. */
+  readonly isTerminating?: true;
   readonly restarts: number;
   readonly image?: string | undefined;
   readonly metricsPort?: number | undefined;
@@ -46,8 +48,8 @@ export async function findReplicas(kubectl: Kubectl, namespace: string): Promise
   const replicas =
     pods.length > 0 ? pods.map((pod) => replicaOf(pod)) : await findLocalReplicas(kubectl, namespace);
   const leader = replicas.length > 1 ? await findLeader(kubectl, namespace) : undefined;
-  const rankOf = ({ name, notReady }: Replica) =>
-    (notReady === undefined ? 0 : 2) + (name === leader ? 0 : 1);
+  const rankOf = ({ name, notReady, isTerminating }: Replica) =>
+    (notReady === undefined && !isTerminating ? 0 : 2) + (name === leader ? 0 : 1);
   return replicas.toSorted((a, b) => rankOf(a) - rankOf(b));
 }
 
@@ -70,6 +72,7 @@ export function replicaOf({ metadata, spec, status }: Pod, containerName = DAEMO
     image,
     metricsPort: ports?.find(({ name }) => name === "http")?.containerPort,
     restarts: container?.restartCount ?? 0,
+    ...(metadata.deletionTimestamp !== undefined && { isTerminating: true }),
     ...(container?.ready !== true && { notReady: waiting ?? (isRunning ? "not ready" : "Pending") }),
   };
 }

@@ -5,7 +5,7 @@ import { Kubectl } from "../../../src/cli/kubectl.ts";
 import { DaemonClient } from "../../../src/cli/operate/daemon-client.ts";
 import { parseStatusUrls } from "../../../src/cli/operate/replicas.ts";
 import { HANGS_AFTER_MS, until } from "../../support/until.ts";
-import { fakeCluster } from "./fake-cluster.ts";
+import { fakeCluster, readyPod } from "./fake-cluster.ts";
 
 async function openClient(): Promise<DaemonClient> {
   const { signal } = new AbortController();
@@ -37,6 +37,17 @@ test("DaemonClient uses another replica if the leader does not answer", async ()
   await using _ = await fakeCluster({ leader: undefined, follower: {} });
   await using client = await openClient();
   assert.equal((await client.status()).self.cluster, "east");
+});
+
+test("DaemonClient asks a new pod after a rollout, although the old leader still answers", async () => {
+  await using cluster = await fakeCluster({ leader: {}, follower: {} });
+  await using client = await openClient();
+  await client.status();
+  const metadata = { name: "leader", deletionTimestamp: "2026-01-01T00:00:00Z" };
+  cluster.answer("labelSelector", { items: [{ ...readyPod("leader"), metadata }, readyPod("follower")] });
+  client.forgetReplica();
+  await client.status();
+  assert.deepEqual(cluster.calls().match(/pod\/.*/g), ["pod/leader :8310", "pod/follower :8310"]);
 });
 
 test("DaemonClient names the error of each replica if none answers", async () => {

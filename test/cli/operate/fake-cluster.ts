@@ -69,7 +69,7 @@ export async function fakeCluster(
   };
 }
 
-function readyPod(name: string): object {
+export function readyPod(name: string): object {
   return {
     metadata: { name },
     spec: { containers: [{ name: "causeway", ports: [{ name: "gossip" }] }] },
