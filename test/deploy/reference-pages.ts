@@ -88,12 +88,11 @@ function defaultOf({ default: value, type }: Schema): string {
 }
 
 function metricsPage(): string {
-  const rowOf = ({ name, help, labels = [] }: (typeof GAUGES)[number]) => [
+  const rowOf = ({ name, help, labels = [] }: Pick<(typeof GAUGES)[number], "name" | "help" | "labels">) => [
     `\`${name}\``,
     labels.map((label) => `\`${label}\``).join(", "),
     escapeText(help),
   ];
-  const histograms = HISTOGRAMS.map(({ name, help }) => [`\`${name}\``, escapeText(help)]);
   return `# Metrics
 
 ${generatedFrom("src/http/metrics/metric-list.ts")}
@@ -117,7 +116,7 @@ ${table(["Name", "Labels", "Meaning"], COUNTERS.map(rowOf))}
 
 ## Histograms
 
-${table(["Name", "Meaning"], histograms)}
+${table(["Name", "Labels", "Meaning"], HISTOGRAMS.map(rowOf))}
 `;
 }
 

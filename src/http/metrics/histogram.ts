@@ -8,6 +8,7 @@ export interface Distribution {
 export interface HistogramSpec<Facts> {
   readonly name: string;
   readonly help: string;
+  readonly labels?: readonly string[];
   /** Label values are constants or cluster ids, and need no escaping. */
   readonly read: (
     facts: Facts,

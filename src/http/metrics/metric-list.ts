@@ -317,6 +317,7 @@ export const HISTOGRAMS: readonly HistogramSpec<CounterFacts>[] = [
   {
     name: "causeway_propagation_duration_seconds",
     help: "Time from a change of this cluster's exports until a connected peer acknowledged it. Changes that are signed together count once.",
+    labels: ["peer"],
     read: ({ propagation }) => propagation.map(({ peer, seconds }) => [{ peer }, seconds]),
   },
   {
@@ -327,11 +328,13 @@ export const HISTOGRAMS: readonly HistogramSpec<CounterFacts>[] = [
   {
     name: "causeway_dns_response_size_bytes",
     help: "Size of replies.",
+    labels: ["proto"],
     read: ({ dns }) => dns.replyBytes.map(({ proto, sizes }) => [{ proto }, sizes] as const),
   },
   {
     name: "causeway_dns_programming_duration_seconds",
     help: "Time from a change of a service until DNS answers with it.",
+    labels: ["kind"],
     read: ({ dns }) => dns.programming.map(({ kind, durations }) => [{ kind }, durations] as const),
   },
 ];
