@@ -17,6 +17,7 @@ export interface Round extends ClustersOptions {
  * - `replicas`: tests that need a cluster with several replicas of its daemon.
  * - `bare`: tests that install Causeway themselves. Each file gets new clusters.
  * - `situations`: outages as `causeway status`, the page, alerts and logs show them. They need three clusters.
+ * - `failures`: the connections that clients lose in each kind of failure. The test installs Causeway itself, in three clusters.
  * - `api`: tests of the embedded API server and of the Kubernetes controllers, which must pass with a real API server, too.
  * - `quickApi`: the tests of `api` without those of kubectl.
  */
@@ -28,6 +29,7 @@ export type SuiteName =
   | "replicas"
   | "bare"
   | "situations"
+  | "failures"
   | "api"
   | "quickApi";
 
@@ -51,6 +53,8 @@ export interface Options {
 
 /** After a failure without `--logs`, the logs are copied to a new folder in this one. */
 export const FAILURE_LOGS = ".causeway/cluster-logs";
+/** The only file of the suite `failures`. */
+export const FAILURES_FILE = "every-failure.cluster.ts";
 const MAX_TIMES = 1_000;
 
 export const HELP = `Starts real Kubernetes clusters on this machine, without containers, with a Causeway daemon in each.
@@ -64,13 +68,14 @@ Usage: npm run test:cluster -- [options] [test files]   runs the tests against t
   --programs DIR   search for programs in this folder first, then in PATH, then in the cache
   --kubernetes V   version of Kubernetes, 1.25 or newer, such as 1.34, or 1.37.3 to build one that conda-forge lacks
   --keep           after a failure, leave the clusters running until Ctrl-C
-  --clusters N     number of clusters, 1 to ${MAX_CLUSTERS} (default 2)
+  --clusters N     number of clusters, 1 to ${MAX_CLUSTERS} (default 2; with --failures 3)
   --families F     ipv4, dual (IPv4 and IPv6), or mixed (the first cluster is dual, the others are ipv4) (default ipv4)
   --reverse        reverse the order of the clusters; tests export from the first one
   --conformance    run only the tests that cover the public conformance suite
   --quick          run only the tests that can run in parallel, and no tests of kubectl; takes a few minutes
   --replicas       start a replica of the daemon on every node, and run the tests of replicas
   --situations     test what status, page, alerts and logs show during outages, with three clusters; needs chromium and prometheus
+  --failures       apply each kind of failure under client load, and print lost connections and times; with three clusters
   --api            start only one API server, and run the tests of the embedded API server and of the Kubernetes
                    controllers against it
   --all            run the tests in all combinations: 2 and 3 clusters, each family, both orders
@@ -95,14 +100,19 @@ const FAMILIES = {
 export function readOptions(argv: readonly string[]): Options | undefined {
   const { values, positionals } = parse(argv);
   if (values.help === true) return undefined;
-  if (values.bare && (values.all || values.api))
-    throw new HarnessError("--bare cannot be combined with --all or --api", { isUsageError: true });
+  values.failures ||= positionals.some((file) => file.endsWith(FAILURES_FILE));
+  const isBare = values.bare || values.failures;
+  if (isBare && (values.all || values.api))
+    throw new HarnessError("--bare and --failures cannot be combined with --all or --api", {
+      isUsageError: true,
+    });
+  const { clusters = values.failures ? "3" : "2" } = values;
   const round: Round = {
-    clusterCount: values.situations ? 3 : readCount("--clusters", values.clusters, MAX_CLUSTERS),
+    clusterCount: values.situations ? 3 : readCount("--clusters", clusters, MAX_CLUSTERS),
     ...readFamilies(values.families),
     reverse: values.reverse,
-    withDaemons: !values["no-daemons"] && !values.bare,
-    isBare: values.bare,
+    withDaemons: !values["no-daemons"] && !isBare,
+    isBare,
     isReplicated: values.replicas,
     suites: suitesOf(values),
   };
@@ -137,7 +147,9 @@ function suitesOf({
   quick,
   bare,
   situations,
+  failures,
 }: ReturnType<typeof parse>["values"]): SuiteName {
+  if (failures) return "failures";
   if (bare) return "bare";
   if (situations) return "situations";
   if (replicas) return "replicas";
@@ -190,12 +202,13 @@ function parse(argv: readonly string[]) {
       args: [...argv],
       allowPositionals: true,
       options: {
-        clusters: { type: "string", default: "2" },
+        clusters: { type: "string" },
         families: { type: "string", default: "ipv4" },
         reverse: { type: "boolean", default: false },
         api: { type: "boolean", default: false },
         conformance: { type: "boolean", default: false },
         situations: { type: "boolean", default: false },
+        failures: { type: "boolean", default: false },
         quick: { type: "boolean", default: false },
         replicas: { type: "boolean", default: false },
         times: { type: "string", default: "1" },

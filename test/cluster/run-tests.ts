@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import type { Clusters } from "./harness/clusters.ts";
 import { FACTS_VARIABLE } from "./harness/facts.ts";
 import { log, seconds } from "./log.ts";
-import { describeRound, type Options, type Round, type SuiteName } from "./options.ts";
+import { describeRound, FAILURES_FILE, type Options, type Round, type SuiteName } from "./options.ts";
 
 const FOLDER = fileURLToPath(new URL(".", import.meta.url));
 /** Exit status if a signal has ended the test runner. */
@@ -117,11 +117,13 @@ function filesOf(suites: SuiteName): readonly string[] {
   if (suites === "conformance") return find(CONFORMANCE.map((name) => `services/${name}.cluster.ts`));
   if (suites === "quick") return find([...PARALLEL_FILES].map((name) => `services/${name}`));
   if (suites === "situations") return find(["situations/*.cluster.ts"]);
+  if (suites === "failures") return find([`failures/${FAILURES_FILE}`]);
   if (OWN_CLUSTERS.includes(suites)) return find([`*/${suites}.cluster.ts`]);
   if (suites === "quickApi") return find(API_FILES);
   if (suites === "api") return find([...API_FILES, "../clients/api/*.kubectl.ts"]);
   return find(["!(situations)/*.cluster.ts"]).filter(
-    (file) => !OWN_CLUSTERS.some((name) => file.endsWith(`/${name}.cluster.ts`)),
+    (file) =>
+      !file.endsWith(FAILURES_FILE) && !OWN_CLUSTERS.some((name) => file.endsWith(`/${name}.cluster.ts`)),
   );
 }
 

@@ -247,11 +247,6 @@ test("traffic leaves a preferred cluster whose nodes are all disconnected, and r
 });
 
 if (other.facts.nodes.length > 1) {
-  test("traffic avoids a lost node of the preferred cluster once Kubernetes has detected the loss", async (t) => {
-    const begin = () => unplug(other.facts.nodes.slice(1));
-    await runOutage(t, { begin, best: other, fallback: other, withinMs: 90_000 });
-  });
-
   test("with probes, traffic avoids a lost node before Kubernetes has detected the loss", async (t) => {
     await prefer(other, { probe: {} });
     await sleep(10_000); // The endpoints must answer probes before the outage.

@@ -5,6 +5,7 @@ import { run } from "../commands.ts";
 import type { NodeFacts } from "../harness/facts.ts";
 import { WAIT } from "../install/user.ts";
 import type { KubeObject } from "../support/api-client.ts";
+import { HELLO } from "../support/hello.ts";
 import { unplug } from "../support/packets.ts";
 import { resourcePath, type TestCluster } from "../support/test-cluster.ts";
 import { mutateSlices, refuseSlices } from "../support/webhook.ts";
@@ -279,7 +280,11 @@ async function onNodes(
   }
 }
 
-function addRule(nodes: readonly NodeFacts[], rule: string, undo: AsyncDisposableStack): Promise<void> {
+export function addRule(
+  nodes: readonly NodeFacts[],
+  rule: string,
+  undo: AsyncDisposableStack,
+): Promise<void> {
   return onNodes(nodes, `iptables -w -I ${rule}`, `iptables -w -D ${rule}`, undo);
 }
 
@@ -330,7 +335,7 @@ function setMember(
 }
 
 /** Scales a Deployment from two replicas to none, and waits until its pods are gone. */
-async function stopPods(
+export async function stopPods(
   cluster: TestCluster,
   namespace: string,
   name: string,
@@ -344,12 +349,12 @@ async function stopPods(
     { spec: { replicas: 2 } },
     undo,
   );
-  const areGone = async () =>
-    (await cluster.pods(namespace, `app.kubernetes.io/name=${name}`)).length === 0 || undefined;
+  const label = name === HELLO ? "app" : "app.kubernetes.io/name";
+  const areGone = async () => (await cluster.pods(namespace, `${label}=${name}`)).length === 0 || undefined;
   await waitFor(`the pods of ${name} to be gone`, areGone, WAIT);
 }
 
-async function rollOut(cluster: TestCluster, namespace: string, name: string): Promise<void> {
+export async function rollOut(cluster: TestCluster, namespace: string, name: string): Promise<void> {
   await cluster.kubectl.ok(`-n ${namespace} rollout restart deployment ${name}`);
   await untilRolledOut(cluster, namespace, name);
 }
