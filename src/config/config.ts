@@ -2,6 +2,7 @@ import { isLabelValue } from "../model/label-syntax.ts";
 import { type ClusterId, isClusterId, isDnsLabel } from "../model/names.ts";
 import { DETECTED_RANGES, isAddressRange } from "../model/ranges.ts";
 import { DNS_SETTINGS } from "./dns-settings.ts";
+import { OUTSIDE_SETTINGS } from "./outside-settings.ts";
 import {
   advertisedAddresses,
   dialAddresses,
@@ -182,6 +183,7 @@ const SETTINGS = {
     help: "What other clusters may export to this one: into which namespaces, with endpoints in which address ranges, and how many services. spec.grants of a ClusterSetMember takes precedence. If unset, all namespaces except kube-*, openshift* and the daemon's own.",
   }),
   dns: DNS_SETTINGS,
+  outside: OUTSIDE_SETTINGS,
 
   http: {
     listen: listenAddress({

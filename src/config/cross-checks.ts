@@ -1,6 +1,7 @@
 import { isIP } from "node:net";
 import { formatHostPort, type HostPort } from "../model/host-port.ts";
 import type { Config } from "./config.ts";
+import { outsideProblems } from "./outside-settings.ts";
 import { findZoneConflict } from "./zone-conflicts.ts";
 
 /**
@@ -27,7 +28,7 @@ export function crossProblems(config: Config, invalidKeys: ReadonlySet<string>):
   }
   const zoneConflict = findZoneConflict(config.dns.zones);
   if (zoneConflict !== undefined) problems.push(`dns.zones: ${zoneConflict}`);
-  problems.push(...portConflicts(config));
+  problems.push(...outsideProblems(config, invalidKeys), ...portConflicts(config));
   const { topology, hubs } = config.gossip;
   if (topology === "hubs" && hubs.length === 0 && !invalidKeys.has("gossip.hubs"))
     problems.push('gossip.hubs is missing: gossip.topology "hubs" needs one hub or more');
@@ -45,9 +46,10 @@ interface Listener {
   readonly address: HostPort;
 }
 
-function portConflicts({ dns, gossip, http, status }: Config): readonly string[] {
+function portConflicts({ dns, outside, gossip, http, status }: Config): readonly string[] {
   const listeners: readonly Listener[] = [
     ...dns.listen.map((address) => ({ key: "dns.listen", address })),
+    ...outside.listen.map((address) => ({ key: "outside.listen", address })),
     { key: "gossip.listen", address: gossip.listen },
     { key: "http.listen", address: http.listen },
     { key: "status.listen", address: status.listen },
@@ -66,7 +68,7 @@ function portConflicts({ dns, gossip, http, status }: Config): readonly string[]
 function isSamePort({ key, address: a }: Listener, { key: otherKey, address: b }: Listener): boolean {
   if (a.port === 0 || a.port !== b.port) return false; // With port 0, the system chooses a free port.
   if (a.host === b.host) return key !== "http.listen" || otherKey !== "status.listen"; // One HTTP server can serve both settings.
-  // Only dns.listen has several addresses. If one of them is IPv4, the DNS server binds "::" to IPv6 only (IPV6_V6ONLY).
+  // Only the DNS servers have several addresses. If one of them is IPv4, the DNS server binds "::" to IPv6 only (IPV6_V6ONLY).
   const isIpv6Only = key === otherKey;
   return includesHost(a.host, b.host, isIpv6Only) || includesHost(b.host, a.host, isIpv6Only);
 }

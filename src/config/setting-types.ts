@@ -156,10 +156,24 @@ export function zones(spec: Described<readonly string[]>): Setting<readonly stri
     ...spec,
     form: "DNS names; several with commas",
     read(raw) {
-      const found = texts(raw)?.map((name) => name.toLowerCase().replace(/\.$/, "")) ?? [];
+      const found = texts(raw)?.map(canonicalName) ?? [];
       return found.length > 0 && found.every(isDomain) ? found : undefined;
     },
   });
+}
+
+/** Defines one DNS name without a default, in the form of {@link zones}. */
+export function dnsName(spec: { readonly help: string }): Setting<string> {
+  return textSetting({
+    ...spec,
+    form: "a DNS name",
+    fallback: "",
+    read: (raw) => [canonicalName(scalar(raw) ?? "")].find(isDomain),
+  });
+}
+
+function canonicalName(name: string): string {
+  return name.toLowerCase().replace(/\.$/, "");
 }
 
 export function ranges(spec: { readonly help: string }): Setting<readonly string[]> {
@@ -191,7 +205,7 @@ export function listenAddresses(spec: Described<readonly HostPort[]>): Setting<r
   return textSetting({
     ...spec,
     form: `${IP_PORT_FORM}; several with commas`,
-    shownDefault: spec.fallback.map(formatHostPort).join(","),
+    shownDefault: spec.fallback.map(formatHostPort).join(",") || "none",
     read(raw) {
       const found = texts(raw)?.map(parseHostPort) ?? [];
       const valid = found.filter((address) => address?.host === "" || isIP(address?.host ?? "") > 0);
@@ -326,7 +340,7 @@ function isRange(range: string): range is string {
   return isAddressRange(range);
 }
 
-function isNamespacePattern(pattern: string): pattern is string {
+export function isNamespacePattern(pattern: string): pattern is string {
   return isDnsLabel(pattern) || /^([a-z0-9][-a-z0-9]*)?\*$/.test(pattern);
 }
 

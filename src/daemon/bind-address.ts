@@ -9,3 +9,8 @@ export function toBindAddress({ host, port }: HostPort): HostPort {
   );
   return { host: hasIpv6 ? "::" : "0.0.0.0", port };
 }
+
+/** The address ranges from which the self-check of a DNS server on these addresses sends its queries. */
+export function ownRanges(listen: readonly HostPort[]): readonly string[] {
+  return ["127.0.0.0/8", "::1/128", ...listen.map(({ host }) => `${host}/${host.includes(":") ? 128 : 32}`)];
+}

@@ -1,5 +1,6 @@
 import type { Logger } from "pino";
 import { type Config, configuredClusterId } from "../config/config.ts";
+import { outsideWarnings } from "../config/outside-settings.ts";
 import { invalidConfig } from "../config/read-config.ts";
 import { credentialFileProblems } from "../kubernetes/client/credential-files.ts";
 import { findAccount } from "../kubernetes/client/kubeconfig.ts";
@@ -48,7 +49,7 @@ export function findConfigWarnings(config: Config): readonly string[] {
   const { failover, region, zone } = config;
   const cluster = configuredClusterId(config) ?? ("" as ClusterId);
   const warnings = failover.default ? warningsForRules(failover.default, { cluster, region, zone }) : [];
-  return warnings.map(({ message }) => `failover.default: ${message}`);
+  return [...warnings.map(({ message }) => `failover.default: ${message}`), ...outsideWarnings(config)];
 }
 
 /** Runs a check and returns its problems. If the check throws a DaemonError, each line of the message is a problem. */

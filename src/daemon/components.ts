@@ -16,6 +16,7 @@ import type { Shift } from "../resolve/report/traffic-shift.ts";
 import type { ChangeRecorder } from "../tracing/change-recorder.ts";
 import type { ImportGrants } from "../trust/import-grants.ts";
 import type { WithdrawnImports } from "./facts/withdrawn-imports.ts";
+import type { OutsideZone } from "./outside-zone.ts";
 import type { Replica } from "./replica.ts";
 import type { Resolver } from "./resolver.ts";
 
@@ -36,6 +37,8 @@ export interface Components {
   selfCheck?: SelfCheck;
   clusterDnsChecks?: readonly ClusterDnsCheck[];
   dnsLoad?: RequestRate;
+  /** Stays absent without `outside.listen`. */
+  outside?: OutsideZone;
   client?: Pick<KubeClient, "server" | "health">;
   kubernetes?: Kubernetes;
   resolver?: Resolver;

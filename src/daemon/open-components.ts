@@ -13,7 +13,7 @@ import { formatHostPort } from "../model/host-port.ts";
 import type { ClusterId } from "../model/names.ts";
 import { forecastOf } from "../resolve/what-if.ts";
 import { systemClock } from "../runtime/clock.ts";
-import { toBindAddress } from "./bind-address.ts";
+import { ownRanges, toBindAddress } from "./bind-address.ts";
 import type { Components } from "./components.ts";
 import { gatherCounters } from "./facts/counter-facts.ts";
 import { findReadinessNotes, findReasonsNotReady } from "./facts/readiness.ts";
@@ -27,7 +27,6 @@ import {
 import { ProblemLog } from "./logging/problem-log.ts";
 import { openClusterDnsChecks } from "./open-cluster-dns-checks.ts";
 
-const LOOPBACK = ["127.0.0.0/8", "::1/128"];
 const PROBLEM_CHECK_INTERVAL_MS = 5_000;
 
 export function connect(config: Config, log: Logger) {
@@ -69,6 +68,10 @@ export async function openDns(components: Components, stack: AsyncDisposableStac
   );
   components.dnsLoad = stack.use(new RequestRate(systemClock, () => dns.threadCounts()));
   components.clusterDnsChecks = openClusterDnsChecks(components, dns, stack);
+  if (config.outside.listen.length > 0) {
+    const { OutsideZone } = await import("./outside-zone.ts");
+    components.outside = stack.use(await OutsideZone.open(components));
+  }
   return dns;
 }
 
@@ -76,8 +79,6 @@ function dnsOptions({ dns }: Config, log: Logger): DnsOptions {
   const { zones, ttlSeconds, negativeTtlSeconds, backend, workers, allow, rateLimit, queryLog } = dns;
   const listen = dns.listen.map(toBindAddress);
   const nameServers = serviceNameServers(process.env);
-  // The self-check sends its queries from these addresses.
-  const ownRanges = [...LOOPBACK, ...listen.map(({ host }) => `${host}/${host.includes(":") ? 128 : 32}`)];
   return {
     listen,
     ...(nameServers && { nameServers }),
@@ -87,7 +88,7 @@ function dnsOptions({ dns }: Config, log: Logger): DnsOptions {
     backend,
     workers,
     limits: { maxUdpBytes: dns.maxUdpAnswerBytes },
-    ...(allow.length > 0 && { allow: [...allow, ...ownRanges] }),
+    ...(allow.length > 0 && { allow: [...allow, ...ownRanges(listen)] }),
     ...(rateLimit.repliesPerSecond > 0 && { rateLimit }),
     ...(queryLog.every > 0 && { queryLog }),
     log,

@@ -25,6 +25,7 @@ import { inSlices, nextTurn, SLICE_MS } from "../runtime/event-loop.ts";
 import { Timers } from "../runtime/timers.ts";
 import type { Store } from "../store/store.ts";
 import type { ImportGrants } from "../trust/import-grants.ts";
+import type { OutsideZone } from "./outside-zone.ts";
 import { PreparedDemotion } from "./prepared-demotion.ts";
 import { ResolveRateLimiter } from "./resolve-rate-limiter.ts";
 
@@ -47,6 +48,8 @@ interface ResolverOptions {
     "policyOf" | "failoverIn" | "labelsOf" | "clusterIpsOf" | "familiesInUse" | "namespaceExists"
   >;
   readonly prober: Pick<Prober, "probeResultOf" | "unresponsiveEndpoints">;
+  /** Absent if this daemon serves no zone for outside clients. */
+  readonly outside?: Pick<OutsideZone, "resolve">;
   /** Called once for each batch of services in which something changed. */
   onResolved(changes: ResolvedChanges, before: Table): void;
 }
@@ -234,7 +237,9 @@ export class Resolver implements Disposable {
     );
     this.#trackReadiness(service, input.states, input.nowMs);
     const resolved = resolveService(input);
-    return resolved && this.#packer.pack(resolved, this.#table.get(service));
+    if (resolved === undefined) return undefined;
+    const outside = this.#options.outside?.resolve(input, this.#options.store.statesOf(service));
+    return this.#packer.pack(outside ? { ...resolved, outside } : resolved, this.#table.get(service));
   }
 
   #inputOf(service: ServiceName, assumed?: ClusterFacts): ResolveInput {

@@ -22,6 +22,8 @@ export interface ExtraSettings {
     readonly backend?: "auto" | "dgram" | "ffi";
     readonly forwardingCheck?: { readonly servers: readonly string[] };
   };
+  /** The settings `outside` of each cluster. */
+  readonly outside?: object;
   readonly log?: { readonly level?: string };
   readonly tracing?: { readonly endpoint: string; readonly sample: number };
   /** Network by cluster id. Default: all clusters are in the same network. */
@@ -70,6 +72,7 @@ export function daemonConfig(
     http: { listen: at(ports.http) },
     status: { listen: at(ports.http) },
     lameduckSeconds: 0,
+    ...(extra.outside && { outside: extra.outside }),
     ...(extra.log && { log: extra.log }),
     ...(extra.tracing && { tracing: extra.tracing }),
     ...(extra.networks?.[id] && { network: extra.networks[id] }),

@@ -4,7 +4,9 @@ import type { Clock } from "../runtime/clock.ts";
 import type { DnsLimits } from "./dns-limits.ts";
 import type { QueryLogSettings } from "./respond/query-log.ts";
 import type { RateLimitSettings } from "./respond/rate-limit.ts";
+import type { Delegation } from "./respond/responder.ts";
 import type { loadLibc } from "./sockets/libc.ts";
+import type { ZoneContent } from "./table/name-answers.ts";
 import type { BackendChoice } from "./workers/worker-pool.ts";
 import type { Spawn } from "./workers/worker-slot.ts";
 
@@ -12,13 +14,16 @@ import type { Spawn } from "./workers/worker-slot.ts";
 export interface DnsOptions {
   /** IP addresses and ports, for UDP and TCP. `::` also accepts IPv4 if no IPv4 address with the same port is listed. */
   readonly listen: readonly HostPort[];
-  /** DNS zones. Each zone contains all services. */
+  /** DNS zones. Each zone has the same names. */
   readonly zones?: readonly string[];
   readonly ttlSeconds?: number;
   /** TTL of negative answers; `respond/responder.ts` applies it. */
   readonly negativeTtlSeconds?: number;
   /** Addresses of `ns.dns.<zone>`, the name server of the zones; default: `defaultNameServers`. */
   readonly nameServers?: readonly string[];
+  /** Default: the names of `clusterset.local`. */
+  readonly content?: ZoneContent;
+  readonly delegation?: Delegation;
   /** Number of threads that answer UDP. */
   readonly workers?: number;
   readonly backend?: BackendChoice;

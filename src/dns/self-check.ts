@@ -21,6 +21,8 @@ interface SelfCheckOptions {
   /** Addresses of the server. For a wildcard address, loopback is queried. */
   readonly addresses: readonly HostPort[];
   readonly zone: string;
+  /** The record to query: the schema version of `clusterset.local` (default), or the SOA record. */
+  readonly record?: "version" | "soa";
   readonly clock: Clock;
 }
 
@@ -74,15 +76,18 @@ export class SelfCheck implements AsyncDisposable {
   }
 
   async #query(server: HostPort, transport: "udp" | "tcp"): Promise<CheckResult> {
-    const { clock, zone } = this.#options;
+    const { clock, zone, record } = this.#options;
     const fail = (problem: string): CheckResult => ({
       kind: "failed",
       message: `${server.host} port ${server.port}: ${problem}`,
     });
     const startedMs = clock.now();
     try {
-      const name = `dns-version.${zone}`;
-      const query = { server, transport, name, type: "TXT", timeoutMs: TIMEOUT_MS } as const;
+      const question =
+        record === "soa"
+          ? ({ name: zone, type: "SOA" } as const)
+          : ({ name: `dns-version.${zone}`, type: "TXT" } as const);
+      const query = { server, transport, ...question, timeoutMs: TIMEOUT_MS };
       const { rcode, answers } = await queryDns(query);
       const tookMs = clock.now() - startedMs;
       if (rcode === RCODE_SERVFAIL) return { kind: "unready", tookMs };

@@ -55,7 +55,7 @@ interface PendingChange {
   readonly sinceMs: number;
 }
 
-/** DNS server for the zones of the clusterset. Threads answer the queries, from a table that this object updates. */
+/** DNS server for the names of imported services. Threads answer the queries, from a table that this object updates. */
 export class DnsServer implements AsyncDisposable {
   readonly #parts: ServerParts;
   /** Names of the zones in lower case. Zones with more labels come first. */
@@ -74,6 +74,9 @@ export class DnsServer implements AsyncDisposable {
   /** Number of pending services that must be served before the server is synced. Undefined until `markSynced` is called. */
   #untilSynced: number | undefined;
   #isSynced = false;
+  #expectsServices = false;
+  /** Whether unknown names get SERVFAIL: while more services are expected, and then until all of them are served. */
+  #isPartial = false;
   readonly #synced = Promise.withResolvers<void>();
   readonly #kernelDrops = new KernelDrops(() => countKernelDrops(this.addresses));
 
@@ -90,7 +93,7 @@ export class DnsServer implements AsyncDisposable {
    * @throws DaemonError PORT_TAKEN or CONFIG_INVALID, with the address
    */
   static async start(options: DnsOptions): Promise<DnsServer> {
-    const { listen, allow, rateLimit, queryLog, log, loadLibc } = options;
+    const { listen, allow, rateLimit, queryLog, log, loadLibc, content, delegation } = options;
     const {
       clock = systemClock,
       ttlSeconds = DNS_SETTINGS.ttlSeconds.fallback,
@@ -102,7 +105,13 @@ export class DnsServer implements AsyncDisposable {
     const seed = randomInt(2 ** 32);
     const table = new TableWriter({ maxBytes: MAX_TABLE_BYTES, slotCount: SLOT_COUNT, seed });
     const nameServers = options.nameServers ?? defaultNameServers(listen);
-    const catalog = new Catalog(table, { zones, ttlSeconds, maxAddresses: MAX_ADDRESSES, nameServers });
+    const catalog = new Catalog(table, {
+      zones,
+      ttlSeconds,
+      maxAddresses: MAX_ADDRESSES,
+      nameServers,
+      ...(content && { content }),
+    });
     const counters = createCounterBuffer(threadCount(workers));
     const pool = await WorkerPool.start({
       count: workers,
@@ -111,7 +120,7 @@ export class DnsServer implements AsyncDisposable {
       hosts: options.hosts ?? hostsOfInterfaces,
       settings: {
         listen,
-        reply: { zones, ttlSeconds, negativeTtlSeconds, maxUdpBytes },
+        reply: { zones, ttlSeconds, negativeTtlSeconds, maxUdpBytes, ...(delegation && { delegation }) },
         limits,
         allow,
         rateLimit,
@@ -156,6 +165,12 @@ export class DnsServer implements AsyncDisposable {
     this.#untilSynced ??= this.#pending.size;
     this.#syncIfComplete();
     return this.#synced.promise;
+  }
+
+  /** Sets whether services may exist that `update` has not received yet. If so, unknown names get SERVFAIL, not NXDOMAIN. */
+  expectServices(areExpected: boolean): void {
+    this.#expectsServices = areExpected;
+    this.#publish();
   }
 
   /** Sets the function that is called when the changed answers of a service are served. */
@@ -278,7 +293,8 @@ export class DnsServer implements AsyncDisposable {
 
   #publish(): void {
     const { catalog, clock } = this.#parts;
-    catalog.publish(Math.floor(clock.wall() / 1_000));
+    this.#isPartial = this.#expectsServices || (this.#isPartial && this.#pending.size > 0);
+    catalog.publish(Math.floor(clock.wall() / 1_000), this.#isPartial);
   }
 
   #syncIfComplete(): void {

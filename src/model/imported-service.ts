@@ -1,6 +1,7 @@
 import type { Failover } from "./failover.ts";
 import type { PeerState, TrafficRestriction } from "./member.ts";
 import type { ClusterId, ServiceName } from "./names.ts";
+import type { OutsideName } from "./outside.ts";
 import type {
   Endpoint,
   EndpointPort,
@@ -152,4 +153,6 @@ export interface ImportedService {
   readonly problem?: { readonly reason: "Pending" | "IPFamilyNotSupported"; readonly message: string };
   /** Without the namespace, there is no ServiceImport and no DNS name. */
   readonly namespaceExists: boolean;
+  /** Absent unless this daemon serves a zone for outside clients, and an export has opted in. */
+  readonly outside?: OutsideName;
 }

@@ -99,6 +99,7 @@ export const PROBLEMS = {
     endsWith: "exports",
   }),
   ImportRefused: critical("services", "Import refused", "problems/ImportRefused", { effect: "mayFail" }),
+  OutsideNoAddress: critical("services", "No address for outside clients", "problems/OutsideNoAddress"),
   ClusterLeft: critical("daemon", "This cluster has left the clusterset", "problems/ClusterLeft", {
     effect: "withdrawn",
   }),
@@ -152,6 +153,8 @@ export const PROBLEMS = {
   EndpointsMissing: warning("services", "EndpointSlices lack planned endpoints", {
     runbook: "problems/WrongEndpoints",
   }),
+  OutsideDnsDown: warning("dns", "The name server for outside clients does not answer"),
+  OutsideNotPublished: warning("services", "Addresses for outside clients are not published"),
   ServiceEntryNotWritten: warning("services", "Istio's ServiceEntry is not written"),
   Pending: warning("services", "Waiting for an address", { effect: "mayFail" }),
   IPFamilyNotSupported: warning("services", "IP family not supported", { effect: "mayFail" }),

@@ -14,6 +14,8 @@ export const DERIVED_SERVICE_ANNOTATION = "multicluster.kubernetes.io/derived-se
 export const ISTIO_EXPORT_ANNOTATION = "networking.istio.io/exportTo";
 /** In `exportedAnnotations` of a ServiceExport: the ServiceAccount of the pods, which is their identity in Istio. */
 export const SERVICE_ACCOUNT_ANNOTATION = "istio.causeway.dev/service-account";
+/** In `exportedAnnotations` of a ServiceExport: publishes addresses of this export in the zone for outside clients. */
+export const OUTSIDE_ANNOTATION = "dns.causeway.dev/outside";
 
 /** On the CRDs of Cilium: the version of their schema, which shows the version of Cilium. */
 export const CILIUM_SCHEMA_LABEL = "io.cilium.k8s.crd.schema.version";

@@ -158,6 +158,7 @@ components:
         exports: {type: array, items: {$ref: "#/components/schemas/Export"}}
         imports: {type: array, items: {$ref: "#/components/schemas/Import"}}
         dns: {$ref: "#/components/schemas/Dns"}
+        outside: {$ref: "#/components/schemas/OutsideZone"}
         api: {$ref: "#/components/schemas/Api"}
         problems: {type: array, description: The most severe first., items: {$ref: "#/components/schemas/Problem"}}
     Problem:
@@ -282,6 +283,7 @@ components:
               endpoints: {type: integer}
               ready: {type: integer}
               version: {$ref: "#/components/schemas/Version"}
+        outside: {$ref: "#/components/schemas/OutsideName"}
         conflicts: {type: array, items: {type: object}}
         problem: {type: object}
         refusal: {type: string, description: The error with which the API server rejects one of its objects.}
@@ -313,6 +315,42 @@ components:
         forwarding: {type: array, description: Results of queries through the cluster's DNS., items: {type: object}}
         notForwarded: {type: array, items: {type: string}}
         omissions: {type: array, description: Services with records that DNS omits., items: {type: object}}
+    OutsideZone:
+      type: object
+      description: The name server for clients outside the clusters. Absent without outside.listen.
+      required: [zone, synced]
+      properties:
+        zone: {type: string}
+        nameServers: {type: array, items: {type: string}}
+        listening: {type: array, items: {type: string}}
+        synced: {type: boolean}
+        complete: {type: boolean, description: "Whether every member has sent its exports since the start. Until then, unknown names get SERVFAIL."}
+        names: {type: integer}
+        queries: {type: object, description: Counts by response code., additionalProperties: {type: integer}}
+        dropped: {type: object, description: Counts by reason., additionalProperties: {type: integer}}
+        selfCheck:
+          type: object
+          properties:
+            ok: {type: boolean}
+            message: {type: string}
+    OutsideName:
+      type: object
+      description: The service's name for clients outside the clusters. Absent unless an export has opted in.
+      required: [name, exists, clusters]
+      properties:
+        name: {type: string}
+        exists: {type: boolean, description: False if outside.namespaces lacks the namespace.}
+        stale: {type: boolean, description: Whether all addresses are in clusters that do not answer.}
+        clusters:
+          type: array
+          items:
+            type: object
+            required: [cluster, addresses, because]
+            properties:
+              cluster: {type: string}
+              addresses: {type: array, description: Its addresses to which the name resolves., items: {type: string}}
+              because: {type: string}
+              refused: {type: string, description: Why addresses that it offers cannot be published.}
     Api:
       type: object
       description: The cluster's Kubernetes API.
@@ -410,6 +448,7 @@ components:
                     decision: {type: string}
                     because: {type: string}
               refused: {type: string}
+        outside: {$ref: "#/components/schemas/OutsideName"}
         notGranted: {type: array, description: Clusters that export the service without permission., items: {type: string}}
         conflicts: {type: array, items: {type: string}}
         problems: {type: array, items: {type: string}}

@@ -93,6 +93,7 @@ function gatherExceptImports(components: Components): Omit<StatusFacts, "imports
     defaultPolicyWarnings: findDefaultPolicyWarnings(components),
     policies: kubernetes ? countPolicies(kubernetes.informers.policies) : { inEffect: 0, idle: 0 },
     dns: gatherDns(components),
+    ...(components.outside && { outside: components.outside.facts }),
     api: gatherApi(components),
     nowMs: systemClock.wall(),
   };
@@ -227,7 +228,7 @@ function gatherDns({ dns, selfCheck, dnsLoad, clusterDnsChecks = [] }: Component
   };
 }
 
-function gatherSelfCheck(selfCheck: SelfCheck | undefined): DnsFacts["selfCheck"] {
+export function gatherSelfCheck(selfCheck: SelfCheck | undefined): DnsFacts["selfCheck"] {
   const last = selfCheck?.last();
   if (last === undefined) return { ok: true, message: "" };
   return {

@@ -137,6 +137,7 @@ export class Pipeline {
     await this.#resolver.settled();
     // Before the pod is ready, because peers check the ready pods.
     await openPathCheck(this.#options, stack, () => this.#updateMemberObjects());
+    await components.outside?.markSynced();
     await dns.markSynced();
     log.info(
       { services: this.#resolver.table.size },
@@ -261,6 +262,7 @@ export class Pipeline {
     const { kubernetes, dns } = this.#options;
     this.#changes.resolved(changes.keys());
     dns.update(changes);
+    this.#options.components.outside?.update(changes);
     this.#options.components.withdrawnImports?.update(changes, before);
     this.#logStage(changes.keys(), "services resolved");
     const priorities = Array.from(
@@ -297,6 +299,7 @@ export class Pipeline {
     this.#resolver.enqueue(this.#grants.takeFreed());
     this.#importReporter.membersChanged(members);
     if (this.#syncedClusters.update(members, systemClock.now())) this.#controllers?.imports.enqueueAll();
+    void this.#options.components.outside?.membersChanged(members, this.#syncedClusters);
     this.#updateMemberObjects();
   }
 
@@ -342,6 +345,7 @@ export class Pipeline {
       grants: this.#grants,
       kubernetes,
       prober: this.#prober,
+      ...(components.outside && { outside: components.outside }),
       onResolved: (changes, before) => this.#onResolved(changes, before),
     });
   }

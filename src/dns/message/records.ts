@@ -22,7 +22,6 @@ const ADDITIONAL_COUNT = 10;
 /** `ns.dns` and `hostmaster`, each followed by a compression pointer to the zone. */
 const SOA_PRIMARY = Uint8Array.of(2, 0x6e, 0x73, 3, 0x64, 0x6e, 0x73);
 const SOA_MAILBOX = Uint8Array.from([10, ...Buffer.from("hostmaster")]);
-const SOA_DATA_BYTES = SOA_PRIMARY.length + 2 + SOA_MAILBOX.length + 2 + 20;
 /** Intervals for secondary servers. They have no effect, because zone transfers are refused. */
 const SOA_REFRESH_SECONDS = 7_200;
 const SOA_RETRY_SECONDS = 1_800;
@@ -31,6 +30,7 @@ const SOA_EXPIRE_SECONDS = 86_400;
 /**
  * @param zoneAt offset of the zone's name in the message
  * @param minimumSeconds field MINIMUM of the SOA record, which limits the TTL of negative answers (RFC 2308, section 4)
+ * @param primary full name of the zone's first name server in wire format; default: `ns.dns.<zone>`
  */
 export function writeSoa(
   out: Uint8Array,
@@ -39,18 +39,23 @@ export function writeSoa(
   ttlSeconds: number,
   serial: number,
   minimumSeconds: number,
+  primary?: Uint8Array,
 ): number {
   const pointer = 0xc000 | zoneAt;
   writeUint16(out, at, pointer);
   writeUint16(out, at + 2, TYPE_SOA);
   writeUint16(out, at + 4, CLASS_IN);
   writeUint32(out, at + 6, ttlSeconds);
-  writeUint16(out, at + 10, SOA_DATA_BYTES);
-  copyBytes(SOA_PRIMARY, 0, SOA_PRIMARY.length, out, at + 12);
-  let end = at + 12 + SOA_PRIMARY.length;
-  writeUint16(out, end, pointer);
-  copyBytes(SOA_MAILBOX, 0, SOA_MAILBOX.length, out, end + 2);
-  end += 2 + SOA_MAILBOX.length;
+  const labels = primary ?? SOA_PRIMARY;
+  copyBytes(labels, 0, labels.length, out, at + 12);
+  let end = at + 12 + labels.length;
+  if (primary === undefined) {
+    writeUint16(out, end, pointer);
+    end += 2;
+  }
+  copyBytes(SOA_MAILBOX, 0, SOA_MAILBOX.length, out, end);
+  end += SOA_MAILBOX.length;
+  writeUint16(out, at + 10, end + 22 - (at + 12));
   writeUint16(out, end, pointer);
   writeUint32(out, end + 2, serial);
   writeUint32(out, end + 6, SOA_REFRESH_SECONDS);

@@ -16,6 +16,8 @@ import {
   RCODE_REFUSED,
   RCODE_SERVFAIL,
   TCP_BYTES,
+  TYPE_A,
+  TYPE_AAAA,
   TYPE_ANY,
   TYPE_AXFR,
   TYPE_IXFR,
@@ -46,6 +48,15 @@ export interface ReplySettings {
   readonly negativeTtlSeconds: number;
   /** Maximum size of a reply over UDP to a client with EDNS: 512 to 1232. */
   readonly maxUdpBytes: number;
+  /** Present for a zone that a parent zone delegates. The server then has no reverse zones. */
+  readonly delegation?: Delegation;
+}
+
+export interface Delegation {
+  /** The name server in the SOA record, in wire format. With up to 127 bytes, every negative answer fits into 512 bytes. */
+  readonly primary: Uint8Array;
+  /** A reply has at most this many addresses of a name. They start at a random one, so that clients use all. */
+  readonly maxAddresses: number;
 }
 
 type ServedZone = Zone & Partial<ReverseZone>;
@@ -77,7 +88,7 @@ export class Responder {
   constructor(table: TableReader, settings: ReplySettings, counters: Counters, seed: number) {
     this.#table = table;
     this.#settings = settings;
-    this.#zones = [...settings.zones, ...REVERSE_ZONES];
+    this.#zones = [...settings.zones, ...(settings.delegation ? [] : REVERSE_ZONES)];
     this.#counters = counters;
     this.#set = new RecordSetReader(seed);
     this.#maxNegativeTtlSeconds = Math.min(settings.ttlSeconds, Math.max(1, settings.negativeTtlSeconds));
@@ -192,13 +203,26 @@ export class Responder {
     const ede = (bytes[entry + ENTRY_FLAGS]! & FLAG_STALE) !== 0 ? EDE_STALE_ANSWER : NO_EDE;
     if (set === 0) return this.#noData(entry, packet, out, ede);
     const at = this.#begin(packet, out, RCODE_NOERROR, AA);
-    if (readUint16(bytes, set) === TYPE_SOA) {
+    const type = readUint16(bytes, set);
+    if (type === TYPE_SOA) {
       writeUint16(out, 6, 1);
       const end = this.#writeSoa(out, at, HEADER_BYTES, this.#settings.ttlSeconds);
       return this.#writeOpt(out, end, ede);
     }
     this.#set.open(bytes, entry, set);
+    const { delegation } = this.#settings;
+    if (delegation !== undefined && (type === TYPE_A || type === TYPE_AAAA))
+      return this.#writeSomeAddresses(out, at, limit, ede, delegation.maxAddresses);
     return this.#writeSet(out, at, limit, ede);
+  }
+
+  /** Writes up to `maxCount` address records. The reply is not marked as truncated, because any address will do. */
+  #writeSomeAddresses(out: Uint8Array, at: number, limit: number, ede: number, maxCount: number): number {
+    const set = this.#set;
+    const maxBytes = (set.answerBytes / set.answerCount) * maxCount;
+    const end = set.copyFittingAnswers(out, at, Math.min(at + maxBytes, limit - this.#optBytes(ede)));
+    writeUint16(out, 6, set.answerCount);
+    return this.#writeOpt(out, end, ede);
   }
 
   /**
@@ -332,7 +356,8 @@ export class Responder {
   }
 
   #writeSoa(out: Uint8Array, at: number, zoneAt: number, ttlSeconds: number): number {
-    return writeSoa(out, at, zoneAt, ttlSeconds, this.#table.serial, this.#maxNegativeTtlSeconds);
+    const primary = this.#settings.delegation?.primary;
+    return writeSoa(out, at, zoneAt, ttlSeconds, this.#table.serial, this.#maxNegativeTtlSeconds, primary);
   }
 }
 

@@ -10,7 +10,17 @@ import {
   type ServiceAnswers,
   srvSets,
   type Target,
+  type ZoneContent,
 } from "./name-answers.ts";
+
+/** The names of `clusterset.local`. @param nameServers see {@link zoneAnswers} */
+export function clustersetContent(nameServers: readonly string[], limits: AnswerLimits): ZoneContent {
+  return {
+    fixedNames: zoneAnswers(nameServers),
+    namespaceName: (namespace) => `${namespace}.svc`,
+    answersOf: (service) => answersOf(service, limits),
+  };
+}
 
 /**
  * Returns the names of an imported service with their records. Names are relative to the zone. Takes O(endpoints × ports).

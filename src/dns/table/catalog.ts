@@ -2,9 +2,9 @@ import type { ImportedService } from "../../model/imported-service.ts";
 import { namespaceOf, parseServiceName, type ServiceName } from "../../model/names.ts";
 import { reverseName } from "../../model/reverse-zones.ts";
 import { wireName, type Zone } from "../message/name.ts";
-import { answersOf, zoneAnswers } from "./answers.ts";
+import { clustersetContent } from "./answers.ts";
 import { compileName, compileReverseName, inZone } from "./compile-answers.ts";
-import { isSameAnswers, type NameAnswers } from "./name-answers.ts";
+import { isSameAnswers, type NameAnswers, type ServiceAnswers, type ZoneContent } from "./name-answers.ts";
 import { ReverseNames } from "./reverse-names.ts";
 import type { TableUsage, TableWriter } from "./table-writer.ts";
 
@@ -13,6 +13,8 @@ export interface CatalogSettings {
   readonly ttlSeconds: number;
   readonly maxAddresses: number;
   readonly nameServers: readonly string[];
+  /** Default: the names of `clusterset.local`, with `maxAddresses` and `nameServers`. */
+  readonly content?: ZoneContent;
 }
 
 /** Reverse names point into this zone, if the server has it. */
@@ -42,6 +44,7 @@ interface Unplaced {
 export class Catalog {
   readonly #table: TableWriter;
   readonly #settings: CatalogSettings;
+  readonly #content: ZoneContent;
   readonly #services = new Map<ServiceName, ImportedService>();
   /** Number of services that have DNS names, by namespace. */
   readonly #namespaces = new Map<string, number>();
@@ -57,7 +60,8 @@ export class Catalog {
   constructor(table: TableWriter, settings: CatalogSettings) {
     this.#table = table;
     this.#settings = settings;
-    for (const answers of zoneAnswers(settings.nameServers)) this.#put(answers);
+    this.#content = settings.content ?? clustersetContent(settings.nameServers, settings);
+    for (const answers of this.#content.fixedNames) this.#put(answers);
   }
 
   get omittedCount(): number {
@@ -135,15 +139,16 @@ export class Catalog {
   /**
    * Ends a batch of changes.
    * @param nowSeconds wall clock. The SOA serial is at least this time, so that it also increases across restarts.
+   * @param isPartial whether services may be missing that `apply` has not received yet
    */
-  publish(nowSeconds: number): void {
-    this.#table.setIncomplete(this.#unplaced.size > 0);
+  publish(nowSeconds: number, isPartial = false): void {
+    this.#table.setIncomplete(isPartial || this.#unplaced.size > 0);
     this.#table.publish(this.#hasChanges ? nextSerial(this.#table.serial, nowSeconds) : this.#table.serial);
     this.#hasChanges = false;
   }
 
-  #answersOf(imported: ImportedService | undefined): ReturnType<typeof answersOf> {
-    return imported === undefined ? { names: [], omittedCount: 0 } : answersOf(imported, this.#settings);
+  #answersOf(imported: ImportedService | undefined): ServiceAnswers {
+    return imported === undefined ? { names: [], omittedCount: 0 } : this.#content.answersOf(imported);
   }
 
   /**
@@ -159,7 +164,7 @@ export class Catalog {
   ): boolean {
     if (names.length === 0) return true;
     // Write the name of the namespace each time, because the table may have had no room for it before.
-    let fits = this.#put({ name: `${namespace}.svc`, sets: [], stale: false });
+    let fits = this.#put({ name: this.#content.namespaceName(namespace), sets: [], stale: false });
     const known = new Map(isUnplaced ? [] : before.map((answers) => [answers.name, answers]));
     for (const answers of names) {
       const old = known.get(answers.name);
@@ -211,13 +216,13 @@ export class Catalog {
     else counts.delete(key);
   }
 
-  /** Counts the services with names. `<namespace>.svc` must exist while a name below it exists (RFC 8020). */
+  /** Counts the services with names. The name of a namespace must exist while a name below it exists (RFC 8020). */
   #countServed(namespace: string, change: 1 | -1): void {
     const count = (this.#namespaces.get(namespace) ?? 0) + change;
     if (count > 0) this.#namespaces.set(namespace, count);
     else {
       this.#namespaces.delete(namespace);
-      this.#remove(`${namespace}.svc`);
+      this.#remove(this.#content.namespaceName(namespace));
     }
   }
 }

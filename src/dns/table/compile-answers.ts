@@ -115,6 +115,11 @@ class SetCompiler {
           ...this.#set(TYPE_NS, [[set]], ({ target }) => this.#name(TYPE_NS, target)),
           additionals: this.#glue([[{ name: set.target, port: 0, addresses: set.addresses }]]),
         };
+      case "externalNs":
+        return this.#set(TYPE_NS, [set.hosts], (host) => {
+          const wire = wireName(host);
+          return wire && this.#record(TYPE_NS, compressAgainst(wire, this.#key), set.ttlSeconds);
+        });
       case "ptr":
         return this.#set(TYPE_PTR, [set.targets], (target) => this.#name(TYPE_PTR, target));
       case "address":

@@ -1,4 +1,5 @@
 import { familyOf } from "../../model/address.ts";
+import type { ImportedService } from "../../model/imported-service.ts";
 import { isDnsLabel } from "../../model/names.ts";
 import type { IpFamily, Protocol } from "../../model/record.ts";
 
@@ -20,6 +21,8 @@ export interface Target {
 export type RecordSet =
   | { readonly kind: "soa" }
   | { readonly kind: "ns"; readonly target: string; readonly addresses: readonly string[] }
+  /** NS records whose targets are full names in other zones. */
+  | { readonly kind: "externalNs"; readonly hosts: readonly string[]; readonly ttlSeconds: number }
   | { readonly kind: "txt"; readonly text: string; readonly ttlSeconds: number }
   | { readonly kind: "ptr"; readonly targets: readonly string[] }
   | { readonly kind: "address"; readonly family: IpFamily; readonly tiers: Tiers<string> }
@@ -41,6 +44,15 @@ export interface ServiceAnswers {
   readonly omittedCount: number;
   /** The name of each endpoint of a headless service, with its addresses. Reverse names point to these names. */
   readonly hosts?: ReadonlyMap<string, readonly string[]>;
+}
+
+/** Defines the names of a zone. All are relative to the zone. */
+export interface ZoneContent {
+  /** The names that exist even without services. */
+  readonly fixedNames: readonly NameAnswers[];
+  /** The parent of the names of a namespace's services. */
+  namespaceName(namespace: string): string;
+  answersOf(service: ImportedService): ServiceAnswers;
 }
 
 /** Collects the record sets of each name. Several endpoints can have the same name. */

@@ -107,7 +107,7 @@ export class TableWriter {
   }
 
   /**
-   * Sets whether names may be missing because the table had no room for them. If so, unknown names get SERVFAIL instead of
+   * Sets whether names may be missing, for example because the table had no room for them. If so, unknown names get SERVFAIL instead of
    * NXDOMAIN.
    */
   setIncomplete(incomplete: boolean): void {

@@ -145,6 +145,11 @@ export const GAUGES: readonly MetricSpec[] = [
     read: (_facts, { dns }) => one(dns.pending),
   },
   {
+    name: "causeway_outside_names",
+    help: "Services with a name in the zone for outside clients. Absent without such a zone.",
+    read: ({ outside }) => (outside ? one(outside.names) : []),
+  },
+  {
     name: "causeway_api_available",
     help: "1 while the Kubernetes API answers.",
     read: ({ api }) => one(Number(api.available)),
@@ -222,6 +227,20 @@ export const COUNTERS: readonly MetricSpec[] = [
       [{ result: "answered" }, dns.selfChecks - dns.failedSelfChecks],
       [{ result: "failed" }, dns.failedSelfChecks],
     ],
+  },
+  {
+    name: "causeway_outside_requests_total",
+    help: "Answered queries for the zone for outside clients, including two of the daemon itself per second.",
+    labels: ["rcode"],
+    read: ({ outside }) =>
+      Object.entries(outside?.queries ?? {}).map(([rcode, value]) => [{ rcode }, value] as const),
+  },
+  {
+    name: "causeway_outside_dropped_total",
+    help: "Packets to outside.listen without a reply; denied: the sender is not in outside.allow; limited: it exceeds the rate limit.",
+    labels: ["reason"],
+    read: ({ outside }) =>
+      Object.entries(outside?.dropped ?? {}).map(([reason, value]) => [{ reason }, value] as const),
   },
   {
     name: "causeway_gossip_frames_total",

@@ -12,6 +12,7 @@ import { usesOnlyFailedEndpoints } from "../../resolve/report/availability.ts";
 import { endpointsCondition } from "../../resolve/report/endpoints-condition.ts";
 import { shareWarning } from "../../resolve/report/share-warning.ts";
 import { dnsProblems, forwardingProblems } from "./dns-problems.ts";
+import { outsideNameProblems, outsideServerProblems } from "./outside.ts";
 import { pathProblems } from "./path-problems.ts";
 import type {
   ExportFacts,
@@ -63,6 +64,7 @@ export function findProblems(
     ...refusalProblems("unverified cluster", lastUnverifiedRefusal(facts), facts.nowMs),
     ...dnsProblems(facts.dns.omissions),
     ...(facts.dns.forwarding ?? []).flatMap(forwardingProblems),
+    ...outsideServerProblems(facts.outside),
     ...facts.exports.flatMap(exportProblems),
     ...(facts.withdrawnImports ?? []).map((withdrawn) => withdrawnProblem(withdrawn, facts.members)),
     ...ofImports,
@@ -233,7 +235,11 @@ function endOfRetention(endsAtMs: number | undefined): string {
   return showTime(endsAtMs) ?? `${CRD_REMOVAL_GRACE_MS / 60_000} minutes after the CRD is back`;
 }
 
-export function importProblems({ imported, refusal }: ImportFacts): readonly Problem[] {
+export function importProblems(facts: ImportFacts): readonly Problem[] {
+  return [...inClusterProblems(facts), ...outsideNameProblems(facts.imported)];
+}
+
+function inClusterProblems({ imported, refusal }: ImportFacts): readonly Problem[] {
   const object = imported.service;
   if (!imported.namespaceExists) {
     const message =

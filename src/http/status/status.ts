@@ -9,6 +9,7 @@ import { eligibilityText } from "../../resolve/report/failover-text.ts";
 import { serviceText } from "../../resolve/report/policy-status.ts";
 import type { PolicyWarning } from "../../resolve/report/policy-warnings.ts";
 import type { DnsOmissionFacts } from "./dns-problems.ts";
+import type { OutsideFacts } from "./outside.ts";
 import { findProblems, importProblems } from "./problems.ts";
 import { showTime } from "./time.ts";
 import { trafficOf } from "./traffic.ts";
@@ -44,6 +45,8 @@ export interface StatusFacts {
     readonly message: string;
   }[];
   readonly dns: DnsFacts;
+  /** Absent if this daemon serves no zone for outside clients. */
+  readonly outside?: OutsideFacts;
   readonly api: ApiFacts;
   readonly nowMs: number;
 }
@@ -245,6 +248,7 @@ export function buildStatus(
     exports: [...facts.exports].sort((a, b) => byText(a.service, b.service)),
     imports: imports.map(({ entry }) => entry),
     dns: facts.dns,
+    ...(facts.outside && { outside: facts.outside }),
     api: facts.api,
     problems: findProblems(
       facts,
@@ -350,6 +354,7 @@ function showImport({ imported, refusal }: ImportFacts) {
     failover: imported.failover && showFailover(imported, imported.failover),
     traffic: imported.namespaceExists ? trafficOf(imported) : undefined,
     clusters: imported.clusters.map(showCluster),
+    outside: imported.outside,
     conflicts: imported.conflicts,
     problem: imported.problem,
     refusal,

@@ -5,9 +5,10 @@ import {
   MAX_EXPORTED_LABEL_BYTES,
 } from "../../model/limits.ts";
 import { byText } from "../../model/names.ts";
+import { isOutsideTarget, OUTSIDE_TARGETS } from "../../model/outside.ts";
 import { clip, listText } from "../../model/printable.ts";
 import type { ServiceRecord } from "../../model/record.ts";
-import { OWN_PREFIX, SERVICE_ACCOUNT_ANNOTATION } from "../../model/well-known-labels.ts";
+import { OUTSIDE_ANNOTATION, OWN_PREFIX, SERVICE_ACCOUNT_ANNOTATION } from "../../model/well-known-labels.ts";
 import { isApplicableKey } from "../../resolve/merge/exportable-metadata.ts";
 import type { StringMap } from "../objects/types.ts";
 
@@ -24,7 +25,7 @@ interface ExportedEntries {
  * @param before the labels exported until now: they have precedence over new ones if there are too many
  */
 export function exportedLabels(labels: StringMap, before?: ExportedEntries["entries"]): ExportedEntries {
-  return pickEntries("exportedLabels", labels, MAX_EXPORTED_LABEL_BYTES, isLabelValue, before);
+  return pickEntries("exportedLabels", labels, MAX_EXPORTED_LABEL_BYTES, findLabelProblem, before);
 }
 
 /** Checks `spec.exportedAnnotations` in the same way, but allows any text as a value. */
@@ -32,21 +33,27 @@ export function exportedAnnotations(
   annotations: StringMap,
   before?: ExportedEntries["entries"],
 ): ExportedEntries {
-  return pickEntries("exportedAnnotations", annotations, MAX_EXPORTED_ANNOTATION_BYTES, () => true, before);
+  return pickEntries(
+    "exportedAnnotations",
+    annotations,
+    MAX_EXPORTED_ANNOTATION_BYTES,
+    findAnnotationProblem,
+    before,
+  );
 }
 
 function pickEntries(
   field: string,
   map: StringMap,
   maxBytes: number,
-  isValue: (value: string) => boolean,
+  problemOf: (key: string, value: string) => string | undefined,
   before: ExportedEntries["entries"] = [],
 ): ExportedEntries {
   const valid: (readonly [string, string])[] = [];
   const notes: string[] = [];
   for (const [key, text] of Object.entries(map).sort(([a], [b]) => byText(a, b))) {
     const value = text.toWellFormed();
-    const problem = findProblem(key, value, isValue);
+    const problem = problemOf(key, value);
     if (problem === undefined) valid.push([key, value]);
     else if (notes.length < MAX_EXPORTED_ENTRIES)
       notes.push(`${field}: ${JSON.stringify(clip(key))} is left out: ${problem}`);
@@ -73,12 +80,26 @@ function pickEntries(
   return { entries: valid.filter(([key]) => kept.has(key)), notes };
 }
 
-function findProblem(key: string, value: string, isValue: (value: string) => boolean): string | undefined {
+function findLabelProblem(key: string, value: string): string | undefined {
+  const problem = findProblem(key, value);
+  return (
+    problem ?? (isLabelValue(value) ? undefined : `${JSON.stringify(clip(value))} is not a valid label value`)
+  );
+}
+
+function findAnnotationProblem(key: string, value: string): string | undefined {
+  // This key is exported, but not copied to ServiceImports: it applies only to the cluster that sets it.
+  if (key !== OUTSIDE_ANNOTATION) return findProblem(key, value);
+  if (isOutsideTarget(value)) return undefined;
+  return `the value must be ${OUTSIDE_TARGETS.join(" or ")}: got ${JSON.stringify(clip(value))}`;
+}
+
+function findProblem(key: string, value: string): string | undefined {
   if (key.startsWith(OWN_PREFIX)) return `keys with the prefix "${OWN_PREFIX}" are reserved`;
   if (!isQualifiedName(key)) return "the key is not a valid label or annotation key";
   if (!isApplicableKey(key))
     return "other clusters ignore keys that Kubernetes, GitOps tools or other controllers act on";
   if (key === SERVICE_ACCOUNT_ANNOTATION && !isDnsSubdomain(value))
     return `${JSON.stringify(clip(value))} is not a valid name of a ServiceAccount`;
-  return isValue(value) ? undefined : `${JSON.stringify(clip(value))} is not a valid label value`;
+  return undefined;
 }

@@ -1,6 +1,8 @@
 import type { ImportedCluster, ImportedEndpoint, ImportedService } from "../../model/imported-service.ts";
 import { type ClusterId, namespaceOf } from "../../model/names.ts";
+import type { OutsideName } from "../../model/outside.ts";
 import { PATH_TEXTS, type PathView } from "../../model/path.ts";
+import { listText } from "../../model/printable.ts";
 import { type ExternalAddresses, isDraining, type PodCount } from "../../model/record.ts";
 import { isEligible } from "../selection/cluster-eligibility.ts";
 import { ONE_TIER } from "../selection/effective-policy.ts";
@@ -64,6 +66,8 @@ export interface Explanation {
   readonly passedOver: readonly string[];
   readonly places: readonly ExplainedRoute[];
   readonly clusters: readonly ExplainedCluster[];
+  /** Absent unless the service has opted in to the zone for outside clients, and this daemon serves it. */
+  readonly outside?: OutsideName;
   /** Clusters that export the service without permission. */
   readonly notGranted: readonly string[];
   readonly conflicts: readonly string[];
@@ -109,6 +113,7 @@ export function explain(
       })),
     })),
     clusters: explainClusters(imported, pathTo),
+    ...(imported.outside && { outside: imported.outside }),
     notGranted,
     conflicts: conflicts.map(({ message }) => message),
     problems: namespaceExists
@@ -292,10 +297,23 @@ export function explanationText(explained: Explanation): string {
     `rule: ${rule}`,
     ...passedOver.map((other) => `not applied: ${other}`),
     ...clusters.flatMap(clusterLines),
+    ...(explained.outside ? outsideLines(explained.outside) : []),
     ...notGranted.flatMap((line) => ["", line]),
     ...conflicts.map((conflict) => `conflict: ${conflict}`),
     "",
   ].join("\n");
+}
+
+const MAX_LISTED_ADDRESSES = 8;
+
+function outsideLines({ name, exists, clusters }: OutsideName): readonly string[] {
+  return [
+    "",
+    `outside clients: ${name}${exists ? "" : " does not exist, because the setting outside.namespaces lacks its namespace"}`,
+    ...clusters.map(({ cluster, addresses, because }) => {
+      return `  ${cluster}  ${listText(addresses, MAX_LISTED_ADDRESSES) || "left out"}: ${because}`;
+    }),
+  ];
 }
 
 function routeText({ family, ports, active, because }: ExplainedRoute): string {

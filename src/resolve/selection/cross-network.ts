@@ -29,6 +29,16 @@ export function withReachableEndpoints(
   if (!isOtherNetwork(self, exporter) || backingPods !== undefined) return state;
   const { externalAddresses } = record;
   if (externalAddresses === undefined) return pods.length === 0 ? state : refuseAll(state, self, exporter);
+  return withExternalEndpoints(state, externalAddresses);
+}
+
+/** Replaces the pod endpoints by the external addresses, unless they were replaced already. */
+export function withExternalEndpoints(
+  state: ServiceExportState,
+  externalAddresses: ExternalAddresses,
+): ServiceExportState {
+  const { endpoints: pods, record, backingPods } = state;
+  if (backingPods !== undefined) return state;
   const reachable = { ...state, record: withFamiliesOf(externalAddresses, record) };
   if (pods.length === 0) return reachable;
   const { ports } = externalAddresses;

@@ -33,6 +33,8 @@ function setLines(set: RecordSet, { ttlSeconds, negativeTtlSeconds, serial }: Zo
       return [`${ttlSeconds} IN SOA ns.dns hostmaster ${serial} 7200 1800 86400 ${negativeTtlSeconds}`];
     case "ns":
       return [`IN NS ${set.target}`];
+    case "externalNs":
+      return set.hosts.map((host) => `${set.ttlSeconds} IN NS ${host}.`);
     case "ptr":
       return set.targets.map((target) => `IN PTR ${target}`);
     case "txt":

@@ -1,0 +1,121 @@
+import { outsideZoneOptions } from "../dns/outside-zone.ts";
+import { SelfCheck } from "../dns/self-check.ts";
+import { DnsServer } from "../dns/server.ts";
+import type { OutsideFacts } from "../http/status/outside.ts";
+import { formatHostPort } from "../model/host-port.ts";
+import type { ImportedService } from "../model/imported-service.ts";
+import type { MemberView } from "../model/member.ts";
+import type { ServiceName } from "../model/names.ts";
+import type { OutsideName } from "../model/outside.ts";
+import type { ServiceExportState } from "../model/record.ts";
+import { type OutsideRules, resolveOutside } from "../resolve/outside.ts";
+import type { ResolveInput } from "../resolve/resolve.ts";
+import { systemClock } from "../runtime/clock.ts";
+import { isGranted } from "../trust/import-grants.ts";
+import { ownRanges, toBindAddress } from "./bind-address.ts";
+import type { Components } from "./components.ts";
+import { gatherSelfCheck } from "./facts/status-facts.ts";
+import type { SyncedClusters } from "./pipeline/synced-clusters.ts";
+import type { ResolvedChanges } from "./resolver.ts";
+
+/** Above the rate limit, every second answer is sent truncated, as in BIND. */
+const SLIP = 2;
+
+/** Serves the zone for clients outside the clusters, by a second DNS server whose table has only the services that opted in. */
+export class OutsideZone implements AsyncDisposable {
+  readonly #components: Components;
+  readonly #server: DnsServer;
+  readonly #selfCheck: SelfCheck;
+  readonly #rules: OutsideRules;
+  /** The services that have a name in the zone. */
+  readonly #served = new Set<ServiceName>();
+  #isComplete = false;
+
+  private constructor(components: Components, server: DnsServer) {
+    const { zone, namespaces } = components.config.outside;
+    this.#components = components;
+    this.#server = server;
+    this.#selfCheck = new SelfCheck({ addresses: server.addresses, zone, record: "soa", clock: systemClock });
+    // The replica and the grants exist before the first service is resolved.
+    this.#rules = {
+      zone,
+      isNamespaceServed: (namespace) => isGranted(namespaces, namespace, components.replica!.namespace),
+      whyRefused: (cluster, address) => components.grants!.whyRefused(cluster, address),
+    };
+    server.expectServices(true);
+  }
+
+  /** @throws DaemonError if an address of `outside.listen` cannot be used */
+  static async open(components: Components): Promise<OutsideZone> {
+    const { outside } = components.config;
+    const listen = outside.listen.map(toBindAddress);
+    const server = await DnsServer.start({
+      ...outsideZoneOptions(outside),
+      listen,
+      // This backend needs only one thread. Resolvers cache the answers, so there are few queries.
+      backend: "dgram",
+      allow: [...outside.allow, ...ownRanges(listen)],
+      rateLimit: { ...outside.rateLimit, slip: SLIP },
+      log: components.log.child({ listener: "outside" }),
+    });
+    return new OutsideZone(components, server);
+  }
+
+  /** See {@link resolveOutside}. */
+  resolve(input: ResolveInput, exported: readonly ServiceExportState[]): OutsideName | undefined {
+    return resolveOutside(input, exported, this.#rules);
+  }
+
+  update(changes: ResolvedChanges): void {
+    const own = new Map<ServiceName, ImportedService | undefined>();
+    for (const [service, imported] of changes) {
+      if (imported?.outside?.exists) {
+        this.#served.add(service);
+        own.set(service, imported);
+      } else if (this.#served.delete(service)) own.set(service, undefined);
+    }
+    if (own.size > 0) this.#server.update(own);
+  }
+
+  /** Must be called when `update` has received the services that were restored after a restart. */
+  markSynced(): Promise<void> {
+    return this.#server.markSynced();
+  }
+
+  /**
+   * Lets the server deny unknown names once every member has sent its exports. Until then they get SERVFAIL, so that resolvers
+   * query another name server: a service is not restored after a restart if it is new, or if its namespace is missing here.
+   */
+  async membersChanged(members: readonly MemberView[], synced: SyncedClusters): Promise<void> {
+    const { config, resolver } = this.#components;
+    const awaitsFirstPeer = config.gossip.peers.length > 0 && members.every(({ self }) => self);
+    if (this.#isComplete || awaitsFirstPeer || !members.every(({ cluster }) => synced.hasSynced(cluster)))
+      return;
+    await resolver?.settled();
+    this.#isComplete = true;
+    this.#server.expectServices(false);
+  }
+
+  get facts(): OutsideFacts {
+    const { zone, nameServers } = this.#components.config.outside;
+    const { synced, counts } = this.#server.stats();
+    const queries: Record<string, number> = {};
+    for (const { rcode, count } of counts.queries) queries[rcode] = (queries[rcode] ?? 0) + count;
+    return {
+      zone,
+      nameServers,
+      listening: this.#server.addresses.map(formatHostPort),
+      synced,
+      complete: this.#isComplete,
+      names: this.#served.size,
+      queries,
+      dropped: { ...counts.dropped },
+      selfCheck: gatherSelfCheck(this.#selfCheck),
+    };
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#selfCheck[Symbol.asyncDispose]();
+    await this.#server.close();
+  }
+}

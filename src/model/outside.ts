@@ -1,0 +1,38 @@
+import type { ClusterId } from "./names.ts";
+import type { ServiceRecord } from "./record.ts";
+import { OUTSIDE_ANNOTATION } from "./well-known-labels.ts";
+
+/** Values of {@link OUTSIDE_ANNOTATION}: which addresses an export offers to clients outside the clusters. */
+export const OUTSIDE_TARGETS = ["LoadBalancer", "Pods"] as const;
+export type OutsideTarget = (typeof OUTSIDE_TARGETS)[number];
+
+/** The name of a service in the zone for clients outside the clusters. The fields appear in /status and /explain. */
+export interface OutsideName {
+  readonly name: string;
+  /** False if the namespace is not in the setting `outside.namespaces`. The name then does not exist. */
+  readonly exists: boolean;
+  /** Whether all addresses are a last resort, in clusters that are unreachable or whose endpoints do not respond. */
+  readonly stale: boolean;
+  /** One entry for each cluster that exports the service. */
+  readonly clusters: readonly OutsideCluster[];
+}
+
+export interface OutsideCluster {
+  readonly cluster: ClusterId;
+  /** The cluster's addresses to which the name resolves. */
+  readonly addresses: readonly string[];
+  /** Why the name has these addresses, or none. */
+  readonly because: string;
+  /** Why addresses that the cluster offers cannot be published. */
+  readonly refused?: string;
+}
+
+export function isOutsideTarget(value: string | undefined): value is OutsideTarget {
+  return OUTSIDE_TARGETS.some((target) => target === value);
+}
+
+/** @returns undefined if the export has not opted in, or has a value that this version does not know */
+export function outsideTargetOf({ annotations }: ServiceRecord): OutsideTarget | undefined {
+  const value = annotations.find(([key]) => key === OUTSIDE_ANNOTATION)?.[1];
+  return isOutsideTarget(value) ? value : undefined;
+}

@@ -1,0 +1,214 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { FailoverRules } from "../../src/model/failover.ts";
+import type { ClusterId } from "../../src/model/names.ts";
+import type { OutsideName } from "../../src/model/outside.ts";
+import type { Endpoint, ServiceExportState, ServiceRecord } from "../../src/model/record.ts";
+import { OUTSIDE_ANNOTATION } from "../../src/model/well-known-labels.ts";
+import { type OutsideRules, resolveOutside } from "../../src/resolve/outside.ts";
+import { withReachableEndpoints } from "../../src/resolve/selection/cross-network.ts";
+import * as fc from "../support/fast-check.ts";
+import {
+  clusterFacts,
+  EAST,
+  exportStates,
+  HTTP,
+  MINUTE_MS,
+  makeEndpoint,
+  makeFacts,
+  makeInput,
+  makeState,
+  NORTH,
+  type Setting,
+  silentFor,
+  WEST,
+  wishes,
+} from "./builders.ts";
+
+const RULES: OutsideRules = {
+  zone: "global.test",
+  isNamespaceServed: () => true,
+  whyRefused: () => undefined,
+};
+const EAST_LB = "192.0.2.1";
+const WEST_LB = "192.0.2.2";
+const EAST_FIRST: Partial<FailoverRules> = { mode: "activePassive" };
+const DRAINED = { kind: "draining", reason: "", by: "itself" } as const;
+
+function optIn(value: string | undefined): Pick<ServiceRecord, "annotations"> {
+  return { annotations: value === undefined ? [] : [[OUTSIDE_ANNOTATION, value]] };
+}
+
+/** An export with a load balancer and two pods. */
+function exported(
+  cluster: ClusterId,
+  value: string | undefined,
+  record: Partial<ServiceRecord> = {},
+  pod: Partial<Endpoint> = {},
+): ServiceExportState {
+  const number = [EAST, WEST, NORTH].indexOf(cluster) + 1;
+  const addresses = [{ family: "IPv4", address: `192.0.2.${number}` } as const];
+  const externalAddresses = { kind: "LoadBalancer", addresses, ports: [HTTP] } as const;
+  const pods = [1, 2].map((host) => makeEndpoint(`10.${number}.0.${host}`, pod));
+  return makeState(cluster, { ...optIn(value), externalAddresses, ...record }, pods);
+}
+
+const BOTH = [exported(EAST, "LoadBalancer"), exported(WEST, "LoadBalancer")];
+
+function outside(
+  states: readonly ServiceExportState[],
+  setting: Setting = {},
+  rules: Partial<OutsideRules> = {},
+): OutsideName | undefined {
+  const input = makeInput(states, setting);
+  const reachable = states.map((state) =>
+    withReachableEndpoints(state, input.self, input.factsOf(state.cluster)),
+  );
+  return resolveOutside({ ...input, states: reachable }, states, { ...RULES, ...rules });
+}
+
+function addressesOf(name: OutsideName | undefined): readonly string[] | undefined {
+  return name?.clusters.flatMap(({ addresses }) => addresses).sort();
+}
+
+function clusterOf(name: OutsideName | undefined, id: ClusterId) {
+  return name?.clusters.find(({ cluster }) => cluster === id) ?? assert.fail(`${id} is missing`);
+}
+
+test("resolveOutside gives no name without a known value of the annotation", () => {
+  assert.equal(outside([exported(EAST, undefined), exported(WEST, "NodePort")]), undefined);
+});
+
+test("resolveOutside lists the load balancers or the pods, as each export asks", () => {
+  const name = outside([exported(EAST, "Pods"), exported(WEST, "LoadBalancer")]);
+  assert.equal(name?.name, "cart.shop.global.test");
+  assert.deepEqual(addressesOf(name), ["10.1.0.1", "10.1.0.2", WEST_LB]);
+});
+
+test("resolveOutside lets the policy choose among the clusters that opted in", () => {
+  const failover = wishes({ rules: EAST_FIRST });
+  assert.deepEqual(addressesOf(outside(BOTH, { failover })), [EAST_LB]);
+  const name = outside([exported(EAST, undefined), exported(WEST, "LoadBalancer")], { failover });
+  assert.deepEqual(addressesOf(name), [WEST_LB]);
+  assert.match(clusterOf(name, EAST).because, /lacks the annotation/);
+});
+
+test("resolveOutside never lists an address of a cluster that has not opted in, or that is not ready", () => {
+  const values = fc.array(fc.constantFrom(undefined, "Pods", "LoadBalancer"), { minLength: 4, maxLength: 4 });
+  fc.assert(
+    fc.property(exportStates, clusterFacts, values, fc.boolean(), (plain, facts, value, hasPolicy) => {
+      const states = plain.map((state, at) => ({
+        ...state,
+        record: { ...state.record, ...optIn(value[at]) },
+      }));
+      const name = outside(states, { facts, failover: wishes(hasPolicy ? { rules: {} } : {}) });
+      const offered = states.flatMap(({ endpoints }, at) =>
+        value[at] === "Pods" ? endpoints.filter(({ ready }) => ready) : [],
+      );
+      for (const address of addressesOf(name) ?? [])
+        assert.ok(
+          offered.some((each) => each.address === address),
+          address,
+        );
+    }),
+  );
+});
+
+test("resolveOutside ignores the opt-in of a cluster that is revoked, or whose export is not admitted", () => {
+  const states = [exported(EAST, undefined), exported(WEST, "Pods")];
+  assert.equal(outside(states, { facts: [makeFacts(WEST, { verdict: "revoked" })] }), undefined);
+  assert.deepEqual(addressesOf(resolveOutside(makeInput(BOTH.slice(0, 1)), BOTH, RULES)), [EAST_LB]);
+});
+
+test("resolveOutside finds a policy by the labels of the oldest export, even if that has not opted in", () => {
+  const named = wishes({
+    rules: { mode: "activePassive", tiers: [], weights: [{ cluster: WEST, weight: 0 }] },
+  });
+  const target = {
+    kind: "selector",
+    selector: [{ key: "team", operator: "In", values: ["a"] }],
+  } as const;
+  const failover = { ...named, policies: [{ ...named.policies[0]!, target }] };
+  const oldest = exported(EAST, undefined, { exportedAtMs: 1, labels: [["team", "a"]] });
+  assert.deepEqual(
+    addressesOf(
+      outside([oldest, exported(WEST, "LoadBalancer"), exported(NORTH, "LoadBalancer")], { failover }),
+    ),
+    ["192.0.2.3"],
+  );
+});
+
+for (const type of ["ClusterSetIP", "Headless"] as const) {
+  test(`resolveOutside leaves out an unreachable or drained cluster, unless no other is left (${type})`, () => {
+    const states = [exported(EAST, "Pods", { type }), exported(WEST, "Pods", { type })];
+    for (const facts of [[silentFor(WEST, MINUTE_MS)], [makeFacts(WEST, { restriction: DRAINED })]]) {
+      assert.deepEqual(addressesOf(outside(states, { facts })), ["10.1.0.1", "10.1.0.2"]);
+      assert.deepEqual(addressesOf(outside(states.slice(1), { facts })), ["10.2.0.1", "10.2.0.2"]);
+    }
+  });
+}
+
+test("resolveOutside keeps the only load balancer of a long silent cluster, although a cluster without the opt-in is healthy", () => {
+  const name = outside([exported(EAST, undefined), exported(WEST, "LoadBalancer")], {
+    facts: [silentFor(WEST, 60 * MINUTE_MS)],
+  });
+  assert.deepEqual(addressesOf(name), [WEST_LB]);
+  assert.equal(name?.stale, true);
+});
+
+test("resolveOutside leaves out a drained cluster that alone has one of the ports", () => {
+  const ports = [HTTP, { name: "admin", protocol: "TCP", port: 81 } as const];
+  const states = [exported(EAST, "Pods"), exported(WEST, "Pods", { ports }, { ports })];
+  assert.deepEqual(addressesOf(outside(states, { facts: [makeFacts(WEST, { restriction: DRAINED })] })), [
+    "10.1.0.1",
+    "10.1.0.2",
+  ]);
+});
+
+test("resolveOutside leaves out a load balancer without a ready pod", () => {
+  const name = outside([exported(EAST, "LoadBalancer", {}, { ready: false, serving: false })]);
+  assert.deepEqual(addressesOf(name), []);
+  assert.equal(clusterOf(name, EAST).because, "it has 0 of 2 endpoints ready");
+});
+
+test("resolveOutside does not give half of the answers to a cluster with 5 % of the weight", () => {
+  const weights = [
+    { cluster: EAST, weight: 95 },
+    { cluster: WEST, weight: 5 },
+  ];
+  const failover = wishes({ rules: { tiers: [{ kind: "clusters", clusters: [EAST, WEST] }], weights } });
+  assert.deepEqual(addressesOf(outside(BOTH, { failover })), [EAST_LB]);
+});
+
+test("resolveOutside ignores internalTrafficPolicy, and a missing namespace", () => {
+  const states = [EAST, WEST].map((cluster) =>
+    exported(cluster, "LoadBalancer", { internalTrafficPolicy: "Local" }),
+  );
+  const facts = [makeFacts(EAST, { restriction: DRAINED })];
+  assert.deepEqual(addressesOf(outside(states, { facts, namespaceExists: false, clusterIps: [] })), [
+    WEST_LB,
+  ]);
+});
+
+test("resolveOutside refuses node ports, pods in another network and addresses that are not granted", () => {
+  const nodePorts = { ...BOTH[1]!.record.externalAddresses!, kind: "NodePort" } as const;
+  const facts = [makeFacts(EAST, { network: "a" }), makeFacts(WEST, { network: "b" })];
+  const cases = [
+    [
+      outside([BOTH[0]!, exported(WEST, "LoadBalancer", { externalAddresses: nodePorts })]),
+      /no load balancer/,
+    ],
+    [outside([BOTH[0]!, exported(WEST, "Pods")], { facts }), /another network/],
+    [outside(BOTH, {}, { whyRefused: () => "not granted" }), /192.0.2.2 is refused: not granted/],
+  ] as const;
+  for (const [name, reason] of cases) {
+    assert.deepEqual(addressesOf(name), [EAST_LB]);
+    assert.match(clusterOf(name, WEST).refused ?? "", reason);
+  }
+  assert.deepEqual(addressesOf(outside(BOTH, { facts })), [EAST_LB, WEST_LB]);
+});
+
+test("resolveOutside lists no address in a namespace that is not served", () => {
+  const name = outside(BOTH, {}, { isNamespaceServed: () => false });
+  assert.deepEqual([name?.exists, addressesOf(name)], [false, []]);
+});
