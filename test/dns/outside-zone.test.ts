@@ -115,9 +115,7 @@ test("the outside zone answers 8 addresses of a large service, and all of them i
   const large = serve([published(clusterSetIp("shop/cart", []), addresses)]);
   const seen = new Set<string>();
   for (let round = 0; round < 500; round += 1) {
-    const reply = large.ask(
-      query(CART, round % 2 === 0 ? "A" : "ANY", { opt: opt({ size: 4_096 }) }),
-    )!;
+    const reply = large.ask(query(CART, round % 2 === 0 ? "A" : "ANY", { opt: opt({ size: 4_096 }) }))!;
     assert.deepEqual([new Set(addressesIn(reply)).size, decode(reply).truncated], [8, false]);
     for (const address of addressesIn(reply)) seen.add(address);
   }
