@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
+import { mkdtempDisposableSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { test } from "node:test";
 import type { Config } from "../../src/config/config.ts";
+import { readConfig } from "../../src/config/read-config.ts";
 import { findConfigWarnings } from "../../src/daemon/check-config.ts";
 import { readDefaultRules } from "../../src/model/read-failover.ts";
 
@@ -42,11 +46,27 @@ const CASES = [
   },
 ];
 
+function configOf(flags: readonly string[]): Config {
+  using folder = mkdtempDisposableSync(join(tmpdir(), "causeway-warnings-"));
+  const file = join(folder.path, "daemon.yaml");
+  writeFileSync(file, "{clusterId: east, region: eu, tls: {certificateFile: a, keyFile: b, caFile: c}}");
+  const command = readConfig(["--config", file, ...flags], {});
+  assert.equal(command.kind, "run");
+  return command.config;
+}
+
+test("findConfigWarnings reports a zone for outside clients without a listener", () => {
+  assert.match(
+    findConfigWarnings(configOf(["--outside-zone=global.example.com"])).join(),
+    /outside.listen is unset/,
+  );
+});
+
 for (const { rules, warnings } of CASES) {
   test(`findConfigWarnings returns ${warnings.length} for failover.default: ${JSON.stringify(rules)}`, () => {
     const { value, problems } = readDefaultRules(rules);
     assert.deepEqual(problems, []);
-    const config = { clusterId: "east", region: "eu", zone: "", failover: { default: value } } as Config;
+    const config = { ...configOf([]), failover: { default: value } } as Config;
     const found = findConfigWarnings(config);
     assert.equal(found.length, warnings.length, found.join("\n"));
     for (const [at, warning] of warnings.entries()) assert.match(found[at] ?? "", warning);
