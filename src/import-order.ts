@@ -20,6 +20,7 @@ const FOLDERS = [
 /** Sub-folders, highest first. Each imports only from those after it, and never from files directly in its parent folder. */
 const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
   kubernetes: [
+    "attached-service",
     "service-entry",
     "service-import",
     "service-export",
@@ -36,7 +37,7 @@ const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
   dns: ["workers", "sockets", "respond", "table", "message"],
   http: ["page", "metrics", "status"],
   gossip: ["connections", "membership", "overlay", "logs", "session", "log-sync", "context"],
-  resolve: ["report", "slices", "table", "selection", "merge"],
+  resolve: ["attach", "report", "slices", "table", "selection", "merge"],
 };
 
 /**

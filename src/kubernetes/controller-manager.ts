@@ -1,6 +1,7 @@
 import type { MemberView } from "../model/member.ts";
 import type { ServiceName } from "../model/names.ts";
 import type { ServiceExportState } from "../model/record.ts";
+import { AttachedServiceController } from "./attached-service/attached-service-controller.ts";
 import { ClusterPropertyController } from "./clusterset-member/cluster-property-controller.ts";
 import { ClusterSetMemberController } from "./clusterset-member/clusterset-member-controller.ts";
 import type { RetainedKinds } from "./crd-removal/retained-kinds.ts";
@@ -31,13 +32,14 @@ export interface OptionalObjects {
 
 /**
  * The controllers of the Kubernetes API. Each controller has its own queue, and starts to watch its informers in its constructor.
- * A replica that is not the leader reconciles only ServiceExports: their controller publishes records, but writes nothing to the
- * API server.
+ * A replica that is not the leader publishes the records of ServiceExports and reports on attached Services, but writes nothing to
+ * the API server.
  */
 export class ControllerManager implements AsyncDisposable {
   readonly exports: ServiceExportController;
   readonly exportStatus: ExportStatusController;
   readonly imports: ServiceImportController;
+  readonly attached: AttachedServiceController;
   readonly members: ClusterSetMemberController;
   readonly properties: ClusterPropertyController;
   readonly policies: FailoverPolicyController;
@@ -55,6 +57,7 @@ export class ControllerManager implements AsyncDisposable {
     this.exports = new ServiceExportController(context, restored);
     this.exportStatus = new ExportStatusController(context, this.exports);
     this.imports = new ServiceImportController(context, clusterSetIps, retained.members);
+    this.attached = new AttachedServiceController(context, retained.members);
     this.members = new ClusterSetMemberController(context, retained.members);
     this.properties = new ClusterPropertyController(context, keptProperties);
     this.policies = new FailoverPolicyController(context, failoverPolicies, retained.members);
@@ -65,12 +68,14 @@ export class ControllerManager implements AsyncDisposable {
   /** A new leader reconciles everything: the previous one may have stopped in the middle of its work. */
   leaderChanged(): void {
     if (this.#context.isLeader()) this.enqueueAll();
-    else this.imports.enqueueAll(); // Clears the errors and findings, which only the leader keeps up to date.
+    // Clears the errors and findings, which only the leader keeps up to date.
+    else for (const controller of [this.imports, this.attached]) controller.enqueueAll();
   }
 
   enqueueAll(): void {
     const { exportStatus, imports, members, properties, policies } = this;
     for (const controller of [exportStatus, imports, members, properties, policies]) controller.enqueueAll();
+    this.attached.enqueueAll();
     this.serviceEntries?.enqueueAll();
   }
 
@@ -81,6 +86,7 @@ export class ControllerManager implements AsyncDisposable {
    */
   servicesResolved(changed: readonly ServiceName[], priorities?: ReadonlyMap<ServiceName, Priority>): void {
     this.policies.servicesResolved(changed);
+    this.attached.servicesResolved(changed, priorities);
     this.imports.servicesResolved(changed, priorities);
     this.serviceEntries?.servicesResolved(changed, priorities);
     this.exportStatus.servicesResolved(changed);
@@ -104,6 +110,7 @@ export class ControllerManager implements AsyncDisposable {
       publish: exports.queue,
       exports: exportStatus.queue,
       imports: imports.queue,
+      attachedServices: this.attached.queue,
       members: members.queue,
       properties: properties.queue,
       policies: policies.queue,
@@ -114,6 +121,7 @@ export class ControllerManager implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.exports[Symbol.dispose]();
     this.imports.sliceCheck[Symbol.dispose]();
+    this.attached.sliceCheck[Symbol.dispose]();
     await Promise.all(Object.values(this.queues).map((queue) => queue[Symbol.asyncDispose]()));
   }
 }

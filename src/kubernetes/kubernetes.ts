@@ -261,6 +261,7 @@ export class Kubernetes implements AsyncDisposable {
       ...this.#otherControllers.warnings(),
       ...(this.controllers?.imports.deletions.warnings() ?? []),
       ...(this.controllers?.imports.sliceCheck.warnings() ?? []),
+      ...(this.controllers?.attached.warnings() ?? []),
       ...(this.controllers?.serviceEntries?.warnings() ?? []),
     ];
   }

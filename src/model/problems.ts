@@ -90,6 +90,14 @@ export const PROBLEMS = {
     "problems/ImportWithdrawn",
     { effect: "unreachable" },
   ),
+  AttachedServiceDown: critical(
+    "services",
+    "An attached Service has no working endpoint",
+    "problems/AttachedServiceDown",
+    {
+      effect: "unreachable",
+    },
+  ),
   WrongEndpoints: critical("services", "EndpointSlices differ from the plan", "problems/WrongEndpoints", {
     effect: "mayFail",
   }),
@@ -189,6 +197,11 @@ export const PROBLEMS = {
   InvalidServiceType: warning("services", "This type of Service cannot be exported"),
   InvalidExport: warning("services", "Invalid export"),
   ExportLimitExceeded: warning("services", "An export does not fit into the limits of its cluster"),
+
+  // Attached Services.
+  NotAttached: warning("services", "A Service cannot be attached"),
+  PartlyAttached: warning("services", "An attached Service lacks some endpoints of its import"),
+  OwnPodsStay: warning("services", "Traffic cannot leave the own pods of an attached Service"),
 
   // FailoverPolicies and `failover.default`.
   Invalid: warning("services", "Invalid policy"),

@@ -58,6 +58,15 @@ export const NO_SELECTOR_ANNOTATION = "causeway.dev/no-selector";
 export const EXPORTED_ANNOTATION = "causeway.dev/exported";
 /** On a derived Service: `trafficDistribution=<value>` if this API server does not support the value. */
 export const LEFT_OUT_ANNOTATION = "causeway.dev/left-out";
+/** On a user's Service: the name of the import whose endpoints the Service shall get. */
+export const ATTACH_ANNOTATION = "causeway.dev/attach";
+/** On an attached Service: the clusters whose endpoints it may get, separated by commas. */
+export const ATTACH_CLUSTERS_ANNOTATION = "causeway.dev/attach-clusters";
+/**
+ * On an EndpointSlice of an attached Service: the cluster that the endpoints belong to. Such a slice has no label of KEP-1645,
+ * because gateways and older daemons would take it for a slice of the import.
+ */
+export const ATTACHED_CLUSTER_LABEL = "causeway.dev/attached-cluster";
 /** Labels and annotations with this prefix are never exported or imported. */
 export const OWN_PREFIX = "causeway.dev/";
 /** vcluster sets it on the Nodes that it copies from its host (loft-sh/vcluster, pkg/controllers/resources/nodes/translate.go). */

@@ -194,6 +194,8 @@ export class MemoryApi implements KubeClient {
     const { resource } = parsePath(path);
     if (this.#isAway) throw unavailable();
     if (!this.#isServed(resource)) return notFound("the server could not find the requested resource");
+    const from = Number(query.resourceVersion ?? this.#version);
+    if (from < this.#forgotten) return status(410, "Expired", "too old resource version");
     const { promise, resolve, reject } = Promise.withResolvers<ApiResponse>();
     const watch: OpenWatch = {
       resource,
@@ -202,8 +204,6 @@ export class MemoryApi implements KubeClient {
     };
     const onAbort = () => reject(signal.reason);
     signal.addEventListener("abort", onAbort, { once: true });
-    const from = Number(query.resourceVersion ?? this.#version);
-    if (from < this.#forgotten) return status(410, "Expired", "too old resource version");
     this.#watches.add(watch);
     onOpen?.();
     for (const reported of this.#history)

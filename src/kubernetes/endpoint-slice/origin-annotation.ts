@@ -1,4 +1,5 @@
 import type { Conditions, Endpoint, EndpointPort } from "../../model/record.ts";
+import { ATTACHED_CLUSTER_LABEL } from "../../model/well-known-labels.ts";
 import type { PlannedEndpoint, SlicePlan } from "../../resolve/slices/plan-slices.ts";
 import { readEndpointPorts } from "../objects/decode-endpoints.ts";
 import { fields, isSameJson, parseJson } from "../objects/json.ts";
@@ -20,6 +21,7 @@ const TERMINATING = 4;
 
 /** Returns the annotation for a planned slice; undefined if the slice has the reported values and needs no annotation. */
 export function originText(plan: SlicePlan): string | undefined {
+  if (ATTACHED_CLUSTER_LABEL in plan.labels) return undefined; // Nothing is restored from the slices of an attached Service.
   const conditions = plan.endpoints.every(hasOriginConditions)
     ? undefined
     : plan.endpoints.map(({ endpoint }) => conditionsDigit(endpoint)).join("");

@@ -1,6 +1,10 @@
 import { type ClusterId, isClusterId, namespaceOf, type ServiceName } from "../../model/names.ts";
 import type { Port } from "../../model/record.ts";
-import { MOVED_ANNOTATION, SOURCE_CLUSTER_LABEL } from "../../model/well-known-labels.ts";
+import {
+  ATTACHED_CLUSTER_LABEL,
+  MOVED_ANNOTATION,
+  SOURCE_CLUSTER_LABEL,
+} from "../../model/well-known-labels.ts";
 import type { SlicePlan } from "../../resolve/slices/plan-slices.ts";
 import type { Lister } from "../informer/lister.ts";
 import type { SliceIndex } from "../informer/slice-index.ts";
@@ -26,6 +30,8 @@ export interface SliceOwner {
 
 export interface SliceContext extends Pick<ControllerContext, "cluster" | "writer" | "syncedClusters"> {
   readonly informers: { readonly slices: Lister<EndpointSliceObject>; readonly sliceIndex: SliceIndex };
+  /** Whether the slices belong to imports or to attached Services. Default: `import`. */
+  readonly ownerKind?: "import" | "attached";
   readonly moved: MovedSlices;
   readonly altered: AlteredContents;
   readonly waiters: NameWaiters;
@@ -133,9 +139,14 @@ const NOTHING_PLANNED: SlicesWritten = {
 
 /** Returns the slices of an import for which the cache includes Causeway's last write. */
 export function currentSlices(service: ServiceName, context: SliceContext): readonly EndpointSliceObject[] {
-  return context.informers.sliceIndex
-    .ofImport(service)
-    .filter(({ meta }) => !meta.deleting && isCurrent(keyOf(meta), context));
+  return slicesOf(service, context).filter(({ meta }) => !meta.deleting && isCurrent(keyOf(meta), context));
+}
+
+function slicesOf(
+  service: ServiceName,
+  { informers, ownerKind = "import" }: SliceContext,
+): readonly EndpointSliceObject[] {
+  return informers.sliceIndex.of(ownerKind, service);
 }
 
 /** Whether the cache includes the last write of a slice, which may also be its deletion. */
@@ -217,7 +228,7 @@ async function removeOthers(run: Run, { incomplete, isSettled }: SlicesWritten):
   const { service, planned, handover, context } = run;
   const names = new Set(planned.plans.map(({ name }) => name));
   const exporters = new Set(planned.plans.map(({ cluster }) => cluster));
-  for (const slice of context.informers.sliceIndex.ofImport(service)) {
+  for (const slice of slicesOf(service, context)) {
     const cluster = sourceOf(slice);
     const isExporter = cluster !== undefined && exporters.has(cluster);
     const isKnown = cluster === undefined || isExporter || context.syncedClusters.hasSynced(cluster);
@@ -269,7 +280,7 @@ function isDemoting({ endpoints }: SlicePlan): boolean {
 
 /** The cluster whose endpoints a slice holds; undefined if the label has no valid cluster id. */
 export function sourceOf({ meta }: EndpointSliceObject): ClusterId | undefined {
-  const cluster = meta.labels[SOURCE_CLUSTER_LABEL] ?? "";
+  const cluster = meta.labels[SOURCE_CLUSTER_LABEL] ?? meta.labels[ATTACHED_CLUSTER_LABEL] ?? "";
   return isClusterId(cluster) ? cluster : undefined;
 }
 

@@ -7,7 +7,7 @@ import { ownerOf } from "./slice-owner.ts";
 /** Finds EndpointSlices by their Service or ServiceImport. Stores only keys, because the cache has the slices. */
 export class SliceIndex {
   readonly #slices: Lister<EndpointSliceObject>;
-  readonly #keysByOwner = { service: new KeyIndex(), import: new KeyIndex() };
+  readonly #keysByOwner = { service: new KeyIndex(), import: new KeyIndex(), attached: new KeyIndex() };
 
   constructor(slices: Lister<EndpointSliceObject>) {
     this.#slices = slices;
@@ -21,12 +21,12 @@ export class SliceIndex {
 
   /** The slices that Kubernetes maintains for a Service. */
   ofService(key: string): readonly EndpointSliceObject[] {
-    return this.#find("service", key);
+    return this.of("service", key);
   }
 
   /** The slices that Causeway writes for a ServiceImport. */
   ofImport(key: string): readonly EndpointSliceObject[] {
-    return this.#find("import", key);
+    return this.of("import", key);
   }
 
   /** Keys of all ServiceImports with slices. */
@@ -34,12 +34,17 @@ export class SliceIndex {
     return this.#keysByOwner.import.values();
   }
 
+  /** Keys of all Services to which Causeway has added slices. */
+  attached(): IterableIterator<string> {
+    return this.#keysByOwner.attached.values();
+  }
+
   #update(action: "add" | "delete", slice: EndpointSliceObject): void {
     const owner = ownerOf(slice);
     if (owner.kind !== "neither") this.#keysByOwner[owner.kind][action](owner.key, keyOf(slice.meta));
   }
 
-  #find(kind: "service" | "import", key: string): readonly EndpointSliceObject[] {
+  of(kind: "service" | "import" | "attached", key: string): readonly EndpointSliceObject[] {
     return Array.from(this.#keysByOwner[kind].keysOf(key)).flatMap(
       (sliceKey) => this.#slices.get(sliceKey) ?? [],
     );

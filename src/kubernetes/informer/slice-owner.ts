@@ -1,4 +1,5 @@
 import {
+  ATTACHED_CLUSTER_LABEL,
   SERVICE_NAME_LABEL,
   SLICE_MANAGED_BY_LABEL,
   SOURCE_CLUSTER_LABEL,
@@ -50,6 +51,8 @@ export function otherImporterOf(slice: EndpointSliceObject): string | undefined 
 type SliceOwner =
   | { readonly kind: "service"; readonly key: string }
   | { readonly kind: "import"; readonly key: string }
+  /** A slice that Causeway adds to an attached Service. */
+  | { readonly kind: "attached"; readonly key: string }
   | { readonly kind: "neither" };
 
 /**
@@ -59,6 +62,11 @@ type SliceOwner =
 export function ownerOf(slice: EndpointSliceObject): SliceOwner {
   const { meta, isManaged } = slice;
   const { [SOURCE_SERVICE_LABEL]: source, [SERVICE_NAME_LABEL]: service } = meta.labels;
+  // Kubernetes copies the labels of a Service to the slices of its pods.
+  if (ATTACHED_CLUSTER_LABEL in meta.labels && !isBuiltIn(slice))
+    return isManaged && service !== undefined
+      ? { kind: "attached", key: `${meta.namespace}/${service}` }
+      : { kind: "neither" };
   if (isManaged && source !== undefined) return { kind: "import", key: `${meta.namespace}/${source}` };
   if (isManaged || service === undefined || otherImporterOf(slice) !== undefined) return { kind: "neither" };
   return { kind: "service", key: `${meta.namespace}/${service}` };

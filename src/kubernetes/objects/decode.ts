@@ -1,7 +1,9 @@
 import { parseAddress } from "../../model/address.ts";
+import { readAttachRequest } from "../../model/attached-service.ts";
 import { isAddressRange } from "../../model/ranges.ts";
 import { readFailoverPolicy } from "../../model/read-failover.ts";
 import {
+  ATTACHED_CLUSTER_LABEL,
   CILIUM_SCHEMA_LABEL,
   COPIED_NODE_ANNOTATION,
   SERVICE_NAME_LABEL,
@@ -58,6 +60,7 @@ export function decodeService(raw: unknown, intern: StringInterner): ServiceObje
   const meta = decodeMeta(raw, intern, isManaged ? "all" : []);
   if (meta === undefined) return undefined;
   const spec = fields(fields(raw).spec);
+  const annotations = fields(fields(fields(raw).metadata).annotations);
   const headless = spec.clusterIP === "None";
   const timeout = fields(fields(spec.sessionAffinityConfig).clientIP).timeoutSeconds;
   return {
@@ -74,6 +77,7 @@ export function decodeService(raw: unknown, intern: StringInterner): ServiceObje
     ...optional("trafficDistribution", internOrNone(spec.trafficDistribution, intern)),
     ...(isManaged ? { spec } : optional("target", readTarget(spec, intern))),
     ...(isManaged ? {} : optional("exposure", readServiceExposure(spec, fields(raw).status))),
+    ...(isManaged ? {} : optional("attach", readAttachRequest(meta.namespace, annotations))),
   };
 }
 
@@ -127,6 +131,7 @@ export function decodeEndpointSlice(
 }
 
 const FOREIGN_SLICE_LABELS = [
+  ATTACHED_CLUSTER_LABEL,
   SERVICE_NAME_LABEL,
   SLICE_MANAGED_BY_LABEL,
   SOURCE_CLUSTER_LABEL,

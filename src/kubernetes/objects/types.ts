@@ -1,3 +1,4 @@
+import type { AttachRequest, InvalidAttachRequest } from "../../model/attached-service.ts";
 import type { FailoverPolicy } from "../../model/failover.ts";
 import type { Endpoint, EndpointPort, IpFamily } from "../../model/record.ts";
 import type { LocalTarget } from "../../resolve/slices/desired-import-and-service.ts";
@@ -72,6 +73,8 @@ export interface ServiceObject {
   readonly target?: LocalTarget;
   /** Only on Services of type NodePort or LoadBalancer. */
   readonly exposure?: ServiceExposure;
+  /** Only on Services with the annotation `causeway.dev/attach` or `causeway.dev/attach-clusters`. */
+  readonly attach?: AttachRequest | InvalidAttachRequest;
   /** Only on derived Services: the whole spec, to compare it with the desired one. */
   readonly spec?: JsonObject;
 }

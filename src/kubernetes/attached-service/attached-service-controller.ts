@@ -1,0 +1,221 @@
+import { type ClusterId, isServiceName, parseServiceName, type ServiceName } from "../../model/names.ts";
+import type { Attachment } from "../../resolve/attach/attach-import.ts";
+import { planAttachedSlices } from "../../resolve/attach/attached-slices.ts";
+import { type AttachmentReport, attachedObject } from "../../resolve/report/attachment-report.ts";
+import type { RetainedObjects } from "../crd-removal/retained-objects.ts";
+import { MovedSlices, Pauses } from "../endpoint-slice/endpoint-moves.ts";
+import { ReturningEndpoints } from "../endpoint-slice/returning-endpoints.ts";
+import {
+  currentSlices,
+  repeatMoved,
+  type SliceContext,
+  writeSlices,
+} from "../endpoint-slice/write-slices.ts";
+import type { ClusterWarning } from "../informer/other-controllers.ts";
+import { ownerOf } from "../informer/slice-owner.ts";
+import { AlteredContents } from "../objects/slice-content.ts";
+import type { ClusterSetMemberObject, EndpointSliceObject, ServiceObject } from "../objects/types.ts";
+import type { Priority } from "../reconcile/concurrency-limiter.ts";
+import type { ControllerContext } from "../reconcile/controller-context.ts";
+import { NameWaiters } from "../reconcile/name-waiters.ts";
+import { DONE, ReconcileOutcome, type ReconcileResult } from "../reconcile/reconcile-result.ts";
+import { WorkQueue } from "../reconcile/workqueue.ts";
+import { LastingDifferences } from "../service-import/lasting-differences.ts";
+import { findDifferences } from "../service-import/slice-differences.ts";
+import { AttachedServices } from "./attached-services.ts";
+import { AttachmentEvents } from "./attachment-events.ts";
+
+/** Requeue delay while slices are kept for a cluster whose exports are not known yet. */
+const UNSYNCED_MS = 5_000;
+
+/**
+ * Adds the endpoints of imports to the Services with the annotation `causeway.dev/attach`. It writes only EndpointSlices of its own
+ * and Events. Every replica keeps the reports up to date.
+ */
+export class AttachedServiceController {
+  readonly queue: WorkQueue;
+  readonly services: AttachedServices;
+  readonly sliceCheck: LastingDifferences;
+  readonly #context: ControllerContext;
+  readonly #slices: SliceContext;
+  readonly #returning: ReturningEndpoints;
+  readonly #events: AttachmentEvents;
+  readonly #reports = new Map<ServiceName, AttachmentReport>();
+
+  constructor(context: ControllerContext, members: RetainedObjects<ClusterSetMemberObject>) {
+    const { informers, clock } = context;
+    this.#context = context;
+    this.queue = new WorkQueue({
+      ...context,
+      name: "attachedServices",
+      reconcile: (key, signal) => this.#reconcile(parseServiceName(key), signal),
+    });
+    this.services = new AttachedServices(context, members, (keys) => this.#enqueue(keys));
+    this.sliceCheck = new LastingDifferences(context, this.queue, attachedObject);
+    this.#events = new AttachmentEvents(context, this.queue);
+    this.#returning = new ReturningEndpoints(informers.crds, new Pauses(clock, this.queue));
+    this.#slices = {
+      ...context,
+      ownerKind: "attached",
+      moved: new MovedSlices(new Pauses(clock, this.queue)),
+      waiters: new NameWaiters(informers.slices, this.queue),
+      altered: new AlteredContents(),
+    };
+    this.#watch();
+    this.enqueueAll();
+  }
+
+  enqueueAll(): void {
+    this.#enqueue([...this.services.keys(), ...this.#context.informers.sliceIndex.attached()], "background");
+  }
+
+  /** Clients of an attached Service do not query the daemon's DNS, so lost endpoints always have the highest priority. */
+  servicesResolved(imports: Iterable<ServiceName>, priorities?: ReadonlyMap<ServiceName, Priority>): void {
+    for (const imported of imports) {
+      const priority = priorities?.get(imported);
+      const isUrgent = priority === "critical" || priority === "urgent";
+      this.#enqueue(this.services.keysOf(imported), isUrgent ? "critical" : "default");
+      this.#enqueueIfAttached(imported); // Its own export may have begun or ended.
+    }
+  }
+
+  /** The result of the last reconcile of each Service. */
+  reports(): readonly AttachmentReport[] {
+    return [...this.#reports.values()];
+  }
+
+  reportOf(service: ServiceName): AttachmentReport | undefined {
+    return this.#reports.get(service);
+  }
+
+  warnings(): readonly ClusterWarning[] {
+    const found = this.reports().flatMap(({ service, problems }) =>
+      problems.map((problem) => ({ ...problem, object: attachedObject(service) })),
+    );
+    return [...found, ...this.sliceCheck.warnings()];
+  }
+
+  #watch(): void {
+    const { informers, local } = this.#context;
+    informers.services.onChange((key, next, previous) => {
+      if (next?.attach !== undefined || previous?.attach !== undefined) this.#enqueue([key]);
+    });
+    informers.exports.onChange((key, next, previous) => {
+      if (next === undefined || previous === undefined) this.#enqueueIfAttached(key);
+    });
+    informers.slices.onChange((_key, next, previous) => {
+      const priority = countReady(next) < countReady(previous) ? "critical" : "default";
+      for (const slice of [next, previous]) {
+        const owner = slice && ownerOf(slice);
+        if (owner?.kind === "attached") this.#enqueue([owner.key]);
+        if (owner?.kind === "service") this.#enqueueIfAttached(owner.key, priority);
+      }
+    });
+    let zones = local.nodeZones.join();
+    informers.nodes.onChange(() => {
+      const before = zones;
+      zones = local.nodeZones.join();
+      if (zones !== before) this.enqueueAll();
+    });
+  }
+
+  #enqueue(keys: Iterable<string>, priority: Priority = "default"): void {
+    for (const key of keys) if (isServiceName(key)) this.queue.add(key, { priority });
+  }
+
+  #enqueueIfAttached(key: string, priority?: Priority): void {
+    if (this.#context.informers.services.get(key)?.attach !== undefined) this.#enqueue([key], priority);
+  }
+
+  async #reconcile(key: ServiceName, signal: AbortSignal): Promise<ReconcileResult> {
+    const { informers, isLeader } = this.#context;
+    if (informers.services.state !== "synced") return DONE;
+    const service = informers.services.get(key);
+    const attachment = this.services.attachmentOf(key);
+    const planned = this.services.reportOf(key, attachment);
+    const isKnown = informers.sliceIndex.of("attached", key).length > 0;
+    const outcome = new ReconcileOutcome();
+    this.#scheduleCheck(key, service, attachment);
+    const failure = isLeader() ? await this.#write(key, service, attachment, outcome, signal) : undefined;
+    if (service === undefined || planned === undefined) {
+      this.#reports.delete(key);
+      this.#events.end(key, service?.meta);
+      return outcome.toResult();
+    }
+    const problems = failure === undefined ? [] : [{ reason: "PartlyAttached", message: failure } as const];
+    const report = { ...planned, problems: [...planned.problems, ...problems] };
+    this.#reports.set(key, report);
+    if (isLeader()) this.#events.update(service.meta, report, !isKnown);
+    else this.#events.end(key);
+    return outcome.toResult();
+  }
+
+  /** @returns why a slice cannot be written */
+  async #write(
+    key: ServiceName,
+    service: ServiceObject | undefined,
+    attachment: Attachment | undefined,
+    outcome: ReconcileOutcome,
+    signal: AbortSignal,
+  ): Promise<string | undefined> {
+    const { region, local, informers } = this.#context;
+    const context = {
+      ...this.#slices,
+      syncedClusters: { hasSynced: (id: ClusterId) => this.#mayRemove(key, id) },
+    };
+    if (service === undefined || attachment?.view === undefined) {
+      this.#slices.moved.forget(key);
+      this.#returning.forget(key);
+      await writeSlices(key, { ports: [], plans: [] }, undefined, context, outcome, signal);
+      return undefined;
+    }
+    const { view, keepsOwn } = attachment;
+    const existing = new Set(informers.sliceIndex.of("attached", key).map(({ meta }) => meta.name));
+    const wanted = planAttachedSlices(view, keepsOwn, { region, nodeZones: local.nodeZones, existing });
+    const planned = {
+      ports: view.ports,
+      plans: this.#returning.leaveOut(view, wanted, currentSlices(key, context)),
+    };
+    const owner = { apiVersion: "v1", kind: "Service", name: service.meta.name, uid: service.meta.uid };
+    const written = await writeSlices(key, planned, owner, context, outcome, signal);
+    await repeatMoved(key, planned, written, context, outcome, signal);
+    const [foreign] = written.foreign;
+    if (foreign !== undefined) return `EndpointSlice ${foreign} belongs to another controller: delete it`;
+    const { refusal } = outcome;
+    return refusal && `The API server refuses ${refusal.object}: ${refusal.message}`;
+  }
+
+  /**
+   * Whether a cluster's slices may be deleted when they are not planned. They stay if the Service still asks for them, and the
+   * cluster has not sent its exports since the start. If so, requeues the Service.
+   */
+  #mayRemove(key: ServiceName, cluster: ClusterId): boolean {
+    const { informers, resolver, syncedClusters } = this.#context;
+    const request = informers.services.get(key)?.attach;
+    if (request?.kind !== "valid" || request.clusters?.includes(cluster) === false) return true;
+    const isKnown = resolver.table.get(request.import)?.clusters.some((each) => each.cluster === cluster);
+    if (isKnown || syncedClusters.hasSynced(cluster) || informers.members.get(cluster) === undefined)
+      return true;
+    this.queue.add(key, { priority: "background", afterMs: UNSYNCED_MS });
+    return false;
+  }
+
+  #scheduleCheck(
+    key: ServiceName,
+    service: ServiceObject | undefined,
+    attachment: Attachment | undefined,
+  ): void {
+    const { informers, isLeader } = this.#context;
+    const { sliceIndex } = informers;
+    const view = attachment?.view;
+    if (service === undefined || view === undefined || !isLeader()) this.sliceCheck.forget(key);
+    else
+      this.sliceCheck.schedule(key, () =>
+        findDifferences(view, service, [...sliceIndex.of("attached", key), ...sliceIndex.ofService(key)]),
+      );
+  }
+}
+
+function countReady(slice: EndpointSliceObject | undefined): number {
+  return slice?.endpoints.filter(({ ready }) => ready).length ?? 0;
+}

@@ -1,0 +1,121 @@
+import { type AttachedService, MAX_ATTACHED_PER_IMPORT } from "../../model/attached-service.ts";
+import { isServiceName, nameOf, type ServiceName } from "../../model/names.ts";
+import { type Attachment, attachImport, notAttached } from "../../resolve/attach/attach-import.ts";
+import { reportAttachment } from "../../resolve/attach/report-attachment.ts";
+import type { AttachmentReport } from "../../resolve/report/attachment-report.ts";
+import type { RetainedObjects } from "../crd-removal/retained-objects.ts";
+import { isOfSelectedPods } from "../informer/slice-owner.ts";
+import { keyOf } from "../objects/resources.ts";
+import type { ClusterSetMemberObject, ServiceObject } from "../objects/types.ts";
+import type { ControllerContext } from "../reconcile/controller-context.ts";
+import { AttachedIndex } from "./attached-index.ts";
+import { hasOtherNetwork, readAttached, whyNotAttachable } from "./read-attached.ts";
+
+/** Decides from the caches what each Service with the annotation `causeway.dev/attach` gets. It writes nothing. */
+export class AttachedServices {
+  readonly #context: ControllerContext;
+  readonly #index = new AttachedIndex();
+  #hasOtherNetwork: boolean;
+
+  /** @param onChange called with Services whose result may have changed for another reason than their own objects or import */
+  constructor(
+    context: ControllerContext,
+    members: RetainedObjects<ClusterSetMemberObject>,
+    onChange: (keys: Iterable<string>) => void,
+  ) {
+    const { cluster, informers } = context;
+    this.#context = context;
+    this.#hasOtherNetwork = hasOtherNetwork(members, cluster);
+    members.onChange((_key, next, previous) => {
+      if (next?.status.network === previous?.status.network) return;
+      const before = this.#hasOtherNetwork;
+      this.#hasOtherNetwork = hasOtherNetwork(members, cluster);
+      if (this.#hasOtherNetwork !== before) onChange(this.keys());
+    });
+    // Services with slices come first, so that a restart admits the same ones.
+    const written = new Set(informers.sliceIndex.attached());
+    const keys = this.keys();
+    for (const key of [
+      ...keys.filter((each) => written.has(each)),
+      ...keys.filter((each) => !written.has(each)),
+    ]) {
+      const imported = requestedImport(informers.services.get(key));
+      if (imported !== undefined) this.#index.add(imported, key);
+    }
+    informers.services.onChange((key, next, previous) => {
+      const [after, before] = [requestedImport(next), requestedImport(previous)];
+      if (after === before) return;
+      const admitted = before && this.#index.delete(before, key);
+      if (after !== undefined) this.#index.add(after, key);
+      if (admitted !== undefined) onChange([admitted]);
+    });
+  }
+
+  /** Keys of all Services with one of the annotations. This reads every Service. */
+  keys(): readonly string[] {
+    return [...this.#context.informers.services.values()].flatMap(({ meta, attach }) =>
+      attach ? keyOf(meta) : [],
+    );
+  }
+
+  /** Keys of the Services that follow an import. */
+  keysOf(imported: ServiceName): readonly ServiceName[] {
+    return [...this.#index.admittedTo(imported)].filter(isServiceName);
+  }
+
+  /** The Services that can get the endpoints of an import. */
+  of(imported: ServiceName): readonly AttachedService[] {
+    return this.keysOf(imported)
+      .map((key) => this.#read(key))
+      .filter((each) => typeof each === "object");
+  }
+
+  /** @returns undefined for a Service without the annotations */
+  attachmentOf(key: ServiceName): Attachment | undefined {
+    const { resolver, cluster, informers } = this.#context;
+    const attached = this.#read(key);
+    if (typeof attached !== "object") return attached === undefined ? undefined : notAttached(attached);
+    const attachment = attachImport(attached, resolver.table.get(attached.request.import), cluster);
+    const hasSelector = informers.services.get(key)?.target !== undefined;
+    const left = hasSelector ? undefined : informers.sliceIndex.ofService(key).find(isOfSelectedPods);
+    if (left === undefined || left.endpoints.length === 0) return attachment;
+    const message = `EndpointSlice ${left.meta.name} is left from a former selector, and its outdated endpoints receive traffic: delete it and the Endpoints object`;
+    return { ...attachment, problems: [...attachment.problems, { reason: "PartlyAttached", message }] };
+  }
+
+  reportOf(key: ServiceName, attachment = this.attachmentOf(key)): AttachmentReport | undefined {
+    const { informers, resolver } = this.#context;
+    const attach = informers.services.get(key)?.attach;
+    const request = attach?.kind === "valid" ? attach : undefined;
+    return (
+      attachment && reportAttachment(key, request, request && resolver.table.get(request.import), attachment)
+    );
+  }
+
+  /** @returns a text if the Service cannot be attached; undefined if it does not ask for that */
+  #read(key: ServiceName): AttachedService | string | undefined {
+    const { informers, resolver } = this.#context;
+    const service = informers.services.get(key);
+    const request = service?.attach;
+    if (service === undefined || request === undefined) return undefined;
+    if (request.kind === "invalid") return request.message;
+    if (!this.#index.admittedTo(request.import).has(key))
+      return `${MAX_ATTACHED_PER_IMPORT} other Services are attached to import ${nameOf(request.import)}, which is the limit`;
+    const isExported =
+      informers.exports.get(key) !== undefined ||
+      resolver.table.get(key)?.clusters.some(({ own }) => own) === true;
+    // The import can have the external addresses of a new member before the status of that member is written.
+    const isSplit =
+      this.#hasOtherNetwork ||
+      resolver.table.get(request.import)?.clusters.some(({ backingPods }) => backingPods !== undefined) ===
+        true;
+    return (
+      whyNotAttachable(service, isExported && isSplit) ??
+      readAttached(key, service, request, informers.sliceIndex.ofService(key))
+    );
+  }
+}
+
+function requestedImport(service: ServiceObject | undefined): ServiceName | undefined {
+  return service?.attach?.kind === "valid" ? service.attach.import : undefined;
+}

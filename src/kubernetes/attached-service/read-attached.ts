@@ -1,0 +1,56 @@
+import type { AttachedService, AttachRequest } from "../../model/attached-service.ts";
+import { EndpointSet } from "../../model/endpoint-set.ts";
+import type { ServiceName } from "../../model/names.ts";
+import { isOtherNetwork } from "../../resolve/selection/cross-network.ts";
+import { NODE_LOCAL } from "../../resolve/selection/node-local.ts";
+import type { Lister } from "../informer/lister.ts";
+import { isProtocol } from "../objects/decode-endpoints.ts";
+import { text } from "../objects/json.ts";
+import type { ClusterSetMemberObject, EndpointSliceObject, ServiceObject } from "../objects/types.ts";
+
+/**
+ * Returns why a Service cannot get the endpoints of any import.
+ * @param isReachedFromOutside whether other networks send this cluster's share of the traffic to the Service's external addresses
+ */
+export function whyNotAttachable(service: ServiceObject, isReachedFromOutside: boolean): string | undefined {
+  if (service.type === "ExternalName")
+    return "A Service of type ExternalName has no endpoints: use type ClusterIP";
+  if (service.headless)
+    return "A headless Service cannot be attached: its clients can use the name in clusterset.local";
+  if (service.internalTrafficPolicy === "Local")
+    return `The Service has ${NODE_LOCAL}, so its traffic cannot go to another cluster`;
+  if (service.target?.publishNotReadyAddresses)
+    return "The Service has publishNotReadyAddresses, so failed pods would keep its traffic: remove that field";
+  if (isReachedFromOutside && service.exposure?.localOnly === false)
+    return "Clusters in other networks reach this exported Service from outside, and their traffic could loop: set externalTrafficPolicy: Local";
+  return undefined;
+}
+
+/** @param slices the slices of the Service that Causeway does not write */
+export function readAttached(
+  key: ServiceName,
+  { ports, ipFamilies, trafficDistribution, target }: ServiceObject,
+  request: AttachRequest,
+  slices: readonly EndpointSliceObject[],
+): AttachedService {
+  const found = new EndpointSet();
+  for (const { endpoints } of slices) for (const endpoint of endpoints) found.add(endpoint);
+  const endpoints = found.sorted();
+  return {
+    service: key,
+    request,
+    ports: ports.flatMap(({ protocol, ...port }) => (isProtocol(protocol) ? { ...port, protocol } : [])),
+    ipFamilies,
+    trafficDistribution,
+    ownEndpoints: target === undefined && endpoints.length === 0 ? undefined : endpoints,
+  };
+}
+
+/** Whether a member is in another network than this cluster. The stored status is known before any peer connects. */
+export function hasOtherNetwork(
+  members: Pick<Lister<ClusterSetMemberObject>, "get" | "values">,
+  self: string,
+): boolean {
+  const own = { network: text(members.get(self)?.status.network) };
+  return [...members.values()].some(({ status }) => isOtherNetwork(own, { network: text(status.network) }));
+}

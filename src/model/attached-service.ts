@@ -1,0 +1,60 @@
+import { type ClusterId, isClusterId, isServiceName, type ServiceName } from "./names.ts";
+import { clip } from "./printable.ts";
+import type { Endpoint, IpFamily, Port } from "./record.ts";
+import { ATTACH_ANNOTATION, ATTACH_CLUSTERS_ANNOTATION } from "./well-known-labels.ts";
+
+/** Each attached Service repeats the EndpointSlices of its import, and their writes. */
+export const MAX_ATTACHED_PER_IMPORT = 64;
+const MAX_LISTED_CLUSTERS = 100;
+
+/** The annotations of a Service that asks for the endpoints of an import. */
+export interface AttachRequest {
+  readonly kind: "valid";
+  readonly import: ServiceName;
+  /** Absent: all clusters. */
+  readonly clusters?: readonly ClusterId[];
+}
+
+export interface InvalidAttachRequest {
+  readonly kind: "invalid";
+  readonly message: string;
+}
+
+/** A user's Service that can receive the endpoints of an import. */
+export interface AttachedService {
+  readonly service: ServiceName;
+  readonly request: AttachRequest;
+  readonly ports: readonly Port[];
+  readonly ipFamilies: readonly IpFamily[];
+  readonly trafficDistribution: string | undefined;
+  /** The endpoints in slices that Causeway does not write. Undefined if there are none, and the Service has no selector. */
+  readonly ownEndpoints: readonly Endpoint[] | undefined;
+}
+
+/** @returns undefined for a Service without these annotations */
+export function readAttachRequest(
+  namespace: string,
+  annotations: Readonly<Record<string, unknown>>,
+): AttachRequest | InvalidAttachRequest | undefined {
+  const { [ATTACH_ANNOTATION]: name, [ATTACH_CLUSTERS_ANNOTATION]: list } = annotations;
+  if (typeof name !== "string")
+    return list === undefined
+      ? undefined
+      : invalid(`Annotation ${ATTACH_CLUSTERS_ANNOTATION} has no effect without ${ATTACH_ANNOTATION}`);
+  const imported = `${namespace}/${name}`;
+  if (!isServiceName(imported))
+    return invalid(
+      `Annotation ${ATTACH_ANNOTATION} must be the name of a ServiceImport in the same namespace: got ${JSON.stringify(clip(name))}`,
+    );
+  if (typeof list !== "string") return { kind: "valid", import: imported };
+  const clusters = list.split(",", MAX_LISTED_CLUSTERS + 1).map((each) => each.trim());
+  if (clusters.length > MAX_LISTED_CLUSTERS || !clusters.every(isClusterId))
+    return invalid(
+      `Annotation ${ATTACH_CLUSTERS_ANNOTATION} must be 1 to ${MAX_LISTED_CLUSTERS} cluster ids, separated by commas: got ${JSON.stringify(clip(list))}`,
+    );
+  return { kind: "valid", import: imported, clusters: [...new Set(clusters)] };
+}
+
+function invalid(message: string): InvalidAttachRequest {
+  return { kind: "invalid", message };
+}

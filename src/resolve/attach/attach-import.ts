@@ -1,0 +1,283 @@
+import type { AttachedService } from "../../model/attached-service.ts";
+import { DEFAULT_WEIGHT, type FailoverRules } from "../../model/failover.ts";
+import type { ImportedCluster, ImportedService, PolicyTier } from "../../model/imported-service.ts";
+import { type ClusterId, nameOf } from "../../model/names.ts";
+import { listText } from "../../model/printable.ts";
+import type { Endpoint, Port } from "../../model/record.ts";
+import { ATTACH_CLUSTERS_ANNOTATION } from "../../model/well-known-labels.ts";
+import { memoizeByPorts } from "../merge/merge-ports.ts";
+import type { AttachmentProblem } from "../report/attachment-report.ts";
+import { MAX_NAMED, sourceText } from "../report/failover-text.ts";
+import { type EffectivePolicy, NO_POLICY, ONE_TIER } from "../selection/effective-policy.ts";
+import type { Candidate } from "../selection/endpoint-roles.ts";
+import { isNodeLocal, NODE_LOCAL } from "../selection/node-local.ts";
+import { selectEndpoints } from "../selection/select-endpoints.ts";
+
+export interface Attachment {
+  /**
+   * The import as the clients of the Service see it: under the name of the Service, with its ports and its own endpoints.
+   * Undefined if the Service gets no endpoints.
+   */
+  readonly view: ImportedService | undefined;
+  /** Whether the Service has endpoints of its own. They stand for this cluster, and Causeway writes no slices for them. */
+  readonly keepsOwn: boolean;
+  readonly problems: readonly AttachmentProblem[];
+}
+
+/** The port of the import that each port of the Service gets. */
+type PortMatches = ReadonlyMap<Port, Port>;
+
+const OWN_FIRST: PolicyTier = { index: -1, title: "own cluster" };
+const OWN_LAST: PolicyTier = { index: Number.MAX_SAFE_INTEGER, title: "own cluster" };
+const OTHERS: PolicyTier = { index: 0, title: "other clusters" };
+
+export function notAttached(message: string): Attachment {
+  return { view: undefined, keepsOwn: false, problems: [{ reason: "NotAttached", message }] };
+}
+
+/**
+ * Selects the endpoints of an import again, for one attached Service. The result depends only on the arguments, so a restarted
+ * daemon finds it again from the restored import.
+ * @param self this cluster
+ */
+export function attachImport(
+  attached: AttachedService,
+  imported: ImportedService | undefined,
+  self: ClusterId,
+): Attachment {
+  const name = nameOf(attached.request.import);
+  if (imported === undefined) return withoutImport(attached);
+  if (isNodeLocal(imported))
+    return notAttached(`Import ${name} has ${NODE_LOCAL}, so its traffic cannot go to another cluster`);
+  const matches = matchPorts(attached.ports, imported.ports);
+  if (matches.size === 0) return notAttached(unmatchedText(attached.ports, imported));
+  const ipFamilies = attached.ipFamilies.filter((family) => imported.ipFamilies.includes(family));
+  if (ipFamilies.length === 0)
+    return notAttached(
+      `Import ${name} does not have ${attached.ipFamilies.join(" or ")}, which the Service uses`,
+    );
+
+  const exported =
+    attached.service === imported.service ? imported.clusters.find(({ own }) => own) : undefined;
+  const ownEndpoints = attached.ownEndpoints ?? (exported && []);
+  const keepsOwn = ownEndpoints !== undefined;
+  const others = listOthers(attached, imported, matches, keepsOwn);
+  const own = ownEndpoints && ownCandidate(attached, imported, ownEndpoints, exported, self);
+  const { clusters, failover } = selectEndpoints(own === undefined ? others : [own, ...others], {
+    ...policyFor(attached, imported, keepsOwn),
+    service: imported.service,
+    type: "ClusterSetIP",
+    ipFamilies,
+    importer: self,
+    isAlone: !sharesWithUnreachable(imported),
+    isNodeLocal: false,
+  });
+  const isOwnDemoted = own !== undefined && isDemoted(clusters[0]!);
+  // Hints would send all traffic to the own endpoints, which the policy wants to avoid.
+  const trafficDistribution = isOwnDemoted
+    ? undefined
+    : (attached.trafficDistribution ?? (keepsOwn ? undefined : imported.trafficDistribution));
+  const { failover: _failover, trafficDistribution: _distribution, problem: _problem, ...rest } = imported;
+  const view: ImportedService = {
+    ...rest,
+    service: attached.service,
+    type: "ClusterSetIP",
+    ports: [...matches.keys()],
+    ipFamilies,
+    clusters: isOwnDemoted ? clusters.with(0, own.imported) : clusters,
+    ...(failover && { failover: { ...failover, source: imported.failover?.source ?? NO_POLICY.source } }),
+    ...(trafficDistribution !== undefined && { trafficDistribution }),
+  };
+  const stay = whyOwnStays(imported, exported, isOwnDemoted);
+  const gaps = listGaps(attached, imported, view);
+  return {
+    view,
+    keepsOwn,
+    problems: [
+      ...(stay === undefined ? [] : [{ reason: "OwnPodsStay", message: stay } as const]),
+      ...gaps.map((message) => ({ reason: "PartlyAttached", message }) as const),
+    ],
+  };
+}
+
+function withoutImport({ request, ownEndpoints }: AttachedService): Attachment {
+  const missing = `There is no import ${nameOf(request.import)}, because no cluster exports that service or is allowed to`;
+  if (ownEndpoints !== undefined) return notAttached(missing);
+  const message = `${missing}, so the Service has no endpoints`;
+  return { view: undefined, keepsOwn: false, problems: [{ reason: "AttachedServiceDown", message }] };
+}
+
+/** Matches by protocol and number first, as the ports of several exports are merged, and then by protocol and name. */
+function matchPorts(ports: readonly Port[], imported: readonly Port[]): PortMatches {
+  return new Map(
+    ports.flatMap((port) => {
+      const some = imported.filter(({ protocol }) => protocol === port.protocol);
+      const match =
+        some.find((each) => each.port === port.port) ?? some.find(({ name }) => name === port.name);
+      return match === undefined ? [] : [[port, match] as const];
+    }),
+  );
+}
+
+/** Lists the exporters whose endpoints the Service may get, with the port names of the Service. */
+function listOthers(
+  { request }: AttachedService,
+  imported: ImportedService,
+  matches: PortMatches,
+  keepsOwn: boolean,
+): readonly Candidate[] {
+  const rename = memoizeByPorts((ports) =>
+    [...matches].flatMap(([{ name }, match]) => {
+      const found = ports.find((port) => port.name === match.name);
+      return found === undefined ? [] : { ...found, name };
+    }),
+  );
+  const isOrdered = hasPolicy(imported) && request.clusters === undefined;
+  return imported.clusters
+    .filter(({ own, cluster }) => !(own && keepsOwn) && (request.clusters?.includes(cluster) ?? true))
+    .filter(({ policyTier }) => !hasPolicy(imported) || policyTier !== undefined)
+    .map(
+      ({
+        demotions: _ofCluster,
+        eligibility = { kind: "serving" },
+        policyTier,
+        weight = DEFAULT_WEIGHT,
+        ...cluster
+      }) => {
+        const endpoints = cluster.endpoints.map(({ demotions: _demotions, ...each }) => {
+          return { ...each, ports: rename(each.ports) };
+        });
+        const tier = isOrdered ? policyTier : keepsOwn ? OTHERS : ONE_TIER;
+        return { imported: { ...cluster, endpoints }, eligibility, policyTier: tier, weight };
+      },
+    );
+}
+
+/**
+ * Kubernetes sends traffic to every ready endpoint of the Service, so these are always eligible. They come first, unless they are
+ * this cluster's export and a policy orders the clusters.
+ * @param exported this cluster's part of the import, if it comes from the attached Service
+ */
+function ownCandidate(
+  { request, ports }: AttachedService,
+  imported: ImportedService,
+  endpoints: readonly Endpoint[],
+  exported: ImportedCluster | undefined,
+  self: ClusterId,
+): Candidate {
+  const isOrdered = exported !== undefined && hasPolicy(imported) && request.clusters === undefined;
+  const isTakenOut = exported !== undefined && whyTakenOut(exported) !== undefined;
+  return {
+    imported: {
+      cluster: self,
+      own: true,
+      verdict: "connected",
+      sinceMs: 0,
+      nearness: 0,
+      record: { ...imported.clusters[0]!.record, ports },
+      endpoints: endpoints.map((endpoint) => ({ endpoint, ports: endpoint.ports, listed: endpoint.ready })),
+    },
+    eligibility: { kind: "serving" },
+    policyTier: isOrdered ? (exported.policyTier ?? OWN_LAST) : OWN_FIRST,
+    weight: (isTakenOut ? undefined : exported?.weight) ?? DEFAULT_WEIGHT,
+  };
+}
+
+function policyFor(
+  { request }: AttachedService,
+  imported: ImportedService,
+  keepsOwn: boolean,
+): EffectivePolicy {
+  if (hasPolicy(imported)) {
+    const { source, rules, passedOver } = imported.failover!;
+    const unordered: FailoverRules = { ...rules, mode: "activePassive", minReady: 1 };
+    return { source, passedOver, rules: request.clusters === undefined ? rules : unordered };
+  }
+  if (!keepsOwn) return NO_POLICY;
+  // Only a policy can order clusters. With `nextTier`, the endpoints of an unreachable cluster are no part of the reserve while others are ready.
+  const rules: FailoverRules = { ...NO_POLICY.rules, reserve: { from: "nextTier" } };
+  return { source: { kind: "default" }, passedOver: [], rules };
+}
+
+/** Names the policy that orders the clusters of an import; undefined if there is none. */
+export function policyText({ failover }: ImportedService): string | undefined {
+  return failover === undefined || failover.source.kind === "members"
+    ? undefined
+    : sourceText(failover.source);
+}
+
+function hasPolicy({ failover }: ImportedService): boolean {
+  return failover !== undefined && failover.source.kind !== "members";
+}
+
+/** Whether a tier of the import is in panic and uses an unreachable cluster. It does not while this cluster is cut off. */
+function sharesWithUnreachable({ failover, clusters }: ImportedService): boolean {
+  const unreachable = new Set(
+    clusters.flatMap(({ cluster, eligibility }) => (eligibility?.kind === "unreachable" ? cluster : [])),
+  );
+  return (failover?.routes ?? [])
+    .flatMap(({ tiers }) => tiers)
+    .some(({ panic, clusters: members }) =>
+      members.some(({ cluster, chosen }) => panic && chosen > 0 && unreachable.has(cluster)),
+    );
+}
+
+function isDemoted({ endpoints, demotions: ofCluster }: ImportedCluster): boolean {
+  return endpoints.some(
+    ({ endpoint, demotions = ofCluster }) => endpoint.ready && Boolean(demotions?.length),
+  );
+}
+
+function whyTakenOut({ eligibility, weight }: ImportedCluster): string | undefined {
+  if (eligibility?.kind === "draining") return "this cluster is draining";
+  if (eligibility?.kind === "maintenance") return "this cluster is in maintenance";
+  return weight === 0 ? "this cluster has weight 0" : undefined;
+}
+
+function whyOwnStays(
+  imported: ImportedService,
+  exported: ImportedCluster | undefined,
+  isOwnDemoted: boolean,
+): string | undefined {
+  const hasReady = exported?.endpoints.some(({ endpoint }) => endpoint.ready) === true;
+  const byPolicy = isOwnDemoted ? `${policyText(imported)} prefers other endpoints` : undefined;
+  const although = (hasReady ? whyTakenOut(exported) : undefined) ?? byPolicy;
+  return (
+    although &&
+    `The Service's own pods still receive traffic although ${although}, because Kubernetes lists every ready pod: scale them down to move it`
+  );
+}
+
+/** Describes what the Service asks for and does not get. */
+function listGaps(
+  attached: AttachedService,
+  imported: ImportedService,
+  view: ImportedService,
+): readonly string[] {
+  const name = nameOf(imported.service);
+  const ports = attached.ports.filter((port) => !view.ports.includes(port));
+  const family = attached.ipFamilies.find((each) => !view.ipFamilies.includes(each));
+  const unused = (attached.request.clusters ?? []).filter(
+    (id) => !view.clusters.some(({ cluster }) => cluster === id),
+  );
+  const exports = (id: ClusterId) => imported.clusters.some(({ cluster }) => cluster === id);
+  const names = (ids: readonly ClusterId[]) =>
+    `${ATTACH_CLUSTERS_ANNOTATION} names ${listText(ids, MAX_NAMED)}`;
+  const [excluded, absent] = [unused.filter(exports), unused.filter((id) => !exports(id))];
+  return [
+    ports.length > 0 && unmatchedText(ports, imported),
+    family !== undefined &&
+      `Import ${name} does not have ${family}, so it adds no endpoints to that address of the Service`,
+    absent.length > 0 && `Annotation ${names(absent)}, from which import ${name} has no export`,
+    excluded.length > 0 && `Annotation ${names(excluded)}, for which ${policyText(imported)} has no tier`,
+  ].filter((message) => message !== false);
+}
+
+function unmatchedText(ports: readonly Port[], imported: ImportedService): string {
+  const list = (some: readonly Port[]) =>
+    listText(
+      some.map(({ name, port, protocol }) => `${name} ${port}/${protocol}`.trim()),
+      MAX_NAMED,
+    ) || "none";
+  return `Import ${nameOf(imported.service)} has no port with the number or name of ${list(ports)}: its ports are ${list(imported.ports)}`;
+}

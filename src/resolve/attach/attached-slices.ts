@@ -1,0 +1,36 @@
+import type { ImportedService } from "../../model/imported-service.ts";
+import { nameOf } from "../../model/names.ts";
+import {
+  ATTACHED_CLUSTER_LABEL,
+  SERVICE_NAME_LABEL,
+  SLICE_MANAGED_BY,
+  SLICE_MANAGED_BY_LABEL,
+} from "../../model/well-known-labels.ts";
+import { planSlices, type SliceContext, type SlicePlan } from "../slices/plan-slices.ts";
+
+/**
+ * Plans the EndpointSlices that Causeway adds to an attached Service. Their names start with the name of the Service, because
+ * ingress-nginx finds slices by that prefix.
+ * @param view see `Attachment`
+ */
+export function planAttachedSlices(
+  view: ImportedService,
+  keepsOwn: boolean,
+  { region, nodeZones, existing }: SliceContext,
+): readonly SlicePlan[] {
+  const name = nameOf(view.service);
+  const prefix = `${name}-`;
+  const own = keepsOwn ? view.clusters.find((each) => each.own)?.cluster : undefined;
+  const unprefixed = new Set(Array.from(existing, (each) => each.slice(prefix.length)));
+  return planSlices(view, { region, nodeZones, existing: unprefixed })
+    .filter(({ cluster }) => cluster !== own)
+    .map(({ record: _record, ...plan }) => ({
+      ...plan,
+      name: `${prefix}${plan.name}`,
+      labels: {
+        [SERVICE_NAME_LABEL]: name,
+        [SLICE_MANAGED_BY_LABEL]: SLICE_MANAGED_BY,
+        [ATTACHED_CLUSTER_LABEL]: plan.cluster,
+      },
+    }));
+}

@@ -1,0 +1,74 @@
+import type { AttachRequest } from "../../model/attached-service.ts";
+import type { ImportedService } from "../../model/imported-service.ts";
+import { byText, type ClusterId, type ServiceName } from "../../model/names.ts";
+import { listText } from "../../model/printable.ts";
+import type { AttachmentProblem, AttachmentReport } from "../report/attachment-report.ts";
+import { usesOnlyFailedEndpoints, whyNotServed } from "../report/availability.ts";
+import { MAX_NAMED, percent } from "../report/failover-text.ts";
+import { reachOf } from "../report/traffic-share.ts";
+import { isEligible } from "../selection/cluster-eligibility.ts";
+import { planSlices } from "../slices/plan-slices.ts";
+import { type Attachment, policyText } from "./attach-import.ts";
+
+/**
+ * Describes where the traffic of an attached Service goes.
+ * @param request undefined if the annotations are invalid
+ */
+export function reportAttachment(
+  service: ServiceName,
+  request: AttachRequest | undefined,
+  imported: ImportedService | undefined,
+  { view, keepsOwn, problems }: Attachment,
+): AttachmentReport {
+  const named = { service, ...(request && { import: request.import }) };
+  if (view === undefined || imported === undefined)
+    return { ...named, attached: false, keepsOwnPods: false, rule: "", shares: [], reserve: [], problems };
+  const shares = Array.from(reachOf(view), ([cluster, ratio]) => ({ cluster, percent: percent(ratio) })).sort(
+    (a, b) => b.percent - a.percent || byText(a.cluster, b.cluster),
+  );
+  const outage = describeOutage(view, shares.length > 0);
+  return {
+    ...named,
+    attached: true,
+    keepsOwnPods: keepsOwn,
+    rule: ruleText(request?.clusters, imported, keepsOwn),
+    shares,
+    reserve: listReserve(view).filter((id) => !shares.some(({ cluster }) => cluster === id)),
+    problems: outage === undefined ? problems : [outage, ...problems],
+  };
+}
+
+function describeOutage(view: ImportedService, isServed: boolean): AttachmentProblem | undefined {
+  const reason = "AttachedServiceDown";
+  if (!isServed)
+    return { reason, message: `No endpoint can be used: ${whyNotServed(view) || "no cluster is left"}` };
+  if (!usesOnlyFailedEndpoints(view)) return undefined;
+  return { reason, message: `No endpoint is known to answer: ${whyNotServed(view)}` };
+}
+
+/** The healthy clusters whose endpoints kube-proxy uses when no endpoint is ready. */
+function listReserve(view: ImportedService): readonly ClusterId[] {
+  const offered = planSlices(view, { region: "", nodeZones: [], existing: new Set() })
+    .filter(({ endpoints }) =>
+      endpoints.some(({ endpoint, ready, serving }) => endpoint.ready && !ready && serving),
+    )
+    .map(({ cluster }) => cluster);
+  return view.clusters
+    .filter(
+      ({ cluster, eligibility }) => offered.includes(cluster) && (!eligibility || isEligible(eligibility)),
+    )
+    .map(({ cluster }) => cluster)
+    .sort(byText);
+}
+
+function ruleText(
+  clusters: readonly ClusterId[] | undefined,
+  imported: ImportedService,
+  keepsOwn: boolean,
+): string {
+  const ofImport = policyText(imported);
+  if (clusters !== undefined)
+    return `${keepsOwn ? "its own pods, then" : "only"} ${listText(clusters, MAX_NAMED)}`;
+  if (!keepsOwn) return ofImport ?? "every cluster";
+  return ofImport === undefined ? "its own pods, then the other clusters" : `its own pods, and ${ofImport}`;
+}

@@ -1,0 +1,474 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { fields, items, text } from "../../../src/kubernetes/objects/json.ts";
+import type { JsonObject } from "../../../src/kubernetes/objects/types.ts";
+import { MAX_ATTACHED_PER_IMPORT } from "../../../src/model/attached-service.ts";
+import { type ClusterId, parseServiceName } from "../../../src/model/names.ts";
+import type { ServiceRecord } from "../../../src/model/record.ts";
+import { CART, EAST, makeEndpoint, makeState, NORTH, WEST } from "../../resolve/builders.ts";
+import { type Json, status } from "../memory-api.ts";
+import {
+  CRDS,
+  crd,
+  EXPORTS,
+  eventsOf,
+  labelsOf,
+  MEMBERS,
+  POLICIES,
+  SLICES,
+  selectedPods,
+  World,
+} from "../world.ts";
+
+const ATTACH = "causeway.dev/attach";
+const CLUSTERS = "causeway.dev/attach-clusters";
+const HTTP = { name: "http", protocol: "TCP", port: 80, targetPort: 8080 };
+const SELECTOR = { selector: { app: "cart" } };
+const [OWN, IN_WEST, IN_NORTH] = ["10.1.0.1", "10.2.0.1", "10.3.0.1"];
+
+function exportFrom(
+  world: World,
+  cluster: ClusterId,
+  address: string,
+  record: Partial<ServiceRecord> = {},
+): void {
+  world.setExport(makeState(cluster, record, [makeEndpoint(address)]));
+}
+
+function putService(world: World, name: string, annotations: JsonObject, spec: JsonObject = {}): void {
+  world.api.put("services", {
+    metadata: { namespace: "shop", name, annotations },
+    spec: { ports: [HTTP], ...spec },
+  });
+}
+
+function annotate(world: World, name: string, annotations: JsonObject): void {
+  world.api.edit("services", `shop/${name}`, (service) => {
+    service.metadata = { ...fields(service.metadata), annotations };
+  });
+}
+
+function putPolicy(world: World, spec: JsonObject): void {
+  const metadata = { namespace: "shop", name: "cart" };
+  world.api.put(POLICIES, {
+    metadata,
+    spec: { targetRef: { name: "cart" }, mode: "ActivePassive", ...spec },
+  });
+}
+
+/** West and north export cart. */
+async function importing(): Promise<World> {
+  const world = await World.begun((api) => {
+    api.put(CRDS, crd(POLICIES));
+    for (const name of [WEST, NORTH]) api.put(MEMBERS, { metadata: { name } });
+  });
+  exportFrom(world, WEST, IN_WEST);
+  exportFrom(world, NORTH, IN_NORTH);
+  await world.settle();
+  return world;
+}
+
+/** East also has a Service cart with one pod, which is attached. */
+async function attached({ isExported = true, spec = {} } = {}): Promise<World> {
+  const world = await importing();
+  putService(world, "cart", { [ATTACH]: "cart" }, { ...SELECTOR, ...spec });
+  world.api.put(SLICES, selectedPods("cart", [OWN]));
+  if (isExported) world.api.put(EXPORTS, { metadata: { namespace: "shop", name: "cart" }, spec: {} });
+  await world.settle();
+  return world;
+}
+
+function slicesOf({ api }: World, name: string): readonly Json[] {
+  return api
+    .keys(SLICES)
+    .map((key) => api.get(SLICES, key) ?? {})
+    .filter((slice) => labelsOf(slice)["kubernetes.io/service-name"] === name);
+}
+
+function addedTo(world: World, name: string): readonly Json[] {
+  return slicesOf(world, name).filter((slice) => "causeway.dev/attached-cluster" in labelsOf(slice));
+}
+
+/** The addresses that are ready for a port, and those that kube-proxy uses if none is ready. */
+function backendsOf(world: World, name = "cart", port = "http"): { ready: string[]; reserve: string[] } {
+  const endpoints = slicesOf(world, name)
+    .filter(({ ports }) => items(ports).some((each) => fields(each).name === port))
+    .flatMap((slice) => items(slice.endpoints).map(fields));
+  const list = (isWanted: (conditions: JsonObject) => boolean) =>
+    endpoints
+      .flatMap(({ addresses, conditions }) => (isWanted(fields(conditions)) ? text(items(addresses)[0]) : []))
+      .sort();
+  return {
+    ready: list(({ ready }) => ready !== false),
+    reserve: list(
+      ({ ready, serving, terminating }) => ready === false && serving === true && terminating === true,
+    ),
+  };
+}
+
+function problemsOf(world: World): readonly string[] {
+  return world.kubernetes.warnings().map(({ reason, object, message }) => `${reason} ${object}: ${message}`);
+}
+
+function countWrites(world: World, resource = ""): number {
+  const counts = [...world.kubernetes.status().writes].filter(([request]) => request.includes(resource));
+  return counts.reduce((sum, [, count]) => sum + count, 0);
+}
+
+for (const isExported of [true, false]) {
+  test(`an attached Service that is ${isExported ? "" : "not "}exported keeps its pods first, and fails over`, async () => {
+    await using world = await attached({ isExported });
+    const service = world.api.get("services", CART);
+    assert.deepEqual(backendsOf(world), { ready: [OWN], reserve: [IN_WEST, IN_NORTH] });
+    world.api.put(SLICES, selectedPods("cart", []));
+    await world.settle();
+    assert.deepEqual(backendsOf(world), { ready: [IN_WEST, IN_NORTH], reserve: [] });
+    assert.deepEqual(
+      world.states.get(EAST)?.get(CART)?.endpoints ?? [],
+      [],
+      "attached endpoints are not exported",
+    );
+    world.api.put(SLICES, selectedPods("cart", [OWN]));
+    await world.settle();
+    assert.deepEqual(backendsOf(world), { ready: [OWN], reserve: [IN_WEST, IN_NORTH] });
+    await world.settle(20_000);
+    assert.deepEqual(problemsOf(world), []);
+    assert.deepEqual(world.api.get("services", CART), service, "the Service is not edited");
+    assert.deepEqual(
+      eventsOf(world).filter((event) => event.endsWith(" Service/cart")),
+      ["Normal Attached Service/cart", ...Array(2).fill("Normal TrafficMoved Service/cart")],
+    );
+  });
+}
+
+test("the slices of an attached Service belong to it, start with its name, and have no label of an import", async () => {
+  await using world = await attached();
+  const { uid } = fields(world.api.get("services", CART)?.metadata);
+  assert.equal(addedTo(world, "cart").length, 2);
+  for (const slice of addedTo(world, "cart")) {
+    const { name, ownerReferences, annotations } = fields(slice.metadata);
+    assert.match(text(name), /^cart-causeway-[0-9a-v]{10}-0$/);
+    assert.equal(fields(items(ownerReferences)[0]).uid, uid);
+    assert.deepEqual(fields(annotations), {});
+    assert.ok(!Object.keys(labelsOf(slice)).some((label) => label.startsWith("multicluster.")));
+  }
+});
+
+test("the reserve of an attached Service has no unreachable cluster while another one is ready", async () => {
+  await using world = await attached();
+  world.setPeerState(WEST, "unreachable");
+  await world.settle();
+  assert.deepEqual(backendsOf(world), { ready: [OWN], reserve: [IN_NORTH] });
+});
+
+test("an attached Service follows the FailoverPolicy, and the derived Service keeps its selector", async () => {
+  await using world = await attached();
+  putPolicy(world, {
+    tiers: [{ type: "OwnCluster" }, { type: "Clusters", clusters: ["north"] }],
+    after: "Nothing",
+  });
+  await world.settle();
+  assert.deepEqual(backendsOf(world), { ready: [OWN], reserve: [IN_NORTH] });
+  assert.deepEqual(fields(world.derived?.spec).selector, SELECTOR.selector);
+  assert.equal(addedTo(world, "cart").length, 1, "a cluster without a tier has no slice");
+});
+
+test("a policy that prefers another cluster adds its endpoints, and reports that the own pods stay", async () => {
+  await using world = await attached();
+  putPolicy(world, { tiers: [{ type: "Clusters", clusters: ["west"] }, { type: "OwnCluster" }] });
+  await world.settle();
+  assert.deepEqual(backendsOf(world).ready, [OWN, IN_WEST]);
+  assert.deepEqual(world.controllers.attached.reportOf(CART)?.shares, [
+    { cluster: EAST, percent: 50 },
+    { cluster: WEST, percent: 50 },
+  ]);
+  assert.match(
+    problemsOf(world).join(),
+    /^OwnPodsStay Service shop\/cart: .*FailoverPolicy cart prefers other/,
+  );
+});
+
+test("a Service without a selector gives an import another name, for all clusters or some", async () => {
+  await using world = await importing();
+  putService(world, "basket", { [ATTACH]: "cart" }, { ports: [{ name: "web", protocol: "TCP", port: 80 }] });
+  putService(
+    world,
+    "cart-west",
+    { [ATTACH]: "cart", [CLUSTERS]: "west" },
+    { ports: [{ ...HTTP, port: 81 }] },
+  );
+  await world.settle();
+  assert.deepEqual(backendsOf(world, "basket", "web").ready, [IN_WEST, IN_NORTH]);
+  assert.deepEqual(backendsOf(world, "cart-west"), { ready: [IN_WEST], reserve: [] });
+  putPolicy(world, { tiers: [{ type: "Clusters", clusters: ["north"] }] });
+  await world.settle();
+  assert.deepEqual(backendsOf(world, "basket", "web"), { ready: [IN_NORTH], reserve: [IN_WEST] });
+  assert.deepEqual(backendsOf(world, "cart-west").ready, [IN_WEST], "the order of the tiers does not apply");
+  assert.deepEqual(problemsOf(world), []);
+  putPolicy(world, { tiers: [{ type: "Clusters", clusters: ["north"] }], after: "Nothing" });
+  await world.settle();
+  assert.deepEqual(addedTo(world, "cart-west"), []);
+  assert.match(
+    problemsOf(world).join("\n"),
+    /^AttachedServiceDown .*\nPartlyAttached .* names west, for which .* has no tier$/,
+  );
+});
+
+test("a Service for one cluster keeps that cluster's endpoints while it is unreachable, and reports it", async () => {
+  await using world = await importing();
+  putService(world, "cart-west", { [ATTACH]: "cart", [CLUSTERS]: "west" });
+  world.setPeerState(WEST, "unreachable");
+  await world.settle();
+  assert.deepEqual(backendsOf(world, "cart-west").ready, [IN_WEST]);
+  assert.match(
+    problemsOf(world).join(),
+    /^AttachedServiceDown Service shop\/cart-west: No endpoint is known to answer: west/,
+  );
+  world.setPeerState(WEST, "revoked");
+  await world.settle();
+  assert.deepEqual(addedTo(world, "cart-west"), []);
+});
+
+const REFUSED: readonly (readonly [string, JsonObject, JsonObject, RegExp])[] = [
+  ["a headless Service", { [ATTACH]: "cart" }, { clusterIP: "None" }, /headless Service cannot be attached/],
+  ["an ExternalName", { [ATTACH]: "cart" }, { type: "ExternalName" }, /type ExternalName/],
+  [
+    "a node-local Service",
+    { [ATTACH]: "cart" },
+    { internalTrafficPolicy: "Local" },
+    /internalTrafficPolicy: Local/,
+  ],
+  ["unready pods", { [ATTACH]: "cart" }, { publishNotReadyAddresses: true }, /publishNotReadyAddresses/],
+  [
+    "other ports",
+    { [ATTACH]: "cart" },
+    { ports: [{ name: "x", port: 1 }] },
+    /x 1\/TCP: its ports are http 80\/TCP$/,
+  ],
+  ["a missing import", { [ATTACH]: "kart" }, {}, /There is no import kart/],
+  ["another namespace", { [ATTACH]: "bank/cart" }, {}, /in the same namespace: got "bank\/cart"/],
+  ["an empty name", { [ATTACH]: "" }, {}, /got ""/],
+  ["a wrong list", { [ATTACH]: "cart", [CLUSTERS]: "west;north" }, {}, /cluster ids, separated by commas/],
+  ["a huge list", { [ATTACH]: "cart", [CLUSTERS]: "a,".repeat(100_000) }, {}, /^.{1,300}$/],
+  ["only a list", { [CLUSTERS]: "west" }, {}, /no effect without/],
+];
+
+for (const [what, annotations, spec, message] of REFUSED) {
+  test(`attaching with ${what} is reported on the Service, and affects nothing else`, async () => {
+    await using world = await attached();
+    putService(world, "other", annotations, { ...SELECTOR, ...spec });
+    await world.settle();
+    assert.deepEqual(addedTo(world, "other"), []);
+    assert.deepEqual(backendsOf(world), { ready: [OWN], reserve: [IN_WEST, IN_NORTH] });
+    assert.match(problemsOf(world).join("\n"), /^NotAttached Service shop\/other: [^\n]*$/);
+    assert.match(problemsOf(world).join(), message);
+    assert.ok(eventsOf(world).includes("Warning NotAttached Service/other"));
+  });
+}
+
+test("a port without a match is reported again before its Event expires, and the other ports are attached", async () => {
+  await using world = await attached({
+    isExported: false,
+    spec: { ports: [HTTP, { name: "admin", port: 9 }] },
+  });
+  assert.deepEqual(backendsOf(world).reserve, [IN_WEST, IN_NORTH]);
+  assert.match(problemsOf(world).join(), /^PartlyAttached .* of admin 9\/TCP/);
+  for (const key of world.api.keys("events")) world.api.remove("events", key);
+  await world.settle(31 * 60_000);
+  assert.deepEqual(eventsOf(world), ["Warning PartlyAttached Service/cart"]);
+});
+
+test("removing the annotation removes the slices, also while no daemon runs and no peer has synced", async () => {
+  await using world = await attached();
+  annotate(world, "cart", {});
+  await world.settle();
+  assert.deepEqual([backendsOf(world), addedTo(world, "cart")], [{ ready: [OWN], reserve: [] }, []]);
+  assert.ok(eventsOf(world).includes("Normal Detached Service/cart"));
+  annotate(world, "cart", { [ATTACH]: "cart" });
+  await world.settle();
+  assert.equal(addedTo(world, "cart").length, 2);
+  await world.stop();
+  annotate(world, "cart", {});
+  await world.restart();
+  assert.deepEqual(addedTo(world, "cart"), []);
+});
+
+test("a restart writes nothing for attached Services, and restores nothing from their slices", async () => {
+  await using world = await attached();
+  putService(world, "cart-west", { [ATTACH]: "cart", [CLUSTERS]: "west" });
+  await world.settle(10_000);
+  const events = world.api.keys("events").map((key) => world.api.get("events", key));
+  await world.restart();
+  await world.settle(10_000);
+  assert.equal(countWrites(world, "endpointslices"), 0);
+  assert.deepEqual(
+    world.api.keys("events").map((key) => world.api.get("events", key)),
+    events,
+  );
+  assert.deepEqual([...world.table.keys()], [CART]);
+  assert.deepEqual(
+    world.states
+      .get(WEST)
+      ?.get(CART)
+      ?.endpoints.map(({ address }) => address),
+    [IN_WEST],
+  );
+});
+
+test("an attached Service keeps the slices of a cluster until that cluster has synced", async () => {
+  await using world = await attached();
+  await world.stop();
+  for (const { metadata } of world.slices()) world.api.remove(SLICES, `shop/${text(fields(metadata).name)}`);
+  world.api.remove("serviceimports.multicluster.x-k8s.io", CART);
+  await world.restart();
+  assert.deepEqual(backendsOf(world).reserve, [IN_WEST, IN_NORTH]);
+  world.syncCluster(WEST, []);
+  await world.settle(10_000);
+  assert.deepEqual(backendsOf(world).reserve, [IN_NORTH]);
+});
+
+test("an attached slice that lost its label managed-by is repaired, and not exported", async () => {
+  await using world = await attached();
+  const before = world.published.length;
+  const name = text(fields(addedTo(world, "cart")[0]?.metadata).name);
+  const label = "endpointslice.kubernetes.io/managed-by";
+  world.api.edit(SLICES, `shop/${name}`, (slice) => {
+    slice.metadata = { ...fields(slice.metadata), labels: { ...labelsOf(slice), [label]: "me" } };
+  });
+  await world.settle();
+  assert.equal(labelsOf(world.api.get(SLICES, `shop/${name}`))[label], "causeway.dev");
+  assert.deepEqual(world.published.slice(before), []);
+});
+
+test("an exported load balancer is attached beside another network only with externalTrafficPolicy Local", async () => {
+  await using world = await attached({ spec: { type: "LoadBalancer" } });
+  assert.equal(addedTo(world, "cart").length, 2);
+  for (const name of [EAST, WEST]) world.api.put(MEMBERS, { metadata: { name }, status: { network: name } });
+  await world.settle();
+  assert.deepEqual(addedTo(world, "cart"), []);
+  assert.match(problemsOf(world).join(), /could loop: set externalTrafficPolicy: Local$/);
+  world.api.edit("services", CART, (service) => {
+    service.spec = { ...fields(service.spec), externalTrafficPolicy: "Local" };
+  });
+  await world.settle();
+  assert.equal(addedTo(world, "cart").length, 2);
+});
+
+test("ready endpoints of other clusters get hints if the attached Service asks for them", async () => {
+  await using world = await attached({ isExported: false, spec: { trafficDistribution: "PreferClose" } });
+  world.api.put("nodes", { metadata: { name: "a", labels: { "topology.kubernetes.io/zone": "eu-a" } } });
+  world.api.put(SLICES, selectedPods("cart", []));
+  await world.settle();
+  const hints = addedTo(world, "cart").flatMap(({ endpoints }) =>
+    items(endpoints).map((each) => fields(each).hints),
+  );
+  const expected = { forZones: [{ name: "eu-a" }] };
+  assert.deepEqual(hints, [expected, expected]);
+});
+
+test("a slice that is left from a former selector is reported", async () => {
+  await using world = await importing();
+  putService(world, "cart", { [ATTACH]: "cart" });
+  world.api.put(SLICES, selectedPods("cart", [OWN]));
+  await world.settle();
+  assert.match(problemsOf(world).join(), /EndpointSlice cart-ipv4 is left from a former selector/);
+});
+
+test("the check of slices reports an attached Service whose slices the API server refuses", async () => {
+  await using world = await attached();
+  world.api.fault = ({ resource, body }) =>
+    resource === SLICES && "causeway.dev/attached-cluster" in labelsOf(body)
+      ? status(403, "Forbidden", "denied")
+      : undefined;
+  exportFrom(world, WEST, "10.2.0.9");
+  world.api.put(SLICES, selectedPods("cart", []));
+  await world.settle(20_000);
+  assert.match(
+    problemsOf(world).join("\n"),
+    /^PartlyAttached .*refuses .*denied\nWrongEndpoints Service shop\/cart: /,
+  );
+  world.api.fault = () => undefined;
+  await world.settle(120_000);
+  assert.deepEqual(problemsOf(world), []);
+});
+
+test("an import has a limit of attached Services, and a restart admits the same ones", async () => {
+  await using world = await importing();
+  const names = Array.from({ length: MAX_ATTACHED_PER_IMPORT }, (_, at) => `name-${at}`);
+  for (const name of [...names, "a-late-one"]) putService(world, name, { [ATTACH]: "cart" });
+  await world.settle();
+  const refused = [
+    `NotAttached Service shop/a-late-one: 64 other Services are attached to import cart, which is the limit`,
+  ];
+  assert.deepEqual(problemsOf(world), refused);
+  await world.restart();
+  assert.deepEqual([problemsOf(world), countWrites(world, "endpointslices")], [refused, 0]);
+  world.api.remove("services", "shop/name-0");
+  await world.settle();
+  assert.deepEqual([addedTo(world, "name-0").length, addedTo(world, "a-late-one").length], [0, 2]);
+});
+
+test("a replica that is not the leader reports on attached Services, and writes nothing", async () => {
+  await using world = await importing();
+  world.isLeader = false;
+  putService(world, "basket", { [ATTACH]: "cart" });
+  await world.settle();
+  assert.deepEqual(addedTo(world, "basket"), []);
+  assert.equal(world.controllers.attached.reports()[0]?.attached, true);
+  world.isLeader = true;
+  world.controllers.leaderChanged();
+  await world.settle();
+  assert.equal(addedTo(world, "basket").length, 2);
+});
+
+/** Counts what one new remote pod and the loss of one own pod cost, among `count` attached Services. */
+async function countWork(count: number): Promise<Readonly<Record<string, number>>> {
+  await using world = World.create();
+  world.options = { watchLimits: { idleMs: 24 * 3_600_000 } };
+  await world.opened();
+  world.begin();
+  for (let at = 0; at < count; at += 1) {
+    exportFrom(world, WEST, IN_WEST, { service: parseServiceName(`shop/app-${at}`) });
+    putService(world, `app-${at}`, { [ATTACH]: `app-${at}` }, SELECTOR);
+    world.api.put(SLICES, selectedPods(`app-${at}`, [OWN]));
+  }
+  const { informers } = world.kubernetes;
+  let reads = 0;
+  for (const informer of [informers.services, informers.slices, informers.exports, informers.imports]) {
+    const [get, values] = [informer.get.bind(informer), informer.values.bind(informer)];
+    const counted = <T>(objects: number, result: T): T => {
+      reads += objects;
+      return result;
+    };
+    Object.assign(informer, {
+      get: (key: string) => counted(1, get(key)),
+      values: () => counted(informer.size, values()),
+    });
+  }
+  // The first writes and their checks take many turns of the event loop, the more the slower the machine is.
+  do {
+    reads = 0;
+    for (let second = 0; second < 10; second += 1) await world.settle(1_000);
+  } while (reads > 0);
+  assert.equal(
+    world.controllers.attached.reports().filter(({ reserve }) => reserve.length === 1).length,
+    count,
+  );
+  const countRuns = () => world.kubernetes.status().queues.reduce((sum, { runs }) => sum + runs, 0);
+  const [runs, writes] = [countRuns(), countWrites(world)];
+  exportFrom(world, WEST, "10.2.0.9", { service: parseServiceName("shop/app-0") });
+  await world.settle(20_000);
+  world.api.put(SLICES, selectedPods("app-1", []));
+  await world.settle(20_000);
+  assert.deepEqual(
+    [backendsOf(world, "app-0").reserve, backendsOf(world, "app-1").ready],
+    [["10.2.0.9"], [IN_WEST]],
+  );
+  return { runs: countRuns() - runs, writes: countWrites(world) - writes, reads };
+}
+
+test("the work for one change is the same with 10 and with 1,000 attached Services", async (t) => {
+  const few = await countWork(10);
+  t.diagnostic(JSON.stringify(few));
+  assert.deepEqual(await countWork(1_000), few);
+});
