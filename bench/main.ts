@@ -59,6 +59,10 @@ const BENCHES: readonly {
     isLong: true,
   },
   { name: "resolve", about: "time to resolve services and to plan their EndpointSlices" },
+  {
+    name: "xds",
+    about: "time until 1,000 xDS streams have a change of 500 services, beside the EndpointSlices",
+  },
   { name: "kubernetes", about: "propagation with real API servers and kube-proxy; needs root and Go" },
   { name: "relist", about: "listing 20,000 EndpointSlices, compared with client-node's informer" },
   { name: "wan", about: "bulk throughput at a round trip of 100 ms, compared with gRPC's defaults" },

@@ -7,7 +7,7 @@ const FOLDERS = [
   ["demo"],
   ["main.ts", "embedded-kubernetes", "certificates"],
   ["daemon"],
-  ["kubernetes", "dns", "grpc", "http", "probe", "checks"],
+  ["kubernetes", "dns", "grpc", "http", "probe", "checks", "xds"],
   ["gossip", "resolve", "tracing"],
   ["store"],
   ["trust"],
@@ -46,16 +46,16 @@ const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
  */
 const MUTUAL_TYPE_IMPORTS = /^gossip\/(?!context$)/;
 
-/** Libraries that only one folder of the daemon may import. */
+/** Libraries that only some folders of the daemon may import. */
 const LIBRARY_OWNERS = {
-  "@bufbuild/protobuf": "wire",
-  "@grpc/grpc-js": "grpc",
-  "@kubernetes/client-node": "kubernetes",
-  "@opentelemetry": "tracing",
-  dns2: "dns",
-  fastify: "http",
-  "prom-client": "http",
-  undici: "kubernetes",
+  "@bufbuild/protobuf": ["wire", "xds"],
+  "@grpc/grpc-js": ["grpc", "xds"],
+  "@kubernetes/client-node": ["kubernetes"],
+  "@opentelemetry": ["tracing"],
+  dns2: ["dns"],
+  fastify: ["http"],
+  "prom-client": ["http"],
+  undici: ["kubernetes"],
 };
 
 /** Folders without I/O. Time and random numbers are arguments there, so that simulations can be repeated exactly. */
@@ -82,7 +82,9 @@ interface ForbiddenImport {
 
 function forbiddenImports(folder: string, row: number): ForbiddenImport[] {
   const notBelow = FOLDERS.slice(0, row + 1).flat();
-  const libraries = Object.entries(LIBRARY_OWNERS).flatMap(([name, owner]) => (owner === folder ? [] : name));
+  const libraries = Object.entries(LIBRARY_OWNERS).flatMap(([name, owners]) =>
+    owners.includes(folder) ? [] : name,
+  );
   const forbidden = [
     {
       regex: `^(\\.\\./)+(${notBelow.filter((other) => other !== folder).join("|")})(/|$)`,
@@ -90,7 +92,7 @@ function forbiddenImports(folder: string, row: number): ForbiddenImport[] {
     },
     {
       regex: `^(${libraries.join("|")})(/|$)`,
-      message: "Only one folder may import this library: see LIBRARY_OWNERS in src/import-order.ts.",
+      message: "This folder may not import this library: see LIBRARY_OWNERS in src/import-order.ts.",
     },
   ];
   if (PURE_FOLDERS.includes(folder))

@@ -64,6 +64,10 @@ const COMMANDS: Readonly<Record<string, Entry>> = {
     summary: "print the Kubernetes manifests, or write them to a folder",
     load: () => import("./install/manifests.ts"),
   },
+  "xds-bootstrap": {
+    summary: "print the xDS configuration of a gRPC client",
+    load: () => import("./inspect/xds-bootstrap.ts"),
+  },
   completion: {
     summary: "print the completion script for bash, zsh or fish",
     load: () => import("./completion/completion.ts"),
@@ -82,7 +86,7 @@ const HELP = `Causeway: cross-cluster service discovery for Kubernetes
 
 Usage: causeway COMMAND [OPTION …]
 
-${[...SUMMARIES].map(([name, summary]) => `  ${name.padEnd(12)} ${summary}`).join("\n")}
+${[...SUMMARIES].map(([name, summary]) => `  ${name.padEnd(13)} ${summary}`).join("\n")}
 
 causeway COMMAND --help describes a command. Installed with npm, kubectl finds the same commands as \`kubectl causeway\`.`;
 

@@ -14,6 +14,8 @@ import {
   list,
   listenAddress,
   oneOf,
+  optionalListenAddress,
+  ranges,
   ratio,
   type Setting,
   text,
@@ -234,6 +236,19 @@ const SETTINGS = {
       help: "Whether the daemon writes an Istio ServiceEntry for each imported service, with its name in the first of dns.zones. Only for an istiod that sees no other cluster. Needs deploy/with/istio/rbac.yaml.",
       values: ["none", "write"],
       fallback: "none",
+    }),
+  },
+  xds: {
+    listen: optionalListenAddress({
+      help: "Address on which gRPC clients receive the endpoints of imported services over xDS, such as :7302. If unset, xDS is off.",
+    }),
+    allow: ranges({ help: "Clients that may connect to xds.listen. If unset, all clients." }),
+    maxStreams: integer({
+      help: "Maximum number of xDS streams, and of their connections, on one replica.",
+      unit: "",
+      min: 1,
+      max: 100_000,
+      fallback: 3_000,
     }),
   },
   tracing: {

@@ -46,13 +46,14 @@ interface Listener {
   readonly address: HostPort;
 }
 
-function portConflicts({ dns, outside, gossip, http, status }: Config): readonly string[] {
+function portConflicts({ dns, outside, gossip, http, status, xds }: Config): readonly string[] {
   const listeners: readonly Listener[] = [
     ...dns.listen.map((address) => ({ key: "dns.listen", address })),
     ...outside.listen.map((address) => ({ key: "outside.listen", address })),
     { key: "gossip.listen", address: gossip.listen },
     { key: "http.listen", address: http.listen },
     { key: "status.listen", address: status.listen },
+    ...(xds.listen ? [{ key: "xds.listen", address: xds.listen }] : []),
   ];
   return listeners.flatMap((listener, at) =>
     listeners

@@ -226,6 +226,12 @@ export function listenAddress(spec: Described<HostPort>): Setting<HostPort> {
   });
 }
 
+/** Defines the address of a server that is off by default. */
+export function optionalListenAddress(spec: { readonly help: string }): Setting<HostPort | undefined> {
+  const setting = listenAddress({ ...spec, fallback: { host: "", port: 0 } });
+  return { ...setting, fallback: undefined, shownDefault: "none" };
+}
+
 /** Accepts "", an IP address, or a host name whose last label is not a number (RFC 1123, section 2.1). */
 function isListenHost(host: string): boolean {
   return host === "" || isIP(host) > 0 || /^([\w-]+\.)*[\w-]*[a-z][\w-]*\.?$/i.test(host);

@@ -15,6 +15,7 @@ import type { Prober } from "../probe/prober.ts";
 import type { Shift } from "../resolve/report/traffic-shift.ts";
 import type { ChangeRecorder } from "../tracing/change-recorder.ts";
 import type { ImportGrants } from "../trust/import-grants.ts";
+import type { XdsServer } from "../xds/server.ts";
 import type { WithdrawnImports } from "./facts/withdrawn-imports.ts";
 import type { OutsideZone } from "./outside-zone.ts";
 import type { Replica } from "./replica.ts";
@@ -48,6 +49,8 @@ export interface Components {
   pathCheck?: PathCheck;
   /** Why the path check could not start. */
   pathCheckProblem?: string;
+  /** Stays absent if xDS is off. */
+  xds?: XdsServer;
   gossip?: Gossip;
   grants?: ImportGrants;
   withdrawnImports?: WithdrawnImports;

@@ -1,5 +1,5 @@
 import { stringify } from "yaml";
-import { type DemoCluster, portBehind, replicaPorts } from "./clusters.ts";
+import { type DemoCluster, type DemoPorts, portBehind, replicaPorts } from "./clusters.ts";
 import { DEMO_HOST } from "./ports.ts";
 
 export interface DemoFiles {
@@ -26,6 +26,8 @@ export interface ExtraSettings {
   readonly outside?: object;
   readonly log?: { readonly level?: string };
   readonly tracing?: { readonly endpoint: string; readonly sample: number };
+  /** Returns the port of `xds.listen` for a replica. Default: xDS is off. */
+  readonly xdsPortOf?: (ports: DemoPorts) => number;
   /** Network by cluster id. Default: all clusters are in the same network. */
   readonly networks?: Readonly<Record<string, string>>;
 }
@@ -73,6 +75,7 @@ export function daemonConfig(
     status: { listen: at(ports.http) },
     lameduckSeconds: 0,
     ...(extra.outside && { outside: extra.outside }),
+    ...(extra.xdsPortOf && { xds: { listen: at(extra.xdsPortOf(ports)) } }),
     ...(extra.log && { log: extra.log }),
     ...(extra.tracing && { tracing: extra.tracing }),
     ...(extra.networks?.[id] && { network: extra.networks[id] }),

@@ -192,6 +192,14 @@ export const PROBLEMS = {
   ClusterIdChanged: warning("daemon", "Cluster id changed"),
   OtherController: warning("cluster", "Another controller imports services"),
 
+  // gRPC clients that use xDS. Any client can cause the last three, so they are never critical.
+  XdsNotListening: warning("daemon", "The xDS server does not listen", { runbook: "problems/XdsClients" }),
+  XdsUpdateRejected: warning("daemon", "A gRPC client rejects an update", { runbook: "problems/XdsClients" }),
+  XdsClientRefused: warning("daemon", "A gRPC client is refused", { runbook: "problems/XdsClients" }),
+  XdsTargetUnknown: warning("services", "gRPC clients request an unknown target", {
+    runbook: "problems/XdsClients",
+  }),
+
   // ServiceExports of this cluster.
   NoService: warning("services", "An export has no Service"),
   InvalidServiceType: warning("services", "This type of Service cannot be exported"),

@@ -62,7 +62,7 @@ function differences(value: Json, schema: Schema, path: string): readonly string
 }
 
 const { paths } = readOpenApi();
-const clusters = await openDemoClusters();
+const clusters = await openDemoClusters([], { xdsPortOf: () => 0 });
 after(() => clusters[Symbol.asyncDispose]());
 await untilReady(clusters.demo, new AbortController().signal);
 const origin = `http://${DEMO_HOST}:${clusters.of("east").ports.http}`;

@@ -159,6 +159,7 @@ components:
         imports: {type: array, items: {$ref: "#/components/schemas/Import"}}
         dns: {$ref: "#/components/schemas/Dns"}
         outside: {$ref: "#/components/schemas/OutsideZone"}
+        xds: {$ref: "#/components/schemas/Xds"}
         api: {$ref: "#/components/schemas/Api"}
         problems: {type: array, description: The most severe first., items: {$ref: "#/components/schemas/Problem"}}
     Problem:
@@ -351,6 +352,75 @@ components:
               addresses: {type: array, description: Its addresses to which the name resolves., items: {type: string}}
               because: {type: string}
               refused: {type: string, description: Why addresses that it offers cannot be published.}
+    Xds:
+      type: object
+      description: The gRPC clients of this replica. Absent without xds.listen, and before the first sync.
+      required: [listening, streams, clients]
+      properties:
+        listening: {type: string, description: Empty while the daemon does not listen.}
+        error: {type: string, description: Why it does not listen.}
+        streams: {type: integer}
+        targets: {type: integer, description: Number of different targets that clients request.}
+        rejecting: {type: integer, description: Number of streams that have a rejection.}
+        responses: {type: integer}
+        rejections: {type: integer}
+        refused: {type: object, description: Counts by reason., additionalProperties: {type: integer}}
+        lastRefusal:
+          type: object
+          properties:
+            reason: {type: string}
+            address: {type: string}
+            message: {type: string}
+            at: {type: string, format: date-time}
+        clients:
+          type: array
+          description: Up to 100 streams, first those with a rejection. Their texts come from the clients.
+          items:
+            type: object
+            properties:
+              address: {type: string}
+              node: {type: string}
+              userAgent: {type: string}
+              since: {type: string, format: date-time}
+              targetCount: {type: integer}
+              targets: {type: array, description: The first five., items: {type: string}}
+              rejection:
+                type: object
+                description: Present until the client accepts a later response of the same type.
+                properties:
+                  type: {type: string, enum: [listener, cluster, endpoints]}
+                  message: {type: string}
+                  at: {type: string, format: date-time}
+        unknownTargets:
+          type: array
+          description: Up to 20 requested targets that cannot be served.
+          items:
+            type: object
+            properties:
+              target: {type: string}
+              because: {type: string}
+    XdsTarget:
+      type: object
+      description: What gRPC clients receive for one TCP port.
+      required: [target, isRequested, priorities]
+      properties:
+        target: {type: string}
+        isRequested: {type: boolean, description: Whether a client of this replica requests it.}
+        because: {type: string, description: Why it cannot be served.}
+        priorities:
+          type: array
+          items:
+            type: object
+            properties:
+              use: {type: string, enum: [chosen, reserve, last resort]}
+              clusters:
+                type: array
+                items:
+                  type: object
+                  properties:
+                    cluster: {type: string}
+                    endpoints: {type: integer}
+                    percent: {type: number, description: Its part of the calls while the priority is in use.}
     Api:
       type: object
       description: The cluster's Kubernetes API.
@@ -449,6 +519,7 @@ components:
                     because: {type: string}
               refused: {type: string}
         outside: {$ref: "#/components/schemas/OutsideName"}
+        xds: {type: array, description: Absent if xDS is off., items: {$ref: "#/components/schemas/XdsTarget"}}
         notGranted: {type: array, description: Clusters that export the service without permission., items: {type: string}}
         conflicts: {type: array, items: {type: string}}
         problems: {type: array, items: {type: string}}

@@ -93,6 +93,7 @@ function gatherExceptImports(components: Components): Omit<StatusFacts, "imports
     defaultPolicyWarnings: findDefaultPolicyWarnings(components),
     policies: kubernetes ? countPolicies(kubernetes.informers.policies) : { inEffect: 0, idle: 0 },
     dns: gatherDns(components),
+    ...(components.xds && { xds: components.xds.facts }),
     ...(components.outside && { outside: components.outside.facts }),
     api: gatherApi(components),
     nowMs: systemClock.wall(),
@@ -130,6 +131,7 @@ export function explainService(components: Components, service: ServiceName): Ex
   return explain(imported, {
     apiErrors: refusal === undefined ? [] : [refusal],
     notGranted: explainMissingGrants(components, service),
+    xds: components.xds?.explain(imported) ?? [],
     pathTo: (cluster) => pathTo(components, cluster),
     brokenZones: (components.clusterDnsChecks ?? []).flatMap(({ result }) =>
       result.state === "broken" ? [result.zone] : [],

@@ -33,6 +33,7 @@ import {
   openGossip,
   replicaAddresses,
 } from "./open-gossip.ts";
+import { openXds } from "./open-xds.ts";
 import { checkAddresses, openPathCheck } from "./path-checks.ts";
 import { RestoredClusters } from "./restored-clusters.ts";
 import { SyncedClusters } from "./synced-clusters.ts";
@@ -138,6 +139,7 @@ export class Pipeline {
     // Before the pod is ready, because peers check the ready pods.
     await openPathCheck(this.#options, stack, () => this.#updateMemberObjects());
     await components.outside?.markSynced();
+    await openXds(components, this.#options.self, this.#resolver, stack);
     await dns.markSynced();
     log.info(
       { services: this.#resolver.table.size },
@@ -262,6 +264,7 @@ export class Pipeline {
     const { kubernetes, dns } = this.#options;
     this.#changes.resolved(changes.keys());
     dns.update(changes);
+    this.#options.components.xds?.servicesChanged(changes.keys());
     this.#options.components.outside?.update(changes);
     this.#options.components.withdrawnImports?.update(changes, before);
     this.#logStage(changes.keys(), "services resolved");

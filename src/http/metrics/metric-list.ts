@@ -4,6 +4,7 @@ import type { HistogramSpec } from "./histogram.ts";
 import type { MetricSpec } from "./metric-spec.ts";
 import { countBy, type Sample } from "./sums.ts";
 import { TRAFFIC_GAUGES } from "./traffic-gauges.ts";
+import { XDS_COUNTERS, XDS_GAUGES } from "./xds-metrics.ts";
 
 export const GAUGES: readonly MetricSpec[] = [
   {
@@ -183,6 +184,7 @@ export const GAUGES: readonly MetricSpec[] = [
     help: "First expiry among the CAs in the chain of this cluster's certificate, as a Unix timestamp.",
     read: ({ self: { caNotAfterMs } }) => (caNotAfterMs === undefined ? [] : one(caNotAfterMs / 1_000)),
   },
+  ...XDS_GAUGES,
 ];
 
 export const COUNTERS: readonly MetricSpec[] = [
@@ -330,6 +332,7 @@ export const COUNTERS: readonly MetricSpec[] = [
         [{ queue: name, result: "refusal" }, refusals] as const,
       ]),
   },
+  ...XDS_COUNTERS,
 ];
 
 export const HISTOGRAMS: readonly HistogramSpec<CounterFacts>[] = [

@@ -23,6 +23,7 @@ import type {
   WithdrawnImport,
 } from "./status.ts";
 import { showTime } from "./time.ts";
+import { xdsProblems } from "./xds-status.ts";
 
 export interface Problem {
   readonly severity: Severity;
@@ -65,6 +66,7 @@ export function findProblems(
     ...dnsProblems(facts.dns.omissions),
     ...(facts.dns.forwarding ?? []).flatMap(forwardingProblems),
     ...outsideServerProblems(facts.outside),
+    ...xdsProblems(facts.xds, facts.nowMs),
     ...facts.exports.flatMap(exportProblems),
     ...(facts.withdrawnImports ?? []).map((withdrawn) => withdrawnProblem(withdrawn, facts.members)),
     ...ofImports,

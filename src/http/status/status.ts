@@ -4,6 +4,7 @@ import type { DialProblem, MemberView, Refusal } from "../../model/member.ts";
 import { byText, type ServiceName } from "../../model/names.ts";
 import type { PathView } from "../../model/path.ts";
 import type { ProblemCode, ProblemCodes } from "../../model/problems.ts";
+import type { XdsFacts } from "../../model/xds.ts";
 import type { ZoneForwarding } from "../../model/zone-forwarding.ts";
 import { eligibilityText } from "../../resolve/report/failover-text.ts";
 import { serviceText } from "../../resolve/report/policy-status.ts";
@@ -13,6 +14,7 @@ import type { OutsideFacts } from "./outside.ts";
 import { findProblems, importProblems } from "./problems.ts";
 import { showTime } from "./time.ts";
 import { trafficOf } from "./traffic.ts";
+import { showXds } from "./xds-status.ts";
 
 /** Version of the JSON document. New fields may be added to a version. Any other change needs a new version. */
 export const STATUS_SCHEMA = "causeway.dev/status/v1";
@@ -47,6 +49,8 @@ export interface StatusFacts {
   readonly dns: DnsFacts;
   /** Absent if this daemon serves no zone for outside clients. */
   readonly outside?: OutsideFacts;
+  /** Absent if xDS is off, or has not started. */
+  readonly xds?: XdsFacts;
   readonly api: ApiFacts;
   readonly nowMs: number;
 }
@@ -249,6 +253,7 @@ export function buildStatus(
     imports: imports.map(({ entry }) => entry),
     dns: facts.dns,
     ...(facts.outside && { outside: facts.outside }),
+    ...(facts.xds && { xds: showXds(facts.xds) }),
     api: facts.api,
     problems: findProblems(
       facts,

@@ -4,6 +4,7 @@ import type { OutsideName } from "../../model/outside.ts";
 import { PATH_TEXTS, type PathView } from "../../model/path.ts";
 import { listText } from "../../model/printable.ts";
 import { type ExternalAddresses, isDraining, type PodCount } from "../../model/record.ts";
+import type { ExplainedTarget } from "../../model/xds.ts";
 import { isEligible } from "../selection/cluster-eligibility.ts";
 import { ONE_TIER } from "../selection/effective-policy.ts";
 import { isNodeLocal, NODE_LOCAL, OWN_NODE } from "../selection/node-local.ts";
@@ -15,6 +16,7 @@ import { hasFamily } from "./availability.ts";
 import { activeText, causeText, eligibilityText, percent, percentText, sourceText } from "./failover-text.ts";
 import { shareWarning } from "./share-warning.ts";
 import { effectiveRoutes } from "./traffic-share.ts";
+import { targetText } from "./xds-text.ts";
 
 type Decision = "chosen" | "reserve" | "last resort" | "left out";
 
@@ -65,6 +67,8 @@ export interface Explanation {
   readonly rule: string;
   readonly passedOver: readonly string[];
   readonly places: readonly ExplainedRoute[];
+  /** One item for each TCP port. Absent if xDS is off. */
+  readonly xds?: readonly ExplainedTarget[];
   readonly clusters: readonly ExplainedCluster[];
   /** Absent unless the service has opted in to the zone for outside clients, and this daemon serves it. */
   readonly outside?: OutsideName;
@@ -82,6 +86,7 @@ export function explain(
     apiErrors = [],
     notGranted = [],
     brokenZones = [],
+    xds = [],
     pathTo,
   }: {
     /** Errors of the Kubernetes API for this service. */
@@ -89,6 +94,7 @@ export function explain(
     readonly notGranted?: readonly string[];
     /** Zones that the cluster's DNS does not forward to the daemon. */
     readonly brokenZones?: readonly string[];
+    readonly xds?: readonly ExplainedTarget[];
     readonly pathTo?: (cluster: ClusterId) => PathView;
   } = {},
 ): Explanation {
@@ -112,6 +118,7 @@ export function explain(
         panic,
       })),
     })),
+    ...(xds.length > 0 && { xds }),
     clusters: explainClusters(imported, pathTo),
     ...(imported.outside && { outside: imported.outside }),
     notGranted,
@@ -293,6 +300,7 @@ export function explanationText(explained: Explanation): string {
     `${service} (${type}${ips.length > 0 ? ` ${ips.join(", ")}` : ""})`,
     ...problems.map((problem) => `PROBLEM: ${problem}`),
     ...(ips.length === 0 && (type === "ClusterSetIP" || problems.length > 0) ? [] : places.map(routeText)),
+    ...(explained.xds ?? []).map(targetText),
     ...(explained.warnings ?? []).map((warning) => `warning: ${warning}`),
     `rule: ${rule}`,
     ...passedOver.map((other) => `not applied: ${other}`),

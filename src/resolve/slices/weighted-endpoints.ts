@@ -1,9 +1,9 @@
 import type { TrafficRoute } from "../../model/failover.ts";
-import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
+import type { ImportedCluster, ImportedEndpoint, ImportedService } from "../../model/imported-service.ts";
 import type { ClusterId } from "../../model/names.ts";
 import { type Endpoint, type IpFamily, isDraining, type Port } from "../../model/record.ts";
 import { pickSome } from "../selection/weighted-sample.ts";
-import { portSplitter } from "./split-by-port.ts";
+import { type PortPart, portSplitter } from "./split-by-port.ts";
 
 /** An endpoint that receives traffic for one port of a service. */
 export interface WeightedEndpoint {
@@ -77,15 +77,25 @@ function listUsable(
 ): readonly WeightedEndpoint[] {
   const split = portSplitter(imported, cluster, family);
   return cluster.endpoints.flatMap((each) => {
-    const { endpoint, unresponsive } = each;
+    const { endpoint } = each;
     if (endpoint.family !== family) return [];
     return split(each).flatMap(({ ports, role }) => {
       const targetPort = ports.find((port) => port.name === name)?.port;
-      const isUsable = endpoint.ready
-        ? role === undefined || (hasShare && !unresponsive)
-        : isDraining(endpoint);
+      const isUsable = endpoint.ready ? receivesTraffic(each, role, hasShare) : isDraining(endpoint);
       if (targetPort === undefined || !isUsable) return [];
       return { cluster, endpoint, address: endpoint.address, targetPort, weight: 1 };
     });
   });
+}
+
+/**
+ * Whether a ready endpoint receives traffic from a client that supports weights. If its cluster has a share, a role only keeps it
+ * out of the sample for kube-proxy, unless the endpoint itself has failed.
+ */
+export function receivesTraffic(
+  { unresponsive }: ImportedEndpoint,
+  role: PortPart["role"],
+  hasShare: boolean,
+): boolean {
+  return role === undefined || (hasShare && !unresponsive);
 }

@@ -7,10 +7,11 @@ import { test } from "node:test";
 import { portBehind } from "../../../src/demo/clusters.ts";
 import type { RunningCluster } from "../../../src/demo/demo.ts";
 import { EXPORTS } from "../../daemon/kinds.ts";
+import { enterOwnNetwork } from "../../support/own-network.ts";
+import { findKubectl } from "../kubectl.ts";
 import { useMonitoredShop } from "./monitored-shop.ts";
-import { enterOwnNetwork } from "./own-network.ts";
 
-const configure = await enterOwnNetwork();
+const configure = await enterOwnNetwork(async () => ({ KUBECTL: await findKubectl() }));
 // With a full send buffer, TLS joins messages into records that take seconds on a slow link. The peer then counts as silent.
 writeFileSync("/proc/sys/net/ipv4/tcp_wmem", "4096 2097152 4194304");
 const { shop, expectAlerts } = await useMonitoredShop();

@@ -7,7 +7,9 @@ import { before, test } from "node:test";
 import { writeBundle } from "../../../deploy/release/bundle.ts";
 import { IMAGE_CONFIG, IMAGE_LABELS } from "../../../deploy/release/image.ts";
 import { PROJECT, runTool } from "../../../deploy/release/project.ts";
-import { dig, eventually, exportService, openDemoClusters } from "../../daemon/demo-clusters.ts";
+import { parseHostPort } from "../../../src/model/host-port.ts";
+import { dig, eventually, exportService, openDemoClusters, status } from "../../daemon/demo-clusters.ts";
+import { AdsClient } from "../../xds/ads-client.ts";
 import { emptyFolder, expectStatusPage } from "./installed.ts";
 
 const folder = emptyFolder();
@@ -15,7 +17,7 @@ const program = `${folder}/src/cli/image-main.js`;
 
 before(() => writeBundle(folder, "image"));
 
-test("the bundled daemon answers names, serves the status page and sends traces", async () => {
+test("the bundled daemon answers names, serves the status page and xDS, and sends traces", async () => {
   const paths = new Set<string | undefined>();
   await using collector = createServer((request, response) => {
     paths.add(request.url);
@@ -23,13 +25,20 @@ test("the bundled daemon answers names, serves the status page and sends traces"
   }).listen(0, "127.0.0.1");
   await once(collector, "listening");
   const tracing = { endpoint: `http://127.0.0.1:${(collector.address() as AddressInfo).port}`, sample: 1 };
-  await using clusters = await openDemoClusters([], { tracing }, { programOf: () => program });
+  await using clusters = await openDemoClusters(
+    [],
+    { tracing, xdsPortOf: () => 0 },
+    { programOf: () => program },
+  );
   exportService(clusters.of("east"), "orders");
   const north = clusters.of("north");
   await eventually("north has an address", async () =>
     /^\d/.test(await dig(north, "orders.shop.svc.clusterset.local")),
   );
   await expectStatusPage(north.ports.http);
+  const target = "orders.shop.svc.clusterset.local:80";
+  using client = new AdsClient(parseHostPort((await status(north)).xds!.listening)!.port).watch([target]);
+  await eventually("xDS has endpoints", () => (client.chosen.get(target)?.length ?? 0) > 0);
   await eventually("a trace arrives", () => paths.has("/v1/traces"));
 });
 

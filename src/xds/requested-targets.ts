@@ -1,0 +1,150 @@
+import type { ImportedService } from "../model/imported-service.ts";
+import type { ClusterId, ServiceName } from "../model/names.ts";
+import { toPrintable } from "../model/printable.ts";
+import type { ExplainedTarget, XdsFacts } from "../model/xds.ts";
+import type { Priority } from "../resolve/slices/endpoint-priorities.ts";
+import type { Table } from "../resolve/table/table.ts";
+import type { Clock } from "../runtime/clock.ts";
+import { inSlices } from "../runtime/event-loop.ts";
+import { explainLookup, formatTarget, type Lookup, lookUp, parseTarget, type Target } from "./targets.ts";
+import type { ToThread } from "./worker-messages.ts";
+
+const MAX_LISTED_UNKNOWN = 20;
+
+export interface TargetOptions {
+  readonly self: ClusterId;
+  /** One or more. */
+  readonly zones: readonly string[];
+  readonly resolver: { readonly table: Table };
+  readonly clock: Clock;
+  /**
+   * For this time after the start, an unknown target gets no response. Its service may be known to a peer that has not connected
+   * yet, and a client would drop the endpoints that it has from before a restart.
+   */
+  readonly startupMs: number;
+}
+
+interface Requested {
+  /** Undefined if the name has the wrong form. */
+  readonly target: Target | undefined;
+  wasServed: boolean;
+}
+
+/** The targets that clients request. Looks up their endpoints at first, and after each change of their service. */
+export class RequestedTargets implements Disposable {
+  readonly #options: TargetOptions;
+  readonly #send: (targets: ToThread) => void;
+  readonly #all = new Map<string, Requested>();
+  readonly #namesByService = new Map<ServiceName, Set<string>>();
+  /** Why a target is unknown, by its name. */
+  readonly #unknown = new Map<string, string>();
+  readonly #queue = new Set<string>();
+  readonly #startup: Disposable;
+  #isStarting = true;
+  #isRunning = false;
+
+  constructor(options: TargetOptions, send: (targets: ToThread) => void) {
+    this.#options = options;
+    this.#send = send;
+    this.#startup = options.clock.setTimer(options.startupMs, () => {
+      this.#isStarting = false;
+      for (const name of this.#unknown.keys()) this.#enqueue(name);
+    });
+  }
+
+  get size(): number {
+    return this.#all.size;
+  }
+
+  /** @param targets by name, whether a client requests the target */
+  setRequested(targets: ReadonlyMap<string, boolean>): void {
+    for (const [name, isRequested] of targets) {
+      if (isRequested) this.#add(name);
+      else this.#delete(name);
+    }
+  }
+
+  servicesChanged(services: Iterable<ServiceName>): void {
+    for (const service of services)
+      for (const name of this.#namesByService.get(service) ?? []) this.#enqueue(name);
+  }
+
+  listUnknown(): XdsFacts["unknownTargets"] {
+    const some = this.#unknown.entries().take(this.#isStarting ? 0 : MAX_LISTED_UNKNOWN);
+    return Array.from(some, ([name, because]) => ({ target: toPrintable(name), because }));
+  }
+
+  explain(imported: ImportedService): readonly ExplainedTarget[] {
+    const { self, zones } = this.#options;
+    const { service, ports } = imported;
+    return ports
+      .filter(({ protocol }) => protocol === "TCP")
+      .map(({ port }) => {
+        const names = zones.map((zone) => formatTarget({ service, port }, zone));
+        return {
+          target: `xds:///${names[0]}`,
+          isRequested: names.some((name) => this.#all.has(name)),
+          ...explainLookup(lookUp(imported, port, self)),
+        };
+      });
+  }
+
+  clear(): void {
+    for (const each of [this.#all, this.#namesByService, this.#unknown, this.#queue]) each.clear();
+  }
+
+  [Symbol.dispose](): void {
+    this.#startup[Symbol.dispose]();
+    this.clear();
+  }
+
+  #add(name: string): void {
+    const target = parseTarget(name, this.#options.zones);
+    this.#all.set(name, { target, wasServed: false });
+    if (target !== undefined) this.#namesByService.getOrInsert(target.service, new Set()).add(name);
+    this.#enqueue(name);
+  }
+
+  #delete(name: string): void {
+    const service = this.#all.get(name)?.target?.service;
+    for (const each of [this.#all, this.#unknown, this.#queue]) each.delete(name);
+    const names = service && this.#namesByService.get(service);
+    if (service && names?.delete(name) && names.size === 0) this.#namesByService.delete(service);
+  }
+
+  #enqueue(name: string): void {
+    this.#queue.add(name);
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    void inSlices((untilMs) => {
+      this.#sendBatch(untilMs);
+      this.#isRunning = this.#queue.size > 0;
+      return this.#isRunning;
+    });
+  }
+
+  #sendBatch(untilMs: number): void {
+    const batch = new Map<string, readonly Priority[]>();
+    for (const name of this.#queue) {
+      this.#queue.delete(name);
+      const requested = this.#all.get(name)!;
+      const found = this.#lookUp(requested.target);
+      if (found.kind === "served") {
+        requested.wasServed = true;
+        this.#unknown.delete(name);
+        batch.set(name, found.priorities);
+      } else {
+        this.#unknown.set(name, found.because);
+        if (!this.#isStarting || requested.wasServed) batch.set(name, []);
+      }
+      if (performance.now() >= untilMs) break;
+    }
+    if (batch.size > 0) this.#send(batch);
+  }
+
+  #lookUp(target: Target | undefined): Lookup {
+    const { resolver, self, zones } = this.#options;
+    if (target !== undefined) return lookUp(resolver.table.get(target.service), target.port, self);
+    return { kind: "unknown", because: `a target has the form NAME.NAMESPACE.svc.${zones[0]}:PORT` };
+  }
+}

@@ -1,0 +1,220 @@
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import type { Worker } from "node:worker_threads";
+import { buildStatus } from "../../src/http/status/status.ts";
+import type { ImportedService } from "../../src/model/imported-service.ts";
+import { explain, explanationText } from "../../src/resolve/report/explain.ts";
+import { Table } from "../../src/resolve/table/table.ts";
+import { TYPE_URLS } from "../../src/xds/messages.ts";
+import { type XdsOptions, XdsServer } from "../../src/xds/server.ts";
+import { facts } from "../http/facts.ts";
+import { CART, EAST, makeEndpoint, makeState, resolve, WEST } from "../resolve/builders.ts";
+import { silentLog } from "../support/silent-log.ts";
+import { until } from "../support/until.ts";
+import { VirtualClock } from "../support/virtual-clock.ts";
+import { AdsClient } from "./ads-client.ts";
+import { bootstrapFor, GrpcClient, NODE_CLIENT } from "./grpc-client.ts";
+
+const TARGET = "cart.shop.svc.clusterset.local:80";
+const STARTUP_MS = 30_000;
+
+function cartAt(...addresses: readonly string[]): ImportedService {
+  return resolve([
+    makeState(
+      EAST,
+      {},
+      addresses.map((address) => makeEndpoint(address)),
+    ),
+  ]);
+}
+
+async function startServer(cart: ImportedService | undefined, options: Partial<XdsOptions> = {}) {
+  const resolver = { table: Table.empty.with(new Map([[CART, cart]])) };
+  const clock = new VirtualClock();
+  const parts = new AsyncDisposableStack();
+  const server = await XdsServer.start({
+    listen: { host: "127.0.0.1", port: 0 },
+    allow: [],
+    limits: { maxStreams: 100 },
+    self: EAST,
+    zones: ["clusterset.local"],
+    resolver,
+    clock,
+    startupMs: STARTUP_MS,
+    log: silentLog,
+    ...options,
+  });
+  parts.use(server);
+  return {
+    server,
+    clock,
+    connect: (from?: string): AdsClient => parts.use(new AdsClient(server.address.port, from)),
+    change(after: ImportedService | undefined): void {
+      resolver.table = resolver.table.with(new Map([[CART, after]]));
+      server.servicesChanged([CART]);
+    },
+    /** The problems of /status about xDS. */
+    problems: (): readonly string[] =>
+      buildStatus(facts({ xds: server.facts, nowMs: Date.now() }))
+        .problems.filter(({ code }) => code.startsWith("Xds"))
+        .map(({ code, object, message }) => `${code} ${object}: ${message}`),
+    [Symbol.asyncDispose]: () => parts.disposeAsync(),
+  };
+}
+
+function receives(client: AdsClient, addresses: string, target = TARGET): Promise<void> {
+  return until(`${target} has "${addresses}"`, () => client.chosen.get(target)?.join(" ") === addresses);
+}
+
+async function endOf(client: AdsClient): Promise<string> {
+  await until("the stream ends", () => client.end !== undefined);
+  return client.end!;
+}
+
+describe("XdsServer", () => {
+  test("sends each change, and no endpoints once a service is gone", async () => {
+    await using xds = await startServer(cartAt("10.1.0.1"));
+    const client = xds.connect().watch([TARGET]);
+    await receives(client, "10.1.0.1");
+    xds.change(cartAt("10.1.0.1", "10.1.0.2"));
+    await receives(client, "10.1.0.1 10.1.0.2");
+    xds.change(undefined);
+    await receives(client, "");
+    xds.change(cartAt("10.1.0.3"));
+    await receives(client, "10.1.0.3");
+    client[Symbol.dispose]();
+    await until("the target is forgotten", () => xds.server.facts.targets === 0);
+  });
+
+  test("sends nothing for an unknown target at first, and later reports why it has no endpoints", async () => {
+    await using xds = await startServer(cartAt("10.1.0.1"));
+    const unknown = ["orders.shop.svc.clusterset.local:80", "cart.shop.svc.clusterset.local:81", "cart\n:80"];
+    const client = xds.connect().watch([...unknown, TARGET]);
+    await receives(client, "10.1.0.1");
+    assert.deepEqual([...client.chosen.keys()], [TARGET]);
+    assert.deepEqual(xds.problems(), []);
+    await xds.clock.advance(STARTUP_MS);
+    for (const target of unknown) await receives(client, "", target);
+    assert.deepEqual(
+      xds.problems().map((line) => line.replace("Calls of gRPC clients to this target fail: ", "")),
+      [
+        "XdsTargetUnknown xds:///orders.shop.svc.clusterset.local:80: no such service is imported",
+        "XdsTargetUnknown xds:///cart.shop.svc.clusterset.local:81: the service has no TCP port 81",
+        "XdsTargetUnknown xds:///cart?:80: a target has the form NAME.NAMESPACE.svc.clusterset.local:PORT",
+      ],
+    );
+  });
+
+  test("explains what clients receive", async () => {
+    await using xds = await startServer(undefined);
+    const lineOf = (imported: ImportedService) =>
+      /^gRPC.*/m.exec(explanationText(explain(imported, { xds: xds.server.explain(imported) })))?.[0];
+    const west = makeState(WEST, {}, [makeEndpoint("10.2.0.1"), makeEndpoint("10.2.0.2")]);
+    assert.equal(
+      lineOf(resolve([makeState(EAST, {}, [makeEndpoint("10.1.0.1")]), west])),
+      `gRPC calls to xds:///${TARGET} go to east 33.3 %, west 66.7 %`,
+    );
+    assert.match(
+      lineOf({ ...cartAt("10.1.0.1"), internalTrafficPolicy: "Local" }) ?? "",
+      /fail: the service has internalTrafficPolicy: Local/,
+    );
+  });
+
+  test("reports the rejection of a real client", async () => {
+    // No resolver returns this address. The client rejects it, and so has nothing to dial.
+    const { clusters, ...cart } = cartAt("10.1.0.1");
+    const endpoints = clusters[0]!.endpoints.map((each) => ({
+      ...each,
+      endpoint: makeEndpoint("10.1.0.256"),
+    }));
+    await using xds = await startServer({ ...cart, clusters: [{ ...clusters[0]!, endpoints }] });
+    const bootstrap = bootstrapFor(xds.server.address.port, "checkout-0");
+    await using _client = new GrpcClient(NODE_CLIENT, bootstrap, `xds:///${TARGET}`);
+    await until("the rejection is reported", () => xds.server.facts.rejecting === 1);
+    assert.match(
+      xds.problems().join(),
+      /^XdsUpdateRejected 127.0.0.1: The client "checkout-0" .*not a valid IPv4/,
+    );
+    assert.match(xds.server.facts.clients[0]!.userAgent, /Node.* \d+\.\d+/);
+    xds.change(cartAt());
+    await until("the rejection ends", () => xds.problems().length === 0);
+  });
+
+  test("closes the connection of a client that does not read", async () => {
+    const many = Array.from({ length: 8_000 }, (_, at) => `10.1.${at >> 7}.${(at % 128) + 1}`);
+    await using xds = await startServer(cartAt(...many), { limits: { maxStreams: 9, sendTimeoutMs: 3_000 } });
+    const stalled = xds.connect().watch([TARGET]);
+    stalled.stream.pause();
+    await until(
+      "the first client requests the target",
+      () => xds.server.facts.responses > 0 && xds.server.facts.targets === 1,
+    );
+    xds.change(cartAt(...many.slice(1)));
+    await until("its connection is closed", () => xds.server.facts.refused.notReading === 1);
+    await until("its target is forgotten", () => xds.server.facts.targets === 0);
+    xds.change(cartAt("10.1.0.1"));
+    await receives(xds.connect().watch([TARGET]), "10.1.0.1");
+  });
+
+  test("refuses addresses that are not allowed", async () => {
+    await using xds = await startServer(cartAt("10.1.0.1"), { allow: ["127.0.1.0/24"] });
+    assert.equal(await endOf(xds.connect().watch([TARGET])), "closed");
+    await receives(xds.connect("127.0.1.1").watch([TARGET]), "10.1.0.1");
+    await until("the refusal is reported", () => xds.problems().length > 0);
+    assert.match(xds.problems().join(), /^XdsClientRefused 127.0.0.1: .*not in xds.allow/);
+  });
+
+  test("limits the connections of an address and of all, and frees them", async () => {
+    await using xds = await startServer(cartAt("10.1.0.1"), {
+      limits: { maxStreams: 2, maxStreamsPerSource: 1 },
+    });
+    const first = xds.connect().watch([TARGET]);
+    await receives(first, "10.1.0.1");
+    assert.equal(await endOf(xds.connect()), "closed");
+    await receives(xds.connect("127.0.0.2").watch([TARGET]), "10.1.0.1");
+    assert.equal(await endOf(xds.connect("127.0.0.3")), "closed");
+    first[Symbol.dispose]();
+    await until("a stream has ended", () => {
+      const { streams, refused } = xds.server.facts;
+      return streams === 1 && refused.tooManyConnections === 2;
+    });
+    await receives(xds.connect().watch([TARGET]), "10.1.0.1");
+  });
+
+  test("refuses a request that is too large, has too many names, or arrives in too many pieces", async () => {
+    await using xds = await startServer(cartAt("10.1.0.1"), {
+      limits: { maxStreams: 9, maxPiecesPerRequest: 20 },
+    });
+    const large = xds.connect();
+    large.request({ typeUrl: TYPE_URLS.listener, resourceNames: ["x".repeat(70_000)] });
+    assert.match(await endOf(large), /^8 .*larger than max/);
+    large[Symbol.dispose]();
+    const names = Array.from({ length: 501 }, (_, at) => String(at));
+    assert.equal(await endOf(xds.connect().watch(names)), "14 A stream may request 500 names");
+    const slow = xds.connect();
+    slow.stream.write(Buffer.from([0, 0, 0, 0xff, 0]));
+    for (let count = 0; count < 30 && slow.stream.writable; count += 1)
+      await new Promise((resolve) => slow.stream.write("x", resolve));
+    assert.equal(await endOf(slow), "closed");
+    await until("all are counted", () => xds.server.facts.refused.invalidRequest === 2);
+  });
+
+  test("replaces its thread, and reports the time without one", async () => {
+    const threads: Worker[] = [];
+    await using xds = await startServer(cartAt("10.1.0.1"), { onThread: (thread) => threads.push(thread) });
+    await receives(xds.connect().watch([TARGET]), "10.1.0.1");
+    await threads[0]!.terminate();
+    assert.match(xds.problems().join(), /^XdsNotListening/);
+    await xds.clock.advance(1_000);
+    await until("it listens again", () => xds.problems().length === 0);
+    await receives(xds.connect().watch([TARGET]), "10.1.0.1");
+  });
+
+  test("names the setting if its port is taken", async () => {
+    await using xds = await startServer(undefined);
+    await assert.rejects(startServer(undefined, { listen: xds.server.address }), {
+      code: "PORT_TAKEN",
+      message: /xds\.listen/,
+    });
+  });
+});
