@@ -4,10 +4,11 @@ import { toBytes } from "../wire/binary.ts";
 import { decodeEndpoints } from "../wire/endpoints-record.ts";
 import type { WireRecord } from "../wire/frames.ts";
 import type { Interner } from "../wire/interner.ts";
-import type { RecordKey } from "../wire/keys.ts";
+import { endpointsKey, type RecordKey } from "../wire/keys.ts";
 import { decodeService } from "../wire/service-record.ts";
 import { mergeShards, replaceShard, reuseEqual } from "./endpoint-lists.ts";
 import { countsFrom, type Evidence } from "./export-age.ts";
+import { ExportEntry, type Shard } from "./export-entry.ts";
 import { type RecordRefusal, WithheldRecords } from "./withheld.ts";
 
 /** Limits for each origin (exporting cluster). Records above a limit stay in the origin's log, but are not imported. */
@@ -24,31 +25,6 @@ const IMPORTED_FACTOR = 4;
 
 type ServiceKey = RecordKey & { readonly kind: "service" | "endpoints" };
 
-interface Shard {
-  /** Identifies the shard: one of the records among which the endpoints of a service are split. See `wire/shards.ts`. */
-  readonly path: string;
-  readonly record: WireRecord;
-  readonly endpointCount: number;
-  endpoints: readonly Endpoint[] | undefined;
-}
-
-/**
- * The valid records of one export. Each service of each cluster has an entry, so entries must be small. They have no maps, and
- * all fields are initialized: V8 needs extra memory for fields that are added later.
- */
-class Entry {
-  service: WireRecord | undefined = undefined;
-  decoded: ServiceRecord | undefined = undefined;
-  shards: readonly Shard[] = [];
-  endpointCount = 0;
-  /** The endpoints of all shards in order; cached if there are several shards. */
-  ordered: readonly Endpoint[] | undefined = undefined;
-  version: Version | undefined = undefined;
-  countsFromMs: number | undefined = undefined;
-  /** Estimated memory, see {@link EXPORT_BYTES}. */
-  sizeBytes = 0;
-}
-
 /** The exports in one origin's log. Records stay encoded, which needs less memory, until an export is read. */
 export class OriginServices {
   readonly withheld = new WithheldRecords();
@@ -58,7 +34,7 @@ export class OriginServices {
   readonly #origin: ClusterId;
   readonly #quota: IndexQuota;
   readonly #interner: Interner;
-  readonly #entries = new Map<ServiceName, Entry>();
+  readonly #entries = new Map<ServiceName, ExportEntry>();
   #serviceCount = 0;
   #endpointCount = 0;
   #sizeBytes = 0;
@@ -130,11 +106,11 @@ export class OriginServices {
     evidence: Evidence | undefined,
     keepDecoded: boolean,
   ): RecordRefusal | undefined {
-    const entry = this.#entries.get(key.service) ?? new Entry();
+    const entry = this.#entries.get(key.service) ?? new ExportEntry();
     const refusal =
       key.kind === "service"
         ? this.#putService(key.service, entry, record, evidence, keepDecoded)
-        : this.#putShard(key, entry, record, keepDecoded);
+        : this.#putShard(key.service, entry, record, keepDecoded);
     if (refusal === undefined) this.#entries.set(key.service, entry);
     return refusal;
   }
@@ -147,10 +123,10 @@ export class OriginServices {
       entry.decoded = undefined;
       this.#serviceCount -= 1;
     }
-    const shard = key.kind === "endpoints" && entry.shards.find(({ path }) => path === key.shard);
-    if (shard) {
-      this.#countEndpoints(entry, -shard.endpointCount);
-      entry.shards = entry.shards.filter((other) => other !== shard);
+    if (key.kind === "endpoints") {
+      const removed = endpointsKey(key.service, key.shard);
+      const others = entry.shards.filter(({ record }) => record.key !== removed);
+      this.#setShards(entry, others);
       entry.ordered = undefined;
     }
     if (entry.service !== undefined || entry.shards.length > 0) return;
@@ -158,14 +134,14 @@ export class OriginServices {
     this.#entries.delete(key.service);
   }
 
-  #setSize(entry: Entry, sizeBytes: number): void {
+  #setSize(entry: ExportEntry, sizeBytes: number): void {
     this.#sizeBytes += sizeBytes - entry.sizeBytes;
     entry.sizeBytes = sizeBytes;
   }
 
   #putService(
     service: ServiceName,
-    entry: Entry,
+    entry: ExportEntry,
     record: WireRecord,
     evidence: Evidence | undefined,
     keepDecoded: boolean,
@@ -187,7 +163,7 @@ export class OriginServices {
     return undefined;
   }
 
-  #countsFromMs(service: ServiceName, entry: Entry): number | undefined {
+  #countsFromMs(service: ServiceName, entry: ExportEntry): number | undefined {
     const restored = this.restored?.get(service);
     if (restored !== undefined) return restored.countsFromMs ?? restored.record.exportedAtMs;
     if (entry.countsFromMs !== undefined || entry.service === undefined) return entry.countsFromMs;
@@ -195,49 +171,53 @@ export class OriginServices {
   }
 
   #putShard(
-    { service, shard: path }: RecordKey & { readonly kind: "endpoints" },
-    entry: Entry,
+    service: ServiceName,
+    entry: ExportEntry,
     record: WireRecord,
     keepDecoded: boolean,
   ): RecordRefusal | undefined {
-    const decoded = decodeEndpoints(toBytes(record.payload!), service, this.#interner);
+    const decoded = this.#decodeEndpoints(service, record);
     const endpointCount = decoded.length;
-    const before = entry.shards.find((shard) => shard.path === path);
+    const { shards } = entry;
+    const before = shards.find((shard) => shard.record.key === record.key);
     const added = endpointCount - (before?.endpointCount ?? 0);
     if (entry.endpointCount + added > this.#quota.endpointsPerService)
       return overQuota(`endpoints of ${service}`, this.#quota.endpointsPerService, "endpoints");
     const endpoints = before?.endpoints === undefined ? decoded : reuseEqual(decoded, before.endpoints);
     entry.ordered =
       before?.endpoints && entry.ordered && replaceShard(entry.ordered, before.endpoints, endpoints);
-    const shard = { path, record, endpointCount, endpoints: keepDecoded ? endpoints : undefined };
-    entry.shards =
-      before === undefined
-        ? [...entry.shards, shard]
-        : entry.shards.map((other) => (other === before ? shard : other));
-    this.#countEndpoints(entry, added);
+    const shard = { record, endpointCount, endpoints: keepDecoded ? endpoints : undefined };
+    // `concat` saves memory: a spread reserves extra space in the array.
+    this.#setShards(
+      entry,
+      before === undefined ? shards.concat(shard) : shards.with(shards.indexOf(before), shard),
+    );
     return undefined;
   }
 
-  #countEndpoints(entry: Entry, added: number): void {
-    entry.endpointCount += added;
-    this.#endpointCount += added;
+  #setShards(entry: ExportEntry, shards: readonly Shard[]): void {
+    this.#endpointCount -= entry.endpointCount;
+    entry.shards = shards;
+    this.#endpointCount += entry.endpointCount;
+  }
+
+  #decodeEndpoints(service: ServiceName, { payload }: WireRecord): readonly Endpoint[] {
+    return decodeEndpoints(toBytes(payload!), service, this.#interner);
   }
 
   #decodeService(service: ServiceName, { payload }: WireRecord): ServiceRecord {
     return decodeService(toBytes(payload!), service, this.#interner);
   }
 
-  #endpointsOf(service: ServiceName, entry: Entry): readonly Endpoint[] {
+  #endpointsOf(service: ServiceName, entry: ExportEntry): readonly Endpoint[] {
     if (entry.ordered !== undefined) return entry.ordered;
-    const shards = entry.shards.map((shard) => {
-      shard.endpoints ??= decodeEndpoints(toBytes(shard.record.payload!), service, this.#interner);
-      return shard.endpoints;
-    });
-    if (shards.length === 1) {
-      entry.shards[0]!.endpoints = undefined; // A single shard is decoded again quickly, so it need not stay in memory.
-      return shards[0]!;
-    }
-    entry.ordered = mergeShards(shards);
+    const { shards } = entry;
+    const lists = shards.map(({ record, endpoints }) => endpoints ?? this.#decodeEndpoints(service, record));
+    // A single shard is decoded again quickly, so it need not stay in memory.
+    const isSingle = shards.length === 1;
+    entry.shards = shards.map((shard, at) => ({ ...shard, endpoints: isSingle ? undefined : lists[at] }));
+    if (isSingle) return lists[0]!;
+    entry.ordered = mergeShards(lists);
     return entry.ordered;
   }
 }

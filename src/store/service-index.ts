@@ -1,6 +1,7 @@
 import { DaemonError } from "../model/errors.ts";
 import { byText, type ClusterId, type ServiceName } from "../model/names.ts";
 import type { ServiceExportState, Version } from "../model/record.ts";
+import { InternTable } from "../runtime/intern-table.ts";
 import { toBytes } from "../wire/binary.ts";
 import type { WireRecord } from "../wire/frames.ts";
 import { Interner } from "../wire/interner.ts";
@@ -23,6 +24,8 @@ export type IndexListener = (origin: ClusterId, service: ServiceName, version: V
 /** Removing records frees quota, so records over the quota are tried again. The retries stop after this many failures. */
 const MAX_FAILED_RETRIES = 16;
 
+const MAX_SHARED_NAMES = 16_384;
+
 /** Estimated memory of a service, in addition to that of its exports. */
 const SERVICE_BYTES = 2_500;
 
@@ -34,6 +37,8 @@ export class ServiceIndex {
   readonly #memory: MemoryBudget;
   readonly #objects: ImportedObjects;
   readonly #interner = new Interner();
+  /** All exports of a service share one string with its name. */
+  readonly #names = new InternTable<ServiceName>(MAX_SHARED_NAMES);
   readonly #origins = new Map<ClusterId, OriginServices>();
   /** The origins that export each service, sorted. Includes origins that were passed to {@link restore} or {@link hide}. */
   readonly #exporters = new Map<ServiceName, readonly ClusterId[]>();
@@ -135,9 +140,10 @@ export class ServiceIndex {
     source: ChangeSource | undefined,
   ): RecordRefusal | undefined {
     try {
-      const key = parseKey(record.key);
-      if (key.kind === "member") return checkMember(key.cluster, origin, record);
-      if (key.kind === "imports" || key.kind === "unknown") return undefined;
+      const parsed = parseKey(record.key);
+      if (parsed.kind === "member") return checkMember(parsed.cluster, origin, record);
+      if (parsed.kind === "imports" || parsed.kind === "unknown") return undefined;
+      const key = { ...parsed, service: this.#names.intern(parsed.service, parsed.service) };
       const services = this.#originOf(origin);
       const bytesBefore = services.sizeBytes;
       if (record.payload === undefined) services.remove(key);
@@ -186,7 +192,7 @@ export class ServiceIndex {
       if (others.length > 0) this.#exporters.set(service, others);
       else this.#exporters.delete(service);
     } else if (!exporters.includes(origin)) {
-      this.#exporters.set(service, [...exporters, origin].sort(byText));
+      this.#exporters.set(service, [...exporters, origin].toSorted(byText));
     }
     this.#memory.addExports(SERVICE_BYTES * (this.#exporters.size - countBefore));
     const isFirst = this.#changed.size === 0;

@@ -88,22 +88,25 @@ function fromWire(
   service: ServiceName,
   interner: Interner,
 ): ServiceRecord {
-  return {
+  const record: ServiceRecord = {
     service,
     type: typeFromWire(invalid, wire.type),
     exportedAtMs: Number(wire.exportedAtMs),
     ports: interner.ports(portsFromWire(invalid, "ports", wire.ports)),
     sessionAffinity: wire.clientIpAffinity ? "ClientIP" : "None",
-    ...(wire.affinityTimeoutSeconds !== 0 && { sessionAffinityTimeoutSeconds: wire.affinityTimeoutSeconds }),
     internalTrafficPolicy: wire.internalTrafficLocal ? "Local" : "Cluster",
-    ...(wire.trafficDistribution !== "" && { trafficDistribution: wire.trafficDistribution }),
     ipFamilies: interner.list(wire.ipFamilies.map((family) => familyFromWire(invalid, family))),
     labels: interner.list(wire.labels.map(({ key, value }) => [key, value] as const)),
     annotations: interner.list(wire.annotations.map(({ key, value }) => [key, value] as const)),
+  };
+  // The optional fields are added afterwards, because V8 reserves extra space in an object literal with a spread.
+  return Object.assign(record, {
+    ...(wire.affinityTimeoutSeconds !== 0 && { sessionAffinityTimeoutSeconds: wire.affinityTimeoutSeconds }),
+    ...(wire.trafficDistribution !== "" && { trafficDistribution: wire.trafficDistribution }),
     ...(wire.entrances !== undefined && {
       externalAddresses: externalAddressesFromWire(invalid, wire.entrances),
     }),
-  };
+  });
 }
 
 function typeFromWire(invalid: FieldError, type: WireServiceType): ServiceRecord["type"] {
