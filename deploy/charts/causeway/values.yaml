@@ -79,6 +79,25 @@ dns:
     # CoreDNS forwards to this address. If it is empty, each installation gets a new address, and CoreDNS must be changed again.
     clusterIP: ""
 
+# A DNS zone for clients outside the clusters: see deploy/manual/outside.md. With `enabled`, the next four values are required.
+outside:
+  enabled: false
+  zone: ""
+  # The host names of all name servers of the zone, as its parent zone lists them.
+  nameServers: []
+  # Namespaces whose services may have a name, such as shop or team-*.
+  namespaces: []
+  # Address ranges of the resolvers that may query.
+  allow: []
+  # Resolvers query port 53 of this Service, causeway-outside. Give it a fixed address, because the parent zone names it.
+  service:
+    type: LoadBalancer
+    annotations: {}
+    labels: {}
+    loadBalancerIP: ""
+    loadBalancerClass: ""
+    loadBalancerSourceRanges: []
+
 # Set no CPU limit: DNS queries would wait for it.
 resources:
   requests:
@@ -129,6 +148,8 @@ networkPolicy:
   # Path checks come from the pod addresses of the other clusters.
   checksFrom: []
   dnsFrom: []
+  # If this list is empty, the ranges of outside.allow may query the zone for outside clients.
+  outsideFrom: []
   metricsFrom: []
 
 # OpenShift needs a RoleBinding that allows the fsGroup of the daemon's pods.

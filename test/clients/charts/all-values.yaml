@@ -20,6 +20,13 @@ service:
   loadBalancerClass: example.com/my-class
   loadBalancerSourceRanges: [198.51.100.0/24]
 dns: {reverseRanges: [10.20.0.0/17, "fd00:20::/48"], service: {clusterIP: 10.96.0.53}}
+outside:
+  enabled: true
+  zone: my-zone.example
+  nameServers: [my-name-server.example]
+  namespaces: [my-published-namespace]
+  allow: [10.0.0.0/8]
+  service: {annotations: {a: my-dns-balancer}, labels: {a: my-dns-label}, loadBalancerClass: example.com/my-dns-class}
 podAnnotations: {a: my-pod-annotation}
 podLabels: {a: my-pod-label}
 priorityClassName: my-priority
@@ -33,6 +40,7 @@ networkPolicy:
   gossipFrom: [{podSelector: {matchLabels: {a: my-gateway}}}]
   checksFrom: [{podSelector: {matchLabels: {a: my-checker}}}]
   dnsFrom: [{podSelector: {matchLabels: {a: my-resolver}}}]
+  outsideFrom: [{podSelector: {matchLabels: {a: my-dns-proxy}}}]
   metricsFrom: [{podSelector: {matchLabels: {a: my-prometheus}}}]
 openshift: {enabled: true}
 podMonitor: {enabled: true, labels: {release: my-monitor}, interval: 15s}

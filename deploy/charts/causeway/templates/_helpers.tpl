@@ -42,6 +42,9 @@ labels:
 {{- with .Values.dns.reverseRanges }}
   {{- $_ := set $config "dns" (dict "reverseRanges" .) }}
 {{- end }}
+{{- if .Values.outside.enabled }}
+  {{- $_ := set $config "outside" (merge (dict "listen" ":1054") (pick .Values.outside "zone" "nameServers" "namespaces" "allow")) }}
+{{- end }}
 {{- mergeOverwrite $config (deepCopy .Values.config) | toYaml }}
 {{- end }}
 

@@ -48,6 +48,13 @@ spec:
               protocol: UDP
             - name: dns-tcp
               containerPort: 1053
+            {{- if .Values.outside.enabled }}
+            - name: outside
+              containerPort: 1054
+              protocol: UDP
+            - name: outside-tcp
+              containerPort: 1054
+            {{- end }}
             - name: gossip
               containerPort: 7300
             - name: check

@@ -35,6 +35,19 @@ spec:
       from:
         {{- toYaml . | nindent 8 }}
       {{- end }}
+    {{- if .Values.outside.enabled }}
+    - ports:
+        - {protocol: UDP, port: 1054}
+        - {protocol: TCP, port: 1054}
+      from:
+        {{- with .Values.networkPolicy.outsideFrom }}
+        {{- toYaml . | nindent 8 }}
+        {{- else }}
+        {{- range (include "causeway.config" . | fromYaml).outside.allow | toStrings | join "," | nospace | splitList "," }}
+        - ipBlock: {cidr: {{ quote . }}}
+        {{- end }}
+        {{- end }}
+    {{- end }}
     - ports:
         - {protocol: TCP, port: 8300}
       {{- with .Values.networkPolicy.metricsFrom }}

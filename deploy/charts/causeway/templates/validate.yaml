@@ -11,6 +11,14 @@
     {{- fail (printf "config.%s.listen is not allowed: the Services and probes of the chart use the default port" .) }}
   {{- end }}
 {{- end }}
+{{- if dig "outside" "listen" "" .Values.config }}
+  {{- fail "config.outside.listen is not allowed: set outside.enabled" }}
+{{- end }}
+{{- range list "zone" "nameServers" "namespaces" "allow" }}
+  {{- if and $.Values.outside.enabled (not (get $config.outside .)) }}
+    {{- fail (printf "outside.enabled needs outside.%s" .) }}
+  {{- end }}
+{{- end }}
 {{- if and (ne .Values.service.type "LoadBalancer") (has "auto" (toStrings $config.gossip.advertise)) }}
   {{- fail (printf "gossip.advertise must list host:port, or be empty, with service.type %s: auto needs a load balancer" .Values.service.type) }}
 {{- end }}
