@@ -1,4 +1,4 @@
-import { GROUPS } from "../../model/problems.ts";
+import { GROUPS, type Group } from "../../model/problems.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
 import { parseChoices, parsePort } from "../operate/flags.ts";
 import { type Health, worstOf } from "../operate/health.ts";
@@ -10,7 +10,8 @@ import { checkCluster } from "./cluster-checks.ts";
 import { CommandsToCopy } from "./commands-to-copy.ts";
 import { type Finding, findingLines, healthOfFindings } from "./finding.ts";
 import { checkFromPod } from "./in-cluster.ts";
-import { findKnownClusters } from "./known-clusters.ts";
+import { findKnownClusters, type KnownClusters } from "./known-clusters.ts";
+import { compareOutsideAnswers } from "./outside-answers.ts";
 
 const HELP = `Checks an installation. Each finding ends with the command that repairs it, or else with the one that shows its cause.
 
@@ -53,15 +54,7 @@ export const command: Command = defineCommand({
     const read = async (): Promise<readonly Answer<Report>[]> =>
       isInPod
         ? [{ context: "this cluster", ...reportOf(await checkFromPod(session.options, groups, httpPort)) }]
-        : session.queryAll(async (daemon) =>
-            reportOf(
-              await checkCluster(
-                daemon,
-                groups,
-                new CommandsToCopy(session, daemon, known, await findVerifyFlags([daemon])),
-              ),
-            ),
-          );
+        : checkAll(session, groups, known);
     const passes = (reports: readonly Answer<Report>[]) =>
       reports.every(({ health }) => health === "ok" || (health === "warning" && failOn === "critical"));
     const missingOf = (reports: readonly Answer<Report>[]) =>
@@ -77,6 +70,32 @@ export const command: Command = defineCommand({
     return passes(clusters) ? "ok" : health;
   },
 });
+
+/** Checks each cluster, and then compares the clusters with each other. */
+async function checkAll(
+  session: Session,
+  groups: readonly Group[],
+  known: KnownClusters,
+): Promise<readonly Answer<Report>[]> {
+  const answers = await session.queryAll(async (daemon) => {
+    const commands = new CommandsToCopy(session, daemon, known, await findVerifyFlags([daemon]));
+    const answer = daemon.status();
+    // `checkCluster` reports the error.
+    const [status, findings] = await Promise.all([
+      answer.catch(() => undefined),
+      checkCluster(daemon, answer, groups, commands),
+    ]);
+    return { commands, status, findings };
+  });
+  const statuses = answers.flatMap((each) => (each.error === undefined ? (each.status ?? []) : []));
+  return answers.map((each) => {
+    if (each.error !== undefined) return each;
+    const { context, commands, status, findings } = each;
+    const compared =
+      status && groups.includes("dns") ? compareOutsideAnswers(status, statuses, commands) : [];
+    return { context, ...reportOf([...findings, ...compared]) };
+  });
+}
 
 function reportOf(findings: readonly Finding[]): Report {
   return { health: healthOfFindings(findings), findings };

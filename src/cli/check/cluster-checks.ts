@@ -1,3 +1,4 @@
+import type { StatusDocument } from "../../http/status/status-text.ts";
 import type { Group } from "../../model/problems.ts";
 import { type Kubectl, type KubeObject, MIN_KUBERNETES_MINOR, readApi } from "../kubectl.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
@@ -29,6 +30,7 @@ const CRDS = [
 /** Runs the checks of one cluster. Checks that need only the API server also work while the daemon is down. */
 export async function checkCluster(
   daemon: DaemonClient,
+  answer: Promise<StatusDocument>,
   groups: readonly Group[],
   commands: CommandsToCopy,
 ): Promise<readonly Finding[]> {
@@ -61,7 +63,7 @@ export async function checkCluster(
     run("cluster", () => checkCrds(kubectl, commands)),
     run("daemon", () => checkReplicas(daemon, replicas, commands)),
     run("daemon", () => checkCertificateController(daemon, commands)),
-    daemon.status().then(
+    answer.then(
       (status) => checkStatus(status, commands).filter(({ group }) => groups.includes(group)),
       (error: unknown): Finding => ({
         group: "daemon",

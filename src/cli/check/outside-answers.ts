@@ -1,0 +1,74 @@
+import type { StatusDocument } from "../../http/status/status-text.ts";
+import type { CommandsToCopy } from "./commands-to-copy.ts";
+import { type Finding, passed } from "./finding.ts";
+
+type Commands = Pick<CommandsToCopy, "operate" | "inDaemonNamespace">;
+
+/**
+ * Compares a cluster's name server for outside clients with those of other clusters that serve the same zone. Resolvers choose
+ * a server freely, so clients see every difference.
+ */
+export function compareOutsideAnswers(
+  own: StatusDocument,
+  others: readonly StatusDocument[],
+  commands: Commands,
+): readonly Finding[] {
+  const zone = own.outside?.zone;
+  const peers = others.filter(
+    ({ self, outside }) => self.cluster !== own.self.cluster && outside?.synced && outside.zone === zone,
+  );
+  if (!own.outside?.synced || peers.length === 0) return [];
+  const found = peers.flatMap((peer) => [...compare(own, peer, commands)]);
+  const names = peers.map(({ self }) => self.cluster).join(", ");
+  return found.length > 0
+    ? found
+    : [passed("dns", "OutsideAnswers", `the answers for ${zone} agree with those of ${names}`)];
+}
+
+function* compare(own: StatusDocument, peer: StatusDocument, commands: Commands): Iterable<Finding> {
+  const finding = { group: "dns", code: "OutsideAnswersDiffer" } as const;
+  const { cluster } = peer.self;
+  const [here, there] = [own, peer].map(({ outside }) => outside?.nameServers.toSorted().join(", "));
+  if (here !== there) {
+    const message = `outside.nameServers is ${here} here, and ${there} in ${cluster}`;
+    yield {
+      ...finding,
+      result: "warning",
+      message,
+      next: commands.inDaemonNamespace("get", "configmap", "causeway", "-o", "yaml"),
+    };
+  }
+  const answers = answersOf(own);
+  for (const [service, theirs] of answersOf(peer)) {
+    const ours = answers.get(service);
+    const next = commands.operate("explain", service);
+    if (ours === undefined)
+      yield {
+        ...finding,
+        result: "warning",
+        message: `${service} has a name for outside clients in ${cluster}, but not here`,
+        next,
+      };
+    // This is intended if each name server prefers its own cluster.
+    else if (ours !== theirs)
+      yield {
+        ...finding,
+        result: "info",
+        message: `${service}: outside clients get ${ours} from here, and ${theirs} from ${cluster}`,
+        next,
+      };
+  }
+}
+
+/** The clusters to which each name resolves. Addresses are not compared, because weights select other pods in each cluster. */
+function answersOf({ imports }: StatusDocument): ReadonlyMap<string, string> {
+  return new Map(
+    imports.flatMap(({ service, outside }) => {
+      if (!outside?.exists) return [];
+      const used = outside.clusters
+        .filter(({ addresses }) => addresses.length > 0)
+        .map(({ cluster }) => cluster);
+      return [[service, used.sort().join(" and ") || "no address"] as const];
+    }),
+  );
+}
