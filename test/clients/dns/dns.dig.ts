@@ -5,80 +5,10 @@ import { after, before, describe, test } from "node:test";
 import type { DnsServer } from "../../../src/dns/server.ts";
 import { BACKENDS, serveServices } from "../../dns/server-under-test.ts";
 import { CART, SERVICES, ZONE } from "../../dns/wire-cases.ts";
-
-/** A query that `dig` sends. The cases are the queries of RFC 8906, section 8, and other common queries. */
-interface Case {
-  readonly name: string;
-  readonly options: string;
-  /** Each must match the output of `dig`. */
-  readonly expect: readonly RegExp[];
-  readonly reject?: readonly RegExp[];
-}
-
-const OK = /status: NOERROR/;
-const AA = /flags: qr aa;/;
-const SOA = /^clusterset\.local\.\s+5\s+IN\s+SOA\s/m;
-const OPT = /EDNS: version: 0/;
-const BADVERS = [/status: BADVERS/, OPT];
+import { AA, assertPrinted, type Case, OK, OPT, rfc8906Cases } from "./rfc8906.ts";
 
 const CASES: readonly Case[] = [
-  { name: "plain", options: "+noedns +noad soa", expect: [OK, AA, SOA], reject: [OPT] },
-  { name: "unknown type", options: "+noedns +noad type1000", expect: [OK, AA, /ANSWER: 0, AUTHORITY: 1/] },
-  { name: "CD", options: "+noedns +noad +cd soa", expect: [OK, SOA] },
-  { name: "AD is cleared", options: "+noedns +ad soa", expect: [OK, AA, SOA] },
-  { name: "Z is cleared", options: "+noedns +noad +zflag soa", expect: [OK, AA, SOA], reject: [/MBZ/] },
-  {
-    name: "RD is copied, RA clear",
-    options: "+noedns +noad +rec soa",
-    expect: [OK, /flags: qr aa rd;/, SOA],
-  },
-  {
-    name: "unknown opcode",
-    options: "+noedns +noad +opcode=15 +header-only",
-    expect: [/status: NOTIMP/, /opcode: RESERVED15/, /QUERY: 0, ANSWER: 0, AUTHORITY: 0, ADDITIONAL: 0/],
-  },
-  { name: "no question", options: "+noedns +noad +header-only", expect: [/status: FORMERR/] },
-  { name: "TCP", options: "+noedns +noad +tcp soa", expect: [OK, AA, SOA] },
-  { name: "EDNS", options: "+edns=0 +nocookie +noad soa", expect: [OK, SOA, OPT] },
-  { name: "EDNS 1", options: "+edns=1 +noednsneg +nocookie +noad soa", expect: BADVERS, reject: [SOA] },
-  {
-    name: "unknown option",
-    options: "+edns=0 +noad +ednsopt=100 soa",
-    expect: [OK, SOA, OPT],
-    reject: [/OPT=100/],
-  },
-  {
-    name: "EDNS 1 with an unknown option",
-    options: "+edns=1 +noednsneg +noad +ednsopt=100 soa",
-    expect: BADVERS,
-    reject: [SOA, /OPT=100/],
-  },
-  {
-    name: "unknown flag",
-    options: "+edns=0 +noad +ednsflags=0x0080 soa",
-    expect: [OK, SOA, OPT],
-    reject: [/MBZ/],
-  },
-  {
-    name: "EDNS 1 with an unknown flag",
-    options: "+edns=1 +noednsneg +noad +ednsflags=0x0080 soa",
-    expect: BADVERS,
-    reject: [SOA, /MBZ/],
-  },
-  { name: "DO is copied", options: "+edns=0 +noad +dnssec soa", expect: [OK, SOA, /version: 0, flags: do;/] },
-  { name: "DO and CD", options: "+edns=0 +noad +dnssec +cd soa", expect: [OK, SOA, /flags: do;/] },
-  {
-    name: "EDNS 1 with DO",
-    options: "+edns=1 +noednsneg +noad +dnssec soa",
-    expect: [...BADVERS, /flags: do;/],
-    reject: [SOA],
-  },
-  {
-    name: "many options",
-    options: "+edns=0 +noad +nsid +subnet=0.0.0.0/0 +expire +cookie=0102030405060708 soa",
-    expect: [OK, SOA, OPT],
-    reject: [/NSID/, /CLIENT-SUBNET/, /COOKIE/, /EXPIRE/],
-  },
+  ...rfc8906Cases(ZONE),
   {
     name: "truncation",
     options: `+edns=0 +bufsize=512 +ignore +noad big.shop.svc.${ZONE} a`,
@@ -123,7 +53,8 @@ for (const backend of BACKENDS)
     });
     after(() => server.close());
 
-    for (const { name, options, expect, reject = [] } of CASES) {
+    for (const each of CASES) {
+      const { name, options } = each;
       test(name, async () => {
         const asksZone = !/ (a|aaaa|srv|txt|axfr)$/.test(options);
         const { host, port } = server.addresses[0]!;
@@ -136,8 +67,7 @@ for (const backend of BACKENDS)
           ...(asksZone ? [ZONE] : []),
           ...options.split(" "),
         ]);
-        for (const wanted of expect) assert.match(printed, wanted);
-        for (const unwanted of reject) assert.doesNotMatch(printed, unwanted);
+        assertPrinted(each, printed);
       });
     }
 

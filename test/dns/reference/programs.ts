@@ -8,7 +8,7 @@ import { cached } from "../../cluster/programs/cache.ts";
 import { isOnPath } from "../../cluster/programs/requirements.ts";
 
 /** Debian packages of the reference servers. They are unpacked and not installed, so that no service starts. */
-const PACKAGES = ["bind9", "knot", "nsd"];
+const PACKAGES = ["bind9", "knot", "nsd", "unbound"];
 
 /** Programs that must be installed, with their Debian packages. */
 const INSTALLED = { dnsperf: "dnsperf", taskset: "util-linux" } as const;
@@ -25,34 +25,42 @@ export function requireInstalled(...names: readonly (keyof typeof INSTALLED)[]):
   );
 }
 
-export interface ReferencePrograms {
+export interface DebianPrograms {
   readonly named: string;
   readonly knotd: string;
   readonly nsd: string;
-  readonly coredns: string;
-  /** Environment variables for `named`, `knotd` and `nsd`, with the folders of their libraries. */
+  readonly unbound: string;
+  /** Environment variables for these programs, with the folders of their libraries. */
   readonly environment: NodeJS.ProcessEnv;
 }
 
+export interface ReferencePrograms extends DebianPrograms {
+  readonly coredns: string;
+}
+
+/** Returns {@link debianPrograms}, and builds CoreDNS from its Go module, once for each version. Also needs Go. */
+export async function referencePrograms(log: (text: string) => void): Promise<ReferencePrograms> {
+  return { ...(await debianPrograms(log)), coredns: await buildCoreDns(log, new AbortController().signal) };
+}
+
 /**
- * Unpacks BIND, Knot and NSD from Debian's packages into the user's cache, and builds CoreDNS from its Go module, once for
- * each version. Needs `apt-get` with a package list (`apt-get update`), `dpkg-deb`, and Go.
+ * Unpacks BIND, Knot, NSD and Unbound from Debian's packages into the user's cache, once for each version. Needs `apt-get` with
+ * a package list (`apt-get update`), and `dpkg-deb`.
  * @param log called with a message before each long step
  */
-export async function referencePrograms(log: (text: string) => void): Promise<ReferencePrograms> {
+export async function debianPrograms(log: (text: string) => void): Promise<DebianPrograms> {
   const root = await unpackDebian(log);
   const at = (name: string) => {
     const own = join(root, "usr/sbin", name);
     // `apt-get` does not download packages that are already installed.
     return existsSync(own) ? own : join("/usr/sbin", name);
   };
-  const libraries = libraryFolders(root);
   return {
     named: at("named"),
     knotd: at("knotd"),
     nsd: at("nsd"),
-    coredns: await buildCoreDns(log, new AbortController().signal),
-    environment: { ...process.env, LD_LIBRARY_PATH: libraries.join(":") },
+    unbound: at("unbound"),
+    environment: { ...process.env, LD_LIBRARY_PATH: libraryFolders(root).join(":") },
   };
 }
 
