@@ -16,6 +16,11 @@ export interface AddOptions {
   readonly afterMs?: number;
   /** Whether the run is exempt from the rate limit for repeated writes of one key, for example because it creates a missing object. */
   readonly skipsRateLimit?: boolean;
+  /**
+   * Whether the run finishes the work of an earlier run. It starts before the other keys with the same namespace and priority,
+   * so that the first of many keys is complete long before the last.
+   */
+  readonly continuation?: boolean;
 }
 
 interface WorkQueueOptions {
@@ -51,6 +56,8 @@ interface Entry {
   readonly delays: RetryDelays;
   state: EntryState;
   priority: Priority;
+  /** Whether the next run is a continuation: see {@link AddOptions}. */
+  isContinuation: boolean;
   readySinceMs: number;
   /** Time of the next run, while `waiting`. */
   dueMs: number;
@@ -111,13 +118,21 @@ export class WorkQueue implements AsyncDisposable {
     return nowMs - oldestMs;
   }
 
-  add(key: string, { priority = "default", afterMs = 0, skipsRateLimit = false }: AddOptions = {}): void {
+  add(key: string, options: AddOptions = {}): void {
     if (this.#isClosing) return;
+    const { priority = "default", afterMs = 0, skipsRateLimit = false, continuation = false } = options;
     const request = { priority, dueMs: this.#options.clock.now() + afterMs, skipsRateLimit };
     const entry = this.#entries.get(key) ?? this.#create(key);
+    entry.isContinuation ||= continuation;
     if (entry.state === "running") entry.next = entry.next ? merge(entry.next, request) : request;
     else this.#schedule(entry, request);
     this.#update();
+  }
+
+  /** Whether a key waits only for the concurrency limiter, and its last run, if any, has not failed. */
+  isAwaitingTurn(key: string): boolean {
+    const entry = this.#entries.get(key);
+    return entry?.state === "ready" && !entry.delays.isBackingOff;
   }
 
   /** Ends every back-off. Must be called when the API server is available again. */
@@ -157,6 +172,7 @@ export class WorkQueue implements AsyncDisposable {
       delays: new RetryDelays(this.#limits, this.#options.random),
       state: "idle",
       priority: "background",
+      isContinuation: false,
       readySinceMs: 0,
       dueMs: 0,
       next: undefined,
@@ -185,11 +201,11 @@ export class WorkQueue implements AsyncDisposable {
 
   #makeReady(entry: Entry, priority: Priority, nowMs: number): void {
     this.#timers.set(entry, undefined);
-    this.#ready[entry.priority].delete(entry.group, entry);
+    if (priority !== entry.priority) this.#ready[entry.priority].delete(entry.group, entry);
     if (entry.state !== "ready") entry.readySinceMs = nowMs;
     entry.state = "ready";
     entry.priority = priority;
-    this.#ready[priority].add(entry.group, entry);
+    this.#ready[priority].add(entry.group, entry, entry.isContinuation);
   }
 
   #makeIdle(entry: Entry): void {
@@ -207,6 +223,7 @@ export class WorkQueue implements AsyncDisposable {
     const entry = this.#ready[priority].take(group);
     if (entry === undefined) return;
     entry.state = "running";
+    entry.isContinuation = false;
     this.#runningCount += 1;
     this.stats.runs += 1;
     const startedMs = this.#options.clock.now();

@@ -101,8 +101,14 @@ export class ServiceImportController {
   servicesResolved(services: Iterable<ServiceName>, priorities?: ReadonlyMap<ServiceName, Priority>): void {
     for (const service of services) {
       const priority = priorities?.get(service) ?? "default";
-      this.queue.add(service, { priority, skipsRateLimit: this.#isIncomplete(service) });
+      const continuation = this.#hasUnpublishedAddress(service);
+      this.queue.add(service, { priority, continuation, skipsRateLimit: this.#isIncomplete(service) });
     }
+  }
+
+  /** Whether a service has no ServiceImport only because other writes come first. */
+  isQueued(service: ServiceName): boolean {
+    return this.#context.informers.imports.get(service) === undefined && this.queue.isAwaitingTurn(service);
   }
 
   #watch(): void {
@@ -156,13 +162,20 @@ export class ServiceImportController {
     }
   }
 
+  /** Whether the derived Service has an address, and the ServiceImport has none yet. */
+  #hasUnpublishedAddress(service: ServiceName): boolean {
+    const { informers, resolver } = this.#context;
+    const found = informers.imports.get(service);
+    const hasAddress = (resolver.table.get(service)?.ips.length ?? 0) > 0;
+    return hasAddress && (found === undefined || ipsOfImport(found).length === 0);
+  }
+
   /** Whether an object of an import is missing. The queue does not rate-limit the run for such an import. */
   #isIncomplete(service: ServiceName): boolean {
     const { imports, sliceIndex } = this.#context.informers;
     const imported = this.#context.resolver.table.get(service);
     if (imported === undefined) return false;
-    const found = imports.get(service);
-    if (found === undefined || (ipsOfImport(found).length === 0 && imported.ips.length > 0)) return true;
+    if (imports.get(service) === undefined || this.#hasUnpublishedAddress(service)) return true;
     const written = new Set(sliceIndex.ofImport(service).map(sourceOf));
     return imported.clusters.some(({ cluster }) => !written.has(cluster));
   }

@@ -195,6 +195,39 @@ test("WorkQueue runs keys by priority, and raises the priority of a waiting key"
   );
 });
 
+/** Returns the order of the runs for keys that are added while the only permitted run is in progress. */
+async function orderOfRuns(addKeys: (queue: WorkQueue) => void): Promise<readonly string[]> {
+  let order: readonly string[] = [];
+  await withQueue(
+    (_key, clock) => work(clock, 10, UNCHANGED),
+    async ({ queue, clock, runs }) => {
+      queue.add("busy/busy");
+      addKeys(queue);
+      await clock.advance(1_000);
+      order = runs.slice(1).map(({ key }) => key);
+    },
+    { limiter: new ConcurrencyLimiter(1) },
+  );
+  return order;
+}
+
+test("WorkQueue runs a continuation first in its namespace, but after urgent keys and in turn with other namespaces", async () => {
+  const order = await orderOfRuns((queue) => {
+    for (const key of ["pay/new", "shop/new", "shop/b", "pay/later"]) queue.add(key);
+    for (const key of ["shop/a", "shop/b"]) queue.add(key, { continuation: true });
+    queue.add("shop/a");
+    queue.add("shop/failed", { priority: "urgent" });
+  });
+  assert.deepEqual(order, ["shop/failed", "pay/new", "shop/a", "pay/later", "shop/b", "shop/new"]);
+});
+
+test("WorkQueue keeps the place of a key that is added again", async () => {
+  const order = await orderOfRuns((queue) => {
+    for (const key of ["pay/a", "shop/a", "shop/b", "pay/a", "shop/a"]) queue.add(key);
+  });
+  assert.deepEqual(order, ["pay/a", "shop/a", "shop/b"]);
+});
+
 test("WorkQueue runs a key at the earliest of several requested times", async () => {
   await withQueue(
     () => UNCHANGED,

@@ -1,0 +1,68 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { fields, items, text } from "../../../src/kubernetes/objects/json.ts";
+import { parseServiceName } from "../../../src/model/names.ts";
+import { CART, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
+import { type MemoryRequest, status } from "../memory-api.ts";
+import { addressesOf, IMPORTS, World } from "../world.ts";
+
+const SERVICES = 200;
+/** Duration of each request. One namespace has four at once, so all imports take 10 s. */
+const REQUEST_MS = 50;
+const ALL_MS = 15_000;
+
+/** Begins to import many services into the namespace shop. */
+async function beginBulkImport(): Promise<World> {
+  const world = await World.begun((api) => api.put("namespaces", { metadata: { name: "pay" } }));
+  exportFromWest(world, CART, "10.2.9.1");
+  await world.settle();
+  world.api.writes.length = 0;
+  world.api.fault = () => world.clock.sleep(REQUEST_MS).then(() => undefined);
+  for (let at = 0; at < SERVICES; at += 1)
+    exportFromWest(world, `shop/many-${at}`, `10.2.${at >> 7}.${1 + (at & 127)}`);
+  return world;
+}
+
+function exportFromWest(world: World, service: string, address: string): void {
+  world.setExport(makeState(WEST, { service: parseServiceName(service) }, [makeEndpoint(address)]));
+}
+
+function publishesAddress({ resource, subresource, body }: MemoryRequest): boolean {
+  return resource === IMPORTS && subresource === "" && text(items(fields(body.spec).ips)[0]) !== "";
+}
+
+test("ServiceImportController gives half of many imports their address within 0.6 of all writes", async () => {
+  await using world = await beginBulkImport();
+  await world.settle(ALL_MS);
+  const { writes } = world.api;
+  const positions = writes.flatMap((write, at) => (publishesAddress(write) ? at : []));
+  assert.equal(positions.length, SERVICES);
+  assert.equal(writes.length, 4 * SERVICES);
+  const share = positions[SERVICES / 2]! / writes.length;
+  assert.ok(share <= 0.6, `half of the imports had an address after ${share} of the writes`);
+});
+
+test("ServiceImportController serves another namespace and a failover during a bulk import", async () => {
+  await using world = await beginBulkImport();
+  await world.settle(2_000);
+  exportFromWest(world, "pay/till", "10.2.9.2");
+  exportFromWest(world, CART, "10.2.9.3");
+  world.controllers.servicesResolved([CART], new Map([[CART, "urgent"]]));
+  await world.settle(10 * REQUEST_MS);
+  assert.deepEqual(addressesOf(world.slices()), ["10.2.9.3"]);
+  assert.notEqual(world.api.get(IMPORTS, "pay/till"), undefined);
+  assert.ok(world.api.keys(IMPORTS).length < SERVICES / 2);
+});
+
+test("ServiceImportController.isQueued is true until an import's turn, and not for one that fails", async () => {
+  await using world = await beginBulkImport();
+  const last = parseServiceName(`shop/many-${SERVICES - 1}`);
+  await world.settle(1_000);
+  world.controllers.imports.enqueueAll();
+  assert.equal(world.controllers.imports.isQueued(last), true);
+  assert.equal(world.controllers.imports.isQueued(CART), false);
+  world.api.fault = () => world.clock.sleep(REQUEST_MS).then(() => status(500, "InternalError", "no etcd"));
+  await world.settle(ALL_MS);
+  assert.equal(world.api.get(IMPORTS, last), undefined);
+  assert.equal(world.controllers.imports.isQueued(last), false);
+});
