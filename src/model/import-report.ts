@@ -26,6 +26,7 @@ export const IMPORT_EXCEPTIONS = {
     effect: "unknown",
     text: "not reported, because too many imports of this namespace fail there",
   },
+  ImportsQueued: { effect: "unknown", text: "not reported yet" },
   /** A reason that a later version has added. */
   NotImported: { effect: "refused", text: "not imported" },
 } as const satisfies Record<string, { effect: "imported" | "refused" | "unknown"; text: string }>;

@@ -23,6 +23,7 @@ const REASON_TO_WIRE: Record<ImportExceptionReason, WireReason> = {
   SomeEndpointsRefused: WireReason.SOME_ENDPOINTS_REFUSED,
   RecordsRefused: WireReason.RECORDS_REFUSED,
   TooManyExceptions: WireReason.TOO_MANY_EXCEPTIONS,
+  ImportsQueued: WireReason.IMPORTS_QUEUED,
 };
 const REASON_FROM_WIRE = inverse(REASON_TO_WIRE);
 

@@ -88,6 +88,11 @@ export class ImportReporter implements Disposable {
     const hasProblem = new Set<ServiceName>();
     for (const service of this.#candidates) {
       const imported = this.#options.resolver.table.get(service);
+      if (imported?.namespaceExists && this.#options.kubernetes.controllers?.imports.isQueued(service)) {
+        found.addQueued(imported);
+        this.schedule();
+        continue;
+      }
       const hasException = imported !== undefined && found.addImport(imported, this.#whyNotReady(imported));
       if (imported?.problem !== undefined) hasProblem.add(service);
       else if (!hasException) this.#candidates.delete(service);

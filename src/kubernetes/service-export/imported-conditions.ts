@@ -1,5 +1,5 @@
 import type { MemberView } from "../../model/member.ts";
-import type { ServiceName } from "../../model/names.ts";
+import { namespaceOf, type ServiceName } from "../../model/names.ts";
 import { importedCondition } from "../../resolve/report/imported-condition.ts";
 import type { DesiredCondition } from "../objects/conditions.ts";
 import { keyOf } from "../objects/resources.ts";
@@ -7,6 +7,9 @@ import type { Condition } from "../objects/types.ts";
 import type { ControllerContext } from "../reconcile/controller-context.ts";
 import type { WorkQueue } from "../reconcile/workqueue.ts";
 import { Importers } from "./importers.ts";
+
+/** All reachable clusters have reported on a new export after this time, unless their imports are queued. */
+const REPORTED_WITHIN_MS = 20_000;
 
 /** Computes the condition `Imported` of ServiceExports, and enqueues those for which it may have changed. */
 export class ImportedConditions {
@@ -48,7 +51,17 @@ export class ImportedConditions {
     const outcomes = this.#importers.outcomesOf(service, exportedAtMs);
     if (outcomes.some(({ kind }) => kind === "pending")) this.#pending.set(service, exportedAtMs);
     else this.#pending.delete(service);
-    return outcomes.length === 0 ? undefined : importedCondition(outcomes);
+    if (outcomes.length === 0) return undefined;
+    const wanted = importedCondition(outcomes);
+    const isStillPending = before?.reason === "Pending" && wanted.reason === "Pending";
+    return isStillPending && this.#expectsReports(service, exportedAtMs) ? before : wanted;
+  }
+
+  /** Whether more reports are about to arrive. Writing the condition for each would cost a write per cluster and export. */
+  #expectsReports(service: ServiceName, exportedAtMs: number): boolean {
+    const afterMs = exportedAtMs + REPORTED_WITHIN_MS - this.#context.clock.wall();
+    if (afterMs > 0) this.#queue.add(service, { afterMs, priority: "background" });
+    return afterMs > 0 || this.#importers.hasQueued(namespaceOf(service));
   }
 
   #exportedAtMs(observed: readonly Condition[]): number {

@@ -14,8 +14,10 @@ const GRACE_MS = 60_000;
 interface Importer {
   /** The report in effect. Undefined while the first one is expected. */
   report: ReceivedReport | "olderVersion" | "none" | undefined;
-  /** The exceptions of `report` by `<namespace>/<name>`. */
+  /** The exceptions of `report` by `<namespace>/<name>`, except `ImportsQueued`. */
   exceptions: ReadonlyMap<string, ImportException>;
+  /** The namespaces whose new imports are queued, each with a time that replaces `coversUntilMs` until the queue is empty. */
+  queued: ReadonlyMap<string, number>;
   /** Since when the member's log has no usable report (monotonic). */
   missingSinceMs: number | undefined;
   /** The report covers the services that were exported until this time (wall clock). It never decreases. */
@@ -49,6 +51,11 @@ export class Importers {
     return this.#importers.size > 0 && this.#importers.values().every(({ report }) => report !== undefined);
   }
 
+  /** Whether a member has imports of this namespace in its queue. */
+  hasQueued(namespace: string): boolean {
+    return this.#importers.values().some(({ queued }) => queued.has(namespace));
+  }
+
   /** Must be called every few seconds. */
   update(members: readonly MemberView[]): ImporterChanges {
     const changes = {
@@ -73,12 +80,13 @@ export class Importers {
     const keys = [service, `${namespaceOf(service)}/`, "/"];
     return Array.from(
       this.#importers,
-      ([cluster, { report, exceptions, coversUntilMs = 0 }]): ImportOutcome => {
+      ([cluster, { report, exceptions, queued, coversUntilMs = 0 }]): ImportOutcome => {
         if (typeof report !== "object") return { cluster, kind: report ?? "pending" };
         const exception = keys.map((key) => exceptions.get(key)).find((each) => each !== undefined);
         if (exception !== undefined) return { cluster, kind: "exception", exception };
         if (!report.isComplete) return { cluster, kind: "incomplete" };
-        return { cluster, kind: exportedAtMs <= coversUntilMs ? "imported" : "pending" };
+        const untilMs = queued.get(namespaceOf(service)) ?? coversUntilMs;
+        return { cluster, kind: exportedAtMs <= untilMs ? "imported" : "pending" };
       },
     );
   }
@@ -101,13 +109,19 @@ export class Importers {
     const isOlder = record !== undefined && record.reportsImports !== true;
     const report = isOlder ? "olderVersion" : (this.#reports.of(cluster) ?? "none");
     const isComplete = stateOf(report) === true;
+    const coveredMs = stateOf(importer.report) === true ? (importer.coversUntilMs ?? 0) : 0;
     if (isComplete) this.#updateCoverage(importer, member, changes);
     const isUsable = isOlder || (isComplete && importer.coversUntilMs !== undefined);
     const nowMs = this.#clock.now();
     importer.missingSinceMs = isUsable ? undefined : (importer.missingSinceMs ?? nowMs);
     const isInGrace = importer.missingSinceMs !== undefined && nowMs - importer.missingSinceMs < GRACE_MS;
     if (isInGrace || report === importer.report) return;
-    const exceptions = indexExceptions(typeof report === "object" ? report.exceptions : []);
+    const { queued = [], others = [] } = Object.groupBy(
+      typeof report === "object" ? report.exceptions : [],
+      ({ reason }) => (reason === "ImportsQueued" ? "queued" : "others"),
+    );
+    updateQueued(importer, queued, coveredMs, changes);
+    const exceptions = indexExceptions(others);
     const namespaces = changedNamespaces(importer.exceptions, exceptions);
     changes.isAll ||= namespaces.includes("") || stateOf(report) !== stateOf(importer.report);
     for (const namespace of namespaces) changes.namespaces.add(namespace);
@@ -117,7 +131,24 @@ export class Importers {
 }
 
 function newImporter(): Importer {
-  return { report: undefined, exceptions: new Map(), missingSinceMs: undefined, coversUntilMs: undefined };
+  return { report: undefined, exceptions: new Map(), queued: new Map(), missingSinceMs: undefined, coversUntilMs: undefined };
+}
+
+/**
+ * Exports that the previous report covered stay imported, unless that report had an exception for their whole namespace.
+ * @param coveredMs the previous report covered the services that were exported until this time
+ */
+function updateQueued(
+  importer: Importer,
+  exceptions: readonly ImportException[],
+  coveredMs: number,
+  changes: ImporterChanges,
+): void {
+  const before = importer.queued;
+  const untilMsOf = (namespace: string) =>
+    before.get(namespace) ?? (importer.exceptions.has(`${namespace}/`) ? 0 : coveredMs);
+  importer.queued = new Map(exceptions.map(({ namespace }) => [namespace, untilMsOf(namespace)]));
+  for (const namespace of before.keys()) if (!importer.queued.has(namespace)) changes.namespaces.add(namespace);
 }
 
 function stateOf(report: Importer["report"]): string | boolean | undefined {

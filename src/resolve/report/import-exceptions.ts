@@ -59,6 +59,11 @@ export class ImportExceptions {
     );
   }
 
+  /** Adds an import that waits for its turn to be written. All such imports of a namespace are one exception. */
+  addQueued({ service, clusters }: ImportedService): void {
+    for (const { cluster } of clusters) this.#add(cluster, "", namespaceOf(service), "", "ImportsQueued");
+  }
+
   addService(exporter: ClusterId, service: ServiceName, reason: ImportExceptionReason, detail = ""): void {
     this.#add(exporter, exporter, namespaceOf(service), nameOf(service), reason, detail);
   }

@@ -2519,6 +2519,13 @@ export enum ImportExceptionReason {
    * @generated from enum value: IMPORT_EXCEPTION_REASON_TOO_MANY_EXCEPTIONS = 8;
    */
   TOO_MANY_EXCEPTIONS = 8,
+
+  /**
+   * New imports of the namespace wait for their turn to be written. Services that were imported before are not affected.
+   *
+   * @generated from enum value: IMPORT_EXCEPTION_REASON_IMPORTS_QUEUED = 9;
+   */
+  IMPORTS_QUEUED = 9,
 }
 
 /**

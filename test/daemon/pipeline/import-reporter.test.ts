@@ -18,6 +18,7 @@ const NO_ADDRESS = { ips: [], problem: { reason: "Pending", message: "no address
 class Importer implements Disposable {
   readonly reports: (ImportReport | undefined)[] = [];
   readonly errors = new Map<ServiceName, string>();
+  readonly queued = new Set<ServiceName>();
   readonly replica = { isLeader: true };
   readonly reporter: ImportReporter;
   withheld: readonly Withheld[] = [];
@@ -38,6 +39,7 @@ class Importer implements Disposable {
       namespaceExists: () => true,
     });
     const errors = { messageOf: (service: ServiceName) => this.errors.get(service) };
+    const isQueued = (service: ServiceName) => this.queued.has(service);
     this.reporter = new ImportReporter({
       clock: this.#clock,
       store: {
@@ -47,7 +49,7 @@ class Importer implements Disposable {
       },
       grants: this.#grants,
       resolver: { table: this.#table },
-      kubernetes: { controllers: { imports: { errors } } as ControllerManager },
+      kubernetes: { controllers: { imports: { errors, isQueued } } as ControllerManager },
       replica: this.replica,
     });
   }
@@ -103,6 +105,18 @@ test("ImportReporter reports a missing address only if it lasts, and an error un
   east.errors.clear();
   east.reporter.servicesChanged([CART]);
   assert.deepEqual(await east.after(2_000), []);
+});
+
+test("ImportReporter reports imports that wait in the queue as one exception, and not as failures", async () => {
+  using east = new Importer();
+  for (let at = 0; at < 200; at += 1) {
+    east.queued.add(serviceName("shop", `many-${at}`));
+    east.import(fromWest(serviceName("shop", `many-${at}`)), at === 0 ? NO_ADDRESS : {});
+  }
+  assert.deepEqual(await east.after(10_000), ["shop/ ImportsQueued"]);
+  east.queued.clear();
+  assert.deepEqual(await east.after(2_000), []);
+  assert.deepEqual(await east.after(2_000), ["shop/many-0 ImportNotReady no address"]);
 });
 
 test("ImportReporter reports what the grants refuse, without addresses that change in a rollout", async () => {

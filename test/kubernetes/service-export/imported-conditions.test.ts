@@ -15,11 +15,13 @@ const NO_NAMESPACE: ImportException = {
   reason: "NamespaceMissing",
   detail: "",
 };
+const QUEUED: ImportException = { ...NO_NAMESPACE, reason: "ImportsQueued" };
 
 /** East exports services, and receives the members every 5 s, as in the daemon. */
 class Exporter implements AsyncDisposable {
   readonly world: World;
   readonly olderVersions = new Set<ClusterId>();
+  readonly lagsMs = new Map<ClusterId, number>();
   readonly #states = new Map<ClusterId, { readonly verdict: PeerState; readonly sinceMs: number }>();
 
   private constructor(world: World) {
@@ -59,7 +61,7 @@ class Exporter implements AsyncDisposable {
     for (let passed = 0; passed < seconds; passed += 5) {
       const members = Array.from(this.#states, ([cluster, state]) => {
         const record = { cluster, reportsImports: !this.olderVersions.has(cluster) } as MemberRecord;
-        return memberView(cluster, { ...state, record });
+        return memberView(cluster, { ...state, record, lagMs: this.lagsMs.get(cluster) ?? 0 });
       });
       this.world.controllers.exportStatus.membersChanged(members);
       await this.world.settle(5_000);
@@ -112,6 +114,42 @@ test("Imported does not count a new export as imported before the others can hav
   assert.match(east.condition("orders"), /^Unknown Pending: Imported by 0 of 3/);
   await east.pass(15);
   assert.equal(east.condition("orders"), ALL);
+});
+
+test("Imported of a new export is written twice, although the clusters report at different times", async () => {
+  await using east = await Exporter.start();
+  const before = east.statusWrites;
+  east.lagsMs.set(WEST, 5_000);
+  await east.export("orders");
+  await east.pass(60);
+  assert.deepEqual([east.condition("orders"), east.statusWrites], [ALL, before + 2]);
+});
+
+test("Imported of a new export waits for an importer's queue, and older exports are not written", async () => {
+  await using east = await Exporter.start();
+  const before = east.statusWrites;
+  await east.export("orders");
+  for (const cluster of [WEST, NORTH]) east.report(cluster, QUEUED);
+  await east.pass(60);
+  east.report(NORTH);
+  await east.pass(60);
+  assert.match(east.condition("orders"), /^Unknown Pending/);
+  assert.equal(east.condition(), ALL);
+  east.report(WEST);
+  await east.pass(5);
+  assert.deepEqual([east.condition("orders"), east.statusWrites], [ALL, before + 2]);
+});
+
+test("Imported of an older export waits for the queue of an importer whose namespace was missing", async () => {
+  await using east = await Exporter.start();
+  east.report(WEST, NO_NAMESPACE);
+  await east.pass(10);
+  east.report(WEST, QUEUED);
+  await east.pass(60);
+  assert.equal(east.condition(), "Unknown Pending: Imported by 2 of 3 clusters; west: not reported yet");
+  east.report(WEST, QUEUED, { ...NO_NAMESPACE, name: "cart", reason: "ImportNotReady" });
+  await east.pass(5);
+  assert.match(east.condition(), /^False ImportNotReady/);
 });
 
 test("Imported does not count a cluster that has been unreachable since before the export", async () => {
