@@ -16,7 +16,10 @@ const BENCHES: readonly {
   { name: "propagation", about: "time from a new ServiceExport to another cluster's DNS answer" },
   { name: "imports", about: "memory, event loop and writes while 1,000 services are imported" },
   { name: "ingest", about: "CPU time to export and import a service with 10,000 endpoints" },
-  { name: "scale", about: "memory with 10,000 imports and 150,000 endpoints" },
+  {
+    name: "scale",
+    about: "memory with 10,000 imports and 150,000 endpoints, and time until half are imported",
+  },
   {
     name: "overhead",
     about: "start time and memory, compared with another checkout: --beside DIR",
@@ -64,6 +67,14 @@ const BENCHES: readonly {
     about: "time until 1,000 xDS streams have a change of 500 services, beside the EndpointSlices",
   },
   { name: "kubernetes", about: "propagation with real API servers and kube-proxy; needs root and Go" },
+  {
+    name: "floor",
+    about: "500 imports on real API servers, compared with a trivial client; needs root and Go",
+  },
+  {
+    name: "lighthouse",
+    about: "the same imports, compared with Submariner Lighthouse: --agent FILE [--crds DIR]",
+  },
   { name: "relist", about: "listing 20,000 EndpointSlices, compared with client-node's informer" },
   { name: "wan", about: "bulk throughput at a round trip of 100 ms, compared with gRPC's defaults" },
   { name: "abuse", about: "delay of changes while a malicious member floods a daemon" },

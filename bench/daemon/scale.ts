@@ -3,9 +3,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { RunningCluster } from "../../src/demo/demo.ts";
 import { clusterOf, metrics, withDemo } from "../support/demo.ts";
 import { printFigure } from "../support/goal.ts";
-import { create, exportOne, readyImports } from "../support/many-services.ts";
+import { create, exportOne, untilImported } from "../support/many-services.ts";
 
-// Measures the memory of a daemon whose cluster imports 10,000 services with 150,000 endpoints, all exported from one namespace:
+// Measures the memory and the time that a daemon needs to import 10,000 services with 150,000 endpoints, all in one namespace:
 // `node bench/daemon/scale.ts`, or `node bench/daemon/scale.ts 2000 15` for fewer. Each daemon is a separate process.
 
 /** A cluster can export at most 10,000 services, and the demo already exports some. */
@@ -15,7 +15,6 @@ const REST_MS = 60_000;
 const NAMESPACE = "many";
 /** Number of exports between two pauses. The pauses let the API servers in this process answer requests. */
 const AT_ONCE = 50;
-const IMPORTED_WITHIN_MS = 3_600_000;
 const REST_TARGET_MIB = 256;
 const PEAK_TARGET_MIB = 400;
 
@@ -48,14 +47,6 @@ async function exportAll(cluster: RunningCluster): Promise<void> {
   }
 }
 
-async function imported(cluster: RunningCluster): Promise<void> {
-  const endMs = performance.now() + IMPORTED_WITHIN_MS;
-  for (let ready = 0; ready < IMPORTS; ready = readyImports(cluster)) {
-    if (performance.now() > endMs) throw new Error(`only ${ready} of ${IMPORTS} services are imported`);
-    await sleep(1_000);
-  }
-}
-
 await withDemo({}, async (demo) => {
   const [exporter, importer] = [clusterOf(demo, "east"), clusterOf(demo, "north")];
   const metadata = { name: NAMESPACE };
@@ -70,10 +61,11 @@ await withDemo({}, async (demo) => {
   );
   const startedMs = performance.now();
   await exportAll(exporter);
-  await imported(importer);
+  const { halfMs, allMs } = await untilImported(importer, IMPORTS, startedMs);
   console.log(
-    `  ${IMPORTS} services of ${ENDPOINTS} endpoints imported after ${((performance.now() - startedMs) / 1_000).toFixed(0)} s; ${await partsOf(importer)}`,
+    `  ${IMPORTS} services of ${ENDPOINTS} endpoints imported after ${(allMs / 1_000).toFixed(0)} s; ${await partsOf(importer)}`,
   );
+  printFigure("half of them have an address after", halfMs / allMs, " of that time", { atMost: 0.6 });
   await sleep(REST_MS);
   const after = memoryOf(importer);
   printFigure("importer, 60 s after the last import", after.now, " MiB", { atMost: REST_TARGET_MIB });

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import type { RunningCluster } from "../../src/demo/demo.ts";
 import type { Draft, ResourceName } from "../../src/embedded-kubernetes/api/objects.ts";
 
@@ -8,6 +9,7 @@ export const IMPORTS: ResourceName = "serviceimports.multicluster.x-k8s.io";
 const SERVICES: ResourceName = "services";
 const EXPORTS: ResourceName = "serviceexports.multicluster.x-k8s.io";
 const NAMESPACE = "shop";
+const IMPORTED_WITHIN_MS = 3_600_000;
 
 export function create(cluster: RunningCluster, resource: ResourceName, object: object): void {
   cluster.api.storage.create(resource, object as Draft);
@@ -62,6 +64,28 @@ export function readyImports({ api }: RunningCluster): number {
   return api.storage
     .list(IMPORTS)
     .filter((each) => (each as { spec?: { ips?: readonly string[] } }).spec?.ips?.length === 1).length;
+}
+
+/**
+ * Waits until this many imports have an address.
+ * @param sinceMs start of the measurement, from `performance.now()`
+ * @returns the time until half of them, and until all of them, had one
+ */
+export async function untilImported(
+  cluster: RunningCluster,
+  count: number,
+  sinceMs: number,
+): Promise<{ readonly halfMs: number; readonly allMs: number }> {
+  const until = async (wanted: number) => {
+    for (let ready = readyImports(cluster); ready < wanted; ready = readyImports(cluster)) {
+      if (performance.now() - sinceMs > IMPORTED_WITHIN_MS)
+        throw new Error(`only ${ready} of ${count} services are imported`);
+      // Counting takes CPU time from the API servers in this process, so count less often if there are many imports.
+      await sleep(Math.max(20, count / 20));
+    }
+    return performance.now() - sinceMs;
+  };
+  return { halfMs: await until(count / 2), allMs: await until(count) };
 }
 
 function nameOf(at: number): string {

@@ -16,6 +16,8 @@ export interface ClusterOptions extends Omit<SiteOptions, "caPem"> {
   readonly clusterset: Authority;
   /** Whether a daemon runs in the cluster. */
   readonly withDaemon: boolean;
+  /** The file that starts the daemon. Default: `src/main.ts`. */
+  readonly daemonMain?: string | undefined;
   readonly isBare: boolean;
   /** Whether a daemon runs on every node. */
   readonly isReplicated: boolean;

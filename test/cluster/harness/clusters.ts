@@ -18,6 +18,8 @@ export interface Clusters {
 
 export interface ClustersOptions extends TopologyOptions {
   readonly withDaemons: boolean;
+  /** The file that starts the daemons, such as that of a release's bundle. Default: `src/main.ts`. */
+  readonly daemonMain?: string;
   /**
    * Whether the clusters start without Causeway. Such clusters can run its image, have load balancers, and run CoreDNS in a
    * pod.
@@ -57,6 +59,7 @@ export async function startClusters(
           images,
           isBare: options.isBare,
           withDaemon: options.withDaemons,
+          daemonMain: options.daemonMain,
           isReplicated: options.isReplicated,
           onUnexpectedExit,
           parts: own,

@@ -38,6 +38,8 @@ export interface DaemonOptions {
   readonly clusterset: Authority;
   /** Whether a replica of the daemon runs on every node. Otherwise, one runs on the first node. */
   readonly isReplicated: boolean;
+  /** The file that starts the daemon. Default: `src/main.ts`. */
+  readonly daemonMain?: string | undefined;
   /** URL at which programs outside of the network namespaces reach the first node's daemon. */
   readonly httpUrl: string;
 }
@@ -68,14 +70,14 @@ export async function startDaemon(site: Site, options: DaemonOptions, signal: Ab
   const nodes = daemonNodes(site.plan, options.isReplicated);
   const shared = await sharedSettings(site, nodes, options);
   if (options.isReplicated) await installReplicas(site, nodes);
-  for (const node of nodes) await startReplica(site, node, shared, options.httpUrl, signal);
+  for (const node of nodes) await startReplica(site, node, shared, options, signal);
 }
 
 async function startReplica(
   site: Site,
   node: NodePlan,
   { peers, ...settings }: SharedSettings,
-  httpUrl: string,
+  { httpUrl, daemonMain = MAIN }: DaemonOptions,
   signal: AbortSignal,
 ): Promise<void> {
   const config = site.write(
@@ -85,7 +87,7 @@ async function startReplica(
   const daemon = site.parts.use(
     new Supervised({
       start: (onUnexpectedExit) =>
-        site.start(process.execPath, [...NODE_FLAGS, MAIN, "--config", config], {
+        site.start(process.execPath, [...NODE_FLAGS, daemonMain, "--config", config], {
           name: "daemon",
           node,
           stopSignal: "SIGTERM",
