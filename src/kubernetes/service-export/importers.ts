@@ -131,7 +131,13 @@ export class Importers {
 }
 
 function newImporter(): Importer {
-  return { report: undefined, exceptions: new Map(), queued: new Map(), missingSinceMs: undefined, coversUntilMs: undefined };
+  return {
+    report: undefined,
+    exceptions: new Map(),
+    queued: new Map(),
+    missingSinceMs: undefined,
+    coversUntilMs: undefined,
+  };
 }
 
 /**
@@ -148,7 +154,8 @@ function updateQueued(
   const untilMsOf = (namespace: string) =>
     before.get(namespace) ?? (importer.exceptions.has(`${namespace}/`) ? 0 : coveredMs);
   importer.queued = new Map(exceptions.map(({ namespace }) => [namespace, untilMsOf(namespace)]));
-  for (const namespace of before.keys()) if (!importer.queued.has(namespace)) changes.namespaces.add(namespace);
+  for (const namespace of before.keys())
+    if (!importer.queued.has(namespace)) changes.namespaces.add(namespace);
 }
 
 function stateOf(report: Importer["report"]): string | boolean | undefined {

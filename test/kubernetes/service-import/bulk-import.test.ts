@@ -4,7 +4,7 @@ import { fields, items, text } from "../../../src/kubernetes/objects/json.ts";
 import { parseServiceName } from "../../../src/model/names.ts";
 import { CART, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
 import { type MemoryRequest, status } from "../memory-api.ts";
-import { addressesOf, IMPORTS, World } from "../world.ts";
+import { addressesOf, annotationsOf, IMPORTS, World } from "../world.ts";
 
 const SERVICES = 200;
 /** Duration of each request. One namespace has four at once, so all imports take 10 s. */
@@ -56,13 +56,19 @@ test("ServiceImportController serves another namespace and a failover during a b
 
 test("ServiceImportController.isQueued is true until an import's turn, and not for one that fails", async () => {
   await using world = await beginBulkImport();
+  const failing = parseServiceName("shop/many-20");
+  const delay = world.api.fault;
+  world.api.fault = (request) =>
+    annotationsOf(request.body)["causeway.dev/import"] === failing
+      ? status(500, "InternalError", "no etcd")
+      : delay(request);
+  const { imports } = world.controllers;
+  assert.equal(imports.isQueued(failing), true);
+  await world.settle(3_000);
+  imports.enqueueAll();
   const last = parseServiceName(`shop/many-${SERVICES - 1}`);
-  await world.settle(1_000);
-  world.controllers.imports.enqueueAll();
-  assert.equal(world.controllers.imports.isQueued(last), true);
-  assert.equal(world.controllers.imports.isQueued(CART), false);
-  world.api.fault = () => world.clock.sleep(REQUEST_MS).then(() => status(500, "InternalError", "no etcd"));
-  await world.settle(ALL_MS);
-  assert.equal(world.api.get(IMPORTS, last), undefined);
-  assert.equal(world.controllers.imports.isQueued(last), false);
+  assert.deepEqual(
+    [last, failing, CART].map((service) => imports.isQueued(service)),
+    [true, false, false],
+  );
 });
