@@ -89,6 +89,11 @@ const BENCHES: readonly {
   { name: "dns-latency", about: "DNS latency at 20,000 queries per second, compared with Knot and CoreDNS" },
   { name: "dns-load", about: "DNS latency while 1,000 services arrive and 20,000 slices are listed again" },
   { name: "dns-flood", about: "event loop delay of the main thread while DNS is flooded" },
+  {
+    name: "dns-outside",
+    about:
+      "time until outside clients no longer get a drained or cut-off cluster from Unbound; needs root and Go",
+  },
   { name: "dns-restart", about: "time without DNS answers after a DNS thread has crashed" },
   {
     name: "dns-table",
