@@ -46,10 +46,14 @@ function findLoginProblems({ kubernetes: { kubeconfig, context } }: Config): rea
 
 /** Returns a sentence for each valid setting that has no effect. */
 export function findConfigWarnings(config: Config): readonly string[] {
-  const { failover, region, zone } = config;
+  const { failover, region, zone, xds } = config;
   const cluster = configuredClusterId(config) ?? ("" as ClusterId);
   const warnings = failover.default ? warningsForRules(failover.default, { cluster, region, zone }) : [];
-  return [...warnings.map(({ message }) => `failover.default: ${message}`), ...outsideWarnings(config)];
+  return [
+    ...warnings.map(({ message }) => `failover.default: ${message}`),
+    ...outsideWarnings(config),
+    ...(xds.allow.length > 0 && !xds.listen ? ["xds.allow has no effect, because xds.listen is unset"] : []),
+  ];
 }
 
 /** Runs a check and returns its problems. If the check throws a DaemonError, each line of the message is a problem. */

@@ -41,7 +41,9 @@ class Listener {
   readonly #injector: ReturnType<Server["createConnectionInjector"]>;
   /** By address and port of the client, in the form of `getPeer`. */
   readonly #connections = new Map<string, Connection>();
-  readonly #countBySource = new Map<string, number>();
+  readonly #connectionsBySource = new Map<string, number>();
+  /** HTTP/2 streams, including those of refused calls that the client leaves open. */
+  readonly #streamsBySource = new Map<string, number>();
 
   constructor(settings: ThreadSettings, streams: Streams) {
     this.#settings = settings;
@@ -70,7 +72,7 @@ class Listener {
     const source = (socket.remoteAddress ?? "").replace(/^::ffff:|%.*/g, "");
     const connection = { socket, source, pieces: 0 };
     const { allow, limits } = this.#settings;
-    const count = this.#countBySource.get(source) ?? 0;
+    const count = this.#connectionsBySource.get(source) ?? 0;
     if (source === "" || this.#connections.has(peer)) socket.destroy();
     else if (allow.length > 0 && !this.#allowed.has({ address: source }))
       this.#close(connection, "notAllowed", "Its address is not in xds.allow");
@@ -84,12 +86,10 @@ class Listener {
   #open(peer: string, connection: Connection): void {
     const { socket, source } = connection;
     this.#connections.set(peer, connection);
-    this.#countBySource.set(source, (this.#countBySource.get(source) ?? 0) + 1);
+    addTo(this.#connectionsBySource, source, 1);
     socket.once("close", () => {
       this.#connections.delete(peer);
-      const count = this.#countBySource.get(source)! - 1;
-      if (count > 0) this.#countBySource.set(source, count);
-      else this.#countBySource.delete(source);
+      addTo(this.#connectionsBySource, source, -1);
     });
     this.#injector.injectConnection(socket);
   }
@@ -104,7 +104,9 @@ class Listener {
   #watch(stream: ServerHttp2Stream): void {
     const connection = stream.session && this.#connections.get(peerOf(stream.session.socket));
     if (connection === undefined) return;
-    const { maxPiecesPerRequest, maxRequestBytes } = this.#settings.limits;
+    const { maxPiecesPerRequest, maxRequestBytes, maxStreamsPerSource } = this.#settings.limits;
+    if (addTo(this.#streamsBySource, connection.source, 1) > 2 * maxStreamsPerSource)
+      this.#close(connection, "tooManyStreams", "Its address leaves too many refused streams open");
     // `prependListener` does not start the flow of data, which grpc-js controls.
     stream.prependListener("data", () => {
       connection.pieces += 1;
@@ -112,6 +114,7 @@ class Listener {
         this.#close(connection, "invalidRequest", `A request has more than ${maxPiecesPerRequest} pieces`);
     });
     stream.once("close", () => {
+      addTo(this.#streamsBySource, connection.source, -1);
       const sent = { ...stream.sentHeaders, ...stream.sentTrailers };
       if (String(sent["grpc-status"]) !== String(status.RESOURCE_EXHAUSTED)) return;
       const message = `A request has more than ${maxRequestBytes} bytes`;
@@ -143,4 +146,12 @@ class Listener {
 
 function peerOf({ remoteAddress, remotePort }: Socket): string {
   return `${remoteAddress}:${remotePort}`;
+}
+
+/** @returns the new count. A count of 0 is deleted */
+function addTo(counts: Map<string, number>, source: string, change: number): number {
+  const count = (counts.get(source) ?? 0) + change;
+  if (count > 0) counts.set(source, count);
+  else counts.delete(source);
+  return count;
 }

@@ -69,6 +69,10 @@ export class RequestedTargets implements Disposable {
       for (const name of this.#namesByService.get(service) ?? []) this.#enqueue(name);
   }
 
+  has(service: ServiceName): boolean {
+    return this.#namesByService.has(service);
+  }
+
   listUnknown(): XdsFacts["unknownTargets"] {
     const some = this.#unknown.entries().take(this.#isStarting ? 0 : MAX_LISTED_UNKNOWN);
     return Array.from(some, ([name, because]) => ({ target: toPrintable(name), because }));

@@ -83,6 +83,10 @@ export class XdsServer implements AsyncDisposable {
     this.#targets.servicesChanged(services);
   }
 
+  isRequested(service: ServiceName): boolean {
+    return this.#targets.has(service);
+  }
+
   explain(imported: ImportedService): readonly ExplainedTarget[] {
     return this.#targets.explain(imported);
   }

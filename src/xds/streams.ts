@@ -183,6 +183,7 @@ export class Streams {
     if (added.size === 0 && names.size === before.size) return undefined;
     const refusal =
       this.#checkNames(stream.source, names, names.size - before.size) ??
+      (type === "endpoints" ? this.#checkTargets(added) : undefined) ??
       this.#charge(stream.source, added.size * NAME_COST_BYTES);
     if (refusal === undefined) this.#setNames(stream, type, names);
     return refusal;
@@ -200,6 +201,15 @@ export class Streams {
     if (names.values().some((name) => name.length > maxNameLength))
       return { reason: "invalidRequest", message: `A name has more than ${maxNameLength} characters` };
     return undefined;
+  }
+
+  #checkTargets(added: ReadonlySet<string>): Refusal | undefined {
+    const { maxTargets } = this.#limits;
+    if (this.#targets.size + added.difference(this.#targets).size <= maxTargets) return undefined;
+    return {
+      reason: "tooManyNames",
+      message: `All clients together may request ${maxTargets} different targets`,
+    };
   }
 
   #setNames(stream: Stream, type: ResourceType, names: ReadonlySet<string>): void {

@@ -9,6 +9,8 @@ export interface XdsLimits {
   /** Sum over streams and types. A target needs three names. */
   readonly maxNamesPerSource: number;
   readonly maxNames: number;
+  /** Different names for which clients request endpoints. Both threads hold them. */
+  readonly maxTargets: number;
   readonly maxNameLength: number;
   readonly maxRequestBytes: number;
   /** Node keeps an object for each piece of HTTP/2 data until the request is complete. */
@@ -31,8 +33,9 @@ const MIB = 1_024 * KIB;
 export const XDS_LIMITS: Omit<XdsLimits, "maxStreams"> = {
   maxStreamsPerSource: 500,
   maxNamesPerStream: 500,
-  maxNamesPerSource: 15_000,
-  maxNames: 300_000,
+  maxNamesPerSource: 6_000,
+  maxNames: 180_000,
+  maxTargets: 30_000,
   maxNameLength: 300,
   maxRequestBytes: 64 * KIB,
   maxPiecesPerRequest: 256,

@@ -62,6 +62,12 @@ test("findConfigWarnings reports a zone for outside clients without a listener",
   );
 });
 
+test("findConfigWarnings reports xds.allow without a listener", () => {
+  const allow = "--xds-allow=10.0.0.0/8";
+  assert.match(findConfigWarnings(configOf([allow])).join(), /xds.listen is unset/);
+  assert.deepEqual(findConfigWarnings(configOf([allow, "--xds-listen=:7302"])), []);
+});
+
 for (const { rules, warnings } of CASES) {
   test(`findConfigWarnings returns ${warnings.length} for failover.default: ${JSON.stringify(rules)}`, () => {
     const { value, problems } = readDefaultRules(rules);

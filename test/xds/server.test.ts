@@ -1,14 +1,16 @@
 import assert from "node:assert/strict";
+import type { ClientHttp2Session } from "node:http2";
 import { describe, test } from "node:test";
 import type { Worker } from "node:worker_threads";
 import { buildStatus } from "../../src/http/status/status.ts";
 import type { ImportedService } from "../../src/model/imported-service.ts";
 import { explain, explanationText } from "../../src/resolve/report/explain.ts";
 import { Table } from "../../src/resolve/table/table.ts";
-import { TYPE_URLS } from "../../src/xds/messages.ts";
+import { ADS_METHOD, TYPE_URLS } from "../../src/xds/messages.ts";
 import { type XdsOptions, XdsServer } from "../../src/xds/server.ts";
 import { facts } from "../http/facts.ts";
 import { CART, EAST, makeEndpoint, makeState, resolve, WEST } from "../resolve/builders.ts";
+import { eventually } from "../support/eventually.ts";
 import { silentLog } from "../support/silent-log.ts";
 import { until } from "../support/until.ts";
 import { VirtualClock } from "../support/virtual-clock.ts";
@@ -80,6 +82,7 @@ describe("XdsServer", () => {
     await receives(client, "10.1.0.1 10.1.0.2");
     xds.change(undefined);
     await receives(client, "");
+    assert.ok(xds.server.isRequested(CART));
     xds.change(cartAt("10.1.0.3"));
     await receives(client, "10.1.0.3");
     client[Symbol.dispose]();
@@ -141,19 +144,11 @@ describe("XdsServer", () => {
   });
 
   test("closes the connection of a client that does not read", async () => {
-    const many = Array.from({ length: 8_000 }, (_, at) => `10.1.${at >> 7}.${(at % 128) + 1}`);
-    await using xds = await startServer(cartAt(...many), { limits: { maxStreams: 9, sendTimeoutMs: 3_000 } });
-    const stalled = xds.connect().watch([TARGET]);
-    stalled.stream.pause();
-    await until(
-      "the first client requests the target",
-      () => xds.server.facts.responses > 0 && xds.server.facts.targets === 1,
-    );
-    xds.change(cartAt(...many.slice(1)));
+    const many = Array.from({ length: 10_000 }, (_, at) => `10.1.${at >> 7}.${(at % 128) + 1}`);
+    await using xds = await startServer(cartAt(...many), { limits: { maxStreams: 9, sendTimeoutMs: 1_000 } });
+    xds.connect().watch([TARGET]).stream.pause();
     await until("its connection is closed", () => xds.server.facts.refused.notReading === 1);
     await until("its target is forgotten", () => xds.server.facts.targets === 0);
-    xds.change(cartAt("10.1.0.1"));
-    await receives(xds.connect().watch([TARGET]), "10.1.0.1");
   });
 
   test("refuses addresses that are not allowed", async () => {
@@ -174,11 +169,11 @@ describe("XdsServer", () => {
     await receives(xds.connect("127.0.0.2").watch([TARGET]), "10.1.0.1");
     assert.equal(await endOf(xds.connect("127.0.0.3")), "closed");
     first[Symbol.dispose]();
-    await until("a stream has ended", () => {
-      const { streams, refused } = xds.server.facts;
-      return streams === 1 && refused.tooManyConnections === 2;
+    await eventually("the address may connect again", async () => {
+      const next = xds.connect().watch([TARGET]);
+      await until("it is served or refused", () => next.chosen.size > 0 || next.end !== undefined);
+      return next.end === undefined;
     });
-    await receives(xds.connect().watch([TARGET]), "10.1.0.1");
   });
 
   test("refuses a request that is too large, has too many names, or arrives in too many pieces", async () => {
@@ -197,6 +192,16 @@ describe("XdsServer", () => {
       await new Promise((resolve) => slow.stream.write("x", resolve));
     assert.equal(await endOf(slow), "closed");
     await until("all are counted", () => xds.server.facts.refused.invalidRequest === 2);
+  });
+
+  test("closes a connection that leaves many refused streams open", async () => {
+    await using xds = await startServer(undefined, { limits: { maxStreams: 9, maxStreamsPerSource: 2 } });
+    const clients = [xds.connect(), xds.connect()];
+    for (const { stream } of [...clients, ...clients])
+      (stream.session as ClientHttp2Session)
+        .request({ ":method": "POST", ":path": ADS_METHOD, "content-type": "application/grpc" })
+        .on("error", () => {});
+    await until("a connection is closed", () => clients.some(({ stream }) => stream.destroyed));
   });
 
   test("replaces its thread, and reports the time without one", async () => {

@@ -126,6 +126,17 @@ describe("Streams", () => {
     assert.equal(await endAfter("10.0.0.3", ["a"]), "All clients together may request 4 names");
   });
 
+  test("limits the different targets, and still serves those that others request", async () => {
+    const { connect } = setUp({ maxTargets: 2 });
+    const clients = [connect(), connect(), connect()];
+    for (const [at, names] of [["a", "b"], ["c"], ["a"]].entries())
+      await clients[at]!.request("endpoints", names);
+    assert.deepEqual(
+      clients.map(({ end }) => end),
+      ["", "All clients together may request 2 different targets", ""],
+    );
+  });
+
   test("limits the rate of requests of an address, also across streams", async () => {
     const { clock, connect } = setUp({ requestBurstBytes: 10_000, requestBytesPerSecond: 1_000 });
     const client = connect();

@@ -5,6 +5,7 @@ import { MAX_WITHDRAWN_IMPORTS } from "../../model/limits.ts";
 import type { ServiceName } from "../../model/names.ts";
 import type { Table } from "../../resolve/table/table.ts";
 import type { Clock } from "../../runtime/clock.ts";
+import type { XdsServer } from "../../xds/server.ts";
 import type { ResolvedChanges } from "../resolver.ts";
 
 /** Queries this soon after the end of an import are no sign of a client: tools wait for the name to disappear. */
@@ -12,13 +13,24 @@ const GRACE_MS = 8_000;
 /** A name counts as in use for this time after a query. */
 const IN_USE_MS = 30_000;
 
-/** Finds clients that fail because an import has ended: they keep looking up its name. */
+/** The xDS server starts later than this class. */
+interface WithXds {
+  readonly xds?: Pick<XdsServer, "isRequested">;
+}
+
+/** Finds clients that fail because an import has ended: they keep looking up its name, or request it over xDS. */
 export class WithdrawnImports {
   readonly #dns: Pick<DnsServer, "watchDenials" | "lastDeniedAtMs">;
   readonly #clock: Clock;
+  readonly #components: WithXds;
   readonly #withdrawn = new LRUCache<ServiceName, WithdrawnImport>({ max: MAX_WITHDRAWN_IMPORTS });
 
-  constructor(dns: Pick<DnsServer, "watchDenials" | "lastDeniedAtMs">, clock: Clock) {
+  constructor(
+    dns: Pick<DnsServer, "watchDenials" | "lastDeniedAtMs">,
+    clock: Clock,
+    components: WithXds = {},
+  ) {
+    this.#components = components;
     this.#dns = dns;
     this.#clock = clock;
   }
@@ -38,10 +50,10 @@ export class WithdrawnImports {
 
   /** @param elsewhere results of the other replicas. A DNS server can send all its queries to one replica, over one connection */
   inUse(elsewhere: readonly ServiceName[] = []): readonly WithdrawnImport[] {
-    const sinceMs = this.#clock.wall() - IN_USE_MS;
-    return [...this.#withdrawn.values()].filter(
-      ({ service, atMs }) =>
-        elsewhere.includes(service) || this.#dns.lastDeniedAtMs(service) > Math.max(sinceMs, atMs + GRACE_MS),
-    );
+    const nowMs = this.#clock.wall();
+    return [...this.#withdrawn.values()].filter(({ service, atMs }) => {
+      const usedAtMs = this.#components.xds?.isRequested(service) ? nowMs : this.#dns.lastDeniedAtMs(service);
+      return elsewhere.includes(service) || usedAtMs > Math.max(nowMs - IN_USE_MS, atMs + GRACE_MS);
+    });
   }
 }

@@ -93,7 +93,7 @@ export class Pipeline {
     });
     this.#restored = new RestoredClusters(kubernetes, this.#store, this.#syncedClusters, log);
     this.#resolver = this.#createResolver();
-    components.withdrawnImports = new WithdrawnImports(options.dns, systemClock);
+    components.withdrawnImports = new WithdrawnImports(options.dns, systemClock, components);
     this.#importReporter = new ImportReporter({
       ...options,
       clock: systemClock,

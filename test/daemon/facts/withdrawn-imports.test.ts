@@ -24,3 +24,16 @@ test("WithdrawnImports reports an import that has ended only while clients keep 
   withdrawn.update(new Map([[cart.service, cart]]), Table.empty);
   assert.deepEqual(withdrawn.inUse(), []);
 });
+
+test("WithdrawnImports reports an import that has ended while gRPC clients request it over xDS", async () => {
+  const clock = new VirtualClock();
+  let isRequested = true;
+  const dns = { watchDenials: () => {}, lastDeniedAtMs: () => 0 };
+  const withdrawn = new WithdrawnImports(dns, clock, { xds: { isRequested: () => isRequested } });
+  const cart = imported("shop/cart");
+  withdrawn.update(new Map([[cart.service, undefined]]), Table.empty.with(new Map([[cart.service, cart]])));
+  await clock.advance(60_000);
+  assert.equal(withdrawn.inUse().length, 1);
+  isRequested = false;
+  assert.deepEqual(withdrawn.inUse(), []);
+});
