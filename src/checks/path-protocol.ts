@@ -74,8 +74,8 @@ export class PathClient implements Disposable {
     });
   }
 
-  /** Connects to an endpoint of a service, and closes the connection without sending data. Never rejects. */
-  tryEndpoint(cluster: ClusterId, address: HostPort): Promise<Outcome> {
+  /** Connects to an address, and closes the connection without sending data. Never rejects. */
+  connect(cluster: ClusterId, address: HostPort): Promise<Outcome> {
     return this.#attempt(cluster, address, (_socket, finish) => finish(RESPONDED));
   }
 

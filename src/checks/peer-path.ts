@@ -1,50 +1,46 @@
-import { formatHostPort, type HostPort, parseHostPort } from "../model/host-port.ts";
+import { formatHostPort, parseHostPort } from "../model/host-port.ts";
 import type { PeerState } from "../model/member.ts";
 import type { ClusterId } from "../model/names.ts";
-import type { PathAttempt, PathState, PathView } from "../model/path.ts";
-import type { Outcome } from "./path-protocol.ts";
-import type { RealEndpoint } from "./peer-services.ts";
+import type { PathAttempt, PathEvidence, PathState, PathView, StoredPath } from "../model/path.ts";
+import { EndpointTarget, isPending, isResponding, isSilent, recheck, Target } from "./targets.ts";
 
-/** Number of successive failures after which a daemon counts as silent. */
-const FAILURES = 3;
-/** Number of successive failures after which a path counts as broken if no endpoint can confirm it. */
-const UNCONFIRMED_FAILURES = 6;
+/** How long daemons must be silent before a working path is reported as not verified. A pause or a rollout is shorter. */
+const BRIEF_SILENCE_MS = 4_000;
+/** How long daemons must be silent before a path counts as broken, if no endpoint can confirm it. */
+const UNCONFIRMED_SILENCE_MS = 8_000;
 
-/** A pod of the peer's daemon. */
-export interface DaemonTarget extends HostPort {
-  /** Number of successive failures. */
-  failures: number;
-  /** Whether to check it without waiting for the peer's turn. */
-  isDue: boolean;
-  isBeingChecked: boolean;
-  /** Monotonic time at which the last check started. */
-  startedMs: number;
-  last?: PathAttempt;
+interface PeerPathOptions {
+  readonly cluster: ClusterId;
+  /** Whether the results may move traffic. If not, there is never any {@link PeerPath.evidence}. */
+  readonly movesTraffic: boolean;
+  /** The conclusion that the leader has stored, possibly before this process started. */
+  readonly stored: () => StoredPath;
 }
 
-export interface EndpointTarget extends RealEndpoint {
-  hasResponded: boolean;
-  /** Absent if the endpoint has not been tried since it was chosen, or since the last change of state. */
-  last?: PathAttempt | undefined;
-}
-
-/** The results of the path check for one peer, and the conclusion from them. It does no I/O. */
+/** The results of the path check for one peer, and the conclusions from them. It does no I/O. All times are monotonic. */
 export class PeerPath {
   readonly cluster: ClusterId;
-  daemons: readonly DaemonTarget[] = [];
+  /** Empty while the addresses of the peer's daemons are not known. */
+  daemons: readonly Target[] = [];
   endpoints: readonly EndpointTarget[] = [];
-  #peerState: PeerState = "unknown";
+  peerState: PeerState = "connected";
+  /** Since when gossip has no contact with the peer. Undefined while it has. */
+  downSinceMs: number | undefined;
+  evidence: PathEvidence | undefined;
+  readonly #options: PeerPathOptions;
   #conclusion: Pick<PathView, "state" | "message">;
   #hasWorked: boolean;
   /** Whether endpoints admit the check. A NetworkPolicy of their service may not, and their failure is then no evidence. */
   #hasAnyEndpointResponded = false;
   /** Describes the silent daemons for which the endpoints were last tried. */
-  #confirmedSilence = "";
+  #silence = { daemons: "", sinceMs: 0 };
 
-  /** @param hasWorked whether the path worked before this process started */
-  constructor(cluster: ClusterId, hasWorked: boolean) {
+  constructor(options: PeerPathOptions) {
+    const { cluster, movesTraffic, stored } = options;
     this.cluster = cluster;
-    this.#hasWorked = hasWorked;
+    this.#options = options;
+    this.#hasWorked = stored() !== "unknown";
+    if (movesTraffic && stored() === "unresponsive") this.evidence = "unresponsive";
     this.#conclusion = { state: "checking", message: `The first checks of ${cluster} are not complete` };
   }
 
@@ -52,126 +48,150 @@ export class PeerPath {
     return this.#conclusion.state;
   }
 
-  /** Whether the peer has announced a restart, and its daemons are gone. The rest of the cluster may be shutting down, too. */
-  get mayBeShuttingDown(): boolean {
-    return this.#peerState === "restarting" && this.daemons.every(isSilent);
+  /** Whether only a new result can change the conclusions, and not the passing of time. */
+  get isAtRest(): boolean {
+    return this.state === "working" && this.downSinceMs === undefined && this.#silence.daemons === "";
   }
 
   view(servicesInUse: number): PathView {
-    const tried = [...this.daemons, ...this.endpoints].flatMap(({ last }) => last ?? []);
-    return { ...this.#conclusion, servicesInUse, tried };
+    const tried = [...this.daemons, ...this.endpoints].flatMap((each) => attemptOf(each) ?? []);
+    return { ...this.#conclusion, ...(this.evidence && { evidence: this.evidence }), servicesInUse, tried };
   }
 
-  /** @param addresses `IP:port` of the peer's daemons; at least one */
-  setPeer(peerState: PeerState, addresses: readonly string[]): void {
-    const wasDown = this.#peerState === "unreachable" || this.#peerState === "restarting";
-    // Traffic returns together with the peer. The results from its outage must not report that traffic as failing.
-    if (wasDown && isRunning(peerState) && this.state === "broken" && this.daemons.some(isSilent))
-      this.#conclusion = { state: "checking", message: `${this.cluster} has returned, and is checked again` };
+  /** @param addresses `IP:port` of the peer's daemons */
+  setPeer(peerState: PeerState, addresses: readonly string[], nowMs: number): void {
     const known = new Map(this.daemons.map((daemon) => [formatHostPort(daemon), daemon]));
-    this.daemons = addresses.map((address) => known.get(address) ?? newDaemon(address));
-    if (peerState !== this.#peerState) {
-      // The published addresses can be outdated for some seconds after a peer has returned, so its failures count from here.
-      for (const daemon of this.daemons.filter(isSilent))
-        Object.assign(daemon, { failures: FAILURES, isDue: true });
+    this.daemons = addresses.map((address) => known.get(address) ?? new Target(parseHostPort(address)!));
+    this.peerState = peerState;
+    if (peerState !== "connected" && peerState !== "relayed") this.#lostContact(nowMs);
+    else if (this.downSinceMs !== undefined) this.#regainedContact();
+  }
+
+  /** The cause of a failure or a recovery usually affects the other targets as well, so these are tried at once. */
+  recheckAfterMiss(nowMs: number): void {
+    for (const targets of [this.daemons, this.endpoints])
+      if (targets.some((each) => each.isInDoubt(nowMs))) recheck(targets.filter(isResponding));
+  }
+
+  recheckAfterRecovery(target: Target): void {
+    recheck((target instanceof EndpointTarget ? this.endpoints : this.daemons).filter(isSilent));
+  }
+
+  /**
+   * Updates the state and the evidence. While results are missing, the previous ones stay.
+   * @param isWatched whether the endpoints are tried regularly, so that their failure would be noticed
+   */
+  conclude(nowMs: number, isWatched: boolean): void {
+    this.#hasWorked ||= this.daemons.some(isResponding);
+    this.#hasAnyEndpointResponded ||= this.endpoints.some(isResponding);
+    for (const each of this.endpoints)
+      each.isBlocked =
+        !each.hasResponded && (each.isBlocked || (isSilent(each) && this.downSinceMs === undefined));
+    if (!this.daemons.some(isPending)) this.#confirmSilence(nowMs);
+    if (this.#options.movesTraffic) {
+      const isResponsive = isWatched && this.#isResponsive();
+      this.evidence = this.#isUnresponsive() ? "unresponsive" : isResponsive ? "responsive" : undefined;
     }
-    this.#peerState = peerState;
+    this.#updateState(nowMs - this.#silence.sinceMs);
   }
 
-  recordDaemon(daemon: DaemonTarget, outcome: Outcome, wallMs: number): void {
-    if (outcome.kind === "unknown") return;
-    const isFailure = outcome.kind === "failed";
-    // The cause of a new failure or a recovery usually affects the other daemons as well.
-    if (isFailure !== daemon.failures > 0) for (const each of this.daemons) each.isDue = true;
-    daemon.failures = isFailure ? daemon.failures + 1 : 0;
-    daemon.isDue = isFailure && daemon.failures < UNCONFIRMED_FAILURES;
-    daemon.last = attemptOf(daemon, outcome, wallMs);
-    this.#hasWorked ||= !isFailure;
+  #lostContact(nowMs: number): void {
+    // Only a response from now on shows that the pods have outlived their daemon.
+    if (this.downSinceMs === undefined && this.#options.movesTraffic) recheck(this.endpoints);
+    this.downSinceMs ??= nowMs;
   }
 
-  recordEndpoint(endpoint: EndpointTarget, outcome: Outcome, wallMs: number): void {
-    if (outcome.kind === "unknown") return;
-    endpoint.last = { ...attemptOf(endpoint, outcome, wallMs), service: endpoint.service };
-    endpoint.hasResponded ||= outcome.kind === "responded";
-    this.#hasAnyEndpointResponded ||= endpoint.hasResponded;
+  #regainedContact(): void {
+    this.downSinceMs = undefined;
+    if (this.evidence === "responsive") this.evidence = undefined;
+    // Traffic returns together with the peer. The results from its outage must not report that traffic as failing.
+    if (this.state === "broken")
+      this.#conclusion = { state: "checking", message: `${this.cluster} has returned, and is checked again` };
+    recheck([...this.daemons, ...this.endpoints].filter(isSilent));
   }
 
-  /** Updates the state. While results are missing, the previous state stays. */
-  conclude(): void {
-    if (this.daemons.some((daemon) => daemon.last === undefined || (hasFailed(daemon) && !isSilent(daemon))))
-      return;
+  /** Has the endpoints tried again when the silent daemons change, or the state of their cluster. */
+  #confirmSilence(nowMs: number): void {
     const silent = this.daemons.filter(isSilent);
-    const silence = silent.map((daemon) => `${formatHostPort(daemon)} ${this.#peerState}`).join();
-    if (silence !== this.#confirmedSilence) for (const endpoint of this.endpoints) endpoint.last = undefined;
-    this.#confirmedSilence = silence;
-    const tried = this.endpoints.filter(({ last }) => last !== undefined);
-    if (tried.length === 0 && this.endpoints.length > 0) return;
-    if (silent.length === 0 && tried.length > 0) this.#hasAnyEndpointResponded = !tried.every(hasFailed);
-    const state = this.#stateOf(silent, tried);
-    this.#conclusion = { state, message: describe(this.cluster, state, this.daemons, tried) };
+    const daemons = silent.map((daemon) => `${formatHostPort(daemon)} ${this.peerState}`).join();
+    if (daemons === this.#silence.daemons) return;
+    this.#silence = { daemons, sinceMs: nowMs };
+    recheck(this.endpoints);
   }
 
-  #stateOf(silent: readonly DaemonTarget[], tried: readonly EndpointTarget[]): PathState {
-    const hasResponse = tried.some((endpoint) => !hasFailed(endpoint));
+  /** Only an endpoint that has responded before is a witness: a NetworkPolicy may refuse the daemon, and admit the clients. */
+  #isUnresponsive(): boolean {
+    const { daemons, endpoints, peerState } = this;
+    if (endpoints.some(isResponding)) return false;
+    const witnesses = endpoints.filter(({ hasResponded }) => hasResponded);
+    if (this.evidence === "unresponsive") return witnesses.length > 0 || !daemons.some(isResponding);
+    // Gossip is about to decide, and its decision respects `onIsolation: Freeze`.
+    if (peerState === "suspect") return false;
+    // A daemon that is shutting down still responds for some seconds, but no longer withdraws endpoints.
+    if (peerState !== "restarting" && !daemons.every(isSilent)) return false;
+    if (witnesses.length > 0) return witnesses.every(isSilent);
+    // This replica has started during the outage, and relies on the witnesses of the leader.
+    const isAllSilent = endpoints.length > 0 && [...daemons, ...endpoints].every(isSilent);
+    return isAllSilent && this.#options.stored() === "unresponsive";
+  }
+
+  /** All endpoints must respond: a cluster without a daemon cannot withdraw those that have failed. */
+  #isResponsive(): boolean {
+    const endpoints = this.endpoints.filter(({ isBlocked }) => !isBlocked);
+    if (endpoints.length === 0 || endpoints.some(isSilent)) return false;
+    return this.evidence === "responsive" || endpoints.every(isResponding);
+  }
+
+  #updateState(silentForMs: number): void {
+    const { daemons, endpoints } = this;
+    const tried = endpoints.filter((each) => !isPending(each));
+    const isIncomplete =
+      daemons.length === 0 ||
+      daemons.some(isPending) ||
+      endpoints.some((each) => isPending(each) && (each.hasResponded || tried.length === 0));
+    if (isIncomplete && (this.evidence !== "unresponsive" || this.state === "checking")) return;
+    const hasSilentDaemon = daemons.some(isSilent);
+    if (!hasSilentDaemon && tried.length > 0) this.#hasAnyEndpointResponded = tried.some(isResponding);
+    const state = this.evidence === "unresponsive" ? "broken" : this.#stateOf(tried, silentForMs);
+    if (
+      state === "notVerified" &&
+      this.state === "working" &&
+      hasSilentDaemon &&
+      silentForMs < BRIEF_SILENCE_MS
+    )
+      return;
+    this.#conclusion = { state, message: describe(this.cluster, state, [...daemons, ...endpoints]) };
+  }
+
+  #stateOf(tried: readonly EndpointTarget[], silentForMs: number): PathState {
+    const hasResponse = tried.some(isResponding);
     const unchanged = this.state === "broken" ? "broken" : "notVerified";
-    const hasLostEndpoint = tried.some((endpoint) => endpoint.hasResponded && hasFailed(endpoint));
-    if (silent.length === 0) {
+    const hasLostEndpoint = tried.some((endpoint) => endpoint.hasResponded && isSilent(endpoint));
+    if (!this.daemons.some(isSilent)) {
       if (hasResponse || tried.length === 0) return "working";
       return hasLostEndpoint ? unchanged : "notVerified";
     }
     if (!this.#hasWorked) return "notVerified";
     if (hasLostEndpoint) return "broken";
-    if (hasResponse || silent.length < this.daemons.length) return "notVerified";
+    if (hasResponse || this.daemons.some(isResponding)) return "notVerified";
     if (tried.length > 0 && this.#hasAnyEndpointResponded) return "broken";
     // No endpoint can confirm the failure. Then only gossip can show that the daemons run and should respond.
-    return isRunning(this.#peerState) && silent.every(({ failures }) => failures >= UNCONFIRMED_FAILURES)
-      ? "broken"
-      : unchanged;
+    return this.downSinceMs === undefined && silentForMs >= UNCONFIRMED_SILENCE_MS ? "broken" : unchanged;
   }
 }
 
-function newDaemon(address: string): DaemonTarget {
-  return {
-    ...parseHostPort(address)!,
-    failures: 0,
-    isDue: true,
-    isBeingChecked: false,
-    startedMs: -Infinity,
-  };
+function attemptOf(target: Target): PathAttempt | undefined {
+  const { last } = target;
+  return last && target instanceof EndpointTarget ? { ...last, service: target.service } : last;
 }
 
-function isRunning(peerState: PeerState): boolean {
-  return peerState === "connected" || peerState === "relayed";
-}
-
-function isSilent({ failures }: DaemonTarget): boolean {
-  return failures >= FAILURES;
-}
-
-export function hasFailed({ last }: DaemonTarget | EndpointTarget): boolean {
-  return last?.error !== undefined;
-}
-
-function attemptOf(target: HostPort, outcome: Outcome, atMs: number): PathAttempt {
-  return {
-    address: formatHostPort(target),
-    ...(outcome.kind === "failed" && { error: outcome.error }),
-    atMs,
-  };
-}
-
-function describe(
-  cluster: ClusterId,
-  state: PathState,
-  daemons: readonly DaemonTarget[],
-  endpoints: readonly EndpointTarget[],
-): string {
-  const all = [...daemons, ...endpoints];
-  const results = all.map(({ last }) => {
-    const { address, service, error = "responded" } = last!;
-    return `${service === undefined ? "daemon" : `endpoint of ${service}`} at ${address}: ${error}`;
-  });
-  const pods = all.every(hasFailed) ? "the pods" : "some pods";
+function describe(cluster: ClusterId, state: PathState, targets: readonly Target[]): string {
+  const attempts = targets.flatMap((each) => attemptOf(each) ?? []);
+  const results = attempts.map(
+    ({ address, service, error = "responded" }) =>
+      `${service === undefined ? "daemon" : `endpoint of ${service}`} at ${address}: ${error}`,
+  );
+  const pods = targets.some(isResponding) ? "some pods" : "the pods";
   const summary =
     state === "working"
       ? `Pods of this cluster reach the pods of ${cluster}`

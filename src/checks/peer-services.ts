@@ -103,8 +103,11 @@ function hasReadyPort(imported: ImportedService, exporter: ImportedCluster): boo
   return samplesOf(exporter).some((each) => readyPort(imported, each) !== undefined);
 }
 
-function readyPort(imported: ImportedService, { endpoint, ports }: ImportedEndpoint): number | undefined {
-  if (!endpoint.ready || !hasFamily(imported, endpoint)) return undefined;
+function readyPort(
+  imported: ImportedService,
+  { endpoint, ports, unresponsive }: ImportedEndpoint,
+): number | undefined {
+  if (!endpoint.ready || unresponsive || !hasFamily(imported, endpoint)) return undefined;
   return ports.find(({ protocol }) => protocol === "TCP")?.port;
 }
 

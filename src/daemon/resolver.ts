@@ -3,6 +3,7 @@ import type { FailoverRules } from "../model/failover.ts";
 import type { ImportedService } from "../model/imported-service.ts";
 import { isReachable, type MemberView } from "../model/member.ts";
 import { type ClusterId, namespaceOf, type ServiceName } from "../model/names.ts";
+import type { PathEvidence } from "../model/path.ts";
 import type { Endpoint, ServiceExportState } from "../model/record.ts";
 import type { Prober } from "../probe/prober.ts";
 import { type FailoverInput, type ResolveInput, resolveService } from "../resolve/resolve.ts";
@@ -50,6 +51,8 @@ interface ResolverOptions {
   readonly prober: Pick<Prober, "probeResultOf" | "unresponsiveEndpoints">;
   /** Absent if this daemon serves no zone for outside clients. */
   readonly outside?: Pick<OutsideZone, "resolve">;
+  /** The conclusion of the path check. Call {@link Resolver.membersChanged} after it has changed. */
+  readonly pathEvidenceOf?: (cluster: ClusterId) => PathEvidence | undefined;
   /** Called once for each batch of services in which something changed. */
   onResolved(changes: ResolvedChanges, before: Table): void;
 }
@@ -78,9 +81,9 @@ export class Resolver implements Disposable {
 
   constructor(options: ResolverOptions) {
     this.#options = options;
-    const { self, restored, expireAfterMs, clock, kubernetes } = options;
+    const { self, restored, expireAfterMs, clock, kubernetes, pathEvidenceOf } = options;
     const policyOf = (cluster: ClusterId) => kubernetes.policyOf(cluster);
-    this.#clusters = new ClusterTracker({ self, restored, expireAfterMs, policyOf });
+    this.#clusters = new ClusterTracker({ self, restored, expireAfterMs, policyOf, pathEvidenceOf });
     const enqueue = (services: readonly ServiceName[]) => this.enqueue(services);
     this.#limiter = new ResolveRateLimiter(clock, enqueue);
     this.#serviceTimers = new Timers(clock, enqueue);
@@ -117,7 +120,7 @@ export class Resolver implements Disposable {
     }
   }
 
-  /** Enqueues the services of clusters whose state, location or round trip changed. */
+  /** Enqueues the services of clusters whose state, path, location or round trip changed. */
   membersChanged(members: readonly MemberView[], isIsolated: boolean): void {
     const isolationChanged = isIsolated !== this.#isIsolated;
     this.#members = members;

@@ -93,7 +93,7 @@ export type Eligibility =
   | { readonly kind: "unreachable" | "expired"; readonly sinceMs: number }
   /** The cluster failed recently, and is only a last resort until `untilMs`. */
   | { readonly kind: "recovering"; readonly untilMs: number; readonly flapCount: number }
-  /** The cluster is reachable, but its endpoints do not respond to probes. */
+  /** The cluster is not unreachable, but its endpoints do not respond to probes or to the path check. */
   | { readonly kind: "unresponsive" }
   | LocalRestriction;
 

@@ -12,6 +12,16 @@ import type { ProblemCode } from "./problems.ts";
  */
 export type PathState = "working" | "broken" | "notVerified" | "checking" | "notChecked";
 
+/**
+ * What the endpoints of a peer prove, whatever gossip concludes about its daemon.
+ * - `responsive`: gossip has no contact with the peer, but its endpoints respond. It keeps its traffic.
+ * - `unresponsive`: the endpoints that used to respond no longer do. The peer is demoted.
+ */
+export type PathEvidence = "responsive" | "unresponsive";
+
+/** The conclusion in a ClusterSetMember. `worked`: the path works, or has worked and is broken without {@link PathEvidence}. */
+export type StoredPath = "unknown" | "worked" | "unresponsive";
+
 /** The last attempt to connect to one address. */
 export interface PathAttempt {
   /** `IP:port`. */
@@ -27,6 +37,7 @@ export interface PathAttempt {
 export interface PathView {
   readonly state: PathState;
   readonly message: string;
+  readonly evidence?: PathEvidence;
   /** Number of services whose traffic from this cluster goes to the peer, entirely or in part. Absent if it is not checked. */
   readonly servicesInUse?: number;
   readonly tried: readonly PathAttempt[];
@@ -44,12 +55,13 @@ export function notChecked(message: string): PathView {
   return { state: "notChecked", message, tried: [] };
 }
 
-/** A failure that affects no client is not reported while the peer is disconnected: its daemons are then expected to be silent. */
+/** A failure that affects no client is not reported while the peer is silent: `PeerSilent` reports that. */
 export function pathProblemCode(
   { state, servicesInUse = 0 }: Pick<PathView, "state" | "servicesInUse">,
   peerState: PeerState,
 ): ProblemCode | undefined {
   if (state === "broken" && servicesInUse > 0) return "PathBroken";
+  if (state === "broken" && peerState === "restarting") return "UnusedPathBroken";
   if (peerState !== "connected" && peerState !== "relayed") return undefined;
   if (state === "broken") return "UnusedPathBroken";
   return state === "notVerified" ? "PathNotVerified" : undefined;

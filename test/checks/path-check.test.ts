@@ -1,123 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import {
-  ENDPOINTS_PER_PEER,
-  MAX_CONNECTIONS_PER_ENDPOINT,
-  MAX_DUE_CHECKS,
-  PathCheck,
-} from "../../src/checks/path-check.ts";
-import { type Outcome, TIMEOUT_MS } from "../../src/checks/path-protocol.ts";
-import type { HostPort } from "../../src/model/host-port.ts";
-import type { MemberRecord, MemberView, PeerState } from "../../src/model/member.ts";
-import { type ClusterId, parseClusterId } from "../../src/model/names.ts";
-import type { PathState, PathView } from "../../src/model/path.ts";
-import type { ServiceExportState } from "../../src/model/record.ts";
-import { Packer } from "../../src/resolve/table/compact-endpoints.ts";
-import { Table } from "../../src/resolve/table/table.ts";
-import {
-  CART,
-  EAST,
-  makeEndpoint,
-  makeState,
-  resolve,
-  type Setting,
-  silentFor,
-  WEST,
-} from "../resolve/builders.ts";
-import { VirtualClock } from "../support/virtual-clock.ts";
-
-const DAEMONS = ["10.2.0.1", "10.2.0.2"];
-const PODS = ["10.2.1.1", "10.2.1.2", "10.2.1.3", "10.2.1.4"];
-
-/** A PathCheck whose network is a model: no packet is sent. */
-class World implements Disposable {
-  readonly clock = new VirtualClock();
-  readonly check: PathCheck;
-  readonly states: PathState[] = [];
-  readonly attempts: {
-    readonly kind: "daemon" | "endpoint";
-    readonly host: string;
-    readonly isOk: boolean;
-  }[] = [];
-  isDropped: (host: string) => boolean = () => false;
-  #table = Table.empty;
-
-  constructor({ hasWorked = false, pods = PODS } = {}) {
-    this.check = new PathCheck({
-      client: {
-        checkDaemon: (_cluster, address) => this.#connect("daemon", address),
-        tryEndpoint: (_cluster, address) => this.#connect("endpoint", address),
-      },
-      clock: this.clock,
-      network: "vpc",
-      families: ["IPv4"],
-      table: () => this.#table,
-      hasWorked: () => hasWorked,
-      onChanged: (_cluster, { state }) => this.states.push(state),
-    });
-    this.setWest("connected");
-    this.import([exportOf(WEST, pods)]);
-  }
-
-  get west(): PathView {
-    return this.check.viewOf(WEST);
-  }
-
-  setWest(verdict: PeerState, daemons = DAEMONS): void {
-    this.check.membersChanged([
-      memberOf(WEST, verdict, { checkAddresses: daemons.map((host) => `${host}:7301`) }),
-    ]);
-  }
-
-  import(states: readonly ServiceExportState[], setting?: Setting): void {
-    this.#table = this.#table.with(new Map([[CART, new Packer().pack(resolve(states, setting))]]));
-  }
-
-  run(seconds: number): Promise<void> {
-    return this.clock.advance(seconds * 1_000);
-  }
-
-  get acceptedByEndpoints(): readonly string[] {
-    return this.attempts.flatMap(({ kind, host, isOk }) => (kind === "endpoint" && isOk ? host : []));
-  }
-
-  [Symbol.dispose](): void {
-    this.check[Symbol.dispose]();
-  }
-
-  async #connect(kind: "daemon" | "endpoint", { host }: HostPort): Promise<Outcome> {
-    const isOk = !this.isDropped(host);
-    this.attempts.push({ kind, host, isOk });
-    await this.clock.sleep(isOk ? 0 : TIMEOUT_MS);
-    return isOk ? { kind: "responded" } : { kind: "failed", error: "connection timed out" };
-  }
-}
-
-function exportOf(cluster: ClusterId, pods: readonly string[]): ServiceExportState {
-  return makeState(
-    cluster,
-    {},
-    pods.map((address) => makeEndpoint(address)),
-  );
-}
-
-function memberOf(cluster: ClusterId, verdict: PeerState, record: Partial<MemberRecord>): MemberView {
-  const location = { region: "", zone: "", network: "" };
-  const counts = { lagMs: 0, services: 0, endpoints: 0, records: 0, refusals: new Map() };
-  const common = { cluster, addresses: [] };
-  const rest = { instanceUid: "uid", state: "alive", drainSeconds: 0, softwareVersion: "" } as const;
-  return {
-    ...common,
-    ...counts,
-    self: false,
-    verdict,
-    sinceMs: 0,
-    cause: "",
-    record: { ...common, ...location, ...rest, ...record },
-  };
-}
-
-const isDaemon = (host: string): boolean => DAEMONS.includes(host);
+import { CONNECTION_LIMITS, ENDPOINTS_PER_PEER } from "../../src/checks/endpoint-choice.ts";
+import { MAX_DUE_CHECKS } from "../../src/checks/path-check.ts";
+import { parseClusterId } from "../../src/model/names.ts";
+import { EAST, silentFor, WEST } from "../resolve/builders.ts";
+import { DAEMONS, exportOf, isDaemon, memberOf, PODS, World } from "./world.ts";
 
 test("PathCheck connects once to a few endpoints, and never again while the path works", async () => {
   using world = new World();
@@ -130,11 +17,11 @@ test("PathCheck connects once to a few endpoints, and never again while the path
   );
 });
 
-test("PathCheck reports a path that stopped working within 20 s, and its repair", async () => {
+test("PathCheck reports a path that stopped working within 10 s, and its repair", async () => {
   using world = new World();
   await world.run(10);
   world.isDropped = () => true;
-  await world.run(20);
+  await world.run(10);
   assert.partialDeepStrictEqual(world.west, { state: "broken", servicesInUse: 1 });
   assert.match(
     world.west.message,
@@ -155,7 +42,7 @@ test("PathCheck reports a broken path to one node", async () => {
 
 test("PathCheck reports a path that never worked as not verified, and as broken if it worked before a restart", async () => {
   for (const hasWorked of [false, true]) {
-    using world = new World({ hasWorked });
+    using world = new World({ stored: hasWorked ? "worked" : "unknown" });
     world.isDropped = () => true;
     await world.run(60);
     assert.equal(world.west.state, hasWorked ? "broken" : "notVerified");
@@ -181,10 +68,11 @@ test("PathCheck does not report a broken path while the endpoints respond, or fo
   world.isDropped = () => false;
   await world.run(10);
   assert.deepEqual(world.states, ["working"]);
+  world.attempts.length = 0;
   world.isDropped = isDaemon;
   await world.run(300);
   assert.deepEqual(world.states, ["working", "notVerified"]);
-  assert.equal(world.acceptedByEndpoints.length, 2 * ENDPOINTS_PER_PEER);
+  assert.equal(world.acceptedByEndpoints.length, ENDPOINTS_PER_PEER);
 });
 
 test("PathCheck does not report a broken path while a peer without endpoints restarts at new addresses", async () => {
@@ -282,13 +170,13 @@ test("PathCheck replaces an endpoint that is gone, and counts no traffic to a cl
 
 test("PathCheck limits the connections to an endpoint, however often the state changes", async () => {
   using world = new World({ pods: PODS.slice(0, 1) });
-  for (let round = 0; round < MAX_CONNECTIONS_PER_ENDPOINT; round += 1) {
+  for (let round = 0; round < CONNECTION_LIMITS.total; round += 1) {
     world.isDropped = isDaemon;
-    await world.run(20);
+    await world.run(8);
     world.isDropped = () => false;
-    await world.run(10);
+    await world.run(4);
   }
-  assert.equal(world.acceptedByEndpoints.length, MAX_CONNECTIONS_PER_ENDPOINT);
+  assert.equal(world.acceptedByEndpoints.length, CONNECTION_LIMITS.total);
   assert.equal(world.west.state, "working");
 });
 
@@ -298,13 +186,14 @@ test("PathCheck bounds the rate among 200 peers, and checks the peer that receiv
     memberOf(parseClusterId(`c${at}`), "connected", { checkAddresses: [`10.3.0.${at}:7301`] }),
   );
   world.check.membersChanged([...others, memberOf(WEST, "connected", { checkAddresses: ["10.2.0.1:7301"] })]);
-  await world.run(1);
+  await world.run(0.6);
   assert.equal(world.west.state, "working");
   assert.ok(world.attempts.length <= MAX_DUE_CHECKS + 1 + ENDPOINTS_PER_PEER);
   await world.run(60);
   world.attempts.length = 0;
   await world.run(400);
-  assert.equal(world.attempts.length, 400);
+  assert.equal(world.attempts.filter(({ kind }) => kind === "proof").length, 400);
+  assert.ok(world.attempts.length <= 600);
   const countOf = (host: string) => world.attempts.filter((each) => each.host === host).length;
   assert.ok(countOf("10.3.0.7") > 0 && countOf("10.2.0.1") > 5 * countOf("10.3.0.7"));
 });

@@ -90,16 +90,13 @@ test("PathClient sends no data to an endpoint, and does not connect to a forbidd
     accepted.resolve();
   });
   using forbidding = createClient(undefined, "it is not granted");
-  assert.deepEqual(
-    await forbidding.tryEndpoint(WEST, program),
-    failed("not tried, because it is not granted"),
-  );
+  assert.deepEqual(await forbidding.connect(WEST, program), failed("not tried, because it is not granted"));
   assert.deepEqual(
     await forbidding.checkDaemon(WEST, program),
     failed("not tried, because it is not granted"),
   );
   using client = createClient();
-  assert.deepEqual(await client.tryEndpoint(WEST, program), RESPONDED);
+  assert.deepEqual(await client.connect(WEST, program), RESPONDED);
   await accepted.promise;
   assert.deepEqual(await Promise.all(received), [Buffer.alloc(0)]);
 });

@@ -1,6 +1,6 @@
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import { nameOf, namespaceOf } from "../../model/names.ts";
-import { daemonTimeMs, isReachable, pathOf, restrictionText } from "../inspect/status-report.ts";
+import { daemonTimeMs, pathOf, reachableText, restrictionText } from "../inspect/status-report.ts";
 import { isMember } from "../operate/clusterset.ts";
 import { countText, durationText } from "../operate/text.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
@@ -48,11 +48,7 @@ function summarize(
       "Leader",
       `version ${self.version}, leader ${self.replica.sequencer ?? "not elected yet"}, certificate valid for ${validFor}`,
     ),
-    passed(
-      "peers",
-      "Peers",
-      `${peers.filter(isReachable).length} of ${countText(peers.filter(isMember).length, "peer")} reachable`,
-    ),
+    passed("peers", "Peers", reachableText(peers)),
     passed("dns", "DnsServer", `the daemon answers for ${dns.zones.join(", ")}`),
     everywhere === exports.length
       ? services

@@ -77,15 +77,23 @@ export function rttText({ rttMs }: Peer): string {
   return rttMs === undefined ? "-" : `${Math.ceil(rttMs)}ms`;
 }
 
+/** A peer that has announced a restart counts neither as reachable nor as missing. */
+export function reachableText(peers: readonly Peer[]): string {
+  const restarting = peers.filter(({ verdict }) => verdict === "restarting").length;
+  const expected = peers.filter(isMember).length - restarting;
+  const reachable = `${peers.filter(isReachable).length} of ${countText(expected, "peer")} reachable`;
+  if (restarting === 0) return reachable;
+  return `${expected === 0 ? "" : `${reachable}, `}${countText(restarting, "peer")} restarting`;
+}
+
 export function statusLines(
   report: StatusReport & { readonly context: string },
   session: Session,
 ): readonly string[] {
   const { context, self, peers, health, exported, imported } = report;
   const origin = `${context === self.cluster ? "" : `context ${context}, `}clusterset ${self.clusterset}`;
-  const reachable = `${peers.filter(isReachable).length} of ${countText(peers.filter(isMember).length, "peer")} reachable`;
   return [
-    `${MARKS[health]} ${self.cluster} (${origin}): ${reachable}, ${countText(exported, "service")} exported, ${imported} imported`,
+    `${MARKS[health]} ${self.cluster} (${origin}): ${reachableText(peers)}, ${countText(exported, "service")} exported, ${imported} imported`,
     ...problemLines(report.problems, context, session),
     ...[self, ...peers].flatMap(({ cluster, restriction }) =>
       restriction ? `  - ${cluster} ${restrictionText(restriction)}` : [],

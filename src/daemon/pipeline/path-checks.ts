@@ -2,7 +2,7 @@ import { networkInterfaces } from "node:os";
 import { PathCheck } from "../../checks/path-check.ts";
 import { PathClient, PathServer } from "../../checks/path-protocol.ts";
 import type { TlsCredentials } from "../../grpc/tls-credentials.ts";
-import { hasPathWorked } from "../../kubernetes/clusterset-member/path-condition.ts";
+import { readStoredPath } from "../../kubernetes/clusterset-member/path-condition.ts";
 import { parseAddress } from "../../model/address.ts";
 import { DaemonError } from "../../model/errors.ts";
 import { formatHostPort } from "../../model/host-port.ts";
@@ -72,9 +72,11 @@ export async function openPathCheck(
       network: config.network,
       families: isInCluster(config) ? podFamilies() : ["IPv4", "IPv6"],
       table: () => components.resolver?.table ?? Table.empty,
-      hasWorked: (cluster) => hasPathWorked(kubernetes.informers.members.get(cluster)),
-      onChanged: (peer, { state, message }) => {
-        log[state === "working" ? "info" : "warn"]({ peer, state, result: message }, "path to peer changed");
+      movesTraffic: config.gossip.failureDetection === "fast",
+      storedPathTo: (cluster) => readStoredPath(kubernetes.informers.members.get(cluster)),
+      onChanged: (peer, { state, evidence, message }) => {
+        const level = state === "broken" || state === "notVerified" ? "warn" : "info";
+        log[level]({ peer, state, evidence, result: message }, "path to peer changed");
         onChanged();
       },
     }),

@@ -38,7 +38,7 @@ import { checkAddresses, openPathCheck } from "./path-checks.ts";
 import { RestoredClusters } from "./restored-clusters.ts";
 import { SyncedClusters } from "./synced-clusters.ts";
 
-/** How long peers wait for this daemon to restart. After this time, they treat this cluster as unreachable. */
+/** How long peers wait for this daemon to restart. They stop waiting earlier if the pods of this cluster stop responding. */
 const RESTART_TIMEOUT_MS = 60_000;
 /** Interval at which the round-trip time and lag of each peer are read. The ClusterSetMembers are updated less often. */
 const MEMBERS_INTERVAL_MS = 5_000;
@@ -131,13 +131,13 @@ export class Pipeline {
     stack.use(this.#resolutionLog);
     stack.use(this.#resolver);
     stack.use(this.#importReporter);
+    // Before the pod is ready, because peers check the ready pods, and before the first services are resolved.
+    await openPathCheck(this.#options, stack, () => this.#onMembersChanged());
     dns.onServed((service) => this.#changes.step(service, "dns"));
     this.#store.onChanged(() => this.#onRecordsChanged());
     this.#store.onBacklog(() => void this.#indexBacklog());
     this.#onRecordsChanged();
     await this.#resolver.settled();
-    // Before the pod is ready, because peers check the ready pods.
-    await openPathCheck(this.#options, stack, () => this.#updateMemberObjects());
     await components.outside?.markSynced();
     await openXds(components, this.#options.self, this.#resolver, stack);
     await dns.markSynced();
@@ -297,8 +297,8 @@ export class Pipeline {
     const gossip = this.#gossip;
     if (gossip === undefined || this.#isStopping) return; // While the daemon stops, disconnected peers have not failed.
     const members = gossip.view.members();
+    this.#options.components.pathCheck?.membersChanged(members); // First, because the resolver reads its evidence.
     this.#resolver.membersChanged(members, gossip.view.isIsolated);
-    this.#options.components.pathCheck?.membersChanged(members);
     this.#resolver.enqueue(this.#grants.takeFreed());
     this.#importReporter.membersChanged(members);
     if (this.#syncedClusters.update(members, systemClock.now())) this.#controllers?.imports.enqueueAll();
@@ -349,6 +349,7 @@ export class Pipeline {
       kubernetes,
       prober: this.#prober,
       ...(components.outside && { outside: components.outside }),
+      pathEvidenceOf: (cluster) => components.pathCheck?.evidenceOf(cluster),
       onResolved: (changes, before) => this.#onResolved(changes, before),
     });
   }

@@ -1,9 +1,11 @@
 import type { MemberView } from "../../model/member.ts";
-import type { PathState } from "../../model/path.ts";
+import type { PathState, StoredPath } from "../../model/path.ts";
 import { type DesiredCondition, readConditions } from "../objects/conditions.ts";
 import type { ClusterSetMemberObject } from "../objects/types.ts";
 
 const TYPE = "PodsReachable";
+/** Replaces the reason `Broken` if the endpoints prove the failure, and the cluster is demoted. */
+const UNRESPONSIVE = "Unresponsive";
 
 const BY_STATE = {
   working: { status: "True", reason: "Working" },
@@ -15,10 +17,13 @@ const BY_STATE = {
 /** The result of the path check as a condition. Empty until there is a result, so that the one from before a restart stays. */
 export function pathConditions({ path, record }: MemberView): readonly DesiredCondition[] {
   if (path === undefined || path.state === "checking" || record === undefined) return [];
-  return [{ type: TYPE, ...BY_STATE[path.state], message: path.message }];
+  const proven = path.evidence === "unresponsive" && { reason: UNRESPONSIVE };
+  return [{ type: TYPE, ...BY_STATE[path.state], ...proven, message: path.message }];
 }
 
-/** Whether the stored condition shows that the path has worked. A restart therefore does not turn an outage into a warning. */
-export function hasPathWorked(member: ClusterSetMemberObject | undefined): boolean {
-  return readConditions(member).some(({ type, status }) => type === TYPE && status !== "Unknown");
+/** Reads the condition. With it, a restart neither turns an outage into a warning nor sends traffic back to a broken path. */
+export function readStoredPath(member: ClusterSetMemberObject | undefined): StoredPath {
+  const condition = readConditions(member).find(({ type }) => type === TYPE);
+  if (condition === undefined || condition.status === "Unknown") return "unknown";
+  return condition.reason === UNRESPONSIVE ? "unresponsive" : "worked";
 }

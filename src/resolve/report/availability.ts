@@ -23,7 +23,7 @@ export function isServed(imported: ImportedService): boolean {
   return availabilityOf(imported) !== "nothing";
 }
 
-/** Whether all traffic of some port goes to clusters that are unreachable, or whose endpoints do not respond to probes. */
+/** Whether all traffic of some port goes to clusters that are unreachable, or whose endpoints do not respond. */
 export function usesOnlyFailedEndpoints(imported: ImportedService): boolean {
   const hasFailed = ({ cluster, ready }: TierCluster): boolean => {
     const kind = imported.clusters.find((each) => each.cluster === cluster)?.eligibility?.kind;

@@ -29,7 +29,7 @@ export function eligibilityText(eligibility: Eligibility | undefined): string {
     case "recovering":
       return `failed ${eligibility.flapCount === 1 ? "once" : `${eligibility.flapCount} times`} recently and is only a last resort until ${timeText(eligibility.untilMs)}`;
     case "unresponsive":
-      return "is reachable, but its endpoints do not respond to this cluster";
+      return "has endpoints that do not respond to this cluster";
     case "draining":
     case "maintenance": {
       const { kind, endsAtMs, reason, by } = eligibility;

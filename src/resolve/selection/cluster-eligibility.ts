@@ -33,14 +33,18 @@ export function eligibilityOf(facts: ClusterFacts, rules: EligibilityRules): Eli
 }
 
 function checkReachability(facts: ClusterFacts, rules: EligibilityRules): Eligibility {
-  const { cluster, sinceMs } = facts;
+  const { cluster, sinceMs, pathEvidence } = facts;
   const isSelf = cluster === rules.self;
   const probed = isSelf ? undefined : rules.probeResultOf(cluster);
   if (isSelf || isReachable(effectivePeerState(facts)))
-    return { kind: probed === "unresponsive" ? "unresponsive" : "serving" };
-  if (probed === "responsive") return { kind: "responsive", sinceMs };
+    return {
+      kind: probed === "unresponsive" || pathEvidence === "unresponsive" ? "unresponsive" : "serving",
+    };
+  // Probes concern this service, and the path check only some endpoints of the cluster.
+  if ((probed ?? pathEvidence) === "responsive") return { kind: "responsive", sinceMs };
   const { frozenSinceMs = Number.POSITIVE_INFINITY } = rules;
-  if (sinceMs >= frozenSinceMs - SAME_OUTAGE_MS) return { kind: "frozen", sinceMs };
+  const wasInUse = pathEvidence !== "unresponsive";
+  if (wasInUse && sinceMs >= frozenSinceMs - SAME_OUTAGE_MS) return { kind: "frozen", sinceMs };
   return { kind: isExpired(facts, rules) ? "expired" : "unreachable", sinceMs };
 }
 

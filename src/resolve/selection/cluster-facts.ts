@@ -1,6 +1,7 @@
 import type { LocalRestriction } from "../../model/imported-service.ts";
 import type { PeerState } from "../../model/member.ts";
 import type { ClusterId } from "../../model/names.ts";
+import type { PathEvidence } from "../../model/path.ts";
 import type { Labels } from "../../model/selector.ts";
 
 /** What this cluster knows about a cluster, except for its exports. */
@@ -15,6 +16,8 @@ export interface ClusterFacts {
   readonly restoredVerdict?: PeerState;
   /** When `verdict` changed last (wall clock, ms). */
   readonly sinceMs: number;
+  /** Present only where the path check contradicts the peer state, or has demoted the cluster before it became unreachable. */
+  readonly pathEvidence?: PathEvidence;
   readonly restriction?: LocalRestriction;
   /** If absent, {@link DEFAULT_WEIGHT} applies. */
   readonly weight?: number;

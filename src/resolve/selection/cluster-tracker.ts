@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
-import type { MemberPolicy, MemberView, RestoredMember } from "../../model/member.ts";
+import type { MemberPolicy, MemberView, PeerState, RestoredMember } from "../../model/member.ts";
 import { isReachable } from "../../model/member.ts";
 import type { ClusterId, ServiceName } from "../../model/names.ts";
+import type { PathEvidence } from "../../model/path.ts";
 import { type ClusterFacts, effectivePeerState } from "./cluster-facts.ts";
 import { trafficRestrictionOf, weightOf } from "./drain-and-weight.ts";
 import { FlapDamping, type Flaps } from "./flap-damping.ts";
@@ -20,6 +21,7 @@ interface ClusterTrackerOptions {
   readonly self: ClusterId;
   readonly restored: readonly RestoredFacts[];
   readonly policyOf: (cluster: ClusterId) => MemberPolicy;
+  readonly pathEvidenceOf?: ((cluster: ClusterId) => PathEvidence | undefined) | undefined;
   readonly expireAfterMs: number;
 }
 
@@ -125,19 +127,32 @@ export class ClusterTracker {
     const weight = weightOf(member, policy);
     const { region, zone, network } = record ?? restored ?? NO_LOCATION;
     const rttBand = self ? undefined : this.#rttBandOf(cluster, rttMs);
+    const states = {
+      verdict,
+      ...(verdict === "unknown" && restored && { restoredVerdict: restored.verdict }),
+    };
+    const pathEvidence = self ? undefined : this.#pathEvidenceOf(cluster, effectivePeerState(states));
     return {
       cluster,
       region,
       zone,
       network,
-      verdict,
-      ...(verdict === "unknown" && restored !== undefined && { restoredVerdict: restored.verdict }),
+      ...states,
       sinceMs,
+      ...(pathEvidence !== undefined && { pathEvidence }),
       ...(restriction !== undefined && { restriction }),
       ...(weight !== undefined && { weight }),
       ...(rttBand !== undefined && { rttBand }),
       ...(labels !== undefined && { labels }),
     };
+  }
+
+  /** Leaves out evidence that only agrees with the peer state, so that it causes no services to be resolved again. */
+  #pathEvidenceOf(cluster: ClusterId, state: PeerState): PathEvidence | undefined {
+    const evidence = this.#options.pathEvidenceOf?.(cluster);
+    if (isReachable(state)) return evidence === "unresponsive" ? evidence : undefined;
+    const wasKnown = evidence === this.#facts.get(cluster)?.pathEvidence;
+    return state === "unreachable" && (evidence === "responsive" || wasKnown) ? evidence : undefined;
   }
 
   #rttBandOf(cluster: ClusterId, rttMs: number | undefined): number | undefined {
@@ -153,9 +168,13 @@ export class ClusterTracker {
   }
 
   #countFlap(cluster: ClusterId, nowMs: number): void {
-    const verdict = this.#facts.get(cluster)?.verdict;
-    if (verdict === "unreachable") this.#flaps.recordFailure(cluster, nowMs);
-    else if (verdict !== undefined && isReachable(verdict)) this.#flaps.recordRecovery(cluster, nowMs);
+    const facts = this.#facts.get(cluster);
+    if (facts === undefined) return;
+    const { verdict, pathEvidence } = facts;
+    if (pathEvidence === "unresponsive" || (verdict === "unreachable" && pathEvidence === undefined))
+      this.#flaps.recordFailure(cluster, nowMs);
+    else if (pathEvidence === "responsive" || isReachable(verdict))
+      this.#flaps.recordRecovery(cluster, nowMs);
   }
 
   #findTotalOutage(clusters: readonly ClusterFacts[]): number | undefined {

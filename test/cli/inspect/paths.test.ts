@@ -47,3 +47,12 @@ test("status and peers say that a path is not checked", async () => {
   await expectCommand("status", 0, /^ +west .* not checked$/m);
   await expectCommand("peers", 0, /not checked \(east to west\): Its version is older/);
 });
+
+test("status names a restarting peer, and warns once its pods have stopped", async () => {
+  {
+    await using _ = await clusterWith({ ...BROKEN, state: "notVerified" }, "restarting");
+    assert.doesNotMatch(await expectCommand("status", 0, /: 1 peer restarting, /), /0 of/);
+  }
+  await using _ = await clusterWith({ ...BROKEN, evidence: "unresponsive", servicesInUse: 0 }, "restarting");
+  await expectCommand("status", 1, /! UnusedPathBroken west.*only a last resort/);
+});

@@ -71,6 +71,17 @@ test("the page shows markup from other clusters as text, wraps long names, and i
   assert.equal(await page.locator("main img, main b").count(), 0);
 });
 
+test("the page shows a broken path as critical only while it receives traffic", async () => {
+  const brokenTo = (cluster: string, servicesInUse: number) =>
+    member(cluster, { path: { state: "broken", message: "No longer reached", servicesInUse, tried: [] } });
+  const status = facts({ members: [brokenTo("north", 1), brokenTo("west", 0)] });
+  await using daemon = await serveSources({ status: () => status });
+  await using page = await openPage(browser, daemon.url);
+  const pathOf = (cluster: string) => `#clusters tr:has-text("${cluster}") [title="No longer reached"]`;
+  await untilText(page, `${pathOf("north")} > .critical`, "broken");
+  await untilText(page, `${pathOf("west")} > .warning`, "broken, not in use");
+});
+
 test("the page sends no request while its tab is hidden", async () => {
   await using daemon = await serveSources();
   await using page = await openPage(browser, "about:blank");

@@ -1,12 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { planClusters } from "../harness/topology.ts";
-import { WAIT } from "../install/user.ts";
 import { HELLO } from "../support/hello.ts";
 import { unplug } from "../support/packets.ts";
 import { pauseDaemonPods } from "../support/pod-processes.ts";
 import type { TestCluster } from "../support/test-cluster.ts";
-import { addRule, rollOut, type Scene, stopPods, untilRolledOut } from "../truth/faults.ts";
-import { waitFor } from "../wait.ts";
+import { addRule, rollOut, type Scene, stopPods, untilPeerState, untilRolledOut } from "../truth/faults.ts";
 
 // The cases of every-failure.cluster.ts. `server` and `client` both export the service, and the client runs in `client`.
 
@@ -80,7 +78,7 @@ export const HARMLESS_CHANGES: readonly Change[] = [
     name: "an outage of the other cluster's daemon that outlasts its announced restart",
     async apply(scene) {
       await stopDaemon(scene);
-      await untilPeerState(scene, "unreachable");
+      await untilPeerState(scene.client, scene.server, "unreachable");
       await sleep(10_000);
     },
   },
@@ -123,8 +121,7 @@ async function pauseDaemon({ server }: Scene, forMs: number): Promise<void> {
   await sleep(forMs);
 }
 
-async function blockDirectGossip(scene: Scene): Promise<void> {
-  const { server, client, undo } = scene;
+async function blockDirectGossip({ server, client, undo }: Scene): Promise<void> {
   const block = (from: TestCluster, to: TestCluster) =>
     addRule(
       to.facts.nodes,
@@ -133,7 +130,7 @@ async function blockDirectGossip(scene: Scene): Promise<void> {
     );
   await block(server, client);
   await block(client, server);
-  await untilPeerState(scene, "relayed");
+  await untilPeerState(client, server, "relayed");
   await sleep(10_000); // The loss of the direct connection must be over.
 }
 
@@ -142,10 +139,4 @@ function addressesOf(cluster: TestCluster): string {
   const plans = planClusters({ clusterCount: 2, families: ["IPv4"], reverse: false });
   const { podCidrs, nodes, loadBalancerPrefix } = plans.find(({ id }) => id === cluster.id)!;
   return [...podCidrs, ...nodes.flatMap(({ addresses }) => addresses), `${loadBalancerPrefix}.0/24`].join();
-}
-
-async function untilPeerState({ server, client }: Scene, state: string): Promise<void> {
-  const read = async () =>
-    (await client.kubectl.ok(`get csm ${server.id} -o jsonpath={.status.verdict}`)) === state || undefined;
-  await waitFor(`${server.id} to be ${state}`, read, WAIT);
 }

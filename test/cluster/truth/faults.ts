@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from "node:timers/promises";
 import { parseServiceName } from "../../../src/model/names.ts";
 import { derivedServiceName } from "../../../src/resolve/slices/object-names.ts";
 import { run } from "../commands.ts";
@@ -235,10 +234,10 @@ export const HARMLESS_CHANGES: readonly Change[] = [
     },
   },
   {
-    name: "a slow start of the other cluster's daemon",
-    async apply({ server, undo }) {
+    name: "an outage of the other cluster's daemon, whose pods work",
+    async apply({ server, client, undo }) {
       await stopPods(server, "causeway-system", "causeway", undo);
-      await sleep(20_000); // Long enough for the path check to conclude.
+      await untilPeerState(client, server, "unreachable");
     },
   },
   {
@@ -249,7 +248,7 @@ export const HARMLESS_CHANGES: readonly Change[] = [
       undo.defer(async () => void (await client.kubectl.ok(`delete ${files}`)));
       await untilRolledOut(client, "shop", "orders");
       await using _cut = await unplug(server.facts.nodes);
-      await untilPath(client, server, "Broken");
+      await untilPath(client, server, "Unresponsive");
     },
   },
 ];
@@ -265,6 +264,12 @@ export async function untilPath(from: TestCluster, to: TestCluster, reason: stri
   const read = async () =>
     (await from.kubectl.ok(`get csm ${to.id} -o jsonpath=${path}`)) === reason || undefined;
   await waitFor(`the path to be ${reason}`, read, WAIT);
+}
+
+export async function untilPeerState(from: TestCluster, to: TestCluster, state: string): Promise<void> {
+  const read = async () =>
+    (await from.kubectl.ok(`get csm ${to.id} -o jsonpath={.status.verdict}`)) === state || undefined;
+  await waitFor(`${to.id} to be ${state}`, read, WAIT);
 }
 
 /** Runs a command on each node, and its opposite at the end. */

@@ -8,6 +8,8 @@ import type {
   TrafficRestriction,
 } from "../../../src/model/member.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
+import type { PathEvidence } from "../../../src/model/path.ts";
+import { eligibilityOf } from "../../../src/resolve/selection/cluster-eligibility.ts";
 import { ClusterTracker, type RestoredFacts } from "../../../src/resolve/selection/cluster-tracker.ts";
 import { CART, EAST, MINUTE_MS, NORTH, NOW_MS, WEST } from "../builders.ts";
 
@@ -182,3 +184,57 @@ for (const { title, local, reported, expected } of [
     assert.equal(tracker.factsOf(WEST).weight, expected);
   });
 }
+
+/** Applies states of west with the evidence of the path check. @returns the eligibility of west after each */
+function eligibilities(
+  steps: readonly (readonly [PeerState, PathEvidence?])[],
+  isFrozen = false,
+): readonly string[] {
+  let evidence: PathEvidence | undefined;
+  const common = { self: EAST, expireAfterMs: 15 * MINUTE_MS };
+  const tracker = new ClusterTracker({
+    ...common,
+    restored: [],
+    policyOf: () => NO_POLICY,
+    pathEvidenceOf: () => evidence,
+  });
+  return steps.map((step) => {
+    evidence = step[1];
+    tracker.update([member(EAST, "connected"), member(WEST, step[0])], false, NOW_MS);
+    return eligibilityOf(tracker.factsOf(WEST), {
+      ...common,
+      nowMs: NOW_MS,
+      isolatedMsSince: () => 0,
+      recoveryDelay: { initialMs: 5_000, maxMs: 5_000 },
+      flapsOf: (cluster) => Object.values(tracker.flapsOf(CART, cluster, NOW_MS)),
+      probeResultOf: () => undefined,
+      ...(isFrozen && { frozenSinceMs: NOW_MS }),
+    }).kind;
+  });
+}
+
+test("ClusterTracker counts a broken path as a failure, and not a silent daemon whose endpoints respond", () => {
+  assert.deepEqual(eligibilities([["restarting", "unresponsive"], ["connected"]]), [
+    "unresponsive",
+    "recovering",
+  ]);
+  assert.deepEqual(eligibilities([["unreachable", "responsive"], ["connected"]]), ["responsive", "serving"]);
+});
+
+test("onIsolation: Freeze keeps a cluster as it was before the isolation, whatever the path check finds later", () => {
+  assert.deepEqual(eligibilities([["connected"], ["unreachable"], ["unreachable", "unresponsive"]], true), [
+    "serving",
+    "frozen",
+    "frozen",
+  ]);
+  assert.deepEqual(
+    eligibilities(
+      [
+        ["connected", "unresponsive"],
+        ["unreachable", "unresponsive"],
+      ],
+      true,
+    ),
+    ["unresponsive", "unreachable"],
+  );
+});

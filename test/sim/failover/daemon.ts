@@ -1,14 +1,18 @@
+import { PathCheck } from "../../../src/checks/path-check.ts";
+import type { PathClient } from "../../../src/checks/path-protocol.ts";
 import { Resolver } from "../../../src/daemon/resolver.ts";
 import type { KubeClient } from "../../../src/kubernetes/client/client.ts";
 import { type ClusterChange, watchClusterChanges } from "../../../src/kubernetes/cluster-changes.ts";
+import { readStoredPath } from "../../../src/kubernetes/clusterset-member/path-condition.ts";
 import { Kubernetes } from "../../../src/kubernetes/kubernetes.ts";
 import type { FailoverPolicy } from "../../../src/model/failover.ts";
 import type { MemberPolicy, MemberView } from "../../../src/model/member.ts";
 import type { ClusterId, ServiceName } from "../../../src/model/names.ts";
+import type { PathEvidence, PathView } from "../../../src/model/path.ts";
 import type { ServiceExportState } from "../../../src/model/record.ts";
 import type { ProbeResult } from "../../../src/resolve/selection/cluster-eligibility.ts";
 import { hasLosses } from "../../../src/resolve/table/lost-endpoints.ts";
-import type { Table } from "../../../src/resolve/table/table.ts";
+import { Table } from "../../../src/resolve/table/table.ts";
 import type { Clock } from "../../../src/runtime/clock.ts";
 import type { Random } from "../../../src/runtime/random.ts";
 import { silentLog } from "../../support/silent-log.ts";
@@ -27,6 +31,8 @@ export interface UserPolicies {
 
 export interface ProbeResults {
   readonly result?: ProbeResult | undefined;
+  /** Replaces the path check, if the daemon has none. */
+  readonly path?: PathEvidence | undefined;
   /** Addresses of individual endpoints that do not answer probes. */
   readonly unresponsive: ReadonlySet<string>;
 }
@@ -41,6 +47,11 @@ export interface FailoverDaemonOptions {
   readonly expireAfterMs: number;
   readonly place: { readonly region: string; readonly zone: string; readonly network: string };
   readonly userPolicies: UserPolicies;
+  /** If present, the daemon runs the path check. */
+  readonly paths?: {
+    readonly client: Pick<PathClient, "checkDaemon" | "connect">;
+    readonly movesTraffic: boolean;
+  };
 }
 
 /**
@@ -55,6 +66,8 @@ export class FailoverDaemon implements AsyncDisposable {
   readonly #synced = new Set<ClusterId>();
   readonly #probeResults = new Map<ClusterId, ProbeResults>();
   #resolver: Resolver | undefined;
+  #pathCheck: PathCheck | undefined;
+  #isIsolated = false;
   #members: readonly MemberView[] = [];
   /** Number of changes of the table. */
   batches = 0;
@@ -81,6 +94,7 @@ export class FailoverDaemon implements AsyncDisposable {
     await this.#kubernetes.synced();
     for (const states of this.#kubernetes.takeRestoredRecords().states.values())
       for (const state of states) this.#store(state);
+    this.#pathCheck = this.#newPathCheck();
     this.#resolver = this.#newResolver();
     this.#resolver.enqueueAll();
     await this.#resolver.settled();
@@ -121,13 +135,30 @@ export class FailoverDaemon implements AsyncDisposable {
   }
 
   setMembers(members: readonly MemberView[], isolated: boolean): void {
-    this.#resolver?.membersChanged(members, isolated);
     this.#members = members;
-    this.#kubernetes.controllers?.membersChanged(members);
+    this.#isIsolated = isolated;
+    this.#pathCheck?.membersChanged(members);
+    this.#resolver?.membersChanged(members, isolated);
+    this.#kubernetes.controllers?.membersChanged(
+      members.map((member) => {
+        const path = member.self ? undefined : this.pathTo(member.cluster);
+        return path === undefined ? member : { ...member, path };
+      }),
+    );
+  }
+
+  pathTo(cluster: ClusterId): PathView | undefined {
+    return this.#pathCheck?.viewOf(cluster);
+  }
+
+  /** Whether the test has set evidence of the path check, which the next daemon will not have. */
+  get hasPathEvidence(): boolean {
+    return this.#probeResults.values().some(({ path }) => path !== undefined);
   }
 
   setProbeResults(cluster: ClusterId, result: ProbeResults): void {
     this.#probeResults.set(cluster, result);
+    this.setMembers(this.#members, this.#isIsolated);
     this.enqueueAll();
   }
 
@@ -150,9 +181,24 @@ export class FailoverDaemon implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    this.#pathCheck?.[Symbol.dispose]();
     this.#resolver?.[Symbol.dispose]();
     await this.#kubernetes.controllers?.[Symbol.asyncDispose]();
     await this.#kubernetes[Symbol.asyncDispose]();
+  }
+
+  #newPathCheck(): PathCheck | undefined {
+    const { paths, clock, place } = this.#options;
+    if (paths === undefined) return undefined;
+    return new PathCheck({
+      ...paths,
+      clock,
+      network: place.network,
+      families: ["IPv4"],
+      table: () => this.table ?? Table.empty,
+      storedPathTo: (cluster) => readStoredPath(this.#kubernetes.informers.members.get(cluster)),
+      onChanged: () => this.setMembers(this.#members, this.#isIsolated),
+    });
   }
 
   #newResolver(): Resolver {
@@ -178,6 +224,8 @@ export class FailoverDaemon implements AsyncDisposable {
         unresponsiveEndpoints: (_service, cluster) =>
           (this.#probeResults.get(cluster) ?? NOT_PROBED).unresponsive,
       },
+      pathEvidenceOf: (cluster) =>
+        this.#pathCheck?.evidenceOf(cluster) ?? this.#probeResults.get(cluster)?.path,
       onResolved: (changes, before) => {
         this.batches += 1;
         const withLostEndpoints = [...changes].filter(([service, after]) => {

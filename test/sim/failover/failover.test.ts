@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
-import { playFailover } from "./play.ts";
+import { playFailover, playPaths } from "./play.ts";
 
 const SEEDS = 8;
 const GROUPS = 4;
@@ -17,6 +17,10 @@ for (let group = 0; group < GROUPS; group += 1) {
 for (const seed of REGRESSIONS) {
   test(`failover keeps its rules under random changes (seed ${seed})`, () => playFailover(seed));
 }
+
+test("the path check moves traffic in time, and only with evidence", async () => {
+  for (let seed = SEEDS; seed < 2 * SEEDS; seed += 1) await playPaths(seed);
+});
 
 test("sim:failover prints its usage for --help, and after the error for an unknown option", () => {
   const run = (option: string) =>

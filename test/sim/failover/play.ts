@@ -1,14 +1,26 @@
+import { PathWorld } from "./path-world.ts";
 import { FailoverWorld } from "./world.ts";
 
 const STEPS = 60;
+/** Each step of a {@link PathWorld} is a whole outage. */
+const PATH_STEPS = 2;
 const REPORTED_STEPS = 20;
 
 /** @throws Error with the seed and the last steps if a rule is broken */
 export async function playFailover(seed: number): Promise<void> {
-  await using world = new FailoverWorld(`failover ${seed}`);
+  await play(seed, new FailoverWorld(`failover ${seed}`), STEPS);
+  await playPaths(seed);
+}
+
+export function playPaths(seed: number): Promise<void> {
+  return play(seed, new PathWorld(`paths ${seed}`), PATH_STEPS);
+}
+
+async function play(seed: number, created: FailoverWorld | PathWorld, stepCount: number): Promise<void> {
+  await using world = created;
   try {
     await world.begin();
-    for (let step = 0; step < STEPS; step += 1) await world.step();
+    for (let step = 0; step < stepCount; step += 1) await world.step();
   } catch (cause) {
     const steps = world.steps.slice(-REPORTED_STEPS).join("\n");
     const why = cause instanceof Error ? cause.message : String(cause);

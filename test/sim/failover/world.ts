@@ -331,7 +331,7 @@ export class FailoverWorld implements AsyncDisposable {
     return `${clusters.join(", ")}: ${isUnreachable ? "unreachable" : "reachable"}`;
   }
 
-  /** Sets random results of probes. */
+  /** Sets random results of probes and of the path check. */
   #probe(): string {
     const cluster = pick(this.#random, OTHERS);
     const addresses = SERVICES.flatMap((service) => this.#endpointsOf(service, cluster)).map(
@@ -343,8 +343,14 @@ export class FailoverWorld implements AsyncDisposable {
       { result: "unresponsive" },
       {},
     ]);
-    this.#daemon?.setProbeResults(cluster, { ...all, unresponsive });
-    return `probes of ${cluster}: ${all.result}; unresponsive endpoints: ${[...unresponsive].join(", ")}`;
+    const { path } = pick<Pick<ProbeResults, "path">>(this.#random, [
+      { path: "responsive" },
+      { path: "unresponsive" },
+      {},
+      {},
+    ]);
+    this.#daemon?.setProbeResults(cluster, { ...all, path, unresponsive });
+    return `probes of ${cluster}: ${all.result}; path: ${path}; unresponsive endpoints: ${[...unresponsive].join(", ")}`;
   }
 
   #changeMemberPolicy(): string {
@@ -585,7 +591,11 @@ export class FailoverWorld implements AsyncDisposable {
     if (this.#clock.now() < settledAtMs || this.#isApiDown) return;
     if (!this.#isUpToDate(daemon)) await this.#clock.advance(WRITTEN_MS); // An expired timer may have caused a write.
     this.#checkSettled(daemon);
-    if (this.#random() < 0.2 && SERVICES.every((service) => survivesRestart(daemon.table?.get(service))))
+    if (
+      this.#random() < 0.2 &&
+      !daemon.hasPathEvidence &&
+      SERVICES.every((service) => survivesRestart(daemon.table?.get(service)))
+    )
       await this.#replaceDaemon(daemon);
   }
 

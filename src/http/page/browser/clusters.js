@@ -78,7 +78,7 @@ function clusterRow(member, nowMs) {
       restriction && [badge("info", restriction.kind), note(restriction.reason)],
     ),
     "verdict" in member
-      ? h("td", { title: member.path?.message }, badge(...PATHS[member.path?.state ?? "notChecked"]))
+      ? h("td", { title: member.path?.message }, badge(...describePath(member.path)))
       : h("td", null, "–"),
     h("td", null, numberText(services)),
     h(
@@ -158,7 +158,7 @@ export function Connections({ views }) {
 function connectionCell(view, cluster, isDense) {
   if (cluster === view.cluster) return h("td", { class: "note" }, "–");
   const { verdict = "unknown", rttMs, path } = view.peers.find((peer) => peer.cluster === cluster) ?? {};
-  const [pathLevel, pathText] = PATHS[path?.state ?? "notChecked"];
+  const [pathLevel, pathText] = describePath(path);
   const isPathAtFault = verdict === "connected" && (pathLevel === "critical" || pathLevel === "warning");
   const level = isPathAtFault ? pathLevel : LEVELS[verdict];
   const text = isPathAtFault ? `path ${pathText}` : (verdict === "connected" && rttText(rttMs)) || verdict;
@@ -167,4 +167,14 @@ function connectionCell(view, cluster, isDense) {
     { title: `${view.cluster} to ${cluster}: ${verdict}, path ${pathText}` },
     isDense ? icon(level) : badge(level, text),
   );
+}
+
+/**
+ * A broken path is critical only while it receives traffic.
+ * @param {{ readonly state: PathState, readonly servicesInUse?: number } | undefined} path
+ * @returns {readonly [Level, string]}
+ */
+function describePath(path) {
+  if (path?.state === "broken" && path.servicesInUse === 0) return ["warning", "broken, not in use"];
+  return PATHS[path?.state ?? "notChecked"];
 }
