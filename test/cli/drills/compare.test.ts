@@ -41,6 +41,14 @@ test("findDifferences accepts rounding, but no other share, cluster or peer stat
   assert.equal(count("suspect", { east: 67, north: 33 }), 1);
 });
 
+test("findDifferences expects traffic to stay with an unreachable cluster whose pods respond", () => {
+  const kept = snapshot("unreachable", { west: 100 });
+  assert.equal(findDifferences(prediction, kept).length, 1);
+  const path = { state: "notVerified", message: "", evidence: "responsive", tried: [] } as const;
+  const { peers } = buildStatus(facts({ members: [member("west", { verdict: "unreachable", path })] }));
+  assert.deepEqual(findDifferences(prediction, { ...kept, peers }), []);
+});
+
 test("findHarm reports a lost service, and a last resort except in the isolated cluster", () => {
   const lastResort = snapshot("unreachable", { west: 100 }, "last_resort");
   const nothing = snapshot("unreachable", {}, "nothing");
