@@ -13,6 +13,12 @@ import { VirtualClock } from "../support/virtual-clock.ts";
 export const DAEMONS = ["10.2.0.1", "10.2.0.2"];
 export const PODS = ["10.2.1.1", "10.2.1.2", "10.2.1.3", "10.2.1.4"];
 
+interface WorldOptions {
+  readonly stored?: StoredPath;
+  readonly pods?: readonly string[];
+  readonly movesTraffic?: boolean;
+}
+
 /** A PathCheck whose network is a model: no packet is sent. */
 export class World implements Disposable {
   readonly clock = new VirtualClock();
@@ -29,7 +35,7 @@ export class World implements Disposable {
   isDropped: (host: string) => boolean = () => false;
   #table = Table.empty;
 
-  constructor({ stored = "unknown" as StoredPath, pods = PODS, movesTraffic = true } = {}) {
+  constructor({ stored = "unknown", pods = PODS, movesTraffic = true }: WorldOptions = {}) {
     this.stored = stored;
     this.check = new PathCheck({
       client: {

@@ -56,7 +56,9 @@ export function findDifferences(
 ): readonly string[] {
   if (isIsolated) return now.self.isolated ? [] : ["expected to be isolated, but it is not"];
   // A cluster whose daemon alone has failed keeps its traffic while its pods respond.
-  const isKept = now.peers.some(({ cluster, path }) => cluster === peer?.id && path?.evidence === "responsive");
+  const isKept = now.peers.some(
+    ({ cluster, path }) => cluster === peer?.id && path?.evidence === "responsive",
+  );
   const differences = compareTraffic(before, now, isKept ? undefined : forecast);
   for (const { service } of forecast?.reduced ?? []) {
     const [was = 0, is = 0] = [before, now].map(({ services }) => services.get(service)?.readyEndpoints);

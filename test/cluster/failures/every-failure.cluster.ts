@@ -102,10 +102,10 @@ async function applyHarmless(t: TestContext, change: Change): Promise<void> {
     await change.apply({ server, client, undo });
   }
   await sleep(AFTERMATH_MS);
-  const { lost, sent } = traffic.stats(TARGET, startMs);
+  const { lost, sent, lastLostMs } = traffic.stats(TARGET, startMs);
   const gap = longestGap(traffic.podsSince(startMs, TARGET));
   t.diagnostic(`${lost} of ${sent} connections lost; at most ${gap} in a row did not reach ${server.id}`);
-  assert.equal(lost, 0);
+  assert.equal(lost, 0, `lost a connection after ${seconds(lastLostMs)}`);
   // About half of the connections reach the server, so such a series is no accident.
   assert.ok(gap < 60, `traffic left ${server.id}`);
 }
