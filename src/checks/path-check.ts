@@ -87,8 +87,9 @@ export class PathCheck implements Disposable {
 
   viewOf(cluster: ClusterId): PathView {
     const path = this.#peers.get(cluster)?.path;
-    if (path === undefined || path.daemons.length === 0)
-      return notChecked(this.#unchecked.get(cluster) ?? UNKNOWN_ADDRESSES);
+    if (path === undefined) return notChecked(this.#unchecked.get(cluster) ?? UNKNOWN_ADDRESSES);
+    if (path.daemons.length === 0)
+      return { ...notChecked(UNKNOWN_ADDRESSES), ...(path.evidence && { evidence: path.evidence }) };
     return path.view(this.#services.countInUse(cluster));
   }
 

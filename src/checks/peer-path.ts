@@ -89,8 +89,10 @@ export class PeerPath {
         !each.hasResponded && (each.isBlocked || (isSilent(each) && this.downSinceMs === undefined));
     if (!this.daemons.some(isPending)) this.#confirmSilence(nowMs);
     if (this.#options.movesTraffic) {
+      const isUnresponsive = this.#isUnresponsive();
+      if (this.evidence === "unresponsive" && !isUnresponsive) this.#startOver();
       const isResponsive = isWatched && this.#isResponsive();
-      this.evidence = this.#isUnresponsive() ? "unresponsive" : isResponsive ? "responsive" : undefined;
+      this.evidence = isUnresponsive ? "unresponsive" : isResponsive ? "responsive" : undefined;
     }
     this.#updateState(nowMs - this.#silence.sinceMs);
   }
@@ -104,7 +106,11 @@ export class PeerPath {
   #regainedContact(): void {
     this.downSinceMs = undefined;
     if (this.evidence === "responsive") this.evidence = undefined;
-    // Traffic returns together with the peer. The results from its outage must not report that traffic as failing.
+    this.#startOver();
+  }
+
+  /** Called when traffic returns to the peer. The results from its outage must not report that traffic as failing. */
+  #startOver(): void {
     if (this.state === "broken")
       this.#conclusion = { state: "checking", message: `${this.cluster} has returned, and is checked again` };
     recheck([...this.daemons, ...this.endpoints].filter(isSilent));
@@ -152,7 +158,7 @@ export class PeerPath {
     if (isIncomplete && (this.evidence !== "unresponsive" || this.state === "checking")) return;
     const hasSilentDaemon = daemons.some(isSilent);
     if (!hasSilentDaemon && tried.length > 0) this.#hasAnyEndpointResponded = tried.some(isResponding);
-    const state = this.evidence === "unresponsive" ? "broken" : this.#stateOf(tried, silentForMs);
+    const state = this.#stateOf(tried, silentForMs);
     if (
       state === "notVerified" &&
       this.state === "working" &&
@@ -164,6 +170,7 @@ export class PeerPath {
   }
 
   #stateOf(tried: readonly EndpointTarget[], silentForMs: number): PathState {
+    if (this.evidence !== undefined) return this.evidence === "responsive" ? "working" : "broken";
     const hasResponse = tried.some(isResponding);
     const unchanged = this.state === "broken" ? "broken" : "notVerified";
     const hasLostEndpoint = tried.some((endpoint) => endpoint.hasResponded && isSilent(endpoint));

@@ -4,7 +4,7 @@ import type { ProblemCode } from "./problems.ts";
 
 /**
  * Whether pods of this cluster reach the pods of a peer.
- * - `working`: the peer's daemons respond at their pod addresses.
+ * - `working`: the peer's daemons respond at their pod addresses. While gossip has no contact, its endpoints are enough.
  * - `broken`: the path worked, and stopped working.
  * - `notVerified`: checks fail, but clients may not be affected: the path never worked, or real endpoints still respond.
  * - `checking`: there are too few results yet.

@@ -33,6 +33,16 @@ test("PathCheck demotes a connected cluster whose path breaks, until the repair"
   }
 });
 
+test("PathCheck no longer reports a broken path when the traffic returns", async () => {
+  using world = new World();
+  await world.run(10);
+  world.isDropped = () => true;
+  await world.run(20);
+  world.isDropped = isDaemon;
+  for (let tick = 0; tick < 30 && world.west.evidence !== undefined; tick += 1) await world.run(0.5);
+  assert.deepEqual([world.west.evidence, world.west.state], [undefined, "checking"]);
+});
+
 test("PathCheck demotes as fast among 90 peers in use, whether one path breaks or all", async () => {
   const peers = Array.from({ length: 90 }, (_, at) => parseClusterId(`c${at}`));
   for (const isBroken of [(at: number) => at === 77, () => true]) {
@@ -107,7 +117,7 @@ test("PathCheck vouches for a silent cluster at once, and only while all endpoin
   assert.deepEqual(world.evidence, ["responsive"]);
   world.setWest("unreachable");
   await world.run(30);
-  assert.deepEqual(world.evidence, ["responsive"]);
+  assert.deepEqual([world.evidence, world.states], [["responsive"], ["working"]]);
   world.isDropped = (host) => host !== PODS[2];
   await world.run(STOPPED_PODS_SECONDS + 1.5);
   assert.deepEqual(world.evidence, ["responsive", undefined]);
