@@ -4,9 +4,9 @@ import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 
 /**
- * A program that calls the target in its last argument, one call after the other. It does not wait longer than 50 ms for a call
- * before it starts the next. For each finished call, it prints the number of the call, its start in ms since the Unix epoch, and
- * the response or `failed` with the error.
+ * A program that calls the target in its last argument, eight calls at a time. It waits at most 50 ms for them, and pauses for
+ * 20 ms. For each finished call, it prints the number of the call, its start in ms since the Unix epoch, and the response or
+ * `failed` with the error.
  */
 export interface ClientProgram {
   readonly name: string;

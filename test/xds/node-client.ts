@@ -17,6 +17,7 @@ for (let number = 0; ; number += 1) {
       resolve();
     });
   });
+  if (number % 8 > 0) continue;
   await Promise.race([done, sleep(50)]);
-  await sleep(2);
+  await sleep(20);
 }

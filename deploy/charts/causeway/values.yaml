@@ -98,6 +98,12 @@ outside:
     loadBalancerClass: ""
     loadBalancerSourceRanges: []
 
+# gRPC clients receive the endpoints of imported services from Service causeway-xds: see `causeway docs xds`.
+xds:
+  enabled: false
+  # Address ranges of the clients, such as 10.20.0.0/16. An empty list allows all.
+  allow: []
+
 # Set no CPU limit: DNS queries would wait for it.
 resources:
   requests:
@@ -150,6 +156,7 @@ networkPolicy:
   dnsFrom: []
   # If this list is empty, the ranges of outside.allow may query the zone for outside clients.
   outsideFrom: []
+  xdsFrom: []
   metricsFrom: []
 
 # OpenShift needs a RoleBinding that allows the fsGroup of the daemon's pods.

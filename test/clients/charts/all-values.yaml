@@ -27,6 +27,7 @@ outside:
   namespaces: [my-published-namespace]
   allow: [10.0.0.0/8]
   service: {annotations: {a: my-dns-balancer}, labels: {a: my-dns-label}, loadBalancerClass: example.com/my-dns-class}
+xds: {enabled: true, allow: [10.20.0.0/16]}
 podAnnotations: {a: my-pod-annotation}
 podLabels: {a: my-pod-label}
 priorityClassName: my-priority
@@ -41,6 +42,7 @@ networkPolicy:
   checksFrom: [{podSelector: {matchLabels: {a: my-checker}}}]
   dnsFrom: [{podSelector: {matchLabels: {a: my-resolver}}}]
   outsideFrom: [{podSelector: {matchLabels: {a: my-dns-proxy}}}]
+  xdsFrom: [{podSelector: {matchLabels: {a: my-grpc-client}}}]
   metricsFrom: [{podSelector: {matchLabels: {a: my-prometheus}}}]
 openshift: {enabled: true}
 podMonitor: {enabled: true, labels: {release: my-monitor}, interval: 15s}

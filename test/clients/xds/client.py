@@ -28,5 +28,6 @@ for number in itertools.count():
     finished = threading.Event()
     start = f"{number} {time.time_ns() // 1_000_000}"
     method.future(b"").add_done_callback(functools.partial(report, start, finished))
-    finished.wait(0.05)
-    time.sleep(0.002)
+    if number % 8 == 0:
+        finished.wait(0.05)
+        time.sleep(0.02)

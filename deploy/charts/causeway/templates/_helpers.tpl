@@ -45,6 +45,9 @@ labels:
 {{- if .Values.outside.enabled }}
   {{- $_ := set $config "outside" (merge (dict "listen" ":1054") (pick .Values.outside "zone" "nameServers" "namespaces" "allow")) }}
 {{- end }}
+{{- if .Values.xds.enabled }}
+  {{- $_ := set $config "xds" (dict "listen" ":7302" "allow" .Values.xds.allow) }}
+{{- end }}
 {{- mergeOverwrite $config (deepCopy .Values.config) | toYaml }}
 {{- end }}
 

@@ -61,6 +61,10 @@ spec:
               containerPort: 7301
             - name: http
               containerPort: 8300
+            {{- if .Values.xds.enabled }}
+            - name: xds
+              containerPort: 7302
+            {{- end }}
           livenessProbe:
             httpGet:
               path: /livez

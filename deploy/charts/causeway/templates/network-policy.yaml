@@ -48,6 +48,14 @@ spec:
         {{- end }}
         {{- end }}
     {{- end }}
+    {{- if .Values.xds.enabled }}
+    - ports:
+        - {protocol: TCP, port: 7302}
+      {{- with .Values.networkPolicy.xdsFrom }}
+      from:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+    {{- end }}
     - ports:
         - {protocol: TCP, port: 8300}
       {{- with .Values.networkPolicy.metricsFrom }}

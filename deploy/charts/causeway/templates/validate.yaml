@@ -19,6 +19,9 @@
     {{- fail (printf "outside.enabled needs outside.%s" .) }}
   {{- end }}
 {{- end }}
+{{- if dig "xds" "listen" "" .Values.config }}
+  {{- fail "config.xds.listen is not allowed: set xds.enabled, which also creates the Service" }}
+{{- end }}
 {{- if and (ne .Values.service.type "LoadBalancer") (has "auto" (toStrings $config.gossip.advertise)) }}
   {{- fail (printf "gossip.advertise must list host:port, or be empty, with service.type %s: auto needs a load balancer" .Values.service.type) }}
 {{- end }}

@@ -43,10 +43,13 @@ func main() {
 	for number := 0; ; number++ {
 		done := make(chan struct{})
 		go call(conn, number, done)
+		if number%8 > 0 {
+			continue
+		}
 		select {
 		case <-done:
 		case <-time.After(50 * time.Millisecond):
 		}
-		time.Sleep(2 * time.Millisecond)
+		time.Sleep(20 * time.Millisecond)
 	}
 }
