@@ -38,7 +38,7 @@ const path = {
 };
 
 function startSet(count: number, run: number, options: Partial<SimulationOptions> = {}): Simulation {
-  const limits = { hasHostChecks: !values.conservative };
+  const limits = { hasFastDetection: !values.conservative };
   return startIdleSet(count, { seed: `detection ${count} ${run}`, path, limits, ...options });
 }
 

@@ -210,14 +210,13 @@ export class Core {
 
   /** Handles a late wake event. Restarts the timeouts of all peers, because a paused process cannot receive their messages. */
   #wokeLate(lateMs: number): void {
-    const { context, health, hostChecks, links, membership } = this.#parts;
+    const { context, health, links, membership } = this.#parts;
     health.recordProblem(context.nowMs);
     if (lateMs >= PAUSED_MS) context.outbox.add({ kind: "paused", durationMs: lateMs });
-    hostChecks.resetAfterPause();
     if (lateMs < PAUSED_MS && context.nowMs - this.#extendedAtMs < EXTENDED_EVERY_MS) return;
     this.#extendedAtMs = context.nowMs;
     links.seeds.resetAfterPause();
-    for (const peer of membership.all) peer.resetAfterPause();
+    for (const peer of membership.all) peer.resetAfterPause(lateMs);
   }
 
   /** Publishes this cluster's member record if it changed, for example because a drain was configured or has expired. */

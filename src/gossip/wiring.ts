@@ -86,5 +86,5 @@ export function createParts(options: CoreOptions, at: Instant) {
 
   const status = new GossipStatus(context, { ...base, ownLog, handshake });
   const policies = new MemberPolicies({ ...base, ownLog });
-  return { ...base, context, ownLog, logs, handshake, liveness, hostChecks, links, status, policies };
+  return { ...base, context, ownLog, logs, handshake, liveness, links, status, policies };
 }

@@ -112,7 +112,13 @@ export function decodeFrame(bytes: Uint8Array): Frame {
     case "heard": {
       const clusters = body.value.clusters.map((id) => clusterId(invalid, "clusters", id));
       const missedServices = body.value.missedServices.filter(isServiceName);
-      return { kind: "heard", clusters, ...(missedServices.length > 0 && { missedServices }) };
+      const restarting = body.value.restarting.map((id) => clusterId(invalid, "restarting", id));
+      return {
+        kind: "heard",
+        clusters,
+        ...(missedServices.length > 0 && { missedServices }),
+        ...(restarting.length > 0 && { restarting }),
+      };
     }
   }
 }

@@ -105,7 +105,11 @@ function bodyOf(frame: Exclude<Frame, { kind: "unknown" }>): Body {
     case "heard":
       return {
         case: "heard",
-        value: { clusters: [...frame.clusters], missedServices: [...(frame.missedServices ?? [])] },
+        value: {
+          clusters: [...frame.clusters],
+          missedServices: [...(frame.missedServices ?? [])],
+          restarting: [...(frame.restarting ?? [])],
+        },
       };
     case "goAway":
       break;

@@ -216,14 +216,17 @@ export type Frame =
   | { readonly kind: "trust"; readonly certificates: readonly CertificateChain[] }
   | GoAway
   | { readonly kind: "beacons"; readonly beacons: readonly Beacon[] }
-  /** Between replicas of one cluster: clusters with a direct connection to the sender. */
-  | {
-      readonly kind: "heard";
-      readonly clusters: readonly ClusterId[];
-      readonly missedServices?: readonly ServiceName[];
-    }
+  | Heard
   /** A frame of a kind that only later versions define. It is counted and ignored. */
   | { readonly kind: "unknown" };
+
+/** Between replicas of one cluster: clusters with a direct connection to the sender. */
+export interface Heard {
+  readonly kind: "heard";
+  readonly clusters: readonly ClusterId[];
+  readonly missedServices?: readonly ServiceName[];
+  readonly restarting?: readonly ClusterId[];
+}
 
 export interface Heads {
   readonly kind: "heads";

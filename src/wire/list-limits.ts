@@ -41,6 +41,7 @@ export const LIST_LIMITS: Readonly<Record<string, number>> = {
   "BucketHashes.nodes": 17,
   "Losses.losses": 256,
   "Heard.clusters": MAX_LOGS,
+  "Heard.restarting": MAX_LOGS,
   "Heard.missedServices": MAX_WITHDRAWN_IMPORTS,
   "MemberPayload.addresses": 8,
   "MemberPayload.checkAddresses": MAX_CHECK_ADDRESSES,

@@ -3,6 +3,7 @@ import type { Effect, GossipEvent, LinkId, Note } from "../../src/gossip/context
 import { GOSSIP_LIMITS, type GossipLimits } from "../../src/gossip/context/limits.ts";
 import type { Delivery, DialTarget, LinkEnd } from "../../src/gossip/context/transport.ts";
 import { Core } from "../../src/gossip/core.ts";
+import type { TopologyPreset } from "../../src/gossip/overlay/topology.ts";
 import type { MemberPolicy, MemberView, RestoredMember } from "../../src/model/member.ts";
 import { type ClusterId, parseClusterId } from "../../src/model/names.ts";
 import { STORE_LIMITS, Store, type StoreLimits } from "../../src/store/store.ts";
@@ -25,6 +26,7 @@ export interface TestCoreOptions {
   readonly isLeader?: boolean;
   readonly restoredMembers?: readonly RestoredMember[];
   readonly limits?: Partial<GossipLimits>;
+  readonly topology?: TopologyPreset;
   readonly storeLimits?: Partial<StoreLimits>;
   readonly policies?: ReadonlyMap<ClusterId, Partial<MemberPolicy>>;
   /** Whether the core has an epoch and a complete log when the test begins. Default: true. */
@@ -83,6 +85,7 @@ export class TestCore {
         policyOf: (id) => ({ pinned: false, revoked: false, ...this.policies.get(id) }),
         random: seededRandom("facing"),
         limits: this.limits,
+        topology: options.topology ?? { kind: "auto" },
       },
       { nowMs: 0, wallMs: 0 },
     );

@@ -1,5 +1,6 @@
 import type { Fault } from "./faults/faults.ts";
 import { Simulation, type SimulationOptions } from "./simulation.ts";
+import type { Program } from "./world/program.ts";
 
 /** Time until all sessions are open and, in an overlay, each cluster has a sign of life from all others. */
 const MESH_READY_MS = 10_000;
@@ -40,4 +41,20 @@ export function detectionTimes(
     if (isFound && !times.has(by)) times.set(by, atMs - startMs);
   }
   return times;
+}
+
+/** A set in which all links lose packets. */
+export interface LossySet {
+  readonly clusterCount: number;
+  readonly lossRatio: number;
+  readonly outboundOnly: readonly string[];
+}
+
+/** Counts how often a cluster is found unreachable, although none fails. */
+export function countFalseDemotions(set: LossySet, program: Program, seed: string, forMs: number): number {
+  const { clusterCount, lossRatio, outboundOnly } = set;
+  const simulation = startIdleSet(clusterCount, { seed, outboundOnly, programOf: () => program });
+  simulation.inject({ atMs: 0, kind: "loss", ratio: lossRatio, forMs });
+  simulation.advance(forMs);
+  return simulation.notes.filter(({ note }) => note.kind === "peerState" && note.to === "unreachable").length;
 }

@@ -21,7 +21,7 @@ export const HELP = `Simulates clustersets under a virtual clock, and checks the
 
   --first-seed N     first seed to run                                 default 1
   --seeds N          number of seeds to run                            default 200
-  --clusters N       clusters per run; more than 6 form an overlay     default 3 to 5, or 8 in every 20th seed
+  --clusters N       clusters per run; more than 6 form an overlay     default 3 to 5, sometimes 2 or 8
   --faults A,B,…     kinds of faults to inject                         default all
   --only 3,7         with --seed: inject only the faults with these indexes, or "none"
   --beside FOLDER    run half of the clusters with this copy of src, to test that two versions are compatible
@@ -59,7 +59,7 @@ export function readOptions(args: readonly string[]): SwarmOptions | undefined {
   return {
     firstSeed: integer("--first-seed", seed ?? values["first-seed"] ?? "1", 0, MAX_SEEDS),
     seedCount: seed === undefined ? integer("--seeds", values.seeds ?? "200", 1, MAX_SEEDS) : 1,
-    ...(clusters !== undefined && { clusterCount: integer("--clusters", clusters, 3, 1_000) }),
+    ...(clusters !== undefined && { clusterCount: integer("--clusters", clusters, 2, 1_000) }),
     kinds: kindsOf(values.faults),
     ...(only !== undefined && { only: indexes(only) }),
     ...(beside !== undefined && { beside }),

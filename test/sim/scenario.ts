@@ -2,6 +2,7 @@ import type { GossipLimits } from "../../src/gossip/context/limits.ts";
 import { randomSample } from "../../src/gossip/overlay/random-sample.ts";
 import type { Random } from "../../src/runtime/random.ts";
 import { assertAgreement, assertFailuresDetected, assertNoRootMismatch, assertQuiet } from "./agreement.ts";
+import { checkDetection } from "./detection-rules.ts";
 import { FAULT_KINDS, type Fault, type FaultKind, scheduleFaults } from "./faults/faults.ts";
 import { clusterNames, Simulation, secondOf } from "./simulation.ts";
 import type { SimCluster } from "./world/cluster.ts";
@@ -68,16 +69,27 @@ const SHORT_TIMEOUTS = {
 const RELAYED_MS = 3 * SHORT_TIMEOUTS.beaconMs;
 
 export function scenarioOf(seed: number, { clusterCount, kinds = FAULT_KINDS }: ScenarioOptions): Scenario {
-  const count = clusterCount ?? (seed % 20 === 0 ? 8 : 3 + (seed % 3));
+  const count = clusterCount ?? usualClusterCount(seed);
   const names = clusterNames(count);
   const replicated = seed % 5 === 2 ? names.slice(0, seed % 2 === 0 ? 1 : 2) : [];
   const hosts = [...names.slice(0, 2), ...replicated.map(secondOf), ...names.slice(2)];
-  const possible = replicated.length > 0 ? kinds : kinds.filter((kind) => kind !== "usurp");
+  // Agreement needs two honest clusters.
+  const possible = kinds.filter(
+    (kind) => (kind !== "usurp" || replicated.length > 0) && (kind !== "lie" || count > 2),
+  );
   const faults = scheduleFaults(seededRandom(`${seed} faults`), hosts, possible, FAULT_PHASE_MS);
   return { seed, clusterCount: count, replicated, faults };
 }
 
-/** Runs a scenario: injects its faults, and then repairs some clusters, which must converge within {@link SETTLE_MS}. */
+function usualClusterCount(seed: number): number {
+  if (seed % 20 === 0) return 8;
+  return seed % 20 === 11 ? 2 : 3 + (seed % 3);
+}
+
+/**
+ * Runs a scenario: injects its faults, and then repairs some clusters, which must converge within {@link SETTLE_MS}. Every fourth
+ * seed also checks the times of failure detection, in a second set.
+ */
 export function play(scenario: Scenario, programOf?: (name: string) => Program): Outcome {
   const { seed, clusterCount, replicated, faults } = scenario;
   const simulation = new Simulation({
@@ -97,6 +109,7 @@ export function play(scenario: Scenario, programOf?: (name: string) => Program):
     simulation.begin();
     simulation.advance(FAULT_PHASE_MS);
     settle(simulation, scenario);
+    if (seed % 4 === 1) checkDetection(seed, programOf);
   });
   const links = (clusterCount * (clusterCount - 1)) / 2;
   return {

@@ -353,6 +353,7 @@ const small = fc.oneof(
     kind: fc.constant("heard" as const),
     clusters: fc.constant([]),
     missedServices: fc.array(service, { minLength: 1, maxLength: 3 }),
+    restarting: fc.array(clusterId, { minLength: 1, maxLength: 3 }),
   }),
   record({ kind: fc.constant("trust" as const), certificates: fc.array(certificate, { maxLength: 2 }) }),
 );

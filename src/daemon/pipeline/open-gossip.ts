@@ -56,7 +56,7 @@ export async function openGossip(options: OpenGossipOptions, stack: AsyncDisposa
     limits: {
       ...GOSSIP_LIMITS,
       heartbeatMs: config.gossip.heartbeatMs,
-      hasHostChecks: config.gossip.failureDetection === "fast",
+      hasFastDetection: config.gossip.failureDetection === "fast",
       unknownMs: config.gossip.unknownSeconds * 1_000,
     },
     topology: { kind: config.gossip.topology, hubs: config.gossip.hubs.map(parseClusterId) },

@@ -1,7 +1,7 @@
 import type { ClusterId, ServiceName } from "../../model/names.ts";
 import { compareVersions } from "../../model/record.ts";
 import type { Store } from "../../store/store.ts";
-import type { Held, Hello } from "../../wire/frames.ts";
+import type { Heard, Held, Hello } from "../../wire/frames.ts";
 import type { VerifiedHead } from "../../wire/heads.ts";
 import type { Context } from "../context/context.ts";
 import type { Timer } from "../context/timer-queue.ts";
@@ -114,8 +114,13 @@ export class Replicas {
   }
 
   isConnectedTo(cluster: ClusterId): boolean {
-    for (const clusters of this.#connectedTo.values()) if (clusters.has(cluster)) return true;
-    return false;
+    return this.sessionTowards(cluster) !== undefined;
+  }
+
+  /** Returns the session with another replica that is connected to the cluster. */
+  sessionTowards(cluster: ClusterId): Session | undefined {
+    for (const [session, clusters] of this.#connectedTo) if (clusters.has(cluster)) return session;
+    return undefined;
   }
 
   receiveHello(session: Session, { replica, held }: Hello): void {
@@ -163,10 +168,13 @@ export class Replicas {
     this.reportConnections();
   }
 
-  receiveReport(session: Session, clusters: readonly ClusterId[], missed: readonly ServiceName[] = []): void {
+  receiveReport(session: Session, { clusters, missedServices = [], restarting = [] }: Heard): void {
     if (!this.sessions.includes(session)) return;
+    for (const cluster of restarting)
+      if (this.#connectedTo.get(session)?.has(cluster))
+        this.#membership.get(cluster)?.restartAnnouncedToReplica();
     this.#setConnections(session, new Set(clusters));
-    this.#missedBy.set(session, missed);
+    this.#missedBy.set(session, missedServices);
   }
 
   /** Services that are no longer imported, and whose names clients look up at another replica. */
@@ -220,7 +228,13 @@ export class Replicas {
     const text = [...clusters, ...missedServices].join();
     if (text === this.#reported.get(session)) return;
     this.#reported.set(session, text);
-    session.send({ kind: "heard", clusters, ...(missedServices.length > 0 && { missedServices }) });
+    const restarting = [...this.#membership.all].flatMap((peer) => (peer.isRestarting ? [peer.cluster] : []));
+    session.send({
+      kind: "heard",
+      clusters,
+      ...(missedServices.length > 0 && { missedServices }),
+      ...(restarting.length > 0 && { restarting }),
+    });
   }
 
   #setConnections(session: Session, clusters: ReadonlySet<ClusterId>): void {

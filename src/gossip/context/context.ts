@@ -1,3 +1,4 @@
+import { isoTime } from "../../runtime/format-time.ts";
 import type { Random } from "../../runtime/random.ts";
 import { Counters } from "./counters.ts";
 import { CpuQuotas } from "./cpu-quotas.ts";
@@ -31,6 +32,11 @@ export class Context {
 
   get wallMs(): number {
     return this.at.wallMs;
+  }
+
+  /** Formats a monotonic time as a date. Messages are stored, so a duration in them would become wrong. */
+  timeText(atMs: number): string {
+    return isoTime(Math.round((this.wallMs - this.nowMs + atMs) / 1_000) * 1_000);
   }
 
   /** Changes an interval at random by up to 10 %, so that peers do not act at the same time. */

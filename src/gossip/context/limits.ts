@@ -20,13 +20,15 @@ export const GOSSIP_LIMITS = {
   relayTimeoutMs: 1_050,
   /** Time that this cluster waits for the relay. It must exceed `relayTimeoutMs` of every daemon version by a round trip. */
   indirectProbeMs: 1_500,
-  /** Whether a failed host is detected before the peer counts as silent, see `HostChecks`. */
-  hasHostChecks: true,
+  /** Whether evidence other than silence shortens the detection of failures, see `HostChecks` and `RelayChecks`. */
+  hasFastDetection: true,
   /** Minimum time for a peer to answer the probes of a host check. */
   earlyProbeMs: 500,
   /** Time from `suspect` to `unreachable`. It shrinks to the minimum as other clusters confirm the suspicion. */
   suspicionTimeoutMs: 1_500,
   suspicionTimeoutMinMs: 500,
+  /** Interval at which a suspect peer is dialed and probed again, if it was suspected early or its path loses packets. */
+  suspectRetryMs: 250,
   /** Number of other clusters through which a suspected peer is probed. */
   probeRelays: 3,
   /** Interval at which one random unreachable cluster is probed through other clusters. */

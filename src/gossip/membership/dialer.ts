@@ -84,6 +84,11 @@ export class Dialer<Target> {
     for (const address of this.#addresses) if (!dialed.has(address)) this.#dial(address);
   }
 
+  /** Dials all addresses again, without cancelling earlier attempts. TCP would repeat a lost SYN only after a second. */
+  dialAgain(): void {
+    for (const address of this.#addresses) this.#dial(address);
+  }
+
   /**
    * Forgets earlier failures, and may move the next attempt to an earlier time. It never postpones the attempt, because it is
    * called after each stall of the process. Otherwise frequent stalls would prevent all attempts.

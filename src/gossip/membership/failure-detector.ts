@@ -1,6 +1,7 @@
 import type { PeerState } from "../../model/member.ts";
 import type { ClusterId } from "../../model/names.ts";
 import type { GossipLimits } from "../context/limits.ts";
+import type { LateHeartbeats } from "./late-heartbeats.ts";
 
 /** Timeouts that depend on the number of clusters, and on the health of this one. */
 export interface DetectorTimeouts {
@@ -44,7 +45,7 @@ type Phase =
       readonly kind: "suspect";
       readonly cause: string;
       readonly untilMs: number;
-      /** Whether `HostChecks` found that the peer's host is down, before the heartbeat timeout had expired. */
+      /** Whether `HostChecks` or `RelayChecks` found the failure, before the usual timeout had expired. */
       readonly isEarly?: true;
       readonly suspectedAtMs: number;
       readonly suspectedBy: ReadonlySet<ClusterId>;
@@ -70,12 +71,20 @@ const DIAL_ROUND_TRIPS = 4;
 export class FailureDetector {
   readonly #limits: GossipLimits;
   readonly #timeouts: DetectorTimeouts;
+  readonly #lateHeartbeats: LateHeartbeats;
   #phase: Phase;
 
   /** @param isRestored whether the peer was known before this daemon started */
-  constructor(limits: GossipLimits, timeouts: DetectorTimeouts, nowMs: number, isRestored: boolean) {
+  constructor(
+    limits: GossipLimits,
+    timeouts: DetectorTimeouts,
+    lateHeartbeats: LateHeartbeats,
+    nowMs: number,
+    isRestored: boolean,
+  ) {
     this.#limits = limits;
     this.#timeouts = timeouts;
+    this.#lateHeartbeats = lateHeartbeats;
     const cause = isRestored ? "No contact since this daemon started" : "No contact yet";
     this.#phase = { kind: "unknown", cause, sinceMs: nowMs, untilMs: nowMs + timeouts.unknownMs };
   }
@@ -102,12 +111,24 @@ export class FailureDetector {
     return this.#phase.kind === "probing";
   }
 
+  get isRestarting(): boolean {
+    return this.#phase.kind === "restarting";
+  }
+
   get isSuspectedEarly(): boolean {
     return this.#phase.kind === "suspect" && this.#phase.isEarly === true;
   }
 
   get isProbedOrSuspect(): boolean {
     return this.#phase.kind === "probing" || this.#phase.kind === "suspect";
+  }
+
+  /** Whether a suspect peer needs repeated dials and probes, because a single attempt may be lost. */
+  needsRetries(nowMs: number): boolean {
+    return (
+      this.isSuspectedEarly ||
+      (this.#phase.kind === "suspect" && this.#lateHeartbeats.lossMultiplier(nowMs) > 1)
+    );
   }
 
   /** Whether only a signed nonce proves that the peer is alive: a relay may replay heads from before the failure. */
@@ -145,11 +166,19 @@ export class FailureDetector {
     if (this.#phase.kind === "connected") this.#probe("connected", cause, nowMs);
   }
 
-  /** Suspects a peer whose host seems to be down (see `HostChecks`). The suspicion timeout leaves time for a new connection. */
+  /**
+   * Suspects a peer whose host seems to be down (see `HostChecks`). The suspicion timeout leaves time for a new connection. The
+   * local health does not lengthen it, because the evidence comes from the kernel and not from this process.
+   */
   hostFailed(cause: string, suspectedBy: ReadonlySet<ClusterId>, rttMs: number, nowMs: number): void {
     if (!this.isConnected && !this.isProbing) return;
-    const untilMs = nowMs + Math.max(this.#suspicionTimeoutMs(suspectedBy), DIAL_ROUND_TRIPS * rttMs);
-    this.#phase = { kind: "suspect", isEarly: true, cause, untilMs, suspectedAtMs: nowMs, suspectedBy };
+    const timeoutMs = this.#suspicionTimeoutMs(suspectedBy, this.#lateHeartbeats.lossMultiplier(nowMs));
+    this.#suspectEarly(cause, Math.max(timeoutMs, DIAL_ROUND_TRIPS * rttMs), nowMs);
+  }
+
+  /** Suspects a relayed peer with which no relay has a session any more (see `RelayChecks`). */
+  lostByRelays(cause: string, timeoutMs: number, nowMs: number): void {
+    if (this.assessment.state === "relayed") this.#suspectEarly(cause, timeoutMs, nowMs);
   }
 
   messageReceived(): void {
@@ -180,11 +209,16 @@ export class FailureDetector {
     else this.#suspect(phase.cause, suspectedBy, phase.suspectedAtMs, nowMs);
   }
 
-  /** Restarts the timeouts: while this process was paused, it could not receive anything. */
-  resetAfterPause(nowMs: number): void {
+  /**
+   * Restarts the timeouts: while this process was paused, it could not receive anything. The timeout of an early suspicion is
+   * only extended by the pause.
+   */
+  resetAfterPause(pausedMs: number, nowMs: number): void {
     const phase = this.#phase;
     if (phase.kind === "probing") this.#phase = { ...phase, untilMs: nowMs + this.#limits.probeMs };
-    if (phase.kind === "suspect") this.#suspect(phase.cause, phase.suspectedBy, nowMs, nowMs);
+    if (phase.kind === "suspect" && phase.isEarly)
+      this.#phase = { ...phase, untilMs: phase.untilMs + pausedMs };
+    else if (phase.kind === "suspect") this.#suspect(phase.cause, phase.suspectedBy, nowMs, nowMs);
     if (phase.kind === "relayed") this.#setRelayed(nowMs);
   }
 
@@ -229,14 +263,30 @@ export class FailureDetector {
   }
 
   #suspect(cause: string, suspectedBy: ReadonlySet<ClusterId>, suspectedAtMs: number, nowMs: number): void {
-    const untilMs = Math.max(suspectedAtMs + this.#suspicionTimeoutMs(suspectedBy), nowMs);
+    const multiplier = Math.max(
+      this.#timeouts.localHealthMultiplier,
+      this.#lateHeartbeats.lossMultiplier(nowMs),
+    );
+    const untilMs = Math.max(suspectedAtMs + this.#suspicionTimeoutMs(suspectedBy, multiplier), nowMs);
     this.#phase = { kind: "suspect", cause, untilMs, suspectedAtMs, suspectedBy };
   }
 
+  #suspectEarly(cause: string, timeoutMs: number, nowMs: number): void {
+    const untilMs = nowMs + timeoutMs;
+    this.#phase = {
+      kind: "suspect",
+      isEarly: true,
+      cause,
+      untilMs,
+      suspectedAtMs: nowMs,
+      suspectedBy: new Set(),
+    };
+  }
+
   /** The suspicion timeout shrinks with the logarithm of the confirmations (Lifeguard). */
-  #suspicionTimeoutMs(suspectedBy: ReadonlySet<ClusterId>): number {
+  #suspicionTimeoutMs(suspectedBy: ReadonlySet<ClusterId>, multiplier: number): number {
     const { suspicionTimeoutMs, suspicionTimeoutMinMs } = this.#limits;
-    const maxMs = suspicionTimeoutMs * this.#timeouts.localHealthMultiplier;
+    const maxMs = suspicionTimeoutMs * multiplier;
     const confirmations = Math.min(suspectedBy.size, CONFIRMATIONS_MAX);
     const share = Math.log(confirmations + 1) / Math.log(CONFIRMATIONS_MAX + 1);
     return maxMs - (maxMs - suspicionTimeoutMinMs) * share;

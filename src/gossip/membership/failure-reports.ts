@@ -1,3 +1,4 @@
+import { isReachable } from "../../model/member.ts";
 import type { ClusterId } from "../../model/names.ts";
 import type { Store } from "../../store/store.ts";
 import { signLoss } from "../../trust/signatures.ts";
@@ -5,6 +6,7 @@ import type { Loss } from "../../wire/frames.ts";
 import type { Handshake } from "../connections/handshake.ts";
 import type { Context } from "../context/context.ts";
 import type { ReplicatedLogs } from "../logs/replicated-logs.ts";
+import { HUB_LINKS } from "../overlay/topology.ts";
 import type { WantedSessions } from "../overlay/wanted-sessions.ts";
 import type { Session } from "../session/session.ts";
 import type { Sessions } from "../session/sessions.ts";
@@ -33,7 +35,7 @@ interface FailureReportsParts {
 
 /**
  * Sends and receives signed reports (`Loss`) that the connection to a cluster failed. A report does not change the state of a
- * peer. After reports from three clusters, this cluster probes the peer itself.
+ * peer. After reports from three clusters, or from the hubs, this cluster probes the peer itself.
  */
 export class FailureReports {
   readonly #context: Context;
@@ -103,9 +105,19 @@ export class FailureReports {
     reports.byReporter.set(reporter, loss);
     for (const session of this.#parts.sessions.open)
       if (session !== from) session.send({ kind: "losses", losses: [loss] });
-    if (reports.byReporter.size < REPORTERS_COUNT || reports.hasProbed) return;
+    if (reports.byReporter.size < this.#reportersNeeded || reports.hasProbed) return;
     reports.hasProbed = true;
     this.#parts.membership.get(cluster)?.reportedLost();
+  }
+
+  /** With hubs, a cluster has fewer than three sessions, so only its hubs can report it. */
+  get #reportersNeeded(): number {
+    const { wantedSessions, membership } = this.#parts;
+    if (wantedSessions.hubs.length === 0 || !this.#context.limits.hasFastDetection) return REPORTERS_COUNT;
+    const reachable = wantedSessions.hubs.filter((hub) =>
+      isReachable(membership.get(hub)?.state ?? "unreachable"),
+    );
+    return Math.min(reachable.length + Number(wantedSessions.isHub), HUB_LINKS);
   }
 
   /** The map is in the order of insertion, so the expired reports come first. */

@@ -8,7 +8,6 @@ import type { Session } from "../session/session.ts";
 import { CONFIRMATIONS_MAX } from "./failure-detector.ts";
 import type { FailureReports } from "./failure-reports.ts";
 import type { IndirectProbes } from "./indirect-probes.ts";
-import { LateHeartbeats } from "./late-heartbeats.ts";
 import type { Membership } from "./membership.ts";
 import type { Peer } from "./peer.ts";
 
@@ -30,9 +29,9 @@ interface Check {
   readonly nextPoll: Timer;
 }
 
-export const POLL_MS = 100;
+const POLL_MS = 100;
 /** A check ends without a result after this time. */
-export const CHECK_MAX_MS = 3_000;
+const CHECK_MAX_MS = 3_000;
 
 /**
  * Detects a failed host in a full mesh before the peer has missed three heartbeats. A check begins at the first late heartbeat,
@@ -40,16 +39,16 @@ export const CHECK_MAX_MS = 3_000;
  *
  * 1. It answers neither a direct probe nor an indirect one.
  * 2. The local kernel has to retransmit on all its sessions. This excludes a paused process, whose host still acknowledges data.
- * 3. Three other clusters report the same failure. If fewer other clusters are reachable, all of them must report it.
+ * 3. Three other clusters report the same failure. If fewer other clusters are reachable, all of them must report it. In a
+ *    set of two, no report is needed.
  *
  * Any other result changes nothing, so the usual timeouts apply. In particular, an acknowledgement is no sign of life: it may
- * come from a proxy.
+ * come from a proxy. A stall of this process does not end a check, because the kernel keeps sending.
  */
 export class HostChecks {
   readonly #context: Context;
   readonly #parts: HostChecksParts;
   readonly #checks = new Map<ClusterId, Check>();
-  readonly #lateHeartbeats = new WeakMap<Peer, LateHeartbeats>();
 
   constructor(context: Context, parts: HostChecksParts) {
     this.#context = context;
@@ -59,9 +58,7 @@ export class HostChecks {
   heartbeatLate(cluster: ClusterId): void {
     const peer = this.#parts.membership.get(cluster);
     if (!peer?.isDirectlyConnected || this.#running(cluster) !== undefined) return;
-    const late = this.#lateHeartbeats.get(peer) ?? new LateHeartbeats();
-    this.#lateHeartbeats.set(peer, late);
-    late.record(this.#context.nowMs);
+    peer.lateHeartbeats.record(this.#context.nowMs);
     this.#start(peer);
   }
 
@@ -89,11 +86,6 @@ export class HostChecks {
     }
   }
 
-  /** Ends all checks: while this process was paused, it could not receive their answers. */
-  resetAfterPause(): void {
-    for (const check of this.#checks.values()) this.#end(check);
-  }
-
   #start(peer: Peer): Check | undefined {
     if (!this.#isEligible(peer)) return undefined;
     const { nowMs, limits, timers } = this.#context;
@@ -118,12 +110,11 @@ export class HostChecks {
   #isEligible(peer: Peer): boolean {
     const { nowMs, limits } = this.#context;
     return (
-      limits.hasHostChecks &&
+      limits.hasFastDetection &&
       this.#parts.wantedSessions.isMesh &&
       peer.isDirectlyConnected &&
       peer.dialer.addresses.length > 0 &&
-      !this.#lateHeartbeats.get(peer)?.areFrequent(nowMs) &&
-      this.#confirmationsNeeded > 0
+      !peer.lateHeartbeats.areFrequent(nowMs)
     );
   }
 
@@ -152,7 +143,7 @@ export class HostChecks {
   }
 
   #suspectIfConfirmed(check: Check): void {
-    if (check.pending.size > 0 || check.confirmedBy.size < Math.max(this.#confirmationsNeeded, 1)) return;
+    if (check.pending.size > 0 || check.confirmedBy.size < this.#confirmationsNeeded) return;
     this.#end(check);
     check.peer.hostFailed(check.confirmedBy);
   }

@@ -7,7 +7,6 @@ import type { Context } from "../context/context.ts";
 import type { Timer } from "../context/timer-queue.ts";
 import { randomSample } from "../overlay/random-sample.ts";
 import type { Session } from "../session/session.ts";
-import type { Sessions } from "../session/sessions.ts";
 import type { FailureReports } from "./failure-reports.ts";
 import { IndirectProbes, type IndirectProbesParts } from "./indirect-probes.ts";
 import { RelayedLogs } from "./relayed-logs.ts";
@@ -16,7 +15,6 @@ import { UnverifiedClusters } from "./unverified-clusters.ts";
 
 interface IndirectLivenessParts extends IndirectProbesParts {
   readonly store: Store;
-  readonly sessions: Sessions;
   readonly failureReports: FailureReports;
 }
 

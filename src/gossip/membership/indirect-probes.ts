@@ -4,15 +4,18 @@ import { toHex } from "../../wire/binary.ts";
 import type { ProbeReply, ProbeRequest } from "../../wire/frames.ts";
 import { NONCE_BYTES } from "../../wire/heads.ts";
 import type { Handshake } from "../connections/handshake.ts";
+import type { Replicas } from "../connections/replicas.ts";
 import type { Context } from "../context/context.ts";
 import type { Timer } from "../context/timer-queue.ts";
 import type { ReplicatedLogs } from "../logs/replicated-logs.ts";
 import type { WantedSessions } from "../overlay/wanted-sessions.ts";
 import type { Session } from "../session/session.ts";
+import type { Sessions } from "../session/sessions.ts";
 import type { IndirectLiveness } from "./indirect-liveness.ts";
 import type { LocalHealth } from "./local-health.ts";
 import type { Membership } from "./membership.ts";
 import type { Peer } from "./peer.ts";
+import { RelayChecks } from "./relay-checks.ts";
 import type { Relays } from "./relays.ts";
 
 export interface IndirectProbesParts {
@@ -22,14 +25,16 @@ export interface IndirectProbesParts {
   readonly handshake: Handshake;
   readonly logs: ReplicatedLogs;
   readonly health: LocalHealth;
+  readonly replicas: Replicas;
+  readonly sessions: Sessions;
 }
 
 interface Probe {
   readonly target: ClusterId;
   /** Relays that have not answered. */
   readonly pending: Set<Session>;
-  /** Whether the probe belongs to a host check (`host-checks.ts`). If such a probe fails, the peer's state does not change. */
-  readonly isEarly: boolean;
+  /** The check that the probe belongs to, if any. If such a probe fails, that alone does not change the peer's state. */
+  readonly check: "host" | "relay" | undefined;
   readonly sentAtMs: number;
   readonly timeout: Timer;
 }
@@ -43,8 +48,11 @@ interface RelayedProbe {
 
 /** Maximum number of probes that are relayed at the same time. Further requests are answered without contacting the target. */
 const RELAYED_MAX_COUNT = 512;
-/** Maximum number of further relays if the clusters are not a full mesh. Even 1,000 clusters are only 3 or 4 hops apart. */
-const OVERLAY_HOPS = 8;
+/**
+ * Maximum number of further relays. Even 1,000 clusters are only 3 or 4 hops apart. In a full mesh, the probe of a missed peer
+ * allows none. `RelayChecks` recognises it by that.
+ */
+const HOPS_MAX = 8;
 /** Scheduled probes start in groups of this size, with a pause in between: a new daemon may discover hundreds of clusters. */
 const SCHEDULED_AT_ONCE = 2;
 const SCHEDULED_EVERY_MS = 100;
@@ -59,6 +67,7 @@ export class IndirectProbes {
   readonly #parts: IndirectProbesParts;
   readonly #relays: Relays;
   readonly #liveness: IndirectLiveness;
+  readonly #relayChecks: RelayChecks;
   readonly #probes = new Map<string, Probe>();
   readonly #relayed = new Map<string, RelayedProbe>();
   readonly #scheduled = new Set<ClusterId>();
@@ -69,16 +78,26 @@ export class IndirectProbes {
     this.#parts = parts;
     this.#relays = relays;
     this.#liveness = liveness;
+    this.#relayChecks = new RelayChecks(context, parts.membership, relays, this);
     this.#nextScheduled = context.timers.create(() => this.#probeScheduled());
   }
 
   isProbing(target: ClusterId): boolean {
-    return [...this.#probes.values()].some((probe) => probe.target === target && !probe.isEarly);
+    return [...this.#probes.values()].some((probe) => probe.target === target && probe.check === undefined);
   }
 
-  /** @param isRetry whether to use other relays than the first time, if there are any */
+  /**
+   * Probes a peer that this cluster misses.
+   * @param isRetry whether to use other relays than the first time, if there are any
+   */
   probe(target: ClusterId, isRetry = false): void {
-    this.probeThrough(target, this.#relays.forProbe(target, isRetry));
+    const relays = this.#relays.forProbe(target, isRetry);
+    const request = this.probeThrough(target, relays);
+    if (request === undefined || !this.#parts.wantedSessions.isMesh) return;
+    // Clusters that receive the peer's log through this one need the request to start a relay check. Their answers are ignored.
+    for (const session of this.#parts.sessions.open)
+      if (session.isFollowed({ origin: target, scope: "" }) && !relays.includes(session))
+        session.send(request);
   }
 
   /** Probes the target soon. Scheduled probes start in small groups. */
@@ -87,26 +106,47 @@ export class IndirectProbes {
     if (!this.#nextScheduled.isSet) this.#probeScheduled();
   }
 
-  probeThrough(target: ClusterId, relays: readonly Session[]): void {
-    if (relays.length > 0 && !this.isProbing(target)) this.#send(target, relays, false);
+  /** @returns undefined if no request was sent, because there is no relay or the target is being probed already */
+  probeThrough(
+    target: ClusterId,
+    relays: readonly Session[],
+    hops = this.#usualHops,
+  ): ProbeRequest | undefined {
+    if (relays.length === 0 || this.isProbing(target)) return undefined;
+    return this.#send(target, relays, hops, undefined);
   }
 
   /** Sends the probe of a host check to a connected peer, both directly and through relays. */
   probeEarly({ cluster, sessions }: Peer): void {
     const relays = this.#relays.choose(cluster, this.#context.limits.probeRelays);
-    this.#send(cluster, [...sessions.open, ...relays], true);
+    this.#send(cluster, [...sessions.open, ...relays], 0, "host");
   }
 
-  #send(target: ClusterId, relays: readonly Session[], isEarly: boolean): void {
+  /** Sends the probes of a relay check. Each has its own nonce, because a relay drops a probe that it is relaying already. */
+  probeRelayed(target: ClusterId, relays: readonly Session[]): void {
+    for (const relay of relays) this.#send(target, [relay], HOPS_MAX, "relay");
+  }
+
+  get #usualHops(): number {
+    return this.#parts.wantedSessions.isMesh ? 0 : HOPS_MAX;
+  }
+
+  #send(target: ClusterId, relays: readonly Session[], hops: number, check: Probe["check"]): ProbeRequest {
     const { nowMs, random, limits, timers } = this.#context;
     const nonce = Uint8Array.from({ length: NONCE_BYTES }, () => Math.floor(random() * 256));
     const key = toHex(nonce);
     const timeout = timers.create(() => this.#timedOut(key));
-    this.#probes.set(key, { target, pending: new Set(relays), isEarly, sentAtMs: nowMs, timeout });
+    this.#probes.set(key, { target, pending: new Set(relays), check, sentAtMs: nowMs, timeout });
     timeout.set(nowMs + limits.indirectProbeMs);
-    const hops = this.#parts.wantedSessions.isMesh ? 0 : OVERLAY_HOPS;
-    const asker = this.#parts.self.cluster;
-    for (const relay of relays) relay.send({ kind: "probeRequest", nonce, target, asker, hops });
+    const request: ProbeRequest = {
+      kind: "probeRequest",
+      nonce,
+      target,
+      asker: this.#parts.self.cluster,
+      hops,
+    };
+    for (const relay of relays) relay.send(request);
+    return request;
   }
 
   receive(session: Session, frame: ProbeRequest | ProbeReply): void {
@@ -128,7 +168,7 @@ export class IndirectProbes {
   #probeScheduled(): void {
     for (const target of [...this.#scheduled].slice(0, SCHEDULED_AT_ONCE)) {
       this.#scheduled.delete(target);
-      this.probe(target);
+      this.probeThrough(target, this.#relays.forProbe(target, false), HOPS_MAX);
     }
     if (this.#scheduled.size > 0) this.#nextScheduled.set(this.#context.nowMs + SCHEDULED_EVERY_MS);
   }
@@ -142,12 +182,15 @@ export class IndirectProbes {
   #relay(session: Session, request: ProbeRequest): void {
     const { target, hops } = request;
     const direct = this.#parts.membership.get(target)?.sessions.open.at(-1);
+    const replica = session.isWithReplica ? undefined : this.#parts.replicas.sessionTowards(target);
     const next = this.#relays.relayFor(target);
     if (this.#relayed.size >= RELAYED_MAX_COUNT) this.#answer(session, request);
     else if (direct !== undefined) this.#forward(session, direct, { ...request, hops: 0 });
+    else if (replica !== undefined) this.#forward(session, replica, request);
     else if (hops > 0 && next !== undefined && next !== session)
       this.#forward(session, next, { ...request, hops: hops - 1 });
     else this.#answer(session, request);
+    this.#relayChecks.receiveRequest(session, request);
   }
 
   #forward(from: Session, to: Session, request: ProbeRequest): void {
@@ -173,7 +216,7 @@ export class IndirectProbes {
     { nonce, target }: ProbeRequest,
     { signature, leafSha256 }: Pick<ProbeReply, "signature" | "leafSha256"> = UNSIGNED,
   ): void {
-    const heardMs = this.#parts.membership.get(target)?.sessions.lastHeardMs;
+    const heardMs = this.#parts.membership.get(target)?.heardByAnyReplicaMs;
     const heard = heardMs !== undefined && { heardMsAgo: Math.max(this.#context.nowMs - heardMs, 0) };
     to.send({ kind: "probeReply", nonce, target, ...heard, signature, leafSha256 });
   }
@@ -186,7 +229,7 @@ export class IndirectProbes {
     }
     const probe = this.#probes.get(key);
     if (probe === undefined || probe.target !== reply.target || !probe.pending.delete(session)) return;
-    const { target, pending, isEarly, sentAtMs } = probe;
+    const { target, pending, check, sentAtMs } = probe;
     const { self, logs } = this.#parts;
     const question = { asker: self.cluster, nonce: reply.nonce };
     if (
@@ -195,26 +238,30 @@ export class IndirectProbes {
     ) {
       probe.timeout.clear();
       this.#probes.delete(key);
-      if (isEarly) this.#parts.membership.get(target)?.hostAnswered();
+      if (check === "host") this.#parts.membership.get(target)?.hostAnswered();
+      else if (check === "relay") this.#relayChecks.probeSucceeded(target);
       else this.#liveness.probeSucceeded(target);
       return;
     }
     // The relay confirms the suspicion only if it has received nothing from the target since the probe began.
     const hasLostTarget = (reply.heardMsAgo ?? 0) > this.#context.nowMs - sentAtMs;
-    if (hasLostTarget && !isEarly) this.#parts.membership.get(target)?.confirmSuspicion(session.cluster);
+    if (check === "relay") this.#relayChecks.probeFailed(session, reply, sentAtMs);
+    if (hasLostTarget && check === undefined)
+      this.#parts.membership.get(target)?.confirmSuspicion(session.cluster);
     if (pending.size === 0) this.#fail(key, probe);
   }
 
   #timedOut(key: string): void {
     const probe = this.#probes.get(key);
     if (probe === undefined) return;
-    if (!probe.isEarly) for (const _ of probe.pending) this.#parts.health.recordProblem(this.#context.nowMs);
+    if (probe.check === undefined)
+      for (const _ of probe.pending) this.#parts.health.recordProblem(this.#context.nowMs);
     this.#fail(key, probe);
   }
 
-  #fail(key: string, { target, isEarly, timeout }: Probe): void {
+  #fail(key: string, { target, check, timeout }: Probe): void {
     timeout.clear();
     this.#probes.delete(key);
-    if (!isEarly) this.#parts.membership.get(target)?.probeEnded();
+    if (check === undefined) this.#parts.membership.get(target)?.probeEnded();
   }
 }

@@ -1,7 +1,6 @@
 import type { HeadMark, MemberPolicy, MemberRecord, PeerState, RestoredMember } from "../../model/member.ts";
 import type { ClusterId } from "../../model/names.ts";
 import type { Version } from "../../model/record.ts";
-import { isoTime } from "../../runtime/format-time.ts";
 import { compareMarks } from "../../store/log-state.ts";
 import type { Head } from "../../wire/heads.ts";
 import type { Links } from "../connections/links.ts";
@@ -9,6 +8,7 @@ import type { Replicas } from "../connections/replicas.ts";
 import type { Context } from "../context/context.ts";
 import type { Timer } from "../context/timer-queue.ts";
 import type { Session } from "../session/session.ts";
+import { AnnouncedMembership } from "./announced-membership.ts";
 import { Ban } from "./ban.ts";
 import { Dialer } from "./dialer.ts";
 import {
@@ -19,6 +19,7 @@ import {
 } from "./failure-detector.ts";
 import type { FailureReports } from "./failure-reports.ts";
 import type { IndirectProbes } from "./indirect-probes.ts";
+import { LateHeartbeats } from "./late-heartbeats.ts";
 import type { Membership } from "./membership.ts";
 import { latest, PeerSessions } from "./peer-sessions.ts";
 import { Refusals } from "./refusals.ts";
@@ -39,6 +40,7 @@ export class Peer {
   readonly restored: RestoredMember | undefined;
   readonly dialer: Dialer<Peer>;
   readonly sessions = new PeerSessions();
+  readonly lateHeartbeats = new LateHeartbeats();
   /** The version of this cluster's log (its exported records) that the peer last acknowledged. */
   acked: Version | undefined;
   /** Certificates issued before this time are ignored (wall clock, ms). */
@@ -49,13 +51,14 @@ export class Peer {
   readonly #ban: Ban;
   readonly #detector: FailureDetector;
   readonly #deadline: Timer;
-  #record: MemberRecord | undefined;
-  #leavingSinceMs: number | undefined;
+  readonly #nextRetry: Timer;
+  readonly #announced: AnnouncedMembership;
   #state: PeerState;
   #sinceMs: number;
   /** When the peer last proved that it is alive, directly or through others (monotonic). */
   #provedAliveMs: number | undefined;
   #hostAnsweredMs: number | undefined;
+  #connectedToReplicaMs: number | undefined;
   #instanceUid: string | undefined;
   #relayedMark: HeadMark | undefined;
 
@@ -75,12 +78,20 @@ export class Peer {
     this.#membership = membership;
     this.#parts = parts;
     this.#ban = new Ban(limits);
-    this.#detector = new FailureDetector(limits, parts.timeouts, nowMs, restored !== undefined);
+    this.#detector = new FailureDetector(
+      limits,
+      parts.timeouts,
+      this.lateHeartbeats,
+      nowMs,
+      restored !== undefined,
+    );
     this.#deadline = timers.create(() => this.#expire());
+    this.#nextRetry = timers.create(() => this.#retry());
+    this.#announced = new AnnouncedMembership(restored);
     this.#state = this.#assess().state;
     this.#sinceMs = restored?.sinceMs ?? wallMs;
     this.dialer = new Dialer<Peer>(context, parts.links.peerDialRules, this);
-    this.#setDeadline();
+    this.#setTimers();
   }
 
   get state(): PeerState {
@@ -103,11 +114,11 @@ export class Peer {
 
   /** The peer's description of itself. It comes first from the peer's hello message, and later from its signed log. */
   get record(): MemberRecord | undefined {
-    return this.#record;
+    return this.#announced.record;
   }
 
   get region(): string {
-    return this.#record?.region ?? this.restored?.region ?? "";
+    return this.record?.region ?? this.restored?.region ?? "";
   }
 
   get instanceUid(): string | undefined {
@@ -121,11 +132,20 @@ export class Peer {
 
   /** When the peer's host last responded: with data on a session, or to a check for host failure (monotonic). */
   get hostAnsweredMs(): number | undefined {
-    return latest(this.#hostAnsweredMs, this.sessions.lastHeardMs);
+    return this.#hostAnsweredMs;
+  }
+
+  /** When any replica of this cluster last received data on a session with the peer (monotonic). */
+  get heardByAnyReplicaMs(): number | undefined {
+    return latest(this.#connectedToReplicaMs, this.sessions.lastHeardMs);
   }
 
   get isDirectlyConnected(): boolean {
     return this.#detector.isConnected;
+  }
+
+  get isRestarting(): boolean {
+    return this.#detector.isRestarting;
   }
 
   get isMissing(): boolean {
@@ -141,9 +161,7 @@ export class Peer {
   }
 
   setRecord(record: MemberRecord): void {
-    this.#record = record;
-    if (record.state === "alive") this.#leavingSinceMs = undefined;
-    else this.#leavingSinceMs ??= this.#context.nowMs;
+    this.#announced.setRecord(record, this.#context.nowMs);
     this.#update();
     this.updateAddresses();
   }
@@ -151,7 +169,7 @@ export class Peer {
   /** Sets the addresses to dial: first those that the peer announced, then configured ones, then those from before a restart. */
   updateAddresses(): void {
     const { links } = this.#parts;
-    const current = [...(this.#record?.addresses ?? []), ...links.seeds.addressesOf(this.cluster)];
+    const current = [...(this.record?.addresses ?? []), ...links.seeds.addressesOf(this.cluster)];
     const all = new Set([...current, ...(this.restored?.addresses ?? [])]);
     this.dialer.setAddresses([...all].filter((address) => links.mayDialAddress(this.cluster, address)));
   }
@@ -172,7 +190,7 @@ export class Peer {
   }
 
   get bannedUntil(): string {
-    return this.#timeText(this.#context.nowMs + this.banMs);
+    return this.#context.timeText(this.#context.nowMs + this.banMs);
   }
 
   recordAlive(instanceUid: string): void {
@@ -206,6 +224,7 @@ export class Peer {
   }
 
   replicaConnectionChanged(isConnected: boolean): void {
+    if (isConnected) this.#connectedToReplicaMs = this.#context.nowMs;
     // If the peer's host seems to have failed, stay suspicious even if another replica of this cluster is still connected: that
     // replica may not have detected the failure yet.
     if (!isConnected) this.reportedLost("another replica of this cluster lost its connection");
@@ -224,12 +243,17 @@ export class Peer {
     this.#update(() => this.#detector.confirmSuspicion(from, this.#context.nowMs));
   }
 
-  /** Call it when this cluster and other clusters have found that the peer's host has failed (see `HostChecks`). */
+  /** Call it when `HostChecks` has found that the peer's host has failed. */
   hostFailed(confirmedBy: ReadonlySet<ClusterId>): void {
     const { nowMs } = this.#context;
-    const cause = `No message since ${this.#timeText(this.sessions.lastHeardMs ?? nowMs)}, and its host acknowledges no data`;
+    const cause = `No message since ${this.#context.timeText(this.#hostAnsweredMs ?? nowMs)}, and its host acknowledges no data`;
     this.#dialAll();
     this.#update(() => this.#detector.hostFailed(cause, confirmedBy, this.sessions.rttMs ?? 0, nowMs));
+  }
+
+  /** Call it when `RelayChecks` has found that no relay has a session with the peer. */
+  lostByRelays(cause: string, timeoutMs: number): void {
+    this.#update(() => this.#detector.lostByRelays(cause, timeoutMs, this.#context.nowMs));
   }
 
   /** Call it when a probe reply or a new connection shows that the peer's host works. Ends a suspicion set by `hostFailed`. */
@@ -246,6 +270,7 @@ export class Peer {
 
   sessionOpened({ hello }: Session): void {
     this.recordAlive(hello!.instanceUid);
+    this.#hostAnsweredMs = this.#context.nowMs;
     this.dialer.stop();
     this.dialer.reset();
     this.#update(() => this.#detector.connected());
@@ -270,7 +295,7 @@ export class Peer {
     const hasOther = this.sessions.open.some((other) => other !== session && other.silentAtMs > nowMs);
     if (!hasOther && this.#detector.isConnected) {
       this.#probe();
-      const since = this.#timeText(session.lastFrameMs);
+      const since = this.#context.timeText(session.lastFrameMs);
       this.#update(() => this.#detector.silent(`No message since ${since}`, nowMs));
     } else if (hasOther || !this.#detector.isProbedOrSuspect) {
       // The peer is alive, so only this session is broken. End it, because no new session is dialed while it exists.
@@ -279,6 +304,7 @@ export class Peer {
   }
 
   messageReceived(): void {
+    this.#hostAnsweredMs = this.#context.nowMs;
     if (this.#detector.isProbedOrSuspect) this.#update(() => this.#detector.messageReceived());
   }
 
@@ -287,6 +313,13 @@ export class Peer {
     if (this.sessions.open.some((other) => other !== session)) return;
     const boundMs = Math.min(withinMs, this.#context.limits.restartMaxMs);
     this.#update(() => this.#detector.restartAnnounced(boundMs, this.#context.nowMs));
+  }
+
+  /** Handles a restart that the peer announced to another replica of this cluster, if this one has no session with the peer. */
+  restartAnnouncedToReplica(): void {
+    const { limits, nowMs } = this.#context;
+    if (this.sessions.open.length === 0)
+      this.#update(() => this.#detector.restartAnnounced(limits.restartMaxMs, nowMs));
   }
 
   /**
@@ -302,14 +335,15 @@ export class Peer {
   }
 
   /** Restarts all timeouts: while this process was paused, it could not receive anything. */
-  resetAfterPause(): void {
+  resetAfterPause(pausedMs: number): void {
     for (const session of this.sessions.all) session.resetAfterPause();
-    this.#update(() => this.#detector.resetAfterPause(this.#context.nowMs));
+    this.#update(() => this.#detector.resetAfterPause(pausedMs, this.#context.nowMs));
     this.dialer.reset();
   }
 
   stop(): void {
     this.#deadline.clear();
+    this.#nextRetry.clear();
     this.dialer.stop();
   }
 
@@ -334,6 +368,14 @@ export class Peer {
     this.#parts.probes.probe(this.cluster);
   }
 
+  #retry(): void {
+    this.#nextRetry.set(this.#context.nowMs + this.#context.limits.suspectRetryMs);
+    if (this.sessions.isOpening) return;
+    // A host that acknowledges nothing is not burdened by parallel dials, and the first one after a short outage succeeds.
+    if (!this.#detector.isSuspectedEarly) this.#probe();
+    else if (this.#parts.links.mayDial(this)) this.dialer.dialAgain();
+  }
+
   #dialAll(): void {
     if (this.#parts.links.mayDial(this)) this.dialer.dialAll();
   }
@@ -343,20 +385,11 @@ export class Peer {
     if (this.#parts.policyOf(this.cluster).revoked)
       return { state: "revoked", cause: "Revoked by spec.revoked of its ClusterSetMember" };
     const detected = this.#detector.assessment;
-    if (this.#hasLeft(detected.state))
+    if (this.#announced.hasLeft(detected.state, this.#context.nowMs))
       return { state: "left", cause: "It announced that it leaves the clusterset" };
     return detected.state !== "connected" && this.#parts.replicas.isConnectedTo(this.cluster)
       ? { state: "connected", cause: "Connected to another replica of this cluster" }
       : detected;
-  }
-
-  /** Whether the peer has left: it announced `left`, or it announced `leaving` and is unreachable after its drain time. */
-  #hasLeft(detected: PeerState): boolean {
-    if (this.#record === undefined) return this.restored?.verdict === "left";
-    const { state, drainSeconds } = this.#record;
-    const leavingForMs = this.#context.nowMs - (this.#leavingSinceMs ?? this.#context.nowMs);
-    const hasDrained = state === "leaving" && leavingForMs >= drainSeconds * 1_000;
-    return state === "left" || (detected === "unreachable" && hasDrained);
   }
 
   /** Applies a change and determines the state again. If the state is new, starts probes if necessary and reports the state. */
@@ -364,7 +397,7 @@ export class Peer {
     const wasDirectlyConnected = this.isDirectlyConnected;
     change?.();
     if (this.isDirectlyConnected !== wasDirectlyConnected) this.#parts.replicas.reportConnections();
-    this.#setDeadline();
+    this.#setTimers();
     const from = this.#state;
     const { state } = this.#assess();
     if (state === from) return;
@@ -380,16 +413,13 @@ export class Peer {
     this.#membership.stateChanged(this, from);
   }
 
-  /** Formats a monotonic time as a date. Messages are stored, so a duration in them would become wrong. */
-  #timeText(atMs: number): string {
-    const { nowMs, wallMs } = this.#context;
-    return isoTime(Math.round((wallMs - nowMs + atMs) / 1_000) * 1_000);
-  }
-
-  #setDeadline(): void {
+  #setTimers(): void {
     const { deadlineMs } = this.#detector;
     if (deadlineMs === undefined) this.#deadline.clear();
     else this.#deadline.set(deadlineMs);
+    const { nowMs, limits } = this.#context;
+    if (!this.#detector.needsRetries(nowMs)) this.#nextRetry.clear();
+    else if (!this.#nextRetry.isSet) this.#nextRetry.set(nowMs + limits.suspectRetryMs);
   }
 }
 

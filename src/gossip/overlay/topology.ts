@@ -25,7 +25,8 @@ export interface Candidate {
 const OUTSIDE_LINKS = 2;
 /** Number of unreachable clusters that are dialed, so that the two halves of a clusterset connect again after a partition. */
 const UNREACHABLE_LINKS = 2;
-const HUB_LINKS = 2;
+/** Number of hubs with which every other cluster has a session. */
+export const HUB_LINKS = 2;
 /**
  * A cluster in the same region with an unknown round-trip time is assumed to need this share of the time of the slowest near
  * neighbour. Near neighbours are those that were chosen for their short round-trip time.

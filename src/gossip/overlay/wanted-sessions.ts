@@ -52,7 +52,12 @@ export class WantedSessions {
 
   /** Whether this cluster is one of the configured hubs, which relay everything to all others. */
   get isHub(): boolean {
-    return this.#preset.kind === "hubs" && this.#preset.hubs.includes(this.#self.cluster);
+    return this.hubs.includes(this.#self.cluster);
+  }
+
+  /** The configured hubs; empty in other topologies. */
+  get hubs(): readonly ClusterId[] {
+    return this.#preset.kind === "hubs" ? this.#preset.hubs : [];
   }
 
   has(cluster: ClusterId): boolean {

@@ -5,6 +5,11 @@ import type { Timer } from "../context/timer-queue.ts";
 import type { Session, SessionParts } from "./session.ts";
 import type { SilenceDetector } from "./silence-detector.ts";
 
+/** Time to read the frames that arrived while this process was busy. Node runs timers before it reads sockets. */
+const READ_MS = 50;
+/** Two heartbeats are never sent closer together than this share of their interval. */
+const GAP_MIN_RATIO = 0.8;
+
 /** Sends heartbeats on an open session, and checks whether those of the peer are late or missing. */
 export class Heartbeats {
   readonly #context: Context;
@@ -13,6 +18,10 @@ export class Heartbeats {
   readonly #detector: SilenceDetector;
   readonly #nextBeat: Timer;
   readonly #nextCheck: Timer;
+  /** The state of the next heartbeat. It is `unread` if it seems late, but may be waiting in the socket. */
+  #awaited: "inTime" | "unread" | "late" = "inTime";
+  /** When the last heartbeat arrived, if it was late. */
+  #lateArrivalMs: number | undefined;
 
   constructor(context: Context, parts: SessionParts, session: Session, detector: SilenceDetector) {
     this.#context = context;
@@ -34,7 +43,13 @@ export class Heartbeats {
   }
 
   receive(beat: Heartbeat): void {
-    this.#detector.receive(beat, this.#context.nowMs);
+    const { nowMs } = this.#context;
+    // A late heartbeat that the next one follows too soon was sent in time. After a stall of the peer, the gap would be normal.
+    if (this.#lateArrivalMs !== undefined && nowMs - this.#lateArrivalMs < GAP_MIN_RATIO * beat.intervalMs)
+      this.#parts.membership.get(this.#session.cluster)?.lateHeartbeats.recordNetworkDelay(nowMs);
+    this.#lateArrivalMs = this.#awaited === "late" ? nowMs : undefined;
+    this.#awaited = "inTime";
+    this.#detector.receive(beat, nowMs);
     if (this.#nextCheck.isSet) this.#nextCheck.set(this.#detector.lateAtMs);
   }
 
@@ -54,7 +69,11 @@ export class Heartbeats {
     const { lateAtMs, silentAtMs } = this.#detector;
     if (nowMs < lateAtMs) {
       this.#nextCheck.set(lateAtMs);
+    } else if (nowMs < silentAtMs && nowMs > lateAtMs + READ_MS && this.#awaited === "inTime") {
+      this.#awaited = "unread";
+      this.#nextCheck.set(Math.min(nowMs + READ_MS, silentAtMs));
     } else if (nowMs < silentAtMs) {
+      this.#awaited = "late";
       this.#nextCheck.set(silentAtMs);
       this.#parts.hostChecks.heartbeatLate(this.#session.cluster);
     } else {

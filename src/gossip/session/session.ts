@@ -206,7 +206,7 @@ export class Session {
   /** Restarts the timeouts of the session, because this process was paused. */
   resetAfterPause(): void {
     const { nowMs, limits } = this.#context;
-    this.#silence.frameReceived(nowMs);
+    this.#silence.resetAfterPause(nowMs);
     if (this.#helloTimeout.isSet) this.#helloTimeout.set(nowMs + limits.handshakeMs);
   }
 
@@ -272,7 +272,7 @@ export class Session {
     } else if (frame.kind === "losses") {
       this.#receiveLosses(frame.losses);
     } else if (frame.kind === "heard") {
-      replicas.receiveReport(this, frame.clusters, frame.missedServices);
+      replicas.receiveReport(this, frame);
     } else if (isSyncFrame(frame)) {
       this.#synchronise(frame, "session", sizeBytes, logSync);
       if (frame.kind === "heads" && frame.forwardTo !== undefined) stallBypass.forward(this, frame.forwardTo);

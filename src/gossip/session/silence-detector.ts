@@ -33,14 +33,19 @@ export class SilenceDetector {
   #received = 0n;
   #lastBeatMs: number | undefined;
   #lastHeardMs: number;
+  /** Like `#lastHeardMs`, but not changed by {@link resetAfterPause}. */
+  #lastReceivedMs: number;
   #intervalMs = FIRST_INTERVAL_MS;
   #gapMeanMs: number | undefined;
   #gapVariance = 0;
   #rttMs: number | undefined;
+  /** The shortest round trip. Unlike the average, it does not grow when packets are lost. */
+  #rttMinMs: number | undefined;
 
   constructor(silenceMaxMs: number, nowMs: number) {
     this.#silenceMaxMs = silenceMaxMs;
     this.#lastHeardMs = nowMs;
+    this.#lastReceivedMs = nowMs;
   }
 
   get lastFrameMs(): number {
@@ -53,8 +58,11 @@ export class SilenceDetector {
 
   /** When the next heartbeat counts as late. The time allows for one TCP retransmission, which takes two round trips. */
   get lateAtMs(): number {
-    const retransmissionMs = Math.max(2.5 * (this.#rttMs ?? 0), RETRANSMISSION_MIN_MS);
-    return Math.min(this.#lastHeardMs + JITTER_FACTOR * this.#intervalMs + retransmissionMs, this.silentAtMs);
+    const retransmissionMs = Math.max(2.5 * (this.#rttMinMs ?? 0), RETRANSMISSION_MIN_MS);
+    return Math.min(
+      this.#lastReceivedMs + JITTER_FACTOR * this.#intervalMs + retransmissionMs,
+      this.silentAtMs,
+    );
   }
 
   /** When the peer counts as silent if nothing is received until then. */
@@ -66,6 +74,12 @@ export class SilenceDetector {
   }
 
   frameReceived(nowMs: number): void {
+    this.#lastHeardMs = nowMs;
+    this.#lastReceivedMs = nowMs;
+  }
+
+  /** Restarts the time until the peer counts as silent. A late heartbeat stays late: it only starts a host check. */
+  resetAfterPause(nowMs: number): void {
     this.#lastHeardMs = nowMs;
   }
 
@@ -104,6 +118,7 @@ export class SilenceDetector {
 
   #addRtt(rttMs: number): void {
     if (rttMs < 0) return; // The peer reported a wrong `echoAgeUs`.
+    this.#rttMinMs = Math.min(this.#rttMinMs ?? rttMs, rttMs);
     this.#rttMs = (this.#rttMs ?? rttMs) + WEIGHT * (rttMs - (this.#rttMs ?? rttMs));
   }
 }

@@ -1240,7 +1240,8 @@ export declare type ProbeRequest = Message<"causeway.gossip.v1.ProbeRequest"> & 
   asker: string;
 
   /**
-   * How many more relays without a session with the target may pass the request on: at most 15.
+   * How many more relays without a session with the target may pass the request on: at most 15. In a full mesh, it is 0 if the
+   * asker misses the target, which starts a relay check (see README.md).
    *
    * @generated from field: uint32 hops = 4;
    */
@@ -1274,7 +1275,7 @@ export declare type ProbeReply = Message<"causeway.gossip.v1.ProbeReply"> & {
   target: string;
 
   /**
-   * Milliseconds since the sender last received a frame from the target. Absent if it never did.
+   * Milliseconds since the sender or another replica of it last received a frame from the target. Absent if none ever did.
    *
    * @generated from field: optional uint64 heard_ms_ago = 3;
    */
@@ -1399,6 +1400,13 @@ export declare type Heard = Message<"causeway.gossip.v1.Heard"> & {
    * @generated from field: repeated string missed_services = 2;
    */
   missedServices: string[];
+
+  /**
+   * Clusters that have announced a restart to the sender. Their absence from `clusters` is no failure.
+   *
+   * @generated from field: repeated string restarting = 3;
+   */
+  restarting: string[];
 };
 
 /**

@@ -9,7 +9,7 @@ import type {
 } from "../../../src/gossip/context/transport.ts";
 import type { ProblemCode } from "../../../src/model/problems.ts";
 import type { Random } from "../../../src/runtime/random.ts";
-import { Acknowledgements, resentAfterMs } from "./tcp.ts";
+import { Acknowledgements, handshakeMs, resentAfterMs } from "./tcp.ts";
 import type { Timeline } from "./timeline.ts";
 
 /** Network path from one host to another. */
@@ -55,8 +55,6 @@ const PACKET_BYTES = 1_400;
 /** A link with more queued data applies backpressure. */
 const BUFFER_BYTES = 64 * 1024;
 const DIAL_TIMEOUT_MS = 3_000;
-/** Round trips before a link is open: for TCP, TLS 1.3 and the stream. */
-const HANDSHAKE_ROUND_TRIPS = 3;
 
 /** Ordered, reliable streams between hosts, with latency and faults. */
 export class Network {
@@ -198,8 +196,9 @@ class Stream {
     const to = this.#to;
     this.#timeline.after(DIAL_TIMEOUT_MS, () => this.#from.run(() => this.#timedOut()));
     if (to === undefined || !to.isReachable) return;
-    const { latencyMs } = this.#pathOf(this.#from.name, to.name);
-    this.#timeline.after(2 * latencyMs * HANDSHAKE_ROUND_TRIPS, () => this.#handshake(target, to));
+    const { latencyMs, lossRatio } = this.#pathOf(this.#from.name, to.name);
+    const isLost = (): boolean => lossRatio > 0 && this.#random() < lossRatio;
+    this.#timeline.after(handshakeMs(latencyMs, isLost), () => this.#handshake(target, to));
   }
 
   /**

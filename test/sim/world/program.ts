@@ -33,8 +33,9 @@ export async function loadProgram(folder: string): Promise<Program> {
   return { Core: withFormerNames(core.Core), Store: watched(store.Store) };
 }
 
-/** The names that limits had in the first release. */
+/** The names that limits had in released versions. */
 const FORMER_LIMITS = {
+  hasFastDetection: "hasHostChecks",
   suspicionTimeoutMs: "holdMs",
   suspicionTimeoutMinMs: "holdMinMs",
   violationsMax: "offences",

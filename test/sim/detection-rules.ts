@@ -1,0 +1,123 @@
+import assert from "node:assert/strict";
+import { randomSample } from "../../src/gossip/overlay/random-sample.ts";
+import type { Random } from "../../src/runtime/random.ts";
+import { detectionTimes, startIdleSet } from "./detection.ts";
+import type { Fault } from "./faults/faults.ts";
+import { clusterNames, type Simulation } from "./simulation.ts";
+import { type Program, THIS_PROGRAM } from "./world/program.ts";
+import { between, pick, seededRandom } from "./world/random.ts";
+
+/** Maximum time from the failure of a cluster until all others find it unreachable, by the shape of the set. */
+const DETECTED_WITHIN_MS = { two: 3_500, mesh: 3_500, cutLink: 7_500, outboundOnly: 7_500 };
+type Shape = keyof typeof DETECTED_WITHIN_MS;
+
+const STALL_MS = 700;
+const PAUSE_MS = 3_000;
+const RESTART_MAX_MS = 10_000;
+/** An older relay requests probes from only six other clusters. */
+const OLDER_RELAY_CLUSTERS_MAX = 7;
+const OBSERVED_MS = 15_000;
+
+interface Trial {
+  readonly shape: Shape;
+  readonly set: Simulation;
+  /** The cluster that fails. In a set with relays, another cluster has no session with it. */
+  readonly target: string;
+  /** Whether a daemon runs this version. The rules apply only to those. */
+  readonly isCurrent: (name: string) => boolean;
+}
+
+/**
+ * Applies one fault to a healthy set, with the default timeouts, and checks these rules:
+ * - A pause of 3 s or an announced restart of any daemon makes no cluster unreachable.
+ * - A failed cluster is unreachable in time, see {@link DETECTED_WITHIN_MS}.
+ * - A stall of an observer delays that by no more than the stall.
+ */
+export function checkDetection(
+  seed: number,
+  programOf: (name: string) => Program = () => THIS_PROGRAM,
+): void {
+  const random = seededRandom(`${seed} detection`);
+  const trial = startTrial(seed, random, programOf);
+  if (random() < 0.5) checkTolerated(trial, random);
+  else checkDetected(trial, random);
+}
+
+function startTrial(seed: number, random: Random, programOf: (name: string) => Program): Trial {
+  const shape = pick(random, Object.keys(DETECTED_WITHIN_MS) as Shape[]);
+  const names = clusterNames(shape === "two" ? 2 : pick(random, [3, 3, 3, 4, 5, 9]));
+  const [target, observer] = randomSample(random, names, 2) as [string, string];
+  const set = startIdleSet(names.length, {
+    seed: `${seed} detection`,
+    path: { latencyMs: between(random, 1, 50) },
+    outboundOnly: shape === "outboundOnly" ? [target, observer] : [],
+    replicated: shape !== "cutLink" && random() < 0.4 ? [pick(random, names)] : [],
+    programOf,
+  });
+  if (shape === "cutLink") {
+    set.inject({ atMs: 0, kind: "cut", a: target, b: observer, isOneWay: false, forMs: 120_000 });
+    set.advance(6_000);
+  }
+  set.advance(between(random, 0, 5_000));
+  return { shape, set, target, isCurrent: (name) => programOf(name) === THIS_PROGRAM };
+}
+
+function checkTolerated({ shape, set, isCurrent }: Trial, random: Random): void {
+  const a = pick(random, set.clusters).name;
+  const fault: Fault =
+    random() < 0.5
+      ? { atMs: 0, kind: "stop", a, forMs: PAUSE_MS }
+      : { atMs: 0, kind: "restart", a, forMs: between(random, 100, RESTART_MAX_MS) };
+  const firstNote = set.notes.length;
+  set.inject(fault);
+  set.advance(OBSERVED_MS);
+  for (const { by, note } of set.notes.slice(firstNote)) {
+    if (note.kind !== "peerState" || note.to !== "unreachable" || !isCurrent(by)) continue;
+    assert.fail(`${describe(shape, set, [fault])}: ${by} found ${note.cluster} unreachable: ${note.cause}`);
+  }
+}
+
+function checkDetected(trial: Trial, random: Random): void {
+  const { shape, set, target } = trial;
+  const observers = set.clusters.filter(({ cluster }) => cluster !== target).map(({ name }) => name);
+  const isSilent = random() < 0.8;
+  const faults = set.clusters
+    .filter(({ cluster }) => cluster === target)
+    .flatMap(({ name: a }): Fault[] => [
+      { atMs: 0, kind: "crash", a, isSilent, forMs: OBSERVED_MS },
+      ...(isSilent ? [{ atMs: 0, kind: "isolate", a, forMs: OBSERVED_MS } as const] : []),
+    ]);
+  // Only in these shapes does a host check find the failure.
+  const hasStall = isSilent && (shape === "two" || shape === "mesh") && random() < 0.5;
+  const stall: Fault = {
+    atMs: between(random, 0, 3_000),
+    kind: "stop",
+    a: pick(random, observers),
+    forMs: STALL_MS,
+  };
+  if (hasStall) set.timeline.after(stall.atMs, () => set.inject(stall));
+  const limitMs = DETECTED_WITHIN_MS[shape] + (hasStall ? STALL_MS : 0);
+  const times = detectionTimes(set, target, faults, OBSERVED_MS - 1);
+  for (const name of observers.filter((observer) => hasTimeLimit(trial, observer))) {
+    const tookMs = times.get(name) ?? Number.POSITIVE_INFINITY;
+    const what = describe(shape, set, hasStall ? [...faults, stall] : faults);
+    assert.ok(tookMs <= limitMs, `${what}: ${name} detected the failure after ${tookMs} ms`);
+  }
+}
+
+/** Older versions do not take part in all checks, so some observers keep the usual timeouts. */
+function hasTimeLimit({ shape, set, target, isCurrent }: Trial, observer: string): boolean {
+  const others = set.clusters.filter(({ cluster }) => cluster !== target);
+  if (others.every(({ name }) => isCurrent(name))) return true;
+  const hasOlderReplicas = others.some(({ name, cluster }) => name !== cluster && !isCurrent(name));
+  return (
+    isCurrent(observer) &&
+    shape !== "mesh" &&
+    !hasOlderReplicas &&
+    set.clusters.length <= OLDER_RELAY_CLUSTERS_MAX
+  );
+}
+
+function describe(shape: Shape, { clusters }: Simulation, faults: readonly Fault[]): string {
+  return `Healthy set (${shape}) of ${clusters.map(({ name }) => name).join(", ")} with ${JSON.stringify(faults)}`;
+}
