@@ -21,8 +21,8 @@ const DRIVER = fileURLToPath(new URL("driver.ts", import.meta.url));
 const ENDPOINTS = 3;
 /** Time for kube-proxy and the agents to process the Services, and for the daemons' first import reports. */
 const REST_MS = 8_000;
-/** The import has ended after this time without a write. The last status of an export comes up to 11 s after the first. */
-const QUIET_MS = 12_000;
+/** The import has ended after this time without a write. The last status of an export comes up to about 14 s after the first. */
+const QUIET_MS = 15_000;
 const IMPORTED_WITHIN_MS = 3_600_000;
 /** Linux counts CPU time in /proc in hundredths of a second. */
 const TICKS_PER_SECOND = 100;
@@ -39,7 +39,7 @@ export interface AgentCost {
 }
 
 export interface Measurement extends ImportTimes {
-  /** Requests of both agents, without watches, and without the renewal of Leases and ClusterSetMembers. */
+  /** Requests of both agents, without watches, and without those for Leases and ClusterSetMembers. */
   readonly requests: readonly AuditEvent[];
   readonly apiServerCpuSeconds: number;
   /** The exporter and the importer. Empty for the floor. */

@@ -1,9 +1,14 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { writes } from "../../test/cluster/support/audit.ts";
+import type { TestCluster } from "../../test/cluster/support/test-cluster.ts";
 import { ClusterPair, isWrite, type Measurement, type Memory } from "./cluster-pair.ts";
 import type { Pair } from "./driver.ts";
 import { type Recording, record } from "./replay.ts";
 
-/** A cluster can export at most this many services. */
-const MAX_SERVICES = 10_000;
+/** With many more services, the API servers would rotate their audit logs, and requests would not be counted. */
+const MAX_SERVICES = 2_000;
+/** How long the writes of a restarted daemon are counted. */
+const RESTART_MS = 10_000;
 
 /** @param count the value of `--services`. The process ends if it is invalid */
 export function serviceNames(count: string): readonly string[] {
@@ -14,15 +19,23 @@ export function serviceNames(count: string): readonly string[] {
   return Array.from({ length: Number(count) }, (_, at) => `many-${at}`);
 }
 
-/** Measures Causeway on new clusters, and records the objects that it wrote. */
+/** Measures Causeway on new clusters, and records the objects that it wrote. Then it restarts the importer. */
 export async function measureCauseway(names: readonly string[]): Promise<Measurement & Pair<Recording>> {
   await using pair = await ClusterPair.start({ withDaemons: true });
   const pids = pair.both.map(({ daemon }) => daemon.pid);
-  return {
-    ...(await pair.measure({ names, version: "v1beta1" }, pids)),
-    exporter: await record(pair.exporter, names),
-    importer: await record(pair.importer, names),
-  };
+  const measurement = await pair.measure({ names, version: "v1beta1" }, pids);
+  const [exporter, importer] = [await record(pair.exporter, names), await record(pair.importer, names)];
+  await printWritesOfRestart(pair.importer);
+  return { ...measurement, exporter, importer };
+}
+
+async function printWritesOfRestart(cluster: TestCluster): Promise<void> {
+  const sinceMs = Date.now();
+  await cluster.restart("SIGTERM");
+  await sleep(RESTART_MS);
+  const groups = Map.groupBy(writes(cluster, sinceMs), (write) => write);
+  const counts = Array.from(groups, ([write, { length }]) => `${length} × ${write}`);
+  console.log(`  Causeway's writes after a restart without changes: ${counts.join(", ")}`);
 }
 
 function memoryText({ residentMiB, anonymousMiB }: Memory): string {
@@ -36,8 +49,8 @@ function figuresOf({
   apiServerCpuSeconds,
   agents,
 }: Measurement): [string, string][] {
-  const writes = requests.filter(isWrite);
-  const kinds = Map.groupBy(writes, ({ objectRef }) =>
+  const written = requests.filter(isWrite);
+  const kinds = Map.groupBy(written, ({ objectRef }) =>
     [objectRef?.resource, objectRef?.subresource].filter(Boolean).join("/"),
   );
   const ofAgents = (what: string, figure: (agent: Measurement["agents"][number]) => string) =>
@@ -49,8 +62,8 @@ function figuresOf({
     ofAgents("CPU time", ({ cpuSeconds }) => `${cpuSeconds.toFixed(1)} s`),
     ofAgents("MiB before, resident (anonymous)", ({ before }) => memoryText(before)),
     ofAgents("MiB after, resident (anonymous)", ({ after }) => memoryText(after)),
-    ["reads in both clusters", String(requests.length - writes.length)],
-    ["writes in both clusters", String(writes.length)],
+    ["reads in both clusters", String(requests.length - written.length)],
+    ["writes in both clusters", String(written.length)],
     ...Array.from(kinds, ([kind, { length }]): [string, string] => [`  ${kind}`, String(length)]),
   ];
 }

@@ -3,27 +3,20 @@ import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { startClusters } from "../../test/cluster/harness/clusters.ts";
-import { Run, removeLeftovers } from "../../test/cluster/harness/runs.ts";
-import { findPrograms } from "../../test/cluster/programs/programs.ts";
-import { requireMachine } from "../../test/cluster/programs/requirements.ts";
 import { writes } from "../../test/cluster/support/audit.ts";
 import { HELLO, HELLO_PORTS, helloService } from "../../test/cluster/support/hello.ts";
-import type { EndpointSlice, ServiceImport } from "../../test/cluster/support/objects.ts";
+import type { EndpointSlice } from "../../test/cluster/support/objects.ts";
 import { Scene } from "../../test/cluster/support/scene.ts";
-import { TestCluster } from "../../test/cluster/support/test-cluster.ts";
-import { waitFor } from "../../test/cluster/wait.ts";
+import type { TestCluster } from "../../test/cluster/support/test-cluster.ts";
+import { ClusterPair } from "../bulk-import/cluster-pair.ts";
 import { percentile } from "../support/demo.ts";
 
 // Starts two clusters with real kube-apiservers and kube-proxies (test/README.md lists the requirements), and changes the
 // readiness of an endpoint in east. Measures when west's API server has the change, and when the last new connection from west
-// reaches the endpoint that is no longer ready. Then measures the import of 1,000 services into west, and the writes after a
-// restart without changes.
+// reaches the endpoint that is no longer ready.
 
 /** Number of changes, for example `node bench/daemon/kubernetes.ts 40`. */
 const CHANGES = Number(process.argv[2] ?? 100);
-const SERVICES = 1_000;
-const AT_ONCE = 8;
 const SLICE_TARGET_MS = 500;
 const CONNECTION_TARGET_MS = 1_500;
 const CALLER = fileURLToPath(new URL("kubernetes-caller.ts", import.meta.url));
@@ -146,82 +139,6 @@ function print(what: string, samples: readonly number[], targetMs: number): void
   console.log(`${what}: p50 ${p50} ms, p99 ${p99} ms (target ${targetMs} ms), of ${samples.length}`);
 }
 
-async function measureFirstImport(scene: Scene, east: TestCluster, west: TestCluster): Promise<void> {
-  const before = (await importsOf(scene, west)).length;
-  let sinceMs: number;
-  {
-    using _stopped = west.daemon.stopped("SIGTERM");
-    const names = Array.from({ length: SERVICES }, (_, at) => `many-${at}`);
-    await Promise.all(Array.from({ length: AT_ONCE }, () => exportAll(scene, east, names)));
-    sinceMs = Date.now();
-  }
-  await waitFor(
-    "all imports",
-    async () => {
-      const ready = (await importsOf(scene, west)).filter(({ spec }) => (spec.ips?.length ?? 0) > 0);
-      return ready.length === before + SERVICES || undefined;
-    },
-    { timeoutMs: 600_000, everyMs: 250 },
-  );
-  const seconds = ((Date.now() - sinceMs) / 1_000).toFixed(1);
-  await sleep(5_000);
-  const count = writes(west, sinceMs).length;
-  console.log(
-    `${SERVICES} services imported ${seconds} s after the daemon was started, with ${(count / SERVICES).toFixed(2)} writes each`,
-  );
-}
-
-function importsOf(scene: Scene, cluster: TestCluster): Promise<readonly ServiceImport[]> {
-  return cluster.api.list<ServiceImport>(scene.path("serviceimports"));
-}
-
-async function exportAll(scene: Scene, east: TestCluster, names: string[]): Promise<void> {
-  for (let name = names.pop(); name !== undefined; name = names.pop()) {
-    const at = Number(name.slice("many-".length));
-    await east.create(scene.path("services"), { metadata: { name }, spec: { ports: HELLO_PORTS } });
-    await east.create(scene.path("endpointslices"), {
-      metadata: { name, labels: { "kubernetes.io/service-name": name } },
-      addressType: "IPv4",
-      ports: HELLO_PORTS,
-      endpoints: Array.from({ length: 3 }, (_, each) => ({
-        addresses: [`10.200.${at >> 6}.${((at & 63) << 2) + each}`],
-      })),
-    });
-    await east.export(scene.namespace, name);
-  }
-}
-
-async function measureRestart(west: TestCluster): Promise<void> {
-  const sinceMs = Date.now();
-  await west.restart("SIGTERM");
-  await sleep(10_000);
-  console.log(`writes after a restart with nothing changed: ${writes(west, sinceMs).join(", ")}`);
-}
-
-requireMachine();
-const stop = new AbortController();
-const programs = await findPrograms({ folder: undefined, kubernetes: undefined }, console.log, stop.signal);
-await removeLeftovers();
-const options = {
-  clusterCount: 2,
-  families: ["IPv4"],
-  reverse: false,
-  withDaemons: true,
-  isBare: false,
-  isReplicated: false,
-} as const;
-await using harness = new Run();
-const running = await startClusters(
-  harness,
-  options,
-  programs,
-  (text) => stop.abort(new Error(text)),
-  stop.signal,
-);
-const clusters = running.facts.clusters.map((facts) => new TestCluster(facts, running.facts.kubectl));
-const [east, west] = [clusters[0]!, clusters[1]!];
-await using scene = await Scene.open(clusters);
-await measureChanges(scene, east, west);
-await measureFirstImport(scene, east, west);
-await measureRestart(west);
-for (const cluster of clusters) cluster[Symbol.dispose]();
+await using pair = await ClusterPair.start({ withDaemons: true });
+await using scene = await Scene.open(pair.both);
+await measureChanges(scene, pair.exporter, pair.importer);
