@@ -1,8 +1,7 @@
-import { existsSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import type { ApiFacts } from "../../test/cluster/harness/facts.ts";
-import { kubeconfig } from "../../test/cluster/harness/kubeconfig.ts";
 import { ManagedProcess } from "../../test/cluster/harness/processes.ts";
 import type { TestCluster } from "../../test/cluster/support/test-cluster.ts";
 import { auditedAccount, ClusterPair, type Measurement } from "./cluster-pair.ts";
@@ -19,6 +18,11 @@ const NEEDS = `  Skipped: this comparison needs the agent of Submariner Lighthou
     --services  at the default limit of 5 requests per second, the agent needs about 4 s for each`;
 const OWN_NAMESPACE = "submariner-operator";
 const BROKER_NAMESPACE = "submariner-k8s-broker";
+/** The agent rejects its own flag `--kubeconfig`. This script gives it the files of a ServiceAccount in its own mount namespace. */
+const AS_IN_A_POD = `mount -t tmpfs tmpfs /var/run
+mkdir -p /var/run/secrets/kubernetes.io
+ln -s "$0" /var/run/secrets/kubernetes.io/serviceaccount
+exec "$1"`;
 
 const { values } = parseArgs({
   options: {
@@ -57,16 +61,21 @@ async function startAgent(
 ): Promise<ManagedProcess> {
   const { id, folder, nodes } = cluster.facts;
   const { url, caPem, token } = await auditedAccount(cluster);
-  const file = join(folder, "lighthouse.kubeconfig");
-  writeFileSync(file, kubeconfig([{ name: id, server: url, caPem, token }]), { mode: 0o600 });
+  const account = join(folder, "serviceaccount");
+  mkdirSync(account);
+  writeFileSync(join(account, "token"), token);
+  writeFileSync(join(account, "ca.crt"), caPem);
+  const { hostname, port } = new URL(url);
   const spec = {
     name: `Lighthouse of ${id}`,
-    program,
-    args: ["--kubeconfig", file],
+    program: "unshare",
+    args: ["--mount", "sh", "-ec", AS_IN_A_POD, account, program],
     namespace: nodes[0]!.namespace,
     logFile: join(folder, "lighthouse.log"),
     environment: {
       ...process.env,
+      KUBERNETES_SERVICE_HOST: hostname,
+      KUBERNETES_SERVICE_PORT: port,
       SUBMARINER_CLUSTERID: id,
       SUBMARINER_NAMESPACE: OWN_NAMESPACE,
       BROKER_K8S_APISERVER: new URL(broker.url).host,
