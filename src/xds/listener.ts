@@ -25,16 +25,9 @@ interface Connection {
   pieces: number;
 }
 
-/** Accepts gRPC connections until the thread ends. Call it once in a thread that has no other HTTP/2 server. */
-export async function listen(settings: ThreadSettings, streams: Streams): Promise<HostPort> {
-  const listener = new Listener(settings, streams);
-  const server = createServer({ noDelay: true }, (socket) => listener.accept(socket));
-  await once(server.listen({ ...settings.listen, backlog: settings.limits.maxStreams }), "listening");
-  const { address, port } = server.address() as AddressInfo;
-  return { host: address, port };
-}
-
-class Listener {
+/** Accepts gRPC connections, and passes their calls to {@link Streams}. Its thread must have no other HTTP/2 server. */
+export class Listener {
+  readonly #server = createServer({ noDelay: true }, (socket) => this.#accept(socket));
   readonly #settings: ThreadSettings;
   readonly #streams: Streams;
   readonly #allowed: AddressRanges;
@@ -65,7 +58,20 @@ class Listener {
     );
   }
 
-  accept(socket: Socket): void {
+  async listen(): Promise<HostPort> {
+    const { listen, limits } = this.#settings;
+    await once(this.#server.listen({ ...listen, backlog: limits.maxStreams }), "listening");
+    const { address, port } = this.#server.address() as AddressInfo;
+    return { host: address, port };
+  }
+
+  async close(): Promise<void> {
+    const closed = once(this.#server.close(), "close");
+    for (const { socket } of this.#connections.values()) socket.destroy();
+    await closed;
+  }
+
+  #accept(socket: Socket): void {
     socket.on("error", () => {}); // The socket closes after an error.
     const peer = peerOf(socket);
     // An IPv6 socket reports an IPv4 client as `::ffff:10.0.0.1`.
@@ -75,11 +81,15 @@ class Listener {
     const count = this.#connectionsBySource.get(source) ?? 0;
     if (source === "" || this.#connections.has(peer)) socket.destroy();
     else if (allow.length > 0 && !this.#allowed.has({ address: source }))
-      this.#close(connection, "notAllowed", "Its address is not in xds.allow");
+      this.#refuse(connection, "notAllowed", "Its address is not in xds.allow");
     else if (count >= limits.maxStreamsPerSource)
-      this.#close(connection, "tooManyConnections", `Its address has ${count} connections`);
+      this.#refuse(connection, "tooManyConnections", `Its address has ${count} connections`);
     else if (this.#connections.size >= limits.maxStreams)
-      this.#close(connection, "tooManyConnections", `xds.maxStreams allows ${limits.maxStreams} connections`);
+      this.#refuse(
+        connection,
+        "tooManyConnections",
+        `xds.maxStreams allows ${limits.maxStreams} connections`,
+      );
     else this.#open(peer, connection);
   }
 
@@ -94,7 +104,7 @@ class Listener {
     this.#injector.injectConnection(socket);
   }
 
-  #close({ socket, source }: Connection, reason: XdsRefusalReason, message: string): void {
+  #refuse({ socket, source }: Connection, reason: XdsRefusalReason, message: string): void {
     if (socket.destroyed) return;
     this.#streams.recordRefusal(source, { reason, message });
     socket.destroy();
@@ -106,12 +116,12 @@ class Listener {
     if (connection === undefined) return;
     const { maxPiecesPerRequest, maxRequestBytes, maxStreamsPerSource } = this.#settings.limits;
     if (addTo(this.#streamsBySource, connection.source, 1) > 2 * maxStreamsPerSource)
-      this.#close(connection, "tooManyStreams", "Its address leaves too many refused streams open");
+      this.#refuse(connection, "tooManyStreams", "Its address leaves too many refused streams open");
     // `prependListener` does not start the flow of data, which grpc-js controls.
     stream.prependListener("data", () => {
       connection.pieces += 1;
       if (connection.pieces > maxPiecesPerRequest)
-        this.#close(connection, "invalidRequest", `A request has more than ${maxPiecesPerRequest} pieces`);
+        this.#refuse(connection, "invalidRequest", `A request has more than ${maxPiecesPerRequest} pieces`);
     });
     stream.once("close", () => {
       addTo(this.#streamsBySource, connection.source, -1);

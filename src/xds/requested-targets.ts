@@ -7,7 +7,7 @@ import type { Table } from "../resolve/table/table.ts";
 import type { Clock } from "../runtime/clock.ts";
 import { inSlices } from "../runtime/event-loop.ts";
 import { explainLookup, formatTarget, type Lookup, lookUp, parseTarget, type Target } from "./targets.ts";
-import type { ToThread } from "./worker-messages.ts";
+import type { TargetEndpoints } from "./worker-messages.ts";
 
 const MAX_LISTED_UNKNOWN = 20;
 
@@ -33,7 +33,7 @@ interface Requested {
 /** The targets that clients request. Looks up their endpoints at first, and after each change of their service. */
 export class RequestedTargets implements Disposable {
   readonly #options: TargetOptions;
-  readonly #send: (targets: ToThread) => void;
+  readonly #send: (targets: TargetEndpoints) => void;
   readonly #all = new Map<string, Requested>();
   readonly #namesByService = new Map<ServiceName, Set<string>>();
   /** Why a target is unknown, by its name. */
@@ -43,7 +43,7 @@ export class RequestedTargets implements Disposable {
   #isStarting = true;
   #isRunning = false;
 
-  constructor(options: TargetOptions, send: (targets: ToThread) => void) {
+  constructor(options: TargetOptions, send: (targets: TargetEndpoints) => void) {
     this.#options = options;
     this.#send = send;
     this.#startup = options.clock.setTimer(options.startupMs, () => {

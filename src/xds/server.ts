@@ -7,10 +7,11 @@ import type { ServiceName } from "../model/names.ts";
 import type { ExplainedTarget, XdsFacts, XdsReport } from "../model/xds.ts";
 import { MODULE_EXTENSION } from "../runtime/command-names.ts";
 import { RequestedTargets, type TargetOptions } from "./requested-targets.ts";
-import type { FromThread, ThreadSettings } from "./worker-messages.ts";
+import type { FromThread, ThreadSettings, ToThread } from "./worker-messages.ts";
 import { XDS_LIMITS, type XdsLimits } from "./xds-limits.ts";
 
 const RESTART_DELAY_MS = 1_000;
+const CLOSE_TIMEOUT_MS = 5_000;
 const LOG_INTERVAL_MS = 60_000;
 const NO_STREAMS: XdsReport = {
   streams: 0,
@@ -36,6 +37,7 @@ export class XdsServer implements AsyncDisposable {
   readonly #options: XdsOptions;
   readonly #targets: RequestedTargets;
   #thread: Worker | undefined;
+  #exited: Promise<unknown> = Promise.resolve();
   #address: HostPort;
   /** Why no thread listens. */
   #error: string | undefined;
@@ -47,7 +49,7 @@ export class XdsServer implements AsyncDisposable {
   private constructor(options: XdsOptions) {
     this.#options = options;
     this.#address = options.listen;
-    this.#targets = new RequestedTargets(options, (targets) => this.#thread?.postMessage(targets));
+    this.#targets = new RequestedTargets(options, (targets) => this.#post({ kind: "endpoints", targets }));
   }
 
   /** @throws DaemonError PORT_TAKEN or CONFIG_INVALID */
@@ -95,7 +97,14 @@ export class XdsServer implements AsyncDisposable {
     this.#isClosed = true;
     this.#restart?.[Symbol.dispose]();
     this.#targets[Symbol.dispose]();
-    await this.#thread?.terminate();
+    // The thread closes its connections first: Node aborts the process if a thread is terminated while it reads HTTP/2 data.
+    this.#post({ kind: "close" });
+    using _timeout = this.#options.clock.setTimer(CLOSE_TIMEOUT_MS, () => void this.#thread?.terminate());
+    await this.#exited;
+  }
+
+  #post(message: ToThread): void {
+    this.#thread?.postMessage(message);
   }
 
   /** Resolves when the thread listens. */
@@ -108,6 +117,7 @@ export class XdsServer implements AsyncDisposable {
       name: "xds",
     });
     this.#thread = thread;
+    this.#exited = new Promise((ended) => thread.once("exit", ended));
     let error: unknown = new Error("the thread has ended");
     let isListening = false;
     thread.on("message", (message: FromThread) => {

@@ -41,8 +41,6 @@ export class Stream {
   readonly outdatedTypes = new Set<"listener" | "cluster">();
   /** Targets whose current endpoints the client lacks. */
   readonly outdatedTargets = new Set<string>();
-  /** The response that is being sent. There is at most one. */
-  unsent: { readonly sizeBytes: number; readonly timeout: Disposable } | undefined;
   responseCount = 0;
   readonly #sinceMs: number;
   #node = "";

@@ -14,7 +14,7 @@ import {
   TYPE_URLS,
 } from "./messages.ts";
 import { type Source, Stream, type Transport } from "./stream.ts";
-import type { ToThread } from "./worker-messages.ts";
+import type { TargetEndpoints } from "./worker-messages.ts";
 import type { XdsLimits } from "./xds-limits.ts";
 
 /** Minimum time between two rounds of responses. The changes of many services then share a response. */
@@ -37,6 +37,12 @@ interface RequestedTarget {
   resource?: Uint8Array;
 }
 
+interface UnsentResponse {
+  readonly sizeBytes: number;
+  readonly sinceMs: number;
+  readonly timeout: Disposable;
+}
+
 /**
  * The xDS protocol for all streams. Every name has a listener and a cluster, which depend only on the name. So no resource is
  * ever deleted, and only the endpoints change.
@@ -56,6 +62,9 @@ export class Streams {
   };
   /** Streams that may have something to send in the next round. */
   readonly #due = new Set<Stream>();
+  /** The response that is being sent on a stream, oldest first. */
+  readonly #unsent = new Map<Stream, UnsentResponse>();
+  #unsentBytes = 0;
   #requestChanges = new Map<string, boolean>();
   #isRoundScheduled = false;
   #lastRoundMs = Number.NEGATIVE_INFINITY;
@@ -113,7 +122,7 @@ export class Streams {
     this.#idleSources.set(source.address, source);
   }
 
-  update(targets: ToThread): void {
+  update(targets: TargetEndpoints): void {
     for (const [name, priorities] of targets) {
       const target = this.#targets.get(name);
       if (target === undefined) continue;
@@ -268,19 +277,19 @@ export class Streams {
   #send(stream: Stream): void {
     const { source, transport } = stream;
     const { maxUnsentBytesPerSource, sendTimeoutMs } = this.#limits;
-    if (stream.unsent !== undefined || source.unsentBytes >= maxUnsentBytesPerSource) return;
+    if (this.#unsent.has(stream) || source.unsentBytes >= maxUnsentBytesPerSource) return;
+    if (!this.#makeRoom()) {
+      this.#schedule(stream);
+      return;
+    }
     const next = this.#takeResources(stream);
     if (next === undefined) return;
     this.#responses += 1;
     stream.responseCount += 1;
     const bytes = encodeResponse(next.type, next.resources, String(stream.responseCount));
-    const timeout = this.#clock.setTimer(sendTimeoutMs, () => {
-      const message = `It has not read a response for ${sendTimeoutMs / 1_000} s`;
-      this.recordRefusal(source.address, { reason: "notReading", message });
-      this.release(stream);
-      transport.abort();
-    });
-    stream.unsent = { sizeBytes: bytes.length, timeout };
+    const timeout = this.#clock.setTimer(sendTimeoutMs, () => this.#abort(stream, sendTimeoutMs));
+    this.#unsent.set(stream, { sizeBytes: bytes.length, sinceMs: this.#clock.now(), timeout });
+    this.#unsentBytes += bytes.length;
     source.unsentBytes += bytes.length;
     transport.write(bytes, () => {
       this.#onSent(stream);
@@ -288,12 +297,32 @@ export class Streams {
     });
   }
 
+  /** Closes the slowest streams while too much is unsent. @returns whether a further response may be sent */
+  #makeRoom(): boolean {
+    const { maxUnsentBytes, crowdedSendTimeoutMs } = this.#limits;
+    for (const [oldest, { sinceMs }] of this.#unsent) {
+      if (this.#unsentBytes < maxUnsentBytes) break;
+      if (this.#clock.now() - sinceMs < crowdedSendTimeoutMs) return false;
+      this.#abort(oldest, crowdedSendTimeoutMs);
+    }
+    return true;
+  }
+
+  #abort(stream: Stream, timeoutMs: number): void {
+    const message = `It has not read a response for ${timeoutMs / 1_000} s`;
+    this.recordRefusal(stream.source.address, { reason: "notReading", message });
+    this.release(stream);
+    stream.transport.abort();
+  }
+
   #onSent(stream: Stream): void {
-    const { source, unsent } = stream;
+    const { source } = stream;
+    const unsent = this.#unsent.get(stream);
     if (unsent === undefined) return;
     const wasBlocked = source.unsentBytes >= this.#limits.maxUnsentBytesPerSource;
     unsent.timeout[Symbol.dispose]();
-    stream.unsent = undefined;
+    this.#unsent.delete(stream);
+    this.#unsentBytes -= unsent.sizeBytes;
     source.unsentBytes -= unsent.sizeBytes;
     if (wasBlocked) for (const each of source.streams) this.#schedule(each);
   }

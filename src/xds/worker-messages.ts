@@ -11,7 +11,11 @@ export interface ThreadSettings {
 }
 
 /** The endpoints of requested targets, by name. */
-export type ToThread = ReadonlyMap<string, readonly Priority[]>;
+export type TargetEndpoints = ReadonlyMap<string, readonly Priority[]>;
+
+export type ToThread =
+  | { readonly kind: "endpoints"; readonly targets: TargetEndpoints }
+  | { readonly kind: "close" };
 
 export type FromThread =
   | { readonly kind: "listening"; readonly address: HostPort }

@@ -2,7 +2,7 @@
 
 import { parentPort, workerData } from "node:worker_threads";
 import { systemClock } from "../runtime/clock.ts";
-import { listen } from "./listener.ts";
+import { Listener } from "./listener.ts";
 import { Streams } from "./streams.ts";
 import type { FromThread, ThreadSettings, ToThread } from "./worker-messages.ts";
 
@@ -13,8 +13,12 @@ const parent = parentPort!;
 const post = (message: FromThread): void => parent.postMessage(message);
 
 const streams = new Streams(settings.limits, systemClock, (targets) => post({ kind: "requested", targets }));
-parent.on("message", (targets: ToThread) => streams.update(targets));
-post({ kind: "listening", address: await listen(settings, streams) });
+const listener = new Listener(settings, streams);
+post({ kind: "listening", address: await listener.listen() });
+parent.on("message", (message: ToThread) => {
+  if (message.kind === "endpoints") streams.update(message.targets);
+  else void listener.close().then(() => process.exit()); // Ends only this thread.
+});
 
 let reported = "";
 setInterval(() => {

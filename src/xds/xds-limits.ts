@@ -22,6 +22,9 @@ export interface XdsLimits {
   readonly responseBytes: number;
   /** While the responses that a source has not read have this size, it receives no further ones. */
   readonly maxUnsentBytesPerSource: number;
+  /** The same for all sources together. While it is reached, `crowdedSendTimeoutMs` applies. */
+  readonly maxUnsentBytes: number;
+  readonly crowdedSendTimeoutMs: number;
   /** A connection is closed if a response cannot be sent within this time. */
   readonly sendTimeoutMs: number;
 }
@@ -43,6 +46,8 @@ export const XDS_LIMITS: Omit<XdsLimits, "maxStreams"> = {
   requestBurstBytes: 64 * MIB,
   responseBytes: 64 * KIB,
   maxUnsentBytesPerSource: 2 * MIB,
+  maxUnsentBytes: 64 * MIB,
+  crowdedSendTimeoutMs: 3_000,
   sendTimeoutMs: 60_000,
 };
 

@@ -3,7 +3,7 @@ import { promisify } from "node:util";
 import { Server, ServerCredentials, type sendUnaryData } from "@grpc/grpc-js";
 import type { DemoPorts } from "../../src/demo/clusters.ts";
 import type { RunningCluster } from "../../src/demo/demo.ts";
-import type { Draft, ResourceName } from "../../src/embedded-kubernetes/api/objects.ts";
+import type { ResourceName } from "../../src/embedded-kubernetes/api/objects.ts";
 import type { Explanation } from "../../src/resolve/report/explain.ts";
 import { exportService, openDemoClusters, status } from "../daemon/demo-clusters.ts";
 import { MEMBERS, SLICES } from "../daemon/kinds.ts";
@@ -85,8 +85,8 @@ export async function openScene(configure: Configure, programs: readonly ClientP
         ...storage.get(POLICIES, ECHO),
         spec: { targetRef: { name: "echo" }, ...spec },
       };
-      if (storage.get(POLICIES, ECHO) === undefined) storage.create(POLICIES, draft as Draft);
-      else storage.update(POLICIES, draft as Draft);
+      if (storage.get(POLICIES, ECHO) === undefined) storage.create(POLICIES, draft);
+      else storage.update(POLICIES, draft);
     },
     setDrain({ api, id }: RunningCluster, isDrained: boolean): void {
       api.storage.patch(MEMBERS, { name: id }, { spec: { drain: isDrained ? { reason: "test" } : null } });

@@ -215,6 +215,16 @@ describe("XdsServer", () => {
     await receives(xds.connect().watch([TARGET]), "10.1.0.1");
   });
 
+  test("lets its thread end by itself while clients connect", async () => {
+    const exitCodes: number[] = [];
+    const onThread = (thread: Worker) => thread.once("exit", (code) => exitCodes.push(code));
+    await using xds = await startServer(cartAt("10.1.0.1"), { onThread });
+    const clients = Array.from({ length: 50 }, () => xds.connect().watch([TARGET]));
+    await receives(clients[0]!, "10.1.0.1");
+    await xds.server[Symbol.asyncDispose]();
+    assert.deepEqual(exitCodes, [0]);
+  });
+
   test("names the setting if its port is taken", async () => {
     await using xds = await startServer(undefined);
     await assert.rejects(startServer(undefined, { listen: xds.server.address }), {

@@ -92,6 +92,17 @@ describe("Streams", () => {
     assert.deepEqual([stalled.end, neighbour.responses], ["aborted", ["a=10.1.0.1"]]);
   });
 
+  test("closes the slowest clients early if all together leave too much unread", async () => {
+    const { clock, connect, publish } = setUp({ maxUnsentBytes: 1 });
+    const [stalled, other] = [connect(), connect("10.0.0.2")];
+    stalled.isReading = false;
+    for (const client of [stalled, other]) await client.request("endpoints", ["a"]);
+    await publish({ a: "10.1.0.1" });
+    assert.deepEqual([stalled.end, other.responses], ["", []]);
+    await clock.advance(XDS_LIMITS.crowdedSendTimeoutMs);
+    assert.deepEqual([stalled.end, other.end, other.responses], ["aborted", "", ["a=10.1.0.1"]]);
+  });
+
   test("splits a large change into several responses", async () => {
     const { connect, publish } = setUp({ responseBytes: 1 });
     const client = connect();

@@ -15,6 +15,7 @@ import {
   MINUTE_MS,
   makeContext,
   makeEndpoint,
+  makeFacts,
   makeState,
   NORTH,
   resolve,
@@ -125,6 +126,15 @@ describe("prioritizeEndpoints", () => {
     );
     const hosts = chosen?.clusters.find(({ cluster }) => cluster === WEST)?.endpoints.map(({ host }) => host);
     assert.deepEqual(hosts, ["10.2.0.2", "10.2.0.3", "10.2.0.4"]);
+  });
+
+  test("makes a cluster the last resort if its pods cannot be reached", () => {
+    const facts = [makeFacts(WEST, { pathEvidence: "unresponsive" })];
+    for (const failover of [wishes(), wishes({ rules: CANARY })])
+      assert.deepEqual(summarize(resolve([pods(EAST, 2), pods(WEST, 2)], { facts, failover })), [
+        "chosen: east 2 100%",
+        "last resort: west 2 100%",
+      ]);
   });
 
   test("keeps the shares when it takes a sample", () => {
