@@ -198,6 +198,11 @@ export class Kubectl implements AsyncDisposable {
     await this.api[Symbol.asyncDispose]();
   }
 
+  /** The namespace in which kubectl works without `--namespace`. */
+  async defaultNamespace(): Promise<string> {
+    return (await this.#readConfig("{.contexts[0].context.namespace}")) || "default";
+  }
+
   /** `kubectl config current-context` would ignore a `--context` that a wrapper adds, and so name another cluster. */
   async #readCurrentContext(): Promise<string> {
     try {

@@ -117,7 +117,11 @@ export async function openHttp(components: Components, stack: AsyncDisposableSta
       whatIf: async (losses, client) =>
         components.resolver === undefined
           ? forecastOf(new Map())
-          : components.resolver.forecast(losses, client),
+          : components.resolver.forecast(
+              losses,
+              client,
+              (service) => components.kubernetes?.controllers?.attached.services.of(service) ?? [],
+            ),
       failed: (error, url) => log.error({ err: error, url }, "bug: HTTP request failed"),
     },
   });

@@ -1,4 +1,5 @@
 import type { Kubernetes } from "../kubernetes/kubernetes.ts";
+import type { AttachedService } from "../model/attached-service.ts";
 import type { FailoverRules } from "../model/failover.ts";
 import type { ImportedService } from "../model/imported-service.ts";
 import { isReachable, type MemberView } from "../model/member.ts";
@@ -14,6 +15,8 @@ import { Packer } from "../resolve/table/compact-endpoints.ts";
 import { isSameService, shareEndpoints } from "../resolve/table/compare-services.ts";
 import { Table } from "../resolve/table/table.ts";
 import {
+  type AttachedConsequence,
+  attachedConsequences,
   type Consequence,
   consequenceOf,
   type Forecast,
@@ -168,18 +171,22 @@ export class Resolver implements Disposable {
   async forecast(
     losses: readonly Loss[],
     signal: AbortSignal,
+    attachedTo: (service: ServiceName) => readonly AttachedService[] = () => [],
   ): Promise<Omit<Forecast, "without"> | undefined> {
     const consequences = new Map<ServiceName, Consequence>();
+    const attached: AttachedConsequence[] = [];
     let untilMs = performance.now() + SLICE_MS;
     for (const imported of this.#table.values()) {
       const { service } = imported;
-      consequences.set(service, consequenceOf(imported, this.#inputOf(service), losses));
+      const input = this.#inputOf(service);
+      consequences.set(service, consequenceOf(imported, input, losses));
+      attached.push(...attachedConsequences(attachedTo(service), imported, input, losses));
       if (performance.now() < untilMs) continue;
       await nextTurn();
       if (signal.aborted) return undefined;
       untilMs = performance.now() + SLICE_MS;
     }
-    return forecastOf(consequences);
+    return forecastOf(consequences, attached);
   }
 
   #add(service: ServiceName): void {

@@ -1,6 +1,9 @@
+import type { AttachedService } from "../model/attached-service.ts";
 import type { ImportedService } from "../model/imported-service.ts";
 import { byText, isClusterId, type ServiceName } from "../model/names.ts";
 import type { Endpoint, ServiceExportState } from "../model/record.ts";
+import { attachImport } from "./attach/attach-import.ts";
+import { attachedObject } from "./report/attachment-report.ts";
 import { eligibilityText, percent } from "./report/failover-text.ts";
 import { countReached, type Reach, reachOf } from "./report/traffic-share.ts";
 import { type ResolveInput, resolveService } from "./resolve.ts";
@@ -54,9 +57,55 @@ export function consequenceOf(
   input: ResolveInput,
   losses: readonly Loss[],
 ): Consequence {
-  const states = input.states.map((state) => withoutLost(state, input.factsOf(state.cluster), losses));
-  if (states.every((state, at) => state === input.states[at])) return { kind: "same" };
-  const after = resolveService({ ...input, states });
+  const after = resolveWithout(before, input, losses);
+  return after === before ? { kind: "same" } : compare(before, after);
+}
+
+/** The effect of a loss on an attached Service. Names of fields are a public interface. */
+export type AttachedConsequence = Exclude<Consequence, { readonly kind: "same" }> & {
+  readonly service: ServiceName;
+  readonly import: ServiceName;
+  /** Whether the Service's own pods are lost. A drain of their cluster does not have this effect: they keep their traffic. */
+  readonly losesOwnPods: boolean;
+};
+
+/** Like {@link consequenceOf}, for the Services that are attached to an import. Leaves out those that would not change. */
+export function attachedConsequences(
+  services: readonly AttachedService[],
+  before: ImportedService,
+  input: ResolveInput,
+  losses: readonly Loss[],
+): readonly AttachedConsequence[] {
+  if (services.length === 0) return [];
+  const { self } = input;
+  const after = resolveWithout(before, input, losses);
+  return services.flatMap((attached) => {
+    const { view } = attachImport(attached, before, self.cluster);
+    if (view === undefined) return [];
+    const ownEndpoints = attached.ownEndpoints && failLost(attached.ownEndpoints, self, losses);
+    const consequence = compare(view, attachImport({ ...attached, ownEndpoints }, after, self.cluster).view);
+    if (consequence.kind === "same") return [];
+    const losesOwnPods = ownEndpoints !== attached.ownEndpoints;
+    return { service: attached.service, import: before.service, ...consequence, losesOwnPods };
+  });
+}
+
+/** @returns `before` if none of its endpoints is lost */
+function resolveWithout(
+  before: ImportedService,
+  input: ResolveInput,
+  losses: readonly Loss[],
+): ImportedService | undefined {
+  const states = input.states.map((state): ServiceExportState => {
+    const endpoints = failLost(state.endpoints, input.factsOf(state.cluster), losses);
+    return endpoints === state.endpoints ? state : { ...state, endpoints };
+  });
+  return states.every((state, at) => state === input.states[at])
+    ? before
+    : resolveService({ ...input, states });
+}
+
+function compare(before: ImportedService, after: ImportedService | undefined): Consequence {
   const reach: Reach = after === undefined ? new Map() : reachOf(after);
   const [was, is] = [reachText(reachOf(before)), reachText(reach)];
   if (was === is) {
@@ -84,21 +133,20 @@ function listLastResorts({ clusters }: ImportedService, reach: Reach): readonly 
   });
 }
 
-/** @returns the same object if none of its endpoints is lost */
-function withoutLost(
-  state: ServiceExportState,
+/** @returns the same list if none of its endpoints is lost */
+function failLost(
+  endpoints: readonly Endpoint[],
   { cluster, region, zone }: ClusterFacts,
   losses: readonly Loss[],
-): ServiceExportState {
+): readonly Endpoint[] {
   const isLost = (endpoint: Endpoint) => {
     const names = { cluster, region, zone: endpoint.zone ?? zone };
     return losses.some(({ kind, name }) => names[kind] === name);
   };
-  if (!state.endpoints.some(isLost)) return state;
-  const endpoints = state.endpoints.map((each) =>
+  if (!endpoints.some(isLost)) return endpoints;
+  return endpoints.map((each) =>
     isLost(each) ? { ...each, ready: false, serving: false, terminating: false } : each,
   );
-  return { ...state, endpoints };
 }
 
 /** For example `east 67 %, west 33 %`. */
@@ -117,6 +165,8 @@ export interface Forecast {
   readonly lastResort: readonly ServiceConsequence<"lastResort">[];
   readonly moved: readonly ServiceConsequence<"moved">[];
   readonly reduced?: readonly ServiceConsequence<"reduced">[];
+  /** Attached Services whose traffic would change. Absent if there are none. */
+  readonly attached?: readonly AttachedConsequence[];
 }
 
 type ServiceConsequence<Kind extends Consequence["kind"]> = { readonly service: ServiceName } & Extract<
@@ -124,7 +174,10 @@ type ServiceConsequence<Kind extends Consequence["kind"]> = { readonly service: 
   { readonly kind: Kind }
 >;
 
-export function forecastOf(consequences: ReadonlyMap<ServiceName, Consequence>): Omit<Forecast, "without"> {
+export function forecastOf(
+  consequences: ReadonlyMap<ServiceName, Consequence>,
+  attached: readonly AttachedConsequence[] = [],
+): Omit<Forecast, "without"> {
   const sorted = [...consequences].sort(([a], [b]) => byText(a, b));
   const all = sorted.map(([service, consequence]) => ({ service, ...consequence }));
   return {
@@ -133,11 +186,12 @@ export function forecastOf(consequences: ReadonlyMap<ServiceName, Consequence>):
     lastResort: all.filter((each) => each.kind === "lastResort"),
     moved: all.filter((each) => each.kind === "moved"),
     reduced: all.filter((each) => each.kind === "reduced"),
+    ...(attached.length > 0 && { attached: attached.toSorted((a, b) => byText(a.service, b.service)) }),
   };
 }
 
 export function forecastText(forecast: Forecast): string {
-  const { without, services, nothing, lastResort, moved, reduced = [] } = forecast;
+  const { without, services, nothing, lastResort, moved, reduced = [], attached = [] } = forecast;
   const sameCount = services - nothing.length - lastResort.length - moved.length - reduced.length;
   const counts = [
     `${nothing.length} would have no endpoints`,
@@ -146,18 +200,36 @@ export function forecastText(forecast: Forecast): string {
     ...(reduced.length === 0 ? [] : [`${reduced.length} would have fewer endpoints`]),
     `${sameCount} would not change`,
   ];
+  const also =
+    attached.length === 0
+      ? ""
+      : `; ${attached.length} attached ${attached.length === 1 ? "Service" : "Services"} would change`;
+  const all = [...nothing, ...lastResort, ...moved, ...reduced].map((each) => ({
+    ...each,
+    name: each.service,
+  }));
+  const named = [...all, ...attached.map((each) => ({ ...each, name: attachedObject(each.service) }))];
   return [
-    `Without ${without.join(" and ")}, of ${services} ${services === 1 ? "service" : "services"}: ${counts.join(", ")}`,
-    ...nothing.map(({ service, before }) => `NO ENDPOINTS  ${service}: now ${before}`),
-    ...lastResort.map(
-      ({ service, before, after, because }) =>
-        `LAST RESORT   ${service}: ${before} -> ${after}, but ${because}`,
-    ),
-    ...moved.map(({ service, before, after }) => `moves         ${service}: ${before} -> ${after}`),
-    ...reduced.map(
-      ({ service, clusters, before, after }) =>
-        `fewer         ${service}: ${after} of ${before} endpoints left in ${clusters}`,
+    `Without ${without.join(" and ")}, of ${services} ${services === 1 ? "service" : "services"}: ${counts.join(", ")}${also}`,
+    ...KINDS.flatMap((kind) =>
+      named.flatMap((each) => (each.kind === kind ? consequenceLine(each.name, each) : [])),
     ),
     "",
   ].join("\n");
+}
+
+/** The worst first. */
+const KINDS = ["nothing", "lastResort", "moved", "reduced"] as const;
+
+function consequenceLine(name: string, consequence: Exclude<Consequence, { readonly kind: "same" }>): string {
+  switch (consequence.kind) {
+    case "nothing":
+      return `NO ENDPOINTS  ${name}: now ${consequence.before}`;
+    case "lastResort":
+      return `LAST RESORT   ${name}: ${consequence.before} -> ${consequence.after}, but ${consequence.because}`;
+    case "moved":
+      return `moves         ${name}: ${consequence.before} -> ${consequence.after}`;
+    case "reduced":
+      return `fewer         ${name}: ${consequence.after} of ${consequence.before} endpoints left in ${consequence.clusters}`;
+  }
 }

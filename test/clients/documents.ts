@@ -28,6 +28,11 @@ export function allCommandsOf(markdown: string): string {
     .join("");
 }
 
+/** Returns the texts of all `yaml` blocks of a Markdown text. */
+export function allYamlOf(markdown: string): readonly string[] {
+  return Array.from(markdown.matchAll(/^```yaml\n([\s\S]*?)^```$/gm), ([, text = ""]) => text);
+}
+
 /** Replaces the ports and process ids in the document with those of a demo. */
 export function adaptTo(demo: Demo, commands: string): string {
   const find = (number: number) => demo.clusters[number - 1];

@@ -157,6 +157,7 @@ components:
             lastRefusal: {$ref: "#/components/schemas/Refusal"}
         exports: {type: array, items: {$ref: "#/components/schemas/Export"}}
         imports: {type: array, items: {$ref: "#/components/schemas/Import"}}
+        attached: {type: array, description: Services with the annotation causeway.dev/attach., items: {$ref: "#/components/schemas/AttachedService"}}
         dns: {$ref: "#/components/schemas/Dns"}
         outside: {$ref: "#/components/schemas/OutsideZone"}
         xds: {$ref: "#/components/schemas/Xds"}
@@ -291,6 +292,31 @@ components:
         derivedService: {type: string}
         slices: {type: array, items: {type: string}}
         conditions: {type: array, items: {$ref: "#/components/schemas/Condition"}}
+    AttachedService:
+      type: object
+      required: [service, attached, keepsOwnPods, rule, shares, reserve, problems]
+      properties:
+        service: {type: string}
+        import: {type: string, description: Absent if the annotations are invalid.}
+        attached: {type: boolean, description: False if Causeway adds no endpoints to the Service.}
+        keepsOwnPods: {type: boolean, description: Whether the Service has endpoints of its own.}
+        rule: {type: string}
+        shares:
+          type: array
+          description: Each cluster's part of new connections.
+          items:
+            type: object
+            properties:
+              cluster: {type: string}
+              percent: {type: number}
+        reserve: {type: array, description: Clusters that take over without the daemon., items: {type: string}}
+        problems:
+          type: array
+          items:
+            type: object
+            properties:
+              reason: {type: string, description: A code of problems.md.}
+              message: {type: string}
     Dns:
       type: object
       required: [synced]
@@ -469,6 +495,7 @@ components:
         type: {type: string}
         ips: {type: array, items: {type: string}}
         rule: {type: string, description: The policy or default that applies.}
+        attached: {type: array, description: The Services that are attached to the import or have its name., items: {$ref: "#/components/schemas/AttachedService"}}
         passedOver: {type: array, description: Rules with a lower precedence., items: {type: string}}
         places:
           type: array
@@ -575,6 +602,21 @@ components:
               clusters: {type: string}
               before: {type: integer}
               after: {type: integer}
+        attached:
+          type: array
+          description: Attached Services whose traffic would change. The other fields are those of the list that kind names.
+          items:
+            type: object
+            required: [service, import, kind, losesOwnPods]
+            properties:
+              service: {type: string}
+              import: {type: string}
+              kind: {type: string, enum: [nothing, lastResort, moved, reduced]}
+              losesOwnPods: {type: boolean, description: "Whether its own pods are lost. In a drain, they keep their traffic."}
+              before: {description: "A text, or a number for reduced."}
+              after: {description: "A text, or a number for reduced."}
+              because: {type: string}
+              clusters: {type: string}
     Trace:
       type: object
       required: [service, cluster, leader, changes]

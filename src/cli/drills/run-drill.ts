@@ -1,5 +1,5 @@
 import type { Forecast } from "../../resolve/what-if.ts";
-import { forecastLines, readForecast } from "../inspect/forecast.ts";
+import { forecastLines, listEndangered, readForecast } from "../inspect/forecast.ts";
 import type { Cluster } from "../operate/clusterset.ts";
 import type { Health } from "../operate/health.ts";
 import { oneLine, type Session } from "../operate/session.ts";
@@ -80,8 +80,8 @@ async function runIfSafe(
   { injector, holdMs, isDryRun }: DrillOptions,
 ): Promise<DrillResult> {
   const endangered = observed.flatMap(({ observer, forecast }) =>
-    [...(forecast?.nothing ?? []), ...(forecast?.lastResort ?? [])].map(
-      ({ service }) => `${observer.id}: ${service} would have no healthy endpoints`,
+    (forecast === undefined ? [] : listEndangered(forecast)).map(
+      (service) => `${observer.id}: ${service} would have no healthy endpoints`,
     ),
   );
   if (endangered.length > 0) return { outcome: "refused", details: endangered };

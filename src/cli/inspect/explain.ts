@@ -1,6 +1,7 @@
 import type { ServiceName } from "../../model/names.ts";
 import type { ProblemCode } from "../../model/problems.ts";
 import { escapeStrings } from "../../model/safe-text.ts";
+import { attachedObject } from "../../resolve/report/attachment-report.ts";
 import { type Explanation, explanationText } from "../../resolve/report/explain.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.ts";
 import { type DaemonClient, parseResponse } from "../operate/daemon-client.ts";
@@ -12,8 +13,8 @@ import { queryDaemonOrObjects } from "./daemon-or-objects.ts";
 import { reportService, serviceLines } from "./namespace-report.ts";
 import type { Problem } from "./status-report.ts";
 
-const HELP = `Shows where the traffic of a service goes, and why each endpoint is used or not. If you may not query the daemon, it
-shows the conditions and EndpointSlices in the namespace of the service.
+const HELP = `Shows where the traffic of a service goes, and why each endpoint is used or not. The name is that of an import or of an
+attached Service. If you may not query the daemon, it shows the conditions and EndpointSlices in the namespace of the service.
 
 Usage: causeway explain NAMESPACE/NAME
        causeway explain NAME -n NAMESPACE
@@ -59,7 +60,10 @@ export const command: Command = defineCommand({
 /** The health comes from the problems in the status, so that this command and `status` agree. */
 async function readReport(daemon: DaemonClient, service: ServiceName): Promise<Report> {
   const { problems: all, exports } = await daemon.status();
-  const own = all.filter(({ code, object }) => object === service || FORWARDING_CODES.has(code));
+  const own = all.filter(
+    ({ code, object }) =>
+      object === service || object === attachedObject(service) || FORWARDING_CODES.has(code),
+  );
   const response = await daemon.get(`/explain/${service}`);
   if (response.status === 404)
     return { health: "critical", problems: own, notImported: response.body.trim() };

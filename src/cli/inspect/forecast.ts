@@ -1,4 +1,5 @@
 import { escapeStrings } from "../../model/safe-text.ts";
+import { attachedObject } from "../../resolve/report/attachment-report.ts";
 import { type Forecast, forecastText } from "../../resolve/what-if.ts";
 import { type DaemonClient, parseResponse } from "../operate/daemon-client.ts";
 import type { Health } from "../operate/health.ts";
@@ -25,9 +26,26 @@ export async function readForecast(
   return { health: healthOfForecast(forecast), forecast };
 }
 
-export function healthOfForecast({ nothing, lastResort }: Forecast): Health {
-  if (nothing.length > 0) return "critical";
-  return lastResort.length > 0 ? "warning" : "ok";
+export function healthOfForecast(forecast: Forecast): Health {
+  const { nothing, attached = [] } = forecast;
+  if (nothing.length > 0 || attached.some(({ kind }) => kind === "nothing")) return "critical";
+  return listEndangered(forecast).length > 0 ? "warning" : "ok";
+}
+
+/** Names the imports and attached Services that would have no healthy endpoints. */
+export function listEndangered({ nothing, lastResort, attached = [] }: Forecast): readonly string[] {
+  return [
+    ...[...nothing, ...lastResort].map(({ service }) => service),
+    ...attached.flatMap(({ kind, service }) =>
+      kind === "nothing" || kind === "lastResort" ? attachedObject(service) : [],
+    ),
+  ];
+}
+
+/** Leaves out the attached Services that would lose their own pods, for a change that lets these pods run. */
+export function withOwnPodsRunning({ attached = [], ...forecast }: Forecast): Forecast {
+  const others = attached.filter(({ losesOwnPods }) => !losesOwnPods);
+  return others.length === 0 ? forecast : { ...forecast, attached: others };
 }
 
 export function forecastLines(

@@ -2,6 +2,7 @@ import type { StatusDocument } from "../../http/status/status-text.ts";
 import { isServiceName } from "../../model/names.ts";
 import { notChecked, PATH_TEXTS, type PathView } from "../../model/path.ts";
 import { table } from "../../model/safe-text.ts";
+import { attachmentCells } from "../../resolve/report/attachment-report.ts";
 import { isMember } from "../operate/clusterset.ts";
 import { decodeReason } from "../operate/drain-reason.ts";
 import { type Health, healthOf, worstOf } from "../operate/health.ts";
@@ -15,7 +16,7 @@ export type Problem = StatusDocument["problems"][number];
 /** The part of a daemon's status that `causeway status` prints. The field names are a public interface. */
 export interface StatusReport
   extends Pick<StatusDocument, "self" | "peers" | "problems">,
-    Partial<Pick<StatusDocument, "exports" | "imports">> {
+    Partial<Pick<StatusDocument, "exports" | "imports" | "attached">> {
   /** Undefined for daemons before 0.2.0. */
   readonly podRanges: readonly string[] | undefined;
   readonly health: Health;
@@ -38,9 +39,13 @@ export function reportStatus(
 ): StatusReport {
   const isSelected = (object: string) =>
     namespace === undefined || !isServiceName(object) || object.startsWith(`${namespace}/`);
-  const problems = status.problems.filter(({ object }) => isSelected(object.replace(/^FailoverPolicy /, "")));
+  const problems = status.problems.filter(({ object }) =>
+    isSelected(object.replace(/^(FailoverPolicy|Service) /, "")),
+  );
   const exports = status.exports.filter(({ service }) => isSelected(service));
   const imports = status.imports.filter(({ service }) => isSelected(service));
+  // Older daemons do not have this field.
+  const attached = (status.attached ?? []).filter(({ service }) => isSelected(service));
   return {
     health: worstOf(problems.map(healthOf)),
     exported: exports.filter(({ valid }) => valid).length,
@@ -49,7 +54,7 @@ export function reportStatus(
     self: status.self,
     podRanges: status.podRanges,
     peers: status.peers,
-    ...(listsServices && { exports, imports }),
+    ...(listsServices && { exports, imports, attached }),
   };
 }
 
@@ -98,9 +103,12 @@ export function statusLines(
     ...[self, ...peers].flatMap(({ cluster, restriction }) =>
       restriction ? `  - ${cluster} ${restrictionText(restriction)}` : [],
     ),
-    ...[peerRows(report, session.output.isWide), exportRows(report), importRows(report)].flatMap((rows) =>
-      rows.length > 1 ? ["", ...table(rows, "  ")] : [],
-    ),
+    ...[
+      peerRows(report, session.output.isWide),
+      exportRows(report),
+      importRows(report),
+      attachedRows(report),
+    ].flatMap((rows) => (rows.length > 1 ? ["", ...table(rows, "  ")] : [])),
   ];
 }
 
@@ -109,7 +117,8 @@ function problemLines(problems: readonly Problem[], context: string, session: Se
     const first = all[0]!;
     const mark = first.severity === "info" ? "-" : MARKS[first.severity];
     const lines = all.map(({ object, message }) => `${mark} ${code} ${object}: ${message}`);
-    const next = isServiceName(first.object) ? ["explain", first.object] : ["check"];
+    const service = first.object.replace(/^Service /, "");
+    const next = isServiceName(service) ? ["explain", service] : ["check"];
     return [
       ...shorten(lines, session.output.isWide, MAX_PROBLEMS_PER_CODE).map((line) => `  ${line}`),
       ...(first.severity === "info" ? [] : [`      ${session.suggest(context, ...next)}`]),
@@ -171,4 +180,8 @@ function importRows({ imports = [] }: StatusReport): readonly string[][] {
       clusters.map(({ cluster, ready, endpoints }) => `${cluster} ${ready}/${endpoints}`).join(", "),
     ]),
   ];
+}
+
+function attachedRows({ attached = [] }: StatusReport): readonly string[][] {
+  return [["ATTACHED SERVICE", "IMPORT", "STATE"], ...attached.map(attachmentCells)];
 }

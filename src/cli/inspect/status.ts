@@ -16,7 +16,7 @@ const HELP = `Shows the problems and the peers of each cluster, the most importa
 
 Usage: causeway status [--services] [-n NAMESPACE] [--wait | --watch]
 
-  --services               list the exported and imported services too
+  --services               list the exported, imported and attached services too
   -n, --namespace NAME     list the services of this namespace, and ignore the problems of others. If you may not query
                            the daemon, the status is read from the objects of the namespace
   --wait                   wait until every cluster is healthy, at most for --timeout
@@ -95,5 +95,6 @@ function stablePart(report: Reports[number]): unknown {
       restriction,
     ]),
     report.imports?.map(({ clusters }) => clusters.map(({ ready }) => ready)),
+    report.attached?.map(({ shares, reserve }) => [shares, reserve]),
   ];
 }

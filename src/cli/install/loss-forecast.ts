@@ -1,9 +1,10 @@
 import { fields, items, text } from "../../kubernetes/objects/json.ts";
-import { SERVICE_IMPORTS } from "../../kubernetes/objects/resources.ts";
+import { SERVICE_IMPORTS, SERVICES } from "../../kubernetes/objects/resources.ts";
 import { namespaceOf, type ServiceName, serviceName } from "../../model/names.ts";
-import { MANAGED_BY, MANAGED_BY_LABEL } from "../../model/well-known-labels.ts";
+import { listText } from "../../model/printable.ts";
+import { ATTACH_ANNOTATION, MANAGED_BY, MANAGED_BY_LABEL } from "../../model/well-known-labels.ts";
 import type { Forecast } from "../../resolve/what-if.ts";
-import { forecastLines, healthOfForecast, readForecast } from "../inspect/forecast.ts";
+import { forecastLines, healthOfForecast, readForecast, withOwnPodsRunning } from "../inspect/forecast.ts";
 import type { ObjectApi } from "../object-api.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import type { Session } from "../operate/session.ts";
@@ -23,6 +24,29 @@ export function listImports(api: ObjectApi): Promise<readonly Import[]> {
   }));
 }
 
+const MAX_NAMED = 10;
+
+/** Describes what the attached Services of a cluster lose without Causeway. */
+export async function attachedLossLines(api: ObjectApi): Promise<readonly string[]> {
+  const found = await api.list(SERVICES, `!${MANAGED_BY_LABEL}`, ({ metadata, spec }) => {
+    const hasSelector = Object.keys(fields(fields(spec).selector)).length > 0;
+    const isAttached = metadata.annotations?.[ATTACH_ANNOTATION] !== undefined;
+    return isAttached ? [{ name: `${metadata.namespace}/${metadata.name}`, hasSelector }] : [];
+  });
+  return Array.from(
+    Map.groupBy(found.flat(), ({ hasSelector }) => hasSelector),
+    ([hasSelector, services]) => {
+      const names = listText(
+        services.map(({ name }) => name),
+        MAX_NAMED,
+      );
+      return hasSelector
+        ? `! These attached Services keep only their own pods: ${names}`
+        : `! These attached Services have no selector, and lose all imported endpoints: ${names}`;
+    },
+  );
+}
+
 /**
  * Prints what would happen to some imports of a cluster without the exports of some clusters, as `whatif` does. If the daemon does
  * not answer, the ServiceImports tell which services have no other cluster.
@@ -39,7 +63,10 @@ export async function forecastLoss(
   if (affected.length === 0) return undefined;
   const report = daemon && (await readForecast(session, daemon, without).catch(() => undefined));
   session.signal.throwIfAborted();
-  const forecast = report === undefined ? estimate(affected, without) : restrict(report.forecast, affected);
+  const forecast =
+    report === undefined
+      ? estimate(affected, without)
+      : withOwnPodsRunning(restrict(report.forecast, affected));
   const context = daemon?.context ?? "this cluster";
   session.output.progress(
     ...forecastLines({ context, health: healthOfForecast(forecast), forecast }, session.output.isWide),
@@ -67,7 +94,7 @@ export function inNamespaces(
 }
 
 function restrict(
-  { without, nothing, lastResort, moved, reduced = [] }: Forecast,
+  { without, nothing, lastResort, moved, reduced = [], attached = [] }: Forecast,
   imports: readonly Import[],
 ): Forecast {
   const services = new Set(imports.map(({ service }) => service));
@@ -79,6 +106,7 @@ function restrict(
     lastResort: lastResort.filter(isSelected),
     moved: moved.filter(isSelected),
     reduced: reduced.filter(isSelected),
+    attached: attached.filter((each) => services.has(each.import)),
   };
 }
 

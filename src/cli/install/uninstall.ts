@@ -32,7 +32,7 @@ import { parseSeconds, usageError } from "../options.ts";
 import { isInteractive } from "../output.ts";
 import { connectInPod } from "../pod-client.ts";
 import { refuseHelmRelease, refuseOtherNamespace, SAVED_SERVICE_ANNOTATION } from "./installation.ts";
-import { confirmLoss, forecastLoss, listImports } from "./loss-forecast.ts";
+import { attachedLossLines, confirmLoss, forecastLoss, listImports } from "./loss-forecast.ts";
 import { findOwnMember, type Member, rejoinCommand } from "./members.ts";
 import type { Deployment } from "./object-types.ts";
 
@@ -119,6 +119,7 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
   const forecast = await forecastLoss(session, daemon, imports, cluster === undefined ? [] : [cluster]);
   if (imports.length > 0)
     output.progress(`! Clients in this cluster lose ${countText(imports.length, "imported service")}`);
+  output.progress(...(await attachedLossLines(api)));
   if (!dryRun) await confirmLoss(session, `Remove Causeway from ${context ?? "this cluster"}?`, values.yes);
   for (const [at, [description, perform]] of steps.entries()) {
     try {

@@ -21,10 +21,12 @@ export interface Command {
   readonly run: (args: readonly string[]) => Promise<number>;
 }
 
-/** The only positional argument of a command. */
+/** The positional argument of a command. */
 export interface Operand {
   readonly name: string;
   readonly isOptional?: true;
+  /** Whether any number may be given, also none. */
+  readonly isList?: true;
   readonly completion?: readonly string[] | "clusters" | "services" | "files";
 }
 
@@ -40,7 +42,11 @@ interface CommandSpec<Declared extends Options> {
   readonly interrupted?: string;
   /** Default of `--timeout`. */
   readonly timeout?: string;
-  readonly run: (session: Session, values: Values<Declared>, operand: string) => Promise<Health>;
+  readonly run: (
+    session: Session,
+    values: Values<Declared>,
+    ...operands: [string, ...string[]]
+  ) => Promise<Health>;
 }
 
 export const COMMON_OPTIONS = {
@@ -73,7 +79,7 @@ export function defineCommand<const Declared extends Options>(spec: CommandSpec<
       const common = values as Values<typeof COMMON_OPTIONS>;
       const output = new Printer(parseChoice("--output", common.output ?? "table", FORMATS));
       await using session = new Session({ ...readSessionOptions(spec, common), signal }, output);
-      return EXIT_STATUS[kind][await spec.run(session, values, operands[0] ?? "")];
+      return EXIT_STATUS[kind][await spec.run(session, values, operands[0] ?? "", ...operands.slice(1))];
     } catch (error) {
       new Printer("table").error(
         ...(signal.aborted ? [spec.interrupted ?? "Interrupted"] : errorLines(error)),
@@ -101,6 +107,7 @@ function commonHelp({ kind = "report", timeout = DEFAULT_TIMEOUT, options }: Def
 }
 
 function checkOperands(operands: readonly string[], operand: Operand | undefined): void {
+  if (operand?.isList) return;
   if (operand === undefined) {
     if (operands.length > 0)
       throw usageError(`Unexpected argument ${JSON.stringify(operands[0])} (see --help)`);

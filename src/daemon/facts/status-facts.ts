@@ -9,6 +9,7 @@ import { countPolicies } from "../../kubernetes/kubernetes-status.ts";
 import { formatHostPort } from "../../model/host-port.ts";
 import { type MemberView, type Refusal, withoutPast } from "../../model/member.ts";
 import type { ServiceName } from "../../model/names.ts";
+import { attachmentLine } from "../../resolve/report/attachment-report.ts";
 import { type Explanation, explain } from "../../resolve/report/explain.ts";
 import {
   type PolicyWarning,
@@ -57,6 +58,7 @@ export function gatherStatus(components: Components): StatusFacts {
       const refusal = kubernetes?.controllers?.imports.errors.messageOf(imported.service);
       return { imported, ...(refusal !== undefined && { refusal }) };
     }),
+    attached: kubernetes?.controllers?.attached.reports() ?? [],
     objectsOf: (service) => kubernetes?.objectsOf(service) ?? { slices: [], conditions: [] },
     podRanges: kubernetes?.local.podRanges ?? [],
   };
@@ -123,12 +125,14 @@ export function findDefaultPolicyWarnings(components: Components): readonly Poli
   return [...warningsForTiers(rules, [], members, self), ...warningsForOptions(rules, [], members, self)];
 }
 
-/** @returns undefined for a service that is not imported */
+/** @returns undefined if neither an import nor an attached Service with endpoints has this name */
 export function explainService(components: Components, service: ServiceName): Explanation | undefined {
   const imported = components.resolver?.table.get(service);
-  if (imported === undefined) return undefined;
+  const attached = components.kubernetes?.controllers?.attached;
+  if (imported === undefined) return attached?.explain(service, (cluster) => pathTo(components, cluster));
   const refusal = components.kubernetes?.controllers?.imports.errors.messageOf(service);
   return explain(imported, {
+    attached: attached?.reportsAbout(service) ?? [],
     apiErrors: refusal === undefined ? [] : [refusal],
     notGranted: explainMissingGrants(components, service),
     xds: components.xds?.explain(imported) ?? [],
@@ -140,6 +144,9 @@ export function explainService(components: Components, service: ServiceName): Ex
 }
 
 export function whyNotImported(components: Components, service: ServiceName): string {
+  const report = components.kubernetes?.controllers?.attached.reportOf(service);
+  if (report !== undefined && report.import !== service)
+    return `${attachmentLine(report)}: ${report.problems[0]?.message}`;
   const notGranted = explainMissingGrants(components, service);
   if (notGranted.length > 0) return notGranted.join("\n");
   const invalid = components.kubernetes?.controllers?.exportStatus

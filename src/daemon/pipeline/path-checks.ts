@@ -112,7 +112,13 @@ export function checkAddresses({ components, kubernetes }: GossipSources): reado
 }
 
 export function pathTo(components: Components, cluster: ClusterId): PathView {
-  return components.pathCheck?.viewOf(cluster) ?? notChecked(whyOff(components) ?? "The daemon is starting");
+  const path =
+    components.pathCheck?.viewOf(cluster) ?? notChecked(whyOff(components) ?? "The daemon is starting");
+  if (path.state !== "broken" || path.servicesInUse) return path;
+  // An attached Service can send traffic to a cluster that its import does not use.
+  const attached = components.kubernetes?.controllers?.attached.reports() ?? [];
+  const using = attached.filter(({ shares }) => shares.some((share) => share.cluster === cluster));
+  return { ...path, servicesInUse: using.length };
 }
 
 function podFamilies(): readonly IpFamily[] {

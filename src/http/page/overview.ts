@@ -1,10 +1,12 @@
 import type { ImportedService } from "../../model/imported-service.ts";
 import { byText } from "../../model/names.ts";
+import { type AttachmentReport, attachedObject } from "../../resolve/report/attachment-report.ts";
 import { samplesOf } from "../../resolve/table/compact-endpoints.ts";
 import { mapInSlices } from "../status/map-in-slices.ts";
 import { findProblems, importProblems, type Problem } from "../status/problems.ts";
 import { type ImportFacts, type StatusFacts, showPeers, showSelf } from "../status/status.ts";
 import { destinationOf, listIneligible, type Traffic, trafficOf } from "../status/traffic.ts";
+import { attachedCause, attachedNote, attachedState } from "./attached-rows.ts";
 import { type Headline, type Level, writeHeadline } from "./headline.ts";
 import { groupProblems, type ProblemGroup } from "./problem-groups.ts";
 
@@ -45,6 +47,8 @@ const STATES = {
   cutOff: { level: "critical", state: "Pods not reachable" },
   wrong: { level: "critical", state: "Wrong endpoints" },
   refused: { level: "warning", state: "Import incomplete" },
+  notAttached: { level: "warning", state: "Not attached" },
+  partlyAttached: { level: "warning", state: "Partly attached" },
   nothing: { level: "warning", state: "Partly unavailable" },
   last_resort: { level: "warning", state: "Last resort" },
   further: { level: "info", state: "Failed over" },
@@ -62,6 +66,9 @@ interface Summary extends ImportFacts {
   readonly problems: readonly Problem[];
   readonly zones: readonly string[];
 }
+
+/** A row of the table: an import, or an attached Service. */
+type Entry = Summary | { readonly state: State; readonly report: AttachmentReport };
 
 /** Cached summaries never need to be invalidated when a service changes, because it then gets a new ImportedService object. */
 const cache = new WeakMap<ImportedService, Summary>();
@@ -89,8 +96,13 @@ export async function buildOverview(
     .toLowerCase()
     .split(" ")
     .filter((word) => word !== "");
-  const matches = words.length === 0 ? summaries : summaries.filter((summary) => hasWords(summary, words));
-  const count = (state: State) => summaries.filter((summary) => summary.state === state).length;
+  const attached = (facts.attached ?? []).map((report): Entry => {
+    const isWrong = wrong.has(attachedObject(report.service));
+    return { report, state: isWrong ? "wrong" : attachedState(report, self.cluster, broken) };
+  });
+  const entries = [...summaries, ...attached];
+  const matches = words.length === 0 ? entries : entries.filter((entry) => hasWords(entry, words));
+  const count = (state: State) => entries.filter((entry) => entry.state === state).length;
   const services = {
     total: summaries.length,
     moved: count("further") + count("shared"),
@@ -103,7 +115,7 @@ export async function buildOverview(
     self,
     peers,
     zones: [...new Set(summaries.flatMap(({ zones }) => zones))].sort(byText).slice(0, MAX_ZONES),
-    serviceCount: summaries.length,
+    serviceCount: entries.length,
     matchCount: matches.length,
     services: worstFirst(matches)
       .take(offset + limit)
@@ -152,23 +164,40 @@ function stateOf(problem: Problem | undefined, imported: ImportedService): State
   return destination === "nearest" && listIneligible(imported).length > 0 ? "reduced" : destination;
 }
 
-function hasWords(
-  { imported: { service, ips, clusters }, state }: Summary,
-  words: readonly string[],
-): boolean {
-  const text = [service, ...ips, STATES[state].state, ...clusters.map(({ cluster }) => cluster)]
+function hasWords(entry: Entry, words: readonly string[]): boolean {
+  const [addresses, clusters] =
+    "report" in entry
+      ? [[attachedNote(entry.report)], entry.report.shares]
+      : [entry.imported.ips, entry.imported.clusters];
+  const text = [
+    serviceOf(entry),
+    ...addresses,
+    STATES[entry.state].state,
+    ...clusters.map(({ cluster }) => cluster),
+  ]
     .join(" ")
     .toLowerCase();
   return words.every((word) => text.includes(word));
 }
 
-function* worstFirst(summaries: readonly Summary[]): Generator<Summary> {
-  const byState = Map.groupBy(summaries, ({ state }): string => state);
-  for (const state of Object.keys(STATES))
-    yield* byState.get(state)?.sort((a, b) => byText(a.imported.service, b.imported.service)) ?? [];
+function serviceOf(entry: Entry): string {
+  return "report" in entry ? entry.report.service : entry.imported.service;
 }
 
-function toRow({ imported, state, problems }: Summary): ServiceRow {
+function* worstFirst(entries: readonly Entry[]): Generator<Entry> {
+  const byState = Map.groupBy(entries, ({ state }): string => state);
+  for (const state of Object.keys(STATES))
+    yield* byState.get(state)?.sort((a, b) => byText(serviceOf(a), serviceOf(b))) ?? [];
+}
+
+function toRow(entry: Entry): ServiceRow {
+  if (!("report" in entry)) return importRow(entry);
+  const { report, state } = entry;
+  const { service, shares } = report;
+  return { service, address: attachedNote(report), ...STATES[state], shares, because: attachedCause(report) };
+}
+
+function importRow({ imported, state, problems }: Summary): ServiceRow {
   const { service, type, ips } = imported;
   const isInUse = state !== "refused" && state !== "unused";
   const { shares, because } = isInUse

@@ -1,10 +1,11 @@
 import { table } from "../../model/safe-text.ts";
+import { attachmentCells } from "../../resolve/report/attachment-report.ts";
 import type { buildStatus } from "./status.ts";
 
 export type StatusDocument = ReturnType<typeof buildStatus>;
 
 /** Summary with one line for each problem, peer, export and import. The JSON form has more fields. */
-export function statusText({ self, problems, peers, exports, imports }: StatusDocument): string {
+export function statusText({ self, problems, peers, exports, imports, attached }: StatusDocument): string {
   const writer = self.sequencer ? "this replica writes" : `${self.replica.sequencer ?? "no replica"} writes`;
   return [
     `${self.cluster} in clusterset ${self.clusterset}, version ${self.version}, up ${self.uptimeSeconds} s, ${writer}`,
@@ -41,6 +42,7 @@ export function statusText({ self, problems, peers, exports, imports }: StatusDo
         clusters.map(({ cluster, ready, endpoints }) => `${cluster} ${ready}/${endpoints} ready`).join(", "),
       ]),
     ),
+    ...(attached.length === 0 ? [] : section("Attached Services", attached.map(attachmentCells))),
     "",
   ].join("\n");
 }

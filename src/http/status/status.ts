@@ -6,6 +6,7 @@ import type { PathView } from "../../model/path.ts";
 import type { ProblemCode, ProblemCodes } from "../../model/problems.ts";
 import type { XdsFacts } from "../../model/xds.ts";
 import type { ZoneForwarding } from "../../model/zone-forwarding.ts";
+import type { AttachmentReport } from "../../resolve/report/attachment-report.ts";
 import { eligibilityText } from "../../resolve/report/failover-text.ts";
 import { serviceText } from "../../resolve/report/policy-status.ts";
 import type { PolicyWarning } from "../../resolve/report/policy-warnings.ts";
@@ -31,6 +32,8 @@ export interface StatusFacts {
   readonly strangers: { readonly refused: number; readonly last?: Refusal };
   readonly exports: readonly ExportFacts[];
   readonly imports: readonly ImportFacts[];
+  /** Services with the annotation `causeway.dev/attach`. Their problems are in `clusterWarnings`. */
+  readonly attached?: readonly AttachmentReport[];
   /** Services that are no longer imported, although clients still look up their names. */
   readonly withdrawnImports?: readonly WithdrawnImport[];
   /** Returns the Kubernetes objects of an import. They are looked up on demand, because the metrics do not need them. */
@@ -251,6 +254,7 @@ export function buildStatus(
     strangers: { refused: facts.strangers.refused, lastRefusal: showRefusal(facts.strangers.last) },
     exports: [...facts.exports].sort((a, b) => byText(a.service, b.service)),
     imports: imports.map(({ entry }) => entry),
+    attached: (facts.attached ?? []).toSorted((a, b) => byText(a.service, b.service)),
     dns: facts.dns,
     ...(facts.outside && { outside: facts.outside }),
     ...(facts.xds && { xds: showXds(facts.xds) }),

@@ -1,4 +1,4 @@
-import type { ClusterId, ServiceName } from "../../model/names.ts";
+import { type ClusterId, nameOf, type ServiceName } from "../../model/names.ts";
 import { listText } from "../../model/printable.ts";
 import type { ProblemCode } from "../../model/problems.ts";
 import { MAX_NAMED } from "./failover-text.ts";
@@ -41,4 +41,16 @@ export function attachmentText({ attached, shares, reserve, keepsOwnPods }: Atta
   const without = keepsOwnPods && shares.length === 1 ? ", without a reserve" : "";
   const rest = reserve.length === 0 ? without : `, with ${listText(reserve, MAX_NAMED)} in reserve`;
   return `traffic goes to ${listText(targets, MAX_NAMED)}${rest}`;
+}
+
+/** For example `Service shop/cart is attached to cart: traffic goes to east, with west in reserve`. */
+export function attachmentLine(report: AttachmentReport): string {
+  const object = attachedObject(report.service);
+  if (!report.attached || report.import === undefined) return `${object} is not attached`;
+  return `${object} is attached to ${nameOf(report.import)}: ${attachmentText(report)}`;
+}
+
+/** The columns Service, import and traffic of a table. */
+export function attachmentCells(report: AttachmentReport): string[] {
+  return [report.service, report.import === undefined ? "-" : nameOf(report.import), attachmentText(report)];
 }

@@ -12,6 +12,7 @@ import { hasZoneNames } from "../selection/select-headless.ts";
 import { orderText } from "../selection/tier-order.ts";
 import { type PlannedEndpoint, planSlices } from "../slices/plan-slices.ts";
 import { unpacked } from "../table/compact-endpoints.ts";
+import { type AttachmentReport, attachmentLine } from "./attachment-report.ts";
 import { hasFamily } from "./availability.ts";
 import { activeText, causeText, eligibilityText, percent, percentText, sourceText } from "./failover-text.ts";
 import { shareWarning } from "./share-warning.ts";
@@ -78,17 +79,21 @@ export interface Explanation {
   readonly problems: readonly string[];
   /** Absent if there are none. */
   readonly warnings?: readonly string[];
+  /** The Services that are attached to the import, or have its name. Absent if there are none. */
+  readonly attached?: readonly AttachmentReport[];
 }
 
 export function explain(
   imported: ImportedService,
   {
+    attached = [],
     apiErrors = [],
     notGranted = [],
     brokenZones = [],
     xds = [],
     pathTo,
   }: {
+    readonly attached?: readonly AttachmentReport[];
     /** Errors of the Kubernetes API for this service. */
     readonly apiErrors?: readonly string[];
     readonly notGranted?: readonly string[];
@@ -134,6 +139,7 @@ export function explain(
         ]
       : [`Namespace ${namespaceOf(service)} does not exist in this cluster; create it to import the service`],
     ...(warning !== undefined && { warnings: [warning] }),
+    ...(attached.length > 0 && { attached }),
   };
 }
 
@@ -304,6 +310,7 @@ export function explanationText(explained: Explanation): string {
     ...(explained.warnings ?? []).map((warning) => `warning: ${warning}`),
     `rule: ${rule}`,
     ...passedOver.map((other) => `not applied: ${other}`),
+    ...(explained.attached ?? []).flatMap(attachedLines),
     ...clusters.flatMap(clusterLines),
     ...(explained.outside ? outsideLines(explained.outside) : []),
     ...notGranted.flatMap((line) => ["", line]),
@@ -321,6 +328,16 @@ function outsideLines({ name, exists, clusters }: OutsideName): readonly string[
     ...clusters.map(({ cluster, addresses, because }) => {
       return `  ${cluster}  ${listText(addresses, MAX_LISTED_ADDRESSES) || "left out"}: ${because}`;
     }),
+  ];
+}
+
+function attachedLines(report: AttachmentReport): readonly string[] {
+  const { attached, rule, problems } = report;
+  return [
+    "",
+    attachmentLine(report),
+    ...(attached ? [`  it uses ${rule}`] : []),
+    ...problems.map(({ message }) => `  ${message}`),
   ];
 }
 

@@ -1,7 +1,7 @@
 /**
- * A client that sends requests continuously from the network namespace of a node. traffic.ts starts it.
+ * A client that sends requests continuously from the network namespace of a node, or from a pod. traffic.ts starts it.
  *
- * Usage: node traffic-process.ts KIND=HOST … where KIND is tcp, udp, flow or name.
+ * Usage: node traffic-process.ts KIND=HOST … where KIND is tcp, udp, flow, name or http.
  *
  * It prints a line for each request: the start time (ms since 1970), the index of the target, and the pod that answered or `-`.
  */
@@ -51,7 +51,13 @@ async function requestByName(name: string): Promise<string> {
   return address === undefined ? "" : requestTcp(address);
 }
 
+/** The pods close each connection, so the system's resolver is asked for each request. */
+async function requestHttp(url: string): Promise<string> {
+  return (await fetch(url, { signal: AbortSignal.timeout(TIMEOUT_MS) })).text();
+}
+
 function senderOf(kind: string, host: string): () => Promise<string> {
+  if (kind === "http") return () => requestHttp(`http://${host}`);
   if (kind === "flow") {
     const socket = openUdp(); // Uses the same port for all requests.
     return () => requestUdp(socket, host);

@@ -25,7 +25,7 @@ export interface TrafficStats {
 }
 
 /**
- * Clients on a node that send 20 requests per second to each target, over TCP or UDP. A target is a ClusterSet IP or a name.
+ * Clients on a node or in a pod that send 20 requests per second to each target, over TCP, UDP or HTTP. A target is an address or a name.
  * The results of all requests are recorded until disposal.
  */
 export class Traffic implements Disposable {
@@ -36,13 +36,25 @@ export class Traffic implements Disposable {
   /**
    * @param targets values such as `tcp=10.96.0.7`, `udp=…` or `name=hello.shop.svc.clusterset.local.`. The test chooses the
    *   keys.
+   * @param where the index of a node, or a pod
    */
-  constructor(from: TestCluster, targets: Readonly<Record<string, string>>, node = 0) {
+  constructor(
+    from: TestCluster,
+    targets: Readonly<Record<string, string>>,
+    where: number | { readonly namespace: string; readonly pod: string } = 0,
+  ) {
     this.targets = Object.keys(targets);
-    const command = ["netns", "exec", from.facts.nodes[node]!.namespace, process.execPath, PROGRAM];
-    this.#child = spawn("setpriv", ["--pdeathsig", "KILL", "ip", ...command, ...Object.values(targets)], {
-      stdio: ["ignore", "pipe", "inherit"],
-    });
+    const program = [process.execPath, PROGRAM, ...Object.values(targets)];
+    this.#child =
+      typeof where === "number"
+        ? spawn(
+            "setpriv",
+            ["--pdeathsig", "KILL", "ip", "netns", "exec", from.facts.nodes[where]!.namespace, ...program],
+            {
+              stdio: ["ignore", "pipe", "inherit"],
+            },
+          )
+        : from.kubectl.start(`exec -n ${where.namespace} ${where.pod} --`, program);
     createInterface({ input: this.#child.stdout! }).on("line", (line) => {
       const [at, target, pod] = line.split(" ");
       const answered = pod === "-" ? undefined : pod;

@@ -56,7 +56,7 @@ export function Services({ overview, choices: { search, offset }, choose }) {
 function serviceRow({ service, address, level, state, shares, because }, clusters, choose) {
   return h(
     "tr",
-    { key: service },
+    { key: `${service} ${address}` },
     h("th", { scope: "row" }, service, note(address)),
     h("td", null, badge(level, state)),
     h(

@@ -1,0 +1,174 @@
+import { fields } from "../kubernetes/objects/json.ts";
+import { isDnsLabel, isPlatformNamespace } from "../model/names.ts";
+import { ATTACH_ANNOTATION, MANAGED_BY_LABEL } from "../model/well-known-labels.ts";
+import type { Values } from "./arguments.ts";
+import { type Kubectl, type KubeObject, NAMESPACE } from "./kubectl.ts";
+import { COMMON_OPTIONS, type Command, defineCommand } from "./operate/command.ts";
+import { parseNamespace } from "./operate/flags.ts";
+import type { Health } from "./operate/health.ts";
+import type { Session } from "./operate/session.ts";
+import { MARKS } from "./operate/text.ts";
+import { usageError } from "./options.ts";
+
+const HELP = `Creates a ServiceExport for each selected Service, in each context. Existing ServiceExports stay as they are. It needs only the
+rights to list Services and ServiceExports, and to write ServiceExports.
+
+Usage: causeway export NAME … [-n NAMESPACE] [--dry-run]
+       causeway export --selector LABELS [-n NAMESPACE | --all-namespaces] [--dry-run]
+       causeway export --all [-n NAMESPACE] [--dry-run]
+
+  -n, --namespace NAME     default: the namespace of the context
+  -l, --selector LABELS    the Services with these labels, as in kubectl
+  --all                    all Services of the namespace
+  -A, --all-namespaces     with --selector: search all namespaces except those of the system
+  --dry-run                print the ServiceExports of one context as YAML, and change nothing`;
+
+const OPTIONS = {
+  namespace: COMMON_OPTIONS.namespace,
+  selector: { type: "string", short: "l" },
+  all: { type: "boolean", default: false },
+  "all-namespaces": { type: "boolean", short: "A", default: false },
+  "dry-run": { type: "boolean", default: false },
+} as const;
+
+const GROUP = "multicluster.x-k8s.io";
+
+interface Selection {
+  readonly names: readonly string[];
+  readonly selector: string | undefined;
+  /** Undefined: the namespace of the context. */
+  readonly namespace: string | undefined;
+  readonly isEverywhere: boolean;
+}
+
+/** What the command does in one context. Services are named as `<namespace>/<name>`. */
+interface Plan {
+  readonly kubectl: Kubectl;
+  readonly missing: readonly KubeObject[];
+  readonly existing: readonly KubeObject[];
+  readonly skipped: readonly { readonly service: string; readonly because: string }[];
+}
+
+export const command: Command = defineCommand({
+  kind: "task",
+  help: HELP,
+  options: OPTIONS,
+  operand: { name: "service", isList: true },
+  interrupted: "Interrupted: repeat the command to export the remaining Services",
+  async run(session, values, ...operands) {
+    const selection = readSelection(values, operands);
+    if (values["dry-run"]) return print(session, selection);
+    // Every context is read first, so that a mistake in one changes none.
+    const plans: Plan[] = [];
+    for (const context of await session.contexts())
+      plans.push(await plan(session.kubectl(context), selection));
+    const clusters: object[] = [];
+    for (const { kubectl, missing, existing, skipped } of plans) {
+      session.signal.throwIfAborted();
+      const { context } = kubectl;
+      if (missing.length > 0) await kubectl.apply(missing);
+      session.output.progress(
+        ...missing.map((each) => `${MARKS.ok} ${context}: exported ${keyOf(each)}`),
+        ...existing.map((each) => `${MARKS.ok} ${context}: ${keyOf(each)} is already exported`),
+        ...skippedLines(context, skipped),
+      );
+      clusters.push({ context, created: missing.map(keyOf), existing: existing.map(keyOf), skipped });
+    }
+    await session.output.result("export", { clusters }, () => []);
+    return "ok";
+  },
+});
+
+async function print(session: Session, selection: Selection): Promise<Health> {
+  const { output } = session;
+  const context = await session.context();
+  const { missing, existing, skipped } = await plan(session.kubectl(context), selection);
+  output.error(...skippedLines(context, skipped));
+  await output.objects([...existing, ...missing].sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1)));
+  return "ok";
+}
+
+function readSelection(values: Values<typeof OPTIONS>, operands: readonly string[]): Selection {
+  const { selector, all, "all-namespaces": isEverywhere } = values;
+  const names = [...new Set(operands.filter((name) => name !== ""))];
+  const namespace = parseNamespace("--namespace", values.namespace);
+  if ([names.length > 0, selector !== undefined, all].filter(Boolean).length !== 1)
+    throw usageError("Name the Services in one way: by their names, --selector or --all (see --help)");
+  // A shell variable that is not set must not export everything.
+  if (selector?.trim() === "") throw usageError("--selector must not be empty: --all selects all Services");
+  if (isEverywhere && (selector === undefined || namespace !== undefined))
+    throw usageError("--all-namespaces needs --selector, and cannot be combined with --namespace");
+  const invalid = names.find((name) => !isDnsLabel(name));
+  if (invalid !== undefined)
+    throw usageError(
+      `Expected the name of a Service, with its namespace in -n: got ${JSON.stringify(invalid)}`,
+    );
+  return { names, selector, namespace, isEverywhere };
+}
+
+async function plan(
+  kubectl: Kubectl,
+  { names, selector, isEverywhere, ...selection }: Selection,
+): Promise<Plan> {
+  const namespace = isEverywhere ? undefined : (selection.namespace ?? (await kubectl.defaultNamespace()));
+  const where = `${namespace === undefined ? "" : `namespace ${namespace} of `}context ${kubectl.context}`;
+  const list = async (resource: string, ...flags: readonly string[]): Promise<readonly KubeObject[]> => {
+    const scope = namespace === undefined ? "--all-namespaces" : `--namespace=${namespace}`;
+    const text = await kubectl.run(["get", resource, scope, ...flags, "--output=json"]);
+    return (JSON.parse(text) as { readonly items: readonly KubeObject[] }).items;
+  };
+  const found = await list("services", ...(selector === undefined ? [] : [`--selector=${selector}`]));
+  const unknown = names.filter((name) => !found.some(({ metadata }) => metadata.name === name));
+  if (unknown.length > 0) throw usageError(`There is no Service ${unknown.join(", ")} in ${where}`);
+  // Users do not know of derived Services, so these are left out without a word unless they are named.
+  const selected = found.filter(({ metadata: { name, labels } }) =>
+    names.length > 0 ? names.includes(name) : labels?.[MANAGED_BY_LABEL] === undefined,
+  );
+  if (selected.length === 0) throw usageError(`No Service matches in ${where}`);
+  const skipped = selected.flatMap((service) => {
+    const because =
+      whyNotExportable(service) ?? (names.length > 0 ? undefined : whyOnlyByName(service, isEverywhere));
+    return because === undefined ? [] : { service: keyOf(service), because };
+  });
+  const [refused] = names.length > 0 ? skipped : [];
+  if (refused !== undefined)
+    throw usageError(`Service ${refused.service} cannot be exported: ${refused.because}`);
+  const left = new Set(skipped.map(({ service }) => service));
+  const wanted = selected.filter((service) => !left.has(keyOf(service))).map(exportOf);
+  const exported = new Set((await list(`serviceexports.${GROUP}`)).map(keyOf));
+  return {
+    kubectl,
+    missing: wanted.filter((each) => !exported.has(keyOf(each))),
+    existing: wanted.filter((each) => exported.has(keyOf(each))),
+    skipped,
+  };
+}
+
+function whyNotExportable({ metadata, spec }: KubeObject): string | undefined {
+  if (metadata.labels?.[MANAGED_BY_LABEL] !== undefined) return "Causeway created it for an import";
+  return fields(spec).type === "ExternalName" ? "it has type ExternalName" : undefined;
+}
+
+/** Returns why a Service is exported only if the user names it. */
+function whyOnlyByName(service: KubeObject, isEverywhere: boolean): string | undefined {
+  const { namespace = "", annotations } = service.metadata;
+  if (keyOf(service) === "default/kubernetes") return "it is the API server of this cluster";
+  if (isEverywhere && (isPlatformNamespace(namespace) || namespace === NAMESPACE))
+    return "its namespace belongs to the system";
+  const hasSelector = Object.keys(fields(fields(service.spec).selector)).length > 0;
+  return annotations?.[ATTACH_ANNOTATION] !== undefined && !hasSelector
+    ? "it only gives an import another name"
+    : undefined;
+}
+
+function exportOf({ metadata: { name, namespace = "" } }: KubeObject): KubeObject {
+  return { apiVersion: `${GROUP}/v1beta1`, kind: "ServiceExport", metadata: { name, namespace } };
+}
+
+function keyOf({ metadata }: KubeObject): string {
+  return `${metadata.namespace}/${metadata.name}`;
+}
+
+function skippedLines(context: string, skipped: Plan["skipped"]): readonly string[] {
+  return skipped.map(({ service, because }) => `- ${context}: skipped ${service}, because ${because}`);
+}

@@ -1,0 +1,42 @@
+import { nameOf } from "../../model/names.ts";
+import { listText } from "../../model/printable.ts";
+import type { AttachmentReport } from "../../resolve/report/attachment-report.ts";
+import { MAX_NAMED } from "../../resolve/report/failover-text.ts";
+
+/** The states of `overview.ts` that an attached Service can have. */
+type AttachedState =
+  | "unavailable"
+  | "failing"
+  | "cutOff"
+  | "notAttached"
+  | "partlyAttached"
+  | "further"
+  | "shared"
+  | "nearest";
+
+/**
+ * @param self this cluster
+ * @param broken clusters whose pods cannot be reached
+ */
+export function attachedState(
+  { attached, keepsOwnPods, shares, problems }: AttachmentReport,
+  self: string,
+  broken: ReadonlySet<string>,
+): AttachedState {
+  if (problems.some(({ reason }) => reason === "AttachedServiceDown"))
+    return shares.length === 0 ? "unavailable" : "failing";
+  if (!attached) return "notAttached";
+  if (shares.some(({ cluster }) => broken.has(cluster))) return "cutOff";
+  if (problems.length > 0) return "partlyAttached";
+  if (!keepsOwnPods || shares.every(({ cluster }) => cluster === self)) return "nearest";
+  return shares.some(({ cluster }) => cluster === self) ? "shared" : "further";
+}
+
+/** The note below the name, which tells the Service from an import of the same name. */
+export function attachedNote(report: AttachmentReport): string {
+  return report.import === undefined ? "Service" : `Service, attached to ${nameOf(report.import)}`;
+}
+
+export function attachedCause({ problems, reserve }: AttachmentReport): string {
+  return problems[0]?.message ?? (reserve.length === 0 ? "" : `${listText(reserve, MAX_NAMED)} in reserve`);
+}

@@ -1,0 +1,175 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { parseAllDocuments } from "yaml";
+import type { RunningCluster } from "../../../src/demo/demo.ts";
+import type { Overview } from "../../../src/http/page/overview.ts";
+import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
+import { eventually } from "../../support/eventually.ts";
+import { useDemo } from "./demo.ts";
+
+// With slow heartbeats and a long Lease, a busy machine causes no failure that the commands would report.
+const { demo, kubectl } = await useDemo({
+  settings: { gossip: { heartbeatMs: 10_000 }, replica: { leaseMs: 60_000, renewMs: 40_000 } },
+});
+const [east] = demo.clusters as [RunningCluster];
+const IN_SHOP = "--context east -n shop";
+
+async function createService(name: string, metadata: object, spec: object = {}): Promise<void> {
+  const ports = [{ name: "http", port: 80 }];
+  const service = {
+    apiVersion: "v1",
+    kind: "Service",
+    metadata: { name, ...metadata },
+    spec: { ports, ...spec },
+  };
+  await kubectl.ok(`${IN_SHOP} create -f -`, [], { input: JSON.stringify(service) });
+}
+
+async function rowsOf(search: string): Promise<readonly string[]> {
+  const response = await fetch(`http://127.0.0.1:${east.ports.http}/page/overview?search=${search}`);
+  const { services } = (await response.json()) as Overview;
+  return services.map(({ service, state, because }) => `${service}: ${state}, ${because}`);
+}
+
+test("status, explain, whatif, the page and the Service's Events describe attached Services", async () => {
+  await kubectl.ok(`${IN_SHOP} annotate service cart causeway.dev/attach=cart`);
+  await createService("cart-west", {
+    annotations: { "causeway.dev/attach": "cart", "causeway.dev/attach-clusters": "west" },
+  });
+  await awaitCommand(
+    `status ${IN_SHOP}`,
+    0,
+    /shop\/cart +cart +traffic goes to east, with west in reserve/,
+    /cart-west +cart +traffic goes to west$/m,
+  );
+  await expectCommand(
+    `explain cart ${IN_SHOP}`,
+    0,
+    /Service shop\/cart is attached to cart: .*\n +it uses its own pods, then/,
+    /Service shop\/cart-west is/,
+  );
+  await expectCommand(
+    `explain cart-west ${IN_SHOP}`,
+    0,
+    /shop\/cart-west \(ClusterIP 10\./,
+    /rule: only west/,
+    /chosen: west reports/,
+  );
+  await expectCommand("whatif --context east --without east", 0, /moves +Service shop\/cart: east -> west/);
+  await expectCommand(
+    "whatif --context east --without west",
+    2,
+    /NO ENDPOINTS +Service shop\/cart-west: now west/,
+  );
+  assert.deepEqual(await rowsOf("attached"), [
+    "shop/cart: Normal, west in reserve",
+    "shop/cart-west: Normal, ",
+  ]);
+  await eventually(async () =>
+    assert.match(
+      await kubectl.ok(`${IN_SHOP} get events`),
+      /Attached +service\/cart +Attached to import cart/,
+    ),
+  );
+});
+
+test("drain refuses to leave an attached Service without a cluster, and says that own pods keep their traffic", async () => {
+  await expectCommand(
+    "drain west --contexts east,west",
+    2,
+    /NO ENDPOINTS +Service shop\/cart-west/,
+    /west was not drained/,
+  );
+  await expectCommand(
+    "drain east --context east",
+    0,
+    /STAYS +Service shop\/cart: its own pods keep their traffic/,
+  );
+  await awaitCommand(
+    `status ${IN_SHOP}`,
+    1,
+    /OwnPodsStay Service shop\/cart: .* although this cluster is draining/,
+    /traffic goes to east, with west in reserve/,
+  );
+  await expectCommand("undrain east --context east", 0);
+  await awaitCommand(`status ${IN_SHOP}`, 0);
+});
+
+test("uninstall names the attached Services, and what they lose", async () => {
+  await expectCommand(
+    "uninstall --context east --dry-run",
+    0,
+    /keep only their own pods: shop\/cart$/m,
+    /lose all imported endpoints: shop\/cart-west$/m,
+  );
+});
+
+test("a Service whose import is missing is critical in its own namespace only", async () => {
+  await createService("kart", { annotations: { "causeway.dev/attach": "kart" } });
+  await awaitCommand(
+    `status ${IN_SHOP}`,
+    2,
+    /AttachedServiceDown Service shop\/kart: There is no import kart/,
+    /explain shop\/kart/,
+  );
+  await expectCommand(`explain kart ${IN_SHOP}`, 2, /AttachedServiceDown: There is no import kart/);
+  await expectCommand("status --context east -n default", 0);
+  assert.match((await rowsOf("kart")).join(), /^shop\/kart: No endpoints, There is no import/);
+  await kubectl.ok(`${IN_SHOP} delete service kart`);
+});
+
+test("the page shows that an attached Service has failed over", async () => {
+  await kubectl.ok(`${IN_SHOP} scale deployment cart --replicas=0`);
+  await eventually(async () => assert.equal((await rowsOf("attached"))[0], "shop/cart: Failed over, "));
+});
+
+test("export prints and creates ServiceExports by name, label and namespace", async () => {
+  await createService("mail", { labels: { tier: "shared" } }, { selector: { app: "mail" } });
+  await createService(
+    "outside",
+    { labels: { tier: "shared" } },
+    { type: "ExternalName", externalName: "example.com" },
+  );
+  const printed = await expectCommand(
+    `export --all ${IN_SHOP} --dry-run`,
+    0,
+    /skipped shop\/cart-west, because it only/,
+    /skipped shop\/outside/,
+  );
+  const names = parseAllDocuments(printed).map((document) => document.getIn(["metadata", "name"]));
+  assert.deepEqual(names, ["cart", "db", "mail", "orders"]);
+  await kubectl.ok(`${IN_SHOP} apply --dry-run=server -f -`, [], { input: printed });
+  await kubectl.fails(`${IN_SHOP} get serviceexport mail`);
+  await expectCommand("export -l tier=shared -A --context east", 0, /east: exported shop\/mail/);
+  await expectCommand(
+    `export cart mail orders ${IN_SHOP}`,
+    0,
+    /shop\/mail is already exported/,
+    /east: exported shop\/orders/,
+  );
+  await awaitCommand("explain shop/orders --context north", 0, /chosen: east/);
+});
+
+test("export changes nothing after a mistake", async () => {
+  await expectCommand(
+    `export db kart ${IN_SHOP}`,
+    2,
+    /There is no Service kart in namespace shop of context east/,
+  );
+  await expectCommand(
+    "export db mail -n shop --contexts east,west",
+    2,
+    /no Service .*mail in namespace shop of context west/,
+  );
+  await expectCommand(
+    `export db outside ${IN_SHOP}`,
+    2,
+    /shop\/outside cannot be exported: it has type ExternalName/,
+  );
+  await expectCommand(`export --selector= ${IN_SHOP}`, 2, /must not be empty/);
+  await expectCommand(`export -l tier=none ${IN_SHOP}`, 2, /No Service matches/);
+  await expectCommand(`export db --all ${IN_SHOP}`, 2, /in one way/);
+  await expectCommand(`export ${IN_SHOP}`, 2, /in one way/);
+  await expectCommand("export --all -A", 2, /needs --selector/);
+  await kubectl.fails(`${IN_SHOP} get serviceexport db`);
+});
