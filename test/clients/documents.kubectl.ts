@@ -5,6 +5,7 @@ import { after, before, describe, test } from "node:test";
 import type { Demo } from "../../src/demo/demo.ts";
 import { untilReady } from "../../src/demo/ready.ts";
 import { walkthrough } from "../../src/demo/walkthrough.ts";
+import { eventually } from "../support/eventually.ts";
 import { startDemoOnFreePorts } from "../support/start-demo.ts";
 import { until } from "../support/until.ts";
 import { adaptTo, allCommandsOf, commandsOf, runInShell } from "./documents.ts";
@@ -62,6 +63,20 @@ for (const replicas of [1, 2])
         );
         const commands = EXPORT_KUBECONFIG + commandsOf(README, "## Break it");
         await runInShell(folder, kubectl, adaptTo(demo, commands));
+      });
+
+    if (replicas === 1)
+      test("README.md's attached Service fails over, as its comment says", async () => {
+        const lines = commandsOf(README, "## Fail over under the existing name").trimEnd().split("\n");
+        for (const line of lines) {
+          const [, expected = ""] = line.split("# ");
+          const run = () => runInShell(folder, kubectl, adaptTo(demo, EXPORT_KUBECONFIG + line));
+          if (expected === "") await run();
+          else
+            await eventually(async () =>
+              assert.ok((await run()).includes(`is attached to cart: ${expected}`)),
+            );
+        }
       });
 
     if (replicas === 1)

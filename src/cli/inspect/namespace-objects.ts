@@ -3,17 +3,20 @@ import { fields, items, text } from "../../kubernetes/objects/json.ts";
 import type { Condition } from "../../kubernetes/objects/types.ts";
 import { byText } from "../../model/names.ts";
 import {
+  ATTACH_ANNOTATION,
+  ATTACHED_CLUSTER_LABEL,
   DERIVED_SERVICE_ANNOTATION,
   SERVICE_NAME_LABEL,
   SOURCE_CLUSTER_LABEL,
   SOURCE_SERVICE_LABEL,
 } from "../../model/well-known-labels.ts";
-import { isUnknownKind, type Kubectl, type KubeObject } from "../kubectl.ts";
+import { isForbidden, isUnknownKind, type Kubectl, type KubeObject } from "../kubectl.ts";
 
 // These functions need only the role `view` in the namespace, and read nothing outside it.
 
 export const EXPORTS = "serviceexports.multicluster.x-k8s.io";
 export const POLICIES = "failoverpolicies.causeway.dev";
+const SLICES = "endpointslices.discovery.k8s.io";
 const IMPORTS = "serviceimports.multicluster.x-k8s.io";
 
 /** A ServiceExport or a FailoverPolicy. The field names of these types are a public interface. */
@@ -36,6 +39,14 @@ export interface EndpointView {
   readonly address: string;
   /** kube-proxy uses a `reserve` only while no endpoint is ready. */
   readonly state: "ready" | "reserve" | "not used";
+}
+
+/** A Service with the annotation `causeway.dev/attach`. */
+export interface AttachedView {
+  /** `<namespace>/<name>` */
+  readonly name: string;
+  readonly import: string;
+  readonly endpoints: readonly EndpointView[];
 }
 
 export async function readExports(kubectl: Kubectl, namespace: string): Promise<readonly ObjectView[]> {
@@ -76,15 +87,38 @@ export async function readEndpoints(
   const selector = derivedService
     ? `${SERVICE_NAME_LABEL}=${derivedService}`
     : `${SOURCE_SERVICE_LABEL}=${name}`;
-  const slices = await kubectl.list("endpointslices.discovery.k8s.io", namespace, selector);
+  return endpointsIn(await kubectl.list(SLICES, namespace, selector), imported.type);
+}
+
+/** Empty for a user that may read only the objects of exports and imports. */
+export async function readAttached(kubectl: Kubectl, namespace: string): Promise<readonly AttachedView[]> {
+  try {
+    const services = await kubectl.list("services", namespace);
+    const attached = services.filter(
+      ({ metadata }) => metadata.annotations?.[ATTACH_ANNOTATION] !== undefined,
+    );
+    const slices = attached.length === 0 ? [] : await kubectl.list(SLICES, namespace);
+    const slicesOf = Map.groupBy(slices, ({ metadata }) => metadata.labels?.[SERVICE_NAME_LABEL]);
+    return attached.map(({ metadata: { name, annotations } }) => ({
+      name: `${namespace}/${name}`,
+      import: annotations?.[ATTACH_ANNOTATION] ?? "",
+      endpoints: endpointsIn(slicesOf.get(name) ?? [], "ClusterIP"),
+    }));
+  } catch (error) {
+    if (isForbidden(error)) return [];
+    throw error;
+  }
+}
+
+function endpointsIn(slices: readonly KubeObject[], type: string): readonly EndpointView[] {
   const all = slices.flatMap(({ metadata, endpoints }) =>
     items(endpoints)
       .map(fields)
       .map(
         ({ addresses, conditions }): EndpointView => ({
-          cluster: metadata.labels?.[SOURCE_CLUSTER_LABEL] ?? "",
+          cluster: metadata.labels?.[SOURCE_CLUSTER_LABEL] ?? metadata.labels?.[ATTACHED_CLUSTER_LABEL] ?? "",
           address: text(items(addresses)[0]),
-          state: stateOf(conditions, imported),
+          state: stateOf(conditions, type),
         }),
       ),
   );
@@ -102,7 +136,7 @@ function viewOf(object: KubeObject): ObjectView {
 }
 
 /** An absent condition `ready` or `serving` counts as true. */
-function stateOf(conditions: unknown, { type }: ImportView): EndpointView["state"] {
+function stateOf(conditions: unknown, type: string): EndpointView["state"] {
   const { ready, serving, terminating } = fields(conditions);
   if (ready !== false) return "ready";
   return type !== "Headless" && serving !== false && terminating === true ? "reserve" : "not used";

@@ -7,10 +7,12 @@ import { type Health, healthOf, worstOf } from "../operate/health.ts";
 import type { Session } from "../operate/session.ts";
 import { countText, MARKS, shorten } from "../operate/text.ts";
 import {
+  type AttachedView,
   conditionOf,
   type EndpointView,
   type ImportView,
   type ObjectView,
+  readAttached,
   readEndpoints,
   readExports,
   readImports,
@@ -21,7 +23,7 @@ import {
 interface ObjectProblem {
   readonly severity: Severity;
   readonly code: string;
-  readonly kind: "ServiceExport" | "ServiceImport" | "FailoverPolicy";
+  readonly kind: "ServiceExport" | "ServiceImport" | "FailoverPolicy" | "Service";
   readonly object: string;
   readonly message: string;
 }
@@ -34,6 +36,8 @@ export interface NamespaceReport {
   readonly problems: readonly ObjectProblem[];
   readonly serviceExports: readonly ObjectView[];
   readonly serviceImports: readonly ImportView[];
+  /** Absent if there are none. */
+  readonly attachedServices?: readonly AttachedView[];
   /** Only from `explain`. */
   readonly endpoints?: readonly EndpointView[];
 }
@@ -41,25 +45,30 @@ export interface NamespaceReport {
 type InContext = NamespaceReport & { readonly context: string };
 
 export async function reportNamespace(kubectl: Kubectl, namespace: string): Promise<NamespaceReport> {
-  const [serviceExports, serviceImports, policies] = await Promise.all([
+  const [serviceExports, serviceImports, policies, attached] = await Promise.all([
     readExports(kubectl, namespace),
     readImports(kubectl, namespace),
     readPolicies(kubectl, namespace),
+    readAttached(kubectl, namespace),
   ]);
-  return reportOf(namespace, serviceExports, serviceImports, policies.flatMap(policyProblems));
+  return reportOf(namespace, serviceExports, serviceImports, policies.flatMap(policyProblems), attached);
 }
 
 export async function reportService(kubectl: Kubectl, service: ServiceName): Promise<NamespaceReport> {
   const namespace = namespaceOf(service);
-  const [exports, imports] = await Promise.all([
+  const [allAttached, exports, imports] = await Promise.all([
+    readAttached(kubectl, namespace),
     readExports(kubectl, namespace),
     readImports(kubectl, namespace),
   ]);
   const exported = exports.filter(({ name }) => name === service);
   const imported = imports.find(({ name }) => name === service);
+  const attached = allAttached.filter(({ name }) => name === service);
+  if (imported === undefined && attached[0] !== undefined)
+    return { ...reportOf(namespace, exported, [], [], attached), endpoints: attached[0].endpoints };
   if (imported !== undefined)
     return {
-      ...reportOf(namespace, exported, [imported], []),
+      ...reportOf(namespace, exported, [imported], [], attached),
       endpoints: await readEndpoints(kubectl, imported),
     };
   const message =
@@ -77,14 +86,50 @@ function reportOf(
   serviceExports: readonly ObjectView[],
   serviceImports: readonly ImportView[],
   others: readonly ObjectProblem[],
+  attached: readonly AttachedView[] = [],
 ): NamespaceReport {
   const problems = [
     ...serviceImports.flatMap(importProblems),
     ...serviceExports.flatMap(exportProblems),
+    ...attached.flatMap(attachedProblems),
     ...others,
   ];
   const health = worstOf(problems.map(healthOf));
-  return { source: "objects", namespace, health, problems, serviceExports, serviceImports };
+  return {
+    source: "objects",
+    namespace,
+    health,
+    problems,
+    serviceExports,
+    serviceImports,
+    ...(attached.length > 0 && { attachedServices: attached }),
+  };
+}
+
+/** A Service has no conditions of Causeway, so only its endpoints show its state. */
+function attachedProblems({ name: object, endpoints }: AttachedView): readonly ObjectProblem[] {
+  const found = (severity: Severity, code: string, what: string) =>
+    [{ severity, code, kind: "Service", object, message: `${what}: see the Events of the Service` }] as const;
+  if (endpoints.every(({ state }) => state === "not used"))
+    return found("critical", "AttachedServiceDown", "No endpoint can be used");
+  return endpoints.every(({ cluster }) => cluster === "")
+    ? found("info", "NothingAdded", "It has only its own pods")
+    : [];
+}
+
+function attachedRows({ attachedServices = [] }: NamespaceReport): readonly string[] {
+  const rows = attachedServices.map((view) => {
+    const clustersWith = (wanted: EndpointView["state"]) =>
+      [
+        ...new Set(
+          view.endpoints.flatMap(({ cluster, state }) => (state === wanted ? cluster || "this cluster" : [])),
+        ),
+      ].join(", ") || "-";
+    return [view.name, view.import, clustersWith("ready"), clustersWith("reserve")];
+  });
+  return rows.length === 0
+    ? []
+    : ["", ...table([["ATTACHED SERVICE", "IMPORT", "READY", "RESERVE"], ...rows], "  ")];
 }
 
 function exportProblems(view: ObjectView): readonly ObjectProblem[] {
@@ -149,6 +194,7 @@ export function namespaceLines(report: InContext, session: Session): readonly st
     ...(importRows.length === 0
       ? []
       : ["", ...table([["IMPORT", "TYPE", "IP", "STATE"], ...importRows], "  ")]),
+    ...attachedRows(report),
     ...sourceLines(report, session),
   ];
 }
@@ -157,7 +203,11 @@ export function serviceLines(report: InContext, service: ServiceName, session: S
   const { context, health, endpoints = [] } = report;
   const [imported] = report.serviceImports;
   const address =
-    imported === undefined ? "not imported" : [imported.type, imported.ips.join(", ")].join(" ").trim();
+    imported === undefined
+      ? report.attachedServices
+        ? "attached Service"
+        : "not imported"
+      : [imported.type, imported.ips.join(", ")].join(" ").trim();
   const fine = (views: readonly ObjectView[], type: string) =>
     views.flatMap((view) => conditionOf(view, type) ?? []).filter(({ status }) => status === "True");
   const results = [
@@ -172,6 +222,7 @@ export function serviceLines(report: InContext, service: ServiceName, session: S
       message === "" || report.problems.some((problem) => problem.message === message) ? [] : `  ${message}`,
     ),
     ...(rows.length === 0 ? [] : ["", ...table([["CLUSTER", "ENDPOINT", "STATE"], ...rows], "  ")]),
+    ...attachedRows(report),
     ...sourceLines(report, session),
   ];
 }

@@ -2,7 +2,7 @@ import type { StatusDocument } from "../../http/status/status-text.ts";
 import { isServiceName } from "../../model/names.ts";
 import { notChecked, PATH_TEXTS, type PathView } from "../../model/path.ts";
 import { table } from "../../model/safe-text.ts";
-import { attachmentCells } from "../../resolve/report/attachment-report.ts";
+import { attachmentCells, serviceOfObject } from "../../resolve/report/attachment-report.ts";
 import { isMember } from "../operate/clusterset.ts";
 import { decodeReason } from "../operate/drain-reason.ts";
 import { type Health, healthOf, worstOf } from "../operate/health.ts";
@@ -117,8 +117,8 @@ function problemLines(problems: readonly Problem[], context: string, session: Se
     const first = all[0]!;
     const mark = first.severity === "info" ? "-" : MARKS[first.severity];
     const lines = all.map(({ object, message }) => `${mark} ${code} ${object}: ${message}`);
-    const service = first.object.replace(/^Service /, "");
-    const next = isServiceName(service) ? ["explain", service] : ["check"];
+    const service = serviceOfObject(first.object);
+    const next = service === undefined ? ["check"] : ["explain", service];
     return [
       ...shorten(lines, session.output.isWide, MAX_PROBLEMS_PER_CODE).map((line) => `  ${line}`),
       ...(first.severity === "info" ? [] : [`      ${session.suggest(context, ...next)}`]),

@@ -1,5 +1,6 @@
-import { byText, isServiceName } from "../../model/names.ts";
+import { byText } from "../../model/names.ts";
 import { bySeverity, kindOf, runbookOf } from "../../model/problems.ts";
+import { serviceOfObject } from "../../resolve/report/attachment-report.ts";
 import type { Problem } from "../status/problems.ts";
 
 /** All problems with the same code. One failure can cause thousands of them. */
@@ -21,13 +22,14 @@ export function groupProblems(problems: readonly Problem[]): readonly ProblemGro
     ([code, group]): ProblemGroup => {
       const examples = group.sort((a, b) => byText(a.object, b.object)).slice(0, MAX_EXAMPLES);
       const { severity, object } = examples[0]!;
+      const service = serviceOfObject(object);
       return {
         code,
         severity,
         title: kindOf(code).title,
         count: group.length,
         examples: examples.map(({ object, message }) => ({ object, message })),
-        command: `kubectl causeway ${isServiceName(object) ? `explain ${object}` : "check"}`,
+        command: `kubectl causeway ${service === undefined ? "check" : `explain ${service}`}`,
         runbook: runbookOf(code),
       };
     },

@@ -1,4 +1,4 @@
-import { type ClusterId, nameOf, type ServiceName } from "../../model/names.ts";
+import { type ClusterId, isServiceName, nameOf, type ServiceName } from "../../model/names.ts";
 import { listText } from "../../model/printable.ts";
 import type { ProblemCode } from "../../model/problems.ts";
 import { MAX_NAMED } from "./failover-text.ts";
@@ -29,6 +29,12 @@ export interface AttachmentReport {
 /** The object in problems. An import can have the same name as the Service. */
 export function attachedObject(service: ServiceName): string {
   return `Service ${service}`;
+}
+
+/** The import or attached Service that the object of a problem names; undefined for any other object. */
+export function serviceOfObject(object: string): ServiceName | undefined {
+  const name = object.replace(/^Service /, "");
+  return isServiceName(name) ? name : undefined;
 }
 
 /** For example `traffic goes to east, with west in reserve`. */

@@ -58,6 +58,34 @@ test("uninstall deletes Services, and the next install keeps the load balancer i
   assert.partialDeepStrictEqual(next.get("Service/causeway-gossip"), settings);
 });
 
+test("uninstall deletes the slices of an attached Service, and keeps the Service", async () => {
+  const service = `${CORE}/services/cart`;
+  const slice = `/apis/discovery.k8s.io/v1/namespaces/${NAMESPACE}/endpointslices/cart-causeway-0`;
+  await api.save(service, {
+    apiVersion: "v1",
+    kind: "Service",
+    metadata: { name: "cart", annotations: { "causeway.dev/attach": "cart" } },
+    spec: { selector: { app: "cart" }, ports: [{ port: 80 }] },
+  });
+  const labels = {
+    "endpointslice.kubernetes.io/managed-by": "causeway.dev",
+    "causeway.dev/attached-cluster": "west",
+  };
+  const metadata = { name: "cart-causeway-0", labels };
+  await api.save(slice, {
+    apiVersion: "discovery.k8s.io/v1",
+    kind: "EndpointSlice",
+    metadata,
+    addressType: "IPv4",
+    endpoints: [],
+  });
+  const before = await api.get(service);
+
+  const { stdout } = await causeway("uninstall", "--context=east", "--yes");
+  assert.match(stdout, /keep only their own pods: causeway-system\/cart$/m);
+  assert.deepEqual([await api.get(service), await api.get(slice)], [before, undefined]);
+});
+
 test("install and uninstall refuse a namespace other than that of the installation", async () => {
   const path = "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings/causeway";
   const subjects = [{ kind: "ServiceAccount", name: "causeway", namespace: "platform" }];

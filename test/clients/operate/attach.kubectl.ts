@@ -1,8 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseAllDocuments } from "yaml";
+import { reportNamespace, reportService } from "../../../src/cli/inspect/namespace-report.ts";
+import { Kubectl } from "../../../src/cli/kubectl.ts";
 import type { RunningCluster } from "../../../src/demo/demo.ts";
 import type { Overview } from "../../../src/http/page/overview.ts";
+import { parseServiceName } from "../../../src/model/names.ts";
 import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
 import { eventually } from "../../support/eventually.ts";
 import { useDemo } from "./demo.ts";
@@ -71,6 +74,18 @@ test("status, explain, whatif, the page and the Service's Events describe attach
       /Attached +service\/cart +Attached to import cart/,
     ),
   );
+});
+
+test("the objects of a namespace show its attached Services without the daemon", async () => {
+  await using client = new Kubectl("east");
+  await eventually(async () => {
+    const { health, attachedServices = [] } = await reportNamespace(client, "shop");
+    const states = attachedServices.map(({ endpoints }) => [
+      ...new Set(endpoints.map(({ cluster, state }) => `${cluster} ${state}`)),
+    ]);
+    assert.deepEqual([health, states], ["ok", [[" ready", "west reserve"], ["west ready"]]]);
+  });
+  assert.equal((await reportService(client, parseServiceName("shop/cart-west"))).health, "ok");
 });
 
 test("drain refuses to leave an attached Service without a cluster, and says that own pods keep their traffic", async () => {

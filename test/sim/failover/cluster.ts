@@ -93,6 +93,17 @@ export class FailoverCluster {
     this.api.put(EXPORTS, { metadata, spec: {} });
   }
 
+  /** Changes the annotations of a Service in namespace shop, and the given fields of its spec. A new Service has no selector. */
+  annotate(name: string, annotations: JsonObject, spec: JsonObject = {}): void {
+    const ports = this.#ports.map((port) => ({ ...port }));
+    if (this.api.get("services", `shop/${name}`) === undefined)
+      this.api.put("services", { metadata: { namespace: "shop", name }, spec: { ports } });
+    this.api.edit("services", `shop/${name}`, (object) => {
+      object.metadata = { ...fields(object.metadata), annotations };
+      object.spec = { ...fields(object.spec), ...spec };
+    });
+  }
+
   podsOf(service: ServiceName): readonly Endpoint[] {
     return this.#pods.get(nameOf(service)) ?? [];
   }
@@ -194,14 +205,18 @@ export class FailoverCluster {
 
   /** IPv4 addresses that kube-proxy uses for a port: ready ones, else those that are serving and terminating (KEP-1669). */
   reached(service: ServiceName, port: string): readonly string[] {
-    const usable = this.#usable(service, port);
+    return this.reachedAt(text(fields(this.derivedOf(service)?.metadata).name), port);
+  }
+
+  /** Like {@link reached}, for the Service with this name. */
+  reachedAt(name: string, port: string): readonly string[] {
+    const usable = this.#usable(name, port);
     const ready = usable.filter((each) => each.ready);
     return [...new Set((ready.length > 0 ? ready : usable).map(({ address }) => address))].sort();
   }
 
-  #usable(service: ServiceName, port: string): readonly Usable[] {
-    const derived = text(fields(this.derivedOf(service)?.metadata).name);
-    return this.#slices(({ labels }) => fields(labels)[SERVICE_NAME_LABEL] === derived)
+  #usable(name: string, port: string): readonly Usable[] {
+    return this.#slices(({ labels }) => fields(labels)[SERVICE_NAME_LABEL] === name)
       .filter(
         ({ addressType, ports }) =>
           addressType === "IPv4" && items(ports).some((each) => fields(each).name === port),

@@ -173,7 +173,10 @@ export class FailoverDaemon implements AsyncDisposable {
 
   /** The problems that the check of slices reports. */
   get sliceProblems(): readonly string[] {
-    return this.#kubernetes.controllers?.imports.sliceCheck.warnings().map(({ message }) => message) ?? [];
+    const { imports, attached } = this.#kubernetes.controllers ?? {};
+    return [imports, attached]
+      .flatMap((each) => each?.sliceCheck.warnings() ?? [])
+      .map(({ object, message }) => `${object}: ${message}`);
   }
 
   async settled(): Promise<void> {

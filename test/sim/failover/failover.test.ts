@@ -6,7 +6,7 @@ import { playFailover, playPaths } from "./play.ts";
 const SEEDS = 8;
 const GROUPS = 4;
 /** These seeds add an endpoint beside the pods, and remove an IP family, while the derived Service has a selector. */
-const REGRESSIONS = [9, 11];
+const REGRESSIONS = [17, 9];
 
 for (let group = 0; group < GROUPS; group += 1) {
   test(`failover keeps its rules under random changes (seeds ${group}, ${group + GROUPS}, …)`, async () => {

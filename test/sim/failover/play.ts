@@ -1,4 +1,5 @@
 import { PathWorld } from "./path-world.ts";
+import { playTwoNetworks } from "./two-networks.ts";
 import { FailoverWorld } from "./world.ts";
 
 const STEPS = 60;
@@ -10,6 +11,7 @@ const REPORTED_STEPS = 20;
 export async function playFailover(seed: number): Promise<void> {
   await play(seed, new FailoverWorld(`failover ${seed}`), STEPS);
   await playPaths(seed);
+  await playTwoNetworks(seed);
 }
 
 export function playPaths(seed: number): Promise<void> {

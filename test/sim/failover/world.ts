@@ -16,6 +16,7 @@ import { labelsOf, memberView, SLICES } from "../../kubernetes/world.ts";
 import { HTTP, makeEndpoint, makeState } from "../../resolve/builders.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 import { between, pick, seededRandom } from "../world/random.ts";
+import { AttachedServices } from "./attached.ts";
 import { FailoverCluster, ipv6Twin } from "./cluster.ts";
 import { FailoverDaemon, type ProbeResults } from "./daemon.ts";
 import { checkApproachesChosen, checkReadsChosen } from "./data-plane.ts";
@@ -80,8 +81,11 @@ const SERVICES = [CART, DB];
  */
 export class FailoverWorld implements AsyncDisposable {
   readonly #random: Random;
+  /** Separate, so that the changes of a seed stay the same when the daemon's code changes. */
+  readonly #daemonRandom: Random;
   readonly #clock = new VirtualClock();
   readonly #cluster: FailoverCluster;
+  readonly #attached: AttachedServices;
   /** Current exports of the other clusters, even of unreachable ones. */
   readonly #exports = new Map<ClusterId, Map<ServiceName, ServiceExportState>>();
   /** When each unreachable cluster became unreachable. Wall clock, ms. */
@@ -114,12 +118,17 @@ export class FailoverWorld implements AsyncDisposable {
 
   constructor(seed: string) {
     this.#random = seededRandom(seed);
+    this.#daemonRandom = seededRandom(`${seed} daemon`);
     this.#exportedAtMs = pick(this.#random, [1, 1, Date.UTC(2100, 0, 1)]);
     const podPorts = [
       { ...HTTP, targetPort: 8080 },
       { ...DNS_PORT, targetPort: 53 },
     ];
     this.#cluster = new FailoverCluster(this.#clock, podPorts);
+    this.#attached = new AttachedServices(
+      this.#cluster,
+      PORTS.map(({ name }) => name),
+    );
     this.#cluster.onWrite = () => this.#checkWrite();
   }
 
@@ -129,6 +138,7 @@ export class FailoverWorld implements AsyncDisposable {
       for (const cluster of CLUSTERS) this.#export(service, cluster);
     }
     this.#cluster.setDualStack(CART, true);
+    this.#attached.begin();
     this.steps.push(this.#changePolicy());
     await this.#start();
     await this.#passTime(SETTLE_MS);
@@ -163,9 +173,13 @@ export class FailoverWorld implements AsyncDisposable {
         () => this.#probe(),
         () => this.#changeMemberPolicy(),
         () => this.#changePolicy(),
+        () => this.#attached.toggle(),
       ];
       const isOwn = random() < 0.4;
-      if (!isOwn) this.#cartWithReserve = undefined;
+      if (!isOwn) {
+        this.#cartWithReserve = undefined;
+        this.#attached.forgetReserve();
+      }
       this.steps.push(await pick(random, isOwn ? own : others)());
       await this.#clock.advance(0);
       this.#disturbedMs = this.#clock.now();
@@ -432,7 +446,7 @@ export class FailoverWorld implements AsyncDisposable {
       self: EAST,
       client: this.#cluster.client,
       clock: this.#clock,
-      random: this.#random,
+      random: this.#daemonRandom,
       expireAfterMs: EXPIRE_MS,
       place: PLACES.east,
       userPolicies: {
@@ -570,6 +584,7 @@ export class FailoverWorld implements AsyncDisposable {
   async #check(): Promise<void> {
     if (this.#cluster.failure !== undefined) throw this.#cluster.failure;
     this.#checkReserve();
+    this.#attached.check(this.#daemon?.statesOf(CART).find(({ cluster }) => cluster === EAST));
     this.#checkClients();
     const daemon = this.#daemon;
     const table = daemon?.table;
@@ -622,6 +637,7 @@ export class FailoverWorld implements AsyncDisposable {
     this.#cluster.checkCilium(CART);
     assert.deepEqual(daemon.sliceProblems, [], "the check of slices agrees with the model of kube-proxy");
     this.#cartWithReserve = cart;
+    this.#attached.checkSettled(cart);
     const hints = this.#cluster.hintsOf(CART);
     assert.ok(
       hints.every((count) => count > 0) || hints.every((count) => count === 0),
