@@ -1,4 +1,5 @@
 import { fields } from "../kubernetes/objects/json.ts";
+import { apiVersionOf, resourceName, SERVICE_EXPORTS } from "../kubernetes/objects/resources.ts";
 import { isDnsLabel, isPlatformNamespace } from "../model/names.ts";
 import { ATTACH_ANNOTATION, MANAGED_BY_LABEL } from "../model/well-known-labels.ts";
 import type { Values } from "./arguments.ts";
@@ -30,8 +31,6 @@ const OPTIONS = {
   "all-namespaces": { type: "boolean", short: "A", default: false },
   "dry-run": { type: "boolean", default: false },
 } as const;
-
-const GROUP = "multicluster.x-k8s.io";
 
 interface Selection {
   readonly names: readonly string[];
@@ -134,8 +133,11 @@ async function plan(
   if (refused !== undefined)
     throw usageError(`Service ${refused.service} cannot be exported: ${refused.because}`);
   const left = new Set(skipped.map(({ service }) => service));
-  const wanted = selected.filter((service) => !left.has(keyOf(service))).map(exportOf);
-  const exported = new Set((await list(`serviceexports.${GROUP}`)).map(keyOf));
+  const apiVersion = await findApiVersion(kubectl);
+  const wanted = selected
+    .filter((service) => !left.has(keyOf(service)))
+    .map((service) => exportOf(service, apiVersion));
+  const exported = new Set((await list(resourceName(SERVICE_EXPORTS))).map(keyOf));
   return {
     kubectl,
     missing: wanted.filter((each) => !exported.has(keyOf(each))),
@@ -161,8 +163,19 @@ function whyOnlyByName(service: KubeObject, isEverywhere: boolean): string | und
     : undefined;
 }
 
-function exportOf({ metadata: { name, namespace = "" } }: KubeObject): KubeObject {
-  return { apiVersion: `${GROUP}/v1beta1`, kind: "ServiceExport", metadata: { name, namespace } };
+/** Other projects install the CRD in an older version. */
+async function findApiVersion(kubectl: Kubectl): Promise<string> {
+  const served = (await kubectl.run(["api-versions"])).split("\n");
+  const found = SERVICE_EXPORTS.versions
+    .map((version) => apiVersionOf(SERVICE_EXPORTS, version))
+    .find((each) => served.includes(each));
+  if (found === undefined)
+    throw usageError(`Context ${kubectl.context} has no ServiceExports: install Causeway first`);
+  return found;
+}
+
+function exportOf({ metadata: { name, namespace = "" } }: KubeObject, apiVersion: string): KubeObject {
+  return { apiVersion, kind: "ServiceExport", metadata: { name, namespace } };
 }
 
 function keyOf({ metadata }: KubeObject): string {

@@ -43,6 +43,8 @@ export class AttachedServiceController {
   readonly #returning: ReturningEndpoints;
   readonly #events: AttachmentEvents;
   readonly #reports = new Map<ServiceName, AttachmentReport>();
+  /** Services that have been annotated since their last reconcile. */
+  readonly #annotated = new Set<string>();
 
   constructor(context: ControllerContext, members: RetainedObjects<ClusterSetMemberObject>) {
     const { informers, clock } = context;
@@ -119,6 +121,7 @@ export class AttachedServiceController {
   #watch(): void {
     const { informers, local } = this.#context;
     informers.services.onChange((key, next, previous) => {
+      if (next?.attach !== undefined && previous?.attach === undefined) this.#annotated.add(key);
       if (next?.attach !== undefined || previous?.attach !== undefined) this.#enqueue([key]);
     });
     informers.exports.onChange((key, next, previous) => {
@@ -154,7 +157,8 @@ export class AttachedServiceController {
     const service = informers.services.get(key);
     const attachment = this.services.attachmentOf(key);
     const planned = this.services.reportOf(key, attachment);
-    const isKnown = informers.sliceIndex.of("attached", key).length > 0;
+    const hadSlices = informers.sliceIndex.of("attached", key).length > 0;
+    const isAnnotated = this.#annotated.delete(key);
     const outcome = new ReconcileOutcome();
     this.#scheduleCheck(key, service, attachment);
     const failure = isLeader() ? await this.#write(key, service, attachment, outcome, signal) : undefined;
@@ -166,9 +170,11 @@ export class AttachedServiceController {
     const problems = failure === undefined ? [] : [{ reason: "PartlyAttached", message: failure } as const];
     const report = { ...planned, problems: [...planned.problems, ...problems] };
     this.#reports.set(key, report);
-    if (isLeader()) this.#events.update(service.meta, report, !isKnown);
+    const result = outcome.toResult();
+    const isNew = isAnnotated || (!hadSlices && result.kind === "done" && result.wrote);
+    if (isLeader()) this.#events.update(service.meta, report, isNew);
     else this.#events.end(key);
-    return outcome.toResult();
+    return result;
   }
 
   /** @returns why a slice cannot be written */

@@ -6,8 +6,6 @@ import type { AttachmentProblem, AttachmentReport } from "../report/attachment-r
 import { usesOnlyFailedEndpoints, whyNotServed } from "../report/availability.ts";
 import { MAX_NAMED, percent } from "../report/failover-text.ts";
 import { reachOf } from "../report/traffic-share.ts";
-import { isEligible } from "../selection/cluster-eligibility.ts";
-import { planSlices } from "../slices/plan-slices.ts";
 import { type Attachment, policyText } from "./attach-import.ts";
 
 /**
@@ -47,18 +45,9 @@ function describeOutage(view: ImportedService, isServed: boolean): AttachmentPro
 }
 
 /** The healthy clusters whose endpoints kube-proxy uses when no endpoint is ready. */
-function listReserve(view: ImportedService): readonly ClusterId[] {
-  const offered = planSlices(view, { region: "", nodeZones: [], existing: new Set() })
-    .filter(({ endpoints }) =>
-      endpoints.some(({ endpoint, ready, serving }) => endpoint.ready && !ready && serving),
-    )
-    .map(({ cluster }) => cluster);
-  return view.clusters
-    .filter(
-      ({ cluster, eligibility }) => offered.includes(cluster) && (!eligibility || isEligible(eligibility)),
-    )
-    .map(({ cluster }) => cluster)
-    .sort(byText);
+function listReserve({ failover }: ImportedService): readonly ClusterId[] {
+  const members = (failover?.routes ?? []).flatMap(({ tiers }) => tiers).flatMap(({ clusters }) => clusters);
+  return [...new Set(members.flatMap(({ cluster, reserve }) => (reserve > 0 ? cluster : [])))].sort(byText);
 }
 
 function ruleText(

@@ -16,7 +16,8 @@ import { answeredBy, deployWeb, lossText, scaleWeb, untilReserve, WEB_REPLICAS }
 const TRAEFIK_VERSION = "3.7.1";
 /** The Go module has the CRDs. */
 const GATEWAY_API = "sigs.k8s.io/gateway-api@v1.5.1";
-const [INGRESS_PORT, GATEWAY_PORT] = [8_001, 8_002];
+/** The second Traefik applies changes sooner than by default. */
+const [INGRESS_PORT, QUICK_INGRESS_PORT, GATEWAY_PORT] = [8_001, 8_002, 8_003];
 const PAGE = readFileSync(new URL("../../../deploy/manual/attach.md", import.meta.url), "utf8");
 
 const { clusters } = openClusters();
@@ -35,25 +36,31 @@ before(async () => {
   for (const cluster of [other, own]) await deployWeb(scene, cluster, "cart");
   await own.kubectl.ok(`-n ${scene.namespace} annotate service cart causeway.dev/attach=cart`);
   await untilReserve(scene, own, "cart");
-  startTraefik(join(bin, "traefik"));
+  const program = join(bin, "traefik");
+  startTraefik(
+    program,
+    INGRESS_PORT,
+    `--entryPoints.gateway.address=:${GATEWAY_PORT}`,
+    `--providers.kubernetesGateway.namespaces=${scene.namespace}`,
+  );
+  startTraefik(program, QUICK_INGRESS_PORT, "--providers.providersThrottleDuration=100ms");
 });
 
 after(() => parts.disposeAsync());
 
-function startTraefik(program: string): void {
+function startTraefik(program: string, port: number, ...more: readonly string[]): void {
   const { folder, nodes, api } = own.facts;
-  const kubeconfig = join(folder, "traefik.kubeconfig");
+  const kubeconfig = join(folder, `traefik-${port}.kubeconfig`);
   const inside = readFileSync(join(folder, "proxy.kubeconfig"), "utf8");
   writeFileSync(kubeconfig, inside.replace(/(token"?: *)"?[\w.-]+"?/, `$1"${api.token}"`));
   const flags = [
     "--global.checkNewVersion=false",
     "--global.sendAnonymousUsage=false",
-    `--entryPoints.ingress.address=127.0.0.1:${INGRESS_PORT}`,
+    `--entryPoints.ingress.address=127.0.0.1:${port}`,
     "--entryPoints.ingress.asDefault=true",
-    `--entryPoints.gateway.address=:${GATEWAY_PORT}`,
     `--providers.kubernetesIngress.namespaces=${scene.namespace}`,
-    `--providers.kubernetesGateway.namespaces=${scene.namespace}`,
-    `--log.filePath=${join(folder, "traefik.log")}`,
+    ...more,
+    `--log.filePath=${join(folder, `traefik-${port}.log`)}`,
   ];
   const child = spawn(
     "setpriv",
@@ -72,7 +79,10 @@ async function apply(input: string): Promise<void> {
 
 test("Traefik serves an Ingress from the other cluster after the own pods are gone, and returns with them", async (t) => {
   await own.kubectl.ok(`-n ${scene.namespace} create ingress cart --rule=/*=cart:80`);
-  using traffic = new Traffic(own, { Ingress: `http=127.0.0.1:${INGRESS_PORT}` });
+  using traffic = new Traffic(own, {
+    Ingress: `http=127.0.0.1:${INGRESS_PORT}`,
+    "Ingress with a throttle of 100 ms": `http=127.0.0.1:${QUICK_INGRESS_PORT}`,
+  });
   await answeredBy(traffic, own);
   const healthyMs = Date.now();
   await answeredBy(traffic, own);
@@ -80,16 +90,19 @@ test("Traefik serves an Ingress from the other cluster after the own pods are go
   const failedMs = Date.now();
   await scaleWeb(scene, own, "cart", 0);
   await answeredBy(traffic, other);
-  t.diagnostic(`pods lost, ${lossText(traffic, "Ingress", failedMs)}`);
+  for (const target of traffic.targets) t.diagnostic(`pods lost, ${lossText(traffic, target, failedMs)}`);
   const returnedMs = Date.now();
   await scaleWeb(scene, own, "cart", WEB_REPLICAS);
   await answeredBy(traffic, own);
-  t.diagnostic(`pods back, ${lossText(traffic, "Ingress", returnedMs)}`);
+  for (const target of traffic.targets) t.diagnostic(`pods back, ${lossText(traffic, target, returnedMs)}`);
 });
 
 test("the manual's HTTPRoute with two weighted backends moves 10 % of the requests to the other cluster", async (t) => {
   await apply(`
-{apiVersion: gateway.networking.k8s.io/v1, kind: GatewayClass, metadata: {name: traefik}, spec: {controllerName: traefik.io/gateway-controller}}
+apiVersion: gateway.networking.k8s.io/v1
+kind: GatewayClass
+metadata: {name: traefik}
+spec: {controllerName: traefik.io/gateway-controller}
 ---
 apiVersion: gateway.networking.k8s.io/v1
 kind: Gateway

@@ -296,6 +296,9 @@ test("removing the annotation removes the slices, also while no daemon runs and 
 test("a restart writes nothing for attached Services, and restores nothing from their slices", async () => {
   await using world = await attached();
   putService(world, "cart-west", { [ATTACH]: "cart", [CLUSTERS]: "west" });
+  putService(world, "alone", { [ATTACH]: "alone" }, SELECTOR);
+  world.api.put(SLICES, selectedPods("alone", [OWN]));
+  world.api.put(EXPORTS, { metadata: { namespace: "shop", name: "alone" }, spec: {} });
   await world.settle(10_000);
   const events = world.api.keys("events").map((key) => world.api.get("events", key));
   await world.restart();
@@ -305,7 +308,7 @@ test("a restart writes nothing for attached Services, and restores nothing from 
     world.api.keys("events").map((key) => world.api.get("events", key)),
     events,
   );
-  assert.deepEqual([...world.table.keys()], [CART]);
+  assert.deepEqual([...world.table.keys()].sort(), ["shop/alone", CART]);
   assert.deepEqual(
     world.states
       .get(WEST)
