@@ -128,13 +128,13 @@ export class PeerPath {
   /** Only an endpoint that has responded before is a witness: a NetworkPolicy may refuse the daemon, and admit the clients. */
   #isUnresponsive(): boolean {
     const { daemons, endpoints, peerState } = this;
-    if (endpoints.some(isResponding)) return false;
-    const witnesses = endpoints.filter(({ hasResponded }) => hasResponded);
-    if (this.evidence === "unresponsive") return witnesses.length > 0 || !daemons.some(isResponding);
-    // Gossip is about to decide, and its decision respects `onIsolation: Freeze`.
-    if (peerState === "suspect") return false;
     // A daemon that is shutting down still responds for some seconds, but no longer withdraws endpoints.
-    if (peerState !== "restarting" && !daemons.every(isSilent)) return false;
+    const activeDaemons = peerState === "restarting" ? [] : daemons;
+    if ([...activeDaemons, ...endpoints].some(isResponding)) return false;
+    if (this.evidence === "unresponsive") return true;
+    // For a suspected peer, gossip is about to decide, and its decision respects `onIsolation: Freeze`.
+    if (peerState === "suspect" || !activeDaemons.every(isSilent)) return false;
+    const witnesses = endpoints.filter(({ hasResponded }) => hasResponded);
     if (witnesses.length > 0) return witnesses.every(isSilent);
     // This replica has started during the outage, and relies on the witnesses of the leader.
     const isAllSilent = endpoints.length > 0 && [...daemons, ...endpoints].every(isSilent);

@@ -107,6 +107,21 @@ test("PathCheck takes no evidence from endpoints that have never responded", asy
   assert.deepEqual(world.evidence, []);
 });
 
+test("PathCheck ends a demotion with the peer's restart, if a newer NetworkPolicy has only blocked the witnesses", async () => {
+  using world = new World();
+  await world.run(10);
+  world.isDropped = (host) => !isDaemon(host);
+  await world.run(60);
+  assert.deepEqual(world.evidence, []);
+  world.isDropped = () => true;
+  world.setWest("restarting");
+  await world.run(10);
+  world.isDropped = (host) => !isDaemon(host);
+  world.setWest("connected");
+  await world.run(3);
+  assert.deepEqual(world.evidence, ["unresponsive", undefined]);
+});
+
 test("PathCheck vouches for a silent cluster at once, and only while all endpoints that admit it respond", async () => {
   using world = new World();
   world.isDropped = (host) => host === PODS[0];
