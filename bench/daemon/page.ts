@@ -1,4 +1,5 @@
 import { monitorEventLoopDelay } from "node:perf_hooks";
+import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { buildOverview } from "../../src/http/page/overview.ts";
 import { renderStatus } from "../../src/http/status/render-status.ts";
@@ -33,4 +34,4 @@ const overview = async (search: string) =>
 await measure("page, first request", 1, () => overview(""));
 await measure("page, each refresh", 20, () => overview(""));
 await measure("page, refresh with a search", 20, () => overview("team-7"));
-await measure("/status", 3, () => renderStatus(facts, "application/json"));
+await measure("/status", 3, () => text(renderStatus(facts, "application/json")));

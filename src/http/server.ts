@@ -16,6 +16,7 @@ import { isAllowedHost } from "./allowed-hosts.ts";
 import { BusyError, createListener, type ErrorLog, type HttpAddress, listen, sendError } from "./listener.ts";
 import { addPageData, addPageFiles } from "./page-routes.ts";
 import { RequestQueue, shareNext } from "./request-queue.ts";
+import { sendParts } from "./send-parts.ts";
 import type { StatusFacts } from "./status/status.ts";
 
 /** Data for the routes, gathered for each request. */
@@ -124,11 +125,18 @@ function addStatus(server: FastifyInstance, { sources, allowedHosts = [] }: Http
   addPageData(server, sources, queue);
 }
 
+/** The complete document can take many seconds. It has its own queue, so that other requests do not wait for it. */
 function addStatusDocument(server: FastifyInstance, sources: HttpSources, queue: RequestQueue): void {
-  server.get("/status", async (request, reply) => {
+  const completeQueue = new RequestQueue();
+  server.get<{ Querystring: { detailsFor?: string | string[] } }>("/status", async (request, reply) => {
     const type = negotiateType(request, reply);
+    const { detailsFor } = request.query;
+    const namespaces = detailsFor === undefined ? undefined : [detailsFor].flat();
     const { renderStatus } = await import("./status/render-status.ts");
-    return queue.runFor(request, () => renderStatus(sources.status(), type));
+    await (namespaces === undefined ? completeQueue : queue).runFor(request, () =>
+      sendParts(reply, renderStatus(sources.status(), type, namespaces), sources),
+    );
+    return reply;
   });
 }
 

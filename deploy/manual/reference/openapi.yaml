@@ -48,6 +48,8 @@ paths:
   /status:
     get:
       summary: This cluster, its peers, services and problems
+      parameters:
+        - {name: detailsFor, in: query, description: "Only imports in these namespaces have `traffic` and a non-empty `clusters`; with an empty value, none has. By default all have.", schema: {type: array, items: {type: string}}}
       responses:
         "200":
           description: "JSON, or text for Accept: text/plain."

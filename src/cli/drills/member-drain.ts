@@ -50,7 +50,8 @@ export function readDrainStates(
   return session.queryAll(async (daemon): Promise<DrainState> => {
     const status = await daemon.status();
     // An old daemon never reports `restriction`, so it would always seem undrained. Detect it by other fields that it lacks.
-    if (status.self.caNotAfter === undefined && !status.imports.some(({ traffic }) => traffic))
+    const hasTraffic = async () => (await daemon.detailedStatus()).imports.some(({ traffic }) => traffic);
+    if (status.self.caNotAfter === undefined && !(await hasTraffic()))
       throw new Error(
         "This daemon is too old to confirm a drain: upgrade it, or run kubectl get clustersetmembers",
       );

@@ -200,7 +200,7 @@ async function readLeftovers(observed: readonly Observed[]): Promise<readonly st
 }
 
 async function takeSnapshot({ id, daemon }: Cluster): Promise<Snapshot> {
-  const status = await daemon.status().catch((cause: unknown) => {
+  const status = await daemon.detailedStatus().catch((cause: unknown) => {
     throw new Error(`${id}: ${oneLine(cause)}`, { cause });
   });
   if (!status.dns.synced) throw new Error(`${id}: the daemon is starting`);

@@ -37,7 +37,11 @@ export const command: Command = defineCommand({
     const read = () =>
       queryDaemonOrObjects(
         session,
-        async (daemon) => reportStatus(await daemon.status(), filter),
+        async (daemon) =>
+          reportStatus(
+            await (filter.listsServices ? daemon.detailedStatus(namespace) : daemon.status()),
+            filter,
+          ),
         (kubectl) => {
           if (namespace !== undefined) return reportNamespace(kubectl, namespace);
           throw new Error("You may not query the daemon: name your namespace with -n");

@@ -55,8 +55,18 @@ export class DaemonClient implements AsyncDisposable {
     return this.#options.namespace;
   }
 
-  async status(): Promise<StatusDocument> {
-    const status = parseResponse(await this.get("/status")) as StatusDocument | null;
+  /** Returns the status without the clusters and the traffic of imports, which are most of it in a large clusterset. */
+  status(): Promise<StatusDocument> {
+    return this.#readStatus("/status?detailsFor=");
+  }
+
+  /** Returns the status with the clusters and the traffic of all imports, or at least of those in one namespace. */
+  detailedStatus(namespace?: string): Promise<StatusDocument> {
+    return this.#readStatus(namespace === undefined ? "/status" : `/status?detailsFor=${namespace}`);
+  }
+
+  async #readStatus(path: string): Promise<StatusDocument> {
+    const status = parseResponse(await this.get(path)) as StatusDocument | null;
     if (status?.schema === SUPPORTED_SCHEMA) return status;
     throw new DaemonError(
       "API_REFUSED",

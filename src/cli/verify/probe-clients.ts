@@ -47,7 +47,7 @@ export function demoClient(daemon: DaemonClient, dnsPort: number, zone: string):
       return resolver.resolve4(dnsNameOf(service, zone));
     },
     async reach(service) {
-      const { imports } = await daemon.status();
+      const { imports } = await daemon.detailedStatus();
       const share = imports.find((each) => each.service === service)?.traffic?.shares[0];
       if (share === undefined) throw new Error("no endpoints");
       return share.cluster;

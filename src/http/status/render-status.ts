@@ -1,27 +1,47 @@
+import { byText, namespaceOf } from "../../model/names.ts";
 import { toJson } from "../../model/safe-text.ts";
-import { mapInSlices } from "./map-in-slices.ts";
-import { buildStatus, reportImport, type StatusFacts } from "./status.ts";
-import { statusText } from "./status-text.ts";
+import { mapInSlices, mapToSlices } from "./map-in-slices.ts";
+import { findProblems, importProblems } from "./problems.ts";
+import { buildStatus, type ImportFacts, type StatusFacts, showImport } from "./status.ts";
+import { importRow, statusText } from "./status-text.ts";
 
-/** Returns the response of `/status`. This takes half a second for 10,000 services, so it yields to the event loop often. */
-export async function renderStatus(
+/**
+ * Yields the response of `/status` in parts, and lets the event loop run between them. The document lists every pair of service
+ * and cluster, so it can be too large for the heap: only one import at a time exists as an object.
+ * @param detailsFor the namespaces whose imports are listed with their clusters and traffic; by default all
+ */
+export async function* renderStatus(
   facts: StatusFacts,
   type: "application/json" | "text/plain",
-): Promise<Buffer> {
-  const status = buildStatus(facts, await mapInSlices(facts.imports, (fact) => reportImport(fact, facts)));
-  if (type === "text/plain") return Buffer.from(statusText(status));
-  const fields: Buffer[] = [];
-  for (const [name, value] of Object.entries(status))
-    fields.push(Buffer.from(`${fields.length === 0 ? "{" : ","}\n  "${name}": `), await renderField(value));
-  return Buffer.concat([...fields, Buffer.from("\n}\n")]);
+  detailsFor?: readonly string[],
+): AsyncGenerator<string> {
+  const imports = facts.imports.toSorted((a, b) => byText(a.imported.service, b.imported.service));
+  const problems = (await mapInSlices(imports, importProblems)).flat();
+  const status = { ...buildStatus({ ...facts, imports: [] }), problems: findProblems(facts, problems) };
+  const show = (fact: ImportFacts) =>
+    showImport(fact, facts, detailsFor?.includes(namespaceOf(fact.imported.service)));
+  if (type === "text/plain") {
+    const rows = await mapInSlices(imports, (fact) => importRow(show(fact)));
+    yield statusText(status, rows);
+    return;
+  }
+  for (const [at, [name, value]] of Object.entries(status).entries()) {
+    yield `${at === 0 ? "{" : ","}\n  "${name}": `;
+    if (name === "imports") yield* renderList(imports, show);
+    else if (Array.isArray(value)) yield* renderList<unknown>(value, (item) => item);
+    else yield indented(value, "  ");
+  }
+  yield "\n}\n";
 }
 
-/** Formats a top-level field like `JSON.stringify` with an indentation of 2. Long arrays do not block the event loop. */
-async function renderField(value: unknown): Promise<Buffer> {
-  const indented = (each: unknown, indent: string) => toJson(each).replaceAll("\n", `\n${indent}`);
-  if (!Array.isArray(value) || value.length === 0) return Buffer.from(indented(value, "  "));
-  const items = await mapInSlices([...value.entries()], ([at, item]) =>
-    Buffer.from(`${at === 0 ? "[" : ","}\n    ${indented(item, "    ")}`),
-  );
-  return Buffer.concat([...items, Buffer.from("\n  ]")]);
+/** Formats a top-level list like `JSON.stringify` with an indentation of 2. */
+async function* renderList<T>(items: readonly T[], show: (item: T) => unknown): AsyncGenerator<string> {
+  const format = (item: T, at: number) => `${at === 0 ? "" : ","}\n    ${indented(show(item), "    ")}`;
+  yield "[";
+  for await (const texts of mapToSlices(items, format)) yield texts.join("");
+  yield items.length === 0 ? "]" : "\n  ]";
+}
+
+function indented(value: unknown, indent: string): string {
+  return toJson(value).replaceAll("\n", `\n${indent}`);
 }

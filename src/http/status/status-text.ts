@@ -5,7 +5,10 @@ import type { buildStatus } from "./status.ts";
 export type StatusDocument = ReturnType<typeof buildStatus>;
 
 /** Summary with one line for each problem, peer, export and import. The JSON form has more fields. */
-export function statusText({ self, problems, peers, exports, imports, attached }: StatusDocument): string {
+export function statusText(
+  { self, problems, peers, exports, attached }: StatusDocument,
+  importRows: readonly (readonly string[])[],
+): string {
   const writer = self.sequencer ? "this replica writes" : `${self.replica.sequencer ?? "no replica"} writes`;
   return [
     `${self.cluster} in clusterset ${self.clusterset}, version ${self.version}, up ${self.uptimeSeconds} s, ${writer}`,
@@ -33,18 +36,20 @@ export function statusText({ self, problems, peers, exports, imports, attached }
         message,
       ]),
     ),
-    ...section(
-      "Imports",
-      imports.map(({ service, type, ips, clusters }) => [
-        service,
-        type,
-        ips.join(",") || "-",
-        clusters.map(({ cluster, ready, endpoints }) => `${cluster} ${ready}/${endpoints} ready`).join(", "),
-      ]),
-    ),
+    ...section("Imports", importRows),
     ...(attached.length === 0 ? [] : section("Attached Services", attached.map(attachmentCells))),
     "",
   ].join("\n");
+}
+
+export function importRow({
+  service,
+  type,
+  ips,
+  clusters,
+}: StatusDocument["imports"][number]): readonly string[] {
+  const counts = clusters.map(({ cluster, ready, endpoints }) => `${cluster} ${ready}/${endpoints} ready`);
+  return [service, type, ips.join(",") || "-", counts.join(", ")];
 }
 
 /** Formats a title with the number of rows, and below it the rows in columns. */

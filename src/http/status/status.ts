@@ -236,15 +236,9 @@ export interface QueueFacts {
   readonly refusals: number;
 }
 
-/**
- * The JSON document of `/status`. Times are in RFC 3339, 64-bit numbers are decimal strings.
- * @param reports one for each import. They are slow to build, so a caller can build them first without blocking the event loop.
- */
-export function buildStatus(
-  facts: StatusFacts,
-  reports = facts.imports.map((fact) => reportImport(fact, facts)),
-) {
-  const imports = reports.toSorted((a, b) => byText(a.entry.service, b.entry.service));
+/** The JSON document of `/status`. Times are in RFC 3339, 64-bit numbers are decimal strings. */
+export function buildStatus(facts: StatusFacts) {
+  const imports = facts.imports.toSorted((a, b) => byText(a.imported.service, b.imported.service));
   return {
     schema: STATUS_SCHEMA,
     self: showSelf(facts),
@@ -253,23 +247,13 @@ export function buildStatus(
     seeds: facts.seeds.map(showSeed),
     strangers: { refused: facts.strangers.refused, lastRefusal: showRefusal(facts.strangers.last) },
     exports: [...facts.exports].sort((a, b) => byText(a.service, b.service)),
-    imports: imports.map(({ entry }) => entry),
+    imports: imports.map((fact) => showImport(fact, facts)),
     attached: (facts.attached ?? []).toSorted((a, b) => byText(a.service, b.service)),
     dns: facts.dns,
     ...(facts.outside && { outside: facts.outside }),
     ...(facts.xds && { xds: showXds(facts.xds) }),
     api: facts.api,
-    problems: findProblems(
-      facts,
-      imports.flatMap(({ problems }) => problems),
-    ),
-  };
-}
-
-export function reportImport(fact: ImportFacts, { objectsOf }: StatusFacts) {
-  return {
-    entry: { ...showImport(fact), ...objectsOf(fact.imported.service) },
-    problems: importProblems(fact),
+    problems: findProblems(facts, imports.flatMap(importProblems)),
   };
 }
 
@@ -352,7 +336,12 @@ function showRefusal(refusal: Refusal | undefined) {
   return refusal && { reason: refusal.reason, message: refusal.message, at: showTime(refusal.atMs) };
 }
 
-function showImport({ imported, refusal }: ImportFacts) {
+/** @param hasDetails false leaves out the fields that grow with the number of clusters */
+export function showImport(
+  { imported, refusal }: ImportFacts,
+  { objectsOf }: StatusFacts,
+  hasDetails = true,
+) {
   return {
     service: imported.service,
     type: imported.type,
@@ -361,12 +350,13 @@ function showImport({ imported, refusal }: ImportFacts) {
     ports: imported.ports,
     namespaceExists: imported.namespaceExists,
     failover: imported.failover && showFailover(imported, imported.failover),
-    traffic: imported.namespaceExists ? trafficOf(imported) : undefined,
-    clusters: imported.clusters.map(showCluster),
+    traffic: hasDetails && imported.namespaceExists ? trafficOf(imported) : undefined,
+    clusters: hasDetails ? imported.clusters.map(showCluster) : [],
     outside: imported.outside,
     conflicts: imported.conflicts,
     problem: imported.problem,
     refusal,
+    ...objectsOf(imported.service),
   };
 }
 

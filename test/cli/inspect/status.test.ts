@@ -81,3 +81,19 @@ test("status -n ignores the policies of other namespaces", async () => {
   await expectCommand("status -n shop", 1, /UnknownCluster/);
   await expectCommand("status -n bank", 0, /^✓ east/);
 });
+
+test("status requests the clusters of imports only if it lists them, because they can take too long to send", async (t) => {
+  const readVersion = t.mock.fn(() => undefined);
+  const service = imported("shop/cart");
+  const clusters = service.clusters.map((cluster) =>
+    Object.defineProperty({ ...cluster }, "version", { get: readVersion }),
+  );
+  const imports = [{ imported: { ...service, clusters } }];
+  await using _ = await fakeCluster({ leader: { status: () => facts({ imports }) } });
+  await expectCommand("status", 0, /1 imported/);
+  await expectCommand("status -n bank", 0, /0 imported/);
+  assert.equal(readVersion.mock.callCount(), 0);
+  for (const line of ["status --services", "status -n shop"])
+    await expectCommand(line, 0, /shop\/cart .* \d+\/\d+/);
+  assert.ok(readVersion.mock.callCount() > 0);
+});

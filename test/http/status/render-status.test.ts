@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { renderStatus } from "../../../src/http/status/render-status.ts";
 import { buildStatus } from "../../../src/http/status/status.ts";
@@ -8,7 +9,7 @@ import { largeClusterset } from "../page/large-clusterset.ts";
 test("renderStatus returns the same text as JSON.stringify, with and without imports", async () => {
   for (const each of [facts(), largeClusterset(100)])
     assert.equal(
-      String(await renderStatus(each, "application/json")),
+      await text(renderStatus(each, "application/json")),
       `${JSON.stringify(buildStatus(each), undefined, 2)}\n`,
     );
 });
@@ -24,6 +25,6 @@ test("renderStatus lets the event loop run between two imports if a slice is use
     setImmediate(() => events.push("other work"));
     return large.objectsOf(service);
   };
-  await renderStatus({ ...large, objectsOf }, "text/plain");
+  await text(renderStatus({ ...large, objectsOf }, "text/plain"));
   assert.deepEqual(events.slice(0, 3), ["import", "other work", "import"]);
 });
