@@ -5,6 +5,7 @@ import { type ClusterId, namespaceOf } from "../../model/names.ts";
 import { SOURCE_CLUSTER_LABEL } from "../../model/well-known-labels.ts";
 import { inSlices } from "../../runtime/event-loop.ts";
 import { STORE_LIMITS, Store } from "../../store/store.ts";
+import { collectIncrementally } from "../idle-gc.ts";
 
 const MIB = 1024 * 1024;
 /** The heap may use this share of the container's memory, as `--max-old-space-size-percentage` in the command `causeway` says. */
@@ -54,8 +55,7 @@ export function watchHeap(store: Store): Disposable {
   const resume = async (): Promise<void> => {
     if (isResuming || !store.isShortOfMemory) return;
     isResuming = true;
-    if (performance.now() - measuredAtMs > MEASURE_INTERVAL_MS)
-      await globalThis.gc?.({ type: "major", execution: "async" });
+    if (performance.now() - measuredAtMs > MEASURE_INTERVAL_MS) await collectIncrementally();
     const steps = store.resumePostponed();
     await inSlices((untilMs) => {
       while (!steps.next().done) if (performance.now() >= untilMs) return true;
