@@ -17,7 +17,18 @@ const ENTRY_POINTS = {
 const BANNER = String.raw`const require = process.getBuiltinModule("module").createRequire(import.meta.url);
 const BUNDLE_URL = /^(.*\/)(?:src|chunks)\//.exec(import.meta.url)[1];`;
 
-/** Bundles the daemon and the commands with their libraries. The code is not minified, so that stack traces stay readable. */
+/** Fastify and grpc-js load these only for features that Causeway does not use: schemas, `inject`, channelz and ORCA. */
+const UNUSED_LIBRARIES = [
+  "@fastify/ajv-compiler",
+  "@fastify/fast-json-stringify-compiler",
+  "light-my-request",
+  "@grpc/proto-loader",
+];
+
+/**
+ * Bundles the daemon and the commands with their libraries. V8 keeps the text of the code in memory, so it is minified. Names are
+ * not shortened, so that stack traces stay readable.
+ */
 export async function writeBundle(into: string, target: keyof typeof ENTRY_POINTS): Promise<void> {
   const libraryFiles = new Set<string>();
   const { metafile } = await build({
@@ -31,6 +42,11 @@ export async function writeBundle(into: string, target: keyof typeof ENTRY_POINT
     platform: "node",
     format: "esm",
     metafile: true,
+    external: UNUSED_LIBRARIES,
+    minifyWhitespace: true,
+    minifySyntax: true,
+    lineLimit: 200,
+    legalComments: "external", // One character outside ASCII would double the memory of its whole file.
     banner: { js: BANNER },
     plugins: [keepFileUrls(libraryFiles)],
   });

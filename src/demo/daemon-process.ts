@@ -8,9 +8,15 @@ import { MODULE_EXTENSION } from "../runtime/command-names.ts";
 /**
  * Node.js flags of a daemon, the same as in the command `causeway daemon`: a small young generation, and a heap that grows by
  * 40 % between collections. Together with a single malloc arena ({@link NODE_ENVIRONMENT}), they save a third of the memory,
- * and cost a few percent of CPU time (`npm run bench -- cold-start`). `idle-gc.ts` needs `--expose-gc`.
+ * and cost a few percent of CPU time (`npm run bench -- cold-start`). The DNS threads need `--expose-gc`. The last flag keeps V8
+ * from profiling and compiling functions that run only a few times, such as those of the start.
  */
-export const GC_FLAGS = ["--max-semi-space-size=4", "--heap-growing-percent=40", "--expose-gc"] as const;
+export const GC_FLAGS = [
+  "--max-semi-space-size=4",
+  "--heap-growing-percent=40",
+  "--expose-gc",
+  "--invocation-count-for-feedback-allocation=100",
+] as const;
 /** By default, Node limits the heap to half of a container's memory. */
 export const NODE_FLAGS = [...GC_FLAGS, "--max-old-space-size-percentage=75"] as const;
 export const NODE_ENVIRONMENT = { MALLOC_ARENA_MAX: "1" } as const;

@@ -5,6 +5,7 @@ import { BATCH } from "../sockets/ffi-buffers.ts";
 import { FfiPoll } from "../sockets/ffi-poll.ts";
 import { type Answer, FfiSocket, type OnDrop } from "../sockets/ffi-socket.ts";
 import { type Libc, loadLibc } from "../sockets/libc.ts";
+import { collectStartupGarbage } from "./startup-garbage.ts";
 import type { FromThread, ThreadSettings } from "./worker-messages.ts";
 
 /**
@@ -26,6 +27,7 @@ async function run(settings: ThreadSettings): Promise<void> {
   assert(libc !== undefined, "the main thread has opened the sockets with the same library");
   const queries = new QueryHandler(settings, send);
   const sockets = settings.sockets.map((socket) => new FfiSocket(libc, socket));
+  collectStartupGarbage();
   send({ kind: "listening", addresses: settings.sockets.map(({ address }) => address) });
   serve(libc, sockets, queries, new Int32Array(settings.stop));
 }

@@ -11,6 +11,7 @@ import {
 } from "../sockets/backend.ts";
 import { openTcp } from "../sockets/tcp.ts";
 import { openDgram } from "../sockets/udp-dgram.ts";
+import { collectStartupGarbage } from "./startup-garbage.ts";
 import type { FromThread, ThreadSettings, ToThread } from "./worker-messages.ts";
 
 /** A thread with an event loop: serves UDP and TCP with Node's sockets, or TCP only. */
@@ -30,6 +31,7 @@ async function run(settings: ThreadSettings): Promise<void> {
   try {
     const listening = await openAll(settings, queries);
     setHosts(listening, settings.hosts);
+    collectStartupGarbage();
     send({ kind: "listening", addresses: listening.map(({ address }) => address) });
     const counting = countBusy(queries);
     port.on("message", (message: ToThread) => {
