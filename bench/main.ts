@@ -30,6 +30,12 @@ const BENCHES: readonly {
     about: "CPU time of an idle daemon among 50 clusters, compared with the last release",
     isLong: true,
   },
+  { name: "rest-memory", about: "memory of an idle daemon, compared with the last release", isLong: true },
+  {
+    name: "idle-gc",
+    about: "longest pause of a daemon that becomes idle, compared with the last release",
+    isLong: true,
+  },
   {
     name: "demo-start",
     about: "start time and memory of `npm start`, compared with another checkout: --beside DIR",
@@ -58,7 +64,8 @@ const BENCHES: readonly {
   },
   {
     name: "cold-start",
-    about: "a new daemon joins 49 clusters that export the same 10,000 services",
+    about:
+      "a new daemon joins 49 clusters that export the same 10,000 services, compared with the last release",
     isLong: true,
   },
   { name: "resolve", about: "time to resolve services and to plan their EndpointSlices" },

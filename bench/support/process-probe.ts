@@ -11,7 +11,7 @@ export interface ProcessReading {
   readonly p99Ms: number;
   readonly p999Ms: number;
   readonly maxMs: number;
-  /** Measured after a garbage collection if the process was started with `--expose-gc`. */
+  /** `read` measures it after a garbage collection, if the process was started with `--expose-gc`. */
   readonly memory: NodeJS.MemoryUsage;
 }
 
@@ -21,7 +21,7 @@ const folder = process.env.INSIDE_FOLDER;
 
 /**
  * Measures other Node.js processes from the inside. Processes that start after this object was created load this module, and
- * write their measurements to a file on SIGUSR2.
+ * write their measurements to a file when they receive a signal.
  */
 export class ProcessProbe implements Disposable {
   readonly #folder = mkdtempSync(join(tmpdir(), "bench-inside-"));
@@ -33,10 +33,18 @@ export class ProcessProbe implements Disposable {
     process.env.INSIDE_FOLDER = this.#folder;
   }
 
-  async read(pid: number): Promise<ProcessReading> {
+  read(pid: number): Promise<ProcessReading> {
+    return this.#request(pid, "SIGUSR2");
+  }
+
+  readWithoutCollection(pid: number): Promise<ProcessReading> {
+    return this.#request(pid, "SIGURG");
+  }
+
+  async #request(pid: number, signal: NodeJS.Signals): Promise<ProcessReading> {
     const file = join(this.#folder, String(pid));
     rmSync(file, { force: true });
-    process.kill(pid, "SIGUSR2");
+    process.kill(pid, signal);
     for (;;) {
       await sleep(POLL_INTERVAL_MS);
       try {
@@ -55,16 +63,17 @@ export class ProcessProbe implements Disposable {
 if (isMainThread && folder !== undefined) {
   const delay = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
   delay.enable();
-  process.on("SIGUSR2", () => {
+  const report = (signal: NodeJS.Signals): void => {
     // The histogram contains the whole time between two timer events, so the planned interval is subtracted.
     const late = (nanos: number) => Math.max(0, nanos / 1e6 - RESOLUTION_MS);
     const [p50Ms, p99Ms, p999Ms] = [50, 99, 99.9].map((share) => late(delay.percentile(share)));
     const maxMs = late(delay.max);
-    globalThis.gc?.();
+    if (signal === "SIGUSR2") globalThis.gc?.();
     const reading = { p50Ms, p99Ms, p999Ms, maxMs, memory: process.memoryUsage() };
     delay.reset();
     const file = join(folder, String(process.pid));
     writeFileSync(`${file}.part`, JSON.stringify(reading));
     renameSync(`${file}.part`, file);
-  });
+  };
+  process.on("SIGUSR2", report).on("SIGURG", report);
 }

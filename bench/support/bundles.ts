@@ -1,0 +1,42 @@
+import { copyFileSync, mkdirSync, mkdtempDisposableSync, realpathSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { writeBundle } from "../../deploy/release/bundle.ts";
+import { PROJECT } from "../../deploy/release/project.ts";
+import { extractRelease } from "../../test/released/source.ts";
+
+export const RELEASE = "6881e6db";
+const RELEASED_FLAGS = ["--max-semi-space-size=4", "--heap-growing-percent=40", "--expose-gc"];
+const ENTRY_POINT = "src/cli/image-main.js";
+
+/** Paths of two daemons, each bundled as in its container image. */
+export interface Bundles extends Disposable {
+  readonly own: string;
+  readonly released: string;
+}
+
+/** Bundles today's code, and that of {@link RELEASE} with the release's own bundler. */
+export async function buildBundles(): Promise<Bundles> {
+  const folder = mkdtempDisposableSync(`${realpathSync(tmpdir())}/causeway-bundles-`);
+  const [source, own] = [`${folder.path}/source`, `${folder.path}/own`];
+  // The bundler copies libraries by their paths relative to `source`, which begin with `..`. The copies must stay in the folder.
+  const released = `${folder.path}/released${source}`;
+  mkdirSync(source);
+  extractRelease(source, RELEASE);
+  copyFileSync(`${PROJECT}/LICENSE`, `${source}/LICENSE`);
+  const bundler = (await import(`${source}/deploy/release/bundle.ts`)) as {
+    writeBundle(into: string, installedAt: string): Promise<void>;
+  };
+  await Promise.all([writeBundle(own, "image"), bundler.writeBundle(released, released)]);
+  writeLauncher(`${folder.path}/released.mjs`, `${released}/${ENTRY_POINT}`);
+  return {
+    own: `${own}/${ENTRY_POINT}`,
+    released: `${folder.path}/released.mjs`,
+    [Symbol.dispose]: () => folder.remove(),
+  };
+}
+
+/** The demo starts Node with today's flags. The launcher replaces that process by one with the flags of the release. */
+function writeLauncher(file: string, program: string): void {
+  const args = JSON.stringify([process.execPath, ...RELEASED_FLAGS, program]);
+  writeFileSync(file, `process.execve(process.execPath, [...${args}, ...process.argv.slice(2)]);\n`);
+}
