@@ -30,6 +30,7 @@ async function measure(clusters: readonly TestCluster[]): Promise<void> {
   console.log(`${CLUSTERS} clusters, TTL ${TTL_MS / 1_000} s`);
   // The pauses spread the failures over the time for which the resolver keeps an answer.
   const pause = () => sleep(Math.random() * TTL_MS);
+  await world.untilNormal();
   await pause();
   report("drain", await world.drain());
   for (let round = 0; round < ROUNDS; round += 1) {

@@ -28,6 +28,7 @@ export class OutsideNetwork implements AsyncDisposable {
   /** Prefix of the names of the run's network namespaces. */
   readonly #prefix: string;
   readonly #folder: string;
+  #resolver: ManagedProcess | undefined;
 
   constructor({ nodes: [node], folder }: ClusterFacts) {
     this.#prefix = node!.namespace.slice(0, -node!.name.length);
@@ -35,9 +36,9 @@ export class OutsideNetwork implements AsyncDisposable {
     mkdirSync(this.#folder, { recursive: true });
   }
 
-  /** Starts both machines. The parent zone delegates {@link ZONE} to these name servers. */
+  /** Creates both machines, and starts BIND. The parent zone delegates {@link ZONE} to these name servers. */
   async start(nameServers: readonly NameServer[]): Promise<void> {
-    const { named, unbound, environment } = await debianPrograms(log);
+    const { named, environment } = await debianPrograms(log);
     await this.#addMachine("parent", PARENT);
     await this.#addMachine("client", RESOLVER);
     this.#start(
@@ -46,7 +47,18 @@ export class OutsideNetwork implements AsyncDisposable {
       [named, "-g", "-n", "1", "-c", this.#writeBindConfig(nameServers)],
       environment,
     );
-    this.#start("client", "unbound", [unbound, "-d", "-c", this.#writeUnboundConfig()], environment);
+  }
+
+  /** Starts Unbound, or replaces it by one that has forgotten all answers and timeouts. */
+  async startResolver(): Promise<void> {
+    const { unbound, environment } = await debianPrograms(log);
+    await this.#resolver?.[Symbol.asyncDispose]();
+    this.#resolver = this.#start(
+      "client",
+      "unbound",
+      [unbound, "-d", "-c", this.#writeUnboundConfig()],
+      environment,
+    );
   }
 
   /** Lets the clients reach a load balancer's address through a node. */
@@ -61,7 +73,8 @@ export class OutsideNetwork implements AsyncDisposable {
 
   /** Starts a program on the clients' machine, until disposal. @returns the file with its output */
   startClient(command: readonly string[]): string {
-    return this.#start("client", "client", command, process.env);
+    this.#start("client", "client", command, process.env);
+    return join(this.#folder, "client.log");
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -89,7 +102,7 @@ export class OutsideNetwork implements AsyncDisposable {
     name: string,
     [program, ...args]: readonly string[],
     environment: NodeJS.ProcessEnv,
-  ): string {
+  ): ManagedProcess {
     const logFile = this.#write(`${name}.log`, "");
     const spec = {
       name,
@@ -99,8 +112,7 @@ export class OutsideNetwork implements AsyncDisposable {
       logFile,
       environment,
     };
-    this.#parts.use(new ManagedProcess(spec, ({ text }) => log(text)));
-    return logFile;
+    return this.#parts.use(new ManagedProcess(spec, ({ text }) => log(text)));
   }
 
   #writeBindConfig(nameServers: readonly NameServer[]): string {

@@ -35,7 +35,7 @@ export interface Outcome {
 
 /**
  * A service in an active and a passive cluster, with a name in a delegated zone. Both clusters have a name server behind a load
- * balancer, as the chart installs it. A client outside the clusters uses the name all the time.
+ * balancer, as the chart installs it. A client outside the clusters uses the name all the time. Call `untilNormal` before each failure.
  */
 export class OutsideScene implements AsyncDisposable {
   readonly scene: Scene;
@@ -96,21 +96,33 @@ export class OutsideScene implements AsyncDisposable {
     return this.#attemptsSince(startMs);
   }
 
-  /** Waits until both name servers and the resolver answer with the active cluster. */
+  /**
+   * Waits until both name servers answer with the active cluster, and the resolver uses both. The resolver is a new one: Unbound
+   * avoids a server that has timed out for up to 15 minutes, so it would otherwise know only one working server.
+   */
   async untilNormal(): Promise<void> {
-    for (const server of [this.active.nameServer.address, this.passive.nameServer.address, "127.0.0.1"]) {
-      await this.scene.within(WITHIN_MS, `${server} to answer with the active cluster`, async () => {
-        assert.equal(
-          (await this.network.dig([`@${server}`, "+short", this.name])).trim(),
-          this.active.loadBalancer,
-        );
+    const sites = [this.active, this.passive];
+    for (const site of sites) {
+      await this.scene.within(WITHIN_MS, `${site.cluster.id} to answer with the active cluster`, async () => {
+        assert.equal((await statusOf(site)).outside?.complete, true);
+        const answer = await this.network.dig([`@${site.nameServer.address}`, "+short", this.name]);
+        assert.equal(answer.trim(), this.active.loadBalancer);
         return true;
       });
     }
-    await this.scene.within(WITHIN_MS, "both name servers to know all exports", async () => {
-      const statuses = await Promise.all([this.active, this.passive].map(statusOf));
-      return statuses.every(({ outside }) => outside?.complete) || undefined;
-    });
+    await this.network.startResolver();
+    const startMs = Date.now();
+    const countDenials = () =>
+      Promise.all(sites.map(async (site) => (await statusOf(site)).outside?.queries.NXDOMAIN ?? 0));
+    const before = await countDenials();
+    await this.scene.within(
+      WITHIN_MS,
+      "the resolver to use both name servers, and the client to connect",
+      async () => {
+        const areUsed = (await countDenials()).every((count, at) => count >= before[at]! + 5);
+        return (areUsed && this.#attemptsSince(startMs).at(-1)?.isConnected) || undefined;
+      },
+    );
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -131,18 +143,7 @@ export class OutsideScene implements AsyncDisposable {
     for (const { cluster } of sites) this.#parts.use(await reconfigure(cluster, { outside }));
     await this.#parts.use(this.network).start(nameServers);
     await Promise.all(sites.map((site) => Promise.all([this.#exposeNameServer(site), this.#export(site)])));
-    // Unbound would remember that a name server did not answer yet, so it gets its first query only after both do.
-    await this.untilNormal();
     this.#clientLog = this.network.startClient([process.execPath, CLIENT, this.name, String(HELLO_PORT)]);
-    await this.scene.within(
-      WITHIN_MS,
-      "the resolver to use both name servers, and the client to connect",
-      async () => {
-        const statuses = await Promise.all(sites.map(statusOf));
-        const areUsed = statuses.every((status) => (status.outside?.queries.NXDOMAIN ?? 0) >= 10);
-        return (areUsed && this.#attemptsSince(0).at(-1)?.isConnected) || undefined;
-      },
-    );
   }
 
   /** The daemon runs on the first node and not in a pod, so its Service has an EndpointSlice instead of a selector. */
