@@ -630,7 +630,7 @@ spec:
                             leftOut:
                               description: >-
                                 Number of its ready endpoints that are left out because they do not respond to probes
-                                from this cluster.
+                                from this cluster, or because that cluster reports their nodes as down.
                               type: integer
                               format: int32
                               minimum: 0

@@ -129,8 +129,10 @@ export interface TierCluster {
   readonly total: number;
   /** Ready endpoints except those in `leftOut`. */
   readonly ready: number;
-  /** Ready endpoints that are not used because they do not respond to probes. */
+  /** Ready endpoints that are not used because they do not respond to probes, or their nodes are down. */
   readonly leftOut: number;
+  /** Ready endpoints whose nodes are down, whether they are used or left out. Absent: none. */
+  readonly onDownNodes?: number;
   readonly weight: number;
   /** Ready endpoints that receive traffic. */
   readonly chosen: number;

@@ -49,7 +49,7 @@ export interface ImportedEndpoint {
   readonly ports: readonly EndpointPort[];
   /** Whether the name of a headless service resolves to this endpoint. */
   readonly listed: boolean;
-  /** The endpoint does not respond to probes, while other endpoints of its cluster do. */
+  /** The endpoint does not respond to probes while other endpoints of its cluster do, or its node is down. */
   readonly unresponsive?: true;
   /** The {@link Demotion}s of this endpoint. If absent, those of its cluster apply. */
   readonly demotions?: readonly Demotion[];

@@ -29,6 +29,8 @@ export interface Endpoint {
   readonly ready: boolean;
   readonly serving: boolean;
   readonly terminating: boolean;
+  /** Kubernetes reports the endpoint as ready, but its node has stopped responding to the exporting daemon: see `NodeCheck`. */
+  readonly isNodeDown?: true;
   /** Usually the same array for all endpoints of an EndpointSlice. Equal lists can still be different arrays. */
   readonly ports: readonly EndpointPort[];
 }

@@ -258,8 +258,8 @@ function importEndpoints(
     }
     lists.add(ports);
     const imported = { endpoint, ports, listed: endpoint.ready };
-    const hasFailedProbes = endpoint.ready && isUnresponsive(unresponsive, endpoint.address, ports);
-    endpoints.push(hasFailedProbes ? { ...imported, unresponsive: true } : imported);
+    const hasFailed = endpoint.isNodeDown || isUnresponsive(unresponsive, endpoint.address, ports);
+    endpoints.push(endpoint.ready && hasFailed ? { ...imported, unresponsive: true } : imported);
   }
   // Copy the array to save memory: V8 reserves extra space in an array that grew by `push`.
   return { endpoints: endpoints.slice(), refused };

@@ -43,6 +43,7 @@ function isEqual(a: Endpoint, b: Endpoint): boolean {
     a.ready === b.ready &&
     a.serving === b.serving &&
     a.terminating === b.terminating &&
+    a.isNodeDown === b.isNodeDown &&
     a.node === b.node &&
     a.zone === b.zone &&
     a.hostname === b.hostname &&

@@ -86,6 +86,7 @@ function readColumns(invalid: FieldError, wire: EndpointsPayload, interner: Inte
   );
   const hostnames = columnOf(invalid, "hostname", wire.hostnames, wire.hostnameOf, count, isDnsLabel);
   checkColumn(invalid, "conditions", wire.conditions, count, READY | SERVING | TERMINATING);
+  if (wire.nodeDown.length > 0) checkColumn(invalid, "node_down", wire.nodeDown, count, 1);
   if (wire.portSetOf.length > 0)
     checkColumn(invalid, "port_set_of", wire.portSetOf, count, portSets.length - 1);
   return addresses.map((address, index): Endpoint => {
@@ -96,7 +97,7 @@ function readColumns(invalid: FieldError, wire: EndpointsPayload, interner: Inte
       ...conditionsFrom(conditions),
       ports: portSets[wire.portSetOf[index] ?? 0]!,
     };
-    return endpointOf(address, fields, { hostname, zone, node });
+    return withNodeState(endpointOf(address, fields, { hostname, zone, node }), wire.nodeDown[index] === 1);
   });
 }
 
@@ -130,11 +131,8 @@ function readSharing(
       hostname: one.hostname === "" ? undefined : one.hostname,
     };
     checkPlace(invalid, place);
-    return endpointOf(
-      address,
-      { family, ...conditionsFrom(one.conditions), ports: interner.ports(ports) },
-      place,
-    );
+    const fields = { family, ...conditionsFrom(one.conditions), ports: interner.ports(ports) };
+    return withNodeState(endpointOf(address, fields, place), one.nodeDown);
   });
 }
 
@@ -172,6 +170,10 @@ function endpointOf(
   };
 }
 
+function withNodeState(endpoint: Endpoint, isNodeDown: boolean): Endpoint {
+  return isNodeDown && endpoint.ready ? { ...endpoint, isNodeDown } : endpoint;
+}
+
 function encodeLeaf(invalid: FieldError, leaf: readonly PlacedEndpoint[], lists: PortLists): Uint8Array {
   checkInteger(invalid, "endpoints of one address", leaf.length, 1, SHARD_MAX_ENDPOINTS);
   const all = [...leaf].sort(byAddress);
@@ -204,6 +206,9 @@ function encodeLeaf(invalid: FieldError, leaf: readonly PlacedEndpoint[], lists:
       hostnames: hostnames.words(),
       hostnameOf: hostnames.column(0),
       sharing: all.length === sorted.length ? [] : sharingToWire(invalid, all, lists),
+      ...(sorted.some(({ endpoint }) => endpoint.isNodeDown) && {
+        nodeDown: Uint8Array.from(sorted, ({ endpoint }) => (endpoint.isNodeDown ? 1 : 0)),
+      }),
     }),
   );
 }
@@ -223,10 +228,10 @@ function sharingToWire(
       continue;
     }
     checkPlace(invalid, endpoint);
-    const { zone = "", node = "", hostname = "" } = endpoint;
+    const { zone = "", node = "", hostname = "", isNodeDown: nodeDown = false } = endpoint;
     const ports = portsToWire(lists.sorted(endpoint.ports).set);
     const conditions = conditionsOf(endpoint);
-    sharing.push(create(SharingEndpointSchema, { address, conditions, ports, zone, node, hostname }));
+    sharing.push(create(SharingEndpointSchema, { address, conditions, ports, zone, node, hostname, nodeDown }));
   }
   return sharing;
 }

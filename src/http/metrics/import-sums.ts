@@ -1,3 +1,8 @@
+import { defaultRoutes } from "../../resolve/selection/default-routes.ts";
+import { isOnDownNode } from "../../resolve/selection/port-groups.ts";
+import { samplesOf } from "../../resolve/table/compact-endpoints.ts";
+import type { ImportedService } from "../../model/imported-service.ts";
+import type { TrafficRoute } from "../../model/failover.ts";
 import type { ServiceName } from "../../model/names.ts";
 import { availabilityOf, isElsewhere } from "../../resolve/report/availability.ts";
 import { sharesOf } from "../../resolve/report/failover-text.ts";
@@ -15,7 +20,7 @@ export interface ImportSums {
   readonly states: Sums;
   /** Number of imports whose namespace exists, by the destination of their traffic. */
   readonly traffic: Sums;
-  /** Number of endpoints left out because they do not answer probes, by cluster. */
+  /** Number of endpoints left out because they or their nodes do not respond, by cluster. */
   readonly leftOut: Sums;
 }
 
@@ -50,10 +55,16 @@ export function sumFacts(facts: readonly ImportFacts[]): ImportSums {
     for (const { code, severity } of importProblems(fact)) problems.add({ code, severity });
     states.add({ type: imported.type, state: stateOf(fact) });
     if (imported.namespaceExists) traffic.add({ to: destinationOf(imported) });
-    for (const share of sharesOf(imported.failover?.routes ?? []))
+    for (const share of sharesOf(routesWithLeftOut(imported)))
       leftOut.add({ peer: share.cluster }, share.leftOut);
   }
   return { problems, states, traffic, leftOut };
+}
+
+/** Without a policy, the routes are not stored, and only a node that is down can make them leave out endpoints. */
+function routesWithLeftOut(imported: ImportedService): readonly TrafficRoute[] {
+  if (imported.failover !== undefined) return imported.failover.routes;
+  return imported.clusters.flatMap(samplesOf).some(isOnDownNode) ? defaultRoutes(imported) : [];
 }
 
 function noSums(): ImportSums {

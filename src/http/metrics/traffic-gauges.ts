@@ -28,7 +28,7 @@ export const TRAFFIC_GAUGES: readonly MetricSpec[] = [
   },
   {
     name: "causeway_import_endpoints_left_out",
-    help: "Ready endpoints of a peer that receive no traffic because they do not answer probes, summed over services.",
+    help: "Ready endpoints of a peer that receive no traffic because they do not answer probes or their nodes are down, summed over services.",
     labels: ["peer"],
     read: ({ importSums }) => importSums.leftOut.samples,
   },

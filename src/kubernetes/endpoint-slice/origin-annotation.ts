@@ -13,6 +13,8 @@ interface OriginValues {
   readonly ports?: readonly EndpointPort[];
   /** One entry for each endpoint, in the order of the slice. Absent if the slice has the reported conditions. */
   readonly conditions?: readonly Conditions[];
+  /** Indexes of the endpoints whose nodes are down. */
+  readonly nodeDown?: ReadonlySet<unknown>;
 }
 
 const READY = 1;
@@ -26,8 +28,10 @@ export function originText(plan: SlicePlan): string | undefined {
     ? undefined
     : plan.endpoints.map(({ endpoint }) => conditionsDigit(endpoint)).join("");
   const ports = plan.originPorts;
-  if (conditions === undefined && ports === undefined) return undefined;
-  return JSON.stringify({ v: 1, ports, conditions });
+  const down = plan.endpoints.flatMap(({ endpoint }, at) => (endpoint.isNodeDown ? at : []));
+  const nodeDown = down.length === 0 ? undefined : down;
+  if (conditions === undefined && ports === undefined && nodeDown === undefined) return undefined;
+  return JSON.stringify({ v: 1, ports, conditions, nodeDown });
 }
 
 /** Whether an annotation has the values that a planned slice needs. */
@@ -48,20 +52,23 @@ export function readOrigin(
   endpoints: readonly Endpoint[],
 ): { readonly origin: OriginValues; readonly problem?: string } {
   if (text === undefined) return { origin: {} };
-  const { v, ports, conditions } = fields(parseJson(text));
-  const readPorts = Array.isArray(ports) ? { ports: readEndpointPorts(ports) } : {};
+  const { v, ports, conditions, nodeDown } = fields(parseJson(text));
+  const read = {
+    ...(Array.isArray(ports) && { ports: readEndpointPorts(ports) }),
+    ...(Array.isArray(nodeDown) && { nodeDown: new Set(nodeDown) }),
+  };
   if (v !== 1) return withServingAsReady("it must be JSON with v=1", endpoints, {});
-  if (conditions === undefined) return { origin: readPorts };
+  if (conditions === undefined) return { origin: read };
   if (
     typeof conditions !== "string" ||
     !/^[0-7]*$/.test(conditions) ||
     conditions.length !== endpoints.length
   ) {
     const problem = `its conditions must be ${endpoints.length} digits from 0 to 7`;
-    return withServingAsReady(problem, endpoints, readPorts);
+    return withServingAsReady(problem, endpoints, read);
   }
   return {
-    origin: { ...readPorts, conditions: Array.from(conditions, (digit) => conditionsOf(Number(digit))) },
+    origin: { ...read, conditions: Array.from(conditions, (digit) => conditionsOf(Number(digit))) },
   };
 }
 

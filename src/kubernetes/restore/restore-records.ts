@@ -179,7 +179,8 @@ function readEndpoints(
     }
     const reported = (origin.ports ?? ports).slice(0, MAX_PORTS_PER_SERVICE);
     endpoints.forEach((endpoint, at) => {
-      found.add({ ...endpoint, ...origin.conditions?.[at], ports: reported });
+      const restored = { ...endpoint, ...origin.conditions?.[at], ports: reported };
+      found.add(restored.ready && origin.nodeDown?.has(at) ? { ...restored, isNodeDown: true } : restored);
     });
   }
   return found.sorted();

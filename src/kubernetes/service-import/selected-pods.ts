@@ -1,6 +1,7 @@
 import type { ImportedEndpoint, ImportedService } from "../../model/imported-service.ts";
 import { byText } from "../../model/names.ts";
 import type { Endpoint, EndpointPort } from "../../model/record.ts";
+import { isOnDownNode } from "../../resolve/selection/port-groups.ts";
 import { isOfSelectedPods } from "../informer/slice-owner.ts";
 import type { EndpointSliceObject } from "../objects/types.ts";
 
@@ -15,7 +16,11 @@ export function whyNoSelector(
   { clusters, ipFamilies }: ImportedService,
   slices: readonly EndpointSliceObject[],
 ): string | undefined {
-  const exported = clusters.find(({ own }) => own)?.record.ipFamilies ?? [];
+  const own = clusters.find((each) => each.own);
+  // Kubernetes would keep such an endpoint in the slices of the selector until it has detected the failure itself.
+  const down = own?.endpoints.find((each) => isOnDownNode(each) && each.demotions?.length);
+  if (down !== undefined) return `The node of endpoint ${down.endpoint.address} does not respond`;
+  const exported = own?.record.ipFamilies ?? [];
   const family = ipFamilies.find((each) => !exported.includes(each));
   if (family !== undefined) return `The import has ${family}, which this cluster does not export`;
   const [foreign] = slices

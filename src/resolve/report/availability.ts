@@ -1,9 +1,10 @@
 import type { TierCluster } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
 import { type Endpoint, isDraining } from "../../model/record.ts";
+import { hasFailed } from "../selection/cluster-eligibility.ts";
 import { isNodeLocal, NODE_LOCAL } from "../selection/node-local.ts";
 import { samplesOf } from "../table/compact-endpoints.ts";
-import { eligibilityText, emptyText, readyText, sourceText } from "./failover-text.ts";
+import { eligibilityText, emptyText, hasOnlyDownNodes, readyText, sourceText } from "./failover-text.ts";
 import { effectiveRoutes, reachOf, TERMINATING } from "./traffic-share.ts";
 
 const MAX_NAMED = 5;
@@ -23,16 +24,16 @@ export function isServed(imported: ImportedService): boolean {
   return availabilityOf(imported) !== "nothing";
 }
 
-/** Whether all traffic of some port goes to clusters that are unreachable, or whose endpoints do not respond. */
+/** Whether all traffic of some port goes to clusters that are unreachable, or to endpoints or nodes that do not respond. */
 export function usesOnlyFailedEndpoints(imported: ImportedService): boolean {
-  const hasFailed = ({ cluster, ready }: TierCluster): boolean => {
-    const kind = imported.clusters.find((each) => each.cluster === cluster)?.eligibility?.kind;
-    return ready === 0 || kind === "unreachable" || kind === "expired" || kind === "unresponsive";
+  const isFailed = (part: TierCluster): boolean => {
+    const eligibility = imported.clusters.find((each) => each.cluster === part.cluster)?.eligibility;
+    return part.ready === 0 || hasOnlyDownNodes(part) || (eligibility !== undefined && hasFailed(eligibility));
   };
   return effectiveRoutes(imported).some(({ active, tiers }) => {
     const used = tiers.flatMap(({ clusters }) => clusters).filter(({ reachedRatio }) => reachedRatio > 0);
     return (
-      active.kind === "lastResort" && active.title !== TERMINATING && used.length > 0 && used.every(hasFailed)
+      active.kind === "lastResort" && active.title !== TERMINATING && used.length > 0 && used.every(isFailed)
     );
   });
 }
@@ -43,7 +44,7 @@ export function isUndisturbed(imported: ImportedService): boolean {
   if (failover !== undefined || trafficDistribution !== undefined || isNodeLocal(imported)) return false;
   if (clusters.some(({ eligibility }) => eligibility !== undefined)) return false;
   const samples = clusters.flatMap(samplesOf);
-  const areAllReady = samples.every((each) => each.endpoint.ready && each.ports.length === ports.length);
+  const areAllReady = samples.every((each) => each.endpoint.ready && !each.unresponsive && each.ports.length === ports.length);
   return areAllReady && samples.some(({ endpoint }) => hasFamily(imported, endpoint));
 }
 

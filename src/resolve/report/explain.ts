@@ -238,7 +238,12 @@ function explainEndpoint(
     return leftOut(`none of its pods runs on a node of this cluster (${NODE_LOCAL})`);
   const state = eligibilityText(cluster.eligibility);
   const eligibilityNote = state === "" ? undefined : `${name} ${state}`;
-  if (type === "Headless" ? listed : planned.some(({ ready }) => ready))
+  const isChosen = type === "Headless" ? listed : planned.some(({ ready }) => ready);
+  if (endpoint.isNodeDown) {
+    const because = `${name} reports that its node${endpoint.node === undefined ? "" : ` ${endpoint.node}`} does not respond`;
+    return isChosen ? { decision: "chosen", because: `no other endpoint can take over, although ${because}` } : demoted(because);
+  }
+  if (isChosen)
     return {
       decision: "chosen",
       because: whyChosen(imported, cluster, eligibilityNote, unresponsive === true),

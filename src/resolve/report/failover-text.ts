@@ -127,16 +127,18 @@ export function emptyText({ refused, endpoints }: Pick<ImportedCluster, "refused
 function whyPartlyUsed(
   { clusters, failover }: ImportedService,
   { title }: TierState,
-  { cluster, total, ready, leftOut, weight }: TierCluster,
+  part: TierCluster,
 ): readonly string[] {
+  const { cluster, total, ready, leftOut, weight } = part;
   const exporter = clusters.find((each) => each.cluster === cluster);
   const eligibilityNote = eligibilityText(exporter?.eligibility);
   if (eligibilityNote !== "") return [`${cluster} ${eligibilityNote}`];
   if (weight === 0) return [`${cluster} has weight 0`];
   const name = withTier(cluster, title);
   if (total === 0) return [`${name} ${emptyText(exporter ?? { endpoints: [] })}`];
+  if (hasOnlyDownNodes(part)) return [`all ready endpoints of ${name} are on nodes that do not respond`];
   if (ready < total) {
-    const unresponsive = leftOut === 0 ? "" : `, of which ${leftOut} ${doNotRespond(leftOut)}`;
+    const unresponsive = leftOut === 0 ? "" : `, of which ${leftOut} ${doNotRespond(part)}`;
     return [`${name} has ${readyText(ready + leftOut, total)}${unresponsive}`];
   }
   const minReady = failover?.rules.minReady ?? 1;
@@ -148,8 +150,14 @@ export function readyText(ready: number, total: number): string {
   return `${ready} of ${total} endpoints ready`;
 }
 
-function doNotRespond(count: number): string {
-  return `${count === 1 ? "does" : "do"} not respond to probes`;
+export function hasOnlyDownNodes({ ready, leftOut, onDownNodes }: TierCluster): boolean {
+  return onDownNodes === ready + leftOut;
+}
+
+function doNotRespond({ leftOut, onDownNodes = 0 }: TierCluster): string {
+  if (onDownNodes === leftOut)
+    return leftOut === 1 ? "is on a node that does not respond" : "are on nodes that do not respond";
+  return `${leftOut === 1 ? "does" : "do"} not respond${onDownNodes === 0 ? " to probes" : ""}`;
 }
 
 /** For example `1 of 2 ready endpoints of west is not used, because it does not respond to probes`. */
@@ -157,9 +165,10 @@ export function leftOutText({ tiers }: Pick<TrafficRoute, "tiers">): string {
   return tiers
     .flatMap(({ clusters }) => clusters)
     .filter(({ leftOut }) => leftOut > 0)
-    .map(({ cluster, ready, leftOut }) => {
+    .map((part) => {
+      const { cluster, ready, leftOut } = part;
       const because = leftOut === 1 ? "is not used, because it" : "are not used, because they";
-      return `${leftOut} of ${ready + leftOut} ready endpoints of ${cluster} ${because} ${doNotRespond(leftOut)}`;
+      return `${leftOut} of ${ready + leftOut} ready endpoints of ${cluster} ${because} ${doNotRespond(part)}`;
     })
     .join("; ");
 }

@@ -5,6 +5,7 @@ import { type IpFamily, isDraining } from "../../model/record.ts";
 import { defaultRoutes, hasDefaultRoutes } from "../selection/default-routes.ts";
 import { isNodeLocal } from "../selection/node-local.ts";
 import { type PlannedEndpoint, planSlices, type SlicePlan } from "../slices/plan-slices.ts";
+import { hasOnlyDownNodes } from "./failover-text.ts";
 
 /** Title of {@link ActiveTier} while only terminating endpoints serve. */
 export const TERMINATING = "terminating endpoints";
@@ -63,6 +64,17 @@ function findTargets(plans: readonly SlicePlan[], family: IpFamily, name: string
 
 /** Returns the routes that the traffic of a service really takes. Also works for a service without a failover policy. */
 export function effectiveRoutes(imported: ImportedService): readonly TrafficRoute[] {
+  return listRoutes(imported).map((route) =>
+    usesOnlyDownNodes(route) ? { ...route, active: { kind: "lastResort", title: "nodes do not respond" } } : route,
+  );
+}
+
+function usesOnlyDownNodes({ active, tiers }: TrafficRoute): boolean {
+  const isUnusedOrDown = (each: TierCluster) => each.chosen === 0 || hasOnlyDownNodes(each);
+  return active.kind === "tier" && tiers.every(({ clusters }) => clusters.every(isUnusedOrDown));
+}
+
+function listRoutes(imported: ImportedService): readonly TrafficRoute[] {
   const { type, failover, clusters } = imported;
   const routes = hasDefaultRoutes(imported) ? defaultRoutes(imported) : failover!.routes;
   if (type !== "Headless") return withTerminating(routes, imported);

@@ -3,7 +3,7 @@ import type { ClusterId } from "../../model/names.ts";
 import type { EndpointPort } from "../../model/record.ts";
 import { addressesOf } from "../table/compact-endpoints.ts";
 
-/** Ready endpoints of one cluster that stopped responding to probes, or respond again. */
+/** Ready endpoints of one cluster that stopped responding, or respond again. */
 interface ResponsivenessChange {
   readonly cluster: ClusterId;
   readonly isUnresponsive: boolean;

@@ -72,3 +72,8 @@ export function isEligible(eligibility: Eligibility): eligibility is Eligible {
   const { kind } = eligibility;
   return kind === "serving" || kind === "responsive" || kind === "frozen";
 }
+
+/** Whether the cluster is unreachable, or its endpoints do not respond. */
+export function hasFailed({ kind }: Eligibility): boolean {
+  return kind === "unreachable" || kind === "expired" || kind === "unresponsive";
+}

@@ -42,7 +42,7 @@ export function withExternalEndpoints(
   const reachable = { ...state, record: withFamiliesOf(externalAddresses, record) };
   if (pods.length === 0) return reachable;
   const { ports } = externalAddresses;
-  const conditions = joinConditions(pods);
+  const conditions = { ...joinConditions(pods), ...(areAllDown(pods) && { isNodeDown: true as const }) };
   const endpoints = externalAddresses.addresses.map(
     (address): Endpoint => ({ ...address, ...conditions, ports }),
   );
@@ -74,11 +74,16 @@ function joinConditions(pods: readonly Endpoint[]): Conditions {
   };
 }
 
-/** Counts a dual-stack pod once, although it has an address of each family. */
+function areAllDown(pods: readonly Endpoint[]): boolean {
+  return pods.some(({ isNodeDown }) => isNodeDown) && pods.every(({ ready, isNodeDown }) => !ready || isNodeDown);
+}
+
+/** Counts a dual-stack pod once, although it has an address of each family. Pods on down nodes count as ready only if no other is. */
 function countPods(pods: readonly Endpoint[]): PodCount {
   const counted = pods.filter(({ family }) => family === pods[0]?.family);
+  const isDownUsed = areAllDown(counted);
   return {
-    ready: counted.filter(({ ready }) => ready).length,
+    ready: counted.filter(({ ready, isNodeDown }) => ready && (isDownUsed || !isNodeDown)).length,
     total: counted.filter(({ ready, terminating }) => ready || !terminating).length,
   };
 }

@@ -1,7 +1,7 @@
 import { DEFAULT_WEIGHT, type TrafficRoute } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedService, PolicyTier } from "../../model/imported-service.ts";
 import { NO_POLICY, ONE_TIER } from "./effective-policy.ts";
-import { assignRoles, type Candidate } from "./endpoint-roles.ts";
+import { assignRoles, type Candidate, mayTakeOver } from "./endpoint-roles.ts";
 import { isNodeLocal, routeWithinNode } from "./node-local.ts";
 import { listPortGroups } from "./port-groups.ts";
 
@@ -24,7 +24,7 @@ export function defaultRoutes(imported: ImportedService): readonly TrafficRoute[
   const ownAt = clusters.findIndex(({ own }) => own);
   const context = { rules: NO_POLICY.rules, importer: clusters[0]!.cluster, service, isAlone: false };
   const endpoints = clusters.map((cluster) => cluster.endpoints);
-  return listPortGroups(endpoints, type)
+  return listPortGroups(endpoints, type, 0, isNodeLocal(imported) ? [] : candidates.map(mayTakeOver))
     .filter(({ family }) => type === "Headless" || ipFamilies.includes(family))
     .map(({ family, ports, pools }) => {
       const { tiers, active } = assignRoles(pools, candidates, context);

@@ -7,7 +7,7 @@ import type {
   PolicyTier,
 } from "../../model/imported-service.ts";
 import type { ClusterId, ServiceName } from "../../model/names.ts";
-import { isEligible } from "./cluster-eligibility.ts";
+import { hasFailed, isEligible } from "./cluster-eligibility.ts";
 import type { EndpointPool } from "./port-groups.ts";
 import { findHeld } from "./small-shares.ts";
 import { activePassiveLoads, spillLoads, type TierLoad } from "./tier-loads.ts";
@@ -38,7 +38,7 @@ export interface PoolRoles {
   readonly chosen: "all" | "none" | ReadonlySet<ImportedEndpoint>;
   /** Role of the ready endpoints that are not chosen for traffic. Undefined if all of them are chosen, or if no cluster's are. */
   readonly unchosenRole: EndpointRole | undefined;
-  /** Role of the ready endpoints that do not respond to probes ({@link EndpointPool.leftOut}). */
+  /** Role of the ready endpoints that do not respond ({@link EndpointPool.leftOut}). */
   readonly leftOut: EndpointRole;
 }
 
@@ -317,7 +317,7 @@ class RoleAssigner {
     const chosenCount = roles.reduce((sum, _, at) => sum + this.#countChosen(at), 0);
     const clusters = members.map((at) => {
       const { imported, weight } = this.#candidates[at]!;
-      const { total, ready, leftOut } = this.#pools[at]!;
+      const { total, ready, leftOut, onDownNodes } = this.#pools[at]!;
       const chosen = this.#countChosen(at);
       const meantRatio = this.#meantRatios.get(at);
       return {
@@ -330,6 +330,7 @@ class RoleAssigner {
         ...(this.#held.has(at) && { isHeld: true as const }),
         reachedRatio: chosenCount === 0 ? 0 : chosen / chosenCount,
         leftOut: leftOut.length,
+        ...(onDownNodes > 0 && { onDownNodes }),
         reserve: roles[at]!.unchosenRole === "reserve" ? ready.length - chosen : 0,
       };
     });
@@ -346,6 +347,11 @@ function fallbackKindOf({ eligibility, weight }: Candidate): FallbackKind | unde
 /** Whether the cluster may receive traffic in normal operation. */
 export function isUsable({ eligibility, weight }: Candidate): boolean {
   return isEligible(eligibility) && weight > 0;
+}
+
+/** Whether the cluster is a better choice than endpoints whose nodes are down: it may be used, and is not known to have failed. */
+export function mayTakeOver({ eligibility, policyTier }: Candidate): boolean {
+  return policyTier !== undefined && !hasFailed(eligibility);
 }
 
 /**

@@ -5,8 +5,10 @@ import type { EndpointPort, IpFamily, ServiceType } from "../../model/record.ts"
 export interface EndpointPool {
   /** Ready endpoints except those in `leftOut`. */
   readonly ready: readonly ImportedEndpoint[];
-  /** Ready endpoints that are not used because they do not respond to probes. */
+  /** Ready endpoints that are not used because they do not respond to probes, or their nodes are down. */
   readonly leftOut: readonly ImportedEndpoint[];
+  /** Number of ready endpoints whose nodes are down. They are in `leftOut`, unless no other endpoint can take their traffic. */
+  readonly onDownNodes: number;
   /** Number of endpoints, without terminating ones. Otherwise a rollout would count both a pod and its replacement. */
   readonly total: number;
 }
@@ -38,11 +40,13 @@ const NO_PORTS: readonly EndpointPort[] = [];
 /**
  * @param clusters endpoints of each cluster
  * @param maxLeftOutRatio maximum ratio of a cluster's ready endpoints that are left out because they do not respond to probes
+ * @param mayTakeOver for each cluster, whether it may take over from a cluster whose ready endpoints are all on down nodes
  */
 export function listPortGroups(
   clusters: readonly (readonly ImportedEndpoint[])[],
   type: ServiceType,
   maxLeftOutRatio = 0,
+  mayTakeOver: readonly boolean[] = [],
 ): readonly PortGroup[] {
   return FAMILIES.flatMap((family) => {
     const buckets = fillBuckets(clusters, family, type);
@@ -50,9 +54,12 @@ export function listPortGroups(
     const groups = type === "Headless" ? [{ ports: [], buckets }] : groupByBuckets(buckets);
     return groups.map((group): PortGroup => {
       const byCluster = Map.groupBy(group.buckets, ({ cluster }) => cluster);
+      const hasSubstitute = group.buckets.some(
+        ({ cluster, ready }) => mayTakeOver[cluster] && ready.some(({ unresponsive }) => !unresponsive),
+      );
       const pools = clusters.map((_, at) => {
         const own = byCluster.get(at);
-        return own && createPool(own, maxLeftOutRatio);
+        return own && createPool(own, maxLeftOutRatio, hasSubstitute);
       });
       return { family, ports: group.ports, pools };
     });
@@ -104,16 +111,27 @@ function groupByBuckets(buckets: readonly Bucket[]): readonly BucketGroup[] {
 }
 
 /**
- * Leaves out unresponsive endpoints. The probes may fail because of a fault in this cluster, so at most `maxLeftOutRatio` of
- * the ready endpoints are left out, and never all.
+ * Leaves out unresponsive endpoints:
+ * - Those on nodes that are down, if any other endpoint can take their traffic.
+ * - Those that do not respond to probes. The probes may fail because of a fault in this cluster, so at most `maxLeftOutRatio` of
+ *   the remaining endpoints are left out, and never all.
+ * @param hasSubstitute whether a cluster that may take over has an endpoint that responds
  * @see envoyproxy/envoy api/envoy/config/cluster/v3/outlier_detection.proto, max_ejection_percent
  */
-function createPool(buckets: readonly Bucket[], maxLeftOutRatio: number): EndpointPool {
+function createPool(buckets: readonly Bucket[], maxLeftOutRatio: number, hasSubstitute: boolean): EndpointPool {
   const ready = buckets.length === 1 ? buckets[0]!.ready : buckets.flatMap((bucket) => bucket.ready);
   const total = buckets.reduce((sum, bucket) => sum + bucket.total, 0);
-  const maxCount = Math.min(Math.ceil(ready.length * maxLeftOutRatio), ready.length - 1);
-  const leftOut = maxCount <= 0 ? [] : ready.filter((each) => each.unresponsive).slice(0, maxCount);
-  if (leftOut.length === 0) return { ready, leftOut, total };
+  const down = ready.filter(isOnDownNode);
+  const isDownUsed = down.length === ready.length && !hasSubstitute;
+  const maxCount = Math.min(Math.ceil((ready.length - down.length) * maxLeftOutRatio), ready.length - down.length - 1);
+  const failing = maxCount <= 0 ? [] : ready.filter((each) => each.unresponsive && !isOnDownNode(each));
+  const leftOut = isDownUsed ? [] : [...down, ...failing.slice(0, maxCount)];
+  if (leftOut.length === 0) return { ready, leftOut, total, onDownNodes: down.length };
   const excluded = new Set(leftOut);
-  return { ready: ready.filter((each) => !excluded.has(each)), leftOut, total };
+  return { ready: ready.filter((each) => !excluded.has(each)), leftOut, total, onDownNodes: down.length };
+}
+
+/** Whether an endpoint is ready, but its cluster reports that its node is down. */
+export function isOnDownNode({ endpoint }: ImportedEndpoint): boolean {
+  return endpoint.ready && endpoint.isNodeDown === true;
 }

@@ -14,9 +14,9 @@ import type {
 import type { IpFamily, ServiceType } from "../../model/record.ts";
 import { isEligible } from "./cluster-eligibility.ts";
 import type { EffectivePolicy } from "./effective-policy.ts";
-import { assignRoles, type Candidate, type RoleAssignment, type RoleContext } from "./endpoint-roles.ts";
+import { assignRoles, type Candidate, mayTakeOver, type RoleAssignment, type RoleContext } from "./endpoint-roles.ts";
 import { routeWithinNode } from "./node-local.ts";
-import { listPortGroups, type PortGroup } from "./port-groups.ts";
+import { isOnDownNode, listPortGroups, type PortGroup } from "./port-groups.ts";
 import { selectHeadless } from "./select-headless.ts";
 
 interface SelectionContext extends EffectivePolicy, RoleContext {
@@ -41,12 +41,14 @@ interface AssignedGroup extends PortGroup, RoleAssignment {}
 export function selectEndpoints(candidates: readonly Candidate[], context: SelectionContext): Selection {
   const { source, rules, type } = context;
   const isPlain = source.kind === "members" && candidates.every(isPlainCandidate);
-  if (isPlain && candidates.every(({ eligibility }) => eligibility.kind === "serving"))
-    return { clusters: candidates.map(({ imported }) => imported) };
   const endpoints = candidates.map(({ imported }) => imported.endpoints);
+  const isServing = candidates.every(({ eligibility }) => eligibility.kind === "serving");
+  if (isPlain && isServing && !endpoints.some((each) => each.some(isOnDownNode)))
+    return { clusters: candidates.map(({ imported }) => imported) };
   // Without a policy, every ready endpoint is used (KEP-1645). DNS has no reserve for a headless service.
   const roleContext = { ...context, mayHold: source.kind !== "members" && type === "ClusterSetIP" };
-  const groups = listPortGroups(endpoints, type, rules.probe?.maxLeftOutRatio).map((group): AssignedGroup => {
+  const substitutes = context.isNodeLocal ? [] : candidates.map(mayTakeOver);
+  const groups = listPortGroups(endpoints, type, rules.probe?.maxLeftOutRatio, substitutes).map((group): AssignedGroup => {
     return { ...group, ...assignRoles(group.pools, candidates, roleContext) };
   });
   const clusters = candidates.map((candidate, at) => {

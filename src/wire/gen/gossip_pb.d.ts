@@ -1889,6 +1889,14 @@ export declare type EndpointsPayload = Message<"causeway.gossip.v1.EndpointsPayl
    * @generated from field: repeated causeway.gossip.v1.SharingEndpoint sharing = 12;
    */
   sharing: SharingEndpoint[];
+
+  /**
+   * One byte each: 1 if the endpoint is ready, but its node has stopped responding to the origin's daemon. Empty if all are 0.
+   * Versions that do not know this field use the endpoint until Kubernetes reports it as not ready.
+   *
+   * @generated from field: bytes node_down = 13;
+   */
+  nodeDown: Uint8Array;
 };
 
 /**
@@ -1944,6 +1952,13 @@ export declare type SharingEndpoint = Message<"causeway.gossip.v1.SharingEndpoin
    * @generated from field: string hostname = 6;
    */
   hostname: string;
+
+  /**
+   * As in EndpointsPayload.
+   *
+   * @generated from field: bool node_down = 7;
+   */
+  nodeDown: boolean;
 };
 
 /**
