@@ -218,6 +218,18 @@ const SETTINGS = {
     advertise: dialAddresses({
       help: "IP addresses and ports at which other clusters check the path to this one. If unset, the pods of replica.service. Outside a pod, the daemon checks only loopback addresses.",
     }),
+    nodes: oneOf({
+      help: "Whether the daemon connects to the nodes that have exported endpoints, and demotes the endpoints of a node that stops responding. Always off outside a pod, and with gossip.failureDetection: conservative.",
+      values: ["on", "off"],
+      fallback: "on",
+    }),
+    portOnNodes: integer({
+      help: "TCP port of the node check. Nothing has to listen on it, but firewalls between the nodes must let it pass. The default is the health port of kube-proxy.",
+      unit: "",
+      min: 1,
+      max: 65_535,
+      fallback: 10_256,
+    }),
   },
   failover: {
     default: failoverRules({

@@ -1,4 +1,5 @@
 import type { Logger } from "pino";
+import type { NodeCheck } from "../checks/node-check.ts";
 import type { PathCheck } from "../checks/path-check.ts";
 import type { Config } from "../config/config.ts";
 import type { ClusterDnsCheck } from "../dns/cluster-dns-check.ts";
@@ -51,6 +52,8 @@ export interface Components {
   pathCheckProblem?: string;
   /** Stays absent if xDS is off. */
   xds?: XdsServer;
+  /** Stays absent if the check is off. */
+  nodeCheck?: NodeCheck;
   gossip?: Gossip;
   grants?: ImportGrants;
   withdrawnImports?: WithdrawnImports;

@@ -172,6 +172,13 @@ export const PROBLEMS = {
   UnusedPathBroken: warning("peers", "Pods no longer reach a cluster that receives no traffic", {
     runbook: "problems/PathNotVerified",
   }),
+  NodeDown: warning("cluster", "Nodes with exported endpoints do not respond", {
+    runbook: "problems/NodeDown",
+  }),
+  NodeCheckInconclusive: warning("cluster", "Most nodes do not respond to this daemon", {
+    effect: "mayFail",
+    runbook: "problems/NodeDown",
+  }),
   PeerSilent: warning("peers", "Cluster does not answer", { runbook: "peers/CausewayPeerSilent" }),
   PeerNotConnected: warning("peers", "Peer not connected"),
   PeerLags: warning("peers", "Peer lags", { effect: "outdatedElsewhere", runbook: "peers/CausewayPeerLags" }),
@@ -278,6 +285,7 @@ export const PROBLEMS = {
   NodeLocalElsewhere: info("services", "A node-local service runs only in other clusters"),
   NamespaceMissing: info("services", "Namespace missing"),
   DnsRecordsOmitted: info("dns", "DNS records omitted"),
+  NodeCheckBlocked: { ...info("cluster", "Nodes cannot be checked"), runbook: "problems/NodeDown" },
   OptionalKindAbsent: info("cluster", "Optional API not installed"),
 
   // Exports of several clusters differ. The oldest export decides.

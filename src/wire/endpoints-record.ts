@@ -231,7 +231,9 @@ function sharingToWire(
     const { zone = "", node = "", hostname = "", isNodeDown: nodeDown = false } = endpoint;
     const ports = portsToWire(lists.sorted(endpoint.ports).set);
     const conditions = conditionsOf(endpoint);
-    sharing.push(create(SharingEndpointSchema, { address, conditions, ports, zone, node, hostname, nodeDown }));
+    sharing.push(
+      create(SharingEndpointSchema, { address, conditions, ports, zone, node, hostname, nodeDown }),
+    );
   }
   return sharing;
 }

@@ -91,6 +91,7 @@ function gatherExceptImports(components: Components): Omit<StatusFacts, "imports
     strangers: gatherUnverifiedClusters(components),
     exports: gatherExports(components),
     withdrawnImports: components.withdrawnImports?.inUse(components.gossip?.view.missedElsewhere) ?? [],
+    ...(components.nodeCheck && { nodes: components.nodeCheck.states }),
     clusterWarnings: findClusterWarnings(components),
     defaultPolicyWarnings: findDefaultPolicyWarnings(components),
     policies: kubernetes ? countPolicies(kubernetes.informers.policies) : { inEffect: 0, idle: 0 },

@@ -115,7 +115,9 @@ export class ResolutionLog implements Disposable {
     for (const { cluster: peer, isUnresponsive, addresses } of findResponsivenessChanges(before, after)) {
       for (const address of addresses) {
         if (isUnresponsive)
-          groupedLog.log("warn", "endpoints or their nodes do not respond", `${service} ${address}`, { peer });
+          groupedLog.log("warn", "endpoints or their nodes do not respond", `${service} ${address}`, {
+            peer,
+          });
         else groupedLog.log("info", "endpoints respond again", `${service} ${address}`, { peer });
       }
     }

@@ -121,7 +121,7 @@ export function pathTo(components: Components, cluster: ClusterId): PathView {
   return { ...path, servicesInUse: using.length };
 }
 
-function podFamilies(): readonly IpFamily[] {
+export function podFamilies(): readonly IpFamily[] {
   const all = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
   // Link-local IPv6 addresses, which every interface has, have a scope id.
   return all.filter(({ internal, scopeid }) => !internal && !scopeid).map(({ family }) => family);

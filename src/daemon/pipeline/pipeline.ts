@@ -26,6 +26,7 @@ import { type ResolvedChanges, Resolver } from "../resolver.ts";
 import { ClusterIdClaim } from "./cluster-id-claim.ts";
 import { createStore, watchHeap } from "./heap-watch.ts";
 import { ImportReporter } from "./import-reporter.ts";
+import { openNodeCheck } from "./node-checks.ts";
 import {
   advertisedAddresses,
   type GossipSources,
@@ -171,6 +172,7 @@ export class Pipeline {
         onExportsComplete: () => this.#onExportsComplete(),
       }),
     );
+    openNodeCheck(this.#options, stack);
     this.#updateMemberObjects();
   }
 

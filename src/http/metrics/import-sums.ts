@@ -1,11 +1,11 @@
-import { defaultRoutes } from "../../resolve/selection/default-routes.ts";
-import { isOnDownNode } from "../../resolve/selection/port-groups.ts";
-import { samplesOf } from "../../resolve/table/compact-endpoints.ts";
-import type { ImportedService } from "../../model/imported-service.ts";
 import type { TrafficRoute } from "../../model/failover.ts";
+import type { ImportedService } from "../../model/imported-service.ts";
 import type { ServiceName } from "../../model/names.ts";
 import { availabilityOf, isElsewhere } from "../../resolve/report/availability.ts";
 import { sharesOf } from "../../resolve/report/failover-text.ts";
+import { defaultRoutes } from "../../resolve/selection/default-routes.ts";
+import { isOnDownNode } from "../../resolve/selection/port-groups.ts";
+import { samplesOf } from "../../resolve/table/compact-endpoints.ts";
 import type { Shard, Table } from "../../resolve/table/table.ts";
 import { importProblems } from "../status/problems.ts";
 import type { ImportFacts } from "../status/status.ts";

@@ -1,3 +1,4 @@
+import { NODE_STATES } from "../../model/node.ts";
 import { findProblems } from "../status/problems.ts";
 import type { MetricSpec } from "./metric-spec.ts";
 import { Sums } from "./sums.ts";
@@ -31,6 +32,12 @@ export const TRAFFIC_GAUGES: readonly MetricSpec[] = [
     help: "Ready endpoints of a peer that receive no traffic because they do not answer probes or their nodes are down, summed over services.",
     labels: ["peer"],
     read: ({ importSums }) => importSums.leftOut.samples,
+  },
+  {
+    name: "causeway_checked_nodes",
+    help: "Nodes with exported endpoints by the result of the node check. responding; down: its endpoints are demoted; inconclusive: most nodes are silent; blocked: the daemon cannot reach it.",
+    labels: ["state"],
+    read: ({ nodes }) => (nodes ? NODE_STATES.map((state) => [{ state }, nodes[state].length] as const) : []),
   },
   {
     name: "causeway_failover_policies",

@@ -12,7 +12,9 @@ import { usesOnlyFailedEndpoints } from "../../resolve/report/availability.ts";
 import { endpointsCondition } from "../../resolve/report/endpoints-condition.ts";
 import { shareWarning } from "../../resolve/report/share-warning.ts";
 import { dnsProblems, forwardingProblems } from "./dns-problems.ts";
+import { nodeProblems } from "./node-problems.ts";
 import { outsideNameProblems, outsideServerProblems } from "./outside.ts";
+
 import { pathProblems } from "./path-problems.ts";
 import type {
   ExportFacts,
@@ -54,6 +56,7 @@ export function findProblems(
     ...findOwnProblems(facts),
     ...facts.members.filter(({ self }) => !self).flatMap((member) => memberProblems(member, facts)),
     ...facts.members.flatMap(pathProblems),
+    ...nodeProblems(facts.nodes),
     ...facts.seeds.flatMap((seed) => seedProblems(seed, facts.members)),
     ...(facts.clusterWarnings ?? []).map(({ reason, object, message }) => problemOf(reason, object, message)),
     ...facts.defaultPolicyWarnings.map(({ reason, message }) =>

@@ -2,6 +2,7 @@ import type { Failover } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedService, LocalRestriction } from "../../model/imported-service.ts";
 import type { DialProblem, MemberView, Refusal } from "../../model/member.ts";
 import { byText, type ServiceName } from "../../model/names.ts";
+import type { NodesByState } from "../../model/node.ts";
 import type { PathView } from "../../model/path.ts";
 import type { ProblemCode, ProblemCodes } from "../../model/problems.ts";
 import type { XdsFacts } from "../../model/xds.ts";
@@ -40,6 +41,8 @@ export interface StatusFacts {
   readonly objectsOf: (service: ServiceName) => ObjectFacts;
   /** The pod ranges of this cluster, in which endpoints of other clusters are left out. */
   readonly podRanges?: readonly string[];
+  /** Results of the node check. Absent if it is off. */
+  readonly nodes?: NodesByState;
   readonly policies: PolicyFacts;
   /** Settings of the default failover policy that have no effect. */
   readonly defaultPolicyWarnings: readonly PolicyWarning[];

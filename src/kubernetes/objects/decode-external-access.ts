@@ -1,4 +1,4 @@
-import { parseAddress } from "../../model/address.ts";
+import { type Address, parseAddress } from "../../model/address.ts";
 import { fields, integer, items, text, textOrNone } from "./json.ts";
 import type { JsonObject, JsonValue, ServiceExposure } from "./types.ts";
 
@@ -38,19 +38,24 @@ export function isToBeDeleted(nodeSpec: JsonValue | undefined): boolean {
  * used only if the node has no ExternalIP of that family. Empty for a node that is not ready.
  */
 export function readNodePortAddresses(status: JsonValue | undefined): readonly string[] {
-  const { addresses, conditions } = fields(status);
-  const isNotReady = items(conditions)
-    .map(fields)
-    .some((condition) => condition.type === "Ready" && condition.status !== "True");
-  if (isNotReady) return [];
-  const addressesOfType = (type: string) =>
-    items(addresses)
-      .map(fields)
-      .flatMap((item) => (item.type === type ? (parseAddress(text(item.address)) ?? []) : []));
-  const preferred = [...addressesOfType("ExternalIP"), ...addressesOfType("InternalIP")];
+  if (!isNodeReady(status)) return [];
+  const preferred = [...readNodeAddresses(status, "ExternalIP"), ...readNodeAddresses(status, "InternalIP")];
   return (["IPv4", "IPv6"] as const).flatMap(
     (family) => preferred.find((address) => address.family === family)?.address ?? [],
   );
+}
+
+export function isNodeReady(status: JsonValue | undefined): boolean {
+  const conditions = items(fields(status).conditions).map(fields);
+  return !conditions.some((condition) => condition.type === "Ready" && condition.status !== "True");
+}
+
+export function readNodeAddresses(
+  status: JsonValue | undefined,
+  type: "InternalIP" | "ExternalIP",
+): readonly Address[] {
+  const addresses = items(fields(status).addresses).map(fields);
+  return addresses.flatMap((item) => (item.type === type ? (parseAddress(text(item.address)) ?? []) : []));
 }
 
 /** Returns a key such as `TCP/80`, which is unique among the ports of a Service. */

@@ -23,8 +23,10 @@ import {
 } from "./decode-endpoints.ts";
 import {
   EXCLUDE_NODE_LABEL,
+  isNodeReady,
   isToBeDeleted,
   portKeyOf,
+  readNodeAddresses,
   readNodePortAddresses,
   readServiceExposure,
 } from "./decode-external-access.ts";
@@ -198,6 +200,8 @@ export function decodeNode(raw: unknown, intern: StringInterner): NodeObject | u
     addresses: items(fields(fields(raw).status).addresses).flatMap(
       (item) => parseAddress(text(fields(item).address))?.address ?? [],
     ),
+    internalAddresses: readNodeAddresses(fields(raw).status, "InternalIP").map(({ address }) => address),
+    isReady: isNodeReady(fields(raw).status),
     nodePortAddresses:
       meta.deleting || EXCLUDE_NODE_LABEL in labels ? [] : readNodePortAddresses(fields(raw).status),
     ...(isToBeDeleted(fields(raw).spec) ? { isToBeDeleted: true } : {}),

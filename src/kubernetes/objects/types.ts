@@ -151,6 +151,10 @@ export interface NodeObject {
   readonly zone: string;
   /** All addresses, in canonical form. */
   readonly addresses: readonly string[];
+  /** The addresses of type InternalIP. */
+  readonly internalAddresses: readonly string[];
+  /** False if the condition `Ready` is `False` or `Unknown`. */
+  readonly isReady: boolean;
   /** One address of each IP family for connections to node ports. Empty while load balancers exclude the node. */
   readonly nodePortAddresses: readonly string[];
   /** `spec.podCIDRs`; absent if empty, and in a virtual cluster, which shares them with others. Many CNIs ignore them: see `PodRanges`. */

@@ -10,6 +10,7 @@ import type { ControllerContext } from "../reconcile/controller-context.ts";
 import { DONE, type ReconcileResult } from "../reconcile/reconcile-result.ts";
 import { WorkQueue } from "../reconcile/workqueue.ts";
 import { decideExport, type ExportDecision } from "./decide-export.ts";
+import { ExportNodes } from "./export-nodes.ts";
 import { isAheadOfSlices } from "./exported-ports.ts";
 import { ExternalAccess } from "./external-access.ts";
 import { lookUpHost } from "./load-balancer-lookup.ts";
@@ -27,6 +28,7 @@ const LIMITS_DELAY_MS = 500;
  */
 export class ServiceExportController implements Disposable {
   readonly queue: WorkQueue;
+  readonly nodes: ExportNodes;
   readonly #context: ControllerContext;
   readonly #guard: RemovalGuard;
   readonly #access: ExternalAccess;
@@ -54,6 +56,7 @@ export class ServiceExportController implements Disposable {
       limiter: new ConcurrencyLimiter(),
       limits: { ...context.limits, rewriteMs: 0 },
     });
+    this.nodes = new ExportNodes(informers, (service) => this.#enqueue(service));
     this.#guard = new RemovalGuard(crds, informers.exports, clock);
     this.#access = new ExternalAccess(
       {
@@ -217,7 +220,9 @@ export class ServiceExportController implements Disposable {
       findExternalAddresses: this.#access.findExternalAddresses,
       before: last?.record,
     });
-    const decision = this.#publish(this.#withPortsOfSlices(decided, key), last);
+    const marked =
+      decided.kind === "export" ? { ...decided, state: this.nodes.mark(decided.state) } : decided;
+    const decision = this.#publish(this.#withPortsOfSlices(marked, key), last);
     if (decision.kind === "export") this.#published.set(decision.state.record.service, exported);
     return decision;
   }
@@ -274,6 +279,7 @@ export class ServiceExportController implements Disposable {
 
   #retract(service: ServiceName): void {
     this.#published.delete(service);
+    this.nodes.forget(service);
     this.#restored.delete(service);
     this.#context.store.retract(service);
   }

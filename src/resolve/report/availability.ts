@@ -28,7 +28,9 @@ export function isServed(imported: ImportedService): boolean {
 export function usesOnlyFailedEndpoints(imported: ImportedService): boolean {
   const isFailed = (part: TierCluster): boolean => {
     const eligibility = imported.clusters.find((each) => each.cluster === part.cluster)?.eligibility;
-    return part.ready === 0 || hasOnlyDownNodes(part) || (eligibility !== undefined && hasFailed(eligibility));
+    return (
+      part.ready === 0 || hasOnlyDownNodes(part) || (eligibility !== undefined && hasFailed(eligibility))
+    );
   };
   return effectiveRoutes(imported).some(({ active, tiers }) => {
     const used = tiers.flatMap(({ clusters }) => clusters).filter(({ reachedRatio }) => reachedRatio > 0);
@@ -44,7 +46,9 @@ export function isUndisturbed(imported: ImportedService): boolean {
   if (failover !== undefined || trafficDistribution !== undefined || isNodeLocal(imported)) return false;
   if (clusters.some(({ eligibility }) => eligibility !== undefined)) return false;
   const samples = clusters.flatMap(samplesOf);
-  const areAllReady = samples.every((each) => each.endpoint.ready && !each.unresponsive && each.ports.length === ports.length);
+  const areAllReady = samples.every(
+    (each) => each.endpoint.ready && !each.unresponsive && each.ports.length === ports.length,
+  );
   return areAllReady && samples.some(({ endpoint }) => hasFamily(imported, endpoint));
 }
 

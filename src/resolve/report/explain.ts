@@ -241,7 +241,9 @@ function explainEndpoint(
   const isChosen = type === "Headless" ? listed : planned.some(({ ready }) => ready);
   if (endpoint.isNodeDown) {
     const because = `${name} reports that its node${endpoint.node === undefined ? "" : ` ${endpoint.node}`} does not respond`;
-    return isChosen ? { decision: "chosen", because: `no other endpoint can take over, although ${because}` } : demoted(because);
+    return isChosen
+      ? { decision: "chosen", because: `no other endpoint can take over, although ${because}` }
+      : demoted(because);
   }
   if (isChosen)
     return {

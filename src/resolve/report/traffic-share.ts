@@ -65,7 +65,9 @@ function findTargets(plans: readonly SlicePlan[], family: IpFamily, name: string
 /** Returns the routes that the traffic of a service really takes. Also works for a service without a failover policy. */
 export function effectiveRoutes(imported: ImportedService): readonly TrafficRoute[] {
   return listRoutes(imported).map((route) =>
-    usesOnlyDownNodes(route) ? { ...route, active: { kind: "lastResort", title: "nodes do not respond" } } : route,
+    usesOnlyDownNodes(route)
+      ? { ...route, active: { kind: "lastResort", title: "nodes do not respond" } }
+      : route,
   );
 }
 

@@ -75,7 +75,9 @@ function joinConditions(pods: readonly Endpoint[]): Conditions {
 }
 
 function areAllDown(pods: readonly Endpoint[]): boolean {
-  return pods.some(({ isNodeDown }) => isNodeDown) && pods.every(({ ready, isNodeDown }) => !ready || isNodeDown);
+  return (
+    pods.some(({ isNodeDown }) => isNodeDown) && pods.every(({ ready, isNodeDown }) => !ready || isNodeDown)
+  );
 }
 
 /** Counts a dual-stack pod once, although it has an address of each family. Pods on down nodes count as ready only if no other is. */

@@ -118,12 +118,19 @@ function groupByBuckets(buckets: readonly Bucket[]): readonly BucketGroup[] {
  * @param hasSubstitute whether a cluster that may take over has an endpoint that responds
  * @see envoyproxy/envoy api/envoy/config/cluster/v3/outlier_detection.proto, max_ejection_percent
  */
-function createPool(buckets: readonly Bucket[], maxLeftOutRatio: number, hasSubstitute: boolean): EndpointPool {
+function createPool(
+  buckets: readonly Bucket[],
+  maxLeftOutRatio: number,
+  hasSubstitute: boolean,
+): EndpointPool {
   const ready = buckets.length === 1 ? buckets[0]!.ready : buckets.flatMap((bucket) => bucket.ready);
   const total = buckets.reduce((sum, bucket) => sum + bucket.total, 0);
   const down = ready.filter(isOnDownNode);
   const isDownUsed = down.length === ready.length && !hasSubstitute;
-  const maxCount = Math.min(Math.ceil((ready.length - down.length) * maxLeftOutRatio), ready.length - down.length - 1);
+  const maxCount = Math.min(
+    Math.ceil((ready.length - down.length) * maxLeftOutRatio),
+    ready.length - down.length - 1,
+  );
   const failing = maxCount <= 0 ? [] : ready.filter((each) => each.unresponsive && !isOnDownNode(each));
   const leftOut = isDownUsed ? [] : [...down, ...failing.slice(0, maxCount)];
   if (leftOut.length === 0) return { ready, leftOut, total, onDownNodes: down.length };

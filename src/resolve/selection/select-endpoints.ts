@@ -14,7 +14,13 @@ import type {
 import type { IpFamily, ServiceType } from "../../model/record.ts";
 import { isEligible } from "./cluster-eligibility.ts";
 import type { EffectivePolicy } from "./effective-policy.ts";
-import { assignRoles, type Candidate, mayTakeOver, type RoleAssignment, type RoleContext } from "./endpoint-roles.ts";
+import {
+  assignRoles,
+  type Candidate,
+  mayTakeOver,
+  type RoleAssignment,
+  type RoleContext,
+} from "./endpoint-roles.ts";
 import { routeWithinNode } from "./node-local.ts";
 import { isOnDownNode, listPortGroups, type PortGroup } from "./port-groups.ts";
 import { selectHeadless } from "./select-headless.ts";
@@ -48,9 +54,11 @@ export function selectEndpoints(candidates: readonly Candidate[], context: Selec
   // Without a policy, every ready endpoint is used (KEP-1645). DNS has no reserve for a headless service.
   const roleContext = { ...context, mayHold: source.kind !== "members" && type === "ClusterSetIP" };
   const substitutes = context.isNodeLocal ? [] : candidates.map(mayTakeOver);
-  const groups = listPortGroups(endpoints, type, rules.probe?.maxLeftOutRatio, substitutes).map((group): AssignedGroup => {
-    return { ...group, ...assignRoles(group.pools, candidates, roleContext) };
-  });
+  const groups = listPortGroups(endpoints, type, rules.probe?.maxLeftOutRatio, substitutes).map(
+    (group): AssignedGroup => {
+      return { ...group, ...assignRoles(group.pools, candidates, roleContext) };
+    },
+  );
   const clusters = candidates.map((candidate, at) => {
     const { imported, eligibility, policyTier, weight } = candidate;
     const selected =

@@ -113,8 +113,8 @@ test("ResolutionLog reports endpoints that stop answering probes, and their reco
   };
   const { lines } = await record(withUnresponsive(), withUnresponsive("10.2.0.2"), withUnresponsive());
   assert.deepEqual(lines, [
-    "warn endpoints do not answer probes west",
-    "info endpoints answer probes again west",
+    "warn endpoints or their nodes do not respond west",
+    "info endpoints respond again west",
   ]);
   assert.match(
     serviceText(withUnresponsive("10.2.0.2")),

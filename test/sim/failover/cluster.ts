@@ -298,8 +298,8 @@ export class FailoverCluster {
   }
 }
 
-function endpointJson({ address, zone = "", ready, serving, terminating }: Endpoint): JsonObject {
-  return { addresses: [address], conditions: { ready, serving, terminating }, zone };
+function endpointJson({ address, zone = "", node = "", ready, serving, terminating }: Endpoint): JsonObject {
+  return { addresses: [address], conditions: { ready, serving, terminating }, zone, nodeName: node };
 }
 
 function checkChanged(before: unknown, after: unknown, name: string): void {

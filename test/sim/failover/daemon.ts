@@ -156,6 +156,10 @@ export class FailoverDaemon implements AsyncDisposable {
     return this.#probeResults.values().some(({ path }) => path !== undefined);
   }
 
+  setDownNodes(down: ReadonlySet<string>): void {
+    this.#kubernetes.controllers?.exports.nodes.setDown(down);
+  }
+
   setProbeResults(cluster: ClusterId, result: ProbeResults): void {
     this.#probeResults.set(cluster, result);
     this.setMembers(this.#members, this.#isIsolated);

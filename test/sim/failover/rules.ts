@@ -18,14 +18,15 @@ const TEMPORARY: ReadonlySet<string> = new Set(["recovering", "expired", "respon
 
 /** Whether a restarted daemon would immediately resolve the service to the same result. */
 export function survivesRestart(imported: ImportedService | undefined): boolean {
-  return (imported?.clusters ?? []).every(({ verdict, eligibility, endpoints }) => {
+  return (imported?.clusters ?? []).every(({ own, verdict, eligibility, endpoints }) => {
     // Any other eligibility of an unreachable cluster results from probes, which a restarted daemon must repeat.
     const isKnown =
       verdict !== "unreachable" || eligibility?.kind === "unreachable" || eligibility?.kind === "frozen";
     return (
       isKnown &&
       !TEMPORARY.has(eligibility?.kind ?? "") &&
-      !endpoints.some(({ unresponsive }) => unresponsive)
+      // What another cluster reports about its nodes is stored in the slices.
+      !endpoints.some(({ unresponsive, endpoint }) => unresponsive && (own || !endpoint.isNodeDown))
     );
   });
 }

@@ -20,6 +20,7 @@ import { AttachedServices } from "./attached.ts";
 import { FailoverCluster, ipv6Twin } from "./cluster.ts";
 import { FailoverDaemon, type ProbeResults } from "./daemon.ts";
 import { checkApproachesChosen, checkReadsChosen } from "./data-plane.ts";
+import { checkDownNodesAvoided, checkOwnMarks, NODES, nodeOf, withDownNodes } from "./dead-nodes.ts";
 import { DnsClient } from "./dns-client.ts";
 import {
   checkAgreement,
@@ -96,6 +97,8 @@ export class FailoverWorld implements AsyncDisposable {
   readonly #dualStack = new Set(OTHERS);
   /** Age of the exports of the other clusters. If they are older than those of east, they decide the IP families of the import. */
   readonly #exportedAtMs: number;
+  /** The nodes that the node check of each cluster has found to be down. */
+  readonly #downNodes = new Map<ClusterId, ReadonlySet<string>>();
   readonly #memberPolicies = new Map<ClusterId, Partial<MemberPolicy>>();
   #policies: readonly FailoverPolicy[] = [];
   readonly #clients = [new DnsClient(), new DnsClient()];
@@ -171,6 +174,8 @@ export class FailoverWorld implements AsyncDisposable {
         () => this.#changeReachability([pick(random, OTHERS)]),
         () => this.#changeReachability(OTHERS),
         () => this.#probe(),
+        () => this.#changeNodes(EAST),
+        () => this.#changeNodes(pick(random, OTHERS)),
         () => this.#changeMemberPolicy(),
         () => this.#changePolicy(),
         () => this.#attached.toggle(),
@@ -246,6 +251,7 @@ export class FailoverWorld implements AsyncDisposable {
     return makeEndpoint(address, {
       ports: cluster === EAST ? ports : ports.slice(0, between(this.#random, 1, 2)),
       zone: pick(this.#random, ["eu-a", "eu-b"]),
+      node: nodeOf(address),
       ...this.#conditions(),
     });
   }
@@ -329,7 +335,23 @@ export class FailoverWorld implements AsyncDisposable {
 
   #sendExports(cluster: ClusterId): void {
     if (this.#unreachableSince.has(cluster)) return;
-    this.#daemon?.setExports(cluster, [...(this.#exports.get(cluster)?.values() ?? [])]);
+    const states = [...(this.#exports.get(cluster)?.values() ?? [])];
+    this.#daemon?.setExports(
+      cluster,
+      states.map((state) => withDownNodes(state, this.#downNodesOf(cluster))),
+    );
+  }
+
+  #downNodesOf(cluster: ClusterId): ReadonlySet<string> {
+    return this.#downNodes.get(cluster) ?? new Set();
+  }
+
+  async #changeNodes(cluster: ClusterId): Promise<string> {
+    const down = new Set(NODES.filter(() => this.#random() < 0.4));
+    this.#downNodes.set(cluster, down);
+    if (cluster === EAST) this.#daemon?.setDownNodes(down);
+    else this.#sendExports(cluster);
+    return this.#complete(`nodes of ${cluster} that are down: ${[...down].join(", ") || "none"}`);
   }
 
   async #changeReachability(clusters: readonly ClusterId[]): Promise<string> {
@@ -462,6 +484,7 @@ export class FailoverWorld implements AsyncDisposable {
     while (!(await Promise.race([begun, this.#clock.advance(100).then(() => false)])));
     const first = this.#listAnswers(daemon);
     this.#daemon = daemon;
+    this.#downNodes.delete(EAST); // A new process has no results of the node check.
     this.#startedMs = this.#clock.now();
     this.#updateMembers();
     for (const cluster of OTHERS) this.#sendExports(cluster);
@@ -597,6 +620,7 @@ export class FailoverWorld implements AsyncDisposable {
     for (const service of SERVICES) {
       const imported = daemon.table?.get(service) ?? assert.fail(`${service} is gone`);
       checkLoads(imported);
+      checkDownNodesAvoided(imported);
       checkAgreement(imported, daemon.statesOf(service), OTHERS);
       if (service === DB) checkNames(imported);
       else checkSlices(imported);
@@ -634,6 +658,7 @@ export class FailoverWorld implements AsyncDisposable {
         `kube-proxy has the expected endpoints for port ${name}`,
       );
     checkReadsChosen(cart, this.#cluster.readyAddresses(CART));
+    checkOwnMarks(cart, this.#downNodesOf(EAST));
     this.#cluster.checkCilium(CART);
     assert.deepEqual(daemon.sliceProblems, [], "the check of slices agrees with the model of kube-proxy");
     this.#cartWithReserve = cart;

@@ -1,0 +1,233 @@
+import type { CheckedNode, NodeState, NodesByState } from "../model/node.ts";
+import { hashText } from "../resolve/selection/hash.ts";
+import type { Clock } from "../runtime/clock.ts";
+
+const INTERVAL_MS = 1_000;
+/** Time limit of a connection. While a node is silent, it is also the interval of the rounds. */
+export const NODE_TIMEOUT_MS = 500;
+/** Maximum number of routine connections per second. With more nodes, each one is checked less often. */
+const MAX_PER_SECOND = 200;
+/** Maximum number of further connections per round, to nodes that missed their last one. */
+const MAX_REPEATS = 200;
+/** A node is down after this many misses in a row. */
+const MISSES = 4;
+/** A node that was down must respond for this time before it is used again. */
+const RECOVERY_MS = 15_000;
+/**
+ * Kubernetes reports a dead node as not ready within a minute (`--node-monitor-grace-period`). If a silent node is still ready
+ * after this time, a firewall blocks the check.
+ */
+const CONTRADICTED_MS = 120_000;
+/** Maximum number of witnesses: nodes that are checked only to see whether this daemon's own network works. */
+const MAX_WITNESSES = 15;
+/** Interval for witnesses and blocked nodes, while no other node is silent. */
+const SLOW_INTERVAL_MS = 30_000;
+
+export interface NodeCheckOptions {
+  readonly clock: Clock;
+  /** All nodes that may be dialed, by name. It returns the same object until a node changes. */
+  readonly nodes: () => ReadonlyMap<string, CheckedNode>;
+  /** Names of the nodes to which exports send traffic. It returns the same object until a name changes. */
+  readonly namesInUse: () => ReadonlySet<string>;
+  /** Whether {@link CheckedNode.isReady} is up to date. */
+  readonly isApiAvailable: () => boolean;
+  /** See `connectToNode`. */
+  readonly connect: (address: string) => Promise<boolean | undefined>;
+  /** Called with the names of all nodes that are down, whenever they change. */
+  readonly onChanged: (down: ReadonlySet<string>) => void;
+}
+
+/** All times are monotonic. */
+interface Tracked {
+  node: CheckedNode;
+  /** Only the silence of a node that has responded is evidence. */
+  hasResponded: boolean;
+  isDown: boolean;
+  /** Whether the last connection had no response. */
+  isSilent: boolean;
+  /** Misses in a row. Rounds in which most nodes were silent do not count. */
+  misses: number;
+  checkedMs: number;
+  missedMs: number;
+  /** The last time at which the node responded, or at which Kubernetes did not contradict its silence. */
+  plausibleMs: number;
+}
+
+/**
+ * Finds dead nodes of this cluster long before Kubernetes does, by TCP connections to the nodes that have exported endpoints. Each
+ * replica runs its own check, so a new leader has the results already.
+ */
+export class NodeCheck implements Disposable {
+  readonly #options: NodeCheckOptions;
+  readonly #closed = new AbortController();
+  #nodes: ReadonlyMap<string, CheckedNode> = new Map();
+  #namesInUse: ReadonlySet<string> = new Set();
+  /** Sorted by the hash of their names, so that each part of the list has nodes of all zones. */
+  #inUse: readonly Tracked[] = [];
+  #witnesses: readonly Tracked[] = [];
+  /** Index in `#inUse` at which the next round begins. */
+  #position = 0;
+  #down: ReadonlySet<string> = new Set();
+  #isInconclusive = false;
+
+  constructor(options: NodeCheckOptions) {
+    this.#options = options;
+    void this.#run();
+  }
+
+  /** The nodes with exported endpoints, except those that have no result yet. */
+  get states(): NodesByState {
+    const states: Record<NodeState, string[]> = { responding: [], down: [], inconclusive: [], blocked: [] };
+    for (const tracked of this.#inUse) {
+      const state = this.#stateOf(tracked);
+      if (state !== undefined) states[state].push(tracked.node.name);
+    }
+    return states;
+  }
+
+  [Symbol.dispose](): void {
+    this.#closed.abort();
+  }
+
+  #stateOf({ isDown, hasResponded, isSilent, misses }: Tracked): NodeState | undefined {
+    if (isDown) return "down";
+    if (!hasResponded) return misses >= MISSES ? "blocked" : undefined;
+    return isSilent && this.#isInconclusive ? "inconclusive" : "responding";
+  }
+
+  async #run(): Promise<void> {
+    const { clock } = this.#options;
+    const { signal } = this.#closed;
+    while (!signal.aborted) {
+      const startedMs = clock.now();
+      this.#updateNodes();
+      await this.#runRound(startedMs);
+      if (signal.aborted) return;
+      this.#reportChanges();
+      await clock.sleep(startedMs + this.#intervalMs - clock.now(), signal);
+    }
+  }
+
+  get #isAlert(): boolean {
+    return this.#inUse.some(({ hasResponded, isSilent }) => hasResponded && isSilent);
+  }
+
+  get #intervalMs(): number {
+    return this.#isAlert ? NODE_TIMEOUT_MS : INTERVAL_MS;
+  }
+
+  #updateNodes(): void {
+    const namesInUse = this.#options.namesInUse();
+    const nodes = this.#options.nodes();
+    if (nodes === this.#nodes && namesInUse === this.#namesInUse) return;
+    this.#nodes = nodes;
+    this.#namesInUse = namesInUse;
+    const known = new Map([...this.#inUse, ...this.#witnesses].map((each) => [each.node.name, each]));
+    const track = (node: CheckedNode): Tracked => {
+      const before = known.get(node.name);
+      return before?.node.address === node.address ? Object.assign(before, { node }) : newTracked(node);
+    };
+    // A cloud provider can delete a dead Node while its endpoints are still ready.
+    const deleted = (name: string) => {
+      const node = known.get(name)?.node;
+      return node === undefined ? [] : { ...node, isReady: false };
+    };
+    this.#inUse = byHash([...namesInUse].flatMap((name) => nodes.get(name) ?? deleted(name))).map(track);
+    const inUse = new Map(this.#inUse.map((each) => [each.node.name, each]));
+    const witnesses = inUse.size === 0 ? [] : pickWitnesses(nodes.values());
+    this.#witnesses = witnesses.map((node) => inUse.get(node.name) ?? track(node));
+  }
+
+  async #runRound(startedMs: number): Promise<void> {
+    const sample = this.#nextSample(startedMs);
+    const repeats = this.#inUse.filter(
+      (each) => each.hasResponded && each.isSilent && !each.isDown && !sample.has(each),
+    );
+    const all = [...sample, ...repeats.slice(0, MAX_REPEATS)];
+    const results = await Promise.all(all.map(({ node }) => this.#options.connect(node.address)));
+    const checked = all.filter((tracked, at) => {
+      tracked.isSilent = results[at] === undefined ? tracked.isSilent : !results[at];
+      return results[at] !== undefined;
+    });
+    // Repeats are no random sample, so they have no vote.
+    const isOwnFault = isMostlySilent(
+      checked.filter((each) => sample.has(each) && (each.hasResponded || !each.isSilent)),
+    );
+    this.#isInconclusive = isOwnFault && this.#witnesses.every((each) => sample.has(each));
+    for (const tracked of checked) this.#record(tracked, startedMs, isOwnFault);
+  }
+
+  /** Returns the next nodes in turn, and the witnesses if they are due. */
+  #nextSample(nowMs: number): ReadonlySet<Tracked> {
+    const count = Math.min(this.#inUse.length, (MAX_PER_SECOND * this.#intervalMs) / 1_000);
+    const next = Array.from(
+      { length: count },
+      (_, at) => this.#inUse[(this.#position + at) % this.#inUse.length]!,
+    );
+    this.#position = (this.#position + count) % Math.max(1, this.#inUse.length);
+    const isOverdue = ({ checkedMs }: Tracked) => nowMs - checkedMs >= SLOW_INTERVAL_MS;
+    const isAlert = this.#isAlert;
+    return new Set([
+      ...next.filter((each) => this.#stateOf(each) !== "blocked" || isOverdue(each)),
+      ...this.#witnesses.filter((each) => isAlert || isOverdue(each)),
+    ]);
+  }
+
+  /** @param isOwnFault whether the cause of a miss is probably the network of this daemon's own node */
+  #record(tracked: Tracked, nowMs: number, isOwnFault: boolean): void {
+    tracked.checkedMs = nowMs;
+    if (!tracked.isSilent) {
+      tracked.hasResponded = true;
+      tracked.misses = 0;
+      tracked.plausibleMs = nowMs;
+      tracked.isDown &&= nowMs - tracked.missedMs < RECOVERY_MS;
+      return;
+    }
+    tracked.missedMs = nowMs;
+    if (!isOwnFault) tracked.misses += 1;
+    if (!tracked.node.isReady || !this.#options.isApiAvailable()) tracked.plausibleMs = nowMs;
+    if (tracked.hasResponded && nowMs - tracked.plausibleMs >= CONTRADICTED_MS) {
+      tracked.hasResponded = false;
+      tracked.misses = MISSES;
+    }
+    tracked.isDown = tracked.hasResponded && (tracked.isDown || tracked.misses >= MISSES);
+  }
+
+  #reportChanges(): void {
+    const down = new Set(this.#inUse.flatMap(({ node, isDown }) => (isDown ? node.name : [])));
+    if (down.symmetricDifference(this.#down).size === 0) return;
+    this.#down = down;
+    this.#options.onChanged(down);
+  }
+}
+
+function newTracked(node: CheckedNode): Tracked {
+  const never = Number.NEGATIVE_INFINITY;
+  const times = { checkedMs: never, missedMs: never, plausibleMs: never };
+  return { node, hasResponded: false, isDown: false, isSilent: false, misses: 0, ...times };
+}
+
+/**
+ * Whether more than half of the nodes are silent. A single silent zone beside two that respond is an exception, whatever its size.
+ */
+function isMostlySilent(nodes: readonly Tracked[]): boolean {
+  const silent = nodes.filter(({ isSilent }) => isSilent);
+  if (2 * silent.length <= nodes.length) return false;
+  const zonesOf = (some: readonly Tracked[]) => new Set(some.map(({ node }) => node.zone));
+  return zonesOf(silent).size > 1 || zonesOf(nodes).size < 3;
+}
+
+/** Picks ready nodes from all zones in turn, whether they have exported endpoints or not. */
+function pickWitnesses(nodes: Iterable<CheckedNode>): readonly CheckedNode[] {
+  const zones = Map.groupBy(byHash([...nodes].filter(({ isReady }) => isReady)), ({ zone }) => zone);
+  const ranked = [...zones.values()].flatMap((zone) => zone.map((node, rank) => ({ node, rank })));
+  return ranked
+    .sort((a, b) => a.rank - b.rank)
+    .slice(0, MAX_WITNESSES)
+    .map(({ node }) => node);
+}
+
+function byHash(nodes: readonly CheckedNode[]): readonly CheckedNode[] {
+  const keyed = nodes.map((node) => ({ node, key: hashText(node.name) }));
+  return keyed.sort((a, b) => a.key - b.key).map(({ node }) => node);
+}

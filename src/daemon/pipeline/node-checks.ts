@@ -1,0 +1,85 @@
+import type { Logger } from "pino";
+import { NODE_TIMEOUT_MS, NodeCheck } from "../../checks/node-check.ts";
+import { connectToNode } from "../../checks/node-connection.ts";
+import type { Config } from "../../config/config.ts";
+import type { NodeObject } from "../../kubernetes/objects/types.ts";
+import { isEndpointAddress, parseAddress } from "../../model/address.ts";
+import type { CheckedNode } from "../../model/node.ts";
+import { listText } from "../../model/printable.ts";
+import type { IpFamily } from "../../model/record.ts";
+import { systemClock } from "../../runtime/clock.ts";
+import { isInCluster } from "../in-cluster.ts";
+import type { GossipSources } from "./open-gossip.ts";
+import { podFamilies } from "./path-checks.ts";
+
+const MAX_LOGGED = 10;
+
+/**
+ * Outside a pod, the check is off, whatever the settings are: the nodes of the demo and of the embedded API server have made-up
+ * addresses, which can be real hosts of the user's network.
+ */
+export function isNodeCheckOn(config: Config, environment: NodeJS.ProcessEnv = process.env): boolean {
+  return (
+    isInCluster(config, environment) &&
+    config.checks.nodes === "on" &&
+    config.gossip.failureDetection === "fast"
+  );
+}
+
+/** Starts to check the nodes of this cluster's exports. Sets `components.nodeCheck`, unless the check is off. */
+export function openNodeCheck({ components, kubernetes }: GossipSources, stack: AsyncDisposableStack): void {
+  const { config, log } = components;
+  if (!isNodeCheckOn(config)) return;
+  const exportNodes = kubernetes.controllers!.exports.nodes;
+  const informer = kubernetes.informers.nodes;
+  const families = podFamilies();
+  let nodes: ReadonlyMap<string, CheckedNode> | undefined;
+  informer.onChange(() => {
+    nodes = undefined;
+  });
+  let before: ReadonlySet<string> = new Set();
+  components.nodeCheck = stack.use(
+    new NodeCheck({
+      clock: systemClock,
+      nodes: () => (nodes ??= listCheckedNodes(informer.values(), families)),
+      namesInUse: () => exportNodes.names,
+      isApiAvailable: () => components.client?.health.isDown === false,
+      connect: (address) => connectToNode(address, config.checks.portOnNodes, NODE_TIMEOUT_MS),
+      onChanged: (down) => {
+        exportNodes.setDown(down);
+        logChanges(log, before, down);
+        before = down;
+      },
+    }),
+  );
+}
+
+/**
+ * Lists the nodes that have an InternalIP of one of the pod's IP families. A kubelet writes its own addresses, so those that no
+ * endpoint may have, such as a metadata service, are skipped.
+ */
+export function listCheckedNodes(
+  nodes: Iterable<NodeObject>,
+  families: readonly IpFamily[],
+): ReadonlyMap<string, CheckedNode> {
+  const checked = new Map<string, CheckedNode>();
+  for (const {
+    meta: { name },
+    zone,
+    internalAddresses,
+    isReady,
+  } of nodes) {
+    const found = internalAddresses
+      .flatMap((text) => parseAddress(text) ?? [])
+      .find((each) => families.includes(each.family) && isEndpointAddress(each));
+    if (found !== undefined) checked.set(name, { name, zone, address: found.address, isReady });
+  }
+  return checked;
+}
+
+function logChanges(log: Logger, before: ReadonlySet<string>, down: ReadonlySet<string>): void {
+  const [failed, ended] = [down.difference(before), before.difference(down)];
+  const fieldsOf = (names: ReadonlySet<string>) => ({ nodes: listText([...names], MAX_LOGGED) });
+  if (failed.size > 0) log.warn(fieldsOf(failed), "nodes do not respond; their endpoints are demoted");
+  if (ended.size > 0) log.info(fieldsOf(ended), "nodes are no longer marked as down");
+}

@@ -1,0 +1,33 @@
+import type { NodesByState } from "../../model/node.ts";
+import { listText } from "../../model/printable.ts";
+import { PROBLEMS } from "../../model/problems.ts";
+import type { Problem } from "./problems.ts";
+
+const MAX_NAMED = 5;
+
+const REPORTS = [
+  {
+    state: "down",
+    code: "NodeDown",
+    text: "stopped responding. The exported endpoints there receive traffic only if a service has no others",
+  },
+  {
+    state: "inconclusive",
+    code: "NodeCheckInconclusive",
+    text: "stopped responding, as most nodes did. The cause may be the network of this daemon, so no traffic is moved",
+  },
+  {
+    state: "blocked",
+    code: "NodeCheckBlocked",
+    text: "cannot be reached by this daemon, so only Kubernetes detects a failure there. Allow connections to the port in checks.portOnNodes",
+  },
+] as const;
+
+export function nodeProblems(nodes: NodesByState | undefined): readonly Problem[] {
+  return REPORTS.flatMap(({ state, code, text }) => {
+    const names = nodes?.[state].toSorted() ?? [];
+    if (names.length === 0) return [];
+    const message = `${names.length === 1 ? "Node" : "Nodes"} ${listText(names, MAX_NAMED)} ${text}`;
+    return { severity: PROBLEMS[code].severity, code, object: "nodes", message };
+  });
+}

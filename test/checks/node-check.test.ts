@@ -1,0 +1,212 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
+import { test } from "node:test";
+import { NODE_TIMEOUT_MS, NodeCheck } from "../../src/checks/node-check.ts";
+import { connectToNode } from "../../src/checks/node-connection.ts";
+import type { CheckedNode } from "../../src/model/node.ts";
+import { VirtualClock } from "../support/virtual-clock.ts";
+
+/** Nodes with names such as `a-0`, which also are their addresses. The letter is the zone. */
+class Cluster implements Disposable {
+  readonly clock = new VirtualClock();
+  readonly silent = new Set<string>();
+  readonly dialed: string[] = [];
+  /** Each node that has ever counted as down. */
+  readonly everDown = new Set<string>();
+  readonly check: NodeCheck;
+  nodes: ReadonlyMap<string, CheckedNode>;
+  inUse: ReadonlySet<string>;
+  down: readonly string[] = [];
+  isApiAvailable = true;
+  hasDescriptors = true;
+
+  /** @param sizes number of nodes by zone */
+  constructor(
+    sizes: Readonly<Record<string, number>>,
+    inUse?: readonly string[],
+    silent: readonly string[] = [],
+  ) {
+    const nodes = Object.entries(sizes).flatMap(([zone, length]) =>
+      Array.from({ length }, (_, at) => ({
+        name: `${zone}-${at}`,
+        zone,
+        address: `${zone}-${at}`,
+        isReady: true,
+      })),
+    );
+    this.nodes = new Map(nodes.map((node) => [node.name, node]));
+    this.inUse = new Set(inUse ?? this.nodes.keys());
+    this.fail(silent);
+    this.check = new NodeCheck({
+      clock: this.clock,
+      nodes: () => this.nodes,
+      namesInUse: () => this.inUse,
+      isApiAvailable: () => this.isApiAvailable,
+      connect: (address) => this.#connect(address),
+      onChanged: (down) => {
+        this.down = [...down].sort();
+        for (const name of down) this.everDown.add(name);
+      },
+    });
+  }
+
+  fail(names: Iterable<string>): void {
+    for (const name of names) this.silent.add(name);
+  }
+
+  inZone(zone: string): readonly string[] {
+    return [...this.nodes.keys()].filter((name) => name.startsWith(zone)).sort();
+  }
+
+  [Symbol.dispose](): void {
+    this.check[Symbol.dispose]();
+  }
+
+  #timeout: { readonly atMs: number; readonly ended: Promise<void> } | undefined;
+
+  async #connect(address: string): Promise<boolean | undefined> {
+    this.dialed.push(address);
+    if (!this.hasDescriptors) return undefined;
+    if (!this.silent.has(address)) return true;
+    // The connections of a round share one timer, because each timer of the virtual clock is slow.
+    const atMs = this.clock.now();
+    if (this.#timeout?.atMs !== atMs) this.#timeout = { atMs, ended: this.clock.sleep(NODE_TIMEOUT_MS) };
+    await this.#timeout.ended;
+    return false;
+  }
+}
+
+async function started(...args: ConstructorParameters<typeof Cluster>): Promise<Cluster> {
+  const cluster = new Cluster(...args);
+  await cluster.clock.advance(10_001); // The worst moment for a failure: just after a round.
+  return cluster;
+}
+
+for (const [what, sizes, inUse, failed, withinMs] of [
+  ["one of two nodes", { a: 2 }, undefined, "a-1", 3_000],
+  ["the only node with exported endpoints", { a: 5 }, ["a-3"], "a-3", 3_500],
+  ["one of three zones", { a: 3, b: 3, c: 3 }, undefined, "c", 3_000],
+  ["one of three zones that has most nodes", { a: 1, b: 1, c: 20 }, undefined, "c", 3_000],
+  ["a zone that has all exported endpoints", { a: 30, b: 30, c: 3 }, ["c-0", "c-1", "c-2"], "c", 3_500],
+  ["one of three zones among 600 nodes", { a: 200, b: 200, c: 200 }, undefined, "c", 5_000],
+] as const) {
+  test(`NodeCheck finds ${what}`, async () => {
+    using cluster = await started(sizes, inUse);
+    cluster.fail(cluster.inZone(failed));
+    await cluster.clock.advance(withinMs);
+    assert.deepEqual(cluster.down, cluster.inZone(failed));
+    assert.deepEqual(cluster.check.states.down.toSorted(), cluster.down);
+  });
+}
+
+for (const [what, sizes, inUse] of [
+  ["three nodes", { a: 1, b: 1, c: 1 }, undefined],
+  ["one zone, with exported endpoints on two nodes", { a: 20 }, ["a-0", "a-1"]],
+  ["more nodes than one round checks", { a: 400, b: 400, c: 400 }, undefined],
+] as const) {
+  test(`NodeCheck marks nothing if only the daemon's own node responds: ${what}`, async () => {
+    using cluster = await started(sizes, inUse);
+    cluster.fail([...cluster.nodes.keys()].slice(1));
+    await cluster.clock.advance(30_000);
+    assert.deepEqual([...cluster.everDown], []);
+    assert.equal(cluster.check.states.inconclusive.length, cluster.inUse.size - 1);
+    cluster.silent.clear();
+    await cluster.clock.advance(10_000);
+    assert.deepEqual(
+      [cluster.everDown.size, cluster.check.states.responding.length],
+      [0, cluster.inUse.size],
+    );
+  });
+}
+
+test("NodeCheck never marks a node that has not responded before, and dials it rarely", async () => {
+  using cluster = await started({ a: 3 }, undefined, ["a-1"]);
+  cluster.dialed.length = 0;
+  await cluster.clock.advance(60_000);
+  assert.deepEqual([[...cluster.everDown], cluster.check.states.blocked], [[], ["a-1"]]);
+  assert.equal(cluster.dialed.filter((name) => name === "a-1").length, 2);
+});
+
+test("NodeCheck ignores a silence of 1.5 s, and connections that the process could not open", async () => {
+  using cluster = await started({ a: 3 });
+  await cluster.clock.advance(998);
+  cluster.fail(["a-1"]);
+  await cluster.clock.advance(1_500);
+  cluster.silent.clear();
+  await cluster.clock.advance(1_000);
+  cluster.hasDescriptors = false;
+  await cluster.clock.advance(10_000);
+  assert.deepEqual([...cluster.everDown], []);
+});
+
+test("NodeCheck uses a node again after it has responded for 15 s", async () => {
+  using cluster = await started({ a: 3 });
+  for (let flap = 0; flap < 3; flap += 1) {
+    cluster.fail(["a-1"]);
+    await cluster.clock.advance(flap === 0 ? 5_000 : 1_100);
+    cluster.silent.clear();
+    await cluster.clock.advance(13_000);
+    assert.deepEqual(cluster.down, ["a-1"]);
+  }
+  await cluster.clock.advance(3_000);
+  assert.deepEqual(cluster.down, []);
+});
+
+test("NodeCheck believes Kubernetes if a silent node is still ready after two minutes", async () => {
+  using cluster = await started({ a: 3 });
+  cluster.fail(["a-1"]);
+  cluster.isApiAvailable = false;
+  await cluster.clock.advance(200_000);
+  assert.deepEqual(cluster.down, ["a-1"], "without the API, Kubernetes has no current opinion");
+  cluster.isApiAvailable = true;
+  await cluster.clock.advance(121_000);
+  assert.deepEqual([cluster.down, cluster.check.states.blocked], [[], ["a-1"]]);
+});
+
+test("NodeCheck keeps a deleted node as down until its endpoints are gone", async () => {
+  using cluster = await started({ a: 3 });
+  cluster.fail(["a-1"]);
+  cluster.nodes = new Map([...cluster.nodes].filter(([name]) => name !== "a-1"));
+  await cluster.clock.advance(200_000);
+  assert.deepEqual(cluster.down, ["a-1"]);
+  cluster.inUse = new Set(["a-0"]);
+  await cluster.clock.advance(1_000);
+  assert.deepEqual(cluster.down, []);
+});
+
+test("NodeCheck dials nothing without exports, and no name that is not a Node", async () => {
+  using cluster = await started({ a: 3 }, ["invented"]);
+  assert.deepEqual(cluster.dialed, []);
+});
+
+test("NodeCheck limits its connections, also while most of 5,000 nodes are silent", async () => {
+  using cluster = await started({ a: 2_500, b: 2_500 });
+  await cluster.clock.advance(20_000);
+  const countPerSecond = async () => {
+    cluster.dialed.length = 0;
+    await cluster.clock.advance(10_000);
+    return cluster.dialed.length / 10;
+  };
+  assert.ok((await countPerSecond()) <= 202);
+  cluster.fail([...cluster.nodes.keys()].slice(1));
+  assert.ok((await countPerSecond()) <= 630);
+});
+
+test("connectToNode counts an accepted and a refused connection as a response, and sends no data", async () => {
+  await using server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const { port } = server.address() as AddressInfo;
+  const received = new Promise((resolve) =>
+    server.once("connection", (socket) =>
+      socket
+        .on("error", () => {})
+        .resume()
+        .once("close", () => resolve(socket.bytesRead)),
+    ),
+  );
+  assert.equal(await connectToNode("127.0.0.1", port, 60_000), true);
+  assert.equal(await received, 0);
+  // The port is in use for 127.0.0.1, so no other test listens on it for all addresses.
+  assert.equal(await connectToNode("127.0.0.2", port, 60_000), true);
+});

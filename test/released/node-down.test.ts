@@ -1,0 +1,39 @@
+import assert from "node:assert/strict";
+import { mkdtempDisposableSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import * as records from "../../src/wire/endpoints-record.ts";
+import * as interning from "../../src/wire/interner.ts";
+import { CART, HTTP, makeEndpoint } from "../resolve/builders.ts";
+import { RELEASES } from "./released.ts";
+import { extractRelease, whyNoRelease } from "./source.ts";
+
+/** The last two endpoints share an address. */
+const PLAIN = [
+  makeEndpoint("10.2.0.1"),
+  makeEndpoint("10.2.0.2", { ports: [HTTP] }),
+  makeEndpoint("10.2.0.2"),
+];
+const MARKED = PLAIN.map((each, at) => (at === 0 ? each : { ...each, isNodeDown: true as const }));
+const [plain, marked] = [PLAIN, MARKED].map((endpoints) => records.encodeEndpoints(CART, endpoints).get("")!);
+
+test("decodeEndpoints reads which endpoints are on down nodes", () => {
+  assert.deepEqual(records.decodeEndpoints(marked!, CART, new interning.Interner()), MARKED);
+});
+
+for (const release of RELEASES) {
+  test(`version ${release} reads endpoints on down nodes as ready ones`, {
+    skip: whyNoRelease(),
+  }, async () => {
+    using folder = mkdtempDisposableSync(join(tmpdir(), "causeway-released-"));
+    extractRelease(folder.path, release);
+    const { decodeEndpoints } = (await import(
+      `${folder.path}/src/wire/endpoints-record.ts`
+    )) as typeof records;
+    const { Interner } = (await import(`${folder.path}/src/wire/interner.ts`)) as typeof interning;
+    const decoded = decodeEndpoints(marked!, CART, new Interner());
+    assert.deepEqual(decoded, decodeEndpoints(plain!, CART, new Interner()));
+    assert.ok(decoded.length >= 2 && decoded.every(({ ready }) => ready));
+  });
+}
