@@ -72,3 +72,6 @@ export function byText(a: string, b: string): number {
   if (a === b) return 0;
   return a < b ? -1 : 1;
 }
+
+/** The end of `gitVersion` in `/version` of the embedded API server. */
+export const EMBEDDED_VERSION_SUFFIX = "+causeway";

@@ -32,6 +32,7 @@ export interface ScheduleRules {
  */
 export class ProbeSchedule {
   #endpoints: readonly ProbedEndpoint[] = [];
+  #nodes: ReadonlySet<string | undefined> = new Set();
   #position: number;
   #referenceKey: string | undefined;
   #hadSuccess = false;
@@ -49,12 +50,22 @@ export class ProbeSchedule {
     return this.#unresponsive;
   }
 
+  /** Whether an endpoint has failed its last probe, but too few in a row to count as unresponsive. */
+  get hasUnconfirmedFailure(): boolean {
+    return this.#failing.values().some(({ failures, isUnresponsive }) => failures > 0 && !isUnresponsive);
+  }
+
+  hasEndpointOn(node: string): boolean {
+    return this.#nodes.has(node);
+  }
+
   failuresOf(key: string): number {
     return this.#failing.get(key)?.failures ?? 0;
   }
 
   update(endpoints: readonly ProbedEndpoint[], nowMs: number): void {
     this.#endpoints = spreadOverZones(endpoints);
+    this.#nodes = new Set(endpoints.map(({ node }) => node));
     this.#flaps.sweep(nowMs);
     if (this.#failing.size === 0) return;
     const keys = new Set(endpoints.map(({ key }) => key));

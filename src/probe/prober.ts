@@ -7,7 +7,7 @@ import { pickSome } from "../resolve/selection/weighted-sample.ts";
 import type { Clock } from "../runtime/clock.ts";
 import type { Random } from "../runtime/random.ts";
 import { Timers } from "../runtime/timers.ts";
-import { probeEndpoint } from "./probe-endpoint.ts";
+import type { probeEndpoint } from "./probe-endpoint.ts";
 import { MAX_EXTRA, type ProbedEndpoint, ProbeSchedule, type ScheduleRules } from "./probe-schedule.ts";
 import { RecentlyFailedNodes } from "./recently-failed-nodes.ts";
 
@@ -15,8 +15,7 @@ interface ProberOptions {
   readonly self: ClusterId;
   readonly clock: Clock;
   readonly random: Random;
-  /** Replaces {@link probeEndpoint} in tests. */
-  readonly probe?: typeof probeEndpoint;
+  readonly probe: typeof probeEndpoint;
   /** Called when `probeResultOf` or `unresponsiveEndpoints` changes for a Service. */
   readonly onChanged: (service: ServiceName) => void;
 }
@@ -60,13 +59,15 @@ interface Target {
 /**
  * Probes endpoints of other clusters, if a FailoverPolicy requires it. Each periodic round probes a few endpoints of one Service
  * in one cluster. If at least one probe succeeds, the round succeeds, and failures count only against their own endpoints.
+ * These are probed again without waiting for the next round, and so are the endpoints of other Services on the same nodes.
  */
 export class Prober implements Disposable {
   readonly #options: ProberOptions;
-  readonly #probe: typeof probeEndpoint;
   readonly #targets = new Map<string, Target>();
   readonly #clusters = new Map<ClusterId, ProbedCluster>();
   readonly #nextRounds: Timers<Target>;
+  /** Extra rounds, which probe only endpoints that may have failed. */
+  readonly #repeats: Timers<Target>;
   /** When the result "responsive" of each target expires. Separate from the rounds, so that a late round delays no expiry. */
   readonly #expiries: Timers<Target>;
   readonly #closed = new AbortController();
@@ -75,8 +76,8 @@ export class Prober implements Disposable {
 
   constructor(options: ProberOptions) {
     this.#options = options;
-    this.#probe = options.probe ?? probeEndpoint;
     this.#nextRounds = new Timers(options.clock, (due) => this.#startRounds(due), "now");
+    this.#repeats = new Timers(options.clock, (due) => this.#startRepeats(due), "now");
     this.#expiries = new Timers(options.clock, (due) => this.#expire(due), "now");
   }
 
@@ -116,6 +117,7 @@ export class Prober implements Disposable {
   [Symbol.dispose](): void {
     this.#closed.abort();
     this.#nextRounds[Symbol.dispose]();
+    this.#repeats[Symbol.dispose]();
     this.#expiries[Symbol.dispose]();
     this.#targets.clear();
     this.#clusters.clear();
@@ -177,6 +179,7 @@ export class Prober implements Disposable {
     if (target === undefined) return;
     this.#targets.delete(key);
     this.#nextRounds.set(target, undefined);
+    this.#repeats.set(target, undefined);
     this.#expiries.set(target, undefined);
     target.probed.targetCount -= 1;
     if (target.probed.targetCount === 0) this.#clusters.delete(cluster);
@@ -186,40 +189,52 @@ export class Prober implements Disposable {
     const { clock, random } = this.#options;
     for (const target of due) {
       const { sampleCount, intervalMs } = target.rules.probe;
-      const isBusy = this.#openCount + sampleCount + 1 + MAX_EXTRA > MAX_OPEN_PROBES;
+      const isBusy = !this.#hasRoomFor(sampleCount);
       const delayMs = isBusy ? BUSY_DELAY_MS : intervalMs;
       this.#nextRounds.set(target, clock.now() + delayMs * (1 - JITTER + 2 * JITTER * random()));
-      if (!isBusy) void this.#runRound(target);
+      if (!isBusy) void this.#runRound(target, sampleCount);
     }
   }
 
-  async #runRound(target: Target): Promise<void> {
+  /** Without room, the next periodic round probes the same endpoints. */
+  #startRepeats(due: readonly Target[]): void {
+    for (const target of due) if (this.#hasRoomFor(0)) void this.#runRound(target, 0);
+  }
+
+  #hasRoomFor(sampleCount: number): boolean {
+    return this.#openCount + sampleCount + 1 + MAX_EXTRA <= MAX_OPEN_PROBES;
+  }
+
+  /** @param sampleCount 0 for a repeat */
+  async #runRound(target: Target, sampleCount: number): Promise<void> {
     const { clock } = this.#options;
     const { probed, schedule, service, rules } = target;
     const startedMs = clock.now();
-    const endpoints = schedule.next(rules.probe.sampleCount, (each) =>
-      probed.failedNodes.has(each, startedMs),
-    );
+    const endpoints = schedule.next(sampleCount, (each) => probed.failedNodes.has(each, startedMs));
     const authority = `${nameOf(service)}.${namespaceOf(service)}.svc.clusterset.local`;
     this.#openCount += endpoints.length;
     const results = await Promise.all(
       endpoints.map(({ address, port }) =>
-        this.#probe({ address, port, authority, rules: rules.probe }, this.#closed.signal),
+        this.#options.probe({ address, port, authority, rules: rules.probe }, this.#closed.signal),
       ),
     );
     this.#openCount -= endpoints.length;
     const hasSuccess = results.includes(true);
-    if (this.#closed.signal.aborted || (!hasSuccess && results.includes(undefined))) return;
+    // Only the sample of a periodic round can show that the whole cluster has failed.
+    if (!hasSuccess && (sampleCount === 0 || results.includes(undefined))) return;
+    if (this.#targets.get(keyOf(service, probed.cluster)) !== target) return;
     if (hasSuccess) probed.lastSuccessMs = clock.now();
     this.rounds[hasSuccess ? "answered" : "silent"] += 1;
     target.streak = hasSuccess ? Math.max(target.streak, 0) + 1 : Math.min(target.streak, 0) - 1;
     this.#recordRound(target, new Map(endpoints.map(({ key }, index) => [key, results[index]])));
     this.#recordFailedNodes(target, endpoints);
+    // A refused connection fails at once. The delay keeps a short restart from using up all attempts.
+    if (hasSuccess && schedule.hasUnconfirmedFailure)
+      this.#repeats.set(target, startedMs + rules.probe.timeoutMs);
   }
 
   #recordRound(target: Target, results: ReadonlyMap<string, boolean | undefined>): void {
-    const { streak, rules, result, service, probed, schedule } = target;
-    if (this.#targets.get(keyOf(service, probed.cluster)) !== target) return;
+    const { streak, rules, result, service, schedule } = target;
     const hasChanged = schedule.recordRound(results, rules, this.#options.clock.now());
     const next = resultAfter(streak, rules.probe) ?? result;
     if (next !== result) {
@@ -229,15 +244,17 @@ export class Prober implements Disposable {
     if (hasChanged || next !== result) this.#options.onChanged(service);
   }
 
-  #recordFailedNodes(
-    { schedule, rules: { probe }, probed }: Target,
-    endpoints: readonly ProbedEndpoint[],
-  ): void {
+  #recordFailedNodes(target: Target, endpoints: readonly ProbedEndpoint[]): void {
+    const { schedule, probed } = target;
+    const { probe } = target.rules;
     const nowMs = this.#options.clock.now();
     for (const endpoint of endpoints) {
       const failures = schedule.failuresOf(endpoint.key);
-      if (failures > 0 && failures <= probe.failures) {
-        probed.failedNodes.add(endpoint, nowMs, nowMs + 2 * probe.intervalMs);
+      if (failures === 0 || failures > probe.failures) continue;
+      if (!probed.failedNodes.add(endpoint, nowMs, nowMs + 2 * probe.intervalMs)) continue;
+      for (const other of this.#targets.values()) {
+        if (other !== target && other.probed === probed && other.schedule.hasEndpointOn(endpoint.node!))
+          this.#repeats.set(other, nowMs);
       }
     }
   }

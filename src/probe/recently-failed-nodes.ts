@@ -13,9 +13,13 @@ const MAX_NODES = 1_024;
 export class RecentlyFailedNodes {
   readonly #byNode = new Map<string, { readonly zone: string | undefined; readonly untilMs: number }>();
 
-  add({ node, zone }: Location, nowMs: number, untilMs: number): void {
+  /** @returns whether the node was added, and had not failed recently */
+  add({ node, zone }: Location, nowMs: number, untilMs: number): boolean {
     for (const [known, entry] of this.#byNode) if (entry.untilMs <= nowMs) this.#byNode.delete(known);
-    if (node !== undefined && this.#byNode.size < MAX_NODES) this.#byNode.set(node, { zone, untilMs });
+    if (node === undefined || this.#byNode.size >= MAX_NODES) return false;
+    const isNew = !this.#byNode.has(node);
+    this.#byNode.set(node, { zone, untilMs });
+    return isNew;
   }
 
   /** Whether an endpoint is on a node that failed recently, or in a zone with at least two such nodes. */

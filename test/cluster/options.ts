@@ -114,6 +114,7 @@ export function readOptions(argv: readonly string[]): Options | undefined {
     withDaemons: !values["no-daemons"] && !isBare,
     isBare,
     isReplicated: values.replicas,
+    ...(values.failures && { hasThirdZone: true }),
     suites: suitesOf(values),
   };
   const rounds = values.all ? allRounds(round) : [values.api ? apiRound(round) : round];

@@ -120,6 +120,27 @@ test("Prober probes endpoints on a failed node sooner, for all Services", async 
     assert.equal(bench.prober.unresponsiveEndpoints(service, WEST).size, 8, service);
 });
 
+test("Prober repeats a failed probe after its timeout, also for other Services on that node", async () => {
+  using bench = new Bench();
+  const probe = { ...PROBE, intervalMs: 60_000, timeoutMs: 1_000 };
+  const west = [1, 2].map((host) => makeEndpoint(`10.2.0.${host}`, { node: `n-${host}` }));
+  const imported = resolve([makeState(WEST, {}, west)], { failover: wishes({ rules: { probe } }) });
+  const services = Array.from({ length: 5 }, (_, at) => `shop/s-${at}` as ServiceName);
+  for (const service of services) bench.prober.update(service, undefined, { ...imported, service });
+  await bench.clock.advance(70_000);
+  bench.result = ({ address }) => address !== "10.2.0.2";
+  bench.probed.length = 0;
+  while (bench.probed.length === 0) await bench.clock.advance(100);
+  const counts = () => services.map((service) => bench.prober.unresponsiveEndpoints(service, WEST).size);
+  await bench.clock.advance(800);
+  assert.deepEqual(counts(), [0, 0, 0, 0, 0], "a short restart does not use up all attempts");
+  await bench.clock.advance(1_300);
+  assert.deepEqual(counts(), [1, 1, 1, 1, 1]);
+  bench.probed.length = 0;
+  await bench.clock.advance(50_000);
+  assert.ok(bench.probed.length <= 2 * services.length, "the repeats end");
+});
+
 test("Prober sends probes only while a FailoverPolicy requires them", async () => {
   using bench = new Bench();
   bench.prober.update(CART, undefined, cart(undefined));

@@ -5,6 +5,7 @@ import { type ClusterChange, watchClusterChanges } from "../../kubernetes/cluste
 import { readConnections } from "../../kubernetes/clusterset-member/member-connections.ts";
 import type { ControllerManager } from "../../kubernetes/controller-manager.ts";
 import { namespaceOf, type ServiceName } from "../../model/names.ts";
+import { probeEndpoint } from "../../probe/probe-endpoint.ts";
 import { Prober } from "../../probe/prober.ts";
 import { servicesWithLostEndpoints } from "../../resolve/table/lost-endpoints.ts";
 import type { Table } from "../../resolve/table/table.ts";
@@ -36,6 +37,7 @@ import {
 } from "./open-gossip.ts";
 import { openXds } from "./open-xds.ts";
 import { checkAddresses, openPathCheck } from "./path-checks.ts";
+import { guardProbes } from "./probe-guard.ts";
 import { RestoredClusters } from "./restored-clusters.ts";
 import { SyncedClusters } from "./synced-clusters.ts";
 
@@ -83,6 +85,7 @@ export class Pipeline {
       self,
       clock: systemClock,
       random: systemRandom,
+      probe: guardProbes(probeEndpoint, options.client, log),
       onChanged: (service) => this.#resolver.enqueue([service]),
     });
     this.#resolutionLog = new ResolutionLog({

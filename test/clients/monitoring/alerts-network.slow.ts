@@ -1,8 +1,5 @@
-import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import { once } from "node:events";
 import { writeFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { test } from "node:test";
 import { portBehind } from "../../../src/demo/clusters.ts";
 import type { RunningCluster } from "../../../src/demo/demo.ts";
@@ -15,7 +12,7 @@ const configure = await enterOwnNetwork(async () => ({ KUBECTL: await findKubect
 // With a full send buffer, TLS joins messages into records that take seconds on a slow link. The peer then counts as silent.
 writeFileSync("/proc/sys/net/ipv4/tcp_wmem", "4096 2097152 4194304");
 const { shop, expectAlerts } = await useMonitoredShop();
-const { east, north, kubectl } = shop;
+const { east, north } = shop;
 
 /** Drops the packets that match, until the result is disposed of. */
 function dropPackets(match: string): Disposable {
@@ -54,28 +51,6 @@ function keepChanging({ api: { storage } }: RunningCluster, name: string): Dispo
 test("a firewall in front of a DNS server fires CausewayDnsDown", async () => {
   using _rule = dropPackets(`-p udp --dport ${north.ports.dns}`);
   await expectAlerts("north CausewayDnsDown");
-});
-
-test("a ready pod that does not answer probes fires CausewayEndpointsLeftOut", async () => {
-  // The demo's pods are not processes, so one server accepts the connections to all their addresses.
-  for (const cidr of east.podCidrs) configure(`ip route add local ${cidr} dev lo`);
-  await using pods = createServer((socket) => socket.destroy()).listen(8080);
-  await once(pods, "listening");
-  const policy = {
-    apiVersion: "causeway.dev/v1alpha1",
-    kind: "FailoverPolicy",
-    metadata: { namespace: "shop", name: "orders" },
-    spec: { targetRef: { name: "orders" }, probe: { intervalSeconds: 1 } },
-  };
-  await kubectl.ok("--context north create -f -", [], { input: JSON.stringify(policy) });
-  await expectAlerts();
-  const address = await kubectl.ok(
-    "--context east -n shop get pods -l app.kubernetes.io/name=orders -o jsonpath={.items[0].status.podIP}",
-  );
-  using _rule = dropPackets(`-d ${address}`);
-  const [alert] = await expectAlerts("north CausewayEndpointsLeftOut east");
-  assert.match(alert!.annotations.summary, /: 1$/);
-  await kubectl.ok("--context north -n shop delete failoverpolicy orders");
 });
 
 test("more changes than the links can carry fire CausewayPropagationSlow, and later CausewayPeerLags", async () => {

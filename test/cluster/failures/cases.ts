@@ -5,6 +5,7 @@ import { unplug } from "../support/packets.ts";
 import { pauseDaemonPods } from "../support/pod-processes.ts";
 import type { TestCluster } from "../support/test-cluster.ts";
 import { addRule, rollOut, type Scene, stopPods, untilPeerState, untilRolledOut } from "../truth/faults.ts";
+import { applyNodeFailure, type NodeFailure, prepareNodeFailure } from "./dead-nodes.ts";
 
 // The cases of every-failure.cluster.ts. `server` and `client` both export the service, and the client runs in `client`.
 
@@ -25,6 +26,10 @@ export interface Failure extends Change {
 }
 
 export const FAILURES: readonly Failure[] = [
+  nodeFailure("a node fails", 6, { nodes: [2], leader: 0 }),
+  nodeFailure("one of three zones fails", 6, { nodes: [2, 3], leader: 0 }),
+  nodeFailure("the leader's node fails", 13, { nodes: [2], leader: 2 }),
+  nodeFailure("the leader's zone fails", 13, { nodes: [2, 3], leader: 2 }),
   { name: "a cluster fails in a set of two", limitSeconds: 4, apply: cutOff },
   {
     name: "the path between pods drops packets, while the daemons stay connected",
@@ -98,6 +103,11 @@ export const HARMLESS_CHANGES: readonly Change[] = [
 
 const NOT_GOSSIP = "-p tcp ! --dport 7300 ! --sport 7300";
 
+function nodeFailure(name: string, limitSeconds: number, failure: NodeFailure): Failure {
+  const prepare = (scene: Scene) => prepareNodeFailure(scene, NAMESPACE, failure);
+  return { name, limitSeconds, prepare, apply: (scene) => applyNodeFailure(scene, failure) };
+}
+
 async function cutOff({ server, undo }: Scene): Promise<void> {
   undo.use(await unplug(server.facts.nodes));
 }
@@ -136,7 +146,7 @@ async function blockDirectGossip({ server, client, undo }: Scene): Promise<void>
 
 /** The source addresses of a cluster's packets, for iptables. */
 function addressesOf(cluster: TestCluster): string {
-  const plans = planClusters({ clusterCount: 2, families: ["IPv4"], reverse: false });
+  const plans = planClusters({ clusterCount: 2, families: ["IPv4"], reverse: false, hasThirdZone: true });
   const { podCidrs, nodes, loadBalancerPrefix } = plans.find(({ id }) => id === cluster.id)!;
   return [...podCidrs, ...nodes.flatMap(({ addresses }) => addresses), `${loadBalancerPrefix}.0/24`].join();
 }

@@ -33,14 +33,23 @@ export interface TopologyOptions {
   readonly otherFamilies?: readonly Family[];
   /** Whether the order of the clusters is reversed. */
   readonly reverse: boolean;
+  /** Whether east has two more nodes, in a third zone. */
+  readonly hasThirdZone?: boolean;
 }
 
-const PLACES = [
+interface Place {
+  readonly id: string;
+  readonly region: string;
+  /** The zone of each node. */
+  readonly zones: readonly string[];
+}
+
+const PLACES: readonly Place[] = [
   { id: "east", region: "eu", zones: ["eu-a", "eu-b"] },
   { id: "west", region: "eu", zones: ["eu-c"] },
   // An id may have two labels (KEP-1645, Terminology).
   { id: "north.us", region: "us", zones: ["us-a"] },
-] as const;
+];
 export const MAX_CLUSTERS = PLACES.length;
 
 /** Prefix lengths of the network that connects all nodes of all clusters. */
@@ -52,7 +61,10 @@ export const NODE_PREFIX = { IPv4: 16, IPv6: 64 } as const;
  */
 export function planClusters(options: TopologyOptions): readonly ClusterPlan[] {
   const { clusterCount, families, otherFamilies = families, reverse } = options;
-  const numbered = PLACES.slice(0, clusterCount).map((place, at) => ({ place, number: at + 1 }));
+  const numbered = PLACES.slice(0, clusterCount).map((place, at) => {
+    const more = at === 0 && options.hasThirdZone ? ["eu-d", "eu-d"] : [];
+    return { place: { ...place, zones: [...place.zones, ...more] }, number: at + 1 };
+  });
   const ordered = reverse ? numbered.toReversed() : numbered;
   return ordered.map(({ place, number }, at) => {
     const isSmall = at > 0 && options.otherFamilies !== undefined;
@@ -61,7 +73,7 @@ export function planClusters(options: TopologyOptions): readonly ClusterPlan[] {
 }
 
 function planCluster(
-  { id, region, zones }: (typeof PLACES)[number],
+  { id, region, zones }: Place,
   number: number,
   families: readonly Family[],
   serviceBits: number,

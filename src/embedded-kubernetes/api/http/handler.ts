@@ -1,5 +1,6 @@
 import { timingSafeEqual } from "node:crypto";
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { EMBEDDED_VERSION_SUFFIX } from "../../../model/names.ts";
 import type { Clock } from "../../../runtime/clock.ts";
 import { discover } from "../discovery/discovery.ts";
 import { OPENAPI_V2, openApi } from "../discovery/openapi.ts";
@@ -29,7 +30,7 @@ const PUBLIC = new Set(["/healthz", "/livez", "/readyz", "/version"]);
 const VERSION = {
   major: "1",
   minor: "36",
-  gitVersion: "v1.36.0+causeway",
+  gitVersion: `v1.36.0${EMBEDDED_VERSION_SUFFIX}`,
   platform: `node/${process.version}`,
 };
 const REASONS: Readonly<Record<number, StatusReason>> = {
