@@ -14,7 +14,6 @@ import { shareWarning } from "../../resolve/report/share-warning.ts";
 import { dnsProblems, forwardingProblems } from "./dns-problems.ts";
 import { nodeProblems } from "./node-problems.ts";
 import { outsideNameProblems, outsideServerProblems } from "./outside.ts";
-
 import { pathProblems } from "./path-problems.ts";
 import type {
   ExportFacts,
