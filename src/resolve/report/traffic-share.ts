@@ -72,8 +72,8 @@ export function effectiveRoutes(imported: ImportedService): readonly TrafficRout
 }
 
 function usesOnlyDownNodes({ active, tiers }: TrafficRoute): boolean {
-  const isUnusedOrDown = (each: TierCluster) => each.chosen === 0 || hasOnlyDownNodes(each);
-  return active.kind === "tier" && tiers.every(({ clusters }) => clusters.every(isUnusedOrDown));
+  const used = tiers.flatMap(({ clusters }) => clusters).filter(({ chosen }) => chosen > 0);
+  return active.kind === "tier" && used.length > 0 && used.every(hasOnlyDownNodes);
 }
 
 function listRoutes(imported: ImportedService): readonly TrafficRoute[] {

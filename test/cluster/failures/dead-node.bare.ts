@@ -12,7 +12,7 @@ import { Scene } from "../support/scene.ts";
 import { openClusters } from "../support/test-cluster.ts";
 import { Traffic } from "../support/traffic.ts";
 import { waitFor } from "../wait.ts";
-import { placeDaemons, placePods } from "./dead-nodes.ts";
+import { addPodToEachNode, placeDaemons } from "./dead-nodes.ts";
 
 const cluster = openClusters().clusters[0]!;
 const { nodes, folder } = cluster.facts;
@@ -26,12 +26,11 @@ const POLICY = {
 
 test("clients of the own cluster avoid a dead node, the commands name it, and the selector returns with the node", async (t) => {
   await shell.run(`causeway install --image ${IMAGE}`, cluster);
-  await placeDaemons(cluster, nodes);
+  await placeDaemons(cluster, nodes[0]!, nodes[1]!);
   await using scene = await Scene.open([cluster]);
-  await scene.deploy(cluster, {
-    service: helloService({ sessionAffinity: "None", sessionAffinityConfig: null }),
-  });
-  await placePods(cluster, scene.namespace, HELLO, nodes);
+  await using undo = new AsyncDisposableStack();
+  await cluster.create(scene.path("services"), helloService({ sessionAffinity: "None", sessionAffinityConfig: null }));
+  await addPodToEachNode(cluster, scene.namespace, undo);
   await cluster.create(scene.path("failoverpolicies"), POLICY);
   await scene.export(cluster);
   const untilSelector = () =>

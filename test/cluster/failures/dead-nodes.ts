@@ -4,7 +4,7 @@ import type { NodeFacts } from "../harness/facts.ts";
 import { WAIT } from "../install/user.ts";
 import { HELLO } from "../support/hello.ts";
 import { unplug } from "../support/packets.ts";
-import type { TestCluster } from "../support/test-cluster.ts";
+import { resourcePath, type TestCluster } from "../support/test-cluster.ts";
 import { type Scene, stopPods, untilRolledOut } from "../truth/faults.ts";
 import { waitFor } from "../wait.ts";
 
@@ -20,19 +20,12 @@ export interface NodeFailure {
 }
 
 /** Leaves the service only in the server's cluster, so that the clients cannot escape by avoiding that whole cluster. */
-export async function prepareNodeFailure(
-  scene: Scene,
-  namespace: string,
-  { leader }: NodeFailure,
-): Promise<void> {
+export async function prepareNodeFailure(scene: Scene, namespace: string, { leader }: NodeFailure): Promise<void> {
   const { server, client, undo } = scene;
-  await stopPods(client, namespace, HELLO, undo);
-  undo.defer(() => placePods(server, namespace, HELLO, server.facts.nodes.slice(0, 2)));
-  await placePods(server, namespace, HELLO, server.facts.nodes);
-  await placeDaemons(server, [server.facts.nodes[leader]!, server.facts.nodes[1]!]);
-  const isConnected = async () =>
-    (await client.kubectl.ok(`get csm ${server.id} -o jsonpath={.status.verdict}`)) === "connected" ||
-    undefined;
+  const { nodes } = server.facts;
+  await Promise.all([stopPods(client, namespace, HELLO, undo), addPodToEachNode(server, namespace, undo)]);
+  await placeDaemons(server, nodes[leader]!, nodes[1]!);
+  const isConnected = async () => (await client.kubectl.ok(`get csm ${server.id} -o jsonpath={.status.verdict}`)) === "connected" || undefined;
   await waitFor(`${server.id} to be connected`, isConnected, WAIT);
   await sleep(FIRST_CHECKS_MS);
 }
@@ -41,51 +34,39 @@ export async function applyNodeFailure({ server, undo }: Scene, { nodes }: NodeF
   undo.use(await unplug(nodes.map((at) => server.facts.nodes[at]!)));
 }
 
-/** Runs one replica of the daemon on each of these nodes. That on the first one is the leader. */
-export async function placeDaemons(cluster: TestCluster, nodes: readonly NodeFacts[]): Promise<void> {
-  const waitForLeader = async (): Promise<void> => {
-    const [pod] = await cluster.pods(SYSTEM, "app.kubernetes.io/name=causeway");
-    const readHolder = async () => {
-      const holder = await cluster.kubectl.ok(
-        `-n ${SYSTEM} get lease causeway-sequencer -o jsonpath={.spec.holderIdentity}`,
-      );
-      assert.ok(holder.startsWith(pod!.metadata.name), `the leader is ${holder}`);
-      return true;
-    };
-    await waitFor("the first replica to be the leader", readHolder, WAIT);
+export async function addPodToEachNode(cluster: TestCluster, namespace: string, undo: AsyncDisposableStack): Promise<void> {
+  const suffix = Date.now().toString(36);
+  for (const node of cluster.facts.nodes) {
+    const name = `${HELLO}-${node.name}-${suffix}`;
+    const spec = { nodeName: node.name, containers: [{ name: HELLO, image: HELLO }] };
+    await cluster.create(resourcePath("pods", namespace), { metadata: { name, labels: { app: HELLO, extra: suffix } }, spec });
+    undo.defer(async () => {
+      await cluster.api.delete(resourcePath("pods", namespace, name));
+    });
+  }
+  await waitFor("the pods", () => cluster.kubectl.ok(`-n ${namespace} wait pods -l extra=${suffix} --for=condition=Ready`), WAIT);
+}
+
+/** Replaces the daemon's pods by two on these nodes. The first one starts alone, and so becomes the leader. */
+export async function placeDaemons(cluster: TestCluster, leader: NodeFacts, standby: NodeFacts): Promise<void> {
+  await stopPods(cluster, SYSTEM, "causeway", new AsyncDisposableStack());
+  await addReplica(cluster, leader, 1);
+  const [pod] = await cluster.pods(SYSTEM, "app.kubernetes.io/name=causeway");
+  const isLeader = async () => {
+    const holder = await cluster.kubectl.ok(`-n ${SYSTEM} get lease causeway-sequencer -o jsonpath={.spec.holderIdentity}`);
+    assert.ok(holder.startsWith(pod!.metadata.name), `the leader is ${holder}`);
+    return true;
   };
-  await placePods(cluster, SYSTEM, "causeway", nodes.slice(0, 1));
-  await waitForLeader();
-  for (const [at, node] of nodes.entries())
-    if (at > 0) await addPod(cluster, SYSTEM, "causeway", node, at + 1);
+  await waitFor("the first replica to be the leader", isLeader, WAIT);
+  await addReplica(cluster, standby, 2);
 }
 
-/** Replaces the pods of a Deployment by one pod on each of these nodes. */
-export async function placePods(
-  cluster: TestCluster,
-  namespace: string,
-  name: string,
-  nodes: readonly NodeFacts[],
-): Promise<void> {
-  await stopPods(cluster, namespace, name, new AsyncDisposableStack());
-  for (const [at, node] of nodes.entries()) await addPod(cluster, namespace, name, node, at + 1);
-}
-
-async function addPod(
-  cluster: TestCluster,
-  namespace: string,
-  name: string,
-  node: NodeFacts,
-  replicas: number,
-): Promise<void> {
+async function addReplica(cluster: TestCluster, node: NodeFacts, replicas: number): Promise<void> {
+  const others = cluster.facts.nodes.filter((other) => other !== node);
   const cordonOthers = (unschedulable: boolean) =>
-    Promise.all(
-      cluster.facts.nodes
-        .filter((other) => other !== node)
-        .map((other) => cluster.api.merge(`/api/v1/nodes/${other.name}`, { spec: { unschedulable } })),
-    );
+    Promise.all(others.map(({ name }) => cluster.api.merge(`/api/v1/nodes/${name}`, { spec: { unschedulable } })));
   await cordonOthers(true);
-  await cluster.kubectl.ok(`-n ${namespace} scale deployment ${name} --replicas=${replicas}`);
-  await untilRolledOut(cluster, namespace, name);
+  await cluster.kubectl.ok(`-n ${SYSTEM} scale deployment causeway --replicas=${replicas}`);
+  await untilRolledOut(cluster, SYSTEM, "causeway");
   await cordonOthers(false);
 }
