@@ -58,7 +58,7 @@ rules:
   - apiGroups: ["causeway.dev"]
     resources: ["failoverpolicies/status"]
     verbs: ["update"]
-  # Namespaces that exist here; region and zones of the nodes.
+  # Namespaces that exist here; region, zones and addresses of the nodes.
   - apiGroups: [""]
     resources: ["namespaces", "nodes"]
     verbs: ["list", "watch"]

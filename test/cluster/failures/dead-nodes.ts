@@ -5,7 +5,7 @@ import { WAIT } from "../install/user.ts";
 import { HELLO } from "../support/hello.ts";
 import { unplug } from "../support/packets.ts";
 import { resourcePath, type TestCluster } from "../support/test-cluster.ts";
-import { type Scene, stopPods, untilRolledOut } from "../truth/faults.ts";
+import { type Scene, stopPods, untilPeerState, untilRolledOut } from "../truth/faults.ts";
 import { waitFor } from "../wait.ts";
 
 const SYSTEM = "causeway-system";
@@ -25,8 +25,7 @@ export async function prepareNodeFailure(scene: Scene, namespace: string, { lead
   const { nodes } = server.facts;
   await Promise.all([stopPods(client, namespace, HELLO, undo), addPodToEachNode(server, namespace, undo)]);
   await placeDaemons(server, nodes[leader]!, nodes[1]!);
-  const isConnected = async () => (await client.kubectl.ok(`get csm ${server.id} -o jsonpath={.status.verdict}`)) === "connected" || undefined;
-  await waitFor(`${server.id} to be connected`, isConnected, WAIT);
+  await untilPeerState(scene, "connected");
   await sleep(FIRST_CHECKS_MS);
 }
 
