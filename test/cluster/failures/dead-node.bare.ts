@@ -29,7 +29,10 @@ test("clients of the own cluster avoid a dead node, the commands name it, and th
   await placeDaemons(cluster, nodes[0]!, nodes[1]!);
   await using scene = await Scene.open([cluster]);
   await using undo = new AsyncDisposableStack();
-  await cluster.create(scene.path("services"), helloService({ sessionAffinity: "None", sessionAffinityConfig: null }));
+  await cluster.create(
+    scene.path("services"),
+    helloService({ sessionAffinity: "None", sessionAffinityConfig: null }),
+  );
   await addPodToEachNode(cluster, scene.namespace, undo);
   await cluster.create(scene.path("failoverpolicies"), POLICY);
   await scene.export(cluster);

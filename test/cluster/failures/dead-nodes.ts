@@ -20,12 +20,16 @@ export interface NodeFailure {
 }
 
 /** Leaves the service only in the server's cluster, so that the clients cannot escape by avoiding that whole cluster. */
-export async function prepareNodeFailure(scene: Scene, namespace: string, { leader }: NodeFailure): Promise<void> {
+export async function prepareNodeFailure(
+  scene: Scene,
+  namespace: string,
+  { leader }: NodeFailure,
+): Promise<void> {
   const { server, client, undo } = scene;
   const { nodes } = server.facts;
   await Promise.all([stopPods(client, namespace, HELLO, undo), addPodToEachNode(server, namespace, undo)]);
   await placeDaemons(server, nodes[leader]!, nodes[1]!);
-  await untilPeerState(scene, "connected");
+  await untilPeerState(client, server, "connected");
   await sleep(FIRST_CHECKS_MS);
 }
 
@@ -33,26 +37,43 @@ export async function applyNodeFailure({ server, undo }: Scene, { nodes }: NodeF
   undo.use(await unplug(nodes.map((at) => server.facts.nodes[at]!)));
 }
 
-export async function addPodToEachNode(cluster: TestCluster, namespace: string, undo: AsyncDisposableStack): Promise<void> {
+export async function addPodToEachNode(
+  cluster: TestCluster,
+  namespace: string,
+  undo: AsyncDisposableStack,
+): Promise<void> {
   const suffix = Date.now().toString(36);
   for (const node of cluster.facts.nodes) {
     const name = `${HELLO}-${node.name}-${suffix}`;
     const spec = { nodeName: node.name, containers: [{ name: HELLO, image: HELLO }] };
-    await cluster.create(resourcePath("pods", namespace), { metadata: { name, labels: { app: HELLO, extra: suffix } }, spec });
+    await cluster.create(resourcePath("pods", namespace), {
+      metadata: { name, labels: { app: HELLO, extra: suffix } },
+      spec,
+    });
     undo.defer(async () => {
       await cluster.api.delete(resourcePath("pods", namespace, name));
     });
   }
-  await waitFor("the pods", () => cluster.kubectl.ok(`-n ${namespace} wait pods -l extra=${suffix} --for=condition=Ready`), WAIT);
+  await waitFor(
+    "the pods",
+    () => cluster.kubectl.ok(`-n ${namespace} wait pods -l extra=${suffix} --for=condition=Ready`),
+    WAIT,
+  );
 }
 
 /** Replaces the daemon's pods by two on these nodes. The first one starts alone, and so becomes the leader. */
-export async function placeDaemons(cluster: TestCluster, leader: NodeFacts, standby: NodeFacts): Promise<void> {
+export async function placeDaemons(
+  cluster: TestCluster,
+  leader: NodeFacts,
+  standby: NodeFacts,
+): Promise<void> {
   await stopPods(cluster, SYSTEM, "causeway", new AsyncDisposableStack());
   await addReplica(cluster, leader, 1);
   const [pod] = await cluster.pods(SYSTEM, "app.kubernetes.io/name=causeway");
   const isLeader = async () => {
-    const holder = await cluster.kubectl.ok(`-n ${SYSTEM} get lease causeway-sequencer -o jsonpath={.spec.holderIdentity}`);
+    const holder = await cluster.kubectl.ok(
+      `-n ${SYSTEM} get lease causeway-sequencer -o jsonpath={.spec.holderIdentity}`,
+    );
     assert.ok(holder.startsWith(pod!.metadata.name), `the leader is ${holder}`);
     return true;
   };
@@ -63,7 +84,9 @@ export async function placeDaemons(cluster: TestCluster, leader: NodeFacts, stan
 async function addReplica(cluster: TestCluster, node: NodeFacts, replicas: number): Promise<void> {
   const others = cluster.facts.nodes.filter((other) => other !== node);
   const cordonOthers = (unschedulable: boolean) =>
-    Promise.all(others.map(({ name }) => cluster.api.merge(`/api/v1/nodes/${name}`, { spec: { unschedulable } })));
+    Promise.all(
+      others.map(({ name }) => cluster.api.merge(`/api/v1/nodes/${name}`, { spec: { unschedulable } })),
+    );
   await cordonOthers(true);
   await cluster.kubectl.ok(`-n ${SYSTEM} scale deployment causeway --replicas=${replicas}`);
   await untilRolledOut(cluster, SYSTEM, "causeway");
