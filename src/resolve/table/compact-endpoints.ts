@@ -1,24 +1,12 @@
 import type { ImportedCluster, ImportedEndpoint, ImportedService } from "../../model/imported-service.ts";
 import { InternTable } from "../../runtime/intern-table.ts";
 import { memoizeByPorts, portsKey } from "../merge/merge-ports.ts";
+import { type Kind, type Packed, PackedList } from "./packed-endpoints.ts";
 
-/** A template for endpoints that differ only in their address. It is not related to Kubernetes kinds. */
-interface Kind {
-  /** Two kinds are equal if their keys are equal. */
-  readonly key: string;
-  readonly sample: ImportedEndpoint;
-}
-
-interface Packed {
-  /** All addresses in one string, separated by spaces. */
-  readonly addresses: string;
-  /** One kind for each address, in the same order. */
-  readonly kinds: readonly Kind[];
-}
-
-const PACKED = Symbol("packed");
+const LIST = Symbol("list");
+const INDEX = Symbol("index");
 /** A cluster whose `endpoints` is a getter that creates new objects each time. `{ ...cluster }` calls the getter once. */
-type PackedCluster = ImportedCluster & { readonly [PACKED]?: Packed };
+type PackedCluster = ImportedCluster & { readonly [LIST]?: PackedList; readonly [INDEX]?: number };
 
 /** Maximum number of shared {@link Kind}s. Usually there is about one for each node. */
 const MAX_KINDS = 10_000;
@@ -29,17 +17,19 @@ export class Packer {
 
   /** @param before the same service as it was packed before; most of its endpoints are usually unchanged */
   pack(imported: ImportedService, before?: ImportedService): ImportedService {
-    const clusters = imported.clusters.map((cluster) => {
-      const known: PackedCluster | undefined = before?.clusters.find(
-        (each) => each.cluster === cluster.cluster,
-      );
-      return this.#packCluster(cluster, known?.[PACKED]?.kinds ?? []);
+    const items = imported.clusters.map(({ cluster, endpoints }) => {
+      const known = before?.clusters.find((each) => each.cluster === cluster);
+      return this.#packEndpoints(endpoints, (known && packedOf(known)?.kinds) ?? []);
     });
+    const list = new PackedList(items.map((item) => item ?? { addresses: "", kinds: [] }));
+    const clusters = imported.clusters.map((cluster, at) =>
+      items[at] ? withPacked(cluster, list, at) : cluster,
+    );
     return { ...imported, clusters };
   }
 
-  #packCluster({ endpoints, ...rest }: ImportedCluster, before: readonly Kind[]): ImportedCluster {
-    if (!endpoints.every(canBePacked)) return { ...rest, endpoints };
+  #packEndpoints(endpoints: readonly ImportedEndpoint[], before: readonly Kind[]): Packed | undefined {
+    if (!endpoints.every(canBePacked)) return undefined;
     const keyOf = memoizeByPorts(portsKey);
     let last: Kind | undefined;
     let lastAt = 0;
@@ -53,10 +43,7 @@ export class Packer {
       return last;
     });
     const addresses = endpoints.map(({ endpoint }) => endpoint.address).join(" ");
-    return Object.defineProperties(rest, {
-      [PACKED]: { value: { addresses, kinds } satisfies Packed },
-      endpoints: { get: createEndpoints, enumerable: true },
-    }) as PackedCluster;
+    return { addresses, kinds };
   }
 
   #kindOf(each: ImportedEndpoint, keyOf: typeof portsKey): Kind {
@@ -65,6 +52,19 @@ export class Packer {
     const key = `${properties} ${keyOf(ports)}: ${keyOf(each.ports)}`;
     return this.#kinds.intern(key, { key, sample: each });
   }
+}
+
+function withPacked(cluster: ImportedCluster, list: PackedList, index: number): PackedCluster {
+  const { endpoints: _, ...rest } = cluster;
+  return Object.defineProperties(rest, {
+    [LIST]: { value: list },
+    [INDEX]: { value: index },
+    endpoints: { get: createEndpoints, enumerable: true },
+  }) as PackedCluster;
+}
+
+function packedOf(cluster: PackedCluster): Packed | undefined {
+  return cluster[LIST]?.at(cluster[INDEX]!);
 }
 
 function isSameKind(a: ImportedEndpoint, b: ImportedEndpoint): boolean {
@@ -88,7 +88,7 @@ function canBePacked({ endpoint, listed, unresponsive, demotions, srv }: Importe
 }
 
 function createEndpoints(this: PackedCluster): readonly ImportedEndpoint[] {
-  const { addresses, kinds } = this[PACKED]!;
+  const { addresses, kinds } = packedOf(this)!;
   if (kinds.length === 0) return [];
   const texts = addresses.split(" ");
   return kinds.map(({ sample }, at) => ({
@@ -99,10 +99,9 @@ function createEndpoints(this: PackedCluster): readonly ImportedEndpoint[] {
 
 /** Compares the endpoints without unpacking them. @returns undefined if the caller must compare them one by one */
 export function haveSameEndpoints(a: PackedCluster, b: PackedCluster): boolean | undefined {
-  const [one, other] = [a[PACKED], b[PACKED]];
+  const [one, other] = [packedOf(a), packedOf(b)];
   if (one === undefined && other === undefined) return a.endpoints === b.endpoints || undefined;
   if (one === undefined || other === undefined) return undefined;
-  if (one === other) return true;
   return one.addresses === other.addresses && one.kinds.every(({ key }, at) => key === other.kinds[at]?.key);
 }
 
@@ -118,7 +117,7 @@ export function addressesOf(cluster: PackedCluster, isWanted: Filter): readonly 
  * @param isWanted as in {@link addressesOf}
  */
 export function isSomeLost(before: PackedCluster, after: PackedCluster, isWanted: Filter): boolean {
-  const [old, packed] = [before[PACKED], after[PACKED]];
+  const [old, packed] = [packedOf(before), packedOf(after)];
   if (old !== undefined && old.addresses === packed?.addresses) {
     const isLost = (was: Kind, is: Kind) =>
       was !== is && isWanted(was.sample) && !(isWanted(is.sample) && haveSamePorts(was.sample, is.sample));
@@ -143,7 +142,7 @@ function selectFrom(
   cluster: PackedCluster,
   isWanted: Filter,
 ): readonly { readonly address: string; readonly sample: ImportedEndpoint }[] {
-  const packed = cluster[PACKED];
+  const packed = packedOf(cluster);
   if (packed === undefined)
     return cluster.endpoints.filter(isWanted).map((sample) => ({ address: sample.endpoint.address, sample }));
   const areWanted = packed.kinds.map(({ sample }) => isWanted(sample));
@@ -168,6 +167,6 @@ export function unpacked(imported: ImportedService): ImportedService {
 
 /** One endpoint of each {@link Kind}. */
 export function samplesOf(cluster: PackedCluster): readonly ImportedEndpoint[] {
-  const packed = cluster[PACKED];
+  const packed = packedOf(cluster);
   return packed === undefined ? cluster.endpoints : Array.from(new Set(packed.kinds), ({ sample }) => sample);
 }
