@@ -20,6 +20,8 @@ export interface IndexQuota {
 /** Estimated memory of an export in the index and in the imported service, without its records. */
 const EXPORT_BYTES = 300;
 const ENDPOINT_BYTES = 45;
+/** The endpoints of an export with several shards also stay decoded. */
+const DECODED_ENDPOINT_BYTES = 110;
 /** An export in a namespace that exists here also has Kubernetes objects, which the daemon caches, and DNS names. */
 const IMPORTED_FACTOR = 4;
 
@@ -59,7 +61,8 @@ export class OriginServices {
     const entry = this.#entries.get(service);
     if (entry === undefined) return;
     const bytes = EXPORT_BYTES + (entry.service?.payload?.length ?? 0) + ENDPOINT_BYTES * entry.endpointCount;
-    this.#setSize(entry, isImported ? IMPORTED_FACTOR * bytes : bytes);
+    const decodedBytes = entry.shards.length > 1 ? DECODED_ENDPOINT_BYTES * entry.endpointCount : 0;
+    this.#setSize(entry, (isImported ? IMPORTED_FACTOR * bytes : bytes) + decodedBytes);
   }
 
   has(service: ServiceName): boolean {

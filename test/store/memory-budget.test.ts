@@ -19,3 +19,11 @@ test("a small export needs little heap in the store and the table, and about as 
     `${estimated} bytes are estimated, and ${measured} measured`,
   );
 });
+
+test("an export with many endpoints needs about as much heap as MemoryBudget estimates", async () => {
+  const { measured, estimated } = await measure(2, 100, 500);
+  assert.ok(
+    Math.abs(estimated / measured - 1) < 0.2,
+    `${estimated} bytes are estimated, and ${measured} measured`,
+  );
+});

@@ -60,15 +60,15 @@ test("Store accepts a new export although memory is short if it is in use, or if
 
 test("Store counts the memory of exports before it is measured, and more for those that get objects", () => {
   const west = new Origin(WEST).export(
-    Object.fromEntries(Array.from({ length: 200 }, (_, at) => [`a/s${at}`, 300])),
+    Object.fromEntries(Array.from({ length: 100 }, (_, at) => [`a/s${at}`, 300])),
   );
   const [without, withObjects] = [false, true].map((exists) => {
     const store = newStore({ namespaceExists: () => exists });
     deliver(store, west);
     return store.countsOf(WEST).services;
   });
-  assert.equal(without, 200);
-  assert.ok(withObjects! > 50 && withObjects! < 150, `${withObjects} services`);
+  assert.equal(without, 100);
+  assert.ok(withObjects! > 25 && withObjects! < 75, `${withObjects} services`);
 });
 
 test("Store never shows half of a postponed change, has all exports once there is room, and frees what it counted", () => {
