@@ -4,13 +4,17 @@ import type { RunningCluster } from "../../src/demo/demo.ts";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
 import { NAMESPACES, SERVICES } from "../../src/embedded-kubernetes/api/kinds/resources.ts";
 import { parseHostPort } from "../../src/model/host-port.ts";
-import { OUTSIDE_ANNOTATION } from "../../src/model/well-known-labels.ts";
+import {
+  OUTSIDE_ANNOTATION,
+  RECORD_ANNOTATION,
+  SOURCE_CLUSTER_LABEL,
+} from "../../src/model/well-known-labels.ts";
 import { addressesIn, decode } from "../dns/decode.ts";
 import { TcpClient, UdpClient } from "../dns/raw-clients.ts";
 import { query } from "../dns/wire.ts";
 import { eventually } from "../support/eventually.ts";
-import { type DemoClusters, openDemoClusters, ready, status } from "./demo-clusters.ts";
-import { EXPORTS, IMPORTS, MEMBERS } from "./kinds.ts";
+import { type DemoClusters, openDemoClusters, ready, type Status } from "./demo-clusters.ts";
+import { EXPORTS, IMPORTS, MEMBERS, SLICES } from "./kinds.ts";
 
 const ZONE = "global.example.com";
 const NAME = `cart.shop.${ZONE}`;
@@ -44,6 +48,11 @@ before(async () => {
 });
 after(() => clusters[Symbol.asyncDispose]());
 
+/** Has no time limit, because a daemon that has just started can be slow on a busy machine. */
+async function status({ ports }: RunningCluster): Promise<Status> {
+  return (await (await fetch(`http://${DEMO_HOST}:${ports.http}/status`)).json()) as Status;
+}
+
 async function serverOf(cluster: RunningCluster) {
   return (
     parseHostPort((await status(cluster)).outside?.listening[0] ?? "") ?? assert.fail("no outside listener")
@@ -67,10 +76,11 @@ function optIn({ api }: RunningCluster, value: string | null): void {
   api.storage.patch(EXPORTS, CART, { spec: { exportedAnnotations: { [OUTSIDE_ANNOTATION]: value } } });
 }
 
+/** The problems of names. The self-check is left out, because it can time out on a busy machine. */
 async function outsideProblems(cluster: RunningCluster): Promise<string> {
   const { problems } = await status(cluster);
   return problems
-    .flatMap(({ code, message }) => (code.startsWith("Outside") ? `${code}: ${message}` : []))
+    .flatMap(({ code, message }) => (code.startsWith("OutsideNo") ? `${code}: ${message}` : []))
     .join("\n");
 }
 
@@ -87,6 +97,9 @@ test("an export has no outside name without the opt-in, or with an invalid value
     assert.match(conditions, /the value must be LoadBalancer or Pods/);
   });
   await untilAnswer("NXDOMAIN");
+  await eventually(async () =>
+    assert.match((await status(east)).outside?.selfCheck.message ?? "", /UDP: answered.*TCP: answered/),
+  );
   assert.equal(await lookUp(east, "cart.shop.svc.clusterset.local"), "REFUSED");
 });
 
@@ -121,12 +134,20 @@ test("a load balancer that is not granted is left out, and reported", async () =
 });
 
 test("a restarted daemon answers the names that it has restored, and denies none while a member is silent", async () => {
+  await eventually(async () => {
+    const slices = east.api.storage.list(SLICES, { labelSelector: `${SOURCE_CLUSTER_LABEL}=east` });
+    assert.ok(
+      slices.some(({ metadata }) => metadata.annotations?.[RECORD_ANNOTATION]?.includes(OUTSIDE_ANNOTATION)),
+    );
+  });
   west.daemon.kill("SIGSTOP");
   try {
-    for (const cluster of [east, north]) {
-      await cluster.daemon.replace();
-      await ready(cluster);
-    }
+    // Both stop before either starts, so that neither can relay the exports of west to the other.
+    const restarted = [east, north];
+    for (const { daemon } of restarted) daemon.kill("SIGKILL");
+    await eventually(async () => assert.ok(restarted.every(({ daemon }) => !daemon.isRunning)));
+    for (const { daemon } of restarted) daemon.startAgain();
+    await Promise.all(restarted.map(ready));
     assert.match(await lookUp(east), /^192.0.2.1/);
     assert.equal(await lookUp(north, `new.shop.${ZONE}`), "SERVFAIL");
     await untilAnswer(EAST_LB, [east, north]);
