@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { promisify } from "node:util";
-import { ready, status } from "../daemon/demo-clusters.ts";
+import { exportService, ready, status, unexportService } from "../daemon/demo-clusters.ts";
 import { eventually } from "../support/eventually.ts";
 import type { Configure } from "../support/own-network.ts";
 import type { ClientProgram } from "./grpc-client.ts";
@@ -104,11 +104,28 @@ export function describeClients(configure: Configure, programs: readonly ClientP
       scene.assertNoFailure();
     });
 
-    test("without a daemon, the clients use the reserve when their backends stop", async () => {
+    test("calls fail while no cluster exports the service, and /status names the target", async () => {
+      const { east, west } = scene;
+      for (const cluster of [east, west]) unexportService(cluster, "echo");
+      await scene.callsGoTo("failed", 20);
+      await eventually("the target is reported", async () =>
+        (await status(east)).problems.some(
+          ({ code, object }) => code === "XdsTargetUnknown" && object === TARGET,
+        ),
+      );
+      for (const cluster of [east, west]) exportService(cluster, "echo");
+      await scene.callsGoTo("east west");
+      for (const { calls } of scene.clients) calls.length = 0;
+    });
+
+    test("a daemon that cannot sync sends nothing, and the clients use the reserve when their backends stop", async () => {
+      const { east } = scene;
       scene.setPolicy({ ...NO_HOLD, tiers: [{ type: "OwnCluster" }] });
       await scene.explains("east 100; west 100");
       await scene.callsGoTo("east");
-      scene.east.daemon.kill("SIGKILL");
+      await east.api.faults.down();
+      await east.daemon.replace();
+      await eventually("the daemon runs without xDS", async () => (await status(east)).xds === undefined);
       await scene.callsGoTo("east");
       scene.assertNoFailure();
       await Promise.all(scene.backends.east.map((server) => promisify(server.tryShutdown.bind(server))()));

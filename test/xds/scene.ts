@@ -91,13 +91,13 @@ export async function openScene(configure: Configure, programs: readonly ClientP
     setDrain({ api, id }: RunningCluster, isDrained: boolean): void {
       api.storage.patch(MEMBERS, { name: id }, { spec: { drain: isDrained ? { reason: "test" } : null } });
     },
-    /** Waits until each client has made `count` more calls, and the last `count` were answered by exactly these clusters. */
+    /** Waits until each client has made `count` more calls, and the last `count` were answered by exactly these clusters, or have `failed`. */
     async callsGoTo(wanted: string, count = 300): Promise<void> {
       const before = clients.map(({ calls }) => calls.length);
       await eventually(async () => {
         clients.forEach(({ name, calls }, at) => {
           assert.ok(calls.length >= before[at]! + count, `${name} makes too few calls`);
-          const found = new Set(calls.slice(-count).map(({ result }) => result.replace(/-\d$/, "")));
+          const found = new Set(calls.slice(-count).map(({ result }) => result.split(/[- ]/)[0]));
           assert.equal([...found].sort().join(" "), wanted, `${name} reaches ${[...found].join(" ")}`);
         });
       });
