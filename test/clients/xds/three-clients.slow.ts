@@ -38,6 +38,7 @@ test("after a silent death, the calls succeed again within a second of its detec
 
   // The connections to the backends stay open, so only the daemon can move the calls.
   configure(`iptables -A INPUT -d ${NETWORKS.west}.0/24 -j DROP`);
+  context.after(() => configure("iptables -F")); // The sockets of the backends could not close otherwise.
   scene.west.daemon.kill("SIGSTOP");
   let detectedMs = 0;
   await eventually("east finds west unreachable", async () => {

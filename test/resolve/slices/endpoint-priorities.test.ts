@@ -137,6 +137,17 @@ describe("prioritizeEndpoints", () => {
       ]);
   });
 
+  test("does not choose an endpoint whose node is down", () => {
+    const west = makeState(WEST, {}, [
+      makeEndpoint("10.2.0.1", { isNodeDown: true }),
+      makeEndpoint("10.2.0.2"),
+    ]);
+    const chosenOf = (rules?: Partial<FailoverRules>) =>
+      summarize(resolve([pods(EAST, 2), west], { failover: wishes(rules && { rules }) }))[0];
+    assert.equal(chosenOf(), "chosen: east 2 67%, west 1 33%");
+    assert.equal(chosenOf(CANARY), "chosen: east 2 97%, west 1 3%");
+  });
+
   test("keeps the shares when it takes a sample", () => {
     const imported = resolve([pods(EAST, 50), pods(WEST, 50)], { failover: wishes({ rules: CANARY }) });
     assert.deepEqual(summarize(imported, 10), ["chosen: east 5 95%, west 5 5%"]);
