@@ -92,8 +92,12 @@ for (let change = 0; change < CHANGES; change += 1) {
 report("one change, p50", percentile(times, 0.5), "ms", 90);
 report("one change, p99", percentile(times, 0.99), "ms", 150);
 
+// A cluster exports at most 10,000 services, so one must make room.
+east.store.retract(parseServiceName("many/service-0"));
 east.store.publish(exportState(ORIGIN, "large/service", workload(LARGE_ENDPOINTS)));
 await west.until(() => hasAllOf(west.store, east.store));
+if (west.store.statesOf(parseServiceName("large/service")).length === 0)
+  throw new Error("the large service was not exported");
 const beforeBytes = west.gossip.view.counters.bytes.received;
 for (let change = 0; change < LARGE_CHANGES; change += 1) {
   east.store.publish(exportState(ORIGIN, "large/service", workload(LARGE_ENDPOINTS, 0, change)));
