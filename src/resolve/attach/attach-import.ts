@@ -1,6 +1,11 @@
 import type { AttachedService } from "../../model/attached-service.ts";
 import { DEFAULT_WEIGHT, type FailoverRules } from "../../model/failover.ts";
-import type { ImportedCluster, ImportedService, PolicyTier } from "../../model/imported-service.ts";
+import type {
+  ImportedCluster,
+  ImportedEndpoint,
+  ImportedService,
+  PolicyTier,
+} from "../../model/imported-service.ts";
 import { type ClusterId, nameOf } from "../../model/names.ts";
 import { listText } from "../../model/printable.ts";
 import type { Endpoint, Port } from "../../model/record.ts";
@@ -11,6 +16,7 @@ import { MAX_NAMED, sourceText } from "../report/failover-text.ts";
 import { type EffectivePolicy, NO_POLICY, ONE_TIER } from "../selection/effective-policy.ts";
 import type { Candidate } from "../selection/endpoint-roles.ts";
 import { isNodeLocal, NODE_LOCAL } from "../selection/node-local.ts";
+import { isOnDownNode } from "../selection/port-groups.ts";
 import { selectEndpoints } from "../selection/select-endpoints.ts";
 
 export interface Attachment {
@@ -73,7 +79,7 @@ export function attachImport(
     isNodeLocal: false,
   });
   const isOwnDemoted = own !== undefined && isDemoted(clusters[0]!);
-  // Hints would send all traffic to the own endpoints, which the policy wants to avoid.
+  // Hints would send all traffic to the own endpoints, which should get less of it.
   const trafficDistribution = isOwnDemoted
     ? undefined
     : (attached.trafficDistribution ?? (keepsOwn ? undefined : imported.trafficDistribution));
@@ -167,6 +173,13 @@ function ownCandidate(
 ): Candidate {
   const isOrdered = exported !== undefined && hasPolicy(imported) && request.clusters === undefined;
   const isTakenOut = exported !== undefined && whyTakenOut(exported) !== undefined;
+  // The node check marks endpoints only in the export.
+  const down = new Set(exported?.endpoints.filter(isOnDownNode).map(({ endpoint }) => endpoint.address));
+  const toImported = (endpoint: Endpoint): ImportedEndpoint => {
+    const each = { endpoint, ports: endpoint.ports, listed: endpoint.ready };
+    const isDown = endpoint.ready && down.has(endpoint.address);
+    return isDown ? { ...each, endpoint: { ...endpoint, isNodeDown: true }, unresponsive: true } : each;
+  };
   return {
     imported: {
       cluster: self,
@@ -175,7 +188,7 @@ function ownCandidate(
       sinceMs: 0,
       nearness: 0,
       record: { ...imported.clusters[0]!.record, ports },
-      endpoints: endpoints.map((endpoint) => ({ endpoint, ports: endpoint.ports, listed: endpoint.ready })),
+      endpoints: endpoints.map(toImported),
     },
     eligibility: { kind: "serving" },
     policyTier: isOrdered ? (exported.policyTier ?? OWN_LAST) : OWN_FIRST,
@@ -239,6 +252,9 @@ function whyOwnStays(
   exported: ImportedCluster | undefined,
   isOwnDemoted: boolean,
 ): string | undefined {
+  const down = isOwnDemoted ? exported?.endpoints.find(isOnDownNode) : undefined;
+  if (down !== undefined)
+    return `The node of the Service's own pod ${down.endpoint.address} does not respond, and the pod receives traffic until Kubernetes detects that`;
   const hasReady = exported?.endpoints.some(({ endpoint }) => endpoint.ready) === true;
   const byPolicy = isOwnDemoted ? `${policyText(imported)} prefers other endpoints` : undefined;
   const although = (hasReady ? whyTakenOut(exported) : undefined) ?? byPolicy;

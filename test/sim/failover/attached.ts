@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import type { ServiceExportState } from "../../../src/model/record.ts";
 import { ATTACH_ANNOTATION, ATTACH_CLUSTERS_ANNOTATION } from "../../../src/model/well-known-labels.ts";
+import { isOnDownNode } from "../../../src/resolve/selection/port-groups.ts";
 import { CART, WEST } from "../../resolve/builders.ts";
 import type { FailoverCluster } from "./cluster.ts";
 import { hasReady, isAllowed, isReady } from "./rules.ts";
@@ -54,6 +55,8 @@ export class AttachedServices {
     const hasPolicy = cart.failover !== undefined && cart.failover.source.kind !== "members";
     const west = { ...cart, clusters: cart.clusters.filter(({ cluster }) => cluster === WEST) };
     const others = { ...cart, clusters: cart.clusters.filter(({ own }) => !own) };
+    const all = cart.clusters.flatMap(({ endpoints }) => endpoints);
+    const down = new Set(all.filter(isOnDownNode).map(({ endpoint }) => endpoint.address));
     for (const port of this.#ports) {
       const at = (name: string) => this.#cluster.reachedAt(name, port);
       if (hasReady(cart, port))
@@ -75,7 +78,7 @@ export class AttachedServices {
         ({ ready }) => ready,
       );
       const remote = at("cart").filter((address) => !isOwn(address));
-      if (!this.#isCartAttached || (!hasPolicy && own.length > 0))
+      if (!this.#isCartAttached || (!hasPolicy && own.some(({ address }) => !down.has(address))))
         assert.deepEqual(remote, [], "Service cart sends nothing to other clusters");
       else if (own.length === 0 && hasReady(others, port))
         assert.ok(
