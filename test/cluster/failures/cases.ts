@@ -4,7 +4,15 @@ import { HELLO } from "../support/hello.ts";
 import { unplug } from "../support/packets.ts";
 import { pauseDaemonPods } from "../support/pod-processes.ts";
 import type { TestCluster } from "../support/test-cluster.ts";
-import { addRule, rollOut, type Scene, stopPods, untilPeerState, untilRolledOut } from "../truth/faults.ts";
+import {
+  addRule,
+  rollOut,
+  type Scene,
+  stopPods,
+  untilPath,
+  untilPeerState,
+  untilRolledOut,
+} from "../truth/faults.ts";
 import { applyNodeFailure, type NodeFailure, prepareNodeFailure } from "./dead-nodes.ts";
 
 // The cases of every-failure.cluster.ts. `server` and `client` both export the service, and the client runs in `client`.
@@ -40,6 +48,16 @@ export const FAILURES: readonly Failure[] = [
     name: "the path between pods rejects connections, while the daemons stay connected",
     limitSeconds: 10,
     apply: (scene) => blockPods(scene, "REJECT"),
+  },
+  {
+    name: "the path between pods breaks, and does not return while the own daemon is replaced",
+    limitSeconds: 10,
+    async apply(scene) {
+      await blockPods(scene, "DROP");
+      await untilPath(scene.client, scene.server, "Unresponsive");
+      await rollOut(scene.client, "causeway-system", "causeway");
+      await sleep(10_000);
+    },
   },
   {
     name: "a cluster is shut down in order: its daemon, then its pods",
