@@ -3,6 +3,7 @@ import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:h
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import type { ApiFacts } from "../../test/cluster/harness/facts.ts";
+import type { KubeObject } from "../../test/cluster/support/api-client.ts";
 
 const CONTENT_TYPES = {
   POST: "application/json",
@@ -34,14 +35,14 @@ export class ApiSession {
   }
 
   /** Resolves when the watch is open. A watch that ends is an error. */
-  async watch<T>(path: string, onObject: (object: T) => void): Promise<void> {
+  async watch(path: string, onObject: (object: KubeObject) => void): Promise<void> {
     const stream = this.#session.request({
       ":path": `${path}?watch=true&timeoutSeconds=86400`,
       authorization: this.#authorization,
     });
     await expectSuccess(stream, `watch ${path}`);
     createInterface({ input: stream })
-      .on("line", (line) => onObject((JSON.parse(line) as { readonly object: T }).object))
+      .on("line", (line) => onObject((JSON.parse(line) as { readonly object: KubeObject }).object))
       .on("close", () => stream.emit("error", new Error(`watch ${path} has ended`)));
   }
 }

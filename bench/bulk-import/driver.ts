@@ -5,7 +5,6 @@
 import { readFileSync } from "node:fs";
 import { SOURCE_SERVICE_LABEL } from "../../src/model/well-known-labels.ts";
 import type { ApiFacts } from "../../test/cluster/harness/facts.ts";
-import type { KubeObject } from "../../test/cluster/support/api-client.ts";
 import type { EndpointSlice } from "../../test/cluster/support/objects.ts";
 import { resourcePath } from "../../test/cluster/support/test-cluster.ts";
 import { ApiSession, limitTo } from "./api-session.ts";
@@ -45,10 +44,11 @@ async function watchImports(api: ApiSession, onImported: () => void): Promise<vo
     if (!among.has(name) && others.has(name)) onImported();
     among.add(name);
   };
-  await api.watch<KubeObject>(`${MCS_PATH}/serviceimports`, ({ metadata }) =>
+  await api.watch(`${MCS_PATH}/serviceimports`, ({ metadata }) =>
     found(metadata.name, imports, slices),
   );
-  await api.watch<EndpointSlice>(resourcePath("endpointslices", NAMESPACE), ({ metadata, endpoints }) => {
+  await api.watch(resourcePath("endpointslices", NAMESPACE), (slice) => {
+    const { metadata, endpoints } = slice as EndpointSlice;
     const name = metadata.labels?.[SOURCE_SERVICE_LABEL];
     if (name !== undefined && endpoints?.some(({ conditions }) => conditions?.ready !== false))
       found(name, slices, imports);
