@@ -18,7 +18,7 @@ import { ReplicatedLogs } from "./logs/replicated-logs.ts";
 import { MemberPolicies } from "./member-policies.ts";
 import { FailureReports } from "./membership/failure-reports.ts";
 import { HostChecks } from "./membership/host-checks.ts";
-import { IndirectLiveness } from "./membership/indirect-liveness.ts";
+import { IndirectLiveness } from "./relays/indirect-liveness.ts";
 import { LocalHealth } from "./membership/local-health.ts";
 import { Membership } from "./membership/membership.ts";
 import { OwnMember, type Self } from "./membership/own-member.ts";

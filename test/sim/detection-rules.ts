@@ -29,7 +29,7 @@ interface Trial {
 
 /**
  * Applies one fault to a healthy set, with the default timeouts, and checks these rules:
- * - A pause of 3 s or an announced restart of any daemon makes no cluster unreachable.
+ * - A pause of 3 s or an announced restart, of one replica or of both, makes no cluster unreachable.
  * - A failed cluster is unreachable in time, see {@link DETECTED_WITHIN_MS}.
  * - A stall of an observer delays that by no more than the stall.
  */
@@ -51,11 +51,12 @@ function startTrial(seed: number, random: Random, programOf: (name: string) => P
     seed: `${seed} detection`,
     path: { latencyMs: between(random, 1, 50) },
     outboundOnly: shape === "outboundOnly" ? [target, observer] : [],
-    replicated: shape !== "cutLink" && random() < 0.4 ? [pick(random, names)] : [],
+    replicated: names.length <= 5 && random() < 0.5 ? names.filter(() => random() < 0.7) : [],
     programOf,
   });
   if (shape === "cutLink") {
-    set.inject({ atMs: 0, kind: "cut", a: target, b: observer, isOneWay: false, forMs: 120_000 });
+    for (const a of hostsOf(set, target))
+      for (const b of hostsOf(set, observer)) set.inject({ atMs: 0, kind: "cut", a, b, isOneWay: false, forMs: 120_000 });
     set.advance(6_000);
   }
   set.advance(between(random, 0, 5_000));
@@ -63,17 +64,20 @@ function startTrial(seed: number, random: Random, programOf: (name: string) => P
 }
 
 function checkTolerated({ shape, set, isCurrent }: Trial, random: Random): void {
-  const a = pick(random, set.clusters).name;
-  const fault: Fault =
-    random() < 0.5
-      ? { atMs: 0, kind: "stop", a, forMs: PAUSE_MS }
-      : { atMs: 0, kind: "restart", a, forMs: between(random, 100, RESTART_MAX_MS) };
+  const { name, cluster } = pick(random, set.clusters);
+  const isPause = random() < 0.5;
+  const faults = (random() < 0.5 ? [name] : hostsOf(set, cluster)).map(
+    (a): Fault =>
+      isPause
+        ? { atMs: 0, kind: "stop", a, forMs: PAUSE_MS }
+        : { atMs: between(random, 0, 200), kind: "restart", a, forMs: between(random, 500, RESTART_MAX_MS) },
+  );
   const firstNote = set.notes.length;
-  set.inject(fault);
+  for (const fault of faults) set.timeline.after(fault.atMs, () => set.inject(fault));
   set.advance(OBSERVED_MS);
   for (const { by, note } of set.notes.slice(firstNote)) {
     if (note.kind !== "peerState" || note.to !== "unreachable" || !isCurrent(by)) continue;
-    assert.fail(`${describe(shape, set, [fault])}: ${by} found ${note.cluster} unreachable: ${note.cause}`);
+    assert.fail(`${describe(shape, set, faults)}: ${by} found ${note.cluster} unreachable: ${note.cause}`);
   }
 }
 
@@ -81,9 +85,7 @@ function checkDetected(trial: Trial, random: Random): void {
   const { shape, set, target } = trial;
   const observers = set.clusters.filter(({ cluster }) => cluster !== target).map(({ name }) => name);
   const isSilent = random() < 0.8;
-  const faults = set.clusters
-    .filter(({ cluster }) => cluster === target)
-    .flatMap(({ name: a }): Fault[] => [
+  const faults = hostsOf(set, target).flatMap((a): Fault[] => [
       { atMs: 0, kind: "crash", a, isSilent, forMs: OBSERVED_MS },
       ...(isSilent ? [{ atMs: 0, kind: "isolate", a, forMs: OBSERVED_MS } as const] : []),
     ]);
@@ -116,6 +118,10 @@ function hasTimeLimit({ shape, set, target, isCurrent }: Trial, observer: string
     !hasOlderReplicas &&
     set.clusters.length <= OLDER_RELAY_CLUSTERS_MAX
   );
+}
+
+function hostsOf({ clusters }: Simulation, id: string): readonly string[] {
+  return clusters.filter(({ cluster }) => cluster === id).map(({ name }) => name);
 }
 
 function describe(shape: Shape, { clusters }: Simulation, faults: readonly Fault[]): string {

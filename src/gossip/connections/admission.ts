@@ -55,8 +55,8 @@ export class Admission {
       return reject("notAdmitted", "CertificateTooOld", message);
     }
     const peer = this.#membership.get(cluster);
-    if (peer !== undefined && peer.banMs > 0)
-      return reject("notAdmitted", "ShutOut", `Banned until ${peer.bannedUntil} after repeated violations`);
+    if (peer?.ban.isInEffect)
+      return reject("notAdmitted", "ShutOut", `Banned until ${peer.ban.untilText} after repeated violations`);
     if (this.#membership.hasRoomFor(cluster)) return undefined;
     const message = `The maximum number of clusters is reached: set spec.pinned of ClusterSetMember "${cluster}" to admit it`;
     return reject("notAdmitted", "TooManyMembers", message);

@@ -54,8 +54,8 @@ export class Links {
     this.replicaDialRules = this.#replicaDialRules();
   }
 
-  mayDial({ state, banMs }: Peer): boolean {
-    return this.#goAway === undefined && state !== "revoked" && banMs <= 0;
+  mayDial({ state, ban }: Peer): boolean {
+    return this.#goAway === undefined && state !== "revoked" && !ban.isInEffect;
   }
 
   /** Whether an address that a peer announced may be dialed. A local address would lead to this machine instead of the peer. */

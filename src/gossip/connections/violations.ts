@@ -37,8 +37,8 @@ export class Violations {
 
   #countAgainst({ cluster }: Session, message: string): void {
     const peer = this.#membership.get(cluster);
-    if (!peer?.recordViolation()) return;
-    const reason = `Banned until ${peer.bannedUntil} after repeated violations; the last one: ${message}`;
+    if (!peer?.ban.recordViolation()) return;
+    const reason = `Banned until ${peer.ban.untilText} after repeated violations; the last one: ${message}`;
     this.#refusals.add(cluster, "ShutOut", reason);
     for (const session of peer.sessions.all) session.end("violation", reason);
   }

@@ -11,7 +11,7 @@ import type { Violations } from "../connections/violations.ts";
 import type { Context } from "../context/context.ts";
 import type { OwnLog } from "../logs/own-log.ts";
 import type { ReplicatedLogs } from "../logs/replicated-logs.ts";
-import type { IndirectLiveness } from "../membership/indirect-liveness.ts";
+import type { IndirectLiveness } from "../relays/indirect-liveness.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { Dissemination } from "../overlay/dissemination.ts";
 import type { Session } from "../session/session.ts";

@@ -1,5 +1,6 @@
+import { StagedDelta } from "./staged-delta.ts";
 import { compareVersions, type Version } from "../../model/record.ts";
-import { HashTree, type LogRecord, logRecord, recordBytes } from "../../store/hash-tree.ts";
+import { HashTree } from "../../store/hash-tree.ts";
 import type { HeadOrder } from "../../store/head-order.ts";
 import {
   adoptHead,
@@ -42,16 +43,6 @@ interface Target {
   readonly to: Version;
 }
 
-/** The chunks received so far of a delta: the records that changed between two versions of a log. */
-interface Staging extends Target {
-  readonly from: Delta["from"];
-  nextChunk: number;
-  readonly records: LogRecord[];
-  sizeBytes: number;
-  /** Whether the delta was refused with a nack. Its remaining chunks are ignored. */
-  isRefused: boolean;
-}
-
 /** Maximum number of refused logs that are remembered. It is higher than the maximum number of clusters. */
 const NACKED_MAX_COUNT = 4_096;
 
@@ -69,7 +60,7 @@ export class LogReceiver {
   readonly #acks: PendingAcks;
   readonly #heads: PendingHeads;
   /** The incomplete delta of each stream. */
-  readonly #staging = new Map<Channel, Staging>();
+  readonly #staging = new Map<Channel, StagedDelta>();
   readonly #treeSyncs = new RunningTreeSyncs();
   /** Logs refused with a nack. No second nack is sent until the peer starts to send the log again. */
   readonly #nacked = new Set<string>();
@@ -178,14 +169,15 @@ export class LogReceiver {
   #receiveChunk(delta: Delta, channel: Channel): Violation | undefined {
     if (delta.chunk === 0) this.#staging.set(channel, this.#stage(delta));
     const staging = this.#staging.get(channel);
-    if (staging === undefined || !isNextChunk(staging, delta)) {
+    if (staging === undefined || !staging.isNextChunk(delta)) {
       return {
         kind: "violation",
         message: `Chunk ${delta.chunk} of log ${logKey(delta.log)} is out of order`,
       };
     }
-    staging.nextChunk += 1;
-    if (!staging.isRefused) this.#addRecords(staging, delta);
+    const { stagingBytes } = this.#context.limits;
+    if (!staging.addChunk(delta, stagingBytes))
+      this.#refuse(staging, "stagingFull", `More than ${stagingBytes} bytes of unverified records`);
     if (delta.head === undefined) {
       if (!staging.isRefused && this.#isOverLimit) this.#refuse(staging, "stagingFull", TOO_MANY_BYTES);
       if (!staging.isRefused && !this.#incoming.hasRoomForPending(staging.log)) {
@@ -199,8 +191,9 @@ export class LogReceiver {
     return undefined;
   }
 
-  #stage({ log, from, to }: Delta): Staging {
-    const staging: Staging = { log, from, to, nextChunk: 0, records: [], sizeBytes: 0, isRefused: false };
+  #stage(delta: Delta): StagedDelta {
+    const { log, from } = delta;
+    const staging = new StagedDelta(delta);
     const state = this.#incoming.logs.get(log);
     if (!this.#incoming.isAdmitted(log)) this.#refuse(staging, "notAdmitted", "The origin is not a member");
     else if (from !== undefined && !isBase(state, from))
@@ -209,22 +202,8 @@ export class LogReceiver {
     return staging;
   }
 
-  #addRecords(staging: Staging, { records }: Delta): void {
-    const { stagingBytes } = this.#context.limits;
-    for (const record of records) {
-      staging.sizeBytes += recordBytes(record);
-      if (staging.sizeBytes > stagingBytes) {
-        this.#refuse(staging, "stagingFull", `More than ${stagingBytes} bytes of unverified records`);
-        return;
-      }
-      staging.records.push(logRecord(record, staging.to));
-    }
-  }
-
-  #refuse(staging: Staging, reason: NackReason, message: string): void {
-    staging.isRefused = true;
-    staging.records.length = 0;
-    staging.sizeBytes = 0;
+  #refuse(staging: StagedDelta, reason: NackReason, message: string): void {
+    staging.refuse();
     this.#nack(staging, reason, message);
   }
 
@@ -243,7 +222,7 @@ export class LogReceiver {
     return totalBytes > this.#context.limits.pendingBytes;
   }
 
-  #applyDelta({ log, from, to, records }: Staging, signed: SignedHead): void {
+  #applyDelta({ log, from, to, records }: StagedDelta, signed: SignedHead): void {
     const head = this.#verifyNewer(log, to, signed);
     if (head === undefined) return;
     const { logs } = this.#incoming;
@@ -401,11 +380,6 @@ export class LogReceiver {
     const held = state && { held: heldOf(log, state) };
     this.#acks.send({ kind: "nack", log, to, reason, message, ...held }, log);
   }
-}
-
-function isNextChunk(staging: Staging, { log, to, chunk }: Delta): boolean {
-  const isSame = logKey(log) === logKey(staging.log) && compareVersions(to, staging.to) === 0;
-  return isSame && chunk === staging.nextChunk;
 }
 
 function isBase(state: LogState | undefined, from: NonNullable<Delta["from"]>): boolean {

@@ -1,19 +1,20 @@
-import type { GossipLimits } from "../context/limits.ts";
+import type { Context } from "../context/context.ts";
 
 /** Bans one peer after repeated protocol violations, because each costs this daemon a handshake or a signature check. */
 export class Ban {
-  readonly #limits: GossipLimits;
+  readonly #context: Context;
   #violationsAtMs: readonly number[] = [];
   #untilMs = Number.NEGATIVE_INFINITY;
   #lengthMs = 0;
 
-  constructor(limits: GossipLimits) {
-    this.#limits = limits;
+  constructor(context: Context) {
+    this.#context = context;
   }
 
   /** @returns whether a ban begins with this violation */
-  recordViolation(nowMs: number): boolean {
-    const { violationsMax, violationWindowMs, banMs, banMaxMs } = this.#limits;
+  recordViolation(): boolean {
+    const { nowMs, limits } = this.#context;
+    const { violationsMax, violationWindowMs, banMs, banMaxMs } = limits;
     const recent = this.#violationsAtMs.filter((atMs) => nowMs - atMs < violationWindowMs);
     this.#violationsAtMs = [...recent, nowMs];
     if (this.#violationsAtMs.length < violationsMax) return false;
@@ -24,8 +25,12 @@ export class Ban {
     return true;
   }
 
-  /** Remaining time of the current ban; zero or negative if there is none. */
-  leftMs(nowMs: number): number {
-    return this.#untilMs - nowMs;
+  get isInEffect(): boolean {
+    return this.#context.nowMs < this.#untilMs;
+  }
+
+  /** The end of the ban, as a date. */
+  get untilText(): string {
+    return this.#context.timeText(this.#untilMs);
   }
 }

@@ -7,6 +7,7 @@ export class PeerSessions {
   #all = NONE;
   #ending = NONE;
   #lastHeardMs: number | undefined;
+  #heardByReplicaMs: number | undefined;
   #lastRttMs: number | undefined;
   #lastAttemptMs = Number.NEGATIVE_INFINITY;
 
@@ -31,6 +32,11 @@ export class PeerSessions {
     return heardMs;
   }
 
+  /** Like {@link lastHeardMs}, but the sessions of this cluster's other replicas count too. */
+  get heardByAnyReplicaMs(): number | undefined {
+    return latest(this.#heardByReplicaMs, this.lastHeardMs);
+  }
+
   /** When the last byte arrived on a session or bulk stream that ended before it opened. */
   get lastAttemptMs(): number {
     return this.#lastAttemptMs;
@@ -43,6 +49,11 @@ export class PeerSessions {
 
   add(session: Session): void {
     this.#all = [...this.#all, session];
+  }
+
+  /** @param sinceMs another replica of this cluster has received a frame of the peer at this time or later */
+  heardByReplica(sinceMs: number): void {
+    this.#heardByReplicaMs = sinceMs;
   }
 
   bulkStreamRefused(nowMs: number): void {

@@ -1,3 +1,4 @@
+import { MISSED_BEATS } from "../session/silence-detector.ts";
 import type { HeadMark, MemberPolicy, MemberRecord, PeerState, RestoredMember } from "../../model/member.ts";
 import type { ClusterId } from "../../model/names.ts";
 import type { Version } from "../../model/record.ts";
@@ -18,7 +19,7 @@ import {
   type PeerAssessment,
 } from "./failure-detector.ts";
 import type { FailureReports } from "./failure-reports.ts";
-import type { IndirectProbes } from "./indirect-probes.ts";
+import type { IndirectProbes } from "../relays/indirect-probes.ts";
 import { LateHeartbeats } from "./late-heartbeats.ts";
 import type { Membership } from "./membership.ts";
 import { latest, PeerSessions } from "./peer-sessions.ts";
@@ -37,6 +38,7 @@ export interface PeerParts {
 export class Peer {
   readonly cluster: ClusterId;
   readonly refusals: Refusals;
+  readonly ban: Ban;
   readonly restored: RestoredMember | undefined;
   readonly dialer: Dialer<Peer>;
   readonly sessions = new PeerSessions();
@@ -48,7 +50,6 @@ export class Peer {
   readonly #context: Context;
   readonly #membership: Membership;
   readonly #parts: PeerParts;
-  readonly #ban: Ban;
   readonly #detector: FailureDetector;
   readonly #deadline: Timer;
   readonly #nextRetry: Timer;
@@ -58,7 +59,6 @@ export class Peer {
   /** When the peer last proved that it is alive, directly or through others (monotonic). */
   #provedAliveMs: number | undefined;
   #hostAnsweredMs: number | undefined;
-  #connectedToReplicaMs: number | undefined;
   #instanceUid: string | undefined;
   #relayedMark: HeadMark | undefined;
 
@@ -77,7 +77,7 @@ export class Peer {
     this.#context = context;
     this.#membership = membership;
     this.#parts = parts;
-    this.#ban = new Ban(limits);
+    this.ban = new Ban(context);
     this.#detector = new FailureDetector(
       limits,
       parts.timeouts,
@@ -135,11 +135,6 @@ export class Peer {
     return this.#hostAnsweredMs;
   }
 
-  /** When any replica of this cluster last received data on a session with the peer (monotonic). */
-  get heardByAnyReplicaMs(): number | undefined {
-    return latest(this.#connectedToReplicaMs, this.sessions.lastHeardMs);
-  }
-
   get isDirectlyConnected(): boolean {
     return this.#detector.isConnected;
   }
@@ -179,20 +174,6 @@ export class Peer {
     this.dialer.update();
   }
 
-  /** Records that the peer violated the protocol. @returns whether that bans it */
-  recordViolation(): boolean {
-    return this.#ban.recordViolation(this.#context.nowMs);
-  }
-
-  /** Remaining time of the peer's ban; zero or negative if it is not banned. */
-  get banMs(): number {
-    return this.#ban.leftMs(this.#context.nowMs);
-  }
-
-  get bannedUntil(): string {
-    return this.#context.timeText(this.#context.nowMs + this.banMs);
-  }
-
   recordAlive(instanceUid: string): void {
     // The cluster was rebuilt. Its new instance was refused only while the old one still counted as alive.
     if (this.#instanceUid !== instanceUid) this.refusals.clear(new Set(["DuplicateClusterId"]));
@@ -200,10 +181,7 @@ export class Peer {
     this.#provedAliveMs = this.#context.nowMs;
   }
 
-  /**
-   * Handles a head that another cluster relayed. The first head may be old. Each newer one
-   * proves that the peer is alive.
-   */
+  /** Handles a head that another cluster relayed. The first head may be old. Each newer one proves that the peer is alive. */
   receiveRelayedHead({ mark, instanceUid }: Head): void {
     const previous = this.#relayedMark;
     if (previous !== undefined && compareMarks(mark, previous) <= 0) return;
@@ -224,7 +202,8 @@ export class Peer {
   }
 
   replicaConnectionChanged(isConnected: boolean): void {
-    if (isConnected) this.#connectedToReplicaMs = this.#context.nowMs;
+    const { nowMs, limits } = this.#context;
+    if (isConnected) this.sessions.heardByReplica(nowMs - MISSED_BEATS * limits.heartbeatMs);
     // If the peer's host seems to have failed, stay suspicious even if another replica of this cluster is still connected: that
     // replica may not have detected the failure yet.
     if (!isConnected) this.reportedLost("another replica of this cluster lost its connection");
@@ -322,9 +301,7 @@ export class Peer {
       this.#update(() => this.#detector.restartAnnounced(limits.restartMaxMs, nowMs));
   }
 
-  /**
-   * Call it when a dial or an indirect probe has ended. If no other dial or probe is pending, a probed peer becomes `suspect`.
-   */
+  /** Call it when a dial or an indirect probe has ended. If no other one is pending, a probed peer becomes `suspect`. */
   probeEnded(): void {
     const isPending =
       this.dialer.isDialing ||
@@ -351,7 +328,11 @@ export class Peer {
     const { nowMs, limits } = this.#context;
     // Wait for a session that is about to open. `sessionEnded` sets the deadline again.
     if (this.#detector.isProbedOrSuspect && this.sessions.isOpening) return;
-    const notBeforeMs = this.sessions.lastAttemptMs + limits.suspicionTimeoutMinMs;
+    // Also wait for the host check of another replica, whose connection would otherwise count as a new sign of life.
+    const awaitsReplica = this.#detector.isSuspectedEarly && this.#parts.replicas.isConnectedTo(this.cluster);
+    const notBeforeMs = awaitsReplica
+      ? (this.#detector.deadlineMs ?? nowMs) + limits.probeMs
+      : this.sessions.lastAttemptMs + limits.suspicionTimeoutMinMs;
     if (this.#detector.isProbedOrSuspect && nowMs < notBeforeMs) {
       this.#deadline.set(notBeforeMs);
       return;

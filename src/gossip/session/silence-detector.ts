@@ -6,7 +6,8 @@ const REMEMBERED_COUNT = 16;
 const FIRST_INTERVAL_MS = 2_500;
 const INTERVAL_MIN_MS = 10;
 const INTERVAL_MAX_MS = 5_000;
-const MISSED_BEATS = 3;
+/** Number of heartbeat intervals without a frame after which a peer is silent. */
+export const MISSED_BEATS = 3;
 /** The sender's jitter lengthens an interval by at most this factor. */
 const JITTER_FACTOR = 1.1;
 const RETRANSMISSION_MIN_MS = 250;

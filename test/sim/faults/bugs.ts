@@ -108,7 +108,7 @@ export const BUGS: readonly Bug[] = [
   },
   {
     name: "logs of clusters without a direct session are not followed",
-    file: "gossip/membership/relayed-logs.ts",
+    file: "gossip/relays/relayed-logs.ts",
     line: "if (!before?.has(session)) session.withLogs((logs) => logs.follow(log, true));",
     becomes: "void log;",
   },

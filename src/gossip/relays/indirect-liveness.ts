@@ -7,7 +7,7 @@ import type { Context } from "../context/context.ts";
 import type { Timer } from "../context/timer-queue.ts";
 import { randomSample } from "../overlay/random-sample.ts";
 import type { Session } from "../session/session.ts";
-import type { FailureReports } from "./failure-reports.ts";
+import type { FailureReports } from "../membership/failure-reports.ts";
 import { IndirectProbes, type IndirectProbesParts } from "./indirect-probes.ts";
 import { RelayedLogs } from "./relayed-logs.ts";
 import { Relays } from "./relays.ts";

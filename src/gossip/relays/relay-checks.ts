@@ -4,8 +4,8 @@ import type { Context } from "../context/context.ts";
 import type { Timer } from "../context/timer-queue.ts";
 import type { Session } from "../session/session.ts";
 import type { IndirectProbes } from "./indirect-probes.ts";
-import type { Membership } from "./membership.ts";
-import type { Peer } from "./peer.ts";
+import type { Membership } from "../membership/membership.ts";
+import type { Peer } from "../membership/peer.ts";
 import type { Relays } from "./relays.ts";
 
 interface Check {

@@ -12,9 +12,9 @@ import type { WantedSessions } from "../overlay/wanted-sessions.ts";
 import type { Session } from "../session/session.ts";
 import type { Sessions } from "../session/sessions.ts";
 import type { IndirectLiveness } from "./indirect-liveness.ts";
-import type { LocalHealth } from "./local-health.ts";
-import type { Membership } from "./membership.ts";
-import type { Peer } from "./peer.ts";
+import type { LocalHealth } from "../membership/local-health.ts";
+import type { Membership } from "../membership/membership.ts";
+import type { Peer } from "../membership/peer.ts";
 import { RelayChecks } from "./relay-checks.ts";
 import type { Relays } from "./relays.ts";
 
@@ -216,7 +216,9 @@ export class IndirectProbes {
     { nonce, target }: ProbeRequest,
     { signature, leafSha256 }: Pick<ProbeReply, "signature" | "leafSha256"> = UNSIGNED,
   ): void {
-    const heardMs = this.#parts.membership.get(target)?.heardByAnyReplicaMs;
+    const peer = this.#parts.membership.get(target);
+    // Silence during an announced restart must not confirm a suspicion.
+    const heardMs = peer?.isRestarting ? undefined : peer?.sessions.heardByAnyReplicaMs;
     const heard = heardMs !== undefined && { heardMsAgo: Math.max(this.#context.nowMs - heardMs, 0) };
     to.send({ kind: "probeReply", nonce, target, ...heard, signature, leafSha256 });
   }
