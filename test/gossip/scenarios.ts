@@ -58,6 +58,20 @@ export function advanceAlive(core: TestCore, peers: readonly TestPeer[], ms: num
   }
 }
 
+/**
+ * Sends eight pairs of heartbeats: the first of each after `lateMs`, and the second `nextMs` later. By default, they look as if
+ * the network had delayed the first.
+ * @param wait `pause` if the core is stalled until the first one arrives
+ */
+export function delayHeartbeats(core: TestCore, peer: TestPeer, lateMs = 1_600, nextMs = 400, wait: "advance" | "pause" = "advance"): void {
+  for (let pair = 0; pair < 8; pair += 1) {
+    peer.sendHeartbeat(1n);
+    core[wait](lateMs);
+    peer.sendHeartbeat(1n);
+    core.advance(nextMs);
+  }
+}
+
 /** Advances the clock on a busy machine, where each timer is 0.6 s late. */
 export function advanceLate(core: TestCore, ms: number): void {
   const endMs = core.nowMs + ms;

@@ -143,6 +143,11 @@ export class Peer {
     return this.#detector.isRestarting;
   }
 
+  /** Whether the peer is missed on a path that loses packets, and still has time to connect again. */
+  get isAwaited(): boolean {
+    return this.#detector.isProbedOrSuspect && this.lateHeartbeats.lossMultiplier(this.#context.nowMs) > 1;
+  }
+
   get isMissing(): boolean {
     return this.dialer.addresses.length > 0 && this.sessions.open.length === 0;
   }
@@ -352,6 +357,9 @@ export class Peer {
   #retry(): void {
     this.#nextRetry.set(this.#context.nowMs + this.#context.limits.suspectRetryMs);
     if (this.sessions.isOpening) return;
+    // A peer without an address dials again when its session ends. It may still receive frames, and not know of the silence.
+    if (this.dialer.addresses.length === 0)
+      for (const session of this.sessions.open) session.end("other", "No message for too long");
     // A host that acknowledges nothing is not burdened by parallel dials, and the first one after a short outage succeeds.
     if (!this.#detector.isSuspectedEarly) this.#probe();
     else if (this.#parts.links.mayDial(this)) this.dialer.dialAgain();

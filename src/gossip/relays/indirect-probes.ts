@@ -41,7 +41,8 @@ interface Probe {
 
 interface RelayedProbe {
   readonly from: Session;
-  readonly to: Session;
+  /** Undefined if the request is not passed on, and only its answer is delayed. */
+  readonly to: Session | undefined;
   readonly request: ProbeRequest;
   readonly timeout: Timer;
 }
@@ -181,25 +182,28 @@ export class IndirectProbes {
 
   #relay(session: Session, request: ProbeRequest): void {
     const { target, hops } = request;
-    const direct = this.#parts.membership.get(target)?.sessions.open.at(-1);
+    const peer = this.#parts.membership.get(target);
+    const direct = peer?.sessions.open.at(-1);
     const replica = session.isWithReplica ? undefined : this.#parts.replicas.sessionTowards(target);
     const next = this.#relays.relayFor(target);
     if (this.#relayed.size >= RELAYED_MAX_COUNT) this.#answer(session, request);
     else if (direct !== undefined) this.#forward(session, direct, { ...request, hops: 0 });
     else if (replica !== undefined) this.#forward(session, replica, request);
+    // A prompt answer would tell the asker that this cluster has given up the target.
+    else if (peer?.isAwaited) this.#forward(session, undefined, request);
     else if (hops > 0 && next !== undefined && next !== session)
       this.#forward(session, next, { ...request, hops: hops - 1 });
     else this.#answer(session, request);
     this.#relayChecks.receiveRequest(session, request);
   }
 
-  #forward(from: Session, to: Session, request: ProbeRequest): void {
+  #forward(from: Session, to: Session | undefined, request: ProbeRequest): void {
     const key = toHex(request.nonce);
     if (this.#relayed.has(key)) return;
     const timeout = this.#context.timers.create(() => this.#endRelayed(key));
     timeout.set(this.#context.nowMs + this.#context.limits.relayTimeoutMs);
     this.#relayed.set(key, { from, to, request, timeout });
-    to.send(request);
+    to?.send(request);
   }
 
   #endRelayed(key: string, reply?: ProbeReply): void {

@@ -1,21 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { failDials, timeUntil } from "../scenarios.ts";
+import { delayHeartbeats, failDials, timeUntil } from "../scenarios.ts";
 import { TestCore, WEST } from "../test-core.ts";
 
-/**
- * Sends pairs of heartbeats, of which the first comes after `lateMs` and the second after `nextMs`. Then the connection fails.
- * @returns the time until the peer is unreachable
- */
+/** @returns the time from a failed connection until the peer is unreachable, after these heartbeats */
 function detectionMsAfter(lateMs: number, nextMs: number, wait: "advance" | "pause" = "advance"): number {
   const east = new TestCore({ limits: { wakeDelayMaxMs: 3_000 } });
   const west = east.accept(WEST).greet();
-  for (let pair = 0; pair < 8; pair += 1) {
-    west.sendHeartbeat(1n);
-    east[wait](lateMs);
-    west.sendHeartbeat(1n);
-    east.advance(nextMs);
-  }
+  delayHeartbeats(east, west, lateMs, nextMs, wait);
   west.fail();
   failDials(east);
   return timeUntil(east, "unreachable");
