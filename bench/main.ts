@@ -53,7 +53,7 @@ const BENCHES: readonly {
     about:
       "time until 10 and 50 clusters have a change, compared with models of memberlist, chitchat, Corrosion",
   },
-  { name: "links", about: "how often a healthy cluster is marked unreachable" },
+  { name: "links", about: "false demotions while all links lose packets, compared with the last release" },
   { name: "verdicts", about: "time to detect a failed cluster, and number of false demotions" },
   { name: "quiet", about: "traffic of an idle clusterset, and synchronization after a partition" },
   { name: "pair", about: "first synchronization, changes and a restart of two clusters 100 ms apart" },

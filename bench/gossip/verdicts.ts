@@ -20,6 +20,7 @@ import { printFigure } from "../support/goal.ts";
 
 const MESH_DEAD_MS = 15_000;
 const OVERLAY_DEAD_MS = 45_000;
+const RELAYED_DEAD_MS = 60_000;
 const TARGET = "c0001";
 const PAUSE: Fault = { atMs: 0, kind: "stop", a: TARGET, forMs: 3_000 };
 
@@ -75,6 +76,26 @@ function measureSilentDeaths(count: number): void {
   if (rest.length > 0) printDeaths("  clusters without a session", rest, 30);
 }
 
+/** Of three clusters, two have no session with each other. One of them fails. */
+function measureRelayedDeaths(): void {
+  const observer = "c0002";
+  const forMs = RELAYED_DEAD_MS;
+  const death: Fault[] = [
+    { atMs: 0, kind: "crash", a: TARGET, isSilent: true, forMs },
+    { atMs: 0, kind: "isolate", a: TARGET, forMs },
+  ];
+  for (const isCut of [true, false]) {
+    const tookMs = Array.from({ length: 50 }, (_, run) => {
+      const set = startSet(3, run, { isSettled: false, outboundOnly: isCut ? [] : [TARGET, observer] });
+      if (isCut)
+        set.inject({ atMs: 0, kind: "cut", a: TARGET, b: observer, isOneWay: false, forMs: 2 * forMs });
+      set.advance(10_000 + 310 * run);
+      return detectionTimes(set, TARGET, death, forMs - 1).get(observer) ?? Infinity;
+    });
+    printDeaths(isCut ? "behind a cut link" : "between outbound-only clusters", tookMs, 8);
+  }
+}
+
 function targetSecondsOf(count: number): number {
   if (count < 5) return 4;
   if (count <= 16) return 2.5;
@@ -89,11 +110,11 @@ function countDemotions({ notes }: Simulation, except?: string): number {
   ).length;
 }
 
-/** Applies a fault to 20 new sets of 8 clusters. In the same set, repeated faults would switch the host checks off. */
-function countMistakes(fault: Fault, except?: string): number {
+/** Applies a fault to 20 new sets. In the same set, repeated faults would switch the host checks off. */
+function countMistakes(fault: Fault, clusterCount = 8, except?: string): number {
   let count = 0;
   for (let run = 0; run < 20; run += 1) {
-    const set = startSet(8, run);
+    const set = startSet(clusterCount, run);
     set.inject(fault);
     set.advance(("forMs" in fault ? fault.forMs : 0) + 10_000);
     count += countDemotions(set, except);
@@ -113,12 +134,14 @@ function measureMistakes(): void {
   );
   printFigure(
     "a cluster is cut off: demotions among the others",
-    countMistakes(outage(30_000), TARGET),
+    countMistakes(outage(30_000), 8, TARGET),
     "",
     none,
   );
   for (const forMs of [1_000, 1_500, 2_000, 3_000])
-    console.log(`  network outage of ${forMs} ms: ${countMistakes(outage(forMs))} demotions of 280 possible`);
+    console.log(
+      `  network outage of ${forMs} ms: ${countMistakes(outage(forMs))} demotions of 280 possible; in a set of two ${countMistakes(outage(forMs), 2)} of 40`,
+    );
 }
 
 /** Replaces the daemons of 8 clusters one by one. After each, a daemon of either version pauses. */
@@ -154,5 +177,6 @@ if (values.beside !== undefined) {
 } else {
   measureMistakes();
   printDeaths("broken connections, 16 clusters", measureDeaths(16, false).neighbours, 2.5);
-  for (const count of [3, 16, 64, 100]) measureSilentDeaths(count);
+  measureRelayedDeaths();
+  for (const count of [2, 3, 16, 64, 100]) measureSilentDeaths(count);
 }

@@ -101,7 +101,7 @@ const SETTINGS = {
       fallback: 1_000,
     }),
     failureDetection: oneOf({
-      help: "fast: a cluster whose host stops acknowledging data is unreachable after about 2 s, if other clusters confirm it. conservative: always wait for three missed heartbeats, which tolerates longer network outages.",
+      help: "fast: a cluster is unreachable 2 to 3.5 s after its host stops acknowledging data, and within 7 s if it is reached only through a relay. conservative: always wait for three missed heartbeats, or for up to 47 s behind a relay, which tolerates longer network outages.",
       values: ["fast", "conservative"],
       fallback: "fast",
     }),

@@ -18,7 +18,6 @@ import { ReplicatedLogs } from "./logs/replicated-logs.ts";
 import { MemberPolicies } from "./member-policies.ts";
 import { FailureReports } from "./membership/failure-reports.ts";
 import { HostChecks } from "./membership/host-checks.ts";
-import { IndirectLiveness } from "./relays/indirect-liveness.ts";
 import { LocalHealth } from "./membership/local-health.ts";
 import { Membership } from "./membership/membership.ts";
 import { OwnMember, type Self } from "./membership/own-member.ts";
@@ -28,6 +27,7 @@ import { Dissemination } from "./overlay/dissemination.ts";
 import { StallBypass } from "./overlay/stall-bypass.ts";
 import type { TopologyPreset } from "./overlay/topology.ts";
 import { WantedSessions } from "./overlay/wanted-sessions.ts";
+import { IndirectLiveness } from "./relays/indirect-liveness.ts";
 import { Sessions } from "./session/sessions.ts";
 
 export interface CoreOptions {

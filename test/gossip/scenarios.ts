@@ -63,7 +63,13 @@ export function advanceAlive(core: TestCore, peers: readonly TestPeer[], ms: num
  * the network had delayed the first.
  * @param wait `pause` if the core is stalled until the first one arrives
  */
-export function delayHeartbeats(core: TestCore, peer: TestPeer, lateMs = 1_600, nextMs = 400, wait: "advance" | "pause" = "advance"): void {
+export function delayHeartbeats(
+  core: TestCore,
+  peer: TestPeer,
+  lateMs = 1_600,
+  nextMs = 400,
+  wait: "advance" | "pause" = "advance",
+): void {
   for (let pair = 0; pair < 8; pair += 1) {
     peer.sendHeartbeat(1n);
     core[wait](lateMs);

@@ -56,7 +56,8 @@ function startTrial(seed: number, random: Random, programOf: (name: string) => P
   });
   if (shape === "cutLink") {
     for (const a of hostsOf(set, target))
-      for (const b of hostsOf(set, observer)) set.inject({ atMs: 0, kind: "cut", a, b, isOneWay: false, forMs: 120_000 });
+      for (const b of hostsOf(set, observer))
+        set.inject({ atMs: 0, kind: "cut", a, b, isOneWay: false, forMs: 120_000 });
     set.advance(6_000);
   }
   set.advance(between(random, 0, 5_000));
@@ -86,9 +87,9 @@ function checkDetected(trial: Trial, random: Random): void {
   const observers = set.clusters.filter(({ cluster }) => cluster !== target).map(({ name }) => name);
   const isSilent = random() < 0.8;
   const faults = hostsOf(set, target).flatMap((a): Fault[] => [
-      { atMs: 0, kind: "crash", a, isSilent, forMs: OBSERVED_MS },
-      ...(isSilent ? [{ atMs: 0, kind: "isolate", a, forMs: OBSERVED_MS } as const] : []),
-    ]);
+    { atMs: 0, kind: "crash", a, isSilent, forMs: OBSERVED_MS },
+    ...(isSilent ? [{ atMs: 0, kind: "isolate", a, forMs: OBSERVED_MS } as const] : []),
+  ]);
   // Only in these shapes does a host check find the failure.
   const hasStall = isSilent && (shape === "two" || shape === "mesh") && random() < 0.5;
   const stall: Fault = {

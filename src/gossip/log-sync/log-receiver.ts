@@ -1,4 +1,3 @@
-import { StagedDelta } from "./staged-delta.ts";
 import { compareVersions, type Version } from "../../model/record.ts";
 import { HashTree } from "../../store/hash-tree.ts";
 import type { HeadOrder } from "../../store/head-order.ts";
@@ -29,6 +28,7 @@ import type { PendingAcks } from "./pending-acks.ts";
 import type { PendingHeads } from "./pending-heads.ts";
 import { RunningTreeSyncs } from "./running-tree-syncs.ts";
 import type { SendScheduler } from "./send-scheduler.ts";
+import { StagedDelta } from "./staged-delta.ts";
 import type { TreeSyncReceiver, TreeSyncStep } from "./tree-sync-receiver.ts";
 
 /** The peer broke the protocol: the session ends. */

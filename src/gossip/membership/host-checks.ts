@@ -4,10 +4,10 @@ import type { Context } from "../context/context.ts";
 import type { Timer } from "../context/timer-queue.ts";
 import type { Delivery } from "../context/transport.ts";
 import type { WantedSessions } from "../overlay/wanted-sessions.ts";
+import type { IndirectProbes } from "../relays/indirect-probes.ts";
 import type { Session } from "../session/session.ts";
 import { CONFIRMATIONS_MAX } from "./failure-detector.ts";
 import type { FailureReports } from "./failure-reports.ts";
-import type { IndirectProbes } from "../relays/indirect-probes.ts";
 import type { Membership } from "./membership.ts";
 import type { Peer } from "./peer.ts";
 

@@ -1,4 +1,3 @@
-import { MISSED_BEATS } from "../session/silence-detector.ts";
 import type { HeadMark, MemberPolicy, MemberRecord, PeerState, RestoredMember } from "../../model/member.ts";
 import type { ClusterId } from "../../model/names.ts";
 import type { Version } from "../../model/record.ts";
@@ -8,7 +7,9 @@ import type { Links } from "../connections/links.ts";
 import type { Replicas } from "../connections/replicas.ts";
 import type { Context } from "../context/context.ts";
 import type { Timer } from "../context/timer-queue.ts";
+import type { IndirectProbes } from "../relays/indirect-probes.ts";
 import type { Session } from "../session/session.ts";
+import { MISSED_BEATS } from "../session/silence-detector.ts";
 import { AnnouncedMembership } from "./announced-membership.ts";
 import { Ban } from "./ban.ts";
 import { Dialer } from "./dialer.ts";
@@ -19,7 +20,6 @@ import {
   type PeerAssessment,
 } from "./failure-detector.ts";
 import type { FailureReports } from "./failure-reports.ts";
-import type { IndirectProbes } from "../relays/indirect-probes.ts";
 import { LateHeartbeats } from "./late-heartbeats.ts";
 import type { Membership } from "./membership.ts";
 import { latest, PeerSessions } from "./peer-sessions.ts";

@@ -8,13 +8,13 @@ import type { Replicas } from "../connections/replicas.ts";
 import type { Context } from "../context/context.ts";
 import type { Timer } from "../context/timer-queue.ts";
 import type { ReplicatedLogs } from "../logs/replicated-logs.ts";
+import type { LocalHealth } from "../membership/local-health.ts";
+import type { Membership } from "../membership/membership.ts";
+import type { Peer } from "../membership/peer.ts";
 import type { WantedSessions } from "../overlay/wanted-sessions.ts";
 import type { Session } from "../session/session.ts";
 import type { Sessions } from "../session/sessions.ts";
 import type { IndirectLiveness } from "./indirect-liveness.ts";
-import type { LocalHealth } from "../membership/local-health.ts";
-import type { Membership } from "../membership/membership.ts";
-import type { Peer } from "../membership/peer.ts";
 import { RelayChecks } from "./relay-checks.ts";
 import type { Relays } from "./relays.ts";
 

@@ -2,10 +2,10 @@ import type { ClusterId } from "../../model/names.ts";
 import type { ProbeReply, ProbeRequest } from "../../wire/frames.ts";
 import type { Context } from "../context/context.ts";
 import type { Timer } from "../context/timer-queue.ts";
-import type { Session } from "../session/session.ts";
-import type { IndirectProbes } from "./indirect-probes.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { Peer } from "../membership/peer.ts";
+import type { Session } from "../session/session.ts";
+import type { IndirectProbes } from "./indirect-probes.ts";
 import type { Relays } from "./relays.ts";
 
 interface Check {

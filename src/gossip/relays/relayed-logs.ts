@@ -4,9 +4,9 @@ import type { Held } from "../../wire/frames.ts";
 import type { Context } from "../context/context.ts";
 import type { Timer } from "../context/timer-queue.ts";
 import { FetchCandidates } from "../logs/fetch-candidates.ts";
+import type { Peer } from "../membership/peer.ts";
 import type { WantedSessions } from "../overlay/wanted-sessions.ts";
 import type { Session } from "../session/session.ts";
-import type { Peer } from "../membership/peer.ts";
 import type { Relays } from "./relays.ts";
 
 /** Requests a cluster's log from other peers (relays) if that cluster, the log's origin, does not send it directly. */
