@@ -80,6 +80,16 @@ spec:
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: causeway
+      # Prefers different zones. As a second spread constraint, it would disable the first one on nodes without a zone.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: causeway
       containers:
         - name: causeway
           image: REGISTRY/causeway:0.2.0

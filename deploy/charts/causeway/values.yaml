@@ -117,7 +117,7 @@ podAnnotations: {}
 # system-cluster-critical protects them from eviction. Some platforms permit it only with a ResourceQuota.
 priorityClassName: ""
 affinity: {}
-# If the list is empty, the replicas prefer different nodes.
+# If the list is empty, the replicas prefer different nodes, and without `affinity` also different zones.
 topologySpreadConstraints: []
 
 # The same values for the other pods: the certificate controller, the Job of `helm uninstall` and the pod of `helm test`.

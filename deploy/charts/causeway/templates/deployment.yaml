@@ -35,6 +35,17 @@ spec:
             matchLabels:
               app.kubernetes.io/name: causeway
         {{- end }}
+      {{- if not (or .Values.affinity .Values.topologySpreadConstraints) }}
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: causeway
+      {{- end }}
       containers:
         - name: causeway
           {{- include "causeway.container" . | nindent 10 }}
