@@ -12,7 +12,9 @@ await enterOwnNetwork();
 
 /** How often the kernel has found no route for a packet. In this network namespace, only loopback addresses have one. */
 function countWithoutRoute(): number {
-  const [names, values] = readFileSync("/proc/net/snmp", "utf8").split("\n", 2).map((line) => line.split(" "));
+  const [names, values] = readFileSync("/proc/net/snmp", "utf8")
+    .split("\n", 2)
+    .map((line) => line.split(" "));
   return Number(values![names!.indexOf("OutNoRoutes")]);
 }
 
@@ -21,8 +23,15 @@ test("the demo dials no address of its nodes and pods, even if a policy asks for
   const { api, logFile } = clusters.of("north");
   const spec = { targetRef: { name: "cart" }, probe: { intervalSeconds: 1 } };
   const metadata = { namespace: "shop", name: "cart" };
-  api.storage.create(POLICIES, { apiVersion: "causeway.dev/v1alpha1", kind: "FailoverPolicy", metadata, spec });
-  await eventually("the daemon skips the probes", () => readFileSync(logFile, "utf8").includes("probes are not sent"));
+  api.storage.create(POLICIES, {
+    apiVersion: "causeway.dev/v1alpha1",
+    kind: "FailoverPolicy",
+    metadata,
+    spec,
+  });
+  await eventually("the daemon skips the probes", () =>
+    readFileSync(logFile, "utf8").includes("probes are not sent"),
+  );
   await sleep(3_000);
   assert.equal(countWithoutRoute(), 0);
 });
