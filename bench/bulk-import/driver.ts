@@ -44,9 +44,7 @@ async function watchImports(api: ApiSession, onImported: () => void): Promise<vo
     if (!among.has(name) && others.has(name)) onImported();
     among.add(name);
   };
-  await api.watch(`${MCS_PATH}/serviceimports`, ({ metadata }) =>
-    found(metadata.name, imports, slices),
-  );
+  await api.watch(`${MCS_PATH}/serviceimports`, ({ metadata }) => found(metadata.name, imports, slices));
   await api.watch(resourcePath("endpointslices", NAMESPACE), (slice) => {
     const { metadata, endpoints } = slice as EndpointSlice;
     const name = metadata.labels?.[SOURCE_SERVICE_LABEL];
