@@ -291,8 +291,8 @@ export class Resolver implements Disposable {
       policies: kubernetes.failoverIn(namespaceOf(service)),
       labels: kubernetes.labelsOf(service),
       ...(defaultRules !== undefined && { fallback: defaultRules }),
-      flapsOf: (cluster) => {
-        const flaps = this.#clusters.flapsOf(service, cluster, nowMs);
+      flapsOf: (cluster, isOutside) => {
+        const flaps = this.#clusters.flapsOf(service, cluster, nowMs, isOutside);
         return cluster === failing ? { ...(flaps.service && { service: flaps.service }) } : flaps;
       },
       probeResultOf: (cluster) => prober.probeResultOf(service, cluster),
@@ -381,10 +381,12 @@ export class Resolver implements Disposable {
   }
 }
 
-function endOfRecoveryDelay({ clusters }: ImportedService): number | undefined {
+function endOfRecoveryDelay({ clusters, outside }: ImportedService): number | undefined {
   const ends = clusters.flatMap(({ eligibility }) =>
     eligibility?.kind === "recovering" ? [eligibility.untilMs] : [],
   );
+  for (const { heldUntil } of outside?.clusters ?? [])
+    if (heldUntil !== undefined) ends.push(Date.parse(heldUntil));
   return ends.length === 0 ? undefined : Math.min(...ends);
 }
 

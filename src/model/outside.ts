@@ -11,7 +11,7 @@ export interface OutsideName {
   readonly name: string;
   /** False if the namespace is not in the setting `outside.namespaces`. The name then does not exist. */
   readonly exists: boolean;
-  /** Whether all addresses are a last resort, in clusters that are unreachable or whose endpoints do not respond. */
+  /** Whether all addresses are a last resort, because their clusters are unreachable, do not respond, or have the pods on dead nodes. */
   readonly stale: boolean;
   /** One entry for each cluster that exports the service. */
   readonly clusters: readonly OutsideCluster[];
@@ -25,6 +25,8 @@ export interface OutsideCluster {
   readonly because: string;
   /** Why addresses that the cluster offers cannot be published. */
   readonly refused?: string;
+  /** The cluster failed recently, and is only a last resort until this time (ISO 8601). */
+  readonly heldUntil?: string;
 }
 
 export function isOutsideTarget(value: string | undefined): value is OutsideTarget {

@@ -4,10 +4,16 @@ import { type ClusterId, nameOf, namespaceOf } from "../model/names.ts";
 import { type OutsideCluster, type OutsideName, outsideTargetOf } from "../model/outside.ts";
 import type { ServiceExportState } from "../model/record.ts";
 import { OUTSIDE_ANNOTATION } from "../model/well-known-labels.ts";
+import { isoTime } from "../runtime/format-time.ts";
 import { eligibilityText, readyText } from "./report/failover-text.ts";
 import { type ResolveInput, resolveService } from "./resolve.ts";
+import { hasFailed } from "./selection/cluster-eligibility.ts";
+import { seenFromOutside } from "./selection/cluster-facts.ts";
 import { isOtherNetwork, withExternalEndpoints } from "./selection/cross-network.ts";
+import { isOnDownNode } from "./selection/port-groups.ts";
 import { portSplitter } from "./slices/split-by-port.ts";
+
+const NODES_DOWN = "the nodes of its ready pods are down";
 
 export interface OutsideRules {
   readonly zone: string;
@@ -51,12 +57,22 @@ export function resolveOutside(
   const states = Array.from(offers.values(), ({ state }): ServiceExportState => {
     return { ...state, record: { ...state.record, internalTrafficPolicy: "Cluster" } };
   });
-  const resolved = resolveService({ ...input, states })!;
+  const resolved = resolveService({ ...withoutOwnPaths(input), states })!;
   const clusters = resolved.clusters.map((each) =>
     describe(resolved, each, offers.get(each.cluster)!.refused),
   );
   const used = resolved.clusters.filter((_, at) => clusters[at]!.addresses.length > 0);
-  return { name, exists: true, stale: used.length > 0 && used.every(hasFailed), clusters };
+  return { name, exists: true, stale: used.length > 0 && used.every(isSilent), clusters };
+}
+
+/** A broken path from this cluster to another one says nothing about what outside clients can reach. */
+function withoutOwnPaths(input: ResolveInput): ResolveInput {
+  const { factsOf, failover } = input;
+  return {
+    ...input,
+    factsOf: (cluster) => seenFromOutside(factsOf(cluster)),
+    ...(failover && { failover: { ...failover, flapsOf: (cluster) => failover.flapsOf(cluster, true) } }),
+  };
 }
 
 function offerOf(state: ServiceExportState, { self, factsOf }: ResolveInput, rules: OutsideRules): Offer {
@@ -91,7 +107,14 @@ function describe(
 ): OutsideCluster {
   const addresses = chosenAddresses(resolved, exporter);
   const because = addresses.length > 0 ? whyChosen(exporter) : whyNotChosen(resolved, exporter, refused);
-  return { cluster: exporter.cluster, addresses, because, ...(refused !== undefined && { refused }) };
+  const { cluster, eligibility } = exporter;
+  return {
+    cluster,
+    addresses,
+    because,
+    ...(refused !== undefined && { refused }),
+    ...(eligibility?.kind === "recovering" && { heldUntil: isoTime(Math.ceil(eligibility.untilMs)) }),
+  };
 }
 
 /** An address record has no port, so an endpoint is listed only if it is chosen for all its ports. */
@@ -108,10 +131,12 @@ function chosenAddresses(resolved: ImportedService, exporter: ImportedCluster): 
   return [...new Set(chosen.map(({ endpoint }) => endpoint.address))];
 }
 
-function whyChosen({ record, eligibility }: ImportedCluster): string {
+function whyChosen(exporter: ImportedCluster): string {
+  const { record, eligibility } = exporter;
   const what = outsideTargetOf(record) === "Pods" ? "its ready pods" : "its load balancer";
   const note = eligibilityText(eligibility);
-  return note === "" ? what : `${what}, although it ${note}`;
+  if (note !== "") return `${what}, although it ${note}`;
+  return areNodesDown(exporter) ? `${what}, although ${NODES_DOWN}` : what;
 }
 
 function whyNotChosen(
@@ -126,12 +151,17 @@ function whyNotChosen(
     return `it has ${readyText(0, backingPods?.total ?? endpoints.length)}`;
   const note = eligibilityText(eligibility);
   if (note !== "") return `it ${note}`;
+  if (areNodesDown(exporter)) return NODES_DOWN;
   if (failover === undefined) return "it has none of the import's ports";
   if (policyTier === undefined) return "the policy has no tier for it";
   return weight === 0 ? "it has weight 0" : "the policy prefers other clusters";
 }
 
-function hasFailed({ eligibility }: ImportedCluster): boolean {
-  const kind = eligibility?.kind;
-  return kind === "unreachable" || kind === "expired" || kind === "unresponsive";
+function isSilent(exporter: ImportedCluster): boolean {
+  return (exporter.eligibility !== undefined && hasFailed(exporter.eligibility)) || areNodesDown(exporter);
+}
+
+/** @param exporter has a ready endpoint */
+function areNodesDown({ endpoints }: ImportedCluster): boolean {
+  return endpoints.every((each) => !each.endpoint.ready || isOnDownNode(each));
 }

@@ -35,7 +35,11 @@ export interface FailoverInput {
   readonly labels: Labels;
   /** The configured default policy. */
   readonly fallback?: FailoverRules;
-  readonly flapsOf: (cluster: ClusterId) => { readonly cluster?: Flaps; readonly service?: Flaps };
+  /** @param isOutside whether to count only the failures that clients outside the clusters have noticed */
+  readonly flapsOf: (
+    cluster: ClusterId,
+    isOutside?: boolean,
+  ) => { readonly cluster?: Flaps; readonly service?: Flaps };
   readonly probeResultOf: (cluster: ClusterId) => ProbeResult | undefined;
   /** Endpoints that do not respond to probes while others of the cluster do: see {@link isUnresponsive}. */
   readonly unresponsiveEndpoints: (cluster: ClusterId) => ReadonlySet<string>;

@@ -5,11 +5,15 @@ import type { FailoverPolicy } from "../../src/model/failover.ts";
 import type { ImportedService } from "../../src/model/imported-service.ts";
 import type { MemberView, PeerState } from "../../src/model/member.ts";
 import { type ClusterId, parseClusterId, parseServiceName, type ServiceName } from "../../src/model/names.ts";
+import type { PathEvidence } from "../../src/model/path.ts";
 import type { ServiceExportState } from "../../src/model/record.ts";
+import { OUTSIDE_ANNOTATION } from "../../src/model/well-known-labels.ts";
+import { resolveOutside } from "../../src/resolve/outside.ts";
 import { CART, EAST, makeEndpoint, makeState, NORTH, WEST, wishes } from "../resolve/builders.ts";
 import { VirtualClock } from "../support/virtual-clock.ts";
 
 const EXPIRE_AFTER_MS = 900_000;
+const OUTSIDE_RULES = { zone: "global.test", isNamespaceServed: () => true, whyRefused: () => undefined };
 
 function memberOf(cluster: ClusterId, verdict: PeerState, sinceMs: number): MemberView {
   return {
@@ -35,6 +39,7 @@ class Fixture {
   clusterIps: readonly string[] = ["10.96.0.7"];
   hasNamespace = true;
   probeResult: "responsive" | undefined;
+  pathEvidence: PathEvidence | undefined;
   policies: readonly FailoverPolicy[] = [];
   onResolved: () => void = () => {};
   readonly resolver = new Resolver({
@@ -52,6 +57,8 @@ class Fixture {
       namespaceExists: () => this.hasNamespace,
     },
     prober: { probeResultOf: () => this.probeResult, unresponsiveEndpoints: () => new Set() },
+    outside: { resolve: (input, exported) => resolveOutside(input, exported, OUTSIDE_RULES) },
+    pathEvidenceOf: () => this.pathEvidence,
     onResolved: (changes) => {
       this.batches.push(changes);
       this.onResolved();
@@ -80,6 +87,64 @@ class Fixture {
     return (west?.demotions ?? []).map(({ role }) => role);
   }
 }
+
+describe("Resolver with a zone for outside clients", () => {
+  const HOLD_MS = 5_000;
+
+  /** Both functions return which clients are sent to west afterwards. */
+  function start(hasPolicy: boolean) {
+    const fixture = new Fixture();
+    const tiers = [{ kind: "clusters", clusters: [EAST, WEST] }] as const;
+    const recoveryDelay = { initialMs: HOLD_MS, maxMs: HOLD_MS };
+    if (hasPolicy) fixture.policies = wishes({ rules: { tiers, recoveryDelay } }).policies;
+    const record = { annotations: [[OUTSIDE_ANNOTATION, "Pods"]] } as const;
+    fixture.states.set(
+      CART,
+      [EAST, WEST].map((cluster, at) => makeState(cluster, record, [makeEndpoint(`10.${at + 1}.0.1`)])),
+    );
+    const clients = (): string => {
+      const { addresses } = fixture.cart!.outside!.clusters.find(({ cluster }) => cluster === WEST)!;
+      return [fixture.westDemotions.length === 0 && "pods", addresses.length > 0 && "outside"]
+        .filter(Boolean)
+        .join(" and ");
+    };
+    return {
+      setWest: async (state: PeerState, evidence?: PathEvidence): Promise<string> => {
+        fixture.pathEvidence = evidence;
+        await fixture.members(state, fixture.clock.wall());
+        return clients();
+      },
+      wait: async (ms: number): Promise<string> => {
+        await fixture.clock.advance(ms);
+        await fixture.resolver.settled();
+        return clients();
+      },
+    };
+  }
+
+  test("a broken path from this cluster moves no outside clients, also after it is repaired", async () => {
+    const { setWest } = start(true);
+    assert.equal(await setWest("connected"), "pods and outside");
+    for (const state of ["connected", "suspect", "relayed", "restarting", "connected"] as const)
+      assert.equal(await setWest(state, "unresponsive"), "outside", state);
+    assert.equal(await setWest("connected"), "outside");
+  });
+
+  test("a cluster that is shut down in order loses its outside clients for good", async () => {
+    const { setWest } = start(false);
+    assert.equal(await setWest("connected"), "pods and outside");
+    for (const state of ["restarting", "suspect", "unreachable"] as const)
+      assert.equal(await setWest(state, "unresponsive"), "", state);
+  });
+
+  test("outside clients return to a cluster after the hold, although the path stays broken", async () => {
+    const { setWest, wait } = start(true);
+    await setWest("connected", "unresponsive");
+    assert.equal(await setWest("unreachable", "unresponsive"), "");
+    assert.equal(await setWest("connected", "unresponsive"), "");
+    assert.equal(await wait(HOLD_MS), "outside");
+  });
+});
 
 describe("Resolver during a suspicion timeout", () => {
   async function setWest(

@@ -171,6 +171,19 @@ test("resolveOutside leaves out a load balancer without a ready pod", () => {
   assert.equal(clusterOf(name, EAST).because, "it has 0 of 2 endpoints ready");
 });
 
+test("resolveOutside leaves out addresses whose nodes are down, says so, and keeps the last ones", () => {
+  for (const value of ["LoadBalancer", "Pods"]) {
+    const down = exported(WEST, value, {}, { isNodeDown: true });
+    const name = outside([BOTH[0]!, down]);
+    assert.deepEqual([addressesOf(name), name?.stale], [[EAST_LB], false]);
+    assert.equal(clusterOf(name, WEST).because, "the nodes of its ready pods are down");
+    const last = outside([exported(EAST, undefined), down]);
+    assert.deepEqual(addressesOf(last), value === "Pods" ? ["10.2.0.1", "10.2.0.2"] : [WEST_LB]);
+    assert.equal(last?.stale, true);
+    assert.match(clusterOf(last, WEST).because, /, although the nodes of its ready pods are down$/);
+  }
+});
+
 test("resolveOutside does not give half of the answers to a cluster with 5 % of the weight", () => {
   const weights = [
     { cluster: EAST, weight: 95 },

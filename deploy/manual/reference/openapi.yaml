@@ -369,7 +369,7 @@ components:
       properties:
         name: {type: string}
         exists: {type: boolean, description: False if outside.namespaces lacks the namespace.}
-        stale: {type: boolean, description: Whether all addresses are in clusters that do not answer.}
+        stale: {type: boolean, description: Whether all addresses are in clusters or on nodes that do not answer.}
         clusters:
           type: array
           items:
@@ -380,6 +380,7 @@ components:
               addresses: {type: array, description: Its addresses to which the name resolves., items: {type: string}}
               because: {type: string}
               refused: {type: string, description: Why addresses that it offers cannot be published.}
+              heldUntil: {type: string, format: date-time, description: "It failed recently, and is only a last resort until then."}
     Xds:
       type: object
       description: The gRPC clients of this replica. Absent without xds.listen, and before the first sync.

@@ -18,6 +18,11 @@ export interface ClusterFacts {
   readonly sinceMs: number;
   /** Present only where the path check contradicts the peer state, or has demoted the cluster before it became unreachable. */
   readonly pathEvidence?: PathEvidence;
+  /**
+   * The endpoints were `unresponsive` while the cluster's daemon was in contact. So the cluster runs, and the evidence concerns
+   * only clients in this cluster.
+   */
+  readonly isOnlyPathBroken?: true;
   readonly restriction?: LocalRestriction;
   /** If absent, {@link DEFAULT_WEIGHT} applies. */
   readonly weight?: number;
@@ -33,4 +38,10 @@ export function effectivePeerState({
   restoredVerdict,
 }: Pick<ClusterFacts, "verdict" | "restoredVerdict">): PeerState {
   return verdict === "unknown" ? (restoredVerdict ?? verdict) : verdict;
+}
+
+/** Returns the facts that apply to clients outside the clusters, which do not use the path from this cluster. */
+export function seenFromOutside(facts: ClusterFacts): ClusterFacts {
+  const { isOnlyPathBroken, pathEvidence: _, ...rest } = facts;
+  return isOnlyPathBroken ? rest : facts;
 }

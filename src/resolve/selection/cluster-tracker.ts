@@ -3,7 +3,7 @@ import type { MemberPolicy, MemberView, PeerState, RestoredMember } from "../../
 import { isReachable } from "../../model/member.ts";
 import type { ClusterId, ServiceName } from "../../model/names.ts";
 import type { PathEvidence } from "../../model/path.ts";
-import { type ClusterFacts, effectivePeerState } from "./cluster-facts.ts";
+import { type ClusterFacts, effectivePeerState, seenFromOutside } from "./cluster-facts.ts";
 import { trafficRestrictionOf, weightOf } from "./drain-and-weight.ts";
 import { FlapDamping, type Flaps } from "./flap-damping.ts";
 import { IsolationLog } from "./isolation-log.ts";
@@ -65,7 +65,10 @@ export class ClusterTracker {
     for (const cluster of new Set([...before.keys(), ...this.#facts.keys()])) {
       if (isDeepStrictEqual(before.get(cluster), this.#facts.get(cluster))) continue;
       changed.add(cluster);
-      this.#countFlap(cluster, nowMs);
+      const facts = this.#facts.get(cluster);
+      if (facts === undefined) continue;
+      this.#countFlap(cluster, facts, nowMs);
+      this.#countFlap(outsideFlapKey(cluster), seenFromOutside(facts), nowMs);
     }
     const allUnreachableSinceMs = this.#findTotalOutage([...this.#facts.values()]);
     if (allUnreachableSinceMs !== this.#allUnreachableSinceMs)
@@ -105,12 +108,14 @@ export class ClusterTracker {
     this.#flaps.forget(flapKey(service, cluster));
   }
 
+  /** @param isOutside whether to count only the failures that clients outside the clusters have noticed */
   flapsOf(
     service: ServiceName,
     cluster: ClusterId,
     nowMs: number,
+    isOutside = false,
   ): { readonly cluster?: Flaps; readonly service?: Flaps } {
-    const ofCluster = this.#flaps.flapsOf(cluster, nowMs);
+    const ofCluster = this.#flaps.flapsOf(isOutside ? outsideFlapKey(cluster) : cluster, nowMs);
     const ofService = this.#flaps.flapsOf(flapKey(service, cluster), nowMs);
     return { ...(ofCluster && { cluster: ofCluster }), ...(ofService && { service: ofService }) };
   }
@@ -131,7 +136,11 @@ export class ClusterTracker {
       verdict,
       ...(verdict === "unknown" && restored && { restoredVerdict: restored.verdict }),
     };
-    const pathEvidence = self ? undefined : this.#pathEvidenceOf(cluster, effectivePeerState(states));
+    const state = effectivePeerState(states);
+    const pathEvidence = self ? undefined : this.#pathEvidenceOf(cluster, state);
+    const isOnlyPathBroken =
+      pathEvidence === "unresponsive" &&
+      (state === "connected" || state === "relayed" || this.#facts.get(cluster)?.isOnlyPathBroken);
     return {
       cluster,
       region,
@@ -140,6 +149,7 @@ export class ClusterTracker {
       ...states,
       sinceMs,
       ...(pathEvidence !== undefined && { pathEvidence }),
+      ...(isOnlyPathBroken && { isOnlyPathBroken }),
       ...(restriction !== undefined && { restriction }),
       ...(weight !== undefined && { weight }),
       ...(rttBand !== undefined && { rttBand }),
@@ -167,14 +177,10 @@ export class ClusterTracker {
     return this.#rtts.getOrInsertComputed(cluster, () => new ShortestRtt()).add(rttMs, nowMs);
   }
 
-  #countFlap(cluster: ClusterId, nowMs: number): void {
-    const facts = this.#facts.get(cluster);
-    if (facts === undefined) return;
-    const { verdict, pathEvidence } = facts;
+  #countFlap(key: string, { verdict, pathEvidence }: ClusterFacts, nowMs: number): void {
     if (pathEvidence === "unresponsive" || (verdict === "unreachable" && pathEvidence === undefined))
-      this.#flaps.recordFailure(cluster, nowMs);
-    else if (pathEvidence === "responsive" || isReachable(verdict))
-      this.#flaps.recordRecovery(cluster, nowMs);
+      this.#flaps.recordFailure(key, nowMs);
+    else if (pathEvidence === "responsive" || isReachable(verdict)) this.#flaps.recordRecovery(key, nowMs);
   }
 
   #findTotalOutage(clusters: readonly ClusterFacts[]): number | undefined {
@@ -189,4 +195,8 @@ export class ClusterTracker {
 
 function flapKey(service: ServiceName, cluster: ClusterId): string {
   return `${service} ${cluster}`;
+}
+
+function outsideFlapKey(cluster: ClusterId): string {
+  return `outside ${cluster}`;
 }

@@ -17,7 +17,7 @@ const program = `${folder}/src/cli/image-main.js`;
 
 before(() => writeBundle(folder, "image"));
 
-test("the bundled daemon answers names, serves the status page and xDS, and sends traces", async () => {
+test("the bundled daemon answers names, serves the status page, xDS and the outside zone, and sends traces", async () => {
   const paths = new Set<string | undefined>();
   await using collector = createServer((request, response) => {
     paths.add(request.url);
@@ -25,9 +25,16 @@ test("the bundled daemon answers names, serves the status page and xDS, and send
   }).listen(0, "127.0.0.1");
   await once(collector, "listening");
   const tracing = { endpoint: `http://127.0.0.1:${(collector.address() as AddressInfo).port}`, sample: 1 };
+  const outside = {
+    listen: "127.0.0.1:0",
+    zone: "global.example.com",
+    nameServers: ["ns.example.com"],
+    namespaces: ["shop"],
+    allow: ["127.0.0.0/8"],
+  };
   await using clusters = await openDemoClusters(
     [],
-    { tracing, xdsPortOf: () => 0 },
+    { tracing, outside, xdsPortOf: () => 0 },
     { programOf: () => program },
   );
   exportService(clusters.of("east"), "orders");
@@ -39,6 +46,9 @@ test("the bundled daemon answers names, serves the status page and xDS, and send
   const target = "orders.shop.svc.clusterset.local:80";
   using client = new AdsClient(parseHostPort((await status(north)).xds!.listening)!.port).watch([target]);
   await eventually("xDS has endpoints", () => (client.chosen.get(target)?.length ?? 0) > 0);
+  await eventually("the outside zone answers", async () =>
+    /UDP: answered/.test((await status(north)).outside!.selfCheck.message),
+  );
   await eventually("a trace arrives", () => paths.has("/v1/traces"));
 });
 
