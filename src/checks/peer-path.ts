@@ -84,10 +84,9 @@ export class PeerPath {
   conclude(nowMs: number, isWatched: boolean): void {
     this.#hasWorked ||= this.daemons.some(isResponding);
     this.#hasAnyEndpointResponded ||= this.endpoints.some(isResponding);
-    for (const each of this.endpoints)
-      each.isBlocked =
-        !each.hasResponded && (each.isBlocked || (isSilent(each) && this.downSinceMs === undefined));
     if (!this.daemons.some(isPending)) this.#confirmSilence(nowMs);
+    for (const each of this.endpoints)
+      each.isBlocked = !isResponding(each) && (each.isBlocked || this.#refusesCheck(each));
     if (this.#options.movesTraffic) {
       const isUnresponsive = this.#isUnresponsive();
       if (this.evidence === "unresponsive" && !isUnresponsive) this.#startOver();
@@ -125,16 +124,25 @@ export class PeerPath {
     recheck(this.endpoints);
   }
 
+  /** Whether an endpoint is silent although its cluster runs. If it has responded before, the path must be known to work, too. */
+  #refusesCheck(endpoint: EndpointTarget): boolean {
+    if (!isSilent(endpoint) || this.downSinceMs !== undefined) return false;
+    const isLater = ({ last }: Target) => last!.error === undefined && last!.atMs > endpoint.last!.atMs;
+    return !endpoint.hasResponded || (this.daemons.every(isResponding) && this.daemons.some(isLater));
+  }
+
   /** Only an endpoint that has responded before is a witness: a NetworkPolicy may refuse the daemon, and admit the clients. */
   #isUnresponsive(): boolean {
     const { daemons, endpoints, peerState } = this;
     // A daemon that is shutting down still responds for some seconds, but no longer withdraws endpoints.
     const activeDaemons = peerState === "restarting" ? [] : daemons;
     if ([...activeDaemons, ...endpoints].some(isResponding)) return false;
+    // The silence of connected daemons is no evidence if their port has always been blocked.
+    if (this.downSinceMs === undefined && !this.#hasWorked) return false;
     if (this.evidence === "unresponsive") return true;
     // For a suspected peer, gossip is about to decide, and its decision respects `onIsolation: Freeze`.
     if (peerState === "suspect" || !activeDaemons.every(isSilent)) return false;
-    const witnesses = endpoints.filter(({ hasResponded }) => hasResponded);
+    const witnesses = endpoints.filter(({ hasResponded, isBlocked }) => hasResponded && !isBlocked);
     if (witnesses.length > 0) return witnesses.every(isSilent);
     // This replica has started during the outage, and relies on the witnesses of the leader.
     const isAllSilent = endpoints.length > 0 && [...daemons, ...endpoints].every(isSilent);

@@ -75,7 +75,7 @@ export class Target implements HostPort {
 export class EndpointTarget extends Target implements RealEndpoint {
   readonly service: RealEndpoint["service"];
   readonly node: RealEndpoint["node"];
-  /** Whether it has never responded, although its cluster was running. A NetworkPolicy probably refuses the daemon. */
+  /** Whether it failed while its cluster was running, and has not responded since. A NetworkPolicy probably refuses the daemon. */
   isBlocked = false;
 
   constructor(endpoint: RealEndpoint) {

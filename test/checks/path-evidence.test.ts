@@ -122,6 +122,57 @@ test("PathCheck ends a demotion with the peer's restart, if a newer NetworkPolic
   assert.deepEqual(world.evidence, ["unresponsive", undefined]);
 });
 
+test("PathCheck drops witnesses that fail while the daemons respond, until they respond again", async () => {
+  using world = new World();
+  const restartDaemons = async () => {
+    const { isDropped } = world;
+    world.isDropped = () => true;
+    world.setWest("restarting");
+    await world.run(10);
+    world.isDropped = isDropped;
+    world.setWest("connected");
+    await world.run(40);
+  };
+  await world.run(10);
+  world.isDropped = (host) => !isDaemon(host);
+  await restartDaemons();
+  await restartDaemons();
+  assert.deepEqual(world.evidence, ["unresponsive", undefined]);
+  world.isDropped = () => false;
+  await world.run(15);
+  world.isDropped = () => true;
+  await world.run(BROKEN_PATH_SECONDS);
+  assert.equal(world.check.evidenceOf(WEST), "unresponsive");
+});
+
+test("PathCheck keeps its witnesses if a repaired path breaks again before they respond", async () => {
+  using world = new World();
+  await world.run(10);
+  world.isDropped = () => true;
+  await world.run(20);
+  world.isDropped = (host) => !isDaemon(host);
+  while (world.west.evidence !== undefined) await world.run(0.5);
+  await world.run(0.5);
+  world.isDropped = () => true;
+  await world.run(BROKEN_PATH_SECONDS);
+  assert.deepEqual(world.evidence, ["unresponsive", undefined, "unresponsive"]);
+});
+
+test("PathCheck demotes no connected cluster whose daemons have never responded to it", async () => {
+  using world = new World();
+  world.isDropped = isDaemon;
+  await world.run(10);
+  world.isDropped = () => true; // A new NetworkPolicy refuses the daemon.
+  world.setWest("connected", ["10.2.0.3"]);
+  await world.run(30);
+  assert.deepEqual(world.evidence, []);
+  world.setWest("restarting");
+  await world.run(10);
+  world.setWest("connected");
+  await world.run(10);
+  assert.deepEqual(world.evidence, ["unresponsive", undefined]);
+});
+
 test("PathCheck vouches for a silent cluster at once, and only while all endpoints that admit it respond", async () => {
   using world = new World();
   world.isDropped = (host) => host === PODS[0];
