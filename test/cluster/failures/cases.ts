@@ -34,11 +34,12 @@ export interface Failure extends Change {
 }
 
 export const FAILURES: readonly Failure[] = [
+  // This case is first, because gossip turns its fast detection off for a peer with several outages in the last minutes.
+  { name: "a cluster fails in a set of two", limitSeconds: 4, apply: cutOff },
   nodeFailure("a node fails", 6, { nodes: [2], leader: 0 }),
   nodeFailure("one of three zones fails", 6, { nodes: [2, 3], leader: 0 }),
   nodeFailure("the leader's node fails", 13, { nodes: [2], leader: 2 }),
   nodeFailure("the leader's zone fails", 13, { nodes: [2, 3], leader: 2 }),
-  { name: "a cluster fails in a set of two", limitSeconds: 4, apply: cutOff },
   {
     name: "the path between pods drops packets, while the daemons stay connected",
     limitSeconds: 10,

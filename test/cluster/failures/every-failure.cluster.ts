@@ -15,6 +15,8 @@ import { waitFor } from "../wait.ts";
 import { type Change, FAILURES, type Failure, HARMLESS_CHANGES, NAMESPACE } from "./cases.ts";
 
 const TARGET = "TCP";
+/** The Service in the client's own cluster, which Causeway does not touch. If it loses connections, the machine has stalled. */
+const CONTROL = "control";
 /** A failover is complete when no connection has been lost for this time. */
 const STEADY_MS = 5_000;
 /** The client is observed for this time after a harmless change, because a wrong conclusion would need some seconds. */
@@ -31,7 +33,9 @@ before(async () => {
   await Promise.all([join([server, client]), deploy(server), deploy(client)]);
   const readIp = async () => (await client.serviceImport(NAMESPACE, HELLO))?.spec.ips?.[0];
   await Promise.all([server, client].map((cluster) => cluster.export(NAMESPACE, HELLO)));
-  traffic = new Traffic(client, { [TARGET]: `tcp=${await waitFor("the ClusterSet IP", readIp, WAIT)}` });
+  const clusterSetIp = await waitFor("the ClusterSet IP", readIp, WAIT);
+  const ownIp = await client.kubectl.ok(`-n ${NAMESPACE} get service ${HELLO} -o jsonpath={.spec.clusterIP}`);
+  traffic = new Traffic(client, { [TARGET]: `tcp=${clusterSetIp}`, [CONTROL]: `tcp=${ownIp}` });
 });
 after(() => traffic?.[Symbol.dispose]());
 
@@ -105,6 +109,7 @@ async function applyHarmless(t: TestContext, change: Change): Promise<void> {
   const { lost, sent, lastLostMs } = traffic.stats(TARGET, startMs);
   const gap = longestGap(traffic.podsSince(startMs, TARGET));
   t.diagnostic(`${lost} of ${sent} connections lost; at most ${gap} in a row did not reach ${server.id}`);
+  t.diagnostic(`${traffic.stats(CONTROL, startMs).lost} connections lost without Causeway`);
   assert.equal(lost, 0, `lost a connection after ${seconds(lastLostMs)}`);
   // About half of the connections reach the server, so such a series is no accident.
   assert.ok(gap < 60, `traffic left ${server.id}`);
