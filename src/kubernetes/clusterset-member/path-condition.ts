@@ -1,6 +1,7 @@
 import type { MemberView } from "../../model/member.ts";
 import type { PathState, StoredPath } from "../../model/path.ts";
 import { type DesiredCondition, readConditions } from "../objects/conditions.ts";
+import { timeMs } from "../objects/json.ts";
 import type { ClusterSetMemberObject } from "../objects/types.ts";
 
 const TYPE = "PodsReachable";
@@ -26,4 +27,10 @@ export function readStoredPath(member: ClusterSetMemberObject | undefined): Stor
   const condition = readConditions(member).find(({ type }) => type === TYPE);
   if (condition === undefined || condition.status === "Unknown") return "unknown";
   return condition.reason === UNRESPONSIVE ? "unresponsive" : "worked";
+}
+
+/** @returns undefined unless the condition reports a broken path */
+export function readPathBrokenSinceMs(member: ClusterSetMemberObject): number | undefined {
+  const condition = readConditions(member).find(({ type }) => type === TYPE);
+  return condition?.status === "False" ? timeMs(condition.lastTransitionTime) : undefined;
 }

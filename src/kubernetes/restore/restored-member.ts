@@ -1,5 +1,6 @@
 import type { PeerState, RestoredMember } from "../../model/member.ts";
 import { isClusterId } from "../../model/names.ts";
+import { readPathBrokenSinceMs } from "../clusterset-member/path-condition.ts";
 import { readHead, readProof } from "../clusterset-member/stored-head.ts";
 import { defined, fields, integer, items, text, textOrNone, timeMs } from "../objects/json.ts";
 import type { ClusterSetMemberObject } from "../objects/types.ts";
@@ -19,7 +20,8 @@ const VERDICTS: ReadonlySet<string> = new Set<PeerState>([
  * Reads the last known state of a member from its status, after a restart.
  * @returns undefined if the cluster has never joined
  */
-export function readRestoredMember({ meta, status }: ClusterSetMemberObject): RestoredMember | undefined {
+export function readRestoredMember(member: ClusterSetMemberObject): RestoredMember | undefined {
+  const { meta, status } = member;
   const verdict = text(status.verdict);
   if (!isClusterId(meta.name) || !isWrittenVerdict(verdict)) return undefined;
   return defined({
@@ -36,6 +38,7 @@ export function readRestoredMember({ meta, status }: ClusterSetMemberObject): Re
     head: readHead(status.head),
     proof: readProof(fields(status.head).proof),
     trustedFromMs: timeMs(status.certificatesNotBefore),
+    pathBrokenSinceMs: readPathBrokenSinceMs(member),
   });
 }
 

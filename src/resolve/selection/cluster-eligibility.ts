@@ -24,7 +24,7 @@ interface EligibilityRules {
 }
 
 /** Clusters that became unreachable at most this long before `frozenSinceMs` belong to the same outage, and are frozen too. */
-const SAME_OUTAGE_MS = 60_000;
+export const SAME_OUTAGE_MS = 60_000;
 
 export function eligibilityOf(facts: ClusterFacts, rules: EligibilityRules): Eligibility {
   const eligibility = checkReachability(facts, rules);

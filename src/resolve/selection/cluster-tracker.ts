@@ -3,6 +3,7 @@ import type { MemberPolicy, MemberView, PeerState, RestoredMember } from "../../
 import { isReachable } from "../../model/member.ts";
 import type { ClusterId, ServiceName } from "../../model/names.ts";
 import type { PathEvidence } from "../../model/path.ts";
+import { SAME_OUTAGE_MS } from "./cluster-eligibility.ts";
 import { type ClusterFacts, effectivePeerState, seenFromOutside } from "./cluster-facts.ts";
 import { trafficRestrictionOf, weightOf } from "./drain-and-weight.ts";
 import { FlapDamping, type Flaps } from "./flap-damping.ts";
@@ -14,7 +15,7 @@ const NO_LOCATION = { region: "", zone: "", network: "" };
 /** State of a cluster from before this daemon restarted. It applies until the daemon receives current data. */
 export type RestoredFacts = Pick<
   RestoredMember,
-  "cluster" | "verdict" | "sinceMs" | "region" | "zone" | "network" | "rttMs"
+  "cluster" | "verdict" | "sinceMs" | "region" | "zone" | "network" | "rttMs" | "pathBrokenSinceMs"
 >;
 
 interface ClusterTrackerOptions {
@@ -161,8 +162,16 @@ export class ClusterTracker {
   #pathEvidenceOf(cluster: ClusterId, state: PeerState): PathEvidence | undefined {
     const evidence = this.#options.pathEvidenceOf?.(cluster);
     if (isReachable(state)) return evidence === "unresponsive" ? evidence : undefined;
-    const wasKnown = evidence === this.#facts.get(cluster)?.pathEvidence;
+    const before = this.#facts.get(cluster);
+    const wasKnown =
+      before === undefined ? this.#hadPathBrokenFirst(cluster) : evidence === before.pathEvidence;
     return state === "unreachable" && (evidence === "responsive" || wasKnown) ? evidence : undefined;
+  }
+
+  /** Whether the path had broken before the outage that made the cluster unreachable, all before this daemon restarted. */
+  #hadPathBrokenFirst(cluster: ClusterId): boolean {
+    const { pathBrokenSinceMs = Number.POSITIVE_INFINITY, sinceMs = 0 } = this.#restored.get(cluster) ?? {};
+    return pathBrokenSinceMs < sinceMs - SAME_OUTAGE_MS;
   }
 
   #rttBandOf(cluster: ClusterId, rttMs: number | undefined): number | undefined {

@@ -189,12 +189,13 @@ for (const { title, local, reported, expected } of [
 function eligibilities(
   steps: readonly (readonly [PeerState, PathEvidence?])[],
   isFrozen = false,
+  restored: readonly RestoredFacts[] = [],
 ): readonly string[] {
   let evidence: PathEvidence | undefined;
   const common = { self: EAST, expireAfterMs: 15 * MINUTE_MS };
   const tracker = new ClusterTracker({
     ...common,
-    restored: [],
+    restored,
     policyOf: () => NO_POLICY,
     pathEvidenceOf: () => evidence,
   });
@@ -237,4 +238,16 @@ test("onIsolation: Freeze keeps a cluster as it was before the isolation, whatev
     ),
     ["unresponsive", "unreachable"],
   );
+});
+
+test("onIsolation: Freeze keeps a demotion from before the isolation when the daemon restarts", () => {
+  const afterRestart = (pathBrokenSinceMs: number) => {
+    const location = { region: "", zone: "", network: "" };
+    const west = { cluster: WEST, verdict: "unreachable", sinceMs: NOW_MS, ...location } as const;
+    const steps = (["unknown", "unreachable"] as const).map((state) => [state, "unresponsive"] as const);
+    return eligibilities(steps, true, [{ ...west, pathBrokenSinceMs }]);
+  };
+  assert.deepEqual(afterRestart(NOW_MS - 2 * MINUTE_MS), ["unreachable", "unreachable"]);
+  // The path check can notice the isolation some seconds before gossip does.
+  assert.deepEqual(afterRestart(NOW_MS - 5_000), ["frozen", "frozen"]);
 });
