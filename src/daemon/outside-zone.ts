@@ -29,6 +29,8 @@ export class OutsideZone implements AsyncDisposable {
   readonly #rules: OutsideRules;
   /** The services that have a name in the zone. */
   readonly #served = new Set<ServiceName>();
+  /** Services without addresses. They get no name until every member has sent its exports, which may have addresses. */
+  readonly #withheld = new Map<ServiceName, ImportedService>();
   #isComplete = false;
 
   private constructor(components: Components, server: DnsServer) {
@@ -69,7 +71,10 @@ export class OutsideZone implements AsyncDisposable {
   update(changes: ResolvedChanges): void {
     const own = new Map<ServiceName, ImportedService | undefined>();
     for (const [service, imported] of changes) {
-      if (imported?.outside?.exists) {
+      this.#withheld.delete(service);
+      if (imported?.outside?.exists && !this.#isComplete && !hasAddress(imported.outside))
+        this.#withheld.set(service, imported);
+      if (imported?.outside?.exists && !this.#withheld.has(service)) {
         this.#served.add(service);
         own.set(service, imported);
       } else if (this.#served.delete(service)) own.set(service, undefined);
@@ -93,6 +98,7 @@ export class OutsideZone implements AsyncDisposable {
       return;
     await resolver?.settled();
     this.#isComplete = true;
+    this.update(new Map(this.#withheld));
     this.#server.expectServices(false);
   }
 
@@ -118,4 +124,8 @@ export class OutsideZone implements AsyncDisposable {
     await this.#selfCheck[Symbol.asyncDispose]();
     await this.#server.close();
   }
+}
+
+function hasAddress({ clusters }: OutsideName): boolean {
+  return clusters.some(({ addresses }) => addresses.length > 0);
 }
