@@ -3,9 +3,12 @@ import { after, test } from "node:test";
 import { buildOverview } from "../../../src/http/page/overview.ts";
 import type { Upstream } from "../../../src/http/page/views.ts";
 import { serveUi } from "../../../src/http/ui-server.ts";
+import { parseServiceName } from "../../../src/model/names.ts";
+import type { AttachmentReport } from "../../../src/resolve/report/attachment-report.ts";
 import { facts, imported, member } from "../../http/facts.ts";
 import { largeClusterset } from "../../http/page/large-clusterset.ts";
 import { serveSources, upstreamAt } from "../../http/sources.ts";
+import { CART, EAST, WEST } from "../../resolve/builders.ts";
 import { click, inspectPage, openPage, startBrowser, untilText } from "./browser.ts";
 
 const browser = await startBrowser();
@@ -80,6 +83,37 @@ test("the page shows a broken path as critical only while it receives traffic", 
   const pathOf = (cluster: string) => `#clusters tr:has-text("${cluster}") [title="No longer reached"]`;
   await untilText(page, `${pathOf("north")} > .critical`, "broken");
   await untilText(page, `${pathOf("west")} > .warning`, "broken, not in use");
+});
+
+test("the page lists attached Services, and its forecast includes them", async () => {
+  const alias = parseServiceName("shop/cart-west");
+  const cart: AttachmentReport = {
+    service: CART,
+    import: CART,
+    attached: true,
+    keepsOwnPods: true,
+    rule: "",
+    shares: [{ cluster: EAST, percent: 100 }],
+    reserve: [WEST],
+    problems: [],
+  };
+  const shares = [{ cluster: WEST, percent: 100 }];
+  const attached = [cart, { ...cart, service: alias, keepsOwnPods: false, shares, reserve: [] }];
+  await using daemon = await serveSources({
+    status: () => facts({ imports: [{ imported: imported(CART) }], attached }),
+    whatIf: async () => ({
+      services: 1,
+      nothing: [],
+      lastResort: [],
+      moved: [],
+      attached: [{ service: alias, import: CART, kind: "nothing", before: WEST, losesOwnPods: false }],
+    }),
+  });
+  await using page = await openPage(browser, `${daemon.url}?without=west`);
+  await untilText(page, "#services tr", /shop\/cart.*attached to cart.*Normal.*east 100 %.*west in reserve/);
+  await untilText(page, "#what-if", /1 service would have no endpoints.*Service shop\/cart-west/);
+  await untilText(page, "#what-if", "1 of 1 import would not change");
+  await inspectPage(page, "attached");
 });
 
 test("the page sends no request while its tab is hidden", async () => {

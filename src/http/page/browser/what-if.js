@@ -79,8 +79,14 @@ function ForecastResult({ url }) {
  * @param {Forecast} forecast
  * @param {Date} at
  */
-function consequences({ services, nothing, lastResort, moved, reduced = [] }, at) {
-  const sameCount = services - nothing.length - lastResort.length - moved.length - reduced.length;
+function consequences({ services, reduced: fewer = [], attached = [], ...forecast }, at) {
+  const imports = [...forecast.nothing, ...forecast.lastResort, ...forecast.moved, ...fewer];
+  const all = [...imports, ...attached.map((each) => ({ ...each, service: `Service ${each.service}` }))];
+  const nothing = all.filter((each) => each.kind === "nothing");
+  const lastResort = all.filter((each) => each.kind === "lastResort");
+  const moved = all.filter((each) => each.kind === "moved");
+  const reduced = all.filter((each) => each.kind === "reduced");
+  const same = `${numberText(services - imports.length)} of ${numberText(services)} ${services === 1 ? "import" : "imports"}`;
   return [
     serviceList("critical", "would have no endpoints", nothing, ({ before }) => `is now served by ${before}`),
     serviceList("warning", "would have only a last resort", lastResort, ({ because }) =>
@@ -93,9 +99,7 @@ function consequences({ services, nothing, lastResort, moved, reduced = [] }, at
       reduced,
       ({ before, after }) => `${after} of ${before} left`,
     ),
-    note(
-      `${numberText(sameCount)} of ${numberText(services)} would not change. Calculated at ${timeText(at)}.`,
-    ),
+    note(`${same} would not change. Calculated at ${timeText(at)}.`),
   ];
 }
 
