@@ -1,4 +1,4 @@
-import { fields } from "../kubernetes/objects/json.ts";
+import { fields, omit } from "../kubernetes/objects/json.ts";
 import { apiVersionOf, resourceName, SERVICE_EXPORTS } from "../kubernetes/objects/resources.ts";
 import { isDnsLabel, isPlatformNamespace } from "../model/names.ts";
 import { ATTACH_ANNOTATION, MANAGED_BY_LABEL } from "../model/well-known-labels.ts";
@@ -31,6 +31,8 @@ const OPTIONS = {
   "all-namespaces": { type: "boolean", short: "A", default: false },
   "dry-run": { type: "boolean", default: false },
 } as const;
+
+const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration";
 
 interface Selection {
   readonly names: readonly string[];
@@ -137,11 +139,11 @@ async function plan(
   const wanted = selected
     .filter((service) => !left.has(keyOf(service)))
     .map((service) => exportOf(service, apiVersion));
-  const exported = new Set((await list(resourceName(SERVICE_EXPORTS))).map(keyOf));
+  const exported = new Map((await list(resourceName(SERVICE_EXPORTS))).map((each) => [keyOf(each), each]));
   return {
     kubectl,
     missing: wanted.filter((each) => !exported.has(keyOf(each))),
-    existing: wanted.filter((each) => exported.has(keyOf(each))),
+    existing: wanted.flatMap((each) => exported.get(keyOf(each)) ?? []).map(toManifest),
     skipped,
   };
 }
@@ -176,6 +178,19 @@ async function findApiVersion(kubectl: Kubectl): Promise<string> {
 
 function exportOf({ metadata: { name, namespace = "" } }: KubeObject, apiVersion: string): KubeObject {
   return { apiVersion, kind: "ServiceExport", metadata: { name, namespace } };
+}
+
+/** Keeps what users have set on an existing ServiceExport: applying a manifest without these fields would remove them. */
+function toManifest({ apiVersion, kind, metadata, spec }: KubeObject): KubeObject {
+  const { name, namespace = "", labels } = metadata;
+  const annotations = omit(metadata.annotations, [LAST_APPLIED]);
+  const hasFields = (value: unknown) => Object.keys(fields(value)).length > 0;
+  return {
+    apiVersion,
+    kind,
+    metadata: { name, namespace, ...(labels && { labels }), ...(hasFields(annotations) && { annotations }) },
+    ...(hasFields(spec) && { spec }),
+  };
 }
 
 function keyOf({ metadata }: KubeObject): string {

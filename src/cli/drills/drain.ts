@@ -1,11 +1,5 @@
 import { parseClusterId } from "../../model/names.ts";
-import {
-  type ForecastReport,
-  forecastLines,
-  healthOfForecast,
-  readForecast,
-  withOwnPodsRunning,
-} from "../inspect/forecast.ts";
+import { forDrain, forecastLines, readForecast } from "../inspect/forecast.ts";
 import { daemonTimeMs } from "../inspect/status-report.ts";
 import { type Cluster, identifyClusters, membersWithoutContext } from "../operate/clusterset.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
@@ -13,7 +7,6 @@ import { encodeReason } from "../operate/drain-reason.ts";
 import { parseDurationMs } from "../operate/flags.ts";
 import { worstOf } from "../operate/health.ts";
 import { answerLines } from "../operate/session.ts";
-import { shorten } from "../operate/text.ts";
 import { usageError } from "../options.ts";
 import { drainStateLine, readDrainStates, writeDrain } from "./member-drain.ts";
 
@@ -59,10 +52,7 @@ export const command: Command = defineCommand({
     );
     const predicted = worstOf(forecasts.map(({ health }) => health));
     output.progress(
-      ...answerLines(forecasts, (each) => [
-        ...forecastLines(each, output.isWide),
-        ...shorten(each.staying.map(stayingLine), output.isWide).map((line) => `  ${line}`),
-      ]),
+      ...answerLines(forecasts, (each) => forecastLines(each, output.isWide)),
       ...(values.local ? [] : uncheckedLines(all)),
       "",
     );
@@ -99,19 +89,6 @@ export const command: Command = defineCommand({
     return health;
   },
 });
-
-/** A drain is no failure: the attached Services in the drained cluster keep sending traffic to their own pods (`staying`). */
-function forDrain(report: ForecastReport): ForecastReport & { readonly staying: readonly string[] } {
-  const forecast = withOwnPodsRunning(report.forecast);
-  const staying = (report.forecast.attached ?? []).flatMap(({ service, losesOwnPods }) =>
-    losesOwnPods ? service : [],
-  );
-  return { health: healthOfForecast(forecast), forecast, staying };
-}
-
-function stayingLine(service: string): string {
-  return `STAYS         Service ${service}: its own pods keep their traffic until you stop them`;
-}
 
 /**
  * Returns the clusters in which to set the drain. If it is set in the drained cluster itself, all clusters move their traffic. If

@@ -1,5 +1,5 @@
 import type { Forecast } from "../../resolve/what-if.ts";
-import { forecastLines, listEndangered, readForecast } from "../inspect/forecast.ts";
+import { forDrain, forecastLines, listEndangered, readForecast } from "../inspect/forecast.ts";
 import type { Cluster } from "../operate/clusterset.ts";
 import type { Health } from "../operate/health.ts";
 import { oneLine, type Session } from "../operate/session.ts";
@@ -60,7 +60,8 @@ async function predict(session: Session, expectation: Expectation): Promise<Obse
   const { observer, loss, peer, isIsolated } = expectation;
   const before = await takeSnapshot(observer);
   if (expectation.isLost) return { ...expectation, before };
-  const report = loss === undefined ? undefined : await readForecast(session, observer.daemon, [loss]);
+  const ofLoss = loss === undefined ? undefined : await readForecast(session, observer.daemon, [loss]);
+  const report = ofLoss && peer?.state === "draining" ? forDrain(ofLoss) : ofLoss;
   const effect = isIsolated
     ? "would be isolated, and keep endpoints for every service"
     : "no traffic would move";

@@ -1,3 +1,4 @@
+import type { ServiceName } from "../../model/names.ts";
 import { escapeStrings } from "../../model/safe-text.ts";
 import { attachedObject } from "../../resolve/report/attachment-report.ts";
 import { type Forecast, forecastText } from "../../resolve/what-if.ts";
@@ -9,6 +10,8 @@ import { MARKS, shorten } from "../operate/text.ts";
 export interface ForecastReport {
   readonly health: Health;
   readonly forecast: Forecast;
+  /** Only for a drain: the attached Services whose own pods keep their traffic. */
+  readonly staying?: readonly ServiceName[];
 }
 
 /** Requests a forecast, and retries after status 503: a daemon calculates only one forecast at a time. */
@@ -48,10 +51,24 @@ export function withOwnPodsRunning({ attached = [], ...forecast }: Forecast): Fo
   return others.length === 0 ? forecast : { ...forecast, attached: others };
 }
 
+/** Adapts the forecast for the loss of a cluster to its drain, in which its pods keep running. */
+export function forDrain(report: ForecastReport): ForecastReport {
+  const forecast = withOwnPodsRunning(report.forecast);
+  const staying = (report.forecast.attached ?? []).flatMap(({ service, losesOwnPods }) =>
+    losesOwnPods ? service : [],
+  );
+  return { health: healthOfForecast(forecast), forecast, staying };
+}
+
 export function forecastLines(
-  { context, health, forecast }: ForecastReport & { readonly context: string },
+  { context, health, forecast, staying = [] }: ForecastReport & { readonly context: string },
   isWide: boolean,
 ): readonly string[] {
   const [summary, ...services] = forecastText(escapeStrings(forecast)).trimEnd().split("\n");
-  return [`${MARKS[health]} ${context}: ${summary}`, ...shorten(services, isWide).map((line) => `  ${line}`)];
+  const stays = escapeStrings(staying).map(
+    (service) =>
+      `STAYS         ${attachedObject(service)}: its own pods keep their traffic until you stop them`,
+  );
+  const details = [...shorten(services, isWide), ...shorten(stays, isWide)];
+  return [`${MARKS[health]} ${context}: ${summary}`, ...details.map((line) => `  ${line}`)];
 }

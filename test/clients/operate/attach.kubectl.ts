@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseAllDocuments } from "yaml";
+import { parse, parseAllDocuments } from "yaml";
 import { reportNamespace, reportService } from "../../../src/cli/inspect/namespace-report.ts";
 import { Kubectl } from "../../../src/cli/kubectl.ts";
 import type { RunningCluster } from "../../../src/demo/demo.ts";
@@ -110,6 +110,15 @@ test("drain refuses to leave an attached Service without a cluster, and says tha
   await awaitCommand(`status ${IN_SHOP}`, 0);
 });
 
+test("game-day does not predict that a drain moves the traffic of own pods", async () => {
+  const printed = await awaitCommand(
+    "game-day --contexts east,west,north --cluster east --only drain",
+    0,
+    /STAYS +Service shop\/cart: /,
+  );
+  assert.doesNotMatch(printed, /moves +Service shop\/cart:/);
+});
+
 test("uninstall names the attached Services, and what they lose", async () => {
   await expectCommand(
     "uninstall --context east --dry-run",
@@ -128,7 +137,7 @@ test("a Service whose import is missing is critical in its own namespace only", 
     /explain shop\/kart/,
   );
   await expectCommand(`explain kart ${IN_SHOP}`, 2, /AttachedServiceDown: There is no import kart/);
-  await expectCommand("status --context east -n default", 0);
+  await awaitCommand("status --context east -n default", 0);
   assert.match((await rowsOf("kart")).join(), /^shop\/kart: No endpoints, There is no import/);
   await kubectl.ok(`${IN_SHOP} delete service kart`);
 });
@@ -163,6 +172,14 @@ test("export prints and creates ServiceExports by name, label and namespace", as
     /east: exported shop\/orders/,
   );
   await awaitCommand("explain shop/orders --context north", 0, /chosen: east/);
+});
+
+test("export prints an existing ServiceExport with its settings, so that applying the output keeps them", async () => {
+  const metadata = { name: "mail", namespace: "shop", labels: { team: "a" }, annotations: { note: "b" } };
+  const apiVersion = "multicluster.x-k8s.io/v1beta1";
+  const object = { apiVersion, kind: "ServiceExport", metadata, spec: { exportedLabels: { tier: "gold" } } };
+  await kubectl.ok(`${IN_SHOP} apply -f -`, [], { input: JSON.stringify(object) });
+  assert.deepEqual(parse(await expectCommand(`export mail ${IN_SHOP} --dry-run`, 0)), object);
 });
 
 test("export changes nothing after a mistake", async () => {
