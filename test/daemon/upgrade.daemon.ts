@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
+import { isIPv4 } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import type { RunningCluster } from "../../src/demo/demo.ts";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
+import { DEPLOYMENTS } from "../../src/embedded-kubernetes/api/kinds/resources.ts";
 import type { KubeObject, ResourceName } from "../../src/embedded-kubernetes/api/objects.ts";
 import {
   DOCUMENT_PATHS,
@@ -24,7 +26,7 @@ import {
   ready,
   verdictOf,
 } from "./demo-clusters.ts";
-import { IMPORTS, MEMBERS, type ServiceImport } from "./kinds.ts";
+import { IMPORTS, MEMBERS, type ServiceImport, SLICES } from "./kinds.ts";
 
 interface Service extends KubeObject {
   readonly spec: { readonly clusterIPs?: readonly string[] };
@@ -32,6 +34,7 @@ interface Service extends KubeObject {
 const SERVICES: ResourceName<Service> = "services";
 const CLUSTERS = ["east", "west", "north"];
 const DERIVED = { labelSelector: "causeway.dev/managed-by=causeway" };
+const CART = { namespace: "shop", name: "cart" };
 
 /** Name, uid and addresses of each ServiceImport and derived Service. */
 function addressesOf(imports: readonly ServiceImport[], services: readonly Service[]): readonly string[] {
@@ -45,6 +48,16 @@ function addressesOf(imports: readonly ServiceImport[], services: readonly Servi
 
 function addressesIn({ api }: RunningCluster): readonly string[] {
   return addressesOf(api.storage.list(IMPORTS), api.storage.list(SERVICES, DERIVED));
+}
+
+/** The IPv4 addresses in the EndpointSlices that have some labels. */
+function endpointsIn({ api }: RunningCluster, labelSelector: string): readonly string[] {
+  return api.storage
+    .list(SLICES, { labelSelector })
+    .flatMap(({ endpoints }) => endpoints ?? [])
+    .flatMap(({ addresses }) => addresses)
+    .filter((address) => isIPv4(address))
+    .sort();
 }
 
 async function allConnected(clusters: DemoClusters): Promise<void> {
@@ -218,5 +231,39 @@ for (const release of RELEASES)
           `${id} knows the pods of both`,
           async () => (await dig(clusters.of(id), "db.shop.svc.clusterset.local")).split(" ").length === 4,
         );
+    });
+
+    test("neither export nor change the slices of an attached Service, which a newer one updates again", async () => {
+      const [east, west, north] = [clusters.of("east"), clusters.of("west"), clusters.of("north")];
+      const runInEast = async (wantsRelease: boolean) => {
+        if (isReleased("east") === wantsRelease) return;
+        isReleased = (cluster) => cluster !== "east" || wantsRelease;
+        await replaceDaemon("east");
+      };
+      const attached = () => endpointsIn(east, "causeway.dev/attached-cluster=west");
+      const imported = (cluster: RunningCluster, from: string) =>
+        endpointsIn(
+          cluster,
+          `multicluster.kubernetes.io/service-name=cart,multicluster.kubernetes.io/source-cluster=${from}`,
+        );
+      await runInEast(false);
+      east.api.storage.patch(SERVICES, CART, {
+        metadata: { annotations: { "causeway.dev/attach": "cart" } },
+      });
+      await eventually("cart has the two pods of west in reserve", () => attached().length === 2);
+      const reserve = attached();
+
+      await runInEast(true);
+      for (const { api } of [east, west]) api.storage.patch(DEPLOYMENTS, CART, { spec: { replicas: 3 } });
+      // The new pods show that the released daemon has read the Service's slices, and has written its import.
+      await eventually("east imports the new pod of west", () => imported(east, "west").length === 3);
+      await eventually("east exports its three pods, and no others", () => {
+        const own = endpointsIn(east, "kubernetes.io/service-name=cart,!causeway.dev/attached-cluster");
+        return own.length === 3 && imported(north, "east").join() === own.join();
+      });
+      assert.deepEqual(attached(), reserve);
+
+      await runInEast(false);
+      await eventually("cart has the three pods of west in reserve", () => attached().length === 3);
     });
   });

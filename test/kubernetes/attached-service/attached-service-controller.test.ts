@@ -470,7 +470,10 @@ async function countWork(count: number): Promise<Readonly<Record<string, number>
   return { runs: countRuns() - runs, writes: countWrites(world) - writes, reads };
 }
 
-test("the work for one change is the same with 10 and with 1,000 attached Services", async (t) => {
+// The setup needs many seconds of CPU time, so a busy machine comes close to the default time limit.
+test("the work for one change is the same with 10 and with 1,000 attached Services", {
+  timeout: 600_000,
+}, async (t) => {
   const few = await countWork(10);
   t.diagnostic(JSON.stringify(few));
   assert.deepEqual(await countWork(1_000), few);
