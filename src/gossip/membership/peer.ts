@@ -329,6 +329,11 @@ export class Peer {
     this.dialer.stop();
   }
 
+  /** After a session that ended before it opened, the peer has until this time to connect again. */
+  get #lastAttemptEndsMs(): number {
+    return this.sessions.lastAttemptMs + this.#context.limits.suspicionTimeoutMinMs;
+  }
+
   #expire(): void {
     const { nowMs, limits } = this.#context;
     // Wait for a session that is about to open. `sessionEnded` sets the deadline again.
@@ -337,7 +342,7 @@ export class Peer {
     const awaitsReplica = this.#detector.isSuspectedEarly && this.#parts.replicas.isConnectedTo(this.cluster);
     const notBeforeMs = awaitsReplica
       ? (this.#detector.deadlineMs ?? nowMs) + limits.probeMs
-      : this.sessions.lastAttemptMs + limits.suspicionTimeoutMinMs;
+      : this.#lastAttemptEndsMs;
     if (this.#detector.isProbedOrSuspect && nowMs < notBeforeMs) {
       this.#deadline.set(notBeforeMs);
       return;
@@ -355,8 +360,10 @@ export class Peer {
   }
 
   #retry(): void {
-    this.#nextRetry.set(this.#context.nowMs + this.#context.limits.suspectRetryMs);
-    if (this.sessions.isOpening) return;
+    const { nowMs, limits } = this.#context;
+    this.#nextRetry.set(nowMs + limits.suspectRetryMs);
+    // A refused session postpones the deadline. If the next one came before it, the peer would stay suspect forever.
+    if (this.sessions.isOpening || nowMs < this.#lastAttemptEndsMs) return;
     // A peer without an address dials again when its session ends. It may still receive frames, and not know of the silence.
     if (this.dialer.addresses.length === 0)
       for (const session of this.sessions.open) session.end("other", "No message for too long");

@@ -38,8 +38,8 @@ const RELAY_DELAY_MAX_MS = 5_000;
  *
  * 1. It has signed no answer for 3 s.
  * 2. The reporter had the last session with it that this cluster knows of, and has received nothing since its request.
- * 3. All relays answer at once, so none has a session with the peer. A relay keeps its session until it finds the peer
- *    unreachable itself, so a paused peer gets as much time as a direct observer gives it.
+ * 3. All relays answer at once and have received nothing for 3 s, so none has a session with the peer. A relay keeps its session
+ *    until it finds the peer unreachable itself, so a paused peer gets as much time as a direct observer gives it.
  *
  * Any other result changes nothing, so the usual timeouts apply. In particular, the silence of a relay is no evidence.
  */
@@ -92,7 +92,9 @@ export class RelayChecks {
     }
     const { nowMs, limits } = this.#context;
     const isPrompt = nowMs - sentAtMs < PROMPT_RATIO * limits.relayTimeoutMs;
-    if (!isPrompt || sentAtMs !== check.roundStartedAtMs || !check.pending.delete(relay)) return;
+    // A relay that has too many probes answers at once, even if it has a session.
+    const hasNoSession = isPrompt && (heardMsAgo ?? CHECK_MIN_MS) >= CHECK_MIN_MS;
+    if (!hasNoSession || sentAtMs !== check.roundStartedAtMs || !check.pending.delete(relay)) return;
     if (check.pending.size === 0 && sentAtMs - check.startedAtMs >= CHECK_MIN_MS) this.#suspect(check);
   }
 

@@ -21,6 +21,19 @@ test("Peer dials a suspect peer again and again if its path loses packets", () =
   }
 });
 
+test("Peer becomes unreachable although it is dialed again and again, if it refuses each new session", () => {
+  const east = new TestCore();
+  const west = east.accept(WEST).greet();
+  delayHeartbeats(east, west);
+  west.fail();
+  for (let passedMs = 0; passedMs < 12_000; passedMs += 50) {
+    if (east.dials.length > 0) east.answerDial(WEST).fail();
+    east.dials.length = 0;
+    east.advance(50);
+  }
+  assert.equal(east.member(WEST).verdict, "unreachable");
+});
+
 test("Peer closes a silent session on a path that loses packets, if only the peer can dial", () => {
   const east = new TestCore();
   const west = east.accept(WEST);

@@ -99,6 +99,19 @@ test("RelayChecks waits for all relays", () => {
   assert.deepEqual(statesOf(east), ["connected", "relayed"]);
 });
 
+test("RelayChecks waits while a relay receives frames of the peer, even if it is too busy to pass probes on", () => {
+  const { east, north } = relayWest();
+  const south = east.accept(SOUTH).greet();
+  missWest(north);
+  for (let passedMs = 0; passedMs < 5_000; passedMs += STEP_MS) {
+    for (const { nonce } of north.receivedOf("probeRequest"))
+      north.send(unsignedReply(nonce, east.nowMs - 9_000));
+    for (const { nonce } of south.receivedOf("probeRequest")) south.send(unsignedReply(nonce, 500));
+    advanceAlive(east, [north, south], STEP_MS);
+  }
+  assert.deepEqual(statesOf(east), ["connected", "relayed"]);
+});
+
 test("RelayChecks is not started by forwarded probes, or by those of another relay check", () => {
   const { north } = relayWest();
   missWest(north, { asker: SOUTH });
