@@ -1,4 +1,4 @@
-import type { ImportException, ReceivedReport } from "../../model/import-report.ts";
+import { IMPORT_EXCEPTIONS, type ImportException, type ReceivedReport } from "../../model/import-report.ts";
 import type { MemberView } from "../../model/member.ts";
 import { byText, type ClusterId, namespaceOf, type ServiceName } from "../../model/names.ts";
 import type { ImportOutcome } from "../../resolve/report/imported-condition.ts";
@@ -9,6 +9,8 @@ import type { ImportReports } from "../../store/import-reports.ts";
 const REPORT_DELAY_MS = 6_000;
 /** How long a missing or incomplete report is ignored. A daemon that restarts needs some seconds for its first report. */
 const GRACE_MS = 60_000;
+/** About as many exceptions as one report can list. */
+const MAX_UNCONFIRMED = 2_000;
 
 /** A member of the clusterset as an importer of this cluster's services. */
 interface Importer {
@@ -18,6 +20,8 @@ interface Importer {
   exceptions: ReadonlyMap<string, ImportException>;
   /** The namespaces whose new imports are queued, each with a time that replaces `coversUntilMs` until the queue is empty. */
   queued: ReadonlyMap<string, number>;
+  /** Former exceptions for single services of these namespaces, by `<namespace>/<name>`. The services may be in the queue now. */
+  unconfirmed: ReadonlyMap<string, ImportException>;
   /** Since when the member's log has no usable report (monotonic). */
   missingSinceMs: number | undefined;
   /** The report covers the services that were exported until this time (wall clock). It never decreases. */
@@ -80,11 +84,12 @@ export class Importers {
     const keys = [service, `${namespaceOf(service)}/`, "/"];
     return Array.from(
       this.#importers,
-      ([cluster, { report, exceptions, queued, coversUntilMs = 0 }]): ImportOutcome => {
+      ([cluster, { report, exceptions, queued, unconfirmed, coversUntilMs = 0 }]): ImportOutcome => {
         if (typeof report !== "object") return { cluster, kind: report ?? "pending" };
         const exception = keys.map((key) => exceptions.get(key)).find((each) => each !== undefined);
         if (exception !== undefined) return { cluster, kind: "exception", exception };
         if (!report.isComplete) return { cluster, kind: "incomplete" };
+        if (unconfirmed.has(service)) return { cluster, kind: "pending" };
         const untilMs = queued.get(namespaceOf(service)) ?? coversUntilMs;
         return { cluster, kind: exportedAtMs <= untilMs ? "imported" : "pending" };
       },
@@ -135,13 +140,14 @@ function newImporter(): Importer {
     report: undefined,
     exceptions: new Map(),
     queued: new Map(),
+    unconfirmed: new Map(),
     missingSinceMs: undefined,
     coversUntilMs: undefined,
   };
 }
 
 /**
- * Exports that the previous report covered stay imported, unless that report had an exception for their whole namespace.
+ * Exports that the previous report covered stay imported, unless that report had an exception for them.
  * @param coveredMs the previous report covered the services that were exported until this time
  */
 function updateQueued(
@@ -152,8 +158,14 @@ function updateQueued(
 ): void {
   const before = importer.queued;
   const untilMsOf = (namespace: string) =>
-    before.get(namespace) ?? (importer.exceptions.has(`${namespace}/`) ? 0 : coveredMs);
+    before.get(namespace) ??
+    (importer.exceptions.has(`${namespace}/`) || importer.exceptions.has("/") ? 0 : coveredMs);
   importer.queued = new Map(exceptions.map(({ namespace }) => [namespace, untilMsOf(namespace)]));
+  const unconfirmed = [...new Map([...importer.unconfirmed, ...importer.exceptions])].filter(
+    ([, { namespace, name, reason }]) =>
+      name !== "" && importer.queued.has(namespace) && IMPORT_EXCEPTIONS[reason].effect !== "imported",
+  );
+  importer.unconfirmed = new Map(unconfirmed.slice(-MAX_UNCONFIRMED));
   for (const namespace of before.keys())
     if (!importer.queued.has(namespace)) changes.namespaces.add(namespace);
 }

@@ -152,6 +152,25 @@ test("Imported of an older export waits for the queue of an importer whose names
   assert.match(east.condition(), /^False ImportNotReady/);
 });
 
+for (const exception of [
+  { ...NO_NAMESPACE, name: "cart", reason: "TooManyServices" },
+  { ...NO_NAMESPACE, namespace: "", reason: "RecordsRefused" },
+] as const) {
+  test(`Imported of an older export waits for the queue of an importer that reported ${exception.reason}`, async () => {
+    await using east = await Exporter.start();
+    east.report(WEST, exception);
+    await east.pass(10);
+    for (let reports = 0; reports < 2; reports += 1) {
+      east.report(WEST, QUEUED);
+      await east.pass(10);
+      assert.equal(east.condition(), "Unknown Pending: Imported by 2 of 3 clusters; west: not reported yet");
+    }
+    east.report(WEST);
+    await east.pass(5);
+    assert.equal(east.condition(), ALL);
+  });
+}
+
 test("Imported does not count a cluster that has been unreachable since before the export", async () => {
   await using east = await Exporter.start();
   east.setState(WEST, "unreachable");
