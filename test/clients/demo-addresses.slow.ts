@@ -3,7 +3,8 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { KubeObject, ResourceName } from "../../src/embedded-kubernetes/api/objects.ts";
-import { eventually, openDemoClusters } from "../daemon/demo-clusters.ts";
+import { openDemoClusters } from "../daemon/demo-clusters.ts";
+import { eventually } from "../support/eventually.ts";
 import { enterOwnNetwork } from "../support/own-network.ts";
 
 const POLICIES: ResourceName<KubeObject & { readonly spec: object }> = "failoverpolicies.causeway.dev";

@@ -11,8 +11,9 @@ import { Protocol, ServicePayloadSchema, ServiceType } from "../../src/wire/gen/
 import { memberKey, serviceKey } from "../../src/wire/keys.ts";
 import { encodeMember } from "../../src/wire/member-record.ts";
 import { makeEndpoint, makeRecord } from "../resolve/builders.ts";
+import { eventually } from "../support/eventually.ts";
 import { MaliciousPeer, type MaliciousSession } from "../support/malicious-peer.ts";
-import { type DemoClusters, dig, eventually, openDemoClusters, status, verdictOf } from "./demo-clusters.ts";
+import { type DemoClusters, dig, openDemoClusters, status, verdictOf } from "./demo-clusters.ts";
 import { IMPORTS, identity, MEMBERS, SLICES } from "./kinds.ts";
 
 const WEST = parseClusterId("west");

@@ -6,7 +6,8 @@ import { test } from "node:test";
 import { decode, encode } from "dns-packet";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
 import { awaitCommand, expectCommand } from "../cli/operate/expect-command.ts";
-import { eventually, openDemoClusters, status } from "./demo-clusters.ts";
+import { eventually } from "../support/eventually.ts";
+import { openDemoClusters, status } from "./demo-clusters.ts";
 
 const NXDOMAIN = 3;
 /** Three daemons each send four queries in a round, and forwarding has worked after three rounds. */

@@ -119,8 +119,6 @@ function showAnswer(answer: object): string {
   return fields.target === undefined ? String(fields.data) : `${fields.port} ${fields.target}`;
 }
 
-export { eventually };
-
 /** Repeats the check every 20 ms until it passes. Use it for a check that also records short changes. */
 export function sampleUntil(what: string, holds: Check): Promise<void> {
   return poll(what, holds, () => sleep(20));

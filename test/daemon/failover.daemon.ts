@@ -4,7 +4,8 @@ import type { RunningCluster } from "../../src/demo/demo.ts";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
 import { DEPLOYMENTS, SERVICES } from "../../src/embedded-kubernetes/api/kinds/resources.ts";
 import type { KubeObject, ResourceName } from "../../src/embedded-kubernetes/api/objects.ts";
-import { type DemoClusters, dig, eventually, openDemoClusters } from "./demo-clusters.ts";
+import { eventually } from "../support/eventually.ts";
+import { type DemoClusters, dig, openDemoClusters } from "./demo-clusters.ts";
 import { EVENTS, IMPORTS, MEMBERS, SLICES } from "./kinds.ts";
 
 interface FailoverPolicy extends KubeObject {

@@ -7,7 +7,8 @@ import type { RunningCluster } from "../../src/demo/demo.ts";
 import { NAMESPACES, SERVICES } from "../../src/embedded-kubernetes/api/kinds/resources.ts";
 import { RELEASES } from "../released/released.ts";
 import { extractRelease, whyNoRelease } from "../released/source.ts";
-import { eventually, exportService, openDemoClusters, status, verdictOf } from "./demo-clusters.ts";
+import { eventually } from "../support/eventually.ts";
+import { exportService, openDemoClusters, status, verdictOf } from "./demo-clusters.ts";
 import { EXPORTS, MEMBERS } from "./kinds.ts";
 
 const LEDGER = { namespace: "pay", name: "ledger" };

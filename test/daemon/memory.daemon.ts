@@ -15,10 +15,10 @@ import { systemClock } from "../../src/runtime/clock.ts";
 import { systemRandom } from "../../src/runtime/random.ts";
 import { Store } from "../../src/store/store.ts";
 import { exportState } from "../sim/world/exports.ts";
+import { eventually } from "../support/eventually.ts";
 import { silentLog } from "../support/silent-log.ts";
 import {
   dig,
-  eventually,
   exportService,
   openDemoClusters,
   ready,

@@ -3,7 +3,8 @@ import { after, before, test } from "node:test";
 import type { RunningCluster } from "../../src/demo/demo.ts";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
 import { ENDPOINT_SLICES, SERVICES } from "../../src/embedded-kubernetes/api/kinds/resources.ts";
-import { type DemoClusters, dig, eventually, exportService, openDemoClusters } from "./demo-clusters.ts";
+import { eventually } from "../support/eventually.ts";
+import { type DemoClusters, dig, exportService, openDemoClusters } from "./demo-clusters.ts";
 import { IMPORTS, MEMBERS } from "./kinds.ts";
 
 const ORDERS = { namespace: "shop", name: "orders" };

@@ -6,7 +6,8 @@ import { test } from "node:test";
 import { parseDocument } from "yaml";
 import type { RunningCluster } from "../../src/demo/demo.ts";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
-import { eventually, openDemoClusters, ready, status } from "./demo-clusters.ts";
+import { eventually } from "../support/eventually.ts";
+import { openDemoClusters, ready, status } from "./demo-clusters.ts";
 
 async function restartWithChecks(
   cluster: RunningCluster,

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import type { RunningCluster } from "../../src/demo/demo.ts";
 import { DEPLOYMENTS, NAMESPACES, SERVICES } from "../../src/embedded-kubernetes/api/kinds/resources.ts";
+import { eventually } from "../support/eventually.ts";
 import {
   type DemoClusters,
   dig,
-  eventually,
   exportService,
   openDemoClusters,
   status,

@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
 import { ENDPOINT_SLICES, NODES } from "../../src/embedded-kubernetes/api/kinds/resources.ts";
-import { eventually, exportService, openDemoClusters } from "./demo-clusters.ts";
+import { eventually } from "../support/eventually.ts";
+import { exportService, openDemoClusters } from "./demo-clusters.ts";
 
 test("endpoints of another cluster in this cluster's pod ranges are left out, reported and explained", async () => {
   await using clusters = await openDemoClusters([]);

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import type { RunningCluster } from "../../src/demo/demo.ts";
+import { eventually } from "../support/eventually.ts";
 import {
   type DemoClusters,
   dig,
-  eventually,
   exportService,
   openDemoClusters,
   ready,

@@ -4,10 +4,10 @@ import { after, before, describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RunningCluster } from "../../src/demo/demo.ts";
 import type { ObjectEvent } from "../../src/embedded-kubernetes/api/storage.ts";
+import { eventually } from "../support/eventually.ts";
 import {
   type DemoClusters,
   dig,
-  eventually,
   exportService,
   openDemoClusters,
   ready,

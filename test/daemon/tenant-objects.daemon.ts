@@ -5,10 +5,10 @@ import type { RunningCluster } from "../../src/demo/demo.ts";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
 import { recordText } from "../../src/kubernetes/endpoint-slice/record-annotation.ts";
 import { makeRecord } from "../resolve/builders.ts";
+import { eventually } from "../support/eventually.ts";
 import {
   type DemoClusters,
   dig,
-  eventually,
   exportService,
   openDemoClusters,
   ready,

@@ -17,10 +17,10 @@ import {
   typesByPath,
 } from "../released/released.ts";
 import { extractRelease, whyNoRelease } from "../released/source.ts";
+import { eventually } from "../support/eventually.ts";
 import {
   type DemoClusters,
   dig,
-  eventually,
   exportService,
   openDemoClusters,
   ready,

@@ -5,13 +5,13 @@ import { after, before, describe, test } from "node:test";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
 import {
   type DemoClusters,
-  eventually,
   exportService,
   openDemoClusters,
   status,
   verdictOf,
 } from "../daemon/demo-clusters.ts";
 import { extractRelease, whyNoRelease } from "../released/source.ts";
+import { eventually } from "../support/eventually.ts";
 import { attribute, type Collector, type Span, startCollector } from "./collector.ts";
 
 /** With a long Lease, a busy machine causes no change of the leader. */

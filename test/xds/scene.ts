@@ -97,7 +97,7 @@ export async function openScene(configure: Configure, programs: readonly ClientP
       await eventually(async () => {
         clients.forEach(({ name, calls }, at) => {
           assert.ok(calls.length >= before[at]! + count, `${name} makes too few calls`);
-          const found = new Set(calls.slice(-count).map(({ result }) => result.split(/[- ]/)[0]));
+          const found = new Set(calls.slice(-count).map(({ result }) => result.split(/[- ]/)[0]!));
           assert.equal([...found].sort().join(" "), wanted, `${name} reaches ${[...found].join(" ")}`);
         });
       });

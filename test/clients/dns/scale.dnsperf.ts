@@ -5,8 +5,9 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
 import { DEMO_HOST } from "../../../src/demo/ports.ts";
-import { dig, eventually, exportService, openDemoClusters } from "../../daemon/demo-clusters.ts";
+import { dig, exportService, openDemoClusters } from "../../daemon/demo-clusters.ts";
 import { requireInstalled } from "../../dns/reference/programs.ts";
+import { eventually } from "../../support/eventually.ts";
 import { findKubectl, Kubectl } from "../kubectl.ts";
 
 const QUESTIONS = 100_000;

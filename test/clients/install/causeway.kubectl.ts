@@ -1,4 +1,5 @@
 /** The tests follow two clusters from their installation to their removal, so each depends on the tests before it. */
+
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { writeFileSync } from "node:fs";
@@ -21,7 +22,7 @@ import {
 } from "../../../src/kubernetes/objects/resources.ts";
 import { parseClusterId } from "../../../src/model/names.ts";
 import { readSecret } from "../../cli/install/empty-api.ts";
-import { eventually } from "../../daemon/demo-clusters.ts";
+import { eventually } from "../../support/eventually.ts";
 import { causeway } from "../../support/run-command.ts";
 import { CORE, COREDNS, COREFILE, DEPLOYMENT, MEMBERS, useEmptyClusters } from "./empty-clusters.ts";
 import { ok, refused } from "./expect-task.ts";

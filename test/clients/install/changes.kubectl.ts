@@ -1,10 +1,11 @@
 /** Changes of two joined clusters, of which only east exports `shop/orders`. Each test ends with that state, except the last. */
+
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import { seedExample } from "../../../src/demo/seed.ts";
 import { readSecret } from "../../cli/install/empty-api.ts";
 import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
-import { eventually } from "../../daemon/demo-clusters.ts";
+import { eventually } from "../../support/eventually.ts";
 import { ShellCommand } from "../../support/shell.ts";
 import { CORE, DEPLOYMENT, MEMBERS, useEmptyClusters } from "./empty-clusters.ts";
 import { ok, refused } from "./expect-task.ts";

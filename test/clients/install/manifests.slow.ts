@@ -1,8 +1,9 @@
 /** Runs the commands of the manual as they are written. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ConfigMap, Service } from "../../../src/cli/install/object-types.ts";
-import { eventually } from "../../daemon/demo-clusters.ts";
+import { eventually } from "../../support/eventually.ts";
 import { runInShell } from "../documents.ts";
 import { CORE, COREDNS, COREFILE, useEmptyClusters } from "./empty-clusters.ts";
 import { plainInstallation } from "./manual.ts";

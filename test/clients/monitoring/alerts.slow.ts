@@ -8,8 +8,9 @@ import { createAuthority } from "../../../src/certificates/authority.ts";
 import { credentialFiles } from "../../../src/demo/credentials.ts";
 import type { RunningCluster } from "../../../src/demo/demo.ts";
 import { SERVICES } from "../../../src/embedded-kubernetes/api/kinds/resources.ts";
-import { eventually, exportService, unexportService } from "../../daemon/demo-clusters.ts";
+import { exportService, unexportService } from "../../daemon/demo-clusters.ts";
 import { DASHBOARD_QUERIES } from "../../deploy/dashboard-queries.ts";
+import { eventually } from "../../support/eventually.ts";
 import { replicasOf, targetsOf, useMonitoredShop } from "./monitored-shop.ts";
 
 const DAY_MS = 86_400_000;

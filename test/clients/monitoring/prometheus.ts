@@ -6,8 +6,8 @@ import { tmpdir } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { stringify } from "yaml";
-import { eventually } from "../../daemon/demo-clusters.ts";
 import { ALERTS, type AlertRule } from "../../deploy/alerts.ts";
+import { eventually } from "../../support/eventually.ts";
 import { HANGS_AFTER_MS } from "../../support/until.ts";
 
 export interface Target {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { DEPLOY_FOLDER } from "../../../src/cli/install/deploy-files.ts";
-import { eventually } from "../../daemon/demo-clusters.ts";
 import { RUNBOOKS } from "../../deploy/runbooks.ts";
+import { eventually } from "../../support/eventually.ts";
 import { causeway } from "../../support/run-command.ts";
 import { commandsOf } from "../documents.ts";
 import { openShop } from "./shop.ts";

@@ -4,7 +4,8 @@ import { beforeEach, test } from "node:test";
 import type { RunningCluster } from "../../../src/demo/demo.ts";
 import { NAMESPACES } from "../../../src/embedded-kubernetes/api/kinds/resources.ts";
 import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
-import { eventually, exportService, status, unexportService } from "../../daemon/demo-clusters.ts";
+import { exportService, status, unexportService } from "../../daemon/demo-clusters.ts";
+import { eventually } from "../../support/eventually.ts";
 import { CONTEXTS, untilUndisturbed, useDemo } from "./demo.ts";
 
 // With slow heartbeats and a long Lease, a busy machine causes no failure that the commands would report.

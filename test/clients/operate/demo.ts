@@ -4,7 +4,8 @@ import { dirname } from "node:path";
 import { after } from "node:test";
 import type { Demo, DemoOptions } from "../../../src/demo/demo.ts";
 import { untilReady } from "../../../src/demo/ready.ts";
-import { eventually, status } from "../../daemon/demo-clusters.ts";
+import { status } from "../../daemon/demo-clusters.ts";
+import { eventually } from "../../support/eventually.ts";
 import { startDemoOnFreePorts } from "../../support/start-demo.ts";
 import { findKubectl, Kubectl } from "../kubectl.ts";
 

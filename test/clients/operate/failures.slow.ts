@@ -6,7 +6,8 @@ import { beforeEach, test } from "node:test";
 import type { RunningCluster } from "../../../src/demo/demo.ts";
 import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
 import { run } from "../../cluster/commands.ts";
-import { eventually, exportService, status } from "../../daemon/demo-clusters.ts";
+import { exportService, status } from "../../daemon/demo-clusters.ts";
+import { eventually } from "../../support/eventually.ts";
 import { commandsOf } from "../documents.ts";
 import { CONTEXTS, untilUndisturbed, useDemo } from "./demo.ts";
 

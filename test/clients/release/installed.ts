@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { after } from "node:test";
 import { demoClusters } from "../../../src/demo/clusters.ts";
 import { requireFreePorts } from "../../../src/demo/ports.ts";
-import { eventually } from "../../daemon/demo-clusters.ts";
+import { eventually } from "../../support/eventually.ts";
 
 export const NPM_INSTALL = ["install", "--prefer-offline", "--no-audit", "--no-fund"];
 

@@ -1,4 +1,5 @@
 /** This test needs root, what local-release.ts names, and Debian's runc and golang-github-containers-common. */
+
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -6,7 +7,8 @@ import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { HOST_ARCHITECTURE } from "../../../deploy/release/base-layer.ts";
 import { PROJECT, runTool } from "../../../deploy/release/project.ts";
-import { dig, eventually, exportService, openDemoClusters, ready } from "../../daemon/demo-clusters.ts";
+import { dig, exportService, openDemoClusters, ready } from "../../daemon/demo-clusters.ts";
+import { eventually } from "../../support/eventually.ts";
 import { readManifests } from "../../support/manifests.ts";
 import { objectOf } from "../charts/helm.ts";
 import { emptyFolder, expectStatusPage } from "./installed.ts";

@@ -2,20 +2,15 @@
  * Tests the manifests in deploy/with/kubefed, karmada and istio on one demo. The tests in test/cluster/with run the commands of
  * their pages on real clusters.
  */
+
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { after, test } from "node:test";
 import type { RunningCluster } from "../../../src/demo/demo.ts";
 import { seedExample } from "../../../src/demo/seed.ts";
-import {
-  dig,
-  eventually,
-  exportService,
-  openDemoClusters,
-  status,
-  unexportService,
-} from "../../daemon/demo-clusters.ts";
+import { dig, exportService, openDemoClusters, status, unexportService } from "../../daemon/demo-clusters.ts";
 import { IMPORTS, MEMBERS } from "../../daemon/kinds.ts";
+import { eventually } from "../../support/eventually.ts";
 import { type Manifest, parseManifests, readManifests, schemalessCrd } from "../../support/manifests.ts";
 import { causeway } from "../../support/run-command.ts";
 import { propagate } from "./karmada-policies.ts";
