@@ -4,7 +4,7 @@ import type { ClusterId, ServiceName } from "../model/names.ts";
  * Up to which share of the heap each kind of change is accepted. The least important kind stops first, so that the changes of
  * services in use keep arriving. The rest of the heap is for garbage, and for work in progress.
  */
-const SHARES = { newExport: 0.65, largeGrowth: 0.75, smallGrowth: 0.85 } as const;
+const SHARES = { newExport: 0.7, largeGrowth: 0.75, smallGrowth: 0.85 } as const;
 type Growth = keyof typeof SHARES;
 
 /** Logs are stored before their exports are indexed, so they must leave room for that. */

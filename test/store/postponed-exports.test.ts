@@ -41,7 +41,7 @@ test("Store postpones new exports first, then large growth, then small growth, a
   assert.match(store.withheldOf(WEST)[0]!.message, /^3 new or grown exports .* raise the memory limit/);
   fill(store, 0.8);
   assert.deepEqual(importsOf(store), { "a/large": 1, "a/small": 2, "a/shrinks": 3 });
-  fill(store, 0.7);
+  fill(store, 0.72);
   assert.deepEqual(importsOf(store), { "a/large": 500, "a/small": 2, "a/shrinks": 3 });
   fill(store, 0.6);
   assert.equal(importsOf(store)["a/new"], 1);
@@ -51,7 +51,7 @@ test("Store postpones new exports first, then large growth, then small growth, a
 test("Store accepts a new export although memory is short if it is in use, or if its cluster is pinned", () => {
   const store = newStore({ hasSlices: (_origin, service) => service === "a/written" });
   store.restore(WEST, [exportState(WEST, "a/restored", { port: 80, endpoints: [] })]);
-  fill(store, 0.7);
+  fill(store, 0.72);
   deliver(store, new Origin(WEST).export({ "a/restored": 1, "a/written": 1, "a/new": 1 }));
   deliver(store, new Origin(NORTH).export({ "a/new": 1 }), true);
   assert.deepEqual(importsOf(store), { "a/restored": 1, "a/written": 1 });
@@ -75,7 +75,7 @@ test("Store never shows half of a postponed change, has all exports once there i
   const step = fc.tuple(
     fc.nat(3),
     fc.constantFrom(undefined, 0, 2, 40, 150),
-    fc.constantFrom(0, 0.7, 0.8, 0.9),
+    fc.constantFrom(0, 0.72, 0.8, 0.9),
   );
   fc.assert(
     fc.property(fc.array(step, { maxLength: 20 }), (steps) => {
