@@ -37,6 +37,13 @@ export async function buildBundles(): Promise<Bundles> {
 
 /** The demo starts Node with today's flags. The launcher replaces that process by one with the flags of the release. */
 function writeLauncher(file: string, program: string): void {
-  const args = JSON.stringify([process.execPath, ...RELEASED_FLAGS, program]);
+  // `execve` closes the IPC channel, by which a daemon notices that the benchmark was interrupted.
+  const watchdog = `setInterval(() => process.ppid === ${process.pid} || process.exit(), 5000).unref()`;
+  const args = JSON.stringify([
+    process.execPath,
+    ...RELEASED_FLAGS,
+    `--import=data:text/javascript,${watchdog}`,
+    program,
+  ]);
   writeFileSync(file, `process.execve(process.execPath, [...${args}, ...process.argv.slice(2)]);\n`);
 }
