@@ -14,7 +14,8 @@ export async function enterOwnNetwork(install?: () => Promise<NodeJS.ProcessEnv>
   if ((process.env.OUTER_NETWORK ?? namespace) === namespace) {
     const env = { ...process.env, OUTER_NETWORK: namespace, ...(await install?.()) };
     const command = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
-    process.execve!("/usr/bin/env", ["env", "unshare", "--net", "--map-root-user", ...command], env);
+    const asRoot = process.getuid!() === 0 ? [] : ["--map-root-user"];
+    process.execve!("/usr/bin/env", ["env", "unshare", "--net", ...asRoot, ...command], env);
   }
   const env = { PATH: `${process.env.PATH}:/usr/sbin:/sbin` };
   const configure: Configure = (command) => {
