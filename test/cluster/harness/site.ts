@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { type CommandOptions, run } from "../commands.ts";
@@ -97,7 +97,10 @@ export class Site {
 
   /** @returns path of a kubeconfig for use inside the cluster's namespaces */
   writeKubeconfig(user: User): string {
-    return this.write(`${user}.kubeconfig`, this.kubeconfigFor(this.tokenOf(user)));
+    const name = `${user}.kubeconfig`;
+    const path = join(this.folder, name);
+    // All nodes share the file. Writing it again would empty it for a moment, while an earlier node reads it.
+    return existsSync(path) ? path : this.write(name, this.kubeconfigFor(this.tokenOf(user)));
   }
 
   /** @param server URL of the API server; the default works only inside the network namespaces */
