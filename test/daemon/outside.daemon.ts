@@ -90,7 +90,7 @@ async function read({ ports }: RunningCluster, path: string): Promise<string> {
   ).text();
 }
 
-test("an export has no outside name without the opt-in, or with an invalid value, which its owner is told", async () => {
+test("an export gets no outside name without a valid opt-in, and its status names an invalid value", async () => {
   optIn(east, "true");
   await eventually(async () => {
     const conditions = JSON.stringify(east.api.storage.get(EXPORTS, CART)?.status?.conditions);

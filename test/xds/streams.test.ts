@@ -69,7 +69,7 @@ describe("Streams", () => {
     assert.equal(requested.size, 0);
   });
 
-  test("delays nobody for a client that does not read, and later sends it only the newest endpoints", async () => {
+  test("keeps serving others while a client does not read, and then sends it the newest endpoints", async () => {
     const { connect, publish } = setUp();
     const [stalled, other] = [connect(), connect()];
     stalled.isReading = false;

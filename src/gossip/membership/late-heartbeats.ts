@@ -1,4 +1,4 @@
-/** Time in which a count of late heartbeats falls by one. */
+/** The count of late heartbeats is lowered by one each time this interval has passed. */
 const RECOVERY_MS = 60_000;
 const REMEMBERED_COUNT = 10;
 const TOLERATED_COUNT = 3;
