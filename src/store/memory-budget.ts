@@ -11,6 +11,8 @@ type Growth = keyof typeof SHARES;
 const LOGS_SHARE = 0.35;
 /** A log may always grow by this much at once while there is room for `smallGrowth`. */
 const SMALL_LOG_GROWTH_BYTES = 256 * 1024;
+/** Records may always be received up to the larger of these two limits, because they may make a log smaller. */
+const MIN_PENDING = { bytes: 1024 * 1024, share: 0.02 } as const;
 
 /** What the Kubernetes API of this cluster has for a service. */
 export interface ImportedObjects {
@@ -57,6 +59,11 @@ export class MemoryBudget {
       SHARES[growth] * this.#heapBytes - this.#logBytes - this.#exportBytes - this.#otherBytes,
       0,
     );
+  }
+
+  /** The memory for records that have been received, and are not stored yet. */
+  get roomForPending(): number {
+    return Math.max(this.roomFor("smallGrowth"), MIN_PENDING.bytes, MIN_PENDING.share * this.#heapBytes);
   }
 
   /** By how many bytes one log may grow now. */

@@ -16,8 +16,11 @@ const YOUNG_BYTES = 16 * MIB;
 const BASE_BYTES = 32 * MIB;
 
 const RESUME_INTERVAL_MS = 5_000;
-/** While memory is short, the heap is measured at least this often. An idle process would otherwise keep an old result. */
-const MEASURE_INTERVAL_MS = 120_000;
+/**
+ * While memory is short, the heap is measured at least this often. An idle process would otherwise keep an old result, which
+ * includes the objects that were freed during that measurement.
+ */
+const MEASURE_INTERVAL_MS = 20_000;
 
 /** Creates a store that stays within the heap of this process. It needs {@link watchHeap}. */
 export function createStore(self: ClusterId, kubernetes: Kubernetes): Store {

@@ -43,9 +43,6 @@ type LogRefusal =
 /** For this time after a session begins, the peer may relay old heads from its store. */
 const RELAY_CATCHES_UP_MS = 60_000;
 
-/** This much may be received even if memory is full, because the changes may make a log smaller. */
-const MIN_PENDING_BYTES = 1024 * 1024;
-
 const DATE_REFUSALS: ReadonlySet<HeadRefusal> = new Set(["CertificateExpired", "CertificateNotYetValid"]);
 
 /** Decides which heads and logs of one peer are accepted, stores them, and notifies membership and dissemination. */
@@ -82,7 +79,7 @@ export class IncomingLogs {
       (sum, { logReceiver }) => sum + (logReceiver?.pendingBytes ?? 0),
       0,
     );
-    return pendingBytes <= Math.max(store.memory.roomFor("smallGrowth"), MIN_PENDING_BYTES);
+    return pendingBytes <= store.memory.roomForPending;
   }
 
   /** Whether this cluster publishes the log to the peer: the log is this cluster's own, and the peer is another cluster. */

@@ -181,8 +181,9 @@ export class LogReceiver {
     if (delta.head === undefined) {
       if (!staging.isRefused && this.#isOverLimit) this.#refuse(staging, "stagingFull", TOO_MANY_BYTES);
       if (!staging.isRefused && !this.#incoming.hasRoomForPending(staging.log)) {
-        this.#refuseForMemory(staging);
-        this.#refuse(staging, "overQuota", NO_MEMORY);
+        // The delta may consist of deletions, which would free memory. In a comparison of hash trees, they need none.
+        this.#incoming.recordRefusal(staging.log, "MemoryFull", NO_MEMORY);
+        this.#refuse(staging, "stagingFull", NO_MEMORY);
       }
       return undefined;
     }

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { Deltas } from "../../../src/gossip/log-sync/deltas.ts";
 import { LogSender } from "../../../src/gossip/log-sync/log-sender.ts";
 import { TreeSyncReceiver } from "../../../src/gossip/log-sync/tree-sync-receiver.ts";
+import { parseServiceName } from "../../../src/model/names.ts";
 import { bucketOf, HashTree } from "../../../src/store/hash-tree.ts";
 import { type LogState, prefixOf } from "../../../src/store/log-state.ts";
 import type { BinaryText } from "../../../src/wire/binary.ts";
@@ -245,6 +246,33 @@ test("a tree sync over a session stores the newest state", () => {
   play(west, log);
   assert.equal(east.store.logOf(WEST)?.tree.root(), log.tree.root());
   assert.deepEqual([...east.member(WEST).refusals], []);
+});
+
+test("a tree sync delivers deletions for which a full daemon has no memory as a delta", () => {
+  const east = new TestCore({ storeLimits: { heapBytes: 40_000_000 } });
+  const west = east.accept(WEST).greet();
+  const names = Array.from({ length: 4_000 }, (_, at) => `shop/${"s".repeat(50)}${at}`);
+  const log = new Origin(WEST).export(Object.fromEntries(["shop/cart", ...names].map((name) => [name, 1])));
+  play(west, log);
+  east.store.memory.measured(40_000_000);
+  const limits = { chunkBytes: 64_000, pauseMs: 30_000, stagingBytes: east.limits.stagingBytes };
+  const sender = new LogSender(log.log, new Deltas(limits.chunkBytes), limits);
+  sender.restart(log.held);
+  for (const name of names) log.store.retract(parseServiceName(name));
+  const state = log.flush().store.logOf(WEST)!;
+  const reasons: string[] = [];
+  const next = () => sender.next(state, SEND_LIMITS, 0);
+  for (let message = next(); message?.kind === "records"; message = next()) {
+    west.send(message.frame);
+    for (const frame of west.received()) {
+      if (frame.kind === "want") sender.want(frame);
+      if (frame.kind !== "nack") continue;
+      reasons.push(frame.reason);
+      sender.receiveNack(frame, 0);
+    }
+  }
+  assert.deepEqual([...east.store.servicesOf(WEST)].slice(0, 2), ["shop/cart"]);
+  assert.deepEqual([reasons, east.member(WEST).withheld], [["stagingFull"], []]);
 });
 
 test("a tree sync without progress is requested again", () => {
