@@ -1,7 +1,7 @@
 import { isDnsLabel, type ServiceName } from "../../model/names.ts";
 import { HEADLESS_LABEL, MOVED_ANNOTATION, SERVICE_NAME_LABEL } from "../../model/well-known-labels.ts";
 import { portsKey } from "../../resolve/merge/merge-ports.ts";
-import type { SlicePlan } from "../../resolve/slices/plan-slices.ts";
+import type { PlannedEndpoint, SlicePlan } from "../../resolve/slices/plan-slices.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import { addressKey, isReached, type ReachedEndpoints, reachedIn } from "../objects/reached-endpoints.ts";
 import type { EndpointSliceObject, StringMap } from "../objects/types.ts";
@@ -57,27 +57,34 @@ export class EndpointMoves {
     return this.#losing.has(name);
   }
 
-  /** Keeps each moving endpoint in its old slice until the endpoint is written to its new slice. */
+  /**
+   * Keeps each moving endpoint in its old slice until the endpoint is written to its new slices. It has several if its ports are
+   * used in different ways.
+   */
   withUnmovedEndpoints(plan: SlicePlan): SlicePlan {
     if (!this.#losing.has(plan.name)) return plan;
     const before = this.#written.get(plan.name);
-    const kept = this.#plans
-      .filter((other) => other.name !== plan.name && haveSamePorts(other, plan))
-      .flatMap(({ endpoints }) => endpoints)
-      .filter((each) => {
-        const key = addressKey(each.endpoint.address);
-        return isReached(each) && before?.has(key) && !this.#isInAnother(key, plan.name);
-      });
-    return kept.length === 0 ? plan : { ...plan, endpoints: [...plan.endpoints, ...kept] };
+    const planned = keysOf(plan);
+    const kept = new Map<string, PlannedEndpoint>();
+    for (const other of this.#plans) {
+      if (!haveSameOrigin(other, plan)) continue;
+      for (const each of other.endpoints) {
+        const { address } = each.endpoint;
+        const key = addressKey(address);
+        if (!isReached(each) || !before?.has(key) || planned.has(key)) continue;
+        const isReadyThere = this.#written.get(other.name)?.get(key);
+        const hasArrived = each.ready ? isReadyThere === true : isReadyThere !== undefined;
+        if (!hasArrived && (each.ready || !kept.has(address))) kept.set(address, each);
+      }
+    }
+    if (kept.size === 0) return plan;
+    const others = plan.endpoints.filter(({ endpoint }) => !kept.has(endpoint.address));
+    return { ...plan, endpoints: [...others, ...kept.values()] };
   }
 
   written(plan: SlicePlan): void {
     if (this.#moving.size === 0 || !isRead(plan.labels)) return;
     this.#written.set(plan.name, new Map([...keysOf(plan)].map((key) => [key, true])));
-  }
-
-  #isInAnother(key: number, slice: string): boolean {
-    return [...this.#written].some(([name, reached]) => name !== slice && reached.has(key));
   }
 }
 
@@ -95,8 +102,9 @@ function keysOf({ endpoints }: SlicePlan): ReadonlySet<number> {
   return new Set(endpoints.filter(isReached).map(({ endpoint }) => addressKey(endpoint.address)));
 }
 
-function haveSamePorts(a: SlicePlan, b: SlicePlan): boolean {
-  const keyOf = ({ ports, originPorts = ports }: SlicePlan) => `${portsKey(ports)}: ${portsKey(originPorts)}`;
+/** Whether the endpoints of two slices come from one cluster and listen on the same ports, so that each slice can list them. */
+function haveSameOrigin(a: SlicePlan, b: SlicePlan): boolean {
+  const keyOf = ({ ports, originPorts = ports }: SlicePlan) => portsKey(originPorts);
   return a.cluster === b.cluster && a.addressType === b.addressType && keyOf(a) === keyOf(b);
 }
 

@@ -125,6 +125,27 @@ test("writeSlices demotes no endpoints while the API server refuses their succes
   assert.deepEqual(reached(world, DNS.port), [NORTH_IP]);
 });
 
+for (const code of [403, 500]) {
+  test(`writeSlices keeps endpoints that move to one slice for each port, while the API server answers ${code}`, async () => {
+    await using world = await World.begun();
+    const ports = [HTTP, DNS];
+    const starting = makeEndpoint("10.2.0.2", { ports, ready: false, serving: false });
+    const pod = makeEndpoint(WEST_IP, { ports });
+    world.setExport(makeState(WEST, { ports }, [pod, starting]));
+    world.setExport(offering(NORTH, [NORTH_IP], [HTTP]));
+    await world.settle();
+    world.api.fault = ({ verb }) => (verb === "create" ? status(code, "Refused", "not now") : undefined);
+    // The pod loses the port http to north, and remains the last endpoint of the port dns.
+    world.setExport(makeState(WEST, { ports }, [{ ...pod, isNodeDown: true }, starting]));
+    await world.settle(3_000);
+    assert.deepEqual(reached(world, DNS.port), [WEST_IP]);
+    world.api.fault = () => undefined;
+    await world.settle(RETRIED_MS);
+    assert.deepEqual(reached(world, DNS.port), [WEST_IP]);
+    assert.equal(world.slicesFrom(WEST).length, 3, "one for each port, and one for the starting pod");
+  });
+}
+
 test("PortHandover removes a port at once if no other slice gets it", async () => {
   await using world = await World.begun();
   world.setExport(offering(WEST, [WEST_IP], [HTTP, DNS]));
