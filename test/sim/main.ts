@@ -90,7 +90,7 @@ function repeated({ clusterCount, kinds, beside }: SwarmOptions): string {
   const { kinds: all } = readOptions([])!;
   const clusters = clusterCount === undefined ? "" : ` --clusters ${clusterCount}`;
   const faults = kinds.length === all.length ? "" : ` --faults ${kinds.join(",")}`;
-  return `${clusters}${faults}${beside === undefined ? "" : ` --beside ${beside}`}`;
+  return `${clusters}${faults}${beside.map((folder) => ` --beside ${folder}`).join("")}`;
 }
 
 function summary({ seedCount, linkDays }: Tally, startMs: number): string {

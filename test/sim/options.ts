@@ -9,8 +9,8 @@ export interface SwarmOptions {
   readonly kinds: readonly FaultKind[];
   /** Indexes of the faults in the schedule that are applied. Default: all. */
   readonly only?: readonly number[];
-  /** Folder of another copy of `src`. Half of the clusters run it. */
-  readonly beside?: string;
+  /** Folders of other copies of `src`. The clusters run this copy and those in turn. */
+  readonly beside: readonly string[];
   readonly jobs: number;
 }
 
@@ -24,7 +24,7 @@ export const HELP = `Simulates clustersets under a virtual clock, and checks the
   --clusters N       clusters per run; more than 6 form an overlay     default 3 to 5, sometimes 2 or 8
   --faults A,B,…     kinds of faults to inject                         default all
   --only 3,7         with --seed: inject only the faults with these indexes, or "none"
-  --beside FOLDER    run half of the clusters with this copy of src, to test that two versions are compatible
+  --beside FOLDER    run some clusters with this copy of src, to test that versions are compatible; repeat it for more versions
   --jobs N           number of threads                                 default 2
 
   Kinds of faults: ${FAULT_KINDS.join(", ")}
@@ -47,7 +47,7 @@ export function readOptions(args: readonly string[]): SwarmOptions | undefined {
       clusters: text,
       faults: text,
       only: text,
-      beside: text,
+      beside: { ...text, multiple: true },
       jobs: text,
       help: { type: "boolean", short: "h" },
     },
@@ -55,14 +55,14 @@ export function readOptions(args: readonly string[]): SwarmOptions | undefined {
   if (values.help) return undefined;
   if (values.only !== undefined && values.seed === undefined)
     throw new Error("--only needs --seed, because each seed has its own faults");
-  const { seed, clusters, only, beside } = values;
+  const { seed, clusters, only, beside = [] } = values;
   return {
     firstSeed: integer("--first-seed", seed ?? values["first-seed"] ?? "1", 0, MAX_SEEDS),
     seedCount: seed === undefined ? integer("--seeds", values.seeds ?? "200", 1, MAX_SEEDS) : 1,
     ...(clusters !== undefined && { clusterCount: integer("--clusters", clusters, 2, 1_000) }),
     kinds: kindsOf(values.faults),
     ...(only !== undefined && { only: indexes(only) }),
-    ...(beside !== undefined && { beside }),
+    beside,
     jobs: integer("--jobs", values.jobs ?? "2", 1, 64),
   };
 }

@@ -16,11 +16,13 @@ export interface Tally {
   readonly failure: Played | undefined;
 }
 
-/** Returns the code that each cluster runs. With `--beside`, half of the clusters run the other copy of `src`. */
+/** Returns the code that each cluster runs. With `--beside`, the clusters run this copy of `src` and the others in turn. */
 export async function programsOf({ beside }: SwarmOptions): Promise<ProgramOf> {
-  if (beside === undefined) return () => THIS_PROGRAM;
-  const other = await loadProgram(resolve(beside));
-  return (name) => (Number(name.slice(1, 5)) % 2 === 0 ? THIS_PROGRAM : other);
+  const programs = [
+    THIS_PROGRAM,
+    ...(await Promise.all(beside.map((folder) => loadProgram(resolve(folder))))),
+  ];
+  return (name) => programs[Number(name.slice(1, 5)) % programs.length]!;
 }
 
 export function playSeed(seed: number, options: SwarmOptions, programOf: ProgramOf): Outcome {
