@@ -21,11 +21,6 @@ export interface MemoryRequest {
 /** Returns a response or a network error in place of the normal answer. A promise delays the request. */
 export type MemoryFault = (request: MemoryRequest) => ApiResponse | Error | Promise<undefined> | undefined;
 
-interface Stored {
-  readonly resource: string;
-  object: Json;
-}
-
 interface OpenWatch {
   readonly resource: string;
   readonly tell: (event: unknown) => void;
@@ -71,7 +66,8 @@ export class MemoryApi implements KubeClient {
   /** The delay before a watch reports a change. */
   watchDelay: () => Promise<void> = () => Promise.resolve();
   readonly #clock: { wall(): number };
-  readonly #objects = new Map<string, Stored>();
+  /** By resource, then by key. */
+  readonly #objects = new Map<string, Map<string, Json>>();
   readonly #watches = new Set<OpenWatch>();
   readonly #backListeners = new Set<() => void>();
   /** Recent events, for watches that resume. */
@@ -99,14 +95,11 @@ export class MemoryApi implements KubeClient {
   // Methods with which tests read and change objects.
 
   get(resource: string, key: string): Json | undefined {
-    return this.#objects.get(`${resource} ${key}`)?.object;
+    return this.#objects.get(resource)?.get(key);
   }
 
   keys(resource: string): readonly string[] {
-    const prefix = `${resource} `;
-    return [...this.#objects.keys()]
-      .filter((id) => id.startsWith(prefix))
-      .map((id) => id.slice(prefix.length));
+    return [...this.#objectsOf(resource).keys()];
   }
 
   /** Creates an object, or replaces the given fields. */
@@ -119,15 +112,15 @@ export class MemoryApi implements KubeClient {
   }
 
   edit(resource: string, key: string, change: (object: Json) => void): void {
-    const copy: Json = structuredClone(this.get(resource, key) ?? {});
+    const copy: Json = copyOf(this.get(resource, key) ?? {});
     change(copy);
     this.#update(resource, copy);
   }
 
   remove(resource: string, key: string): void {
-    if (resource === "namespaces") this.#drain(key);
+    if (resource === "namespaces") this.#deleteAll(({ namespace }) => namespace === key);
     if (resource === CRDS) this.#removeInstances(key);
-    this.#delete(`${resource} ${key}`);
+    this.#delete(resource, key);
   }
 
   /** Sets deletionTimestamp, as if a finalizer delayed the deletion. */
@@ -155,12 +148,13 @@ export class MemoryApi implements KubeClient {
     await Promise.resolve();
     const target = parsePath(path);
     const verb = verbOf(method, contentType);
-    const request: MemoryRequest = { ...target, verb, body: fields(structuredClone(body)) };
+    const request: MemoryRequest = { ...target, verb, body: fields(copyOf(body)) };
     if (verb !== "get" && target.resource !== "events") this.writes.push(request);
     if (this.#isAway) throw unavailable();
-    const fault = await Promise.race([this.fault(request), aborted(signal)]);
+    const delayed = this.fault(request);
+    const fault = await Promise.race(delayed instanceof Promise ? [delayed, aborted(signal)] : [delayed]);
     if (fault instanceof Error) throw fault;
-    return fault ?? structuredClone(this.#answer(request));
+    return fault ?? copyOf(this.#answer(request));
   }
 
   async list({ path }: StreamRequest, onItem: (item: unknown) => void): Promise<ApiResponse> {
@@ -178,9 +172,7 @@ export class MemoryApi implements KubeClient {
     if (fault instanceof Error) throw fault;
     if (fault !== undefined) return fault;
     if (!this.#isServed(resource)) return notFound("the server could not find the requested resource");
-    for (const stored of this.#objects.values()) {
-      if (stored.resource === resource) onItem(structuredClone(stored.object));
-    }
+    for (const object of this.#objectsOf(resource).values()) onItem(copyOf(object));
     return { status: 200, body: { metadata: { resourceVersion: String(this.#version) } } };
   }
 
@@ -297,7 +289,7 @@ export class MemoryApi implements KubeClient {
       },
       ...(resource === "services" ? { spec: this.#allocate(fields(object.spec)) } : {}),
     };
-    this.#objects.set(`${resource} ${keyOf(stored)}`, { resource, object: stored });
+    this.#objectsOf(resource).set(keyOf(stored), stored);
     this.#tell(resource, "ADDED", stored);
     return stored;
   }
@@ -316,32 +308,34 @@ export class MemoryApi implements KubeClient {
       },
       ...(resource === "services" ? { spec: this.#allocate(fields(object.spec)) } : {}),
     };
-    this.#objects.set(`${resource} ${key}`, { resource, object: stored });
+    this.#objectsOf(resource).set(key, stored);
     this.#tell(resource, "MODIFIED", stored);
     return stored;
   }
 
-  #delete(id: string): void {
-    const stored = this.#objects.get(id);
-    if (stored === undefined) return;
-    this.#objects.delete(id);
-    const { uid } = fields(stored.object.metadata);
-    const metadata = { ...fields(stored.object.metadata), resourceVersion: this.#nextVersion() };
-    this.#tell(stored.resource, "DELETED", { ...stored.object, metadata });
-    for (const [dependent, { object }] of this.#objects) {
-      const owners = items(fields(object.metadata).ownerReferences).map(fields);
-      if (owners.some((owner) => owner.uid === uid)) this.#delete(dependent);
-    }
+  #objectsOf(resource: string): Map<string, Json> {
+    return this.#objects.getOrInsertComputed(resource, () => new Map());
   }
 
-  #drain(namespace: string): void {
-    for (const [id, { object }] of this.#objects) {
-      if (fields(object.metadata).namespace === namespace) this.#delete(id);
-    }
+  #delete(resource: string, key: string): void {
+    const object = this.get(resource, key);
+    if (object === undefined) return;
+    this.#objectsOf(resource).delete(key);
+    const { uid } = fields(object.metadata);
+    const metadata = { ...fields(object.metadata), resourceVersion: this.#nextVersion() };
+    this.#tell(resource, "DELETED", { ...object, metadata });
+    this.#deleteAll(({ ownerReferences }) =>
+      items(ownerReferences).some((owner) => fields(owner).uid === uid),
+    );
+  }
+
+  #deleteAll(isDeleted: (metadata: JsonObject) => boolean): void {
+    for (const [resource, objects] of this.#objects)
+      for (const [key, { metadata }] of objects) if (isDeleted(fields(metadata))) this.#delete(resource, key);
   }
 
   #removeInstances(name: string): void {
-    for (const [id, { resource }] of this.#objects) if (resource === name) this.#delete(id);
+    for (const key of this.keys(name)) this.#delete(name, key);
     for (const watch of this.#watches) if (watch.resource === name) watch.end({ status: 200, body: {} });
   }
 
@@ -368,9 +362,9 @@ export class MemoryApi implements KubeClient {
 
   #findTaken({ spec }: JsonObject): string | undefined {
     const taken = new Set(
-      [...this.#objects.values()]
-        .filter(({ resource }) => resource === "services")
-        .flatMap(({ object }) => items(fields(object.spec).clusterIPs).map(text)),
+      this.#objectsOf("services")
+        .values()
+        .flatMap((object) => items(fields(object.spec).clusterIPs).map(text)),
     );
     return items(fields(spec).clusterIPs)
       .map(text)
@@ -388,7 +382,7 @@ export class MemoryApi implements KubeClient {
   }
 
   #tell(resource: string, type: string, object: JsonObject): void {
-    const event = { type, object: structuredClone(object) };
+    const event = { type, object: copyOf(object) };
     this.#history.push({ version: this.#version, resource, event });
     if (this.#history.length > HISTORY_LENGTH) this.#forgotten = this.#history.shift()!.version;
     for (const watch of this.#watches) if (watch.resource === resource) this.#send(watch, event);
@@ -407,6 +401,15 @@ export class MemoryApi implements KubeClient {
   #now(): string {
     return `${new Date(this.#clock.wall()).toISOString().slice(0, 19)}Z`;
   }
+}
+
+/** Copies JSON several times faster than `structuredClone`. */
+function copyOf<T>(value: T): T {
+  if (typeof value !== "object" || value === null) return value;
+  if (Array.isArray(value)) return value.map(copyOf) as T;
+  const copy = { ...value };
+  for (const name in copy) copy[name] = copyOf(copy[name]);
+  return copy;
 }
 
 function aborted(signal: AbortSignal | undefined): Promise<Error> {

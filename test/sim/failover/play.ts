@@ -1,3 +1,4 @@
+import { SLICE_MS } from "../../../src/runtime/event-loop.ts";
 import { PathWorld } from "./path-world.ts";
 import { playTwoNetworks } from "./two-networks.ts";
 import { FailoverWorld } from "./world.ts";
@@ -9,13 +10,33 @@ const REPORTED_STEPS = 20;
 
 /** @throws Error with the seed and the last steps if a rule is broken */
 export async function playFailover(seed: number): Promise<void> {
+  using _ = replaceRealTime(seed);
   await play(seed, new FailoverWorld(`failover ${seed}`), STEPS);
   await playPaths(seed);
   await playTwoNetworks(seed);
 }
 
-export function playPaths(seed: number): Promise<void> {
-  return play(seed, new PathWorld(`paths ${seed}`), PATH_STEPS);
+export async function playPaths(seed: number): Promise<void> {
+  using _ = replaceRealTime(seed);
+  await play(seed, new PathWorld(`paths ${seed}`), PATH_STEPS);
+}
+
+/**
+ * The daemon interrupts long work after {@link SLICE_MS} of real time, so the order of its writes would depend on the machine's
+ * load. With this clock it interrupts at every opportunity if the seed is odd, and otherwise never.
+ */
+function replaceRealTime(seed: number): Disposable {
+  const { now } = performance;
+  let nowMs = performance.now();
+  performance.now = () => {
+    nowMs += (seed % 2) * SLICE_MS;
+    return nowMs;
+  };
+  return {
+    [Symbol.dispose]: () => {
+      performance.now = now;
+    },
+  };
 }
 
 async function play(seed: number, created: FailoverWorld | PathWorld, stepCount: number): Promise<void> {

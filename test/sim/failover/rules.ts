@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { ImportedCluster, ImportedService } from "../../../src/model/imported-service.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
-import type { ServiceExportState } from "../../../src/model/record.ts";
+import type { IpFamily, ServiceExportState } from "../../../src/model/record.ts";
 import { resolveService } from "../../../src/resolve/resolve.ts";
 import { type PlannedEndpoint, planSlices, type SlicePlan } from "../../../src/resolve/slices/plan-slices.ts";
 import { makeInput } from "../../resolve/builders.ts";
@@ -31,13 +31,14 @@ export function survivesRestart(imported: ImportedService | undefined): boolean 
   });
 }
 
-/** Whether a cluster that may be used has a ready endpoint for this port. */
-export function hasReady({ clusters }: ImportedService, port: string): boolean {
+/** Whether a cluster that may be used has a ready endpoint for this port. The model of kube-proxy reads only IPv4. */
+export function hasReady({ clusters }: ImportedService, port: string, family: IpFamily = "IPv4"): boolean {
   return clusters.some(
     (cluster) =>
       isAllowed(cluster) &&
       cluster.endpoints.some(
-        ({ endpoint, ports }) => endpoint.ready && ports.some(({ name }) => name === port),
+        ({ endpoint, ports }) =>
+          endpoint.ready && endpoint.family === family && ports.some(({ name }) => name === port),
       ),
   );
 }
@@ -118,9 +119,10 @@ export function checkSlices(imported: ImportedService): void {
     planned.every(({ endpoint, ready }) => endpoint.ready || !ready),
     "an endpoint that is not ready is never written as ready",
   );
-  for (const family of imported.ipFamilies)
+  for (const family of imported.ipFamilies) {
     checkHints(planned.filter(({ endpoint }) => endpoint.family === family));
-  for (const { name } of imported.ports) checkPort(imported, plans, name);
+    for (const { name } of imported.ports) checkPort(imported, plans, name, family);
+  }
 }
 
 function checkHints(planned: readonly PlannedEndpoint[]): void {
@@ -132,14 +134,19 @@ function checkHints(planned: readonly PlannedEndpoint[]): void {
   );
 }
 
-function checkPort(imported: ImportedService, plans: readonly SlicePlan[], port: string): void {
+function checkPort(
+  imported: ImportedService,
+  plans: readonly SlicePlan[],
+  port: string,
+  family: IpFamily,
+): void {
   const usable = plans
-    .filter(({ ports }) => ports.some(({ name }) => name === port))
+    .filter(({ addressType, ports }) => addressType === family && ports.some(({ name }) => name === port))
     .flatMap(({ endpoints }) => endpoints)
     .filter(({ ready, serving, terminating }) => ready || (serving && terminating));
   assert.ok(
-    !hasReady(imported, port) || usable.length > 0,
-    `${port} has no usable endpoint although one is ready`,
+    !hasReady(imported, port, family) || usable.length > 0,
+    `${port} has no usable ${family} endpoint although one is ready`,
   );
 }
 
