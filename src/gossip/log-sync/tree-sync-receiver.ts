@@ -194,14 +194,20 @@ export class TreeSyncReceiver {
     if (hash === undefined) return failed("rootMismatch", `Bucket ${bucket} was not requested`);
     const { records, dropped } = this.#stagedOf(bucket);
     const received = new Map(records.map((record) => [record.keyHash, record]));
-    const stored = this.#requestedWhole.has(bucket) ? [] : this.#live(bucket);
-    const kept = stored.filter(({ keyHash }) => !received.has(keyHash) && !dropped.has(prefixOf(keyHash)));
+    const isWhole = this.#requestedWhole.has(bucket);
+    const kept = this.#live(bucket).filter(({ keyHash, contentHash }) => {
+      const sent = received.get(keyHash);
+      return sent === undefined
+        ? !isWhole && !dropped.has(prefixOf(keyHash))
+        : sent.contentHash === contentHash;
+    });
+    // A whole bucket repeats unchanged records. The stored ones stay in use, so that only changes need more memory.
+    for (const { keyHash } of kept) received.delete(keyHash);
     const merged = [...kept, ...received.values()].sort(byKeyHash);
     if (hashBucket(merged) !== hash)
       return failed("rootMismatch", `The records of bucket ${bucket} do not match its hash`);
-    const sizeBytes = sizeOf(records);
-    this.#stagedBytes -= sizeBytes;
-    this.#verifiedBytes += sizeBytes;
+    this.#stagedBytes -= sizeOf(records);
+    this.#verifiedBytes += sizeOf([...received.values()]);
     this.#bucketHashes.delete(bucket);
     this.#staged.delete(bucket);
     this.#verified.set(bucket, merged);

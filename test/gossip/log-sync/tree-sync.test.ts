@@ -249,16 +249,16 @@ test("a tree sync over a session stores the newest state", () => {
 });
 
 test("a tree sync delivers deletions for which a full daemon has no memory as a delta", () => {
-  const east = new TestCore({ storeLimits: { heapBytes: 40_000_000 } });
+  const east = new TestCore({ storeLimits: { heapBytes: 60_000_000 } });
   const west = east.accept(WEST).greet();
-  const names = Array.from({ length: 4_000 }, (_, at) => `shop/${"s".repeat(50)}${at}`);
-  const log = new Origin(WEST).export(Object.fromEntries(["shop/cart", ...names].map((name) => [name, 1])));
+  const names = Array.from({ length: 9_500 }, (_, at) => `shop/${"s".repeat(50)}${at}`);
+  const log = new Origin(WEST).export(Object.fromEntries(names.map((name) => [name, 1])));
   play(west, log);
-  east.store.memory.measured(40_000_000);
+  east.store.memory.measured(60_000_000);
   const limits = { chunkBytes: 64_000, pauseMs: 30_000, stagingBytes: east.limits.stagingBytes };
   const sender = new LogSender(log.log, new Deltas(limits.chunkBytes), limits);
   sender.restart(log.held);
-  for (const name of names) log.store.retract(parseServiceName(name));
+  for (const name of names.slice(6_000)) log.store.retract(parseServiceName(name));
   const state = log.flush().store.logOf(WEST)!;
   const reasons: string[] = [];
   const next = () => sender.next(state, SEND_LIMITS, 0);
@@ -271,7 +271,7 @@ test("a tree sync delivers deletions for which a full daemon has no memory as a 
       sender.receiveNack(frame, 0);
     }
   }
-  assert.deepEqual([...east.store.servicesOf(WEST)].slice(0, 2), ["shop/cart"]);
+  assert.equal(east.store.countsOf(WEST).services, 6_000);
   assert.deepEqual([reasons, east.member(WEST).withheld], [["stagingFull"], []]);
 });
 
