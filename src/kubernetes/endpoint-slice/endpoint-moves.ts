@@ -7,6 +7,9 @@ import { addressKey, isReached, type ReachedEndpoints, reachedIn } from "../obje
 import type { EndpointSliceObject, StringMap } from "../objects/types.ts";
 import type { WorkQueue } from "../reconcile/workqueue.ts";
 
+/** kube-proxy uses such an endpoint only for ports without a ready one (KEP-1669). */
+const RESERVE = { ready: false, serving: true, terminating: true, forZones: [], forNodes: [] } as const;
+
 /**
  * Finds the endpoints that move between the EndpointSlices of a Service, to work around a defect of Cilium.
  *
@@ -63,19 +66,11 @@ export class EndpointMoves {
    */
   withUnmovedEndpoints(plan: SlicePlan): SlicePlan {
     if (!this.#losing.has(plan.name)) return plan;
-    const before = this.#written.get(plan.name);
     const planned = keysOf(plan);
     const kept = new Map<string, PlannedEndpoint>();
-    for (const other of this.#plans) {
-      if (!haveSameOrigin(other, plan)) continue;
-      for (const each of other.endpoints) {
-        const { address } = each.endpoint;
-        const key = addressKey(address);
-        if (!isReached(each) || !before?.has(key) || planned.has(key)) continue;
-        const isReadyThere = this.#written.get(other.name)?.get(key);
-        const hasArrived = each.ready ? isReadyThere === true : isReadyThere !== undefined;
-        if (!hasArrived && (each.ready || !kept.has(address))) kept.set(address, each);
-      }
+    for (const each of this.#plans.flatMap((other) => this.#unmovedTo(other, plan))) {
+      const { address } = each.endpoint;
+      if (!planned.has(addressKey(address)) && (each.ready || !kept.has(address))) kept.set(address, each);
     }
     if (kept.size === 0) return plan;
     const others = plan.endpoints.filter(({ endpoint }) => !kept.has(endpoint.address));
@@ -85,6 +80,21 @@ export class EndpointMoves {
   written(plan: SlicePlan): void {
     if (this.#moving.size === 0 || !isRead(plan.labels)) return;
     this.#written.set(plan.name, new Map([...keysOf(plan)].map((key) => [key, true])));
+  }
+
+  /** The endpoints that are written in `source`, and not yet in `target`, with the conditions that they keep in `source`. */
+  #unmovedTo(target: SlicePlan, source: SlicePlan): readonly PlannedEndpoint[] {
+    const shared = source.ports.filter(({ name }) => target.ports.some((port) => port.name === name));
+    const hasAllPorts = shared.length === source.ports.length;
+    if (!haveSameOrigin(target, source) || (shared.length === 0 && !hasAllPorts)) return [];
+    return target.endpoints.filter(isReached).flatMap((each) => {
+      const key = addressKey(each.endpoint.address);
+      const [wasReady, isReady] = [source, target].map(({ name }) => this.#written.get(name)?.get(key));
+      const hasArrived = each.ready ? isReady === true : isReady !== undefined;
+      if (wasReady === undefined || hasArrived) return [];
+      // If it became ready in `source`, it would receive traffic on ports for which it is not chosen.
+      return wasReady || hasAllPorts ? each : { ...each, ...RESERVE };
+    });
   }
 }
 

@@ -5,8 +5,9 @@ import type { ClusterId } from "../../../src/model/names.ts";
 import type { Port, ServiceExportState } from "../../../src/model/record.ts";
 import { SOURCE_CLUSTER_LABEL } from "../../../src/model/well-known-labels.ts";
 import { CART, EAST, HTTP, makeEndpoint, makeState, NORTH, WEST } from "../../resolve/builders.ts";
+import { backendsIn } from "../cilium.ts";
 import { type MemoryFault, status } from "../memory-api.ts";
-import { labelsOf, SLICES, World } from "../world.ts";
+import { DERIVED, labelsOf, SLICES, World } from "../world.ts";
 
 const DNS: Port = { name: "dns", protocol: "UDP", port: 53 };
 const WEST_IP = "10.2.0.1";
@@ -145,6 +146,21 @@ for (const code of [403, 500]) {
     assert.equal(world.slicesFrom(WEST).length, 3, "one for each port, and one for the starting pod");
   });
 }
+
+test("writeSlices makes an endpoint ready for no other port while the slice for its port is refused", async () => {
+  await using world = await World.begun();
+  const ports = [HTTP, { ...DNS, protocol: "TCP" } as const];
+  const onDownNode = makeEndpoint(WEST_IP, { ports, isNodeDown: true });
+  const other = makeEndpoint("10.2.0.2", { ports });
+  world.setExport(makeState(WEST, { ports }, [onDownNode, other]));
+  world.setExport(offering(NORTH, [NORTH_IP], [HTTP]));
+  await world.settle();
+  world.api.fault = ({ verb }) => (verb === "create" ? status(403, "Refused", "not now") : undefined);
+  world.setExport(makeState(WEST, { ports }, [onDownNode, { ...other, ready: false, serving: false }]));
+  await world.settle(3_000);
+  assert.deepEqual(reached(world, DNS.port), [WEST_IP]);
+  assert.deepEqual([...backendsIn(world.api, DERIVED.slice("shop/".length), true)], [`${NORTH_IP}:80/TCP`]);
+});
 
 test("PortHandover removes a port at once if no other slice gets it", async () => {
   await using world = await World.begun();
