@@ -151,8 +151,8 @@ export class MemoryApi implements KubeClient {
     const request: MemoryRequest = { ...target, verb, body: fields(copyOf(body)) };
     if (verb !== "get" && target.resource !== "events") this.writes.push(request);
     if (this.#isAway) throw unavailable();
-    const delayed = this.fault(request);
-    const fault = await Promise.race(delayed instanceof Promise ? [delayed, aborted(signal)] : [delayed]);
+    const planned = this.fault(request);
+    const fault = await (planned instanceof Promise ? Promise.race([planned, aborted(signal)]) : planned);
     if (fault instanceof Error) throw fault;
     return fault ?? copyOf(this.#answer(request));
   }

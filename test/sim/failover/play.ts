@@ -26,7 +26,7 @@ export async function playPaths(seed: number): Promise<void> {
  * load. With this clock it interrupts at every opportunity if the seed is odd, and otherwise never.
  */
 function replaceRealTime(seed: number): Disposable {
-  const { now } = performance;
+  const now = performance.now.bind(performance);
   let nowMs = performance.now();
   performance.now = () => {
     nowMs += (seed % 2) * SLICE_MS;
