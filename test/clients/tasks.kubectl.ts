@@ -47,7 +47,7 @@ test("the policy of failover.md moves all traffic to west when one own pod is le
   const printed = await run(`kubectl --context east apply -f - <<'END'
 ${firstYamlOf(readPage("failover"))}END
 kubectl --context east -n shop scale deployment cart --replicas=1
-kubectl --context east -n shop wait failoverpolicy cart --for=jsonpath='{.status.services[0].clusters[?(@.cluster=="west")].sharePercent}'=100
+kubectl --context east -n shop wait failoverpolicy cart --for=jsonpath='{.status.services[*].clusters[?(@.cluster=="west")].sharePercent}'=100
 kubectl --context east -n shop scale deployment cart --replicas=2
 kubectl --context east -n shop delete failoverpolicy cart`);
   assert.match(printed, /condition met/);

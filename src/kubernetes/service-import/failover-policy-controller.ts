@@ -45,7 +45,11 @@ export class FailoverPolicyController {
       reconcile: (key, signal) => this.#reconcile(key, signal),
       limits: { ...context.limits, rewriteMs: REWRITE_MS },
     });
-    context.informers.policies.onChange((key) => this.queue.add(key, { priority: "background" }));
+    // The resolver applies a new spec in a later turn. Until then, the status would describe the previous one.
+    context.informers.policies.onChange((key, next, previous) => {
+      const afterMs = next?.meta.generation === previous?.meta.generation ? 0 : REPORT_DELAY_MS;
+      this.queue.add(key, { priority: "background", afterMs });
+    });
     this.enqueueAll();
   }
 
