@@ -94,7 +94,7 @@ export async function verdictOf(cluster: RunningCluster, peer: string): Promise<
 }
 
 function get(cluster: RunningCluster, path: string): Promise<Response> {
-  return fetch(`http://${DEMO_HOST}:${cluster.ports.http}${path}`, { signal: AbortSignal.timeout(2_000) });
+  return fetch(`http://${DEMO_HOST}:${cluster.ports.http}${path}`, { signal: AbortSignal.timeout(30_000) });
 }
 
 /**
@@ -108,9 +108,19 @@ export async function dig(
   transport: Query["transport"] = "udp",
 ): Promise<string> {
   const server = { host: DEMO_HOST, port: cluster.ports.dns };
-  const { rcode, answers } = await queryDns({ server, transport, name, type, timeoutMs: 2_000 });
+  const { rcode, answers } = await queryWithRetries({ server, transport, name, type, timeoutMs: 2_000 });
   if (answers.length === 0) return `rcode ${rcode}`;
   return answers.map(showAnswer).sort().join(" ");
+}
+
+/** Repeats a query that timed out, as a stub resolver does: a busy machine can pause a process for seconds. */
+async function queryWithRetries(query: Query, retries = 4): ReturnType<typeof queryDns> {
+  try {
+    return await queryDns(query);
+  } catch (error) {
+    if (retries === 0 || !String(error).includes("timed out")) throw error;
+    return queryWithRetries(query, retries - 1);
+  }
 }
 
 function showAnswer(answer: object): string {

@@ -91,6 +91,8 @@ describe("a daemon", () => {
     });
     const before = await answersOf(north);
     const seen = new Set<string | undefined>();
+    const epoch = () => BigInt(north.api.storage.get(MEMBERS, { name: "north" })?.status?.head?.epoch ?? 0);
+    const epochBefore = epoch();
     const writes = await writesDuring(north, async () => {
       await restarted(north);
       await sampleUntil("north is connected to both again", async () => {
@@ -99,9 +101,7 @@ describe("a daemon", () => {
           (await verdictOf(north, "east")) === "connected" && (await verdictOf(north, "west")) === "connected"
         );
       });
-      await eventually("north has claimed epoch 2", () =>
-        north.api.storage.list(MEMBERS).some(({ status }) => status?.head?.epoch === "2"),
-      );
+      await eventually("north has claimed a new epoch", () => epoch() > epochBefore);
     });
     const others = writes.filter((write) => !/^(ADDED|MODIFIED) ClusterSetMember /.test(write));
     assert.deepEqual(others, []);

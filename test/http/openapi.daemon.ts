@@ -6,6 +6,7 @@ import { DEMO_HOST } from "../../src/demo/ports.ts";
 import { untilReady } from "../../src/demo/ready.ts";
 import type { Json } from "../../src/embedded-kubernetes/api/objects.ts";
 import { isObject, type Schema } from "../../src/embedded-kubernetes/api/schema/schema.ts";
+import { untilUndisturbed } from "../clients/operate/demo.ts";
 import { openDemoClusters } from "../daemon/demo-clusters.ts";
 
 interface OpenApi {
@@ -65,6 +66,7 @@ const { paths } = readOpenApi();
 const clusters = await openDemoClusters([], { xdsPortOf: () => 0 });
 after(() => clusters[Symbol.asyncDispose]());
 await untilReady(clusters.demo, new AbortController().signal);
+await untilUndisturbed(clusters.demo);
 const origin = `http://${DEMO_HOST}:${clusters.of("east").ports.http}`;
 
 for (const [route, path, status] of REQUESTS)

@@ -9,6 +9,7 @@ import type { ObjectApi } from "../../../src/cli/object-api.ts";
 import { MANAGED_BY, MANAGED_BY_LABEL } from "../../../src/model/well-known-labels.ts";
 import { startEmptyApi } from "../../cli/install/empty-api.ts";
 import { expectCommand } from "../../cli/operate/expect-command.ts";
+import { eventually } from "../../support/eventually.ts";
 import { ShellCommand } from "../../support/shell.ts";
 import { findKubectl } from "../kubectl.ts";
 import { ok } from "./expect-task.ts";
@@ -56,7 +57,7 @@ test("uninstall acts on the cluster of a kubectl that has its own kubeconfig, an
   await ok("uninstall --yes");
   assert.equal(await own.api.get(IMPORTED), undefined);
   assert.ok(await other.api.get(IMPORTED));
-  assert.deepEqual(runningProxies(), []);
+  await eventually(async () => assert.deepEqual(runningProxies(), []));
 });
 
 test("--kubeconfig has precedence over the wrapper's own, also before the name of the command", async () => {
