@@ -29,7 +29,8 @@ export class PortHandover {
   }
 
   /** The ports that a slice has to keep until another slice with the same port is written. */
-  portsToKeep({ addressType, reachedPorts = [] }: EndpointSliceObject): readonly EndpointPort[] {
+  portsToKeep(slice: EndpointSliceObject): readonly EndpointPort[] {
+    const { addressType, ports, endpoints, reachedPorts = endpoints.some(isReached) ? ports : [] } = slice;
     return reachedPorts.filter((port) => this.#isMissing(keyOf(addressType, port)));
   }
 

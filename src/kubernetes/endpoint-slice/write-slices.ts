@@ -1,5 +1,5 @@
 import { type ClusterId, isClusterId, namespaceOf, type ServiceName } from "../../model/names.ts";
-import type { Port } from "../../model/record.ts";
+import type { EndpointPort, Port } from "../../model/record.ts";
 import {
   ATTACHED_CLUSTER_LABEL,
   MOVED_ANNOTATION,
@@ -191,7 +191,9 @@ async function writePlanned(run: Run, owner: SliceOwner): Promise<SlicesWritten>
   let firstFailed: SlicePlan | undefined;
   for (const plan of inWriteOrder(planned.plans, observedOf, run)) {
     const observed = observedOf(plan);
-    const keptPorts = observed === undefined ? [] : handover.portsToKeep(observed);
+    const inherited = inheritedPorts(run, plan);
+    const keptPorts =
+      inherited.length > 0 || observed === undefined ? inherited : handover.portsToKeep(observed);
     const isWorse = firstFailed !== undefined && usability(plan) > usability(firstFailed);
     if (isWorse && (keptPorts.length > 0 || isDemoting(plan))) continue;
     if (observed?.isManaged === false) context.waiters.add(keyOf(observed.meta), run.service);
@@ -213,7 +215,9 @@ async function writePlanned(run: Run, owner: SliceOwner): Promise<SlicesWritten>
     run.service,
     unannounced.map(({ name }) => name),
   );
-  const incomplete = [...waiting].filter((plan) => firstFailed !== undefined || usability(plan) < UNUSABLE);
+  const incomplete = [...waiting].filter(
+    (plan) => firstFailed !== undefined || usability(plan) < UNUSABLE || inheritedPorts(run, plan).length > 0,
+  );
   const missingPorts = incomplete.flatMap((plan) => handover.missingPorts(plan));
   return {
     foreign,
@@ -222,6 +226,14 @@ async function writePlanned(run: Run, owner: SliceOwner): Promise<SlicesWritten>
     isSettled: firstFailed === undefined,
     receiving: run.receiving,
   };
+}
+
+/** The ports that a slice without usable endpoints has to keep in place of the slices that Kubernetes wrote for this cluster. */
+function inheritedPorts({ planned, handover, context }: Run, plan: SlicePlan): readonly EndpointPort[] {
+  if (plan.cluster !== context.cluster || usability(plan) < UNUSABLE) return [];
+  const builtIn = planned.leftBehind?.filter(({ addressType }) => addressType === plan.addressType) ?? [];
+  const ports = builtIn.flatMap((slice) => handover.portsToKeep(slice));
+  return plan.ports.filter(({ name }) => ports.some((port) => port.name === name));
 }
 
 async function removeOthers(run: Run, { incomplete, isSettled }: SlicesWritten): Promise<void> {

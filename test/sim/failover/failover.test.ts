@@ -5,8 +5,12 @@ import { playFailover, playPaths } from "./play.ts";
 
 const SEEDS = 8;
 const GROUPS = 4;
-/** These seeds add an endpoint beside the pods, and remove an IP family, while the derived Service has a selector. */
-const REGRESSIONS = [17, 9];
+/** Seeds that have found a fault. */
+const REGRESSIONS = {
+  9: "an IP family is removed while the derived Service has a selector",
+  17: "an endpoint is added beside the pods while the derived Service has a selector",
+  499: "the derived Service loses its selector while the slices that take over are refused",
+};
 
 for (let group = 0; group < GROUPS; group += 1) {
   test(`failover keeps its rules under random changes (seeds ${group}, ${group + GROUPS}, …)`, async () => {
@@ -14,8 +18,8 @@ for (let group = 0; group < GROUPS; group += 1) {
   });
 }
 
-for (const seed of REGRESSIONS) {
-  test(`failover keeps its rules under random changes (seed ${seed})`, () => playFailover(seed));
+for (const [seed, situation] of Object.entries(REGRESSIONS)) {
+  test(`failover keeps its rules if ${situation}`, () => playFailover(Number(seed)));
 }
 
 test("the path check moves traffic in time, and only with evidence", async () => {
