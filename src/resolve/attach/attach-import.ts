@@ -230,9 +230,8 @@ function sharesWithUnreachable({ failover, clusters }: ImportedService): boolean
   );
   return (failover?.routes ?? [])
     .flatMap(({ tiers }) => tiers)
-    .some(({ panic, clusters: members }) =>
-      members.some(({ cluster, chosen }) => panic && chosen > 0 && unreachable.has(cluster)),
-    );
+    .filter(({ panic, loadRatio }) => panic && loadRatio > 0) // Without load, a tier is used only as a last resort.
+    .some((tier) => tier.clusters.some(({ cluster, chosen }) => chosen > 0 && unreachable.has(cluster)));
 }
 
 function isDemoted({ endpoints, demotions: ofCluster }: ImportedCluster): boolean {

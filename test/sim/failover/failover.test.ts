@@ -10,6 +10,7 @@ const REGRESSIONS = {
   9: "an IP family is removed while the derived Service has a selector",
   17: "an endpoint is added beside the pods while the derived Service has a selector",
   499: "the derived Service loses its selector while the slices that take over are refused",
+  618: "this cluster is cut off, and has endpoints of only one IP family for an attached Service",
 };
 
 for (let group = 0; group < GROUPS; group += 1) {
