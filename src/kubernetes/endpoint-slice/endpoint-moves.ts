@@ -86,7 +86,7 @@ export class EndpointMoves {
   #unmovedTo(target: SlicePlan, source: SlicePlan): readonly PlannedEndpoint[] {
     const shared = source.ports.filter(({ name }) => target.ports.some((port) => port.name === name));
     const hasAllPorts = shared.length === source.ports.length;
-    if (!haveSameOrigin(target, source) || (shared.length === 0 && !hasAllPorts)) return [];
+    if (!canList(source, target) || (shared.length === 0 && !hasAllPorts)) return [];
     return target.endpoints.filter(isReached).flatMap((each) => {
       const key = addressKey(each.endpoint.address);
       const [wasReady, isReady] = [source, target].map(({ name }) => this.#written.get(name)?.get(key));
@@ -112,10 +112,12 @@ function keysOf({ endpoints }: SlicePlan): ReadonlySet<number> {
   return new Set(endpoints.filter(isReached).map(({ endpoint }) => addressKey(endpoint.address)));
 }
 
-/** Whether the endpoints of two slices come from one cluster and listen on the same ports, so that each slice can list them. */
-function haveSameOrigin(a: SlicePlan, b: SlicePlan): boolean {
-  const keyOf = ({ ports, originPorts = ports }: SlicePlan) => portsKey(originPorts);
-  return a.cluster === b.cluster && a.addressType === b.addressType && keyOf(a) === keyOf(b);
+/** Whether a slice can list the endpoints of another: they come from the same cluster, and listen on all its ports. */
+function canList(slice: SlicePlan, other: SlicePlan): boolean {
+  const keysOfPorts = ({ ports, originPorts = ports }: SlicePlan) =>
+    new Set(originPorts.map((port) => portsKey([port])));
+  const isSameSource = slice.cluster === other.cluster && slice.addressType === other.addressType;
+  return isSameSource && keysOfPorts(slice).isSubsetOf(keysOfPorts(other));
 }
 
 /** The pause must be longer than the 500 ms for which Cilium collects changes (reflectorWaitTime). */

@@ -187,10 +187,9 @@ export class FailoverCluster {
       .find((found) => fields(fields(found?.metadata).annotations)[IMPORT_ANNOTATION] === service);
   }
 
-  /** The ready addresses of all ports and IP families in the slices that a data plane reads. */
-  readyAddresses(service: ServiceName): ReadonlySet<string> {
-    const backends = backendsIn(this.api, text(fields(this.derivedOf(service)?.metadata).name), true);
-    return new Set(Array.from(backends, (backend) => backend.slice(0, backend.lastIndexOf(":"))));
+  /** The ready backends in the slices that a data plane reads, as `<address>:<port>/<protocol>`. */
+  readyBackends(service: ServiceName): ReadonlySet<string> {
+    return backendsIn(this.api, text(fields(this.derivedOf(service)?.metadata).name), true);
   }
 
   /** Checks that a consumer that stores slices by name has the same backends as one that selects slices by label. */

@@ -3,12 +3,12 @@ import { familyOf } from "../../../src/model/address.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import { explain } from "../../../src/resolve/report/explain.ts";
 
-// Compares the ready addresses that a data plane reads with those that `/explain` calls chosen.
+// Compares the ready backends that a data plane reads with the addresses that `/explain` calls chosen.
 
 /** Checks that a data plane reads exactly the chosen addresses. */
 export function checkReadsChosen(imported: ImportedService, read: ReadonlySet<string>): void {
   assert.deepEqual(
-    [...ofImportedFamilies(imported, read)].sort(),
+    [...ofImportedFamilies(imported, addressesOf(read))].sort(),
     [...chosenIn(imported)].sort(),
     "the data plane reads exactly the endpoints that /explain calls chosen",
   );
@@ -23,12 +23,27 @@ export function checkApproachesChosen(
   before: ReadonlySet<string>,
   after: ReadonlySet<string>,
 ): void {
-  const added = ofImportedFamilies(imported, after.difference(before));
-  const removed = before.difference(after);
+  const added = ofImportedFamilies(imported, addressesOf(after).difference(addressesOf(before)));
+  const removed = addressesOf(before).difference(addressesOf(after));
   if (added.size + removed.size === 0) return;
   const chosen = chosenIn(imported);
   assert.deepEqual([...added.difference(chosen)], [], "a write adds no endpoint that is not chosen");
-  assert.deepEqual([...removed.intersection(chosen)], [], "a write removes no endpoint that is chosen");
+  // An endpoint that has lost a port cannot stay in its old slice, which would send it traffic for that port.
+  const mustStay = chosen.difference(addressesOf(before.difference(exportedBackends(imported))));
+  assert.deepEqual([...removed.intersection(mustStay)], [], "a write removes no endpoint that is chosen");
+}
+
+function addressesOf(backends: ReadonlySet<string>): ReadonlySet<string> {
+  return new Set(Array.from(backends, (backend) => backend.slice(0, backend.lastIndexOf(":"))));
+}
+
+function exportedBackends({ clusters }: ImportedService): ReadonlySet<string> {
+  const all = clusters.flatMap(({ endpoints }) => endpoints);
+  return new Set(
+    all.flatMap(({ endpoint, ports }) =>
+      ports.map(({ port, protocol }) => `${endpoint.address}:${port}/${protocol}`),
+    ),
+  );
 }
 
 function chosenIn(imported: ImportedService): ReadonlySet<string> {

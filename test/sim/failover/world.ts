@@ -528,12 +528,12 @@ export class FailoverWorld implements AsyncDisposable {
    */
   #checkWrite(): () => void {
     const reached = PORTS.map(({ name }) => this.#cluster.reached(CART, name));
-    const read = this.#cluster.readyAddresses(CART);
+    const read = this.#cluster.readyBackends(CART);
     return () => {
       const imported = this.#daemon?.table?.get(CART);
       this.#cluster.checkSlicesByName(CART);
       if (imported !== undefined && this.#hasCurrentPods(imported))
-        checkApproachesChosen(imported, read, this.#cluster.readyAddresses(CART));
+        checkApproachesChosen(imported, read, this.#cluster.readyBackends(CART));
       this.#checkCompleted().catch((cause: unknown) => {
         this.#cluster.failure ??= cause;
       });
@@ -561,7 +561,7 @@ export class FailoverWorld implements AsyncDisposable {
     const isChanged = this.#disturbedMs > writtenMs || this.#daemon?.table?.get(CART) !== imported;
     if (imported === undefined || isFaulty || isChanged || this.#cluster.sinceLastWriteMs < COMPLETED_MS)
       return;
-    if (this.#hasCurrentPods(imported)) checkReadsChosen(imported, this.#cluster.readyAddresses(CART));
+    if (this.#hasCurrentPods(imported)) checkReadsChosen(imported, this.#cluster.readyBackends(CART));
   }
 
   /** Whether the daemon has received the current state of the pods of this cluster. */
@@ -657,7 +657,7 @@ export class FailoverWorld implements AsyncDisposable {
         expectedAt(cart, name),
         `kube-proxy has the expected endpoints for port ${name}`,
       );
-    checkReadsChosen(cart, this.#cluster.readyAddresses(CART));
+    checkReadsChosen(cart, this.#cluster.readyBackends(CART));
     checkOwnMarks(cart, this.#downNodesOf(EAST));
     this.#cluster.checkCilium(CART);
     assert.deepEqual(daemon.sliceProblems, [], "the check of slices agrees with the model of kube-proxy");
