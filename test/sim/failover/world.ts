@@ -444,8 +444,12 @@ export class FailoverWorld implements AsyncDisposable {
 
   /** Checks that a restart without other changes neither changes DNS answers nor writes anything. */
   async #replaceDaemon(daemon: FailoverDaemon): Promise<void> {
+    const isComparable = () =>
+      !daemon.hasPathEvidence && SERVICES.every((service) => survivesRestart(daemon.table?.get(service)));
+    if (!isComparable()) return;
     // Some writes follow seconds after a change. Wait for them, so that they do not count as writes of the restart.
     if (this.#cluster.sinceLastWriteMs < SETTLE_MS / 2) await this.#clock.advance(SETTLE_MS);
+    if (!isComparable()) return; // A cluster may have expired during the wait.
     const before = this.#listAnswers(daemon);
     const { writes } = this.#cluster;
     this.steps.push("restart without other changes");
@@ -630,12 +634,7 @@ export class FailoverWorld implements AsyncDisposable {
     if (this.#clock.now() < settledAtMs || this.#isApiDown) return;
     if (!this.#isUpToDate(daemon)) await this.#clock.advance(WRITTEN_MS); // An expired timer may have caused a write.
     this.#checkSettled(daemon);
-    if (
-      this.#random() < 0.2 &&
-      !daemon.hasPathEvidence &&
-      SERVICES.every((service) => survivesRestart(daemon.table?.get(service)))
-    )
-      await this.#replaceDaemon(daemon);
+    if (this.#random() < 0.2) await this.#replaceDaemon(daemon);
   }
 
   #isUpToDate({ table }: FailoverDaemon): boolean {
