@@ -8,7 +8,13 @@ import type { EndpointSliceObject, StringMap } from "../objects/types.ts";
 import type { WorkQueue } from "../reconcile/workqueue.ts";
 
 /** kube-proxy uses such an endpoint only for ports without a ready one (KEP-1669). */
-const RESERVE = { ready: false, serving: true, terminating: true, forZones: [], forNodes: [] } as const;
+export const RESERVE = {
+  ready: false,
+  serving: true,
+  terminating: true,
+  forZones: [],
+  forNodes: [],
+} as const;
 
 /**
  * Finds the endpoints that move between the EndpointSlices of a Service, to work around a defect of Cilium.

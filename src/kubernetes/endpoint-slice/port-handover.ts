@@ -2,6 +2,7 @@ import type { EndpointPort, Port } from "../../model/record.ts";
 import type { PlannedEndpoint, SlicePlan } from "../../resolve/slices/plan-slices.ts";
 import { isReached } from "../objects/reached-endpoints.ts";
 import type { EndpointSliceObject } from "../objects/types.ts";
+import { RESERVE } from "./endpoint-moves.ts";
 
 /**
  * Compares the planned EndpointSlices of an import with the written ones, to find out which ports get traffic. When a port moves
@@ -50,14 +51,19 @@ export class PortHandover {
  * slice's annotation, which a restarted daemon reads. The kept ports need usable endpoints. So if the plan has none, the
  * endpoints get the conditions that the exporting cluster reports.
  * @param ports the ports of the import
+ * @param isReserve whether the written slice has no ready endpoint. Its endpoints then stay a reserve
  */
 export function withKeptPorts(
   plan: SlicePlan,
   kept: readonly EndpointPort[],
   ports: readonly Port[],
+  isReserve: boolean,
 ): SlicePlan {
-  const endpoints = plan.endpoints.some(isReached) ? plan.endpoints : plan.endpoints.map(asReportedByOrigin);
-  if (kept.length === 0 || !endpoints.some(isReached)) return plan;
+  if (kept.length === 0) return plan;
+  const endpoints = plan.endpoints.some(isReached)
+    ? plan.endpoints
+    : plan.endpoints.map((each) => asUsable(each, isReserve));
+  if (!endpoints.some(isReached)) return plan;
   const added = kept.filter(({ name }) => plan.ports.every((port) => port.name !== name));
   const names = new Set(added.map(({ name }) => name));
   const planned = plan.record?.record;
@@ -74,9 +80,9 @@ export function withKeptPorts(
   };
 }
 
-function asReportedByOrigin(planned: PlannedEndpoint): PlannedEndpoint {
+function asUsable(planned: PlannedEndpoint, isReserve: boolean): PlannedEndpoint {
   const { ready, serving, terminating } = planned.endpoint;
-  return { ...planned, ready, serving, terminating };
+  return { ...planned, ...(ready && isReserve ? RESERVE : { ready, serving, terminating }) };
 }
 
 function portsInUse({ addressType, ports, endpoints }: SlicePlan): ReadonlySet<string> {

@@ -9,6 +9,7 @@ import type { SlicePlan } from "../../resolve/slices/plan-slices.ts";
 import type { Lister } from "../informer/lister.ts";
 import type { SliceIndex } from "../informer/slice-index.ts";
 import { fields, text } from "../objects/json.ts";
+import { reachedIn } from "../objects/reached-endpoints.ts";
 import { ENDPOINT_SLICES, keyOf, objectKey } from "../objects/resources.ts";
 import { type AlteredContents, sliceContent } from "../objects/slice-content.ts";
 import type { EndpointSliceObject } from "../objects/types.ts";
@@ -202,7 +203,8 @@ async function writePlanned(run: Run, owner: SliceOwner): Promise<SlicesWritten>
       foreign.push(plan.name);
       continue;
     }
-    const complete = withKeptPorts(moves.withUnmovedEndpoints(plan), keptPorts, planned.ports);
+    const isReserve = keptPorts.length > 0 && inherited.length === 0 && !hasReady(observed);
+    const complete = withKeptPorts(moves.withUnmovedEndpoints(plan), keptPorts, planned.ports, isReserve);
     const result = await writeSlice(run, complete, observed, owner);
     if (result === "failed") firstFailed ??= plan;
     if (result !== "written") continue;
@@ -283,6 +285,15 @@ const UNUSABLE = 2;
 function usability({ endpoints }: SlicePlan): number {
   if (endpoints.some(({ ready }) => ready)) return 0;
   return endpoints.some(({ serving }) => serving) ? 1 : UNUSABLE;
+}
+
+function hasReady(slice: EndpointSliceObject | undefined): boolean {
+  return (
+    slice !== undefined &&
+    reachedIn(slice)
+      .values()
+      .some((isReady) => isReady)
+  );
 }
 
 /** Whether the plan marks an endpoint as not ready although the exporting cluster reports it as ready. */

@@ -11,6 +11,7 @@ const REGRESSIONS = {
   17: "an endpoint is added beside the pods while the derived Service has a selector",
   499: "the derived Service loses its selector while the slices that take over are refused",
   618: "this cluster is cut off, and has endpoints of only one IP family for an attached Service",
+  5534: "a policy excludes the reserve while the slices that take over are refused",
 };
 
 for (let group = 0; group < GROUPS; group += 1) {
