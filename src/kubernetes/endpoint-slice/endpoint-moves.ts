@@ -7,7 +7,7 @@ import { addressKey, isReached, type ReachedEndpoints, reachedIn } from "../obje
 import type { EndpointSliceObject, StringMap } from "../objects/types.ts";
 import type { WorkQueue } from "../reconcile/workqueue.ts";
 
-/** kube-proxy uses such an endpoint only for ports without a ready one (KEP-1669). */
+/** Conditions of a reserve endpoint: kube-proxy uses it only for ports without a ready one (KEP-1669). */
 export const RESERVE = {
   ready: false,
   serving: true,
@@ -15,6 +15,12 @@ export const RESERVE = {
   forZones: [],
   forNodes: [],
 } as const;
+
+/** An endpoint that gets traffic in a planned slice. */
+interface Place {
+  readonly target: SlicePlan;
+  readonly endpoint: PlannedEndpoint;
+}
 
 /**
  * Finds the endpoints that move between the EndpointSlices of a Service, to work around a defect of Cilium.
@@ -35,6 +41,8 @@ export class EndpointMoves {
   readonly #moving = new Set<number>();
   /** Names of the slices that lose a moving endpoint. */
   readonly #losing = new Set<string>();
+  /** By the key of the endpoint. Built when it is first needed. */
+  #places: ReadonlyMap<number, readonly Place[]> | undefined;
 
   /** @param observed the existing slices of the Service, including slices that are about to be deleted */
   constructor(plans: readonly SlicePlan[], observed: readonly EndpointSliceObject[]) {
@@ -74,9 +82,15 @@ export class EndpointMoves {
     if (!this.#losing.has(plan.name)) return plan;
     const planned = keysOf(plan);
     const kept = new Map<string, PlannedEndpoint>();
-    for (const each of this.#plans.flatMap((other) => this.#unmovedTo(other, plan))) {
-      const { address } = each.endpoint;
-      if (!planned.has(addressKey(address)) && (each.ready || !kept.has(address))) kept.set(address, each);
+    for (const [key, wasReady] of this.#written.get(plan.name) ?? []) {
+      if (planned.has(key)) continue;
+      for (const { target, endpoint } of this.#placesOf(key)) {
+        const isReadyThere = this.#written.get(target.name)?.get(key);
+        const hasArrived = endpoint.ready ? isReadyThere === true : isReadyThere !== undefined;
+        const staying = hasArrived ? undefined : asStaying(endpoint, plan, target, wasReady);
+        const { address } = endpoint.endpoint;
+        if (staying !== undefined && (staying.ready || !kept.has(address))) kept.set(address, staying);
+      }
     }
     if (kept.size === 0) return plan;
     const others = plan.endpoints.filter(({ endpoint }) => !kept.has(endpoint.address));
@@ -88,20 +102,33 @@ export class EndpointMoves {
     this.#written.set(plan.name, new Map([...keysOf(plan)].map((key) => [key, true])));
   }
 
-  /** The endpoints that are written in `source`, and not yet in `target`, with the conditions that they keep in `source`. */
-  #unmovedTo(target: SlicePlan, source: SlicePlan): readonly PlannedEndpoint[] {
-    const shared = source.ports.filter(({ name }) => target.ports.some((port) => port.name === name));
-    const hasAllPorts = shared.length === source.ports.length;
-    if (!canList(source, target) || (shared.length === 0 && !hasAllPorts)) return [];
-    return target.endpoints.filter(isReached).flatMap((each) => {
-      const key = addressKey(each.endpoint.address);
-      const [wasReady, isReady] = [source, target].map(({ name }) => this.#written.get(name)?.get(key));
-      const hasArrived = each.ready ? isReady === true : isReady !== undefined;
-      if (wasReady === undefined || hasArrived) return [];
-      // If it became ready in `source`, it would receive traffic on ports for which it is not chosen.
-      return wasReady || hasAllPorts ? each : { ...each, ...RESERVE };
-    });
+  #placesOf(key: number): readonly Place[] {
+    this.#places ??= Map.groupBy(
+      this.#plans.flatMap((target) =>
+        target.endpoints.filter(isReached).map((endpoint) => ({ target, endpoint })),
+      ),
+      ({ endpoint }) => addressKey(endpoint.endpoint.address),
+    );
+    return this.#places.get(key) ?? [];
   }
+}
+
+/**
+ * Returns an endpoint with the conditions that it has in `source` while it moves to `target`.
+ * @returns undefined if it cannot stay, or if that would help no port
+ */
+function asStaying(
+  endpoint: PlannedEndpoint,
+  source: SlicePlan,
+  target: SlicePlan,
+  wasReady: boolean,
+): PlannedEndpoint | undefined {
+  if (!canList(source, target)) return undefined;
+  const shared = source.ports.filter(({ name }) => target.ports.some((port) => port.name === name));
+  if (shared.length === source.ports.length) return endpoint;
+  if (shared.length === 0) return undefined;
+  // If it became ready in `source`, it would receive traffic on ports for which it is not chosen.
+  return wasReady ? endpoint : { ...endpoint, ...RESERVE };
 }
 
 /** Whether kube-proxy and Cilium use a slice with these labels, because they name a Service. */

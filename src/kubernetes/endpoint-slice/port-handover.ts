@@ -10,13 +10,15 @@ import { RESERVE } from "./endpoint-moves.ts";
  * server may refuse that write, or respond slowly.
  */
 export class PortHandover {
-  /** Port keys (see `keyOf`) by slice name. */
-  readonly #planned: ReadonlyMap<string, ReadonlySet<string>>;
+  /** Names of the planned slices in which a port gets traffic, by the key of the port (see `keyOf`). */
+  readonly #successors = new Map<string, string[]>();
+  /** Port keys by slice name. */
   readonly #written: Map<string, ReadonlySet<string>>;
 
   /** @param observed the slices of the import whose cached state is up to date */
   constructor(plans: readonly SlicePlan[], observed: readonly EndpointSliceObject[]) {
-    this.#planned = new Map(plans.map((plan) => [plan.name, portsInUse(plan)]));
+    for (const plan of plans)
+      for (const key of portsInUse(plan)) this.#successors.getOrInsert(key, []).push(plan.name);
     this.#written = new Map(
       observed.map(({ meta, addressType, reachedPorts = [] }) => [
         meta.name,
@@ -31,6 +33,7 @@ export class PortHandover {
 
   /** The ports that a slice has to keep until another slice with the same port is written. */
   portsToKeep(slice: EndpointSliceObject): readonly EndpointPort[] {
+    // The slices of other controllers have no `reachedPorts`.
     const { addressType, ports, endpoints, reachedPorts = endpoints.some(isReached) ? ports : [] } = slice;
     return reachedPorts.filter((port) => this.#isMissing(keyOf(addressType, port)));
   }
@@ -41,29 +44,34 @@ export class PortHandover {
   }
 
   #isMissing(key: string): boolean {
-    const successors = [...this.#planned].flatMap(([name, ports]) => (ports.has(key) ? [name] : []));
-    return successors.length > 0 && !successors.some((name) => this.#written.get(name)?.has(key));
+    return this.#successors.get(key)?.every((name) => !this.#written.get(name)?.has(key)) ?? false;
   }
 }
 
+/** The ports that a planned slice keeps, see {@link PortHandover.portsToKeep}. */
+export interface KeptPorts {
+  readonly ports: readonly EndpointPort[];
+  /** Whether they had no ready endpoint. The endpoints then stay a reserve. */
+  readonly wasReserve: boolean;
+}
+
 /**
- * Adds the ports from {@link PortHandover.portsToKeep} to a planned slice. They are also added to the copy of the export in the
- * slice's annotation, which a restarted daemon reads. The kept ports need usable endpoints. So if the plan has none, the
- * endpoints get the conditions that the exporting cluster reports.
+ * Adds kept ports to a planned slice. They are also added to the copy of the export in the slice's annotation, which a restarted
+ * daemon reads. The kept ports need usable endpoints. So if the plan has none, the endpoints get the conditions that the
+ * exporting cluster reports, and the slice gets no other ports.
  * @param ports the ports of the import
- * @param isReserve whether the written slice has no ready endpoint. Its endpoints then stay a reserve
  */
 export function withKeptPorts(
   plan: SlicePlan,
-  kept: readonly EndpointPort[],
+  { ports: kept, wasReserve }: KeptPorts,
   ports: readonly Port[],
-  isReserve: boolean,
 ): SlicePlan {
   if (kept.length === 0) return plan;
-  const endpoints = plan.endpoints.some(isReached)
-    ? plan.endpoints
-    : plan.endpoints.map((each) => asUsable(each, isReserve));
+  const isInUse = plan.endpoints.some(isReached);
+  const endpoints = isInUse ? plan.endpoints : plan.endpoints.map((each) => asUsable(each, wasReserve));
   if (!endpoints.some(isReached)) return plan;
+  const staying = plan.ports.filter(({ name }) => isInUse || kept.some((port) => port.name === name));
+  const originPorts = plan.originPorts ?? (staying.length < plan.ports.length ? plan.ports : undefined);
   const added = kept.filter(({ name }) => plan.ports.every((port) => port.name !== name));
   const names = new Set(added.map(({ name }) => name));
   const planned = plan.record?.record;
@@ -74,15 +82,15 @@ export function withKeptPorts(
   return {
     ...plan,
     endpoints,
-    ports: [...plan.ports, ...added],
-    ...(plan.originPorts && { originPorts: [...plan.originPorts, ...added] }),
+    ports: [...staying, ...added],
+    ...(originPorts && { originPorts: [...originPorts, ...added] }),
     ...(record && { record: { ...plan.record, record } }),
   };
 }
 
-function asUsable(planned: PlannedEndpoint, isReserve: boolean): PlannedEndpoint {
+function asUsable(planned: PlannedEndpoint, wasReserve: boolean): PlannedEndpoint {
   const { ready, serving, terminating } = planned.endpoint;
-  return { ...planned, ...(ready && isReserve ? RESERVE : { ready, serving, terminating }) };
+  return { ...planned, ...(ready && wasReserve ? RESERVE : { ready, serving, terminating }) };
 }
 
 function portsInUse({ addressType, ports, endpoints }: SlicePlan): ReadonlySet<string> {

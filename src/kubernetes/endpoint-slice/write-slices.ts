@@ -18,7 +18,7 @@ import type { NameWaiters } from "../reconcile/name-waiters.ts";
 import type { Observed, WritableObject } from "../reconcile/object-writer.ts";
 import type { ReconcileOutcome } from "../reconcile/reconcile-result.ts";
 import { EndpointMoves, isRead, type MovedSlices } from "./endpoint-moves.ts";
-import { PortHandover, withKeptPorts } from "./port-handover.ts";
+import { type KeptPorts, PortHandover, withKeptPorts } from "./port-handover.ts";
 import { isAsPlanned, sliceMetadata } from "./slice-metadata.ts";
 
 /** The owner reference of a slice: Kubernetes deletes the slice together with this object. */
@@ -192,19 +192,16 @@ async function writePlanned(run: Run, owner: SliceOwner): Promise<SlicesWritten>
   let firstFailed: SlicePlan | undefined;
   for (const plan of inWriteOrder(planned.plans, observedOf, run)) {
     const observed = observedOf(plan);
-    const inherited = inheritedPorts(run, plan);
-    const keptPorts =
-      inherited.length > 0 || observed === undefined ? inherited : handover.portsToKeep(observed);
+    const kept = portsToKeep(run, plan, observed);
     const isWorse = firstFailed !== undefined && usability(plan) > usability(firstFailed);
-    if (isWorse && (keptPorts.length > 0 || isDemoting(plan))) continue;
+    if (isWorse && (kept.ports.length > 0 || isDemoting(plan))) continue;
     if (observed?.isManaged === false) context.waiters.add(keyOf(observed.meta), run.service);
     // If the `managed-by` label was removed, the owner reference still shows that Causeway wrote the slice.
     if (observed !== undefined && !observed.isManaged && !isOwnedBy(observed, owner)) {
       foreign.push(plan.name);
       continue;
     }
-    const isReserve = keptPorts.length > 0 && inherited.length === 0 && !hasReady(observed);
-    const complete = withKeptPorts(moves.withUnmovedEndpoints(plan), keptPorts, planned.ports, isReserve);
+    const complete = withKeptPorts(moves.withUnmovedEndpoints(plan), kept, planned.ports);
     const result = await writeSlice(run, complete, observed, owner);
     if (result === "failed") firstFailed ??= plan;
     if (result !== "written") continue;
@@ -230,12 +227,26 @@ async function writePlanned(run: Run, owner: SliceOwner): Promise<SlicesWritten>
   };
 }
 
-/** The ports that a slice without usable endpoints has to keep in place of the slices that Kubernetes wrote for this cluster. */
+function portsToKeep(run: Run, plan: SlicePlan, observed: EndpointSliceObject | undefined): KeptPorts {
+  const inherited = inheritedPorts(run, plan);
+  // Kubernetes marks no pod as a reserve.
+  if (inherited.length > 0 || observed === undefined) return { ports: inherited, wasReserve: false };
+  const ports = run.handover.portsToKeep(observed);
+  return { ports, wasReserve: ports.length > 0 && ![...reachedIn(observed).values()].includes(true) };
+}
+
+/**
+ * After the derived Service has lost its selector, the slices of Kubernetes are deleted. If this cluster's pods are no longer
+ * used, their new slice keeps the ports of those slices until another slice with these ports is written.
+ */
 function inheritedPorts({ planned, handover, context }: Run, plan: SlicePlan): readonly EndpointPort[] {
   if (plan.cluster !== context.cluster || usability(plan) < UNUSABLE) return [];
   const builtIn = planned.leftBehind?.filter(({ addressType }) => addressType === plan.addressType) ?? [];
-  const ports = builtIn.flatMap((slice) => handover.portsToKeep(slice));
-  return plan.ports.filter(({ name }) => ports.some((port) => port.name === name));
+  return handover
+    .missingPorts(plan)
+    .filter(({ name }) =>
+      builtIn.some((slice) => handover.portsToKeep(slice).some((port) => port.name === name)),
+    );
 }
 
 async function removeOthers(run: Run, { incomplete, isSettled }: SlicesWritten): Promise<void> {
@@ -285,15 +296,6 @@ const UNUSABLE = 2;
 function usability({ endpoints }: SlicePlan): number {
   if (endpoints.some(({ ready }) => ready)) return 0;
   return endpoints.some(({ serving }) => serving) ? 1 : UNUSABLE;
-}
-
-function hasReady(slice: EndpointSliceObject | undefined): boolean {
-  return (
-    slice !== undefined &&
-    reachedIn(slice)
-      .values()
-      .some((isReady) => isReady)
-  );
 }
 
 /** Whether the plan marks an endpoint as not ready although the exporting cluster reports it as ready. */

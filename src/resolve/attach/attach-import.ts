@@ -223,14 +223,17 @@ function hasPolicy({ failover }: ImportedService): boolean {
   return failover !== undefined && failover.source.kind !== "members";
 }
 
-/** Whether a tier of the import is in panic and uses an unreachable cluster. It does not while this cluster is cut off. */
+/**
+ * Whether a tier of the import is in panic and uses an unreachable cluster. It does not while this cluster is cut off. A tier with
+ * `loadRatio` 0 does not count: its endpoints are chosen only as a last resort, which also happens while this cluster is cut off.
+ */
 function sharesWithUnreachable({ failover, clusters }: ImportedService): boolean {
   const unreachable = new Set(
     clusters.flatMap(({ cluster, eligibility }) => (eligibility?.kind === "unreachable" ? cluster : [])),
   );
   return (failover?.routes ?? [])
     .flatMap(({ tiers }) => tiers)
-    .filter(({ panic, loadRatio }) => panic && loadRatio > 0) // Without load, a tier is used only as a last resort.
+    .filter(({ panic, loadRatio }) => panic && loadRatio > 0)
     .some((tier) => tier.clusters.some(({ cluster, chosen }) => chosen > 0 && unreachable.has(cluster)));
 }
 

@@ -162,6 +162,19 @@ test("writeSlices makes an endpoint ready for no other port while the slice for 
   assert.deepEqual([...backendsIn(world.api, DERIVED.slice("shop/".length), true)], [`${NORTH_IP}:80/TCP`]);
 });
 
+test("withKeptPorts uses the endpoints of a demoted cluster only for the port that has no successor yet", async () => {
+  await using world = await World.begun();
+  const ports = [HTTP, DNS];
+  world.setExport(offering(WEST, [WEST_IP], ports));
+  world.setExport(offering(EAST, ["10.1.0.1"], [HTTP]));
+  await world.settle();
+  world.api.fault = refusingSlicesOf(NORTH);
+  world.setExport(offering(NORTH, [NORTH_IP], [DNS]));
+  world.setPeerState(WEST, "unreachable");
+  await world.settle();
+  assert.deepEqual([reached(world, HTTP.port), reached(world, DNS.port)], [["10.1.0.1"], [WEST_IP]]);
+});
+
 test("PortHandover removes a port at once if no other slice gets it", async () => {
   await using world = await World.begun();
   world.setExport(offering(WEST, [WEST_IP], [HTTP, DNS]));
