@@ -1,6 +1,6 @@
 import type { EndpointPort, Port } from "../../model/record.ts";
 import type { PlannedEndpoint, SlicePlan } from "../../resolve/slices/plan-slices.ts";
-import { isReached } from "../objects/reached-endpoints.ts";
+import { addressKey, isReached, reachedIn } from "../objects/reached-endpoints.ts";
 import type { EndpointSliceObject } from "../objects/types.ts";
 import { RESERVE } from "./endpoint-moves.ts";
 
@@ -51,24 +51,24 @@ export class PortHandover {
 /** The ports that a planned slice keeps, see {@link PortHandover.portsToKeep}. */
 export interface KeptPorts {
   readonly ports: readonly EndpointPort[];
-  /** Whether they had no ready endpoint. The endpoints then stay a reserve. */
-  readonly wasReserve: boolean;
+  /** The written slices from which it keeps them. */
+  readonly from: readonly EndpointSliceObject[];
 }
 
 /**
  * Adds kept ports to a planned slice. They are also added to the copy of the export in the slice's annotation, which a restarted
- * daemon reads. The kept ports need usable endpoints. So if the plan has none, the endpoints get the conditions that the
- * exporting cluster reports, and the slice gets no other ports.
+ * daemon reads. The kept ports need usable endpoints. So if the plan has none, its endpoints stay in use as far as the
+ * exporting cluster reports them as usable, and the slice gets no other ports.
  * @param ports the ports of the import
  */
 export function withKeptPorts(
   plan: SlicePlan,
-  { ports: kept, wasReserve }: KeptPorts,
+  { ports: kept, from }: KeptPorts,
   ports: readonly Port[],
 ): SlicePlan {
   if (kept.length === 0) return plan;
   const isInUse = plan.endpoints.some(isReached);
-  const endpoints = isInUse ? plan.endpoints : plan.endpoints.map((each) => asUsable(each, wasReserve));
+  const endpoints = isInUse ? plan.endpoints : asUsable(plan.endpoints, from);
   if (!endpoints.some(isReached)) return plan;
   const staying = plan.ports.filter(({ name }) => isInUse || kept.some((port) => port.name === name));
   const originPorts = plan.originPorts ?? (staying.length < plan.ports.length ? plan.ports : undefined);
@@ -88,9 +88,18 @@ export function withKeptPorts(
   };
 }
 
-function asUsable(planned: PlannedEndpoint, wasReserve: boolean): PlannedEndpoint {
-  const { ready, serving, terminating } = planned.endpoint;
-  return { ...planned, ...(ready && wasReserve ? RESERVE : { ready, serving, terminating }) };
+/** An endpoint that is not ready in the written slices becomes only a reserve: it was not chosen before, and is not now. */
+function asUsable(
+  endpoints: readonly PlannedEndpoint[],
+  written: readonly EndpointSliceObject[],
+): readonly PlannedEndpoint[] {
+  const reached = written.map(reachedIn);
+  return endpoints.map((planned) => {
+    const { address, ready, serving, terminating } = planned.endpoint;
+    const key = addressKey(address);
+    const isReserve = ready && !reached.some((slice) => slice.get(key) === true);
+    return { ...planned, ...(isReserve ? RESERVE : { ready, serving, terminating }) };
+  });
 }
 
 function portsInUse({ addressType, ports, endpoints }: SlicePlan): ReadonlySet<string> {

@@ -9,7 +9,6 @@ import type { SlicePlan } from "../../resolve/slices/plan-slices.ts";
 import type { Lister } from "../informer/lister.ts";
 import type { SliceIndex } from "../informer/slice-index.ts";
 import { fields, text } from "../objects/json.ts";
-import { reachedIn } from "../objects/reached-endpoints.ts";
 import { ENDPOINT_SLICES, keyOf, objectKey } from "../objects/resources.ts";
 import { type AlteredContents, sliceContent } from "../objects/slice-content.ts";
 import type { EndpointSliceObject } from "../objects/types.ts";
@@ -229,10 +228,10 @@ async function writePlanned(run: Run, owner: SliceOwner): Promise<SlicesWritten>
 
 function portsToKeep(run: Run, plan: SlicePlan, observed: EndpointSliceObject | undefined): KeptPorts {
   const inherited = inheritedPorts(run, plan);
-  // Kubernetes marks no pod as a reserve.
-  if (inherited.length > 0 || observed === undefined) return { ports: inherited, wasReserve: false };
-  const ports = run.handover.portsToKeep(observed);
-  return { ports, wasReserve: ports.length > 0 && ![...reachedIn(observed).values()].includes(true) };
+  if (inherited.length > 0) return { ports: inherited, from: run.planned.leftBehind ?? [] };
+  return observed === undefined
+    ? { ports: [], from: [] }
+    : { ports: run.handover.portsToKeep(observed), from: [observed] };
 }
 
 /**

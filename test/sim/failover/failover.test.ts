@@ -12,6 +12,7 @@ const REGRESSIONS = {
   499: "the derived Service loses its selector while the slices that take over are refused",
   618: "this cluster is cut off, and has endpoints of only one IP family for an attached Service",
   5534: "a policy excludes the reserve while the slices that take over are refused",
+  6141: "the last own endpoint is on a node that is down while the slices that take over are refused",
 };
 
 for (let group = 0; group < GROUPS; group += 1) {
