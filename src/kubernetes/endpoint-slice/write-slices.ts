@@ -70,6 +70,8 @@ interface ReceivingSlice {
 interface Run {
   readonly service: ServiceName;
   readonly planned: PlannedSlices;
+  /** The slices of the import when this run started, see {@link currentSlices}. */
+  readonly observed: readonly EndpointSliceObject[];
   /**
    * Names of the slices whose cached state was up to date when this run started. Only these slices are written. Any other slice
    * waits for the next run, because `moves` was computed without it.
@@ -115,6 +117,7 @@ export async function writeSlices(
   const run: Run = {
     service,
     planned,
+    observed,
     current,
     handover: new PortHandover(plans, observed),
     moves,
@@ -227,25 +230,30 @@ async function writePlanned(run: Run, owner: SliceOwner): Promise<SlicesWritten>
 }
 
 function portsToKeep(run: Run, plan: SlicePlan, observed: EndpointSliceObject | undefined): KeptPorts {
-  const inherited = inheritedPorts(run, plan);
-  if (inherited.length > 0) return { ports: inherited, from: run.planned.leftBehind ?? [] };
-  return observed === undefined
-    ? { ports: [], from: [] }
-    : { ports: run.handover.portsToKeep(observed), from: [observed] };
+  const own = observed === undefined ? [] : run.handover.portsToKeep(observed);
+  const inherited = inheritedPorts(run, plan).filter(({ name }) => own.every((port) => port.name !== name));
+  const ports = [...own, ...inherited];
+  return { ports, from: ports.length > 0 ? formerSlices(run, plan) : [] };
 }
 
 /**
- * After the derived Service has lost its selector, the slices of Kubernetes are deleted. If this cluster's pods are no longer
- * used, their new slice keeps the ports of those slices until another slice with these ports is written.
+ * Endpoints that are taken out of use can move to another slice at the same time, for example when the derived Service loses its
+ * selector. That slice then keeps the ports of their former slices, until a successor with these ports is written.
  */
-function inheritedPorts({ planned, handover, context }: Run, plan: SlicePlan): readonly EndpointPort[] {
-  if (plan.cluster !== context.cluster || usability(plan) < UNUSABLE) return [];
-  const builtIn = planned.leftBehind?.filter(({ addressType }) => addressType === plan.addressType) ?? [];
-  return handover
-    .missingPorts(plan)
-    .filter(({ name }) =>
-      builtIn.some((slice) => handover.portsToKeep(slice).some((port) => port.name === name)),
-    );
+function inheritedPorts(run: Run, plan: SlicePlan): readonly EndpointPort[] {
+  const missing = usability(plan) < UNUSABLE ? [] : run.handover.missingPorts(plan);
+  if (missing.length === 0) return [];
+  const kept = formerSlices(run, plan).flatMap((slice) => run.handover.portsToKeep(slice));
+  return missing.filter(({ name }) => kept.some((port) => port.name === name));
+}
+
+/** The written slices with the cluster and IP family of a plan. */
+function formerSlices({ observed, planned, context }: Run, plan: SlicePlan): readonly EndpointSliceObject[] {
+  const builtIn = plan.cluster === context.cluster ? (planned.leftBehind ?? []) : [];
+  const written = observed.filter(
+    (slice) => sourceOf(slice) === plan.cluster && isRead(slice.meta.labels) === isRead(plan.labels),
+  );
+  return [...written, ...builtIn].filter(({ addressType }) => addressType === plan.addressType);
 }
 
 async function removeOthers(run: Run, { incomplete, isSettled }: SlicesWritten): Promise<void> {

@@ -13,6 +13,7 @@ const REGRESSIONS = {
   618: "this cluster is cut off, and has endpoints of only one IP family for an attached Service",
   5534: "a policy excludes the reserve while the slices that take over are refused",
   6141: "the last own endpoint is on a node that is down while the slices that take over are refused",
+  8119: "an endpoint moves to one slice for each port while the slices that take over are refused",
 };
 
 for (let group = 0; group < GROUPS; group += 1) {
