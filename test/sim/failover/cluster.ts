@@ -6,6 +6,7 @@ import { nameOf, namespaceOf, type ServiceName } from "../../../src/model/names.
 import type { Endpoint, IpFamily } from "../../../src/model/record.ts";
 import {
   IMPORT_ANNOTATION,
+  NO_SELECTOR_ANNOTATION,
   SERVICE_NAME_LABEL,
   SLICE_MANAGED_BY_LABEL,
   SOURCE_CLUSTER_LABEL,
@@ -185,6 +186,12 @@ export class FailoverCluster {
       .keys("services")
       .map((key) => this.api.get("services", key))
       .find((found) => fields(fields(found?.metadata).annotations)[IMPORT_ANNOTATION] === service);
+  }
+
+  /** Whether the daemon waits before it tries the selector again. A restart ends that wait. */
+  isSelectorSuspended(service: ServiceName): boolean {
+    const { annotations } = fields(this.derivedOf(service)?.metadata);
+    return text(fields(annotations)[NO_SELECTOR_ANNOTATION]).includes("differed from the export");
   }
 
   /** The ready backends in the slices that a data plane reads, as `<address>:<port>/<protocol>`. */

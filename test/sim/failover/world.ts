@@ -445,7 +445,9 @@ export class FailoverWorld implements AsyncDisposable {
   /** Checks that a restart without other changes neither changes DNS answers nor writes anything. */
   async #replaceDaemon(daemon: FailoverDaemon): Promise<void> {
     const isComparable = () =>
-      !daemon.hasPathEvidence && SERVICES.every((service) => survivesRestart(daemon.table?.get(service)));
+      !daemon.hasPathEvidence &&
+      !this.#cluster.isSelectorSuspended(CART) &&
+      SERVICES.every((service) => survivesRestart(daemon.table?.get(service)));
     if (!isComparable()) return;
     // Some writes follow seconds after a change. Wait for them, so that they do not count as writes of the restart.
     if (this.#cluster.sinceLastWriteMs < SETTLE_MS / 2) await this.#clock.advance(SETTLE_MS);
