@@ -7,13 +7,13 @@ import { MODULE_EXTENSION } from "../runtime/command-names.ts";
 
 /**
  * Node.js flags of a daemon, the same as in the command `causeway daemon`: a small young generation, and a heap that grows by
- * 40 % between collections. Together with a single malloc arena ({@link NODE_ENVIRONMENT}), they save a third of the memory,
+ * 20 % between collections. Together with a single malloc arena ({@link NODE_ENVIRONMENT}), they save a third of the memory,
  * and cost a few percent of CPU time (`npm run bench -- cold-start`). The DNS threads need `--expose-gc`. The last flag keeps V8
  * from profiling and compiling functions that run only a few times, such as those of the start.
  */
 export const GC_FLAGS = [
   "--max-semi-space-size=4",
-  "--heap-growing-percent=40",
+  "--heap-growing-percent=20",
   "--expose-gc",
   "--invocation-count-for-feedback-allocation=100",
 ] as const;
