@@ -73,6 +73,11 @@ describe("a compromised member", () => {
       "north is connected again",
       async () => (await verdictOf(east, "north")) === "connected",
     );
+    await eventually(
+      "east and west need no relay",
+      async () =>
+        (await verdictOf(east, "west")) === "connected" && (await verdictOf(west, "east")) === "connected",
+    );
     unharmed = await everythingElse();
     residentBytes = await residentBytesOf(east);
   });
