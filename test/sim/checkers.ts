@@ -128,13 +128,15 @@ export class Checkers {
 
   peerStateChanged(
     by: SimCluster,
-    { cluster, to, cause }: Note & { kind: "peerState" },
+    { cluster, from, to, cause }: Note & { kind: "peerState" },
     nowMs: number,
   ): void {
     const lastFrameAtMs = by.lastFrameAtMs.get(cluster);
     // A malicious cluster, or a cluster whose id is used twice, can be banned although it still sends frames.
     const canBeBanned = this.#duplicated.has(cluster) || this.#malicious.has(cluster);
-    if (to !== "unreachable" || lastFrameAtMs === undefined || canBeBanned) return;
+    // A cluster whose own id is used twice may have received nothing but refusals since its start.
+    const canBeRefused = from === "unknown" && this.#duplicated.has(by.cluster);
+    if (to !== "unreachable" || lastFrameAtMs === undefined || canBeBanned || canBeRefused) return;
     const message = `${by.name} marked ${cluster} unreachable ${nowMs - lastFrameAtMs} ms after its last frame: ${cause}`;
     assert.ok(nowMs - lastFrameAtMs >= MIN_SILENCE_MS, message);
   }
