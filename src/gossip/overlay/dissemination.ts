@@ -76,7 +76,11 @@ export class Dissemination {
       if (session.cluster === log.origin) session.withLogs((logs) => logs.heads.returnLaterEpoch());
     }
     if (this.#wantedSessions.isMesh) {
-      if (isOutboundOnly(from) && isDirect) this.#announceToOutboundOnly(log);
+      // Two outbound-only clusters may be connected to different replicas of this one.
+      const isOfOutboundOnly = from.isWithReplica
+        ? this.#store.memberRecordOf(log.origin)?.addresses.length === 0
+        : isDirect && isOutboundOnly(from);
+      if (isOfOutboundOnly) this.#announceToOutboundOnly(log);
     } else if (isBeacon) {
       this.#scheduleBeacon(log.origin);
     } else {
