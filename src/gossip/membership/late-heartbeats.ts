@@ -1,4 +1,4 @@
-/** The count of late heartbeats is lowered by one each time this interval has passed. */
+/** After each such interval, one late heartbeat is forgotten. */
 const RECOVERY_MS = 60_000;
 const REMEMBERED_COUNT = 10;
 const TOLERATED_COUNT = 3;

@@ -1,20 +1,15 @@
 import { isDnsLabel, type ServiceName } from "../../model/names.ts";
 import { HEADLESS_LABEL, MOVED_ANNOTATION, SERVICE_NAME_LABEL } from "../../model/well-known-labels.ts";
 import { portsKey } from "../../resolve/merge/merge-ports.ts";
+import { RESERVE_CONDITIONS } from "../../resolve/slices/endpoint-conditions.ts";
 import type { PlannedEndpoint, SlicePlan } from "../../resolve/slices/plan-slices.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import { addressKey, isReached, type ReachedEndpoints, reachedIn } from "../objects/reached-endpoints.ts";
 import type { EndpointSliceObject, StringMap } from "../objects/types.ts";
 import type { WorkQueue } from "../reconcile/workqueue.ts";
 
-/** Conditions of a reserve endpoint: kube-proxy uses it only for ports without a ready one (KEP-1669). */
-export const RESERVE = {
-  ready: false,
-  serving: true,
-  terminating: true,
-  forZones: [],
-  forNodes: [],
-} as const;
+/** Makes a planned endpoint a reserve. Only ready endpoints have hints. */
+export const RESERVE = { ...RESERVE_CONDITIONS, forZones: [], forNodes: [] } as const;
 
 /** An endpoint that gets traffic in a planned slice. */
 interface Place {

@@ -8,6 +8,9 @@ import {
 } from "../../model/record.ts";
 import { type PortPart, type Ports, portSplitter } from "./split-by-port.ts";
 
+/** kube-proxy uses an endpoint with these conditions only for ports without a ready endpoint (KEP-1669). */
+export const RESERVE_CONDITIONS: Conditions = { ready: false, serving: true, terminating: true };
+
 /** Ports of an endpoint that have the same conditions in the slices. */
 export interface PartWithConditions extends PortPart {
   readonly endpoint: Endpoint;
@@ -94,7 +97,7 @@ function conditionsOf(endpoint: Endpoint, { ports, role, hasReserve }: PortPart)
     case undefined:
       return { ready, serving, terminating };
     case "reserve":
-      return { ready: false, serving: true, terminating: true };
+      return RESERVE_CONDITIONS;
     case "lastResort":
       return { ready: false, serving: !hasUdp(ports), terminating: true };
     case "idle":
