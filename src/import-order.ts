@@ -37,7 +37,7 @@ const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
   dns: ["workers", "sockets", "respond", "table", "message"],
   http: ["page", "metrics", "status"],
   gossip: ["connections", "membership", "relays", "overlay", "logs", "session", "log-sync", "context"],
-  resolve: ["attach", "report", "slices", "table", "selection", "merge"],
+  resolve: ["attach", "report", "outputs", "table", "selection", "merge"],
 };
 
 /**

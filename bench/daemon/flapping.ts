@@ -3,8 +3,8 @@ import { DEFAULT_RULES, type RecoveryDelay } from "../../src/model/failover.ts";
 import type { MemberView } from "../../src/model/member.ts";
 import { parseClusterId, parseServiceName, type ServiceName } from "../../src/model/names.ts";
 import type { ServiceExportState } from "../../src/model/record.ts";
+import { planSlices } from "../../src/resolve/outputs/plan-slices.ts";
 import { reachOf } from "../../src/resolve/report/traffic-share.ts";
-import { planSlices } from "../../src/resolve/slices/plan-slices.ts";
 import { VirtualClock } from "../../test/support/virtual-clock.ts";
 
 const CLUSTERS = Array.from({ length: 10 }, (_, at) => parseClusterId(`c${at}`));

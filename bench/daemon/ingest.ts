@@ -6,8 +6,8 @@ import {
 import { createStringInterner } from "../../src/kubernetes/objects/interners.ts";
 import { decideExport } from "../../src/kubernetes/service-export/decide-export.ts";
 import { parseClusterId, parseServiceName } from "../../src/model/names.ts";
+import { planSlices, type SlicePlan } from "../../src/resolve/outputs/plan-slices.ts";
 import { resolveService } from "../../src/resolve/resolve.ts";
-import { planSlices, type SlicePlan } from "../../src/resolve/slices/plan-slices.ts";
 import { HashTree } from "../../src/store/hash-tree.ts";
 import { STORE_LIMITS, Store } from "../../src/store/store.ts";
 import { headOver } from "../../test/store/builders.ts";

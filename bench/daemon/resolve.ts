@@ -8,9 +8,9 @@ import { sliceContent, sliceDigest } from "../../src/kubernetes/objects/slice-co
 import { decideExport } from "../../src/kubernetes/service-export/decide-export.ts";
 import { parseClusterId, parseServiceName, type ServiceName } from "../../src/model/names.ts";
 import type { Endpoint, ServiceExportState } from "../../src/model/record.ts";
+import { planSlices } from "../../src/resolve/outputs/plan-slices.ts";
 import { type ResolveInput, resolveService } from "../../src/resolve/resolve.ts";
 import type { ClusterFacts } from "../../src/resolve/selection/cluster-facts.ts";
-import { planSlices } from "../../src/resolve/slices/plan-slices.ts";
 import { isSameService } from "../../src/resolve/table/compare-services.ts";
 import { Table } from "../../src/resolve/table/table.ts";
 

@@ -5,13 +5,13 @@ import { type OutsideCluster, type OutsideName, outsideTargetOf } from "../model
 import type { ServiceExportState } from "../model/record.ts";
 import { OUTSIDE_ANNOTATION } from "../model/well-known-labels.ts";
 import { isoTime } from "../runtime/format-time.ts";
+import { portSplitter } from "./outputs/split-by-port.ts";
 import { eligibilityText, readyText } from "./report/failover-text.ts";
 import { type ResolveInput, resolveService } from "./resolve.ts";
 import { hasFailed } from "./selection/cluster-eligibility.ts";
 import { seenFromOutside } from "./selection/cluster-facts.ts";
 import { isOtherNetwork, withExternalEndpoints } from "./selection/cross-network.ts";
 import { isOnDownNode } from "./selection/port-groups.ts";
-import { portSplitter } from "./slices/split-by-port.ts";
 
 const NODES_DOWN = "the nodes of its ready pods are down";
 

@@ -1,5 +1,5 @@
 import { create, type DescMessage, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
-import type { Priority } from "../resolve/slices/endpoint-priorities.ts";
+import type { Priority } from "../resolve/outputs/endpoint-priorities.ts";
 import {
   AnySchema,
   ClusterLoadAssignmentSchema,

@@ -2,7 +2,7 @@ import type { ImportedService } from "../model/imported-service.ts";
 import type { ClusterId, ServiceName } from "../model/names.ts";
 import { toPrintable } from "../model/printable.ts";
 import type { ExplainedTarget, XdsFacts } from "../model/xds.ts";
-import type { Priority } from "../resolve/slices/endpoint-priorities.ts";
+import type { Priority } from "../resolve/outputs/endpoint-priorities.ts";
 import type { Table } from "../resolve/table/table.ts";
 import type { Clock } from "../runtime/clock.ts";
 import { inSlices } from "../runtime/event-loop.ts";

@@ -1,8 +1,8 @@
 import type { ImportedService } from "../model/imported-service.ts";
 import { type ClusterId, isServiceName, nameOf, namespaceOf, type ServiceName } from "../model/names.ts";
 import type { ExplainedTarget } from "../model/xds.ts";
+import { type Priority, prioritizeEndpoints } from "../resolve/outputs/endpoint-priorities.ts";
 import { isNodeLocal, NODE_LOCAL } from "../resolve/selection/node-local.ts";
-import { type Priority, prioritizeEndpoints } from "../resolve/slices/endpoint-priorities.ts";
 import { MAX_ENDPOINTS_PER_TARGET } from "./xds-limits.ts";
 
 /** What a client dials after `xds:///`, such as `cart.shop.svc.clusterset.local:80`. */

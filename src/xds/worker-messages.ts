@@ -1,6 +1,6 @@
 import type { HostPort } from "../model/host-port.ts";
 import type { XdsReport } from "../model/xds.ts";
-import type { Priority } from "../resolve/slices/endpoint-priorities.ts";
+import type { Priority } from "../resolve/outputs/endpoint-priorities.ts";
 import type { XdsLimits } from "./xds-limits.ts";
 
 export interface ThreadSettings {

@@ -11,7 +11,7 @@ import {
   refusedDistributionOf,
 } from "../../src/kubernetes/service-import/derived-object.ts";
 import { importObject, isImportAsDesired } from "../../src/kubernetes/service-import/import-object.ts";
-import { desiredImport, desiredService } from "../../src/resolve/slices/desired-import-and-service.ts";
+import { desiredImport, desiredService } from "../../src/resolve/outputs/desired-import-and-service.ts";
 import { makeState, resolve, servicePorts, WEST } from "../resolve/builders.ts";
 import * as fc from "../support/fast-check.ts";
 

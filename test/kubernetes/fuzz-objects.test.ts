@@ -26,10 +26,10 @@ import type { ImportedService } from "../../src/model/imported-service.ts";
 import { MAX_PORTS_PER_SERVICE } from "../../src/model/limits.ts";
 import { escapeText } from "../../src/model/printable.ts";
 import type { ServiceExportState } from "../../src/model/record.ts";
+import { desiredImport, desiredService } from "../../src/resolve/outputs/desired-import-and-service.ts";
+import { planSlices } from "../../src/resolve/outputs/plan-slices.ts";
 import { explain, explanationText } from "../../src/resolve/report/explain.ts";
 import { reportPolicy } from "../../src/resolve/report/policy-status.ts";
-import { desiredImport, desiredService } from "../../src/resolve/slices/desired-import-and-service.ts";
-import { planSlices } from "../../src/resolve/slices/plan-slices.ts";
 import { encodeService } from "../../src/wire/service-record.ts";
 import {
   CART,

@@ -14,7 +14,7 @@ import {
   SERVICES,
 } from "../../src/kubernetes/objects/resources.ts";
 import { nameOf, namespaceOf, parseServiceName } from "../../src/model/names.ts";
-import { derivedServiceName } from "../../src/resolve/slices/object-names.ts";
+import { derivedServiceName } from "../../src/resolve/outputs/object-names.ts";
 import { EAST, makeEndpoint, makeState, NORTH, WEST } from "../resolve/builders.ts";
 import { eventually } from "../support/eventually.ts";
 import type { Json } from "./memory-api.ts";

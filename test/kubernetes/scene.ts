@@ -20,7 +20,7 @@ import {
   SERVICE_IMPORTS,
 } from "../../src/kubernetes/objects/resources.ts";
 import { nameOf, namespaceOf, parseServiceName, type ServiceName } from "../../src/model/names.ts";
-import { derivedServiceName } from "../../src/resolve/slices/object-names.ts";
+import { derivedServiceName } from "../../src/resolve/outputs/object-names.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
 import { makeEndpoint, makeState, WEST } from "../resolve/builders.ts";
 import { eventually } from "../support/eventually.ts";

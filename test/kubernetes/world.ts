@@ -5,7 +5,7 @@ import type { JsonObject } from "../../src/kubernetes/objects/types.ts";
 import type { HeadMark, MemberView } from "../../src/model/member.ts";
 import { byText, type ClusterId, nameOf, namespaceOf, type ServiceName } from "../../src/model/names.ts";
 import { SOURCE_CLUSTER_LABEL, SOURCE_SERVICE_LABEL } from "../../src/model/well-known-labels.ts";
-import { derivedServiceName } from "../../src/resolve/slices/object-names.ts";
+import { derivedServiceName } from "../../src/resolve/outputs/object-names.ts";
 import { CART, EAST } from "../resolve/builders.ts";
 import { VirtualClock } from "../support/virtual-clock.ts";
 import { Clusterset } from "./clusterset.ts";

@@ -12,9 +12,9 @@ import type {
   ServiceExportState,
   ServiceRecord,
 } from "../../src/model/record.ts";
+import type { SliceContext } from "../../src/resolve/outputs/plan-slices.ts";
 import { type FailoverInput, type ResolveInput, resolveService } from "../../src/resolve/resolve.ts";
 import type { ClusterFacts } from "../../src/resolve/selection/cluster-facts.ts";
-import type { SliceContext } from "../../src/resolve/slices/plan-slices.ts";
 import * as fc from "../support/fast-check.ts";
 
 export const CART = parseServiceName("shop/cart");

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ImportedService } from "../../src/model/imported-service.ts";
 import type { IpFamily } from "../../src/model/record.ts";
+import { planSlices } from "../../src/resolve/outputs/plan-slices.ts";
 import { resolveService } from "../../src/resolve/resolve.ts";
-import { planSlices } from "../../src/resolve/slices/plan-slices.ts";
 import * as fc from "../support/fast-check.ts";
 import {
   clusterFacts,

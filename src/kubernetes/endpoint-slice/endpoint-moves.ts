@@ -1,8 +1,8 @@
 import { isDnsLabel, type ServiceName } from "../../model/names.ts";
 import { HEADLESS_LABEL, MOVED_ANNOTATION, SERVICE_NAME_LABEL } from "../../model/well-known-labels.ts";
 import { portsKey } from "../../resolve/merge/merge-ports.ts";
-import { RESERVE_CONDITIONS } from "../../resolve/slices/endpoint-conditions.ts";
-import type { PlannedEndpoint, SlicePlan } from "../../resolve/slices/plan-slices.ts";
+import { RESERVE_CONDITIONS } from "../../resolve/outputs/endpoint-conditions.ts";
+import type { PlannedEndpoint, SlicePlan } from "../../resolve/outputs/plan-slices.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import { addressKey, isReached, type ReachedEndpoints, reachedIn } from "../objects/reached-endpoints.ts";
 import type { EndpointSliceObject, StringMap } from "../objects/types.ts";

@@ -1,6 +1,6 @@
 import type { Conditions, Endpoint, EndpointPort } from "../../model/record.ts";
 import { ATTACHED_CLUSTER_LABEL } from "../../model/well-known-labels.ts";
-import type { PlannedEndpoint, SlicePlan } from "../../resolve/slices/plan-slices.ts";
+import type { PlannedEndpoint, SlicePlan } from "../../resolve/outputs/plan-slices.ts";
 import { readEndpointPorts } from "../objects/decode-endpoints.ts";
 import { fields, isSameJson, parseJson } from "../objects/json.ts";
 

@@ -1,5 +1,5 @@
 import type { EndpointPort, Port } from "../../model/record.ts";
-import type { PlannedEndpoint, SlicePlan } from "../../resolve/slices/plan-slices.ts";
+import type { PlannedEndpoint, SlicePlan } from "../../resolve/outputs/plan-slices.ts";
 import { addressKey, isReached, reachedIn } from "../objects/reached-endpoints.ts";
 import type { EndpointSliceObject } from "../objects/types.ts";
 import { RESERVE } from "./endpoint-moves.ts";

@@ -1,7 +1,7 @@
 import type { ImportedService } from "../../model/imported-service.ts";
 import type { ServiceName } from "../../model/names.ts";
-import { sliceNamePrefix, sliceNumber } from "../../resolve/slices/object-names.ts";
-import { planEmptySlice, type SlicePlan } from "../../resolve/slices/plan-slices.ts";
+import { sliceNamePrefix, sliceNumber } from "../../resolve/outputs/object-names.ts";
+import { planEmptySlice, type SlicePlan } from "../../resolve/outputs/plan-slices.ts";
 import type { EndpointSliceObject } from "../objects/types.ts";
 import { isIgnored } from "./endpoint-moves.ts";
 

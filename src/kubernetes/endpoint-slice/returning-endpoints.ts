@@ -2,7 +2,7 @@ import type { ImportedService } from "../../model/imported-service.ts";
 import type { ServiceName } from "../../model/names.ts";
 import type { EndpointPort } from "../../model/record.ts";
 import { CILIUM_SCHEMA_LABEL } from "../../model/well-known-labels.ts";
-import type { PlannedEndpoint, SlicePlan } from "../../resolve/slices/plan-slices.ts";
+import type { PlannedEndpoint, SlicePlan } from "../../resolve/outputs/plan-slices.ts";
 import { CILIUM_CRD_NAME, ciliumMinor } from "../client/platform-versions.ts";
 import type { Lister } from "../informer/lister.ts";
 import { addressKey, reachedIn } from "../objects/reached-endpoints.ts";

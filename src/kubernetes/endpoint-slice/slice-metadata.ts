@@ -9,7 +9,7 @@ import {
   SOURCE_CLUSTER_LABEL,
   SOURCE_SERVICE_LABEL,
 } from "../../model/well-known-labels.ts";
-import type { SlicePlan } from "../../resolve/slices/plan-slices.ts";
+import type { SlicePlan } from "../../resolve/outputs/plan-slices.ts";
 import { omit } from "../objects/json.ts";
 import { type AlteredContents, sliceContent, sliceDigest } from "../objects/slice-content.ts";
 import type { EndpointSliceObject, StringMap } from "../objects/types.ts";

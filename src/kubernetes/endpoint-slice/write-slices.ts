@@ -5,7 +5,7 @@ import {
   MOVED_ANNOTATION,
   SOURCE_CLUSTER_LABEL,
 } from "../../model/well-known-labels.ts";
-import type { SlicePlan } from "../../resolve/slices/plan-slices.ts";
+import type { SlicePlan } from "../../resolve/outputs/plan-slices.ts";
 import type { Lister } from "../informer/lister.ts";
 import type { SliceIndex } from "../informer/slice-index.ts";
 import { fields, text } from "../objects/json.ts";

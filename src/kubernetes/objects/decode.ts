@@ -12,7 +12,7 @@ import {
   SOURCE_CLUSTER_LABEL,
   SOURCE_SERVICE_LABEL,
 } from "../../model/well-known-labels.ts";
-import type { LocalTarget } from "../../resolve/slices/desired-import-and-service.ts";
+import type { LocalTarget } from "../../resolve/outputs/desired-import-and-service.ts";
 import { readConditions } from "./conditions.ts";
 import {
   findOmissions,

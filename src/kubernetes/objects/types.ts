@@ -1,7 +1,7 @@
 import type { AttachRequest, InvalidAttachRequest } from "../../model/attached-service.ts";
 import type { FailoverPolicy } from "../../model/failover.ts";
 import type { Endpoint, EndpointPort, IpFamily } from "../../model/record.ts";
-import type { LocalTarget } from "../../resolve/slices/desired-import-and-service.ts";
+import type { LocalTarget } from "../../resolve/outputs/desired-import-and-service.ts";
 
 /** API objects as the informers cache them, with only the fields that Causeway reads. `decode.ts` creates them. */
 

@@ -1,8 +1,8 @@
 import type { MemberView } from "../../model/member.ts";
 import { isServiceName, type ServiceName } from "../../model/names.ts";
 import type { ProblemCodes } from "../../model/problems.ts";
+import { conflictCondition } from "../../resolve/outputs/desired-import-and-service.ts";
 import { exportedEndpointsCondition } from "../../resolve/report/endpoints-condition.ts";
-import { conflictCondition } from "../../resolve/slices/desired-import-and-service.ts";
 import type { Retained } from "../crd-removal/removal-guard.ts";
 import {
   type DesiredCondition,

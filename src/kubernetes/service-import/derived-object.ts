@@ -8,7 +8,7 @@ import {
   SOURCE_SERVICE_LABEL,
   UNUSED_SINCE_ANNOTATION,
 } from "../../model/well-known-labels.ts";
-import type { DesiredService, LocalTarget } from "../../resolve/slices/desired-import-and-service.ts";
+import type { DesiredService, LocalTarget } from "../../resolve/outputs/desired-import-and-service.ts";
 import { fields, isSameJson, omit, pick } from "../objects/json.ts";
 import type { JsonObject, ServiceObject, StringMap } from "../objects/types.ts";
 import type { WritableObject } from "../reconcile/object-writer.ts";

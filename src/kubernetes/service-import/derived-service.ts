@@ -1,7 +1,7 @@
 import { isServiceName, namespaceOf, type ServiceName } from "../../model/names.ts";
 import { IMPORT_ANNOTATION, UNUSED_SINCE_ANNOTATION } from "../../model/well-known-labels.ts";
-import type { DesiredService } from "../../resolve/slices/desired-import-and-service.ts";
-import { derivedServiceName } from "../../resolve/slices/object-names.ts";
+import type { DesiredService } from "../../resolve/outputs/desired-import-and-service.ts";
+import { derivedServiceName } from "../../resolve/outputs/object-names.ts";
 import { decodeService } from "../objects/decode.ts";
 import { timeMs } from "../objects/json.ts";
 import { SERVICES } from "../objects/resources.ts";

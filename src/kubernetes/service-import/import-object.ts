@@ -4,7 +4,7 @@ import {
   EXPORTED_ANNOTATION,
   MANAGED_BY_LABEL,
 } from "../../model/well-known-labels.ts";
-import type { DesiredImport } from "../../resolve/slices/desired-import-and-service.ts";
+import type { DesiredImport } from "../../resolve/outputs/desired-import-and-service.ts";
 import type { KindSchema } from "../informer/crds.ts";
 import { pruneFields } from "../objects/crd-schema.ts";
 import { isIpFamily } from "../objects/decode-endpoints.ts";

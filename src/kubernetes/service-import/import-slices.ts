@@ -1,6 +1,6 @@
 import type { ServiceName } from "../../model/names.ts";
-import type { LocalTarget } from "../../resolve/slices/desired-import-and-service.ts";
-import { planSlices } from "../../resolve/slices/plan-slices.ts";
+import type { LocalTarget } from "../../resolve/outputs/desired-import-and-service.ts";
+import { planSlices } from "../../resolve/outputs/plan-slices.ts";
 import { isIgnored, MovedSlices, Pauses } from "../endpoint-slice/endpoint-moves.ts";
 import { RelabelledSlices } from "../endpoint-slice/relabelled-slices.ts";
 import type { ReturningEndpoints } from "../endpoint-slice/returning-endpoints.ts";

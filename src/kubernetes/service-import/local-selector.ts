@@ -1,7 +1,7 @@
 import type { ImportedService } from "../../model/imported-service.ts";
 import type { ServiceName } from "../../model/names.ts";
 import { NO_SELECTOR_ANNOTATION, OWN_ENDPOINTS_LABEL } from "../../model/well-known-labels.ts";
-import type { DesiredService } from "../../resolve/slices/desired-import-and-service.ts";
+import type { DesiredService } from "../../resolve/outputs/desired-import-and-service.ts";
 import { isIgnored, isRead, Pauses } from "../endpoint-slice/endpoint-moves.ts";
 import type { ReturningEndpoints } from "../endpoint-slice/returning-endpoints.ts";
 import { sourceOf } from "../endpoint-slice/write-slices.ts";

@@ -1,5 +1,5 @@
 import type { Port } from "../../model/record.ts";
-import type { SlicePlan } from "../../resolve/slices/plan-slices.ts";
+import type { SlicePlan } from "../../resolve/outputs/plan-slices.ts";
 import type { ServicePort } from "../objects/types.ts";
 
 /** The old name of each renamed port, by protocol and new name: `TCP/web` → `http`. */

@@ -11,7 +11,7 @@ import {
   type DesiredService,
   desiredImport,
   desiredService,
-} from "../../resolve/slices/desired-import-and-service.ts";
+} from "../../resolve/outputs/desired-import-and-service.ts";
 import type { RetainedObjects } from "../crd-removal/retained-objects.ts";
 import { Pauses } from "../endpoint-slice/endpoint-moves.ts";
 import { ReturningEndpoints } from "../endpoint-slice/returning-endpoints.ts";

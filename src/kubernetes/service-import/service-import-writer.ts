@@ -1,7 +1,7 @@
 import type { ImportedService } from "../../model/imported-service.ts";
 import type { ServiceName } from "../../model/names.ts";
+import type { DesiredImport } from "../../resolve/outputs/desired-import-and-service.ts";
 import { importedEndpointsCondition } from "../../resolve/report/endpoints-condition.ts";
-import type { DesiredImport } from "../../resolve/slices/desired-import-and-service.ts";
 import type { KindSchema } from "../informer/crds.ts";
 import {
   type DesiredCondition,

@@ -1,7 +1,7 @@
 import type { ImportedService } from "../../model/imported-service.ts";
 import type { IpFamily, Port } from "../../model/record.ts";
 import { HEADLESS_LABEL, SLICE_MANAGED_BY_LABEL } from "../../model/well-known-labels.ts";
-import { planSlices } from "../../resolve/slices/plan-slices.ts";
+import { planSlices } from "../../resolve/outputs/plan-slices.ts";
 import { addressKey, isReached, reachedIn } from "../objects/reached-endpoints.ts";
 import type { EndpointSliceObject, ServiceObject, ServicePort } from "../objects/types.ts";
 

@@ -6,7 +6,7 @@ import {
   SLICE_MANAGED_BY,
   SLICE_MANAGED_BY_LABEL,
 } from "../../model/well-known-labels.ts";
-import { planSlices, type SliceContext, type SlicePlan } from "../slices/plan-slices.ts";
+import { planSlices, type SliceContext, type SlicePlan } from "../outputs/plan-slices.ts";
 
 /**
  * Plans the EndpointSlices that Causeway adds to an attached Service. Their names start with the name of the Service, because

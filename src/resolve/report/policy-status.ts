@@ -2,8 +2,8 @@ import type { FailoverPolicy, TrafficRoute } from "../../model/failover.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import { byText, type ClusterId, nameOf, namespaceOf } from "../../model/names.ts";
 import { listText } from "../../model/printable.ts";
+import type { DesiredCondition } from "../outputs/desired-import-and-service.ts";
 import { isNodeLocal } from "../selection/node-local.ts";
-import type { DesiredCondition } from "../slices/desired-import-and-service.ts";
 import { isServed, whyNotServed } from "./availability.ts";
 import { activeText, type ClusterShare, causeText, leftOutText, sharesOf } from "./failover-text.ts";
 import {

@@ -2,9 +2,9 @@ import { DEFAULT_WEIGHT, type TierCluster, type TierState, type TrafficRoute } f
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
 import type { ClusterId } from "../../model/names.ts";
 import { type IpFamily, isDraining } from "../../model/record.ts";
+import { type PlannedEndpoint, planSlices, type SlicePlan } from "../outputs/plan-slices.ts";
 import { defaultRoutes, hasDefaultRoutes } from "../selection/default-routes.ts";
 import { isNodeLocal } from "../selection/node-local.ts";
-import { type PlannedEndpoint, planSlices, type SlicePlan } from "../slices/plan-slices.ts";
 import { hasOnlyDownNodes } from "./failover-text.ts";
 
 /** Title of {@link ActiveTier} while only terminating endpoints serve. */

@@ -1,5 +1,5 @@
 import { parseServiceName } from "../../../src/model/names.ts";
-import { derivedServiceName } from "../../../src/resolve/slices/object-names.ts";
+import { derivedServiceName } from "../../../src/resolve/outputs/object-names.ts";
 import { run } from "../commands.ts";
 import type { NodeFacts } from "../harness/facts.ts";
 import { WAIT } from "../install/user.ts";

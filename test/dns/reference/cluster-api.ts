@@ -7,8 +7,8 @@ import { sliceContent } from "../../../src/kubernetes/objects/slice-content.ts";
 import { importObject } from "../../../src/kubernetes/service-import/import-object.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import { namespaceOf } from "../../../src/model/names.ts";
-import { desiredImport } from "../../../src/resolve/slices/desired-import-and-service.ts";
-import { planSlices } from "../../../src/resolve/slices/plan-slices.ts";
+import { desiredImport } from "../../../src/resolve/outputs/desired-import-and-service.ts";
+import { planSlices } from "../../../src/resolve/outputs/plan-slices.ts";
 
 /** Embedded API server with the objects that a daemon would write. */
 export class ClusterApi implements AsyncDisposable {

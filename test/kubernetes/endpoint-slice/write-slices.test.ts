@@ -7,7 +7,7 @@ import { AlteredContents } from "../../../src/kubernetes/objects/slice-content.t
 import { NameWaiters } from "../../../src/kubernetes/reconcile/name-waiters.ts";
 import type { ObjectWriter } from "../../../src/kubernetes/reconcile/object-writer.ts";
 import { ReconcileOutcome } from "../../../src/kubernetes/reconcile/reconcile-result.ts";
-import { planSlices } from "../../../src/resolve/slices/plan-slices.ts";
+import { planSlices } from "../../../src/resolve/outputs/plan-slices.ts";
 import {
   CART,
   EAST,

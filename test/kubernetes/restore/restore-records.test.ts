@@ -14,9 +14,9 @@ import type { PeerState } from "../../../src/model/member.ts";
 import { parseServiceName } from "../../../src/model/names.ts";
 import type { ServiceExportState } from "../../../src/model/record.ts";
 import { ORIGIN_ANNOTATION, RECORD_ANNOTATION } from "../../../src/model/well-known-labels.ts";
+import { planSlices, type SlicePlan } from "../../../src/resolve/outputs/plan-slices.ts";
 import { effectivePeerState } from "../../../src/resolve/selection/cluster-facts.ts";
 import { withReachableEndpoints } from "../../../src/resolve/selection/cross-network.ts";
-import { planSlices, type SlicePlan } from "../../../src/resolve/slices/plan-slices.ts";
 import {
   CART,
   clusterFacts,

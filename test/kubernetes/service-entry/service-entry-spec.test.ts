@@ -4,7 +4,7 @@ import { serviceEntrySpecs } from "../../../src/kubernetes/service-entry/service
 import { exportedAnnotations } from "../../../src/kubernetes/service-export/exported-metadata.ts";
 import type { Port, ServiceExportState } from "../../../src/model/record.ts";
 import { SERVICE_ACCOUNT_ANNOTATION, SOURCE_CLUSTER_LABEL } from "../../../src/model/well-known-labels.ts";
-import { planSlices } from "../../../src/resolve/slices/plan-slices.ts";
+import { planSlices } from "../../../src/resolve/outputs/plan-slices.ts";
 import {
   clusterFacts,
   EAST,

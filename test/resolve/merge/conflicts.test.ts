@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ConflictReason } from "../../../src/model/imported-service.ts";
 import type { ServiceRecord } from "../../../src/model/record.ts";
-import { conflictCondition } from "../../../src/resolve/slices/desired-import-and-service.ts";
+import { conflictCondition } from "../../../src/resolve/outputs/desired-import-and-service.ts";
 import { EAST, HTTP, makeState, NORTH, resolve, WEST } from "../builders.ts";
 
 const OLD_MS = Date.UTC(2026, 4, 1, 10);

@@ -4,6 +4,7 @@ import type { FailoverRules } from "../../../src/model/failover.ts";
 import { DEFAULT_RULES } from "../../../src/model/failover.ts";
 import { parseServiceName, type ServiceName } from "../../../src/model/names.ts";
 import type { ServiceExportState } from "../../../src/model/record.ts";
+import { planSlices } from "../../../src/resolve/outputs/plan-slices.ts";
 import { availabilityOf, isServed, whyNotServed } from "../../../src/resolve/report/availability.ts";
 import { type ExplainedEndpoint, explain, explanationText } from "../../../src/resolve/report/explain.ts";
 import { activeText, sharesOf } from "../../../src/resolve/report/failover-text.ts";
@@ -11,7 +12,6 @@ import { serviceText } from "../../../src/resolve/report/policy-status.ts";
 import { effectiveRoutes, reachOf } from "../../../src/resolve/report/traffic-share.ts";
 import type { ClusterFacts } from "../../../src/resolve/selection/cluster-facts.ts";
 import { withReachableEndpoints } from "../../../src/resolve/selection/cross-network.ts";
-import { planSlices } from "../../../src/resolve/slices/plan-slices.ts";
 import {
   type Consequence,
   consequenceOf,

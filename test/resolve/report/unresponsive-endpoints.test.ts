@@ -4,9 +4,9 @@ import type { FailoverRules } from "../../../src/model/failover.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
 import type { ServiceExportState } from "../../../src/model/record.ts";
+import { planSlices } from "../../../src/resolve/outputs/plan-slices.ts";
 import { findResponsivenessChanges } from "../../../src/resolve/report/unresponsive-endpoints.ts";
 import { listPortGroups } from "../../../src/resolve/selection/port-groups.ts";
-import { planSlices } from "../../../src/resolve/slices/plan-slices.ts";
 import * as fc from "../../support/fast-check.ts";
 import {
   clusterFacts,

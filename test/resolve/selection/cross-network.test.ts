@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ExternalAddresses, ServiceExportState } from "../../../src/model/record.ts";
+import { planSlices } from "../../../src/resolve/outputs/plan-slices.ts";
 import { explain, explanationText } from "../../../src/resolve/report/explain.ts";
 import { withReachableEndpoints } from "../../../src/resolve/selection/cross-network.ts";
-import { planSlices } from "../../../src/resolve/slices/plan-slices.ts";
 import { EAST, makeContext, makeEndpoint, makeFacts, makeState, resolve, WEST, wishes } from "../builders.ts";
 
 const BALANCER: ExternalAddresses = {

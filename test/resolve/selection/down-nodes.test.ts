@@ -4,10 +4,10 @@ import { sumFacts } from "../../../src/http/metrics/import-sums.ts";
 import { importProblems } from "../../../src/http/status/problems.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import type { Endpoint } from "../../../src/model/record.ts";
+import { planSlices } from "../../../src/resolve/outputs/plan-slices.ts";
 import { endpointsCondition } from "../../../src/resolve/report/endpoints-condition.ts";
 import { explain, explanationText } from "../../../src/resolve/report/explain.ts";
 import { withReachableEndpoints } from "../../../src/resolve/selection/cross-network.ts";
-import { planSlices } from "../../../src/resolve/slices/plan-slices.ts";
 import {
   HTTP,
   MINUTE_MS,

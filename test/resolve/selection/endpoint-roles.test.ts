@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { FailoverRules } from "../../../src/model/failover.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
+import { planSlices } from "../../../src/resolve/outputs/plan-slices.ts";
 import type { FailoverInput } from "../../../src/resolve/resolve.ts";
 import type { ClusterFacts } from "../../../src/resolve/selection/cluster-facts.ts";
-import { planSlices } from "../../../src/resolve/slices/plan-slices.ts";
 import {
   EAST,
   MINUTE_MS,

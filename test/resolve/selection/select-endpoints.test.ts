@@ -10,9 +10,9 @@ import {
   type ServiceExportState,
   type ServiceType,
 } from "../../../src/model/record.ts";
+import { type PlannedEndpoint, planSlices } from "../../../src/resolve/outputs/plan-slices.ts";
 import { eligibilityOf } from "../../../src/resolve/selection/cluster-eligibility.ts";
 import type { ClusterFacts } from "../../../src/resolve/selection/cluster-facts.ts";
-import { type PlannedEndpoint, planSlices } from "../../../src/resolve/slices/plan-slices.ts";
 import * as fc from "../../support/fast-check.ts";
 import {
   clusterFacts,

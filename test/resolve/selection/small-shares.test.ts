@@ -5,11 +5,11 @@ import { DEFAULT_RULES, type FailoverRules } from "../../../src/model/failover.t
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
 import type { ServiceExportState } from "../../../src/model/record.ts";
+import { weighEndpoints } from "../../../src/resolve/outputs/weighted-endpoints.ts";
 import { explain } from "../../../src/resolve/report/explain.ts";
 import { reportPolicy } from "../../../src/resolve/report/policy-status.ts";
 import { shareWarning } from "../../../src/resolve/report/share-warning.ts";
 import { reachOf } from "../../../src/resolve/report/traffic-share.ts";
-import { weighEndpoints } from "../../../src/resolve/slices/weighted-endpoints.ts";
 import * as fc from "../../support/fast-check.ts";
 import { EAST, HTTP, makeEndpoint, makeFacts, makeState, resolve, WEST, wishes } from "../builders.ts";
 

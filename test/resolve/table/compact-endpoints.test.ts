@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
-import { planSlices } from "../../../src/resolve/slices/plan-slices.ts";
+import { planSlices } from "../../../src/resolve/outputs/plan-slices.ts";
 import { haveSameEndpoints, Packer } from "../../../src/resolve/table/compact-endpoints.ts";
 import { isSameService, shareEndpoints } from "../../../src/resolve/table/compare-services.ts";
 import * as fc from "../../support/fast-check.ts";

@@ -2,8 +2,12 @@ import assert from "node:assert/strict";
 import type { ImportedCluster, ImportedService } from "../../../src/model/imported-service.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
 import type { IpFamily, ServiceExportState } from "../../../src/model/record.ts";
+import {
+  type PlannedEndpoint,
+  planSlices,
+  type SlicePlan,
+} from "../../../src/resolve/outputs/plan-slices.ts";
 import { resolveService } from "../../../src/resolve/resolve.ts";
-import { type PlannedEndpoint, planSlices, type SlicePlan } from "../../../src/resolve/slices/plan-slices.ts";
 import { makeInput } from "../../resolve/builders.ts";
 
 const CONTEXT = { region: "eu", nodeZones: ["eu-a", "eu-b"], existing: new Set<string>() };

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { desiredImport, desiredService } from "../../../src/resolve/slices/desired-import-and-service.ts";
+import { desiredImport, desiredService } from "../../../src/resolve/outputs/desired-import-and-service.ts";
 import { CART, EAST, HTTP, makeState, NORTH, resolve, WEST } from "../builders.ts";
 
 const sticky = {

@@ -4,9 +4,13 @@ import { sortEndpoints } from "../../../src/model/address.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import { type ClusterId, parseClusterId, parseServiceName } from "../../../src/model/names.ts";
 import type { Endpoint, ServiceExportState } from "../../../src/model/record.ts";
+import {
+  type PlannedEndpoint,
+  planSlices,
+  type SlicePlan,
+} from "../../../src/resolve/outputs/plan-slices.ts";
+import { MAX_ENDPOINTS_PER_SLICE } from "../../../src/resolve/outputs/slice-partition.ts";
 import type { ClusterFacts } from "../../../src/resolve/selection/cluster-facts.ts";
-import { type PlannedEndpoint, planSlices, type SlicePlan } from "../../../src/resolve/slices/plan-slices.ts";
-import { MAX_ENDPOINTS_PER_SLICE } from "../../../src/resolve/slices/slice-partition.ts";
 import * as fc from "../../support/fast-check.ts";
 import {
   clusterFacts,

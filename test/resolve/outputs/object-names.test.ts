@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseServiceName } from "../../../src/model/names.ts";
-import { derivedServiceName, sliceNamePrefix } from "../../../src/resolve/slices/object-names.ts";
+import { derivedServiceName, sliceNamePrefix } from "../../../src/resolve/outputs/object-names.ts";
 import { CART, EAST, WEST } from "../builders.ts";
 
 const DERIVED = [

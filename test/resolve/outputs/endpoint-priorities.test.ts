@@ -4,8 +4,8 @@ import type { FailoverRules } from "../../../src/model/failover.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
 import type { ServiceExportState } from "../../../src/model/record.ts";
-import { prioritizeEndpoints } from "../../../src/resolve/slices/endpoint-priorities.ts";
-import { planSlices } from "../../../src/resolve/slices/plan-slices.ts";
+import { prioritizeEndpoints } from "../../../src/resolve/outputs/endpoint-priorities.ts";
+import { planSlices } from "../../../src/resolve/outputs/plan-slices.ts";
 import * as fc from "../../support/fast-check.ts";
 import {
   clusterFacts,

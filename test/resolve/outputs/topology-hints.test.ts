@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Nearness } from "../../../src/model/imported-service.ts";
 import type { Endpoint } from "../../../src/model/record.ts";
-import { type HintCandidate, topologyHints } from "../../../src/resolve/slices/topology-hints.ts";
+import { type HintCandidate, topologyHints } from "../../../src/resolve/outputs/topology-hints.ts";
 import { makeEndpoint } from "../builders.ts";
 
 interface Place {

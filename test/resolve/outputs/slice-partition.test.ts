@@ -5,7 +5,7 @@ import {
   cutIntoChunks,
   MAX_CHUNK_NUMBER,
   MAX_ENDPOINTS_PER_SLICE,
-} from "../../../src/resolve/slices/slice-partition.ts";
+} from "../../../src/resolve/outputs/slice-partition.ts";
 import * as fc from "../../support/fast-check.ts";
 
 const keys = fc.uniqueArray(fc.nat({ max: 100_000 }).map(String), { maxLength: 600 });
