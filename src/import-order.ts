@@ -4,7 +4,8 @@ import base from "../.oxlintrc.json" with { type: "json" };
 /** Everything in `src`, highest first. Each folder imports only from the rows below its own. */
 const FOLDERS = [
   ["cli"],
-  ["demo"],
+  ["controllers"],
+  ["setup", "demo"],
   ["main.ts", "embedded-kubernetes", "certificates"],
   ["daemon"],
   ["kubernetes", "dns", "grpc", "http", "probe", "checks", "xds"],
@@ -15,6 +16,7 @@ const FOLDERS = [
   ["config"],
   ["runtime"],
   ["model"],
+  ["text"],
 ];
 
 /** Sub-folders, highest first. Each imports only from those after it, and never from files directly in its parent folder. */
@@ -122,16 +124,23 @@ function restrictFolder(folder: string, row: number): OxlintOverride[] {
   ];
 }
 
+function forbidDemo(files: string, folder: string): OxlintOverride {
+  const row = FOLDERS.findIndex((folders) => folders.includes(folder));
+  return restrictImports(files, [
+    ...forbiddenImports(folder, row),
+    { regex: "/(demo|embedded-kubernetes)/", message: "An installation must not depend on the demo." },
+  ]);
+}
+
 const { $schema: _, ...rules } = base;
 
 export default defineConfig({
   ...(rules as OxlintConfig),
   overrides: [
     ...FOLDERS.flatMap((folders, row) => folders.flatMap((folder) => restrictFolder(folder, row))),
-    restrictImports("cli/{install,join}/**", [
-      ...forbiddenImports("cli", 0),
-      { regex: "/(demo|embedded-kubernetes)/", message: "An installation must not depend on the demo." },
-    ]),
+    forbidDemo("cli/{install,join}/**", "cli"),
+    forbidDemo("controllers/**", "controllers"),
+    forbidDemo("setup/**", "setup"),
     {
       files: PURE_FOLDERS.map((folder) => `${folder}/**`),
       rules: {

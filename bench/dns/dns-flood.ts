@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { FfiSocket, openUdp } from "../../src/dns/sockets/ffi-socket.ts";
 import { loadLibc } from "../../src/dns/sockets/libc.ts";
-import type { HostPort } from "../../src/model/host-port.ts";
+import type { HostPort } from "../../src/model/network/host-port.ts";
 import { nextPacket, picker } from "../../test/dns/fuzz/mutation.ts";
 import { framed } from "../../test/dns/raw-clients.ts";
 import { requireInstalled } from "../../test/dns/reference/programs.ts";

@@ -4,7 +4,7 @@ import { fileURLToPath } from "node:url";
 import { BATCH } from "../../src/dns/sockets/ffi-buffers.ts";
 import { FfiSocket, openUdp } from "../../src/dns/sockets/ffi-socket.ts";
 import { type Libc, loadLibc } from "../../src/dns/sockets/libc.ts";
-import type { HostPort } from "../../src/model/host-port.ts";
+import type { HostPort } from "../../src/model/network/host-port.ts";
 import { query, type TypeName } from "../../test/dns/wire.ts";
 import { percentile } from "../support/demo.ts";
 

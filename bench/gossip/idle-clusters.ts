@@ -10,7 +10,7 @@ import type { Demo } from "../../src/demo/demo.ts";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
 import { GOSSIP_LIMITS, heartbeatMs } from "../../src/gossip/context/limits.ts";
 import type { Channel, Link, LinkListener, LinkPeer } from "../../src/gossip/context/transport.ts";
-import { parseHostPort } from "../../src/model/host-port.ts";
+import { parseHostPort } from "../../src/model/network/host-port.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
 import type { VerifiedHead } from "../../src/wire/heads.ts";
 import type { Peer } from "../../test/support/grpc-peer.ts";

@@ -1,6 +1,6 @@
 import { LRUCache } from "lru-cache";
-import { formatHostPort } from "../model/host-port.ts";
 import type { ClusterId } from "../model/names.ts";
+import { formatHostPort } from "../model/network/host-port.ts";
 import type { PeerServices, RealEndpoint } from "./peer-services.ts";
 import { EndpointTarget, isResponding } from "./targets.ts";
 

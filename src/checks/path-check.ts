@@ -1,7 +1,7 @@
-import { familyOf } from "../model/address.ts";
-import { parseHostPort } from "../model/host-port.ts";
 import type { MemberView } from "../model/member.ts";
 import type { ClusterId } from "../model/names.ts";
+import { familyOf } from "../model/network/address.ts";
+import { parseHostPort } from "../model/network/host-port.ts";
 import { notChecked, type PathEvidence, type PathView, type StoredPath } from "../model/path.ts";
 import type { IpFamily } from "../model/record.ts";
 import { isOtherNetwork } from "../resolve/selection/cross-network.ts";

@@ -1,6 +1,6 @@
-import { formatHostPort, parseHostPort } from "../model/host-port.ts";
 import type { PeerState } from "../model/member.ts";
 import type { ClusterId } from "../model/names.ts";
+import { formatHostPort, parseHostPort } from "../model/network/host-port.ts";
 import type { PathAttempt, PathEvidence, PathState, PathView, StoredPath } from "../model/path.ts";
 import { EndpointTarget, isPending, isResponding, isSilent, recheck, Target } from "./targets.ts";
 

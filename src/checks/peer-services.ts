@@ -1,6 +1,6 @@
-import type { HostPort } from "../model/host-port.ts";
 import type { ImportedCluster, ImportedEndpoint, ImportedService } from "../model/imported-service.ts";
 import type { ClusterId, ServiceName } from "../model/names.ts";
+import type { HostPort } from "../model/network/host-port.ts";
 import { hasFamily, isUndisturbed } from "../resolve/report/availability.ts";
 import { effectiveRoutes } from "../resolve/report/traffic-share.ts";
 import { addressesOf, samplesOf } from "../resolve/table/compact-endpoints.ts";

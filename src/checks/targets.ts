@@ -1,4 +1,4 @@
-import { formatHostPort, type HostPort } from "../model/host-port.ts";
+import { formatHostPort, type HostPort } from "../model/network/host-port.ts";
 import type { PathAttempt } from "../model/path.ts";
 import type { Outcome } from "./path-protocol.ts";
 import type { RealEndpoint } from "./peer-services.ts";

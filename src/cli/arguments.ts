@@ -1,7 +1,8 @@
 import { parseArgs } from "node:util";
 import { suggestion } from "../config/suggest.ts";
 import { messageOf } from "../model/errors.ts";
-import { parseList, usageError } from "./options.ts";
+import { usageError } from "../setup/usage-error.ts";
+import { parseList } from "./options.ts";
 
 export interface Option {
   /** A `list` has commas between its items, and may be repeated. `strings` may be repeated, and a comma is part of the value. */

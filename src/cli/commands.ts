@@ -59,7 +59,7 @@ const COMMANDS: Readonly<Record<string, Entry>> = {
   uninstall: { summary: "remove Causeway from a cluster", load: () => import("./install/uninstall.ts") },
   joiner: {
     summary: "join the clusters of Cluster API as they come and go",
-    load: () => import("./cluster-api/command.ts"),
+    load: () => import("./join/joiner.ts"),
   },
   manifests: {
     summary: "print the Kubernetes manifests, or write them to a folder",

@@ -1,15 +1,17 @@
-import { fields, omit } from "../kubernetes/objects/json.ts";
 import { apiVersionOf, resourceName, SERVICE_EXPORTS } from "../kubernetes/objects/resources.ts";
 import { isDnsLabel, isPlatformNamespace } from "../model/names.ts";
 import { ATTACH_ANNOTATION, MANAGED_BY_LABEL } from "../model/well-known-labels.ts";
+import { NAMESPACE } from "../setup/deploy-files.ts";
+import type { KubeObject } from "../setup/object-types.ts";
+import { usageError } from "../setup/usage-error.ts";
+import { fields, omit } from "../text/json.ts";
 import type { Values } from "./arguments.ts";
-import { type Kubectl, type KubeObject, NAMESPACE } from "./kubectl.ts";
+import type { Kubectl } from "./kubectl.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "./operate/command.ts";
 import { parseNamespace } from "./operate/flags.ts";
 import type { Health } from "./operate/health.ts";
 import type { Session } from "./operate/session.ts";
 import { MARKS } from "./operate/text.ts";
-import { usageError } from "./options.ts";
 
 const HELP = `Creates a ServiceExport for each selected Service, in each context. Existing ServiceExports stay as they are. It needs only the
 rights to list Services and ServiceExports, and to write ServiceExports.

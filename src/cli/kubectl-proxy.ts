@@ -5,9 +5,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { ApiRequest } from "../kubernetes/client/client.ts";
 import type { ApiResponse } from "../kubernetes/client/response.ts";
 import { DaemonError, messageOf } from "../model/errors.ts";
+import type { ApiTransport } from "../setup/object-api.ts";
 import type { Kubectl } from "./kubectl.ts";
 import type { KubectlProcess } from "./kubectl-process.ts";
-import type { ApiTransport } from "./object-api.ts";
 
 interface Proxy {
   readonly process: KubectlProcess;

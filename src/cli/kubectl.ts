@@ -2,24 +2,11 @@ import { mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter } from "node:path";
 import { DaemonError, messageOf } from "../model/errors.ts";
+import { ObjectApi } from "../setup/object-api.ts";
+import type { KubeObject } from "../setup/object-types.ts";
 import { KubectlProcess } from "./kubectl-process.ts";
 import { KubectlProxy } from "./kubectl-proxy.ts";
-import { ObjectApi } from "./object-api.ts";
 import { hasTerminal } from "./output.ts";
-
-export interface KubeObject {
-  readonly apiVersion: string;
-  readonly kind: string;
-  readonly metadata: {
-    readonly name: string;
-    readonly namespace?: string;
-    readonly resourceVersion?: string;
-    readonly deletionTimestamp?: string;
-    readonly labels?: Readonly<Record<string, string>>;
-    readonly annotations?: Readonly<Record<string, string>>;
-  };
-  readonly [field: string]: unknown;
-}
 
 export interface KubectlOptions {
   /** Time limit of each call. */
@@ -33,8 +20,6 @@ export interface KubectlServer {
   readonly address: string;
 }
 
-/** The default namespace of the daemon. */
-export const NAMESPACE = "causeway-system";
 /** Minor version of the oldest supported Kubernetes release. */
 export const MIN_KUBERNETES_MINOR = 25;
 const DEFAULT_TIMEOUT_MS = 120_000;

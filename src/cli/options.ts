@@ -1,22 +1,7 @@
-import { DaemonError, type ErrorCode } from "../model/errors.ts";
+import { usageError } from "../setup/usage-error.ts";
 
 const SECONDS_PER_UNIT: Readonly<Record<string, number>> = { ms: 0.001, s: 1, m: 60, h: 3_600, d: 86_400 };
 const DURATION_PART = /(\d+(?:\.\d+)?)(ms|[smhd])/gy;
-
-/** An error with further lines for the user, such as the commands to run next. */
-export class CommandError extends DaemonError {
-  readonly details: readonly string[];
-
-  constructor(code: ErrorCode, message: string, details: readonly string[]) {
-    super(code, message);
-    this.details = details;
-  }
-}
-
-/** Creates an error for wrong use of a command, or for a change that it refuses. */
-export function usageError(message: string, ...details: readonly string[]): DaemonError {
-  return new CommandError("CONFIG_INVALID", message, details);
-}
 
 /** Parses a duration such as `90s`, `1h30m`, `1.5h` or `1d`, and rounds it up to seconds. A number without a unit means seconds. */
 export function parseSeconds(flag: string, text: string, maxSeconds = 86_400): number {

@@ -1,6 +1,6 @@
-import { isLabelValue } from "../model/label-syntax.ts";
 import { type ClusterId, isClusterId, isDnsLabel } from "../model/names.ts";
-import { DETECTED_RANGES, isAddressRange } from "../model/ranges.ts";
+import { DETECTED_RANGES, isAddressRange } from "../model/network/ranges.ts";
+import { isLabelValue } from "../text/label-syntax.ts";
 import { DNS_SETTINGS } from "./dns-settings.ts";
 import { OUTSIDE_SETTINGS } from "./outside-settings.ts";
 import {

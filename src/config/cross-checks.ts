@@ -1,5 +1,5 @@
 import { isIP } from "node:net";
-import { formatHostPort, type HostPort } from "../model/host-port.ts";
+import { formatHostPort, type HostPort } from "../model/network/host-port.ts";
 import type { Config } from "./config.ts";
 import { outsideProblems } from "./outside-settings.ts";
 import { findZoneConflict } from "./zone-conflicts.ts";

@@ -1,5 +1,5 @@
 import { isIP } from "node:net";
-import { parseHostPort } from "../model/host-port.ts";
+import { parseHostPort } from "../model/network/host-port.ts";
 import {
   integer,
   isDialAddress,

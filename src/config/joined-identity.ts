@@ -1,7 +1,7 @@
 import { X509Certificate } from "node:crypto";
-import { yamlText } from "../model/plain-scalar.ts";
-import { decodeText } from "../model/text-file.ts";
 import { readFileAtMost } from "../runtime/read-file.ts";
+import { yamlText } from "../text/plain-scalar.ts";
+import { decodeText } from "../text/text-file.ts";
 import type { Config } from "./config.ts";
 
 const MAX_CERTIFICATE_BYTES = 256 * 1_024;

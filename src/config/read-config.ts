@@ -1,8 +1,8 @@
 import { accessSync, constants } from "node:fs";
 import { DaemonError } from "../model/errors.ts";
-import { clip } from "../model/printable.ts";
-import { decodeText, unreadable } from "../model/text-file.ts";
 import { readFileAtMost } from "../runtime/read-file.ts";
+import { clip } from "../text/printable.ts";
+import { decodeText, unreadable } from "../text/text-file.ts";
 import { type Config, NAMED_SETTINGS, type NamedSetting } from "./config.ts";
 import { crossProblems } from "./cross-checks.ts";
 import { keepJoinedIdentity } from "./joined-identity.ts";

@@ -1,13 +1,13 @@
 import { isIP } from "node:net";
 import type { FailoverRules } from "../model/failover.ts";
-import { formatHostPort, type HostPort, parseHostPort } from "../model/host-port.ts";
 import { type Grants, MAX_GRANTED_SERVICES } from "../model/member.ts";
 import { type ClusterId, isClusterId, isDnsLabel } from "../model/names.ts";
-import { ObjectReader } from "../model/object-reader.ts";
-import { writtenInteger, writtenText, yamlText } from "../model/plain-scalar.ts";
-import { isAddressRange } from "../model/ranges.ts";
+import { formatHostPort, type HostPort, parseHostPort } from "../model/network/host-port.ts";
+import { isAddressRange } from "../model/network/ranges.ts";
+import { MAX_REVERSE_ZONES, reverseZonesOf } from "../model/network/reverse-zones.ts";
 import { readDefaultRules } from "../model/read-failover.ts";
-import { MAX_REVERSE_ZONES, reverseZonesOf } from "../model/reverse-zones.ts";
+import { ObjectReader } from "../text/object-reader.ts";
+import { writtenInteger, writtenText, yamlText } from "../text/plain-scalar.ts";
 
 interface TrustEntry {
   readonly caFile: string;

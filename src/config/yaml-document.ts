@@ -11,8 +11,8 @@ import {
   type YAMLError,
   type YAMLMap,
 } from "yaml";
-import { PlainScalar } from "../model/plain-scalar.ts";
-import { clip } from "../model/printable.ts";
+import { PlainScalar } from "../text/plain-scalar.ts";
+import { clip } from "../text/printable.ts";
 
 /** A map of a YAML file, with the line of each key for error messages. */
 export class YamlMap {

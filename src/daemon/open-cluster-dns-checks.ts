@@ -3,7 +3,7 @@ import type { Config } from "../config/config.ts";
 import { ClusterDnsCheck } from "../dns/cluster-dns-check.ts";
 import { clusterNameServers, PodResolver } from "../dns/pod-resolver.ts";
 import type { DnsServer } from "../dns/server.ts";
-import { type HostPort, parseHostPort } from "../model/host-port.ts";
+import { type HostPort, parseHostPort } from "../model/network/host-port.ts";
 import { systemClock } from "../runtime/clock.ts";
 import type { Components } from "./components.ts";
 import { isInCluster } from "./in-cluster.ts";

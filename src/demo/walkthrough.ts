@@ -1,7 +1,7 @@
 import { dirname, relative } from "node:path";
-import { table } from "../model/safe-text.ts";
 import { SOURCE_CLUSTER_LABEL, SOURCE_SERVICE_LABEL } from "../model/well-known-labels.ts";
 import { CLI_COMMAND } from "../runtime/command-names.ts";
+import { table } from "../text/safe-text.ts";
 import type { Demo, RunningCluster } from "./demo.ts";
 import { DEMO_HOST } from "./ports.ts";
 import { exampleFolder } from "./seed.ts";

@@ -1,6 +1,6 @@
 import type { Logger } from "pino";
-import { formatHostPort } from "../model/host-port.ts";
-import type { ZoneForwarding } from "../model/zone-forwarding.ts";
+import { formatHostPort } from "../model/network/host-port.ts";
+import type { ZoneForwarding } from "../model/network/zone-forwarding.ts";
 import type { Clock } from "../runtime/clock.ts";
 import type { PodResolver } from "./pod-resolver.ts";
 

@@ -3,7 +3,7 @@ import { connect, isIPv6 } from "node:net";
 
 import { Packet, UDPClient } from "dns2";
 
-import type { HostPort } from "../model/host-port.ts";
+import type { HostPort } from "../model/network/host-port.ts";
 
 export interface Query {
   readonly server: HostPort;

@@ -1,6 +1,6 @@
 import { isIP } from "node:net";
 import { networkInterfaces } from "node:os";
-import type { HostPort } from "../model/host-port.ts";
+import type { HostPort } from "../model/network/host-port.ts";
 
 /**
  * Returns the address of the Service causeway-dns, for the zone's NS record. Kubernetes sets the variable only in pods that

@@ -1,5 +1,5 @@
 import type { Logger } from "pino";
-import type { HostPort } from "../model/host-port.ts";
+import type { HostPort } from "../model/network/host-port.ts";
 import type { Clock } from "../runtime/clock.ts";
 import type { DnsLimits } from "./dns-limits.ts";
 import type { QueryLogSettings } from "./respond/query-log.ts";

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import ipaddr from "ipaddr.js";
 import { messageOf } from "../model/errors.ts";
-import { formatHostPort, type HostPort } from "../model/host-port.ts";
+import { formatHostPort, type HostPort } from "../model/network/host-port.ts";
 import { type Query, queryDns, type Reply } from "./dns-client.ts";
 import { RCODE_NOERROR, RCODE_NXDOMAIN, RCODE_REFUSED, RCODE_SERVFAIL } from "./message/protocol.ts";
 

@@ -1,6 +1,6 @@
 import { networkInterfaces } from "node:os";
 import { messageOf } from "../model/errors.ts";
-import type { HostPort } from "../model/host-port.ts";
+import type { HostPort } from "../model/network/host-port.ts";
 import type { Clock } from "../runtime/clock.ts";
 import { queryDns } from "./dns-client.ts";
 import { RCODE_NOERROR, RCODE_SERVFAIL } from "./message/protocol.ts";

@@ -1,8 +1,8 @@
 import { randomInt } from "node:crypto";
 import { DNS_SETTINGS } from "../config/dns-settings.ts";
-import { formatHostPort, type HostPort } from "../model/host-port.ts";
 import type { ImportedService } from "../model/imported-service.ts";
 import { nameOf, namespaceOf, type ServiceName } from "../model/names.ts";
+import { formatHostPort, type HostPort } from "../model/network/host-port.ts";
 import { type Clock, systemClock } from "../runtime/clock.ts";
 import { type Histogram, HistogramCounter } from "../runtime/histogram.ts";
 import { DNS_LIMITS, MAX_ADDRESSES, MAX_TABLE_BYTES, SLOT_COUNT } from "./dns-limits.ts";

@@ -2,7 +2,7 @@ import type { X509Certificate } from "node:crypto";
 import { open } from "node:fs/promises";
 import { DaemonError } from "../model/errors.ts";
 import type { ClusterId } from "../model/names.ts";
-import { decodeText, unreadable } from "../model/text-file.ts";
+import { decodeText, unreadable } from "../text/text-file.ts";
 import { createVerifier, type Verifier } from "../trust/identity.ts";
 import { type LoadedIdentity, loadOwnIdentity } from "../trust/own-identity.ts";
 import { parseCertificates } from "../trust/pem.ts";

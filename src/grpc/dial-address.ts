@@ -1,5 +1,5 @@
 import { isIP } from "node:net";
-import type { HostPort } from "../model/host-port.ts";
+import type { HostPort } from "../model/network/host-port.ts";
 
 const ADDRESS = /^(?:\[([^\]]{1,64})\]|([^:[\]]{1,253})):([0-9]{1,5})$/;
 const HOST_NAME = /^[A-Za-z0-9_-]{1,63}(\.[A-Za-z0-9_-]{1,63})*\.?$/;

@@ -1,7 +1,7 @@
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { ChannelCredentials, type ChannelOptions, credentials as grpcCredentials } from "@grpc/grpc-js";
-import { formatHostPort, type HostPort } from "../model/host-port.ts";
+import { formatHostPort, type HostPort } from "../model/network/host-port.ts";
 import type { GrpcLimits } from "./grpc-limits.ts";
 
 type SecureConnector = ReturnType<ChannelCredentials["_createSecureConnector"]>;

@@ -10,10 +10,10 @@ import type {
   LinkRefusal,
 } from "../gossip/context/transport.ts";
 import { DaemonError } from "../model/errors.ts";
-import { formatHostPort, type HostPort } from "../model/host-port.ts";
-import { quote, toPrintable } from "../model/printable.ts";
+import { formatHostPort, type HostPort } from "../model/network/host-port.ts";
 import type { ProblemCode } from "../model/problems.ts";
 import { isoTime } from "../runtime/format-time.ts";
+import { quote, toPrintable } from "../text/printable.ts";
 import { asBuffer } from "../wire/binary.ts";
 import type { GrpcClient } from "./client.ts";
 import { describeConnectionError, isCertificateRefused } from "./connection-errors.ts";

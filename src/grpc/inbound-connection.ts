@@ -2,7 +2,7 @@ import type { ServerHttp2Stream } from "node:http2";
 import type { Socket } from "node:net";
 import type { LinkEnd, LinkPeer } from "../gossip/context/transport.ts";
 import { DaemonError } from "../model/errors.ts";
-import { formatHostPort } from "../model/host-port.ts";
+import { formatHostPort } from "../model/network/host-port.ts";
 import type { Clock } from "../runtime/clock.ts";
 import type { GrpcLink } from "./grpc-link.ts";
 import { addressGroup, type PendingConnection } from "./handshake-limiter.ts";

@@ -4,9 +4,9 @@ import { createServer as createTlsServer, type TLSSocket, type Server as TlsServ
 import type { ConnectionInjector } from "@grpc/grpc-js";
 import type { Logger } from "pino";
 import { DaemonError } from "../model/errors.ts";
-import { formatHostPort, type HostPort } from "../model/host-port.ts";
 import type { Refusal } from "../model/member.ts";
 import type { ClusterId } from "../model/names.ts";
+import { formatHostPort, type HostPort } from "../model/network/host-port.ts";
 import type { ProblemCode } from "../model/problems.ts";
 import type { Clock } from "../runtime/clock.ts";
 import { describeConnectionError } from "./connection-errors.ts";

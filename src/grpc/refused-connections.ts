@@ -2,9 +2,9 @@ import { LRUCache } from "lru-cache";
 import type { Logger } from "pino";
 import type { Refusal } from "../model/member.ts";
 import type { ClusterId } from "../model/names.ts";
-import { toPrintable } from "../model/printable.ts";
 import type { ProblemCode } from "../model/problems.ts";
 import type { Clock } from "../runtime/clock.ts";
+import { toPrintable } from "../text/printable.ts";
 
 interface RefusedClient {
   readonly remoteAddress: string;

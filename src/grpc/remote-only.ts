@@ -1,5 +1,5 @@
 import type { BlockList, Socket } from "node:net";
-import { isEndpointAddress, parseAddress } from "../model/address.ts";
+import { isEndpointAddress, parseAddress } from "../model/network/address.ts";
 
 const LOCAL_ADDRESSES: Pick<BlockList, "check"> = {
   check(text) {

@@ -2,7 +2,7 @@ import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import type { IncomingHttpHeaders, ServerHttp2Stream } from "node:http2";
 import { Metadata, Server, ServerCredentials, type ServerDuplexStream, status } from "@grpc/grpc-js";
 import type { Accept, Channel, LinkListener, LinkPeer } from "../gossip/context/transport.ts";
-import type { HostPort } from "../model/host-port.ts";
+import type { HostPort } from "../model/network/host-port.ts";
 import { asBuffer } from "../wire/binary.ts";
 import { GRPC_LIMITS, type GrpcLimits } from "./grpc-limits.ts";
 import { GrpcLink, limitPieces, listenOutside, METHODS } from "./grpc-link.ts";

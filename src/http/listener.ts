@@ -1,6 +1,6 @@
 import fastify, { type FastifyInstance, type FastifyReply } from "fastify";
 import { DaemonError } from "../model/errors.ts";
-import { formatHostPort } from "../model/host-port.ts";
+import { formatHostPort } from "../model/network/host-port.ts";
 import { limitConnections } from "./connection-limits.ts";
 
 export interface HttpAddress {

@@ -1,6 +1,5 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { isServiceName, type ServiceName } from "../model/names.ts";
-import { escapeStrings, toJson } from "../model/safe-text.ts";
 import { type Explanation, explanationText } from "../resolve/report/explain.ts";
 import {
   type Forecast,
@@ -10,6 +9,7 @@ import {
   readLoss,
   unknownLoss,
 } from "../resolve/what-if.ts";
+import { escapeStrings, toJson } from "../text/safe-text.ts";
 import { type ServiceTrace, traceText } from "../tracing/service-trace.ts";
 import { chooseType } from "./accept.ts";
 import { isAllowedHost } from "./allowed-hosts.ts";

@@ -1,7 +1,7 @@
 import { type ClusterId, isClusterId, isServiceName, namespaceOf, type ServiceName } from "../model/names.ts";
+import { isSameJson } from "../text/json.ts";
 import { ownerOf } from "./informer/slice-owner.ts";
 import type { Kubernetes } from "./kubernetes.ts";
-import { isSameJson } from "./objects/json.ts";
 
 /** A change in the Kubernetes API after which other parts of the daemon have to compute something again. */
 export type ClusterChange =

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import type { Logger } from "pino";
 import type { FailoverPolicy } from "../model/failover.ts";
-import { formatHostPort } from "../model/host-port.ts";
 import type { MemberPolicy, RestoredMember } from "../model/member.ts";
 import type { ClusterId, ServiceName } from "../model/names.ts";
+import { formatHostPort } from "../model/network/host-port.ts";
 import type { IpFamily, ServiceExportState } from "../model/record.ts";
 import type { Labels } from "../model/selector.ts";
 import type { Clock } from "../runtime/clock.ts";

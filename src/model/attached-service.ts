@@ -1,5 +1,5 @@
+import { clip } from "../text/printable.ts";
 import { type ClusterId, isClusterId, isServiceName, type ServiceName } from "./names.ts";
-import { clip } from "./printable.ts";
 import type { Endpoint, IpFamily, Port } from "./record.ts";
 import { ATTACH_ANNOTATION, ATTACH_CLUSTERS_ANNOTATION } from "./well-known-labels.ts";
 

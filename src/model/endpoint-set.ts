@@ -1,7 +1,7 @@
-import { sortEndpoints } from "./address.ts";
 import { type FittingEndpoints, fittingEndpoints } from "./endpoint-limits.ts";
 import { MAX_ENDPOINTS_PER_ADDRESS } from "./limits.ts";
 import { byText } from "./names.ts";
+import { sortEndpoints } from "./network/address.ts";
 import { byPort, comparePortLists, type Endpoint, type EndpointPort } from "./record.ts";
 
 /** A list of ports in a form that is compared quickly. */

@@ -1,5 +1,5 @@
+import { clip } from "../text/printable.ts";
 import { DaemonError } from "./errors.ts";
-import { clip } from "./printable.ts";
 
 declare const clusterIdBrand: unique symbol;
 declare const serviceNameBrand: unique symbol;

@@ -1,3 +1,5 @@
+import { isLabelValue, isQualifiedName } from "../text/label-syntax.ts";
+import { ObjectReader } from "../text/object-reader.ts";
 import {
   DEFAULT_RULES,
   type FailoverPolicy,
@@ -6,9 +8,7 @@ import {
   type ProbeRules,
   type TierRule,
 } from "./failover.ts";
-import { isLabelValue, isQualifiedName } from "./label-syntax.ts";
 import { type ClusterId, isClusterId, isDnsLabel, serviceName } from "./names.ts";
-import { ObjectReader } from "./object-reader.ts";
 import type { LabelRequirement, LabelSelector } from "./selector.ts";
 
 export interface Read<T> {

@@ -1,5 +1,5 @@
-import type { Address } from "./address.ts";
 import { byText, type ClusterId, type ServiceName } from "./names.ts";
+import type { Address } from "./network/address.ts";
 
 export type ServiceType = "ClusterSetIP" | "Headless";
 export type IpFamily = "IPv4" | "IPv6";

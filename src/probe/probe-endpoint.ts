@@ -1,7 +1,7 @@
 import { connect as connectHttp2, constants } from "node:http2";
 import { connect } from "node:net";
 import type { ProbeRules } from "../model/failover.ts";
-import { formatHostPort } from "../model/host-port.ts";
+import { formatHostPort } from "../model/network/host-port.ts";
 
 // Avoid `import` for node:http: it would also load Node's WebSocket client, which costs memory and time at every start.
 const { request } = process.getBuiltinModule("node:http");

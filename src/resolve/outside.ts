@@ -1,6 +1,6 @@
-import type { Address } from "../model/address.ts";
 import type { ImportedCluster, ImportedService } from "../model/imported-service.ts";
 import { type ClusterId, nameOf, namespaceOf } from "../model/names.ts";
+import type { Address } from "../model/network/address.ts";
 import { type OutsideCluster, type OutsideName, outsideTargetOf } from "../model/outside.ts";
 import type { ServiceExportState } from "../model/record.ts";
 import { OUTSIDE_ANNOTATION } from "../model/well-known-labels.ts";

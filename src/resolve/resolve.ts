@@ -1,8 +1,8 @@
-import { isEndpointAddress } from "../model/address.ts";
 import { DEFAULT_WEIGHT, type FailoverPolicy, type FailoverRules } from "../model/failover.ts";
 import type { ImportedCluster, ImportedEndpoint, ImportedService } from "../model/imported-service.ts";
 import { MAX_PORT_LISTS_PER_SERVICE } from "../model/limits.ts";
 import type { ClusterId, ServiceName } from "../model/names.ts";
+import { isEndpointAddress } from "../model/network/address.ts";
 import type { EndpointPort, IpFamily, Port, RefusedEndpoints, ServiceExportState } from "../model/record.ts";
 import type { Labels } from "../model/selector.ts";
 import { findConflicts } from "./merge/conflicts.ts";

@@ -1,4 +1,4 @@
-import { compareAtAddress, sortEndpoints } from "../model/address.ts";
+import { compareAtAddress, sortEndpoints } from "../model/network/address.ts";
 import type { Endpoint } from "../model/record.ts";
 
 export function mergeShards(shards: readonly (readonly Endpoint[])[]): readonly Endpoint[] {

@@ -1,7 +1,7 @@
 import type { Endpoint, ServiceRecord, Version } from "../model/record.ts";
 import type { WireRecord } from "../wire/frames.ts";
 
-/** One of the records among which the endpoints of a service are split. See `wire/shards.ts`. */
+/** One of the records among which the endpoints of a service are split. See `wire/services/shards.ts`. */
 export interface Shard {
   readonly record: WireRecord;
   readonly endpointCount: number;

@@ -2,8 +2,8 @@ import { DaemonError } from "../model/errors.ts";
 import type { ReceivedReport } from "../model/import-report.ts";
 import type { ClusterId } from "../model/names.ts";
 import { toBytes } from "../wire/binary.ts";
-import { decodeImports } from "../wire/imports-record.ts";
 import { hashKey, IMPORTS_KEY } from "../wire/keys.ts";
+import { decodeImports } from "../wire/services/imports-record.ts";
 import type { LogRecord } from "./hash-tree.ts";
 import type { Store } from "./store.ts";
 

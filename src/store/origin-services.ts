@@ -1,11 +1,11 @@
 import type { ClusterId, ServiceName } from "../model/names.ts";
 import type { Endpoint, ServiceExportState, ServiceRecord, Version } from "../model/record.ts";
 import { toBytes } from "../wire/binary.ts";
-import { decodeEndpoints } from "../wire/endpoints-record.ts";
 import type { WireRecord } from "../wire/frames.ts";
 import type { Interner } from "../wire/interner.ts";
 import { endpointsKey, type RecordKey } from "../wire/keys.ts";
-import { decodeService } from "../wire/service-record.ts";
+import { decodeEndpoints } from "../wire/services/endpoints-record.ts";
+import { decodeService } from "../wire/services/service-record.ts";
 import { mergeShards, replaceShard, reuseEqual } from "./endpoint-lists.ts";
 import { countsFrom, type Evidence } from "./export-age.ts";
 import { ExportEntry, type Shard } from "./export-entry.ts";

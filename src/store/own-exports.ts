@@ -3,7 +3,7 @@ import type { ClusterId, ServiceName } from "../model/names.ts";
 import type { ServiceExportState } from "../model/record.ts";
 import { toBytes } from "../wire/binary.ts";
 import type { WireRecord } from "../wire/frames.ts";
-import { decodeService } from "../wire/service-record.ts";
+import { decodeService } from "../wire/services/service-record.ts";
 import { countsFrom } from "./export-age.ts";
 import type { RecordChange } from "./hash-tree.ts";
 import { LogBudget, type LogLimits } from "./log-budget.ts";

@@ -3,12 +3,12 @@ import type { MemberRecord } from "../model/member.ts";
 import type { ServiceName } from "../model/names.ts";
 import type { ServiceExportState, Version } from "../model/record.ts";
 import { type BinaryText, toBinary } from "../wire/binary.ts";
-import { encodeEndpoints } from "../wire/endpoints-record.ts";
 import type { WireRecord } from "../wire/frames.ts";
-import { encodeImports } from "../wire/imports-record.ts";
 import { endpointsKey, IMPORTS_KEY, type KeyBinary, memberKey, parseKey, serviceKey } from "../wire/keys.ts";
 import { encodeMember } from "../wire/member-record.ts";
-import { encodeService } from "../wire/service-record.ts";
+import { encodeEndpoints } from "../wire/services/endpoints-record.ts";
+import { encodeImports } from "../wire/services/imports-record.ts";
+import { encodeService } from "../wire/services/service-record.ts";
 import { type LogRecord, logRecord, type RecordChange } from "./hash-tree.ts";
 
 /** Payloads by key: all records of one service, the member record, or the import report. */

@@ -1,7 +1,7 @@
 import { type KeyObject, X509Certificate } from "node:crypto";
 import { id_ce_nameConstraints } from "@peculiar/asn1-x509";
 import { messageOf } from "../model/errors.ts";
-import { clip } from "../model/printable.ts";
+import { clip } from "../text/printable.ts";
 import { type Extensions, readExtensions } from "./certificate-extensions.ts";
 
 export interface Certificate {

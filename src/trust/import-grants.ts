@@ -1,8 +1,8 @@
 import type { GrantEntry } from "../config/setting-types.ts";
-import { type Address, isEndpointAddress } from "../model/address.ts";
 import type { Grants, Notice, Withheld } from "../model/member.ts";
 import { type ClusterId, isPlatformNamespace, namespaceOf, type ServiceName } from "../model/names.ts";
-import { AddressRanges } from "../model/ranges.ts";
+import { type Address, isEndpointAddress } from "../model/network/address.ts";
+import { AddressRanges } from "../model/network/ranges.ts";
 import type { Endpoint, RefusedEndpoints, ServiceExportState, Version } from "../model/record.ts";
 import { ServiceLimits } from "./service-limits.ts";
 

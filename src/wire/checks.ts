@@ -1,5 +1,5 @@
 import { DaemonError, type ErrorCode } from "../model/errors.ts";
-import { quote, toPrintable } from "../model/printable.ts";
+import { quote, toPrintable } from "../text/printable.ts";
 
 /** Creates the error "SUBJECT: FIELD must be EXPECTED: got VALUE". */
 export type FieldError = (field: string, expected: string, value: unknown) => DaemonError;

@@ -1,6 +1,6 @@
 import { inflateRawSync, constants as zlib } from "node:zlib";
 import { isServiceName } from "../model/names.ts";
-import { toPrintable } from "../model/printable.ts";
+import { toPrintable } from "../text/printable.ts";
 import { DIGEST_BYTES, toBinary } from "./binary.ts";
 import { checkCount, checkInteger, checkText, type FieldError, fieldError } from "./checks.ts";
 import {

@@ -7,8 +7,8 @@ import {
   type ServiceName,
   serviceName,
 } from "../model/names.ts";
-import { clip } from "../model/printable.ts";
 import { InternTable } from "../runtime/intern-table.ts";
+import { clip } from "../text/printable.ts";
 import { type BinaryText, sha256, toBytes } from "./binary.ts";
 
 /** Kinds of records that this version supports. Records of other kinds are stored and forwarded unchanged. */

@@ -3,7 +3,7 @@ import { MAX_WEIGHT } from "../model/failover.ts";
 import { MAX_CHECK_ADDRESSES } from "../model/limits.ts";
 import type { MemberRecord, TrafficRestriction } from "../model/member.ts";
 import type { ClusterId } from "../model/names.ts";
-import { toPrintable } from "../model/printable.ts";
+import { toPrintable } from "../text/printable.ts";
 import { checkCount, checkDistinct, checkInteger, checkText, type FieldError, fieldError } from "./checks.ts";
 import { DutyKind, MemberPayloadSchema, MemberState, type Duty as WireDuty } from "./gen/gossip_pb.js";
 import { inverse, PAYLOAD_MAX_BYTES, parseMessage } from "./payload.ts";

@@ -1,11 +1,11 @@
 import type { ImportedService } from "../model/imported-service.ts";
 import type { ClusterId, ServiceName } from "../model/names.ts";
-import { toPrintable } from "../model/printable.ts";
 import type { ExplainedTarget, XdsFacts } from "../model/xds.ts";
 import type { Priority } from "../resolve/outputs/endpoint-priorities.ts";
 import type { Table } from "../resolve/table/table.ts";
 import type { Clock } from "../runtime/clock.ts";
 import { inSlices } from "../runtime/event-loop.ts";
+import { toPrintable } from "../text/printable.ts";
 import { explainLookup, formatTarget, type Lookup, lookUp, parseTarget, type Target } from "./targets.ts";
 import type { TargetEndpoints } from "./worker-messages.ts";
 

@@ -1,9 +1,9 @@
 import { Worker } from "node:worker_threads";
 import type { Logger } from "pino";
 import { DaemonError, messageOf } from "../model/errors.ts";
-import { formatHostPort, type HostPort } from "../model/host-port.ts";
 import type { ImportedService } from "../model/imported-service.ts";
 import type { ServiceName } from "../model/names.ts";
+import { formatHostPort, type HostPort } from "../model/network/host-port.ts";
 import type { ExplainedTarget, XdsFacts, XdsReport } from "../model/xds.ts";
 import { MODULE_EXTENSION } from "../runtime/command-names.ts";
 import { RequestedTargets, type TargetOptions } from "./requested-targets.ts";

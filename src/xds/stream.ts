@@ -1,6 +1,6 @@
-import { toPrintable } from "../model/printable.ts";
 import type { XdsClient } from "../model/xds.ts";
 import type { TokenBucket } from "../runtime/token-bucket.ts";
+import { toPrintable } from "../text/printable.ts";
 import type { DiscoveryRequest } from "../wire/gen/xds/xds_pb.js";
 import type { ResourceType } from "./messages.ts";
 

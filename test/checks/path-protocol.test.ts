@@ -10,8 +10,8 @@ import {
   PathServer,
   TIMEOUT_MS,
 } from "../../src/checks/path-protocol.ts";
-import type { HostPort } from "../../src/model/host-port.ts";
 import type { ClusterId } from "../../src/model/names.ts";
+import type { HostPort } from "../../src/model/network/host-port.ts";
 import { EAST, WEST } from "../resolve/builders.ts";
 import { silentLog } from "../support/silent-log.ts";
 import { testIdentity, testVerifier } from "../support/test-identities.ts";

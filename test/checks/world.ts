@@ -1,8 +1,8 @@
 import { PathCheck } from "../../src/checks/path-check.ts";
 import { type Outcome, TIMEOUT_MS } from "../../src/checks/path-protocol.ts";
-import type { HostPort } from "../../src/model/host-port.ts";
 import type { MemberRecord, MemberView, PeerState } from "../../src/model/member.ts";
 import type { ClusterId } from "../../src/model/names.ts";
+import type { HostPort } from "../../src/model/network/host-port.ts";
 import type { PathEvidence, PathState, PathView, StoredPath } from "../../src/model/path.ts";
 import type { ServiceExportState } from "../../src/model/record.ts";
 import { Packer } from "../../src/resolve/table/compact-endpoints.ts";

@@ -3,7 +3,7 @@ import { after, before, test } from "node:test";
 import type { RunningCluster } from "../../src/demo/demo.ts";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
 import { NAMESPACES, SERVICES } from "../../src/embedded-kubernetes/api/kinds/resources.ts";
-import { parseHostPort } from "../../src/model/host-port.ts";
+import { parseHostPort } from "../../src/model/network/host-port.ts";
 import {
   OUTSIDE_ANNOTATION,
   RECORD_ANNOTATION,

@@ -2,7 +2,7 @@ import { createSocket, type Socket as UdpSocket } from "node:dgram";
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 
-import type { HostPort } from "../../src/model/host-port.ts";
+import type { HostPort } from "../../src/model/network/host-port.ts";
 import { uint16 } from "./wire.ts";
 
 /** This timeout is much longer than any reply over loopback takes. */

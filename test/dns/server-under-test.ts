@@ -7,8 +7,8 @@ import { loadLibc } from "../../src/dns/sockets/libc.ts";
 import type { ThreadSettings } from "../../src/dns/workers/worker-messages.ts";
 import type { BackendChoice } from "../../src/dns/workers/worker-pool.ts";
 import { spawnWorker } from "../../src/dns/workers/worker-slot.ts";
-import type { HostPort } from "../../src/model/host-port.ts";
 import type { ImportedService } from "../../src/model/imported-service.ts";
+import type { HostPort } from "../../src/model/network/host-port.ts";
 
 /** The backends that work on this machine. */
 export const BACKENDS: readonly BackendChoice[] =

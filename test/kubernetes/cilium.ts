@@ -1,6 +1,6 @@
-import { fields, items, text } from "../../src/kubernetes/objects/json.ts";
-import type { JsonObject } from "../../src/kubernetes/objects/types.ts";
 import type { Clock } from "../../src/runtime/clock.ts";
+import type { JsonObject } from "../../src/text/json.ts";
+import { fields, items, text } from "../../src/text/json.ts";
 import type { MemoryApi } from "./memory-api.ts";
 
 const SLICES = "endpointslices.discovery.k8s.io";

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readCrdSchema } from "../../src/kubernetes/objects/crd-schema.ts";
 import { decodeService, decodeServiceImport } from "../../src/kubernetes/objects/decode.ts";
-import { fields } from "../../src/kubernetes/objects/json.ts";
 import type { ServiceImportObject, ServiceObject } from "../../src/kubernetes/objects/types.ts";
 import type { WritableObject } from "../../src/kubernetes/reconcile/object-writer.ts";
 import {
@@ -12,6 +11,7 @@ import {
 } from "../../src/kubernetes/service-import/derived-object.ts";
 import { importObject, isImportAsDesired } from "../../src/kubernetes/service-import/import-object.ts";
 import { desiredImport, desiredService } from "../../src/resolve/outputs/desired-import-and-service.ts";
+import { fields } from "../../src/text/json.ts";
 import { makeState, resolve, servicePorts, WEST } from "../resolve/builders.ts";
 import * as fc from "../support/fast-check.ts";
 

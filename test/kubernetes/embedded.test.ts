@@ -7,7 +7,6 @@ import { createAuthority } from "../../src/certificates/authority.ts";
 import { type ApiServer, startApiServer } from "../../src/embedded-kubernetes/api/server.ts";
 import { connectKubernetes, type KubeClient } from "../../src/kubernetes/client/client.ts";
 import { Informer } from "../../src/kubernetes/informer/informer.ts";
-import { fields, text } from "../../src/kubernetes/objects/json.ts";
 import {
   ENDPOINT_SLICES,
   EVENTS,
@@ -22,6 +21,7 @@ import {
   type WritableObject,
 } from "../../src/kubernetes/reconcile/object-writer.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
+import { fields, text } from "../../src/text/json.ts";
 import { silentLog } from "../support/silent-log.ts";
 import { until } from "../support/until.ts";
 

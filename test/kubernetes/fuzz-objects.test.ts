@@ -13,7 +13,6 @@ import { isAsPlanned, sliceMetadata } from "../../src/kubernetes/endpoint-slice/
 import { otherImporterOf } from "../../src/kubernetes/informer/slice-owner.ts";
 import * as decode from "../../src/kubernetes/objects/decode.ts";
 import { createStringInterner } from "../../src/kubernetes/objects/interners.ts";
-import { fields } from "../../src/kubernetes/objects/json.ts";
 import type { EndpointSliceObject } from "../../src/kubernetes/objects/types.ts";
 import { restoreRecords } from "../../src/kubernetes/restore/restore-records.ts";
 import { readRestoredMember } from "../../src/kubernetes/restore/restored-member.ts";
@@ -24,13 +23,14 @@ import { refusedDistributionOf, unusedObject } from "../../src/kubernetes/servic
 import { importObject } from "../../src/kubernetes/service-import/import-object.ts";
 import type { ImportedService } from "../../src/model/imported-service.ts";
 import { MAX_PORTS_PER_SERVICE } from "../../src/model/limits.ts";
-import { escapeText } from "../../src/model/printable.ts";
 import type { ServiceExportState } from "../../src/model/record.ts";
 import { desiredImport, desiredService } from "../../src/resolve/outputs/desired-import-and-service.ts";
 import { planSlices } from "../../src/resolve/outputs/plan-slices.ts";
 import { explain, explanationText } from "../../src/resolve/report/explain.ts";
 import { reportPolicy } from "../../src/resolve/report/policy-status.ts";
-import { encodeService } from "../../src/wire/service-record.ts";
+import { fields } from "../../src/text/json.ts";
+import { escapeText } from "../../src/text/printable.ts";
+import { encodeService } from "../../src/wire/services/service-record.ts";
 import {
   CART,
   EAST,

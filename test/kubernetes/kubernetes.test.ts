@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { fields, items, text } from "../../src/kubernetes/objects/json.ts";
 import {
   CLUSTERSET_MEMBERS,
   CRDS,
@@ -15,6 +14,7 @@ import {
 } from "../../src/kubernetes/objects/resources.ts";
 import { nameOf, namespaceOf, parseServiceName } from "../../src/model/names.ts";
 import { derivedServiceName } from "../../src/resolve/outputs/object-names.ts";
+import { fields, items, text } from "../../src/text/json.ts";
 import { EAST, makeEndpoint, makeState, NORTH, WEST } from "../resolve/builders.ts";
 import { eventually } from "../support/eventually.ts";
 import type { Json } from "./memory-api.ts";

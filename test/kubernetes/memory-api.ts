@@ -1,10 +1,10 @@
 import type { ApiHealth } from "../../src/kubernetes/client/api-health.ts";
 import type { ApiRequest, KubeClient, StreamRequest } from "../../src/kubernetes/client/client.ts";
 import type { ApiResponse } from "../../src/kubernetes/client/response.ts";
-import { fields, isSameJson, items, text } from "../../src/kubernetes/objects/json.ts";
 import { KindVersions } from "../../src/kubernetes/objects/resources.ts";
-import type { JsonObject, JsonValue } from "../../src/kubernetes/objects/types.ts";
 import { DaemonError } from "../../src/model/errors.ts";
+import type { JsonObject, JsonValue } from "../../src/text/json.ts";
+import { fields, isSameJson, items, text } from "../../src/text/json.ts";
 
 export type Json = Record<string, JsonValue>;
 

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import type { KubeClient } from "../../src/kubernetes/client/client.ts";
 import type { ApiResponse } from "../../src/kubernetes/client/response.ts";
-import { fields, items } from "../../src/kubernetes/objects/json.ts";
 import {
   apiVersionOf,
   collectionPath,
@@ -9,7 +8,8 @@ import {
   objectPath,
   resourceName,
 } from "../../src/kubernetes/objects/resources.ts";
-import type { JsonObject } from "../../src/kubernetes/objects/types.ts";
+import type { JsonObject } from "../../src/text/json.ts";
+import { fields, items } from "../../src/text/json.ts";
 import type { Json } from "./memory-api.ts";
 
 /** Reads and writes objects like kubectl, with the client of the daemon. */

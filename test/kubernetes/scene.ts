@@ -11,7 +11,6 @@ import { createAuthority } from "../../src/certificates/authority.ts";
 import { type ApiServer, startApiServer } from "../../src/embedded-kubernetes/api/server.ts";
 import { startControllers } from "../../src/embedded-kubernetes/controllers/controllers.ts";
 import { connectKubernetes, type KubeClient } from "../../src/kubernetes/client/client.ts";
-import { fields, items, text } from "../../src/kubernetes/objects/json.ts";
 import {
   CRDS,
   ENDPOINT_SLICES,
@@ -22,6 +21,7 @@ import {
 import { nameOf, namespaceOf, parseServiceName, type ServiceName } from "../../src/model/names.ts";
 import { derivedServiceName } from "../../src/resolve/outputs/object-names.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
+import { fields, items, text } from "../../src/text/json.ts";
 import { makeEndpoint, makeState, WEST } from "../resolve/builders.ts";
 import { eventually } from "../support/eventually.ts";
 import { silentLog } from "../support/silent-log.ts";

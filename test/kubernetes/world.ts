@@ -1,11 +1,11 @@
 import { readFileSync } from "node:fs";
 import { parse } from "yaml";
-import { fields, items, text } from "../../src/kubernetes/objects/json.ts";
-import type { JsonObject } from "../../src/kubernetes/objects/types.ts";
 import type { HeadMark, MemberView } from "../../src/model/member.ts";
 import { byText, type ClusterId, nameOf, namespaceOf, type ServiceName } from "../../src/model/names.ts";
 import { SOURCE_CLUSTER_LABEL, SOURCE_SERVICE_LABEL } from "../../src/model/well-known-labels.ts";
 import { derivedServiceName } from "../../src/resolve/outputs/object-names.ts";
+import type { JsonObject } from "../../src/text/json.ts";
+import { fields, items, text } from "../../src/text/json.ts";
 import { CART, EAST } from "../resolve/builders.ts";
 import { VirtualClock } from "../support/virtual-clock.ts";
 import { Clusterset } from "./clusterset.ts";

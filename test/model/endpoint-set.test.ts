@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { sortEndpoints } from "../../src/model/address.ts";
 import { EndpointSet } from "../../src/model/endpoint-set.ts";
 import { MAX_ENDPOINTS_PER_ADDRESS } from "../../src/model/limits.ts";
+import { sortEndpoints } from "../../src/model/network/address.ts";
 import type { Endpoint, EndpointPort } from "../../src/model/record.ts";
 import { makeEndpoint } from "../resolve/builders.ts";
 import * as fc from "../support/fast-check.ts";

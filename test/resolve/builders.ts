@@ -1,9 +1,9 @@
-import { sortEndpoints } from "../../src/model/address.ts";
 import { EndpointSet } from "../../src/model/endpoint-set.ts";
 import { DEFAULT_RULES, type FailoverPolicy, type FailoverRules } from "../../src/model/failover.ts";
 import type { ImportedService } from "../../src/model/imported-service.ts";
 import type { PeerState } from "../../src/model/member.ts";
 import { type ClusterId, parseClusterId, parseServiceName } from "../../src/model/names.ts";
+import { sortEndpoints } from "../../src/model/network/address.ts";
 import type {
   Endpoint,
   EndpointPort,

@@ -5,8 +5,8 @@ import { logRecord } from "../../src/store/hash-tree.ts";
 import { ImportReports } from "../../src/store/import-reports.ts";
 import { Store } from "../../src/store/store.ts";
 import { toBinary } from "../../src/wire/binary.ts";
-import { decodeImports, encodeImports } from "../../src/wire/imports-record.ts";
 import { IMPORTS_KEY } from "../../src/wire/keys.ts";
+import { decodeImports, encodeImports } from "../../src/wire/services/imports-record.ts";
 import { EAST, NORTH, WEST } from "../resolve/builders.ts";
 import { HashTree, headOver } from "./builders.ts";
 

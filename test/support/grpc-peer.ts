@@ -18,8 +18,8 @@ import type { GrpcLimits } from "../../src/grpc/grpc-limits.ts";
 import type { ExpiredLinks } from "../../src/grpc/open-links.ts";
 import { GrpcServer } from "../../src/grpc/server.ts";
 import { TlsCredentials } from "../../src/grpc/tls-credentials.ts";
-import { formatHostPort } from "../../src/model/host-port.ts";
 import { type ClusterId, parseClusterId } from "../../src/model/names.ts";
+import { formatHostPort } from "../../src/model/network/host-port.ts";
 import { type Clock, systemClock } from "../../src/runtime/clock.ts";
 
 export const naming = { trustDomain: "causeway.dev", clusterset: "shop" };

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { GrantEntry } from "../../src/config/setting-types.ts";
 import type { Grants } from "../../src/model/member.ts";
 import { parseServiceName, type ServiceName } from "../../src/model/names.ts";
-import { AddressRanges } from "../../src/model/ranges.ts";
+import { AddressRanges } from "../../src/model/network/ranges.ts";
 import type { ServiceExportState } from "../../src/model/record.ts";
 import { ImportGrants } from "../../src/trust/import-grants.ts";
 import { CART, EAST, makeEndpoint, makeState, NORTH, WEST } from "../resolve/builders.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type ClusterId, parseServiceName, type ServiceName } from "../../src/model/names.ts";
-import { countServiceAddresses } from "../../src/model/ranges.ts";
+import { countServiceAddresses } from "../../src/model/network/ranges.ts";
 import { maxServicesFor, ServiceLimits } from "../../src/trust/service-limits.ts";
 import { EAST, makeState, NORTH, WEST } from "../resolve/builders.ts";
 import * as fc from "../support/fast-check.ts";

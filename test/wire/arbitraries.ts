@@ -1,7 +1,12 @@
-import { type Address, addressKey, compareAtAddress, sortEndpoints } from "../../src/model/address.ts";
 import { MAX_EXTERNAL_ADDRESSES } from "../../src/model/limits.ts";
 import type { HeadMark, MemberRecord } from "../../src/model/member.ts";
 import { type ClusterId, parseClusterId, type ServiceName, serviceName } from "../../src/model/names.ts";
+import {
+  type Address,
+  addressKey,
+  compareAtAddress,
+  sortEndpoints,
+} from "../../src/model/network/address.ts";
 import {
   type Endpoint,
   type EndpointPort,
@@ -10,11 +15,11 @@ import {
   type ServiceRecord,
   VERSION_END,
 } from "../../src/model/record.ts";
-import { addressToText } from "../../src/wire/addresses.ts";
 import { type BinaryText, toBinary } from "../../src/wire/binary.ts";
 import type { CertificateChain, Frame, Held, LogId, SignedHead, WireRecord } from "../../src/wire/frames.ts";
 import type { Head } from "../../src/wire/heads.ts";
 import { endpointsKey, memberKey, serviceKey } from "../../src/wire/keys.ts";
+import { addressToText } from "../../src/wire/services/addresses.ts";
 import * as fc from "../support/fast-check.ts";
 
 /** Like `fc.record`, but the objects have a prototype, as decoded values do, so that `deepEqual` can compare them. */

@@ -1,4 +1,4 @@
-import { fields } from "../../kubernetes/objects/json.ts";
+import { fields } from "../../text/json.ts";
 import { readApi } from "../kubectl.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import { type Pod, replicaOf } from "../operate/replicas.ts";

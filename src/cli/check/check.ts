@@ -1,10 +1,11 @@
 import { GROUPS, type Group } from "../../model/problems.ts";
+import { usageError } from "../../setup/usage-error.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
 import { parseChoices, parsePort } from "../operate/flags.ts";
 import { type Health, worstOf } from "../operate/health.ts";
 import { type Answer, answerLines, describeUnhealthy, type Session } from "../operate/session.ts";
 import { MARKS } from "../operate/text.ts";
-import { parseChoice, usageError } from "../options.ts";
+import { parseChoice } from "../options.ts";
 import { findVerifyFlags } from "../verify/granted-namespace.ts";
 import { checkCluster } from "./cluster-checks.ts";
 import { CommandsToCopy } from "./commands-to-copy.ts";

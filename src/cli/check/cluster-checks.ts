@@ -1,6 +1,7 @@
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import type { Group } from "../../model/problems.ts";
-import { type Kubectl, type KubeObject, MIN_KUBERNETES_MINOR, readApi } from "../kubectl.ts";
+import type { KubeObject } from "../../setup/object-types.ts";
+import { type Kubectl, MIN_KUBERNETES_MINOR, readApi } from "../kubectl.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import { DAEMON_SELECTOR, findReplicas, type Replica } from "../operate/replicas.ts";
 import { oneLine } from "../operate/session.ts";

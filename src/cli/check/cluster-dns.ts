@@ -1,21 +1,20 @@
-import { isReverseZone } from "../../model/reverse-zones.ts";
-import type { ZoneForwarding } from "../../model/zone-forwarding.ts";
+import { isReverseZone } from "../../model/network/reverse-zones.ts";
+import type { ZoneForwarding } from "../../model/network/zone-forwarding.ts";
+import { type DnsChange, type DnsPlan, likelyCauses, stepsOf } from "../../setup/cluster-dns/dns-plan.ts";
+import { applyDnsChanges, planClusterDns, readDaemonAddress } from "../../setup/cluster-dns/forwarding.ts";
+import { showConfigMap } from "../../setup/cluster-dns/platforms.ts";
+import { textOf } from "../../setup/cluster-dns/server-blocks.ts";
+import { usageError } from "../../setup/usage-error.ts";
 import {
   forwardingOf,
   isVerified,
   readStatus,
-  stepsOf,
   verifiedText,
   viewOf,
   warningLines,
-} from "../cluster-dns/configure-dns.ts";
-import { type DnsChange, type DnsPlan, likelyCauses } from "../cluster-dns/dns-plan.ts";
-import { applyDnsChanges, planClusterDns, readDaemonAddress } from "../cluster-dns/forwarding.ts";
-import { showConfigMap } from "../cluster-dns/platforms.ts";
-import { textOf } from "../cluster-dns/server-blocks.ts";
+} from "../install/configure-dns.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import type { Session } from "../operate/session.ts";
-import { usageError } from "../options.ts";
 import { hasTerminal } from "../output.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
 import { type Finding, passed } from "./finding.ts";

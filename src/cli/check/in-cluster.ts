@@ -1,10 +1,10 @@
 import { lookup, Resolver } from "node:dns/promises";
 import { readFile } from "node:fs/promises";
 import { clusterNameServers, PodResolver } from "../../dns/pod-resolver.ts";
-import { formatHostPort } from "../../model/host-port.ts";
+import { formatHostPort } from "../../model/network/host-port.ts";
 import { type Group, kindOf, runbookOf } from "../../model/problems.ts";
 import { httpGet } from "../../runtime/http-get.ts";
-import { NAMESPACE } from "../kubectl.ts";
+import { NAMESPACE } from "../../setup/deploy-files.ts";
 import { bodyOf } from "../operate/daemon-client.ts";
 import { oneLine, type SessionOptions } from "../operate/session.ts";
 import { countText } from "../operate/text.ts";

@@ -1,4 +1,4 @@
-import { findOwnMember, MEMBERS, type Member } from "../install/members.ts";
+import { findOwnMember, MEMBERS, type Member } from "../../setup/members.ts";
 import type { Session } from "../operate/session.ts";
 
 /** The clusters for which a context is known, by their id. `addresses` are those that the cluster itself publishes. */

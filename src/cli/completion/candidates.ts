@@ -1,6 +1,6 @@
+import { MEMBERS } from "../../setup/members.ts";
 import { findOption, type Option, type Options } from "../arguments.ts";
 import { loadCommand, SUMMARIES, splitCommand } from "../commands.ts";
-import { MEMBERS } from "../install/members.ts";
 import { Kubectl } from "../kubectl.ts";
 import { COMMON_OPTIONS, type Operand } from "../operate/command.ts";
 

@@ -1,4 +1,5 @@
 import { parseClusterId } from "../../model/names.ts";
+import { usageError } from "../../setup/usage-error.ts";
 import { forDrain, forecastLines, readForecast } from "../inspect/forecast.ts";
 import { daemonTimeMs } from "../inspect/status-report.ts";
 import { type Cluster, identifyClusters, membersWithoutContext } from "../operate/clusterset.ts";
@@ -7,7 +8,6 @@ import { encodeReason } from "../operate/drain-reason.ts";
 import { parseDurationMs } from "../operate/flags.ts";
 import { worstOf } from "../operate/health.ts";
 import { answerLines } from "../operate/session.ts";
-import { usageError } from "../options.ts";
 import { drainStateLine, readDrainStates, writeDrain } from "./member-drain.ts";
 
 const HELP = `Moves traffic away from a cluster. It first predicts the effect in each context, and changes nothing if a service

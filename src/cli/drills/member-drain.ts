@@ -1,7 +1,8 @@
 import type { StatusDocument } from "../../http/status/status-text.ts";
+import { MEMBERS } from "../../setup/members.ts";
+import type { KubeObject } from "../../setup/object-types.ts";
 import { type Restriction, restrictionText } from "../inspect/status-report.ts";
-import { MEMBERS } from "../install/members.ts";
-import type { Kubectl, KubeObject } from "../kubectl.ts";
+import type { Kubectl } from "../kubectl.ts";
 import type { Health } from "../operate/health.ts";
 import { type Answer, noAnswerLine, type Session } from "../operate/session.ts";
 import { MARKS } from "../operate/text.ts";

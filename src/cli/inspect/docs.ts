@@ -2,9 +2,9 @@ import { basename } from "node:path";
 import { suggestion } from "../../config/suggest.ts";
 import { isProblemCode, runbookOf } from "../../model/problems.ts";
 import { listDocuments, readDocumentPage } from "../../runtime/documents.ts";
+import { usageError } from "../../setup/usage-error.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
 import type { Health } from "../operate/health.ts";
-import { usageError } from "../options.ts";
 import { print } from "../output.ts";
 
 const HELP = `Prints a page of the manual of this version. Without an argument, lists all pages.

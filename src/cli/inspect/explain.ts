@@ -1,8 +1,8 @@
 import type { ServiceName } from "../../model/names.ts";
 import type { ProblemCode } from "../../model/problems.ts";
-import { escapeStrings } from "../../model/safe-text.ts";
 import { attachedObject } from "../../resolve/report/attachment-report.ts";
 import { type Explanation, explanationText } from "../../resolve/report/explain.ts";
+import { escapeStrings } from "../../text/safe-text.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.ts";
 import { type DaemonClient, parseResponse } from "../operate/daemon-client.ts";
 import { parseService } from "../operate/flags.ts";

@@ -1,7 +1,7 @@
 import type { ServiceName } from "../../model/names.ts";
-import { escapeStrings } from "../../model/safe-text.ts";
 import { attachedObject } from "../../resolve/report/attachment-report.ts";
 import { type Forecast, forecastText } from "../../resolve/what-if.ts";
+import { escapeStrings } from "../../text/safe-text.ts";
 import { type DaemonClient, parseResponse } from "../operate/daemon-client.ts";
 import type { Health } from "../operate/health.ts";
 import type { Session } from "../operate/session.ts";

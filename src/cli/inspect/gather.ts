@@ -1,15 +1,16 @@
 import { mkdir, readdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { isServiceName } from "../../model/names.ts";
-import { escapeLines, toJson } from "../../model/safe-text.ts";
 import { MANAGED_BY, MANAGED_BY_LABEL, SOURCE_CLUSTER_LABEL } from "../../model/well-known-labels.ts";
+import { usageError } from "../../setup/usage-error.ts";
+import { escapeLines, toJson } from "../../text/safe-text.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
 import { bodyOf, type DaemonClient } from "../operate/daemon-client.ts";
 import { type Health, worstOf } from "../operate/health.ts";
 import { DAEMON_CONTAINER, DAEMON_SELECTOR, findReplicas, type Replica } from "../operate/replicas.ts";
 import { answerLines, oneLine } from "../operate/session.ts";
 import { countText, MARKS } from "../operate/text.ts";
-import { parseSeconds, usageError } from "../options.ts";
+import { parseSeconds } from "../options.ts";
 import { parseRedacted, redactText } from "./redact.ts";
 
 const HELP = `Saves what a bug report needs: status, explanations, metrics, logs, objects and the Corefile. It never reads a Secret.

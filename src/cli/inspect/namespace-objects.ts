@@ -1,5 +1,4 @@
 import { readConditions } from "../../kubernetes/objects/conditions.ts";
-import { fields, items, text } from "../../kubernetes/objects/json.ts";
 import type { Condition } from "../../kubernetes/objects/types.ts";
 import { byText } from "../../model/names.ts";
 import {
@@ -10,7 +9,9 @@ import {
   SOURCE_CLUSTER_LABEL,
   SOURCE_SERVICE_LABEL,
 } from "../../model/well-known-labels.ts";
-import { isForbidden, isUnknownKind, type Kubectl, type KubeObject } from "../kubectl.ts";
+import type { KubeObject } from "../../setup/object-types.ts";
+import { fields, items, text } from "../../text/json.ts";
+import { isForbidden, isUnknownKind, type Kubectl } from "../kubectl.ts";
 
 // These functions need only the role `view` in the namespace, and read nothing outside it.
 

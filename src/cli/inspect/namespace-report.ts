@@ -1,7 +1,7 @@
 import type { Condition } from "../../kubernetes/objects/types.ts";
 import { namespaceOf, type ServiceName } from "../../model/names.ts";
 import { isProblemCode, kindOf, PROBLEMS, type Severity } from "../../model/problems.ts";
-import { table } from "../../model/safe-text.ts";
+import { table } from "../../text/safe-text.ts";
 import type { Kubectl } from "../kubectl.ts";
 import { type Health, healthOf, worstOf } from "../operate/health.ts";
 import type { Session } from "../operate/session.ts";

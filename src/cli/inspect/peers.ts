@@ -1,7 +1,7 @@
 import { byText } from "../../model/names.ts";
 import { PATH_TEXTS, pathProblemCode } from "../../model/path.ts";
 import { PROBLEMS } from "../../model/problems.ts";
-import { table } from "../../model/safe-text.ts";
+import { table } from "../../text/safe-text.ts";
 import { isMember } from "../operate/clusterset.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
 import { type Health, healthOf, worstOf } from "../operate/health.ts";

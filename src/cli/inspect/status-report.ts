@@ -1,8 +1,8 @@
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import { isServiceName } from "../../model/names.ts";
 import { notChecked, PATH_TEXTS, type PathView } from "../../model/path.ts";
-import { table } from "../../model/safe-text.ts";
 import { attachmentCells, serviceOfObject } from "../../resolve/report/attachment-report.ts";
+import { table } from "../../text/safe-text.ts";
 import { isMember } from "../operate/clusterset.ts";
 import { decodeReason } from "../operate/drain-reason.ts";
 import { type Health, healthOf, worstOf } from "../operate/health.ts";

@@ -1,9 +1,9 @@
 import { systemClock } from "../../runtime/clock.ts";
+import { usageError } from "../../setup/usage-error.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.ts";
 import { parseNamespace } from "../operate/flags.ts";
 import { type Health, worstOf } from "../operate/health.ts";
 import { type Answer, answerLines, describeUnhealthy, type Session } from "../operate/session.ts";
-import { usageError } from "../options.ts";
 import { queryDaemonOrObjects } from "./daemon-or-objects.ts";
 import { type NamespaceReport, namespaceLines, reportNamespace } from "./namespace-report.ts";
 import { reportStatus, type StatusReport, statusLines } from "./status-report.ts";

@@ -1,5 +1,5 @@
 import { DaemonError } from "../../model/errors.ts";
-import { table } from "../../model/safe-text.ts";
+import { table } from "../../text/safe-text.ts";
 import { type ChangeTrace, describeStep, type ServiceTrace } from "../../tracing/service-trace.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.ts";
 import { parseResponse } from "../operate/daemon-client.ts";

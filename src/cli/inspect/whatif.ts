@@ -1,9 +1,9 @@
 import { readLoss } from "../../resolve/what-if.ts";
+import { usageError } from "../../setup/usage-error.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
 import { parseNames } from "../operate/flags.ts";
 import { worstOf } from "../operate/health.ts";
 import { answerLines } from "../operate/session.ts";
-import { usageError } from "../options.ts";
 import { forecastLines, readForecast } from "./forecast.ts";
 
 const HELP = `Predicts where traffic would go without some clusters, regions or zones. It changes nothing.

@@ -1,8 +1,8 @@
 import { isDialAddress } from "../../config/setting-types.ts";
 import { XDS_PORT } from "../../model/xds.ts";
-import { NAMESPACE } from "../kubectl.ts";
+import { NAMESPACE } from "../../setup/deploy-files.ts";
+import { usageError } from "../../setup/usage-error.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
-import { usageError } from "../options.ts";
 
 const DEFAULT_NODE = "grpc-client";
 

@@ -1,6 +1,8 @@
 import type { Logger } from "pino";
 import { configuredClusterId } from "../../config/config.ts";
 import { readConfig } from "../../config/read-config.ts";
+import { CertificateController } from "../../controllers/certificate/certificate-controller.ts";
+import { ANNOTATIONS, TLS_SECRET } from "../../controllers/certificate/secrets.ts";
 import { createLogger } from "../../daemon/logging/log.ts";
 import type { KubeClient } from "../../kubernetes/client/client.ts";
 import { findNamespace } from "../../kubernetes/client/kubeconfig.ts";
@@ -8,23 +10,16 @@ import { readClusterId } from "../../kubernetes/clusterset-member/read-cluster-i
 import { DaemonError } from "../../model/errors.ts";
 import type { ClusterId } from "../../model/names.ts";
 import { systemClock } from "../../runtime/clock.ts";
+import { NAMESPACE } from "../../setup/deploy-files.ts";
+import { ObjectApi } from "../../setup/object-api.ts";
+import { connectInPod } from "../../setup/pod-client.ts";
+import { usageError } from "../../setup/usage-error.ts";
 import type { Values } from "../arguments.ts";
-import { NAMESPACE } from "../kubectl.ts";
-import { ObjectApi } from "../object-api.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
 import type { Health } from "../operate/health.ts";
 import type { Session } from "../operate/session.ts";
 import { nextLines } from "../operate/text.ts";
-import { usageError } from "../options.ts";
-import { connectInPod } from "../pod-client.ts";
-import { CertificateController } from "./certificate-controller.ts";
-import {
-  ANNOTATIONS,
-  describeRequest,
-  readAnnotations,
-  sendRequest,
-  TLS_SECRET,
-} from "./certificate-secrets.ts";
+import { describeRequest, readAnnotations, sendRequest } from "./certificate-requests.ts";
 
 const HELP = `Shows or renews the certificate of a cluster's daemon. The keys are created in the cluster and stay there.
 

@@ -1,10 +1,11 @@
 import { CLUSTER_ID_PROPERTY } from "../../kubernetes/clusterset-member/cluster-property-controller.ts";
-import { text } from "../../kubernetes/objects/json.ts";
 import { isClusterId } from "../../model/names.ts";
+import { parseSettings } from "../../setup/daemon-settings.ts";
+import { usageError } from "../../setup/usage-error.ts";
+import { text } from "../../text/json.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import type { Session } from "../operate/session.ts";
-import { usageError } from "../options.ts";
-import { findObject, HELM_ID_CONFIG_MAP, type Installation, parseSettings } from "./installation.ts";
+import { findObject, HELM_ID_CONFIG_MAP, type Installation } from "./installation.ts";
 
 /** Installers give these names to the context of every cluster. */
 const COMMON_CONTEXT_NAMES: ReadonlySet<string> = new Set([

@@ -1,8 +1,8 @@
 import type { Document } from "yaml";
-import { fields, omit, parseJson } from "../../kubernetes/objects/json.ts";
-import { usageError } from "../options.ts";
+import type { Service } from "../../setup/object-types.ts";
+import { usageError } from "../../setup/usage-error.ts";
+import { fields, omit, parseJson } from "../../text/json.ts";
 import { findObject, type Installation, SAVED_SERVICE_ANNOTATION } from "./installation.ts";
-import type { Service } from "./object-types.ts";
 import { DEFAULTS_ANNOTATION } from "./user-changes.ts";
 
 export interface GossipServiceOptions {

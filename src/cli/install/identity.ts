@@ -1,18 +1,18 @@
 import { parseAllDocuments } from "yaml";
-import { fields, isJsonObject, text } from "../../kubernetes/objects/json.ts";
 import { isClusterId } from "../../model/names.ts";
-import { clip } from "../../model/printable.ts";
-import { decodeText, unreadable } from "../../model/text-file.ts";
 import { CLI_COMMAND } from "../../runtime/command-names.ts";
 import { readFileAtMost } from "../../runtime/read-file.ts";
+import { fingerprints } from "../../setup/ca-fingerprints.ts";
+import { memberOf } from "../../setup/members.ts";
+import { usageError } from "../../setup/usage-error.ts";
+import { fields, isJsonObject, text } from "../../text/json.ts";
+import { clip } from "../../text/printable.ts";
+import { decodeText, unreadable } from "../../text/text-file.ts";
 import type { Values } from "../arguments.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
 import type { Health } from "../operate/health.ts";
 import type { Session } from "../operate/session.ts";
 import { nextLines, shellCommand } from "../operate/text.ts";
-import { usageError } from "../options.ts";
-import { fingerprints } from "./ca-fingerprints.ts";
-import { memberOf } from "./members.ts";
 import { readIdentity } from "./published-identity.ts";
 
 const HELP = `Prints the ClusterSetMember by which other clusters accept this one. It has no secret, but must not be changed on its way: both

@@ -1,10 +1,13 @@
 import { hash } from "node:crypto";
 import { Document, isMap, Scalar } from "yaml";
-import { fields, items, text } from "../../kubernetes/objects/json.ts";
-import { type KubeObject, MIN_KUBERNETES_MINOR } from "../kubectl.ts";
-import { parseList, usageError } from "../options.ts";
-import { CA_SECRET, TLS_SECRET } from "./certificate-secrets.ts";
-import { CRD_FILES, INSTALL_FILES, readManifests, releasedImage } from "./deploy-files.ts";
+import { CA_SECRET, TLS_SECRET } from "../../controllers/certificate/secrets.ts";
+import { clustersetUri, parseSettings } from "../../setup/daemon-settings.ts";
+import { CRD_FILES, INSTALL_FILES, readManifests, releasedImage } from "../../setup/deploy-files.ts";
+import type { ConfigMap, KubeObject } from "../../setup/object-types.ts";
+import { usageError } from "../../setup/usage-error.ts";
+import { fields, items, text } from "../../text/json.ts";
+import { MIN_KUBERNETES_MINOR } from "../kubectl.ts";
+import { parseList } from "../options.ts";
 import {
   applyServiceOptions,
   findGossipService,
@@ -13,14 +16,11 @@ import {
 } from "./gossip-service.ts";
 import {
   CERTIFICATE_CRD,
-  clustersetUri,
   findObject,
   type Installation,
-  parseSettings,
   refuseHelmRelease,
   refuseOtherNamespace,
 } from "./installation.ts";
-import type { ConfigMap } from "./object-types.ts";
 import { keepUserChanges } from "./user-changes.ts";
 
 /** For an undefined option, the existing installation keeps its value. */

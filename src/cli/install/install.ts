@@ -1,24 +1,28 @@
 import { NAMED_SETTINGS } from "../../config/config.ts";
-import { text } from "../../kubernetes/objects/json.ts";
 import { messageOf } from "../../model/errors.ts";
 import { MANAGED_BY, MANAGED_BY_LABEL } from "../../model/well-known-labels.ts";
+import { fingerprints } from "../../setup/ca-fingerprints.ts";
+import { parseSettings } from "../../setup/daemon-settings.ts";
+import { CRD_FILES, readManifests } from "../../setup/deploy-files.ts";
+import { MEMBERS } from "../../setup/members.ts";
+import type { KubeObject } from "../../setup/object-types.ts";
+import { CommandError, usageError } from "../../setup/usage-error.ts";
+import { text } from "../../text/json.ts";
 import type { Values } from "../arguments.ts";
-import { configureDns, readStatus, verifyDns, viewOf } from "../cluster-dns/configure-dns.ts";
-import type { Kubectl, KubeObject } from "../kubectl.ts";
+import type { Kubectl } from "../kubectl.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import type { Health } from "../operate/health.ts";
 import type { Session } from "../operate/session.ts";
 import { nextLines } from "../operate/text.ts";
-import { CommandError, parseChoice, usageError } from "../options.ts";
-import { fingerprints } from "./ca-fingerprints.ts";
+import { parseChoice } from "../options.ts";
 import { chooseClusterId } from "./cluster-id.ts";
-import { CRD_FILES, readManifests } from "./deploy-files.ts";
+import { configureDns, readStatus, verifyDns, viewOf } from "./configure-dns.ts";
 import { type InstallOptions, type InstallPlan, planInstallation } from "./install-plan.ts";
-import { findObject, type Installation, parseSettings, readInstallation } from "./installation.ts";
+import { findObject, type Installation, readInstallation } from "./installation.ts";
 import { confirmLoss, forecastLoss, listImports } from "./loss-forecast.ts";
-import { leftLines, MEMBERS } from "./members.ts";
 import { readExpectedAddresses, readPublished } from "./published-identity.ts";
+import { leftLines } from "./rejoin.ts";
 import { findSharedCrds } from "./shared-crds.ts";
 
 const HELP = `Installs Causeway in a cluster, or updates it. A repeated command keeps the keys, and all settings that it does not name.

@@ -1,12 +1,11 @@
-import { type Document, isMap, parseDocument } from "yaml";
+import { CA_SECRET, TLS_SECRET } from "../../controllers/certificate/secrets.ts";
 import { CLUSTER_ID_PROPERTY } from "../../kubernetes/clusterset-member/cluster-property-controller.ts";
-import { fields, text } from "../../kubernetes/objects/json.ts";
-import { type Kubectl, type KubeObject, readApi } from "../kubectl.ts";
+import { isOwnMember, MEMBERS, type Member } from "../../setup/members.ts";
+import type { ConfigMap, Deployment, KubeObject, Service } from "../../setup/object-types.ts";
+import { usageError } from "../../setup/usage-error.ts";
+import { fields, text } from "../../text/json.ts";
+import { type Kubectl, readApi } from "../kubectl.ts";
 import { namespaceOfBinding } from "../operate/daemon-namespace.ts";
-import { usageError } from "../options.ts";
-import { CA_SECRET, TLS_SECRET } from "./certificate-secrets.ts";
-import { isOwnMember, MEMBERS, type Member } from "./members.ts";
-import type { ConfigMap, Deployment, Service } from "./object-types.ts";
 
 /** What `install` finds in a cluster before it changes anything. */
 export interface Installation {
@@ -82,20 +81,6 @@ export function findObject<Kind extends keyof ObjectTypes>(
   name: string,
 ): ObjectTypes[Kind] | undefined {
   return objects.get(`${kind}/${name}`) as ObjectTypes[Kind] | undefined;
-}
-
-/** Parses the daemon's configuration. Every scalar stays the text that was written, and comments are kept. */
-export function parseSettings(configMap: ConfigMap): Document {
-  const document = parseDocument(configMap.data?.["daemon.yaml"] ?? "", { schema: "failsafe" });
-  if (document.errors.length === 0 && isMap(document.contents)) return document;
-  throw usageError(
-    `daemon.yaml in ConfigMap causeway is invalid: ${document.errors[0]?.message ?? "it has no settings"}`,
-  );
-}
-
-/** Returns the prefix of the SPIFFE ID that is the same in the certificates of all clusters of a clusterset. */
-export function clustersetUri(settings: Document): string {
-  return `spiffe://${text(settings.get("trustDomain")) || "causeway.dev"}/clusterset/${text(settings.get("clusterset")) || "default"}`;
 }
 
 /** Throws if Causeway is installed in another namespace: that daemon would lose its permissions and its DNS forwarding. */

@@ -1,14 +1,14 @@
-import { fields, items, text } from "../../kubernetes/objects/json.ts";
 import { SERVICE_IMPORTS, SERVICES } from "../../kubernetes/objects/resources.ts";
 import { namespaceOf, type ServiceName, serviceName } from "../../model/names.ts";
-import { listText } from "../../model/printable.ts";
 import { ATTACH_ANNOTATION, MANAGED_BY, MANAGED_BY_LABEL } from "../../model/well-known-labels.ts";
 import type { Forecast } from "../../resolve/what-if.ts";
+import type { ObjectApi } from "../../setup/object-api.ts";
+import { usageError } from "../../setup/usage-error.ts";
+import { fields, items, text } from "../../text/json.ts";
+import { listText } from "../../text/printable.ts";
 import { forecastLines, healthOfForecast, readForecast, withOwnPodsRunning } from "../inspect/forecast.ts";
-import type { ObjectApi } from "../object-api.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import type { Session } from "../operate/session.ts";
-import { usageError } from "../options.ts";
 import { isInteractive } from "../output.ts";
 
 /** A ServiceImport, with the clusters that export the service. */

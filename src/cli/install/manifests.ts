@@ -1,13 +1,14 @@
 import { cpSync, existsSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf } from "../../model/errors.ts";
+import { DEPLOY_FOLDER, INSTALL_FILES, readDeployFile, readManifests } from "../../setup/deploy-files.ts";
+import { usageError } from "../../setup/usage-error.ts";
 import type { Values } from "../arguments.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
 import type { Health } from "../operate/health.ts";
 import type { Session } from "../operate/session.ts";
-import { parseChoice, usageError } from "../options.ts";
+import { parseChoice } from "../options.ts";
 import { print } from "../output.ts";
-import { DEPLOY_FOLDER, INSTALL_FILES, readDeployFile, readManifests } from "./deploy-files.ts";
 
 const HELP = `Prints the manifests of an installation as one YAML stream, or writes all files and the manual to a new folder. The manifests are
 the same for every cluster: the id comes from the ClusterProperty cluster.clusterset.k8s.io.

@@ -1,17 +1,25 @@
 import { AUTO_ADDRESS } from "../../config/setting-types.ts";
-import { fields, items, text } from "../../kubernetes/objects/json.ts";
+import { ANNOTATIONS, CA_SECRET, secretPath } from "../../controllers/certificate/secrets.ts";
 import { DaemonError } from "../../model/errors.ts";
-import { formatHostPort } from "../../model/host-port.ts";
-import { isUnknownKind, type KubeObject } from "../kubectl.ts";
-import { METADATA_ONLY } from "../object-api.ts";
+import { formatHostPort } from "../../model/network/host-port.ts";
+import { fingerprints } from "../../setup/ca-fingerprints.ts";
+import { parseSettings } from "../../setup/daemon-settings.ts";
+import {
+  findOwnMember,
+  type Identity,
+  isOwnMember,
+  isUninstalled,
+  MEMBERS,
+  type Member,
+} from "../../setup/members.ts";
+import { METADATA_ONLY } from "../../setup/object-api.ts";
+import type { ConfigMap, KubeObject, Service } from "../../setup/object-types.ts";
+import { usageError } from "../../setup/usage-error.ts";
+import { fields, items, text } from "../../text/json.ts";
+import { isUnknownKind } from "../kubectl.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import type { Session } from "../operate/session.ts";
-import { usageError } from "../options.ts";
-import { fingerprints } from "./ca-fingerprints.ts";
-import { ANNOTATIONS, CA_SECRET, secretPath } from "./certificate-secrets.ts";
-import { HELM_ID_CONFIG_MAP, parseSettings } from "./installation.ts";
-import { findOwnMember, type Identity, isOwnMember, isUninstalled, MEMBERS, type Member } from "./members.ts";
-import type { ConfigMap, Service } from "./object-types.ts";
+import { HELM_ID_CONFIG_MAP } from "./installation.ts";
 
 /** The ClusterSetMembers of a cluster, and among them its own. */
 export interface Published {

@@ -1,25 +1,23 @@
+import {
+  ANNOTATIONS,
+  type Annotations,
+  CA_SECRET,
+  type SecretRequest,
+} from "../../controllers/certificate/secrets.ts";
 import { CLUSTERSET_MEMBERS } from "../../kubernetes/objects/resources.ts";
 import { DaemonError } from "../../model/errors.ts";
+import { fingerprints } from "../../setup/ca-fingerprints.ts";
+import { findOwnMember, type Member } from "../../setup/members.ts";
+import type { ObjectApi } from "../../setup/object-api.ts";
+import { usageError } from "../../setup/usage-error.ts";
 import type { Values } from "../arguments.ts";
-import type { ObjectApi } from "../object-api.ts";
 import { isMember } from "../operate/clusterset.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
 import type { Health } from "../operate/health.ts";
 import type { Session } from "../operate/session.ts";
 import { nextLines } from "../operate/text.ts";
-import { usageError } from "../options.ts";
-import { fingerprints } from "./ca-fingerprints.ts";
-import {
-  ANNOTATIONS,
-  type Annotations,
-  CA_SECRET,
-  describeRequest,
-  readAnnotations,
-  type SecretRequest,
-  sendRequest,
-} from "./certificate-secrets.ts";
+import { describeRequest, readAnnotations, sendRequest } from "./certificate-requests.ts";
 import { forecastLoss, listImports } from "./loss-forecast.ts";
-import { findOwnMember, type Member } from "./members.ts";
 
 const HELP = `Replaces the CA of a cluster. In this order, the other clusters accept its certificate at all times:
 

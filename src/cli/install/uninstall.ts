@@ -18,23 +18,25 @@ import {
   SLICE_MANAGED_BY,
   SLICE_MANAGED_BY_LABEL,
 } from "../../model/well-known-labels.ts";
+import { removeForwarding } from "../../setup/cluster-dns/remove-forwarding.ts";
+import { NAMESPACE } from "../../setup/deploy-files.ts";
+import { findOwnMember, type Member } from "../../setup/members.ts";
+import { ObjectApi } from "../../setup/object-api.ts";
+import type { Deployment } from "../../setup/object-types.ts";
+import { connectInPod } from "../../setup/pod-client.ts";
+import { usageError } from "../../setup/usage-error.ts";
 import type { Values } from "../arguments.ts";
-import { removeForwarding } from "../cluster-dns/remove-forwarding.ts";
-import { NAMESPACE } from "../kubectl.ts";
-import { ObjectApi } from "../object-api.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
 import { BINDING_PATH } from "../operate/daemon-namespace.ts";
 import type { Health } from "../operate/health.ts";
 import type { Printer } from "../operate/printer.ts";
 import type { Session } from "../operate/session.ts";
 import { countText, nextLines } from "../operate/text.ts";
-import { parseSeconds, usageError } from "../options.ts";
+import { parseSeconds } from "../options.ts";
 import { isInteractive } from "../output.ts";
-import { connectInPod } from "../pod-client.ts";
 import { refuseHelmRelease, refuseOtherNamespace, SAVED_SERVICE_ANNOTATION } from "./installation.ts";
 import { attachedLossLines, confirmLoss, forecastLoss, listImports } from "./loss-forecast.ts";
-import { findOwnMember, type Member, rejoinCommand } from "./members.ts";
-import type { Deployment } from "./object-types.ts";
+import { rejoinCommand } from "./rejoin.ts";
 
 const HELP = `Removes Causeway from a cluster. Traffic moves away from its exports, and the other clusters withdraw them. Then the block in
 CoreDNS, the daemon and all imported services are deleted. The keys, settings and ClusterSetMembers stay, so that a later install

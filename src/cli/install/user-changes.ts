@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
-import { fields, isJsonObject, parseJson } from "../../kubernetes/objects/json.ts";
-import type { KubeObject } from "../kubectl.ts";
+import type { KubeObject } from "../../setup/object-types.ts";
+import { fields, isJsonObject, parseJson } from "../../text/json.ts";
 
 /** Holds the `spec` that `install` would have written without changes by the user, as JSON. */
 export const DEFAULTS_ANNOTATION = "install.causeway.dev/defaults";

@@ -1,22 +1,23 @@
 import { isDeepStrictEqual } from "node:util";
+import { fingerprints } from "../../setup/ca-fingerprints.ts";
+import { clustersetUri, parseSettings } from "../../setup/daemon-settings.ts";
+import { checkClusters, findMember, type JoiningCluster, planMembers } from "../../setup/join-plan.ts";
+import { MEMBERS, type Member } from "../../setup/members.ts";
+import type { ConfigMap } from "../../setup/object-types.ts";
+import { usageError } from "../../setup/usage-error.ts";
 import { isGranted } from "../../trust/import-grants.ts";
 import type { Values } from "../arguments.ts";
-import { fingerprints } from "../install/ca-fingerprints.ts";
-import { clustersetUri, parseSettings } from "../install/installation.ts";
 import { confirmLoss, forecastLoss, inNamespaces, listImports } from "../install/loss-forecast.ts";
-import { leftLines, MEMBERS, type Member } from "../install/members.ts";
-import type { ConfigMap } from "../install/object-types.ts";
 import { readIdentity } from "../install/published-identity.ts";
+import { leftLines } from "../install/rejoin.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import type { Health } from "../operate/health.ts";
 import type { Session } from "../operate/session.ts";
 import { nextLines } from "../operate/text.ts";
-import { usageError } from "../options.ts";
 import { print } from "../output.ts";
 import { findVerifyFlags } from "../verify/granted-namespace.ts";
 import { waitUntilConnected } from "./join-connections.ts";
-import { checkClusters, findMember, type JoiningCluster, planMembers } from "./join-plan.ts";
 import { overlapWarnings, type PodNetwork, readPodNetwork } from "./pod-range-overlap.ts";
 
 const HELP = `Makes clusters accept each other: each gets a ClusterSetMember with the addresses and CA certificates of the others.

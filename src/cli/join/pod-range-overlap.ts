@@ -1,10 +1,10 @@
 import { type Document, isSeq } from "yaml";
-import { fields, items, text } from "../../kubernetes/objects/json.ts";
-import { familyOf } from "../../model/address.ts";
 import { DaemonError } from "../../model/errors.ts";
-import { AddressRanges, addressOfRange, familyOfRange, isAddressRange } from "../../model/ranges.ts";
+import { familyOf } from "../../model/network/address.ts";
+import { AddressRanges, addressOfRange, familyOfRange, isAddressRange } from "../../model/network/ranges.ts";
 import { COPIED_NODE_ANNOTATION } from "../../model/well-known-labels.ts";
 import { isOtherNetwork } from "../../resolve/selection/cross-network.ts";
+import { fields, items, text } from "../../text/json.ts";
 import type { Kubectl } from "../kubectl.ts";
 
 /** Where the pods of a cluster have their addresses. */

@@ -1,6 +1,6 @@
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import { DaemonError } from "../../model/errors.ts";
-import { usageError } from "../options.ts";
+import { usageError } from "../../setup/usage-error.ts";
 import type { DaemonClient } from "./daemon-client.ts";
 import type { Session } from "./session.ts";
 

@@ -1,3 +1,4 @@
+import { CommandError, usageError } from "../../setup/usage-error.ts";
 import { type Options, parseArguments, type Values } from "../arguments.ts";
 import {
   type CommandKind,
@@ -6,7 +7,7 @@ import {
   exitStatusOfError,
   exitStatusOfSignal,
 } from "../exit-status.ts";
-import { CommandError, parseChoice, parseSeconds, usageError } from "../options.ts";
+import { parseChoice, parseSeconds } from "../options.ts";
 import { parseDurationMs, parseNames, parseNamespace, parsePort } from "./flags.ts";
 import type { Health } from "./health.ts";
 import { FORMATS, Printer } from "./printer.ts";

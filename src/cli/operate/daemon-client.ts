@@ -1,7 +1,7 @@
 import type { StatusDocument } from "../../http/status/status-text.ts";
-import { fields } from "../../kubernetes/objects/json.ts";
 import { DaemonError, messageOf } from "../../model/errors.ts";
 import { type HttpResponse, httpGet } from "../../runtime/http-get.ts";
+import { fields } from "../../text/json.ts";
 import type { Kubectl, KubectlServer } from "../kubectl.ts";
 import { findReplicas, type Replica } from "./replicas.ts";
 import { durationText } from "./text.ts";

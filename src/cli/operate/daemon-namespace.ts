@@ -1,7 +1,8 @@
-import { fields, items, text } from "../../kubernetes/objects/json.ts";
 import { messageOf } from "../../model/errors.ts";
 import { isDnsLabel } from "../../model/names.ts";
-import { type Kubectl, NAMESPACE, readApi } from "../kubectl.ts";
+import { NAMESPACE } from "../../setup/deploy-files.ts";
+import { fields, items, text } from "../../text/json.ts";
+import { type Kubectl, readApi } from "../kubectl.ts";
 
 /** Every way to install Causeway creates this ClusterRoleBinding for the daemon's ServiceAccount. */
 export const BINDING_PATH = "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings/causeway";

@@ -1,5 +1,6 @@
 import { isDnsLabel, isServiceName, type ServiceName } from "../../model/names.ts";
-import { parseChoice, parseSeconds, usageError } from "../options.ts";
+import { usageError } from "../../setup/usage-error.ts";
+import { parseChoice, parseSeconds } from "../options.ts";
 
 /** Parses a duration that must not be zero. */
 export function parseDurationMs(flag: string, text: string, maxSeconds?: number): number {

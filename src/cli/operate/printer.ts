@@ -1,6 +1,6 @@
 import { styleText } from "node:util";
-import { escapeText, UNSAFE_CHARACTERS } from "../../model/printable.ts";
-import { escapeLines, toJson } from "../../model/safe-text.ts";
+import { escapeText, UNSAFE_CHARACTERS } from "../../text/printable.ts";
+import { escapeLines, toJson } from "../../text/safe-text.ts";
 import { print, terminal } from "../output.ts";
 import { MARKS } from "./text.ts";
 

@@ -1,6 +1,7 @@
 import { STATUS_URLS_ANNOTATION } from "../../demo/cli-annotations.ts";
 import { DaemonError } from "../../model/errors.ts";
-import { type Kubectl, type KubeObject, readApi } from "../kubectl.ts";
+import type { KubeObject } from "../../setup/object-types.ts";
+import { type Kubectl, readApi } from "../kubectl.ts";
 
 /** A process of a cluster's daemon. */
 export interface Replica {

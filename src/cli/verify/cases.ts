@@ -1,4 +1,4 @@
-import { parseAddress } from "../../model/address.ts";
+import { parseAddress } from "../../model/network/address.ts";
 import type { Explanation } from "../../resolve/report/explain.ts";
 import { conditionOf, readExports, readImports } from "../inspect/namespace-objects.ts";
 import { parseResponse } from "../operate/daemon-client.ts";

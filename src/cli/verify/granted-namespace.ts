@@ -1,8 +1,8 @@
-import { fields, items, text } from "../../kubernetes/objects/json.ts";
+import { parseSettings } from "../../setup/daemon-settings.ts";
+import { isOwnMember, MEMBERS, type Member } from "../../setup/members.ts";
+import type { ConfigMap } from "../../setup/object-types.ts";
+import { fields, items, text } from "../../text/json.ts";
 import { isGranted } from "../../trust/import-grants.ts";
-import { parseSettings } from "../install/installation.ts";
-import { isOwnMember, MEMBERS, type Member } from "../install/members.ts";
-import type { ConfigMap } from "../install/object-types.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import { NAME_PREFIX } from "./probe-objects.ts";
 

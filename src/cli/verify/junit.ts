@@ -1,4 +1,4 @@
-import { escapeText } from "../../model/printable.ts";
+import { escapeText } from "../../text/printable.ts";
 import { type CaseResult, caseName } from "./cases.ts";
 
 /** Formats the results as JUnit XML, which CI systems display. */

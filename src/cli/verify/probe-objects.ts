@@ -1,5 +1,5 @@
+import type { KubeObject } from "../../setup/object-types.ts";
 import { EXPORTS, POLICIES } from "../inspect/namespace-objects.ts";
-import type { KubeObject } from "../kubectl.ts";
 import { DAEMON_CONTAINER } from "../operate/replicas.ts";
 
 export const NAME_PREFIX = "causeway-verify-";

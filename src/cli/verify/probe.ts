@@ -1,11 +1,11 @@
-import { parseHostPort } from "../../model/host-port.ts";
 import { type ServiceName, serviceName } from "../../model/names.ts";
-import type { KubeObject } from "../kubectl.ts";
+import { parseHostPort } from "../../model/network/host-port.ts";
+import type { KubeObject } from "../../setup/object-types.ts";
+import { usageError } from "../../setup/usage-error.ts";
 import { readApi } from "../kubectl.ts";
 import { DaemonClient } from "../operate/daemon-client.ts";
 import { findReplicas, type Pod, replicaOf } from "../operate/replicas.ts";
 import { oneLine, type Session } from "../operate/session.ts";
-import { usageError } from "../options.ts";
 import { demoClient, type ProbeClient, podClient } from "./probe-clients.ts";
 import { PROBE_KINDS, type ProbeSpec, probeObjects, RUN_LABEL, SERVING_LABEL } from "./probe-objects.ts";
 import type { Site } from "./sites.ts";
@@ -130,5 +130,5 @@ export class Probe {
 
 /** Imports `deploy-files.ts` on demand: it reads the manifests, which most runs do not need. */
 async function releasedImage(): Promise<string | undefined> {
-  return (await import("../install/deploy-files.ts")).releasedImage();
+  return (await import("../../setup/deploy-files.ts")).releasedImage();
 }

@@ -1,9 +1,9 @@
+import { usageError } from "../../setup/usage-error.ts";
 import { EXPORTS, POLICIES } from "../inspect/namespace-objects.ts";
 import { isForbidden, type Kubectl } from "../kubectl.ts";
 import { identifyClusters } from "../operate/clusterset.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import type { Session } from "../operate/session.ts";
-import { usageError } from "../options.ts";
 
 /** A cluster in which `verify` starts a probe. */
 export interface Site {

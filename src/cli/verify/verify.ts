@@ -1,12 +1,12 @@
 import { randomBytes } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { isDnsLabel } from "../../model/names.ts";
-import { table } from "../../model/safe-text.ts";
+import { usageError } from "../../setup/usage-error.ts";
+import { table } from "../../text/safe-text.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.ts";
 import { parseChoices, parseNamespace } from "../operate/flags.ts";
 import type { Session } from "../operate/session.ts";
 import { MARKS } from "../operate/text.ts";
-import { usageError } from "../options.ts";
 import { type CaseResult, caseName, runTest, TESTS, type TestName } from "./cases.ts";
 import { testImports } from "./import-cases.ts";
 import { junitReport } from "./junit.ts";

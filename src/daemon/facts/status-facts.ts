@@ -6,9 +6,9 @@ import type { ApiFacts, DnsFacts, ExportFacts, SelfFacts, StatusFacts } from "..
 import { clusterIdWarnings } from "../../kubernetes/clusterset-member/read-cluster-id.ts";
 import type { ClusterWarning } from "../../kubernetes/informer/other-controllers.ts";
 import { countPolicies } from "../../kubernetes/kubernetes-status.ts";
-import { formatHostPort } from "../../model/host-port.ts";
 import { type MemberView, type Refusal, withoutPast } from "../../model/member.ts";
 import type { ServiceName } from "../../model/names.ts";
+import { formatHostPort } from "../../model/network/host-port.ts";
 import { attachmentLine } from "../../resolve/report/attachment-report.ts";
 import { type Explanation, explain } from "../../resolve/report/explain.ts";
 import {

@@ -1,9 +1,9 @@
 import type { Logger } from "pino";
 import type { KubeClient } from "../../kubernetes/client/client.ts";
-import { fields, text } from "../../kubernetes/objects/json.ts";
 import { DaemonError } from "../../model/errors.ts";
 import { EMBEDDED_VERSION_SUFFIX } from "../../model/names.ts";
 import type { probeEndpoint } from "../../probe/probe-endpoint.ts";
+import { fields, text } from "../../text/json.ts";
 
 /**
  * Sends probes only once the API server is known to be a real one. The endpoints of the demo and of the embedded API server are

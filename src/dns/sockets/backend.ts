@@ -1,5 +1,5 @@
 import { isIPv4, isIPv6 } from "node:net";
-import type { HostPort } from "../../model/host-port.ts";
+import type { HostPort } from "../../model/network/host-port.ts";
 import type { QueryHandler } from "../respond/query-handler.ts";
 
 /** Size of the receive buffer, for packets that arrive while a thread is busy. The kernel may allow less. */

@@ -1,6 +1,6 @@
 import { createSocket, type Socket } from "node:dgram";
 import { isIPv4, isIPv6 } from "node:net";
-import type { HostPort } from "../../model/host-port.ts";
+import type { HostPort } from "../../model/network/host-port.ts";
 import { type ListenOptions, RECEIVE_BUFFER_BYTES, SEND_BUFFER_BYTES } from "./backend.ts";
 import { needsHosts } from "./host-addresses.ts";
 

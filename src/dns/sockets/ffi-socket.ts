@@ -1,5 +1,5 @@
 import { isIPv6 } from "node:net";
-import type { HostPort } from "../../model/host-port.ts";
+import type { HostPort } from "../../model/network/host-port.ts";
 import { ListenError, type ListenOptions, RECEIVE_BUFFER_BYTES, SEND_BUFFER_BYTES } from "./backend.ts";
 import { BATCH, FfiBuffers } from "./ffi-buffers.ts";
 import { isWildcard } from "./host-addresses.ts";

@@ -1,5 +1,5 @@
 import { networkInterfaces } from "node:os";
-import type { HostPort } from "../../model/host-port.ts";
+import type { HostPort } from "../../model/network/host-port.ts";
 
 /** Current addresses of this host's interfaces, without link-local ones. */
 export function hostsOfInterfaces(): readonly string[] {

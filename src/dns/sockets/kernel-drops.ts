@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import type { HostPort } from "../../model/host-port.ts";
+import type { HostPort } from "../../model/network/host-port.ts";
 import { procNetAddress, procNetPort } from "../../runtime/proc-net-address.ts";
 import { needsHosts } from "./host-addresses.ts";
 

@@ -2,7 +2,7 @@ import { isIPv6 } from "node:net";
 
 import ipaddr from "ipaddr.js";
 
-import type { HostPort } from "../../model/host-port.ts";
+import type { HostPort } from "../../model/network/host-port.ts";
 import { AF_INET, AF_INET6 } from "./libc.ts";
 
 /** Space for one address. It is enough for `struct sockaddr_in` (16 bytes) and `sockaddr_in6` (28 bytes). */

@@ -1,6 +1,6 @@
 import type { ImportedService } from "../../model/imported-service.ts";
 import { namespaceOf, parseServiceName, type ServiceName } from "../../model/names.ts";
-import { reverseName } from "../../model/reverse-zones.ts";
+import { reverseName } from "../../model/network/reverse-zones.ts";
 import { wireName, type Zone } from "../message/name.ts";
 import { clustersetContent } from "./answers.ts";
 import { compileName, compileReverseName, inZone } from "./compile-answers.ts";

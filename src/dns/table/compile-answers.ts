@@ -1,4 +1,4 @@
-import { readIpv4, readIpv6 } from "../../model/address.ts";
+import { readIpv4, readIpv6 } from "../../model/network/address.ts";
 import { writeUint16, writeUint32 } from "../message/bytes.ts";
 import { labelStarts, MAX_NAME_BYTES, wireName, type Zone } from "../message/name.ts";
 import {

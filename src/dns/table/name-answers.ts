@@ -1,6 +1,6 @@
-import { familyOf } from "../../model/address.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import { isDnsLabel } from "../../model/names.ts";
+import { familyOf } from "../../model/network/address.ts";
 import type { IpFamily, Protocol } from "../../model/record.ts";
 
 /** Records grouped by preference, the most preferred first. Each reply rotates the records within a group. */

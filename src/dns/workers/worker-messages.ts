@@ -1,4 +1,4 @@
-import type { HostPort } from "../../model/host-port.ts";
+import type { HostPort } from "../../model/network/host-port.ts";
 import type { HandlerReport, HandlerSettings } from "../respond/query-handler.ts";
 import type { UdpSocket } from "../sockets/ffi-socket.ts";
 import type { TcpLimits } from "../sockets/tcp.ts";

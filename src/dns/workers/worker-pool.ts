@@ -1,5 +1,5 @@
 import { DaemonError } from "../../model/errors.ts";
-import type { HostPort } from "../../model/host-port.ts";
+import type { HostPort } from "../../model/network/host-port.ts";
 import { ListenError, listenOptions, PORT_ATTEMPTS } from "../sockets/backend.ts";
 import { testFfi } from "../sockets/ffi-self-test.ts";
 import { openUdp, type UdpSocket } from "../sockets/ffi-socket.ts";

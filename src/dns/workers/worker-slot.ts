@@ -2,7 +2,7 @@ import { Worker } from "node:worker_threads";
 
 import type { Logger } from "pino";
 import { DaemonError, messageOf } from "../../model/errors.ts";
-import type { HostPort } from "../../model/host-port.ts";
+import type { HostPort } from "../../model/network/host-port.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import { MODULE_EXTENSION } from "../../runtime/command-names.ts";
 import { Counters } from "../respond/counters.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { parentPort, workerData } from "node:worker_threads";
-import type { HostPort } from "../../model/host-port.ts";
+import type { HostPort } from "../../model/network/host-port.ts";
 import { QueryHandler } from "../respond/query-handler.ts";
 import {
   type Backend,

@@ -1,4 +1,4 @@
-import { formatHostPort } from "../../model/host-port.ts";
+import { formatHostPort } from "../../model/network/host-port.ts";
 import { type Clock, systemClock } from "../../runtime/clock.ts";
 import { systemRandom } from "../../runtime/random.ts";
 import { bootstrap } from "./bootstrap.ts";

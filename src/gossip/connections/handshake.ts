@@ -1,6 +1,6 @@
 import type { ClusterId } from "../../model/names.ts";
-import { quote, toPrintable } from "../../model/printable.ts";
 import type { Store } from "../../store/store.ts";
+import { quote, toPrintable } from "../../text/printable.ts";
 import type { OwnIdentity } from "../../trust/identity.ts";
 import { equalBytes } from "../../wire/binary.ts";
 import type { GoAway, GoAwayReason, Held, Hello } from "../../wire/frames.ts";

@@ -1,4 +1,4 @@
-import { isEndpointAddress, parseAddress } from "../../model/address.ts";
+import { isEndpointAddress, parseAddress } from "../../model/network/address.ts";
 
 /** `host:port` or `[v6]:port`. */
 const HOST = /^(?:\[([^\]]+)\]|([^:]+)):\d+$/;

@@ -1,8 +1,8 @@
 import type { HeadMark, MemberView } from "../../model/member.ts";
 import type { ClusterId } from "../../model/names.ts";
-import { quote, toPrintable } from "../../model/printable.ts";
 import type { Version } from "../../model/record.ts";
 import type { Store } from "../../store/store.ts";
+import { quote, toPrintable } from "../../text/printable.ts";
 import type { Nack } from "../../wire/frames.ts";
 import type { Instant } from "../context/effects.ts";
 import type { FlushHistory } from "../logs/flush-history.ts";

@@ -1,7 +1,7 @@
 import type { Refusal } from "../../model/member.ts";
 import type { ClusterId } from "../../model/names.ts";
-import { toPrintable } from "../../model/printable.ts";
 import type { ProblemCode } from "../../model/problems.ts";
+import { toPrintable } from "../../text/printable.ts";
 import type { Context } from "../context/context.ts";
 import type { Membership } from "./membership.ts";
 

@@ -1,5 +1,5 @@
 import type { ClusterId } from "../../model/names.ts";
-import { quote, toPrintable } from "../../model/printable.ts";
+import { quote, toPrintable } from "../../text/printable.ts";
 import { type BinaryText, sha256 } from "../../wire/binary.ts";
 import type { Frame, GoAwayReason, Held, Hello, LogId, Loss, Nack } from "../../wire/frames.ts";
 import type { Handshake } from "../connections/handshake.ts";

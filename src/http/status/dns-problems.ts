@@ -1,5 +1,5 @@
+import type { ZoneForwarding } from "../../model/network/zone-forwarding.ts";
 import { PROBLEMS } from "../../model/problems.ts";
-import type { ZoneForwarding } from "../../model/zone-forwarding.ts";
 import type { Problem } from "./problems.ts";
 
 /** A service with records that DNS omits. */

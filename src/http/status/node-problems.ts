@@ -1,6 +1,6 @@
 import type { NodesByState } from "../../model/node.ts";
-import { listText } from "../../model/printable.ts";
 import { PROBLEMS } from "../../model/problems.ts";
+import { listText } from "../../text/printable.ts";
 import type { Problem } from "./problems.ts";
 
 const MAX_NAMED = 5;

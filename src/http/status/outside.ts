@@ -1,7 +1,7 @@
 import type { ImportedService } from "../../model/imported-service.ts";
 import { namespaceOf } from "../../model/names.ts";
-import { listText } from "../../model/printable.ts";
 import { PROBLEMS, type ProblemCode } from "../../model/problems.ts";
+import { listText } from "../../text/printable.ts";
 import type { Problem } from "./problems.ts";
 
 /** The name server of the zone for clients outside the clusters. The fields appear in /status. */

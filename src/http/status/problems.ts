@@ -1,6 +1,5 @@
 import { CRD_REMOVAL_GRACE_MS } from "../../model/limits.ts";
 import { isOver, isRecent, type MemberView, type PeerState, type Refusal } from "../../model/member.ts";
-import { listText } from "../../model/printable.ts";
 import {
   bySeverity,
   kindOf,
@@ -11,6 +10,7 @@ import {
 import { usesOnlyFailedEndpoints } from "../../resolve/report/availability.ts";
 import { endpointsCondition } from "../../resolve/report/endpoints-condition.ts";
 import { shareWarning } from "../../resolve/report/share-warning.ts";
+import { listText } from "../../text/printable.ts";
 import { dnsProblems, forwardingProblems } from "./dns-problems.ts";
 import { nodeProblems } from "./node-problems.ts";
 import { outsideNameProblems, outsideServerProblems } from "./outside.ts";

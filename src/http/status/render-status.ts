@@ -1,5 +1,5 @@
 import { byText, namespaceOf } from "../../model/names.ts";
-import { toJson } from "../../model/safe-text.ts";
+import { toJson } from "../../text/safe-text.ts";
 import { mapInSlices, mapToSlices } from "./map-in-slices.ts";
 import { findProblems, importProblems } from "./problems.ts";
 import { buildStatus, type ImportFacts, type StatusFacts, showImport } from "./status.ts";

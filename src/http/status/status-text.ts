@@ -1,5 +1,5 @@
-import { table } from "../../model/safe-text.ts";
 import { attachmentCells } from "../../resolve/report/attachment-report.ts";
+import { table } from "../../text/safe-text.ts";
 import type { buildStatus } from "./status.ts";
 
 export type StatusDocument = ReturnType<typeof buildStatus>;

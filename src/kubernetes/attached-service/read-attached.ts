@@ -3,9 +3,9 @@ import { EndpointSet } from "../../model/endpoint-set.ts";
 import type { ServiceName } from "../../model/names.ts";
 import { isOtherNetwork } from "../../resolve/selection/cross-network.ts";
 import { NODE_LOCAL } from "../../resolve/selection/node-local.ts";
+import { text } from "../../text/json.ts";
 import type { Lister } from "../informer/lister.ts";
 import { isProtocol } from "../objects/decode-endpoints.ts";
-import { text } from "../objects/json.ts";
 import type { ClusterSetMemberObject, EndpointSliceObject, ServiceObject } from "../objects/types.ts";
 
 /**

@@ -2,8 +2,8 @@ import { X509Certificate } from "node:crypto";
 import { accessSync, constants, statSync } from "node:fs";
 import { delimiter, isAbsolute, join } from "node:path";
 import { createSecureContext } from "node:tls";
-import { unreadable } from "../../model/text-file.ts";
 import { readFileAtMost } from "../../runtime/read-file.ts";
+import { unreadable } from "../../text/text-file.ts";
 import type { Account } from "./kubeconfig.ts";
 import type { ExecPlugin } from "./kubeconfig-entries.ts";
 

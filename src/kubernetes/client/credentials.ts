@@ -4,7 +4,7 @@ import { isIP } from "node:net";
 import { checkServerIdentity } from "node:tls";
 import { DaemonError, messageOf } from "../../model/errors.ts";
 import type { Clock } from "../../runtime/clock.ts";
-import { fields } from "../objects/json.ts";
+import { fields } from "../../text/json.ts";
 import { ExecCredentials } from "./exec-plugin.ts";
 import type { Account } from "./kubeconfig.ts";
 import type { AuthProvider, Impersonation } from "./kubeconfig-entries.ts";

@@ -2,7 +2,7 @@ import { type ExecFileException, execFile } from "node:child_process";
 import { readFile } from "node:fs/promises";
 import { parse } from "yaml";
 import type { Clock } from "../../runtime/clock.ts";
-import { fields, text, timeMs } from "../objects/json.ts";
+import { fields, text, timeMs } from "../../text/json.ts";
 import type { Cluster, ExecPlugin } from "./kubeconfig-entries.ts";
 
 /** The output of a plugin: a token, or a certificate with its key, or both. */

@@ -1,6 +1,6 @@
 import { resolve, sep } from "node:path";
 import { DaemonError } from "../../model/errors.ts";
-import { defined, isJsonObject } from "../objects/json.ts";
+import { defined, isJsonObject } from "../../text/json.ts";
 
 /** `clusters[].cluster` of a kubeconfig, with absolute paths. */
 export interface Cluster {

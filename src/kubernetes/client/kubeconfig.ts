@@ -4,8 +4,8 @@ import { homedir } from "node:os";
 import { delimiter, dirname, join, resolve } from "node:path";
 import { parseAllDocuments } from "yaml";
 import { DaemonError, messageOf } from "../../model/errors.ts";
-import { decodeText } from "../../model/text-file.ts";
 import { readFileAtMost } from "../../runtime/read-file.ts";
+import { decodeText } from "../../text/text-file.ts";
 import { type Cluster, Entry, readCluster, readContext, readUser, type User } from "./kubeconfig-entries.ts";
 import { parseProxy, proxyFromEnvironment } from "./proxy.ts";
 

@@ -1,6 +1,6 @@
 import type { Logger } from "pino";
 import { CILIUM_SCHEMA_LABEL } from "../../model/well-known-labels.ts";
-import { fields } from "../objects/json.ts";
+import { fields } from "../../text/json.ts";
 import type { KubeClient } from "./client.ts";
 
 /** A feature that depends on a version. deploy/manual/requirements.md has the same table. */

@@ -1,12 +1,13 @@
 import type { MemberView } from "../../model/member.ts";
 import { byText } from "../../model/names.ts";
+import type { JsonObject } from "../../text/json.ts";
+import { fields, integer, isSameJson, items, pick } from "../../text/json.ts";
 import type { RetainedObjects } from "../crd-removal/retained-objects.ts";
 import type { KindSchema } from "../informer/crds.ts";
 import { pruneFields } from "../objects/crd-schema.ts";
 import { decodeClusterSetMember } from "../objects/decode.ts";
-import { fields, integer, isSameJson, items, pick } from "../objects/json.ts";
 import { CLUSTERSET_MEMBERS, resourceName } from "../objects/resources.ts";
-import type { ClusterSetMemberObject, JsonObject } from "../objects/types.ts";
+import type { ClusterSetMemberObject } from "../objects/types.ts";
 import type { ControllerContext } from "../reconcile/controller-context.ts";
 import { DONE, ReconcileOutcome, type ReconcileResult, STALE } from "../reconcile/reconcile-result.ts";
 import { type AddOptions, WorkQueue } from "../reconcile/workqueue.ts";

@@ -1,9 +1,9 @@
 import { isRecent, type MemberView } from "../../model/member.ts";
 import { PROBLEMS, type RefusalCondition } from "../../model/problems.ts";
+import type { JsonObject } from "../../text/json.ts";
+import { fields, text, timeMs } from "../../text/json.ts";
 import { parseTrustBundle } from "../../trust/identity.ts";
 import { type DesiredCondition, timestamp } from "../objects/conditions.ts";
-import { fields, text, timeMs } from "../objects/json.ts";
-import type { JsonObject } from "../objects/types.ts";
 
 const MESSAGES_IF_TRUE: Readonly<Record<RefusalCondition, string>> = {
   Trusted: "Its certificates and signatures are accepted",

@@ -1,7 +1,7 @@
 import { isDialAddress } from "../../config/setting-types.ts";
 import type { ClusterId } from "../../model/names.ts";
 import { isClusterId } from "../../model/names.ts";
-import { items, text } from "../objects/json.ts";
+import { items, text } from "../../text/json.ts";
 import type { ClusterSetMemberObject } from "../objects/types.ts";
 
 /** Settings in the ClusterSetMembers for connections to other clusters. */

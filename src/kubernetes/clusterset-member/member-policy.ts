@@ -5,8 +5,9 @@ import {
   type MemberPolicy,
   type TrafficRestriction,
 } from "../../model/member.ts";
-import { defined, fields, integer, isJsonObject, items, text, timeMs } from "../objects/json.ts";
-import type { ClusterSetMemberObject, JsonObject, JsonValue } from "../objects/types.ts";
+import type { JsonObject, JsonValue } from "../../text/json.ts";
+import { defined, fields, integer, isJsonObject, items, text, timeMs } from "../../text/json.ts";
+import type { ClusterSetMemberObject } from "../objects/types.ts";
 import { uint64 } from "./stored-head.ts";
 
 /** Maximum and default of `spec.leave.drainSeconds`, as in the CRD. */

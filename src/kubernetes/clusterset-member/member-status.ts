@@ -8,6 +8,8 @@ import {
 import { isProblemCode } from "../../model/problems.ts";
 import { eligibilityText } from "../../resolve/report/failover-text.ts";
 import { trafficRestrictionOf, weightOf } from "../../resolve/selection/drain-and-weight.ts";
+import type { JsonObject, JsonValue } from "../../text/json.ts";
+import { defined, fields, omit, text, timeMs } from "../../text/json.ts";
 import {
   type DesiredCondition,
   nextConditions,
@@ -15,8 +17,7 @@ import {
   timestamp,
   withForeignConditions,
 } from "../objects/conditions.ts";
-import { defined, fields, omit, text, timeMs } from "../objects/json.ts";
-import type { ClusterSetMemberObject, Condition, JsonObject, JsonValue } from "../objects/types.ts";
+import type { ClusterSetMemberObject, Condition } from "../objects/types.ts";
 import type { WritableObject } from "../reconcile/object-writer.ts";
 import { acceptedCondition, JOINED, memberConditions, notJoinedCondition } from "./member-conditions.ts";
 import { readPolicy } from "./member-policy.ts";

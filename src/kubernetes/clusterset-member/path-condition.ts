@@ -1,7 +1,7 @@
 import type { MemberView } from "../../model/member.ts";
 import type { PathState, StoredPath } from "../../model/path.ts";
+import { timeMs } from "../../text/json.ts";
 import { type DesiredCondition, readConditions } from "../objects/conditions.ts";
-import { timeMs } from "../objects/json.ts";
 import type { ClusterSetMemberObject } from "../objects/types.ts";
 
 const TYPE = "PodsReachable";

@@ -1,6 +1,6 @@
 import type { HeadMark, HeadProof } from "../../model/member.ts";
-import { fields, items, text } from "../objects/json.ts";
-import type { JsonObject, JsonValue } from "../objects/types.ts";
+import type { JsonObject, JsonValue } from "../../text/json.ts";
+import { fields, items, text } from "../../text/json.ts";
 
 const MAX_UINT64 = 2n ** 64n - 1n;
 const DECIMAL = /^(0|[1-9][0-9]{0,19})$/;

@@ -4,8 +4,9 @@ import { portsKey } from "../../resolve/merge/merge-ports.ts";
 import { RESERVE_CONDITIONS } from "../../resolve/outputs/endpoint-conditions.ts";
 import type { PlannedEndpoint, SlicePlan } from "../../resolve/outputs/plan-slices.ts";
 import type { Clock } from "../../runtime/clock.ts";
+import type { StringMap } from "../../text/json.ts";
 import { addressKey, isReached, type ReachedEndpoints, reachedIn } from "../objects/reached-endpoints.ts";
-import type { EndpointSliceObject, StringMap } from "../objects/types.ts";
+import type { EndpointSliceObject } from "../objects/types.ts";
 import type { WorkQueue } from "../reconcile/workqueue.ts";
 
 /** Makes a planned endpoint a reserve. Only ready endpoints have hints. */

@@ -1,8 +1,8 @@
 import type { Conditions, Endpoint, EndpointPort } from "../../model/record.ts";
 import { ATTACHED_CLUSTER_LABEL } from "../../model/well-known-labels.ts";
 import type { PlannedEndpoint, SlicePlan } from "../../resolve/outputs/plan-slices.ts";
+import { fields, isSameJson, parseJson } from "../../text/json.ts";
 import { readEndpointPorts } from "../objects/decode-endpoints.ts";
-import { fields, isSameJson, parseJson } from "../objects/json.ts";
 
 /**
  * Ports and conditions as the origin (the exporting cluster) reported them. The slice has other values if the daemon renamed

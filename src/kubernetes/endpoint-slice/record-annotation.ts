@@ -1,7 +1,6 @@
-import { parseAddress } from "../../model/address.ts";
 import { MAX_ENDPOINTS_PER_SERVICE, MAX_PORTS_PER_SERVICE } from "../../model/limits.ts";
 import { byText, type ServiceName } from "../../model/names.ts";
-import { clip } from "../../model/printable.ts";
+import { parseAddress } from "../../model/network/address.ts";
 import {
   type ExternalAddresses,
   type PodCount,
@@ -12,8 +11,7 @@ import {
   type Version,
 } from "../../model/record.ts";
 import { isApplicableKey } from "../../resolve/merge/exportable-metadata.ts";
-import { findRecordProblem } from "../../wire/service-record.ts";
-import { isIpFamily, readEndpointPorts } from "../objects/decode-endpoints.ts";
+import type { JsonObject, JsonValue, StringMap } from "../../text/json.ts";
 import {
   canonicalText,
   fields,
@@ -23,8 +21,11 @@ import {
   parseJson,
   stringMap,
   text,
-} from "../objects/json.ts";
-import type { JsonObject, JsonValue, ServiceImportObject, StringMap } from "../objects/types.ts";
+} from "../../text/json.ts";
+import { clip } from "../../text/printable.ts";
+import { findRecordProblem } from "../../wire/services/service-record.ts";
+import { isIpFamily, readEndpointPorts } from "../objects/decode-endpoints.ts";
+import type { ServiceImportObject } from "../objects/types.ts";
 
 export type PersistedRecord = Pick<
   ServiceExportState,

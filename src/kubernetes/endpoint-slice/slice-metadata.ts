@@ -10,9 +10,10 @@ import {
   SOURCE_SERVICE_LABEL,
 } from "../../model/well-known-labels.ts";
 import type { SlicePlan } from "../../resolve/outputs/plan-slices.ts";
-import { omit } from "../objects/json.ts";
+import type { StringMap } from "../../text/json.ts";
+import { omit } from "../../text/json.ts";
 import { type AlteredContents, sliceContent, sliceDigest } from "../objects/slice-content.ts";
-import type { EndpointSliceObject, StringMap } from "../objects/types.ts";
+import type { EndpointSliceObject } from "../objects/types.ts";
 import { isSameOrigin, originText } from "./origin-annotation.ts";
 import { isSameRecord, recordText } from "./record-annotation.ts";
 

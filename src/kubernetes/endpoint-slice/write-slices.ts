@@ -6,9 +6,9 @@ import {
   SOURCE_CLUSTER_LABEL,
 } from "../../model/well-known-labels.ts";
 import type { SlicePlan } from "../../resolve/outputs/plan-slices.ts";
+import { fields, text } from "../../text/json.ts";
 import type { Lister } from "../informer/lister.ts";
 import type { SliceIndex } from "../informer/slice-index.ts";
-import { fields, text } from "../objects/json.ts";
 import { ENDPOINT_SLICES, keyOf, objectKey } from "../objects/resources.ts";
 import { type AlteredContents, sliceContent } from "../objects/slice-content.ts";
 import type { EndpointSliceObject } from "../objects/types.ts";

@@ -1,9 +1,9 @@
 import { DaemonError } from "../../model/errors.ts";
 import type { Clock } from "../../runtime/clock.ts";
+import { fields, items, text, textOrNone, timeMs } from "../../text/json.ts";
 import type { KubeClient } from "../client/client.ts";
 import { isTransient } from "../client/response.ts";
 import { type CrdSchema, readCrdSchema } from "../objects/crd-schema.ts";
-import { fields, items, text, textOrNone, timeMs } from "../objects/json.ts";
 import { CRDS, type KindRef, objectPath, resourceName } from "../objects/resources.ts";
 import type { CrdMetadata } from "../objects/types.ts";
 import type { Lister } from "./lister.ts";

@@ -1,6 +1,6 @@
-import type { Address } from "../../model/address.ts";
 import { byText } from "../../model/names.ts";
-import { AddressRanges, countServiceAddresses } from "../../model/ranges.ts";
+import type { Address } from "../../model/network/address.ts";
+import { AddressRanges, countServiceAddresses } from "../../model/network/ranges.ts";
 import type { EndpointSliceObject, NodeObject } from "../objects/types.ts";
 import type { Informers } from "./informers.ts";
 import type { Lister } from "./lister.ts";

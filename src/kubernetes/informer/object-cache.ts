@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { fields, isJsonObject, text } from "../objects/json.ts";
+import { fields, isJsonObject, text } from "../../text/json.ts";
 import { objectKey } from "../objects/resources.ts";
 
 interface Identity {

@@ -1,5 +1,5 @@
+import { fields, text } from "../../text/json.ts";
 import type { ApiResponse } from "../client/response.ts";
-import { fields, text } from "../objects/json.ts";
 import { type End, endOfResponse } from "./watch-expiry-and-errors.ts";
 
 export interface ListPages {

@@ -1,6 +1,6 @@
-import type { Address } from "../../model/address.ts";
 import { isPlatformNamespace } from "../../model/names.ts";
-import { AddressRanges, DETECTED_RANGES, familyOfRange, isAddressRange } from "../../model/ranges.ts";
+import type { Address } from "../../model/network/address.ts";
+import { AddressRanges, DETECTED_RANGES, familyOfRange, isAddressRange } from "../../model/network/ranges.ts";
 import type { Endpoint, IpFamily } from "../../model/record.ts";
 import { keyOf } from "../objects/resources.ts";
 import type { EndpointSliceObject, NodeObject } from "../objects/types.ts";

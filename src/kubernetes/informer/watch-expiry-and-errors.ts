@@ -1,8 +1,8 @@
 import { messageOf } from "../../model/errors.ts";
 import type { Random } from "../../runtime/random.ts";
+import { fields, items, text } from "../../text/json.ts";
 import { backoffMs } from "../client/backoff.ts";
 import type { ApiResponse } from "../client/response.ts";
-import { fields, items, text } from "../objects/json.ts";
 import type { WatchLimits } from "./watch-limits.ts";
 
 /** Why a list or watch was restarted. */

@@ -1,4 +1,4 @@
-import { formatHostPort } from "../../model/host-port.ts";
+import { formatHostPort } from "../../model/network/host-port.ts";
 import type { EndpointSliceObject } from "../objects/types.ts";
 
 /** Name of the gossip port in the replicas' Service. If no port has this name, the first one is used. */

@@ -1,8 +1,9 @@
-import { safeMessage } from "../../model/printable.ts";
+import type { JsonObject } from "../../text/json.ts";
+import { fields, integer, items, text, textOrNone } from "../../text/json.ts";
+import { safeMessage } from "../../text/printable.ts";
 import { type CrdSchema, pruneFields } from "./crd-schema.ts";
 import { optional, tight } from "./decode-metadata.ts";
-import { fields, integer, items, text, textOrNone } from "./json.ts";
-import type { Condition, JsonObject } from "./types.ts";
+import type { Condition } from "./types.ts";
 
 export type DesiredCondition = Omit<Condition, "lastTransitionTime" | "observedGeneration">;
 

@@ -1,5 +1,5 @@
-import { fields, isJsonObject, text } from "./json.ts";
-import type { JsonObject, JsonValue } from "./types.ts";
+import type { JsonObject, JsonValue } from "../../text/json.ts";
+import { fields, isJsonObject, text } from "../../text/json.ts";
 
 /** The part of a CRD's schema that decides what the API server accepts. An empty `CrdSchema` accepts any value. */
 export interface CrdSchema {

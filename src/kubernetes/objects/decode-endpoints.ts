@@ -1,12 +1,13 @@
-import { parseAddress } from "../../model/address.ts";
-import { isLabelValue, isQualifiedName } from "../../model/label-syntax.ts";
 import { isDnsLabel } from "../../model/names.ts";
+import { parseAddress } from "../../model/network/address.ts";
 import type { Endpoint, EndpointPort, IpFamily, Protocol } from "../../model/record.ts";
+import type { JsonObject } from "../../text/json.ts";
+import { fields, integer, items, text, textOrNone } from "../../text/json.ts";
+import { isLabelValue, isQualifiedName } from "../../text/label-syntax.ts";
 import { internIf, optional, tight } from "./decode-metadata.ts";
 import type { StringInterner } from "./interners.ts";
-import { fields, integer, items, text, textOrNone } from "./json.ts";
 import { readHealth } from "./reached-endpoints.ts";
-import type { JsonObject, ServicePort, SliceOmission } from "./types.ts";
+import type { ServicePort, SliceOmission } from "./types.ts";
 
 export function isIpFamily(value: unknown): value is IpFamily {
   return value === "IPv4" || value === "IPv6";

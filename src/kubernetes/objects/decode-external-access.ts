@@ -1,6 +1,7 @@
-import { type Address, parseAddress } from "../../model/address.ts";
-import { fields, integer, items, text, textOrNone } from "./json.ts";
-import type { JsonObject, JsonValue, ServiceExposure } from "./types.ts";
+import { type Address, parseAddress } from "../../model/network/address.ts";
+import type { JsonObject, JsonValue } from "../../text/json.ts";
+import { fields, integer, items, text, textOrNone } from "../../text/json.ts";
+import type { ServiceExposure } from "./types.ts";
 
 /** @returns undefined for a Service that is neither of type NodePort nor LoadBalancer */
 export function readServiceExposure(

@@ -1,6 +1,6 @@
 import { MANAGED_BY, MANAGED_BY_LABEL } from "../../model/well-known-labels.ts";
+import { fields, integer, items, pick, stringMap, text, textOrNone, timeMs } from "../../text/json.ts";
 import type { StringInterner } from "./interners.ts";
-import { fields, integer, items, pick, stringMap, text, textOrNone, timeMs } from "./json.ts";
 import type { ObjectMeta } from "./types.ts";
 
 /** @param keep names of the labels to cache, or `all` to cache all labels and annotations */

@@ -1,6 +1,6 @@
-import { parseAddress } from "../../model/address.ts";
 import { readAttachRequest } from "../../model/attached-service.ts";
-import { isAddressRange } from "../../model/ranges.ts";
+import { parseAddress } from "../../model/network/address.ts";
+import { isAddressRange } from "../../model/network/ranges.ts";
 import { readFailoverPolicy } from "../../model/read-failover.ts";
 import {
   ATTACHED_CLUSTER_LABEL,
@@ -13,6 +13,8 @@ import {
   SOURCE_SERVICE_LABEL,
 } from "../../model/well-known-labels.ts";
 import type { LocalTarget } from "../../resolve/outputs/desired-import-and-service.ts";
+import type { JsonObject, JsonValue } from "../../text/json.ts";
+import { fields, integer, isJsonObject, items, stringMap, text, textOrNone } from "../../text/json.ts";
 import { readConditions } from "./conditions.ts";
 import {
   findOmissions,
@@ -32,7 +34,6 @@ import {
 } from "./decode-external-access.ts";
 import { decodeMeta, internMap, internOrNone, isMarkedManaged, optional, tight } from "./decode-metadata.ts";
 import type { StringInterner } from "./interners.ts";
-import { fields, integer, isJsonObject, items, stringMap, text, textOrNone } from "./json.ts";
 import { packReached, readReached } from "./reached-endpoints.ts";
 import { sliceDigest } from "./slice-content.ts";
 import type {
@@ -41,8 +42,6 @@ import type {
   CrdMetadata,
   EndpointSliceObject,
   FailoverPolicyObject,
-  JsonObject,
-  JsonValue,
   LeaseObject,
   NamespaceObject,
   NodeObject,

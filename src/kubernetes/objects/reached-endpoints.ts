@@ -1,6 +1,6 @@
 import type { Conditions, Endpoint } from "../../model/record.ts";
 import { hashText } from "../../resolve/selection/hash.ts";
-import { fields, items, text } from "./json.ts";
+import { fields, items, text } from "../../text/json.ts";
 import type { EndpointSliceObject } from "./types.ts";
 
 /** The endpoints of a slice that get traffic, by {@link addressKey}. The value is true for a ready endpoint. */

@@ -2,7 +2,7 @@ import { hash } from "node:crypto";
 import { LRUCache } from "lru-cache";
 import type { EndpointPort } from "../../model/record.ts";
 import type { PlannedEndpoint, SlicePlan } from "../../resolve/outputs/plan-slices.ts";
-import { canonicalText, fields, isSameJson } from "./json.ts";
+import { canonicalText, fields, isSameJson } from "../../text/json.ts";
 
 /** An EndpointSlice (discovery.k8s.io/v1) without its metadata. */
 interface SliceContent {

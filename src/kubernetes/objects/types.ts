@@ -2,15 +2,9 @@ import type { AttachRequest, InvalidAttachRequest } from "../../model/attached-s
 import type { FailoverPolicy } from "../../model/failover.ts";
 import type { Endpoint, EndpointPort, IpFamily } from "../../model/record.ts";
 import type { LocalTarget } from "../../resolve/outputs/desired-import-and-service.ts";
+import type { JsonObject, StringMap } from "../../text/json.ts";
 
 /** API objects as the informers cache them, with only the fields that Causeway reads. `decode.ts` creates them. */
-
-export type StringMap = Readonly<Record<string, string>>;
-
-export type JsonValue = null | boolean | number | string | readonly JsonValue[] | JsonObject;
-export interface JsonObject {
-  readonly [key: string]: JsonValue;
-}
 
 interface OwnerReference {
   readonly kind: string;

@@ -1,8 +1,8 @@
 import { LRUCache } from "lru-cache";
 import type { Logger } from "pino";
-import { safeMessage } from "../../model/printable.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import type { Random } from "../../runtime/random.ts";
+import { safeMessage } from "../../text/printable.ts";
 import type { KubeClient } from "../client/client.ts";
 import { collectionPath, EVENTS, objectKey, objectPath } from "../objects/resources.ts";
 import { type ConcurrencyLimiter, URGENT_WAIT } from "./concurrency-limiter.ts";

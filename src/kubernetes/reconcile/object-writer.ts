@@ -1,9 +1,9 @@
 import { LRUCache } from "lru-cache";
 import { DaemonError } from "../../model/errors.ts";
 import type { Clock } from "../../runtime/clock.ts";
+import { fields, text } from "../../text/json.ts";
 import type { KubeClient } from "../client/client.ts";
 import type { ApiResponse } from "../client/response.ts";
-import { fields, text } from "../objects/json.ts";
 import {
   apiVersionOf,
   collectionPath,

@@ -1,5 +1,5 @@
+import { fields, items, text } from "../../text/json.ts";
 import { type ApiResponse, isTransient } from "../client/response.ts";
-import { fields, items, text } from "../objects/json.ts";
 
 export type WriteResult =
   /** `object` is the object as the server stored it, or undefined if the object no longer exists. */

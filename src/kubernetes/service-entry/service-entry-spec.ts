@@ -1,11 +1,11 @@
 import type { ImportedService } from "../../model/imported-service.ts";
-import { isDnsSubdomain, isLabelValue } from "../../model/label-syntax.ts";
 import { type ClusterId, nameOf, namespaceOf } from "../../model/names.ts";
 import type { Port } from "../../model/record.ts";
 import { SERVICE_ACCOUNT_ANNOTATION, SOURCE_CLUSTER_LABEL } from "../../model/well-known-labels.ts";
 import { type WeightedEndpoint, weighEndpoints } from "../../resolve/outputs/weighted-endpoints.ts";
 import { isNodeLocal } from "../../resolve/selection/node-local.ts";
 import { unpacked } from "../../resolve/table/compact-endpoints.ts";
+import { isDnsSubdomain, isLabelValue } from "../../text/label-syntax.ts";
 
 /** `spec` of a ServiceEntry (istio.io/docs/reference/config/networking/service-entry). */
 export interface ServiceEntrySpec {

@@ -1,7 +1,6 @@
-import { familyOf, isEndpointAddress, parseAddress } from "../../model/address.ts";
 import { MAX_EXTERNAL_ADDRESSES } from "../../model/limits.ts";
 import { type ClusterId, isDnsLabel, isPlatformNamespace, serviceName } from "../../model/names.ts";
-import { listText } from "../../model/printable.ts";
+import { familyOf, isEndpointAddress, parseAddress } from "../../model/network/address.ts";
 import type {
   Endpoint,
   ExternalAddresses,
@@ -11,6 +10,7 @@ import type {
   ServiceRecord,
   ServiceType,
 } from "../../model/record.ts";
+import { listText } from "../../text/printable.ts";
 import type {
   EndpointSliceObject,
   ServiceExportObject,

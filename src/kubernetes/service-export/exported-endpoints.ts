@@ -1,15 +1,15 @@
-import { isEndpointAddress } from "../../model/address.ts";
 import type { FittingEndpoints } from "../../model/endpoint-limits.ts";
 import { EndpointSet } from "../../model/endpoint-set.ts";
 import { MAX_PORTS_PER_SERVICE } from "../../model/limits.ts";
 import { byText } from "../../model/names.ts";
-import { listText } from "../../model/printable.ts";
+import { isEndpointAddress } from "../../model/network/address.ts";
 import type { Endpoint, Port, ServiceRecord } from "../../model/record.ts";
 import {
   SERVICE_NAME_LABEL,
   SOURCE_CLUSTER_LABEL,
   SOURCE_SERVICE_LABEL,
 } from "../../model/well-known-labels.ts";
+import { listText } from "../../text/printable.ts";
 import type { EndpointSliceObject, SliceOmission } from "../objects/types.ts";
 import { fittingPorts } from "./exported-ports.ts";
 

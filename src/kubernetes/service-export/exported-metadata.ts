@@ -1,4 +1,3 @@
-import { isDnsSubdomain, isLabelValue, isQualifiedName } from "../../model/label-syntax.ts";
 import {
   MAX_EXPORTED_ANNOTATION_BYTES,
   MAX_EXPORTED_ENTRIES,
@@ -6,11 +5,12 @@ import {
 } from "../../model/limits.ts";
 import { byText } from "../../model/names.ts";
 import { isOutsideTarget, OUTSIDE_TARGETS } from "../../model/outside.ts";
-import { clip, listText } from "../../model/printable.ts";
 import type { ServiceRecord } from "../../model/record.ts";
 import { OUTSIDE_ANNOTATION, OWN_PREFIX, SERVICE_ACCOUNT_ANNOTATION } from "../../model/well-known-labels.ts";
 import { isApplicableKey } from "../../resolve/merge/exportable-metadata.ts";
-import type { StringMap } from "../objects/types.ts";
+import type { StringMap } from "../../text/json.ts";
+import { isDnsSubdomain, isLabelValue, isQualifiedName } from "../../text/label-syntax.ts";
+import { clip, listText } from "../../text/printable.ts";
 
 interface ExportedEntries {
   /** Sorted by key. */

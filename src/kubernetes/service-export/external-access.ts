@@ -1,4 +1,4 @@
-import { parseAddress } from "../../model/address.ts";
+import { parseAddress } from "../../model/network/address.ts";
 import type { ServiceExportState } from "../../model/record.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import type { Informer } from "../informer/informer.ts";

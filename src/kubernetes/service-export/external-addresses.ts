@@ -1,5 +1,5 @@
-import { type Address, addressKey, isEndpointAddress, parseAddress } from "../../model/address.ts";
 import { MAX_EXTERNAL_ADDRESSES } from "../../model/limits.ts";
+import { type Address, addressKey, isEndpointAddress, parseAddress } from "../../model/network/address.ts";
 import type { Endpoint, EndpointPort, ExternalAddresses, Port } from "../../model/record.ts";
 import { hashText } from "../../resolve/selection/hash.ts";
 import type { NodeObject, ServiceExposure } from "../objects/types.ts";

@@ -1,4 +1,4 @@
-import { familyOf } from "../../model/address.ts";
+import { familyOf } from "../../model/network/address.ts";
 import type { Port } from "../../model/record.ts";
 import {
   ISTIO_EXPORT_ANNOTATION,
@@ -9,8 +9,9 @@ import {
   UNUSED_SINCE_ANNOTATION,
 } from "../../model/well-known-labels.ts";
 import type { DesiredService, LocalTarget } from "../../resolve/outputs/desired-import-and-service.ts";
-import { fields, isSameJson, omit, pick } from "../objects/json.ts";
-import type { JsonObject, ServiceObject, StringMap } from "../objects/types.ts";
+import type { JsonObject, StringMap } from "../../text/json.ts";
+import { fields, isSameJson, omit, pick } from "../../text/json.ts";
+import type { ServiceObject } from "../objects/types.ts";
 import type { WritableObject } from "../reconcile/object-writer.ts";
 import { portJson } from "./import-object.ts";
 

@@ -2,8 +2,8 @@ import { isServiceName, namespaceOf, type ServiceName } from "../../model/names.
 import { IMPORT_ANNOTATION, UNUSED_SINCE_ANNOTATION } from "../../model/well-known-labels.ts";
 import type { DesiredService } from "../../resolve/outputs/desired-import-and-service.ts";
 import { derivedServiceName } from "../../resolve/outputs/object-names.ts";
+import { timeMs } from "../../text/json.ts";
 import { decodeService } from "../objects/decode.ts";
-import { timeMs } from "../objects/json.ts";
 import { SERVICES } from "../objects/resources.ts";
 import type { ServiceObject } from "../objects/types.ts";
 import type { ControllerContext } from "../reconcile/controller-context.ts";

@@ -5,11 +5,12 @@ import {
   MANAGED_BY_LABEL,
 } from "../../model/well-known-labels.ts";
 import type { DesiredImport } from "../../resolve/outputs/desired-import-and-service.ts";
+import type { JsonObject, StringMap } from "../../text/json.ts";
+import { fields, isSameJson, items, omit, parseJson, pick, textOrNone } from "../../text/json.ts";
 import type { KindSchema } from "../informer/crds.ts";
 import { pruneFields } from "../objects/crd-schema.ts";
 import { isIpFamily } from "../objects/decode-endpoints.ts";
-import { fields, isSameJson, items, omit, parseJson, pick, textOrNone } from "../objects/json.ts";
-import type { JsonObject, ServiceImportObject, StringMap } from "../objects/types.ts";
+import type { ServiceImportObject } from "../objects/types.ts";
 import type { WritableObject } from "../reconcile/object-writer.ts";
 
 /** The fields of `spec` that the daemon writes. Other fields, such as those of a newer CRD, are kept. */

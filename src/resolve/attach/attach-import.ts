@@ -7,9 +7,9 @@ import type {
   PolicyTier,
 } from "../../model/imported-service.ts";
 import { type ClusterId, nameOf } from "../../model/names.ts";
-import { listText } from "../../model/printable.ts";
 import type { Endpoint, Port } from "../../model/record.ts";
 import { ATTACH_CLUSTERS_ANNOTATION } from "../../model/well-known-labels.ts";
+import { listText } from "../../text/printable.ts";
 import { memoizeByPorts } from "../merge/merge-ports.ts";
 import type { AttachmentProblem } from "../report/attachment-report.ts";
 import { MAX_NAMED, sourceText } from "../report/failover-text.ts";

@@ -1,7 +1,7 @@
 import type { AttachRequest } from "../../model/attached-service.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import { byText, type ClusterId, type ServiceName } from "../../model/names.ts";
-import { listText } from "../../model/printable.ts";
+import { listText } from "../../text/printable.ts";
 import type { AttachmentProblem, AttachmentReport } from "../report/attachment-report.ts";
 import { usesOnlyFailedEndpoints, whyNotServed } from "../report/availability.ts";
 import { MAX_NAMED, percent } from "../report/failover-text.ts";

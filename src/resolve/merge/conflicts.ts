@@ -1,7 +1,7 @@
 import type { Conflict, ConflictReason } from "../../model/imported-service.ts";
-import { clip, escapeText } from "../../model/printable.ts";
 import type { Port, ServiceRecord } from "../../model/record.ts";
 import { timeText } from "../../runtime/format-time.ts";
+import { clip, escapeText } from "../../text/printable.ts";
 import { hasSameFamilies } from "./ip-families.ts";
 import { type DroppedPort, portsKey } from "./merge-ports.ts";
 import type { Exporter } from "./precedence.ts";

@@ -1,6 +1,6 @@
-import { familyOf } from "../../model/address.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import type { ClusterId } from "../../model/names.ts";
+import { familyOf } from "../../model/network/address.ts";
 import type { IpFamily, ServiceRecord, ServiceType } from "../../model/record.ts";
 import type { Exporter } from "./precedence.ts";
 

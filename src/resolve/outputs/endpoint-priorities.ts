@@ -1,7 +1,7 @@
 import { DEFAULT_WEIGHT } from "../../model/failover.ts";
-import { formatHostPort, type HostPort } from "../../model/host-port.ts";
 import type { ImportedCluster, ImportedEndpoint, ImportedService } from "../../model/imported-service.ts";
 import type { ClusterId } from "../../model/names.ts";
+import { formatHostPort, type HostPort } from "../../model/network/host-port.ts";
 import { type IpFamily, isDraining, type Port } from "../../model/record.ts";
 import { PRIORITY_USES, type PriorityUse } from "../../model/xds.ts";
 import { pickSome } from "../selection/weighted-sample.ts";

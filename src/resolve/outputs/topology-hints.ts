@@ -1,7 +1,7 @@
 import type { Failover } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
-import { isLabelValue } from "../../model/label-syntax.ts";
 import type { Endpoint, IpFamily } from "../../model/record.ts";
+import { isLabelValue } from "../../text/label-syntax.ts";
 import { asksForZones } from "../selection/default-routes.ts";
 import { isOtherRegion } from "../selection/locality.ts";
 import { portSplitter } from "./split-by-port.ts";

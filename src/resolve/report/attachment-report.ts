@@ -1,6 +1,6 @@
 import { type ClusterId, isServiceName, nameOf, type ServiceName } from "../../model/names.ts";
-import { listText } from "../../model/printable.ts";
 import type { ProblemCode } from "../../model/problems.ts";
+import { listText } from "../../text/printable.ts";
 import { MAX_NAMED } from "./failover-text.ts";
 
 /** Something that does not work as the annotations of a Service ask. The message is one sentence. */

@@ -1,7 +1,7 @@
 import type { ImportedService } from "../../model/imported-service.ts";
 import { byText } from "../../model/names.ts";
-import { listText } from "../../model/printable.ts";
 import type { Endpoint } from "../../model/record.ts";
+import { listText } from "../../text/printable.ts";
 import { samplesOf } from "../table/compact-endpoints.ts";
 import { hasFamily, isElsewhere, isUndisturbed, whyNotServed } from "./availability.ts";
 import { activeText, causeText, leftOutText, MAX_NAMED } from "./failover-text.ts";

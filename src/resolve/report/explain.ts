@@ -2,9 +2,9 @@ import type { ImportedCluster, ImportedEndpoint, ImportedService } from "../../m
 import { type ClusterId, namespaceOf } from "../../model/names.ts";
 import type { OutsideName } from "../../model/outside.ts";
 import { PATH_TEXTS, type PathView } from "../../model/path.ts";
-import { listText } from "../../model/printable.ts";
 import { type ExternalAddresses, isDraining, type PodCount } from "../../model/record.ts";
 import type { ExplainedTarget } from "../../model/xds.ts";
+import { listText } from "../../text/printable.ts";
 import { type PlannedEndpoint, planSlices } from "../outputs/plan-slices.ts";
 import { isEligible } from "../selection/cluster-eligibility.ts";
 import { ONE_TIER } from "../selection/effective-policy.ts";

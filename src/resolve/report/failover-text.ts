@@ -1,8 +1,8 @@
 import type { FailoverSource, TierCluster, TierState, TrafficRoute } from "../../model/failover.ts";
 import type { Eligibility, ImportedCluster, ImportedService } from "../../model/imported-service.ts";
 import { byText, type ClusterId } from "../../model/names.ts";
-import { listText } from "../../model/printable.ts";
 import { timeText } from "../../runtime/format-time.ts";
+import { listText } from "../../text/printable.ts";
 import { isEligible } from "../selection/cluster-eligibility.ts";
 import { ONE_TIER } from "../selection/effective-policy.ts";
 

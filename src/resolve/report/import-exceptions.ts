@@ -6,7 +6,7 @@ import {
 } from "../../model/import-report.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import { byText, type ClusterId, nameOf, namespaceOf, type ServiceName } from "../../model/names.ts";
-import { toPrintable } from "../../model/printable.ts";
+import { toPrintable } from "../../text/printable.ts";
 import { samplesOf } from "../table/compact-endpoints.ts";
 
 /** Limits for each namespace, so that one tenant cannot fill the report. */

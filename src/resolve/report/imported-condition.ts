@@ -1,6 +1,6 @@
 import { IMPORT_EXCEPTIONS, type ImportException } from "../../model/import-report.ts";
 import type { ClusterId } from "../../model/names.ts";
-import { listText } from "../../model/printable.ts";
+import { listText } from "../../text/printable.ts";
 
 const NOT_REPORTED = {
   pending: "not reported yet",

@@ -1,7 +1,7 @@
 import type { FailoverPolicy, TrafficRoute } from "../../model/failover.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import { byText, type ClusterId, nameOf, namespaceOf } from "../../model/names.ts";
-import { listText } from "../../model/printable.ts";
+import { listText } from "../../text/printable.ts";
 import type { DesiredCondition } from "../outputs/desired-import-and-service.ts";
 import { isNodeLocal } from "../selection/node-local.ts";
 import { isServed, whyNotServed } from "./availability.ts";

@@ -1,6 +1,6 @@
 import type { TierCluster, TierState, TrafficRoute } from "../../model/failover.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
-import { listText } from "../../model/printable.ts";
+import { listText } from "../../text/printable.ts";
 import { isNodeLocal } from "../selection/node-local.ts";
 import { percentText } from "./failover-text.ts";
 

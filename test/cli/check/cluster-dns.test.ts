@@ -1,9 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { judgeClusterDns } from "../../../src/cli/check/cluster-dns.ts";
-import type { KubeObject } from "../../../src/cli/kubectl.ts";
-import type { ZoneForwarding } from "../../../src/model/zone-forwarding.ts";
-import { coreDns, DAEMON, DnsObjects, daemonSettings, kubeDns, mainBlock } from "../cluster-dns/platforms.ts";
+import type { ZoneForwarding } from "../../../src/model/network/zone-forwarding.ts";
+import type { KubeObject } from "../../../src/setup/object-types.ts";
+import {
+  coreDns,
+  DAEMON,
+  DnsObjects,
+  daemonSettings,
+  kubeDns,
+  mainBlock,
+} from "../../setup/cluster-dns/platforms.ts";
 
 const forwardingTo = (address: string) => mainBlock(".:53", `forward clusterset.local ${address}`);
 const CONFIGURED = coreDns(forwardingTo(DAEMON));

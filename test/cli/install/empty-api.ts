@@ -1,11 +1,11 @@
 import { writeFileSync } from "node:fs";
 import { createAuthority } from "../../../src/certificates/authority.ts";
-import { secretPath } from "../../../src/cli/install/certificate-secrets.ts";
-import type { ConfigMap } from "../../../src/cli/install/object-types.ts";
-import { NAMESPACE } from "../../../src/cli/kubectl.ts";
-import { ObjectApi } from "../../../src/cli/object-api.ts";
-import { connectInPod } from "../../../src/cli/pod-client.ts";
+import { secretPath } from "../../../src/controllers/certificate/secrets.ts";
 import { type ApiServer, startApiServer } from "../../../src/embedded-kubernetes/api/server.ts";
+import { NAMESPACE } from "../../../src/setup/deploy-files.ts";
+import { ObjectApi } from "../../../src/setup/object-api.ts";
+import type { ConfigMap } from "../../../src/setup/object-types.ts";
+import { connectInPod } from "../../../src/setup/pod-client.ts";
 
 /** Starts an embedded API server without CRDs, and writes `CONTEXT.kubeconfig` into the folder. */
 export async function startEmptyApi(

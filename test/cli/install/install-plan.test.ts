@@ -2,8 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type InstallOptions, planInstallation } from "../../../src/cli/install/install-plan.ts";
 import { CERTIFICATE_CRD, type Installation } from "../../../src/cli/install/installation.ts";
-import type { Deployment } from "../../../src/cli/install/object-types.ts";
-import type { KubeObject } from "../../../src/cli/kubectl.ts";
+import type { Deployment, KubeObject } from "../../../src/setup/object-types.ts";
 
 const EMPTY: Installation = {
   kubernetesVersion: "v1.34.3",

@@ -3,8 +3,9 @@ import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { after, test } from "node:test";
 import { planInstallation } from "../../../src/cli/install/install-plan.ts";
-import { type KubeObject, NAMESPACE } from "../../../src/cli/kubectl.ts";
 import { MANAGED_BY, MANAGED_BY_LABEL } from "../../../src/model/well-known-labels.ts";
+import { NAMESPACE } from "../../../src/setup/deploy-files.ts";
+import type { KubeObject } from "../../../src/setup/object-types.ts";
 import { causeway } from "../../support/run-command.ts";
 import { startEmptyApi } from "./empty-api.ts";
 

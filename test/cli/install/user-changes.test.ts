@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { keepUserChanges } from "../../../src/cli/install/user-changes.ts";
-import type { KubeObject } from "../../../src/cli/kubectl.ts";
+import type { KubeObject } from "../../../src/setup/object-types.ts";
 
 function deployment(spec: object): KubeObject {
   return { apiVersion: "apps/v1", kind: "Deployment", metadata: { name: "causeway" }, spec };

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { memberOf } from "../../../src/cli/install/members.ts";
 import { type ConnectionView, judgeConnections } from "../../../src/cli/join/join-connections.ts";
+import { memberOf } from "../../../src/setup/members.ts";
 
 function view(cluster: string, peer: string, verdict: string, isAnswered: boolean): ConnectionView {
   const address = `${peer}.example:7300`;

@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { connectKubernetes } from "../../../src/kubernetes/client/client.ts";
-import { fields, items, text } from "../../../src/kubernetes/objects/json.ts";
 import { systemClock } from "../../../src/runtime/clock.ts";
+import { fields, items, text } from "../../../src/text/json.ts";
 import { silentLog } from "../../support/silent-log.ts";
 import { useKubectl } from "../cluster.ts";
 

@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { resolve } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
-import { INSTALL_FILES } from "../../../src/cli/install/deploy-files.ts";
 import { readConfig } from "../../../src/config/read-config.ts";
+import { INSTALL_FILES } from "../../../src/setup/deploy-files.ts";
 import {
   type Manifest,
   parseManifests,

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { queryDns } from "../../../src/dns/dns-client.ts";
-import type { HostPort } from "../../../src/model/host-port.ts";
+import type { HostPort } from "../../../src/model/network/host-port.ts";
 import { type ReferenceServer, startCorefile } from "../../dns/reference/servers.ts";
 import { buildCoreDnsVersion } from "./coredns-versions.ts";
 

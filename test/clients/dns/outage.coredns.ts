@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { createServer } from "node:net";
 import { before, describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { HostPort } from "../../../src/model/host-port.ts";
+import type { HostPort } from "../../../src/model/network/host-port.ts";
 import { decode } from "../../dns/decode.ts";
 import { UdpClient } from "../../dns/raw-clients.ts";
 import { serveServices, update } from "../../dns/server-under-test.ts";

@@ -8,8 +8,11 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { queryDns } from "../../../src/dns/dns-client.ts";
 import { PodResolver } from "../../../src/dns/pod-resolver.ts";
-import type { HostPort } from "../../../src/model/host-port.ts";
-import { reverseName } from "../../../src/model/reverse-zones.ts";
+import type { HostPort } from "../../../src/model/network/host-port.ts";
+import { reverseName } from "../../../src/model/network/reverse-zones.ts";
+import { buildProgram } from "../../cluster/programs/build.ts";
+import { serveServices } from "../../dns/server-under-test.ts";
+import { clusterSetIp, headless } from "../../dns/services.ts";
 import {
   coreDns,
   DAEMON,
@@ -19,10 +22,7 @@ import {
   NODE_CACHE,
   nodeCache,
   PLATFORMS,
-} from "../../cli/cluster-dns/platforms.ts";
-import { buildProgram } from "../../cluster/programs/build.ts";
-import { serveServices } from "../../dns/server-under-test.ts";
-import { clusterSetIp, headless } from "../../dns/services.ts";
+} from "../../setup/cluster-dns/platforms.ts";
 import { until } from "../../support/until.ts";
 
 const program = await buildProgram("coredns", undefined, console.log, new AbortController().signal);

@@ -7,8 +7,8 @@ import { tmpdir } from "node:os";
 import { dirname } from "node:path";
 import { test } from "node:test";
 import { Kubectl, readApi } from "../../../src/cli/kubectl.ts";
-import { METADATA_ONLY } from "../../../src/cli/object-api.ts";
 import { SERVICES } from "../../../src/kubernetes/objects/resources.ts";
+import { METADATA_ONLY } from "../../../src/setup/object-api.ts";
 import { findKubectl } from "../kubectl.ts";
 
 process.env.PATH = `${dirname(await findKubectl())}:${process.env.PATH}`;

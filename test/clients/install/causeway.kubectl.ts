@@ -6,11 +6,8 @@ import { writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { parse, stringify } from "yaml";
 import { openAuthority } from "../../../src/certificates/authority.ts";
-import { fingerprints } from "../../../src/cli/install/ca-fingerprints.ts";
-import { CA_OVERLAP_MS } from "../../../src/cli/install/certificate-controller.ts";
-import type { Member } from "../../../src/cli/install/members.ts";
-import type { ConfigMap } from "../../../src/cli/install/object-types.ts";
 import { Kubectl } from "../../../src/cli/kubectl.ts";
+import { CA_OVERLAP_MS } from "../../../src/controllers/certificate/certificate-controller.ts";
 import { seedExample } from "../../../src/demo/seed.ts";
 import { timestamp } from "../../../src/kubernetes/objects/conditions.ts";
 import {
@@ -21,6 +18,9 @@ import {
   SERVICES,
 } from "../../../src/kubernetes/objects/resources.ts";
 import { parseClusterId } from "../../../src/model/names.ts";
+import { fingerprints } from "../../../src/setup/ca-fingerprints.ts";
+import type { Member } from "../../../src/setup/members.ts";
+import type { ConfigMap } from "../../../src/setup/object-types.ts";
 import { readSecret } from "../../cli/install/empty-api.ts";
 import { eventually } from "../../support/eventually.ts";
 import { causeway } from "../../support/run-command.ts";

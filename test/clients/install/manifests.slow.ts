@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ConfigMap, Service } from "../../../src/cli/install/object-types.ts";
+import type { ConfigMap, Service } from "../../../src/setup/object-types.ts";
 import { eventually } from "../../support/eventually.ts";
 import { runInShell } from "../documents.ts";
 import { CORE, COREDNS, COREFILE, useEmptyClusters } from "./empty-clusters.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { DEPLOY_FOLDER } from "../../../src/cli/install/deploy-files.ts";
+import { DEPLOY_FOLDER } from "../../../src/setup/deploy-files.ts";
 import { RUNBOOKS } from "../../deploy/runbooks.ts";
 import { eventually } from "../../support/eventually.ts";
 import { causeway } from "../../support/run-command.ts";

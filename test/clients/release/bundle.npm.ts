@@ -7,7 +7,7 @@ import { before, test } from "node:test";
 import { writeBundle } from "../../../deploy/release/bundle.ts";
 import { IMAGE_CONFIG, IMAGE_LABELS } from "../../../deploy/release/image.ts";
 import { PROJECT, runTool } from "../../../deploy/release/project.ts";
-import { parseHostPort } from "../../../src/model/host-port.ts";
+import { parseHostPort } from "../../../src/model/network/host-port.ts";
 import { dig, exportService, openDemoClusters, status } from "../../daemon/demo-clusters.ts";
 import { eventually } from "../../support/eventually.ts";
 import { AdsClient } from "../../xds/ads-client.ts";

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
-import { blockLines } from "../../../src/cli/cluster-dns/own-blocks.ts";
-import { templateFor } from "../../../src/cli/cluster-dns/plan-coredns.ts";
-import { reverseZonesOf } from "../../../src/model/reverse-zones.ts";
+import { reverseZonesOf } from "../../../src/model/network/reverse-zones.ts";
+import { blockLines } from "../../../src/setup/cluster-dns/own-blocks.ts";
+import { templateFor } from "../../../src/setup/cluster-dns/plan-coredns.ts";
 import { versionOf } from "../programs/programs.ts";
 import { waitFor } from "../wait.ts";
 import { DAEMON_DNS_PORT } from "./daemon.ts";

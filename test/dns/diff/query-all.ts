@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
-import type { HostPort } from "../../../src/model/host-port.ts";
+import type { HostPort } from "../../../src/model/network/host-port.ts";
 import { TcpClient, UdpClient } from "../raw-clients.ts";
 import type { TestQuery } from "./questions.ts";
 

@@ -1,5 +1,5 @@
-import type { HostPort } from "../../../src/model/host-port.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
+import type { HostPort } from "../../../src/model/network/host-port.ts";
 import type { Pick } from "../fuzz/mutation.ts";
 import { ClusterApi } from "../reference/cluster-api.ts";
 import type { ReferencePrograms } from "../reference/programs.ts";

@@ -10,7 +10,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { stringify } from "yaml";
 
 import { queryDns } from "../../../src/dns/dns-client.ts";
-import type { HostPort } from "../../../src/model/host-port.ts";
+import type { HostPort } from "../../../src/model/network/host-port.ts";
 import type { ReferencePrograms } from "./programs.ts";
 
 /** Another DNS server, in a separate process on loopback. */

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { after, before, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import type { DnsServer } from "../../../src/dns/server.ts";
-import type { HostPort } from "../../../src/model/host-port.ts";
+import type { HostPort } from "../../../src/model/network/host-port.ts";
 import { until } from "../../support/until.ts";
 import { decode } from "../decode.ts";
 import { framed, TcpClient, UdpClient } from "../raw-clients.ts";

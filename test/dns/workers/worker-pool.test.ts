@@ -12,7 +12,7 @@ import { DnsServer } from "../../../src/dns/server.ts";
 import { hostsOfInterfaces } from "../../../src/dns/sockets/host-addresses.ts";
 import { loadLibc } from "../../../src/dns/sockets/libc.ts";
 import { DaemonError } from "../../../src/model/errors.ts";
-import type { HostPort } from "../../../src/model/host-port.ts";
+import type { HostPort } from "../../../src/model/network/host-port.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 import { addressesIn, decode } from "../decode.ts";
 import { framed, TcpClient, UdpClient } from "../raw-clients.ts";

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fields, items, text } from "../../../src/kubernetes/objects/json.ts";
-import type { JsonObject } from "../../../src/kubernetes/objects/types.ts";
 import { MAX_ATTACHED_PER_IMPORT } from "../../../src/model/attached-service.ts";
 import { type ClusterId, parseServiceName } from "../../../src/model/names.ts";
 import type { ServiceRecord } from "../../../src/model/record.ts";
+import type { JsonObject } from "../../../src/text/json.ts";
+import { fields, items, text } from "../../../src/text/json.ts";
 import { CART, EAST, makeEndpoint, makeState, NORTH, WEST } from "../../resolve/builders.ts";
 import { type Json, status } from "../memory-api.ts";
 import {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fields } from "../../../src/kubernetes/objects/json.ts";
+import { fields } from "../../../src/text/json.ts";
 import type { Json } from "../memory-api.ts";
 import { status } from "../memory-api.ts";
 import { CRDS, MEMBERS, World } from "../world.ts";

@@ -5,7 +5,7 @@ import {
   CLUSTERSET_PROPERTY,
   membershipOf,
 } from "../../../src/kubernetes/clusterset-member/cluster-property-controller.ts";
-import { fields } from "../../../src/kubernetes/objects/json.ts";
+import { fields } from "../../../src/text/json.ts";
 import { EAST, NORTH, WEST } from "../../resolve/builders.ts";
 import { type MemoryApi, status } from "../memory-api.ts";
 import { CRDS, memberView, World } from "../world.ts";

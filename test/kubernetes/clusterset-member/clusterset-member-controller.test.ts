@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fields, items, text } from "../../../src/kubernetes/objects/json.ts";
 import type { MemberRecord, Refusal } from "../../../src/model/member.ts";
 import type { ProblemCode } from "../../../src/model/problems.ts";
+import { fields, items, text } from "../../../src/text/json.ts";
 import { EAST, NORTH, WEST } from "../../resolve/builders.ts";
 import { type Json, status } from "../memory-api.ts";
 import { CRDS, conditionOf, HEAD, MEMBERS, memberView, World } from "../world.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { memberStatus } from "../../../src/kubernetes/clusterset-member/member-status.ts";
 import { headJson } from "../../../src/kubernetes/clusterset-member/stored-head.ts";
-import { items, text } from "../../../src/kubernetes/objects/json.ts";
+import { items, text } from "../../../src/text/json.ts";
 import { EAST, WEST } from "../../resolve/builders.ts";
 import { memberView } from "../world.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fields, isSameJson } from "../../../src/kubernetes/objects/json.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
+import { fields, isSameJson } from "../../../src/text/json.ts";
 import { CART, EAST, makeEndpoint, makeState, NORTH, WEST } from "../../resolve/builders.ts";
 import * as fc from "../../support/fast-check.ts";
 import { backendsIn, backendsOf, CiliumBackends, serviceOf } from "../cilium.ts";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fields, items, text } from "../../../src/kubernetes/objects/json.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
 import type { Port, ServiceExportState } from "../../../src/model/record.ts";
 import { SOURCE_CLUSTER_LABEL } from "../../../src/model/well-known-labels.ts";
+import { fields, items, text } from "../../../src/text/json.ts";
 import { CART, EAST, HTTP, makeEndpoint, makeState, NORTH, WEST } from "../../resolve/builders.ts";
 import { backendsIn } from "../cilium.ts";
 import { type MemoryFault, status } from "../memory-api.ts";

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { StringMap } from "../../../src/kubernetes/objects/types.ts";
 import {
   SERVICE_NAME_LABEL,
   SLICE_MANAGED_BY_LABEL,
   SOURCE_SERVICE_LABEL,
 } from "../../../src/model/well-known-labels.ts";
+import type { StringMap } from "../../../src/text/json.ts";
 import { CART, EAST, HTTP, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
 import { EXPORTS, IMPORTS, SLICES, World } from "../world.ts";
 

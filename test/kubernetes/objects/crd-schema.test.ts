@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { prune } from "../../../src/embedded-kubernetes/api/schema/prune.ts";
 import { pruneFields, readCrdSchema } from "../../../src/kubernetes/objects/crd-schema.ts";
-import type { JsonObject } from "../../../src/kubernetes/objects/types.ts";
+import type { JsonObject } from "../../../src/text/json.ts";
 
 const text = { type: "string" };
 const SCHEMA = {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { text } from "../../../src/kubernetes/objects/json.ts";
 import type { Endpoint } from "../../../src/model/record.ts";
+import { text } from "../../../src/text/json.ts";
 import { makeEndpoint, makeState, NORTH, WEST } from "../../resolve/builders.ts";
 import { status } from "../memory-api.ts";
 import { conditionOf, SLICES, World } from "../world.ts";

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { memberStatus } from "../../../src/kubernetes/clusterset-member/member-status.ts";
-import type { ClusterSetMemberObject, JsonObject } from "../../../src/kubernetes/objects/types.ts";
+import type { ClusterSetMemberObject } from "../../../src/kubernetes/objects/types.ts";
 import { readRestoredMember } from "../../../src/kubernetes/restore/restored-member.ts";
+import type { JsonObject } from "../../../src/text/json.ts";
 import { WEST } from "../../resolve/builders.ts";
 import { memberView } from "../world.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fields, items } from "../../../src/kubernetes/objects/json.ts";
+import { fields, items } from "../../../src/text/json.ts";
 import { CART, HTTP, makeEndpoint, makeState, NORTH, WEST } from "../../resolve/builders.ts";
 import { type MemoryApi, status } from "../memory-api.ts";
 import { CRDS, labelsOf, SLICES, World } from "../world.ts";

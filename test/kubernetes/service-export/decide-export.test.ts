@@ -9,9 +9,12 @@ import { createStringInterner } from "../../../src/kubernetes/objects/interners.
 import type { EndpointSliceObject } from "../../../src/kubernetes/objects/types.ts";
 import { decideExport, type ExportDecision } from "../../../src/kubernetes/service-export/decide-export.ts";
 import type { ExternalAddresses, ServiceExportState, ServiceRecord } from "../../../src/model/record.ts";
-import { decodeEndpoints, encodeEndpoints } from "../../../src/wire/endpoints-record.ts";
 import { Interner } from "../../../src/wire/interner.ts";
-import { decodeService as decodeServiceRecord, encodeService } from "../../../src/wire/service-record.ts";
+import { decodeEndpoints, encodeEndpoints } from "../../../src/wire/services/endpoints-record.ts";
+import {
+  decodeService as decodeServiceRecord,
+  encodeService,
+} from "../../../src/wire/services/service-record.ts";
 import { EAST } from "../../resolve/builders.ts";
 import * as fc from "../../support/fast-check.ts";
 

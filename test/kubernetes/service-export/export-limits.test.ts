@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { text } from "../../../src/kubernetes/objects/json.ts";
 import { STORE_LIMITS, Store } from "../../../src/store/store.ts";
+import { text } from "../../../src/text/json.ts";
 import { EAST } from "../../resolve/builders.ts";
 import { headOver } from "../../store/builders.ts";
 import { conditionOf, EXPORTS, World } from "../world.ts";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { text } from "../../../src/kubernetes/objects/json.ts";
 import type { ImportException } from "../../../src/model/import-report.ts";
 import type { MemberRecord, PeerState } from "../../../src/model/member.ts";
 import { type ClusterId, parseClusterId } from "../../../src/model/names.ts";
+import { text } from "../../../src/text/json.ts";
 import { EAST, NORTH, WEST } from "../../resolve/builders.ts";
 import { conditionOf, EXPORTS, memberView, SLICES, World } from "../world.ts";
 

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fields, items, text } from "../../../src/kubernetes/objects/json.ts";
 import type { Condition } from "../../../src/kubernetes/objects/types.ts";
 import { transitions } from "../../../src/kubernetes/service-export/export-status-controller.ts";
 import { CRD_REMOVAL_GRACE_MS } from "../../../src/model/limits.ts";
 import { byText } from "../../../src/model/names.ts";
+import { fields, items, text } from "../../../src/text/json.ts";
 import { CART, EAST, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
 import { type Json, type MemoryApi, status } from "../memory-api.ts";
 import {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fields, items, text } from "../../../src/kubernetes/objects/json.ts";
 import { parseServiceName } from "../../../src/model/names.ts";
+import { fields, items, text } from "../../../src/text/json.ts";
 import { CART, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
 import { type MemoryRequest, status } from "../memory-api.ts";
 import { addressesOf, annotationsOf, IMPORTS, World } from "../world.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fields, items } from "../../../src/kubernetes/objects/json.ts";
+import { fields, items } from "../../../src/text/json.ts";
 import { EAST, HTTP, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
 import { type Json, status } from "../memory-api.ts";
 import {

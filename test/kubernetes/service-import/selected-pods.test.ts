@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fields, isSameJson, items, omit, text } from "../../../src/kubernetes/objects/json.ts";
+import { fields, isSameJson, items, omit, text } from "../../../src/text/json.ts";
 import { CART, EAST, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
 import { OldCiliumBackends, SlicesByName } from "../cilium.ts";
 import { status } from "../memory-api.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fields, items, omit, text } from "../../../src/kubernetes/objects/json.ts";
+import { fields, items, omit, text } from "../../../src/text/json.ts";
 import { CART, EAST, HTTP, makeEndpoint, makeState, NORTH, WEST } from "../../resolve/builders.ts";
 import { type Json, type MemoryApi, status } from "../memory-api.ts";
 import {

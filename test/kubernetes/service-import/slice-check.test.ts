@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fields, items } from "../../../src/kubernetes/objects/json.ts";
-import type { JsonObject } from "../../../src/kubernetes/objects/types.ts";
 import type { Endpoint } from "../../../src/model/record.ts";
+import type { JsonObject } from "../../../src/text/json.ts";
+import { fields, items } from "../../../src/text/json.ts";
 import { makeEndpoint, makeState, NORTH, WEST } from "../../resolve/builders.ts";
 import { status } from "../memory-api.ts";
 import { DERIVED, SLICES, World } from "../world.ts";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { sortEndpoints } from "../../../src/model/address.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import { type ClusterId, parseClusterId, parseServiceName } from "../../../src/model/names.ts";
+import { sortEndpoints } from "../../../src/model/network/address.ts";
 import type { Endpoint, ServiceExportState } from "../../../src/model/record.ts";
 import {
   type PlannedEndpoint,

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseClusterId, serviceName } from "../../../src/model/names.ts";
 import { ImportExceptions } from "../../../src/resolve/report/import-exceptions.ts";
-import { decodeImports, encodeImports } from "../../../src/wire/imports-record.ts";
+import { decodeImports, encodeImports } from "../../../src/wire/services/imports-record.ts";
 import { EAST, makeState, resolve, WEST } from "../builders.ts";
 
 const FROM_BOTH = resolve([makeState(EAST), makeState(WEST)]);

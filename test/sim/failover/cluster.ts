@@ -1,7 +1,5 @@
 import assert from "node:assert/strict";
 import type { ApiRequest, KubeClient } from "../../../src/kubernetes/client/client.ts";
-import { fields, isSameJson, items, text } from "../../../src/kubernetes/objects/json.ts";
-import type { JsonObject } from "../../../src/kubernetes/objects/types.ts";
 import { nameOf, namespaceOf, type ServiceName } from "../../../src/model/names.ts";
 import type { Endpoint, IpFamily } from "../../../src/model/record.ts";
 import {
@@ -12,6 +10,8 @@ import {
   SOURCE_CLUSTER_LABEL,
 } from "../../../src/model/well-known-labels.ts";
 import type { Clock } from "../../../src/runtime/clock.ts";
+import type { JsonObject } from "../../../src/text/json.ts";
+import { fields, isSameJson, items, text } from "../../../src/text/json.ts";
 import { backendsIn, CiliumBackends, SlicesByName } from "../../kubernetes/cilium.ts";
 import { type Json, MemoryApi } from "../../kubernetes/memory-api.ts";
 import { CRDS, crd, EXPORTS, IMPORTS, MEMBERS, SLICES } from "../../kubernetes/world.ts";

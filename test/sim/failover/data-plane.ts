@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { familyOf } from "../../../src/model/address.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
+import { familyOf } from "../../../src/model/network/address.ts";
 import { explain } from "../../../src/resolve/report/explain.ts";
 
 // Compares the ready backends that a data plane reads with the addresses that `/explain` calls chosen.

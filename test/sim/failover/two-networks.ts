@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { fields } from "../../../src/kubernetes/objects/json.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
 import { ATTACH_ANNOTATION } from "../../../src/model/well-known-labels.ts";
 import type { Random } from "../../../src/runtime/random.ts";
+import { fields } from "../../../src/text/json.ts";
 import { memberView } from "../../kubernetes/world.ts";
 import { CART, EAST, HTTP, makeEndpoint, WEST } from "../../resolve/builders.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";

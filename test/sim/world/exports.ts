@@ -1,6 +1,6 @@
-import { sortEndpoints } from "../../../src/model/address.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
 import { parseServiceName } from "../../../src/model/names.ts";
+import { sortEndpoints } from "../../../src/model/network/address.ts";
 import type { Endpoint, ServiceExportState } from "../../../src/model/record.ts";
 
 /** The port and the endpoints of one service in a simulated cluster. */

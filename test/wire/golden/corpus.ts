@@ -2,11 +2,11 @@ import { parseClusterId, parseServiceName } from "../../../src/model/names.ts";
 import type { Endpoint, ServiceRecord } from "../../../src/model/record.ts";
 import { signHead } from "../../../src/trust/signatures.ts";
 import { type BinaryText, sha256 } from "../../../src/wire/binary.ts";
-import { encodeEndpoints } from "../../../src/wire/endpoints-record.ts";
 import type { Delta, Frame } from "../../../src/wire/frames.ts";
 import { serviceKey } from "../../../src/wire/keys.ts";
 import { encodeMember } from "../../../src/wire/member-record.ts";
-import { encodeService } from "../../../src/wire/service-record.ts";
+import { encodeEndpoints } from "../../../src/wire/services/endpoints-record.ts";
+import { encodeService } from "../../../src/wire/services/service-record.ts";
 import { testIdentity } from "../../support/test-identities.ts";
 
 const EAST = parseClusterId("east");

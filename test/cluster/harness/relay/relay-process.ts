@@ -2,7 +2,7 @@
  * Runs inside a network namespace, and makes its ports available outside as socket files.
  * Usage: node relay-process.ts SOCKET=HOST:PORT …
  */
-import { parseHostPort } from "../../../../src/model/host-port.ts";
+import { parseHostPort } from "../../../../src/model/network/host-port.ts";
 import { startRelay } from "./relay.ts";
 
 for (const argument of process.argv.slice(2)) {

@@ -1,0 +1,61 @@
+import {
+  ANNOTATIONS,
+  type Annotations,
+  CA_SECRET,
+  type SecretRequest,
+  secretPath,
+  TLS_SECRET,
+} from "../../controllers/certificate/secrets.ts";
+import { DaemonError } from "../../model/errors.ts";
+import { METADATA_ONLY } from "../../setup/object-api.ts";
+import { usageError } from "../../setup/usage-error.ts";
+import type { DaemonClient } from "../operate/daemon-client.ts";
+import type { Session } from "../operate/session.ts";
+
+/** @throws DaemonError CONFIG_INVALID if the certificate controller does not manage the Secret */
+export async function readAnnotations(
+  { kubectl, namespace }: DaemonClient,
+  name: string,
+): Promise<Annotations> {
+  const annotations = (await kubectl.api.get(secretPath(name, namespace), METADATA_ONLY))?.metadata
+    .annotations;
+  if (annotations?.[ANNOTATIONS.cluster] !== undefined) return annotations;
+  throw usageError(
+    `This cluster has no Secret ${namespace}/${name} from Deployment causeway-certificate. For cert-manager and your own certificates, see deploy/manual/certificates.md`,
+  );
+}
+
+/** Sends a request to the certificate controller, and returns the annotations after the controller has fulfilled it. */
+export async function sendRequest(
+  session: Session,
+  daemon: DaemonClient,
+  request: SecretRequest,
+): Promise<Annotations> {
+  const name = secretOf(request);
+  const { kubectl, namespace, context } = daemon;
+  await kubectl.api.patch(
+    secretPath(name, namespace),
+    { metadata: { annotations: { [ANNOTATIONS.request]: request } } },
+    METADATA_ONLY,
+  );
+  const isDone = (annotations: Annotations) => annotations[ANNOTATIONS.request] === undefined;
+  const annotations = await session.waitFor(
+    () => readAnnotations(daemon, name),
+    (current) =>
+      isDone(current) ? undefined : `the certificate controller to fulfil the request "${request}"`,
+  );
+  if (isDone(annotations)) return annotations;
+  throw new DaemonError(
+    "API_UNAVAILABLE",
+    `The request "${request}" is still pending after ${session.options.waitTimeoutMs / 1_000} s: see ${session.suggestKubectl(context, "-n", namespace, "logs", "deployment/causeway-certificate")}`,
+  );
+}
+
+/** Describes the change that {@link sendRequest} makes, for `--dry-run`. */
+export function describeRequest(request: SecretRequest, namespace: string): string {
+  return `Would annotate Secret ${namespace}/${secretOf(request)} with ${ANNOTATIONS.request}=${request}`;
+}
+
+function secretOf(request: SecretRequest): string {
+  return request === "renew" ? TLS_SECRET : CA_SECRET;
+}

@@ -1,0 +1,96 @@
+/** The steps of `install` for the cluster's DNS. */
+import type { StatusDocument } from "../../http/status/status-text.ts";
+import { parseHostPort } from "../../model/network/host-port.ts";
+import type { ZoneForwarding } from "../../model/network/zone-forwarding.ts";
+import { type DnsPlan, likelyCauses, stepsOf } from "../../setup/cluster-dns/dns-plan.ts";
+import { applyDnsChanges, type DaemonView, planClusterDns } from "../../setup/cluster-dns/forwarding.ts";
+import { showConfigMap } from "../../setup/cluster-dns/platforms.ts";
+import type { DaemonClient } from "../operate/daemon-client.ts";
+import type { Session } from "../operate/session.ts";
+
+/** The kubelet takes up to 90 s to update a ConfigMap's files, and CoreDNS up to 45 s to reload them. */
+const RELOAD_TIMEOUT_MS = 150_000;
+
+/**
+ * Makes the changes, and prints what is left to do.
+ * @param previous the result of an earlier call, whose messages are not repeated
+ */
+export async function configureDns(
+  session: Session,
+  { context, kubectl: { api }, namespace }: DaemonClient,
+  view: DaemonView,
+  previous?: DnsPlan,
+): Promise<DnsPlan> {
+  const { output } = session;
+  const plan = await planClusterDns(api, namespace, view, session.suggestKubectl(context));
+  await applyDnsChanges(api, plan.changes);
+  for (const { configMap } of plan.changes) output.progress(`- ${showConfigMap(configMap)} changed`);
+  const printed = previous === undefined ? [] : stepsOf(previous);
+  output.progress(...warningLines(stepsOf(plan).filter((step) => !printed.includes(step))));
+  return plan;
+}
+
+/** Waits until the daemon's own queries through the cluster's DNS are answered. */
+export async function verifyDns(session: Session, daemon: DaemonClient, first: DnsPlan): Promise<void> {
+  const { output, options } = session;
+  let status = await readStatus(daemon);
+  // Only the running daemon knows which server pods query.
+  const plan = await configureDns(session, daemon, viewOf(status), first);
+  const isUserNeeded = plan.instructions.length > 0 || plan.requirements.length > 0;
+  const isExpected = ({ state }: ZoneForwarding) =>
+    state === "pending" || (state !== "verified" && !isUserNeeded);
+  if (forwardingOf(status).some(isExpected))
+    status = await session.waitFor(
+      async () => (await readStatus(daemon)) ?? status,
+      (last) =>
+        forwardingOf(last).some(isExpected) ? "the cluster's DNS to load its configuration" : undefined,
+      Math.min(options.waitTimeoutMs, RELOAD_TIMEOUT_MS),
+    );
+  const forwarding = forwardingOf(status);
+  if (isVerified(forwarding)) return output.progress(`✓ ${verifiedText(forwarding)}`);
+  const command = forwarding.length === 0 ? ["verify"] : ["check", "--only", "dns", "--wait"];
+  const reason = forwarding.find((each) => each.reason !== "")?.reason;
+  const printed = [...stepsOf(first), ...stepsOf(plan)];
+  output.progress(
+    ...warningLines([
+      ...likelyCauses(plan).filter((step) => !printed.includes(step)),
+      `No query through the cluster's DNS has reached the daemon yet${reason ? ` (${reason})` : ""}. To test it:\n${session.suggest(daemon.context, ...command)}`,
+    ]),
+  );
+}
+
+/** @returns undefined if no daemon answers */
+export function readStatus(daemon: DaemonClient): Promise<StatusDocument | undefined> {
+  return daemon.status().catch(() => undefined);
+}
+
+export function viewOf(status: StatusDocument | undefined): DaemonView {
+  const server = forwardingOf(status)[0]?.servers[0] ?? "";
+  return {
+    resolver: parseHostPort(server)?.host,
+    zones: status?.dns.zones.length ? status.dns.zones : undefined,
+  };
+}
+
+/** Empty for a daemon whose check is off, or that is older than 0.2.0. */
+export function forwardingOf(status: StatusDocument | undefined): readonly ZoneForwarding[] {
+  return status?.dns.forwarding ?? [];
+}
+
+export function isVerified(forwarding: readonly ZoneForwarding[]): boolean {
+  return forwarding.length > 0 && forwarding.every(({ state }) => state === "verified");
+}
+
+export function verifiedText(forwarding: readonly ZoneForwarding[]): string {
+  const zones = forwarding.map(({ zone }) => zone).join(", ");
+  return `the cluster's DNS server forwards ${zones}: a query through ${forwarding[0]?.servers.join(", ")} reached the daemon`;
+}
+
+export function warningLines(steps: readonly string[]): readonly string[] {
+  return steps.flatMap((step) =>
+    step
+      .trimEnd()
+      .split("\n")
+      .map((line, at) => (at === 0 ? `! ${line}` : `    ${line}`)),
+  );
+}

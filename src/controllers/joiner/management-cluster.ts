@@ -1,0 +1,112 @@
+import { type Logger, pino } from "pino";
+import { connectKubernetes } from "../../kubernetes/client/client.ts";
+import { parseInlineAccount } from "../../kubernetes/client/kubeconfig.ts";
+import { timestamp } from "../../kubernetes/objects/conditions.ts";
+import { DaemonError, messageOf } from "../../model/errors.ts";
+import type { Clock } from "../../runtime/clock.ts";
+import { ObjectApi } from "../../setup/object-api.ts";
+import type { KubeObject } from "../../setup/object-types.ts";
+import { fields, text } from "../../text/json.ts";
+import { listAtMost } from "./list-at-most.ts";
+
+/** A Cluster of Cluster API, with the fields that the joiner reads. The joiner adds Clusters to the clusterset. */
+export interface Cluster extends KubeObject {
+  readonly metadata: KubeObject["metadata"] & { readonly uid?: string; readonly deletionTimestamp?: string };
+  readonly spec?: {
+    readonly paused?: boolean;
+    readonly clusterNetwork?: { readonly pods?: { readonly cidrBlocks?: readonly string[] } };
+  };
+}
+
+const VERSIONS = ["v1beta2", "v1beta1"];
+/** Each cluster has a ClusterSetMember for every cluster, so the joiner's memory grows with the square of the number of clusters. */
+const MAX_CLUSTERS = 128;
+const MAX_MESSAGE_LENGTH = 1_000;
+
+/** Gives access to the Clusters of one namespace, their kubeconfigs and their Events. */
+export class ManagementCluster {
+  readonly namespace: string;
+  readonly #api: ObjectApi;
+  readonly #clock: Clock;
+  readonly #log: Logger;
+
+  constructor(api: ObjectApi, namespace: string, clock: Clock, log: Logger) {
+    this.namespace = namespace;
+    this.#api = api;
+    this.#clock = clock;
+    this.#log = log;
+  }
+
+  /** Throws instead of returning a partial list, because the joiner removes missing Clusters from the clusterset. */
+  async listClusters(labelSelector: string): Promise<readonly Cluster[]> {
+    for (const version of VERSIONS) {
+      const path = `/apis/cluster.x-k8s.io/${version}/namespaces/${this.namespace}/clusters`;
+      const clusters = await listAtMost<Cluster>(this.#api, path, MAX_CLUSTERS, labelSelector);
+      if (clusters !== undefined) return clusters;
+    }
+    throw new DaemonError(
+      "API_REFUSED",
+      "Cluster API is not installed: run the joiner in the management cluster",
+    );
+  }
+
+  /** @returns undefined until Cluster API has written the cluster's kubeconfig */
+  async connect({ metadata }: Cluster): Promise<ObjectApi | undefined> {
+    const name = `${metadata.name}-kubeconfig`;
+    const secret = await this.#api.get(`/api/v1/namespaces/${this.namespace}/secrets/${name}`);
+    if (secret === undefined) return undefined;
+    const account = parseInlineAccount(
+      `in Secret ${name}`,
+      Buffer.from(text(fields(secret.data).value), "base64"),
+      process.env,
+    );
+    return new ObjectApi(
+      await connectKubernetes({ account, clock: this.#clock, log: pino({ enabled: false }) }),
+    );
+  }
+
+  /** Logs a message, and records it as an Event that `kubectl describe cluster` shows. */
+  async report(
+    cluster: Cluster,
+    type: "Normal" | "Warning",
+    reason: string,
+    fullMessage: string,
+  ): Promise<void> {
+    const { name, uid } = cluster.metadata;
+    const message = fullMessage.slice(0, MAX_MESSAGE_LENGTH);
+    if (type === "Normal") this.#log.info({ cluster: name, reason, message }, "cluster changed");
+    else this.#log.warn({ cluster: name, reason, message }, "cluster has a problem");
+    const now = timestamp(this.#clock.wall());
+    const event = {
+      apiVersion: "v1",
+      kind: "Event",
+      metadata: { name: `${name}.${crypto.randomUUID()}` },
+      involvedObject: {
+        apiVersion: cluster.apiVersion,
+        kind: "Cluster",
+        namespace: this.namespace,
+        name,
+        uid,
+      },
+      source: { component: "causeway-joiner" },
+      type,
+      reason,
+      message,
+      firstTimestamp: now,
+      lastTimestamp: now,
+    };
+    try {
+      await this.#api.save(`/api/v1/namespaces/${this.namespace}/events/${event.metadata.name}`, event);
+    } catch (error) {
+      this.#log.warn({ cluster: name, problem: messageOf(error) }, "cannot record an Event");
+    }
+  }
+}
+
+export function isPaused({ metadata, spec }: Cluster): boolean {
+  return spec?.paused === true || metadata.annotations?.["cluster.x-k8s.io/paused"] !== undefined;
+}
+
+export function isDeleting({ metadata }: Cluster): boolean {
+  return metadata.deletionTimestamp !== undefined;
+}

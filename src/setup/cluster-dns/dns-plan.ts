@@ -1,0 +1,79 @@
+import { isInZone, reverseZonesOf } from "../../model/network/reverse-zones.ts";
+import type { ConfigFile } from "./server-blocks.ts";
+
+/** What the cluster's DNS should forward, and where to. */
+export interface Wanted {
+  /** The ClusterIP of Service causeway-dns. */
+  readonly address: string;
+  readonly zones: readonly string[];
+  readonly reverseRanges: readonly string[];
+  /** Addresses and ranges of this cluster's pods and Services. Needed only with `reverseRanges`. */
+  readonly ownRanges: readonly string[];
+  /** The start of a suggested kubectl command, with the flags that select this cluster. */
+  readonly kubectl: string;
+}
+
+export interface DnsChange extends ConfigFile {
+  readonly after: string;
+}
+
+export interface DnsPlan {
+  /** The zones that the configuration does not forward to the daemon before the changes. */
+  readonly missingZones: readonly string[];
+  readonly changes: readonly DnsChange[];
+  /** Steps that the user must take before all zones are forwarded. */
+  readonly instructions: readonly string[];
+  /** What the user must do, or the platform will revert the changes. */
+  readonly warnings: readonly string[];
+  /** What else must be true for a correct configuration to take effect. The objects do not show whether it is. */
+  readonly requirements: readonly string[];
+  /** The address that pods query, if it is neither a Service nor a node cache. The plan is then for the usual server. */
+  readonly unknownResolver?: string | undefined;
+}
+
+export const NOTHING_TO_DO: DnsPlan = {
+  missingZones: [],
+  changes: [],
+  instructions: [],
+  warnings: [],
+  requirements: [],
+};
+export const MANUAL = "see deploy/manual/dns.md";
+
+/**
+ * Returns the reverse zones of the ranges without own addresses, and an instruction for each other range: a forwarded zone hides
+ * the names that its addresses have in the cluster's domain.
+ */
+export function separateReverseZones({ reverseRanges, ownRanges }: Wanted): {
+  readonly zones: readonly string[];
+  readonly refusedZones: readonly string[];
+  readonly instructions: readonly string[];
+} {
+  const findOwn = (range: string) => {
+    const zones = reverseZonesOf([range]);
+    const overlaps = (own: string) => zones.some((zone) => isInZone(own, zone) || isInZone(zone, own));
+    return ownRanges.find((own) => reverseZonesOf([own]).some(overlaps));
+  };
+  const refused = new Map(
+    reverseRanges.map((range) => [range, findOwn(range)] as const).filter(([, own]) => own),
+  );
+  return {
+    zones: reverseZonesOf(reverseRanges.filter((range) => !refused.has(range))),
+    refusedZones: reverseZonesOf([...refused.keys()]),
+    instructions: [...refused].map(
+      ([range, own]) =>
+        `Reverse names of ${range} are not forwarded: this cluster uses ${own}, and its pods or Services would lose their names. List only the ranges of other clusters: ${MANUAL}`,
+    ),
+  };
+}
+
+/** Returns the possible reasons why queries fail although the settings are correct. */
+export function likelyCauses({ requirements, unknownResolver }: DnsPlan): readonly string[] {
+  const unknown = `Pods query ${unknownResolver}, which is neither a Service nor a node cache, and may be another server: ${MANUAL}`;
+  return unknownResolver === undefined ? requirements : [...requirements, unknown];
+}
+
+/** Returns what the user should do after the changes of a plan. */
+export function stepsOf({ changes, instructions, warnings, requirements }: DnsPlan): readonly string[] {
+  return [...instructions, ...warnings, ...(changes.length > 0 ? requirements : [])];
+}

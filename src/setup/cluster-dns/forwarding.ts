@@ -1,0 +1,99 @@
+/** Reads and changes the configuration of a cluster's DNS. */
+import { DNS_SETTINGS } from "../../config/dns-settings.ts";
+import { ENDPOINT_SLICES, NODES, SERVICES } from "../../kubernetes/objects/resources.ts";
+import { familyOf, parseAddress } from "../../model/network/address.ts";
+import { fields, items, text } from "../../text/json.ts";
+import { parseSettings } from "../daemon-settings.ts";
+import type { ObjectApi } from "../object-api.ts";
+import type { ConfigMap, Service } from "../object-types.ts";
+import { usageError } from "../usage-error.ts";
+import { type DnsChange, type DnsPlan, MANUAL, NOTHING_TO_DO, type Wanted } from "./dns-plan.ts";
+import { configMapPath, findClusterDns } from "./find-servers.ts";
+import { planDns } from "./plan-dns.ts";
+import { IMPORTED_KEY } from "./server-blocks.ts";
+
+/** What a running daemon knows better than the objects of the cluster. */
+export interface DaemonView {
+  /** The first name server of its pod. */
+  readonly resolver?: string | undefined;
+  readonly zones?: readonly string[] | undefined;
+}
+
+/** Selects the slices of this cluster's pods. Imported endpoints are in slices of other controllers. */
+const OWN_SLICES = "endpointslice.kubernetes.io/managed-by=endpointslice-controller.k8s.io";
+
+/** Plans the changes that make the cluster's DNS forward the zones and the reverse ranges of the daemon's settings. */
+export async function planClusterDns(
+  api: ObjectApi,
+  namespace: string,
+  view: DaemonView,
+  kubectl: Wanted["kubectl"],
+): Promise<DnsPlan> {
+  const [address, settings, dns] = await Promise.all([
+    readDaemonAddress(api, namespace),
+    readDnsSettings(api, namespace),
+    findClusterDns(api, view.resolver),
+  ]);
+  const { reverseRanges } = settings;
+  const zones = view.zones ?? settings.zones;
+  if (address === undefined) {
+    const instruction = `Service causeway-dns does not exist yet, and DNS needs its address: ${MANUAL}`;
+    return { ...NOTHING_TO_DO, missingZones: zones, instructions: [instruction] };
+  }
+  const ownRanges = reverseRanges.length === 0 ? [] : await listOwnRanges(api);
+  return planDns(dns, { address, zones, reverseRanges, ownRanges, kubectl });
+}
+
+/** Fails if a ConfigMap has changed since the plan was made. */
+export async function applyDnsChanges(api: ObjectApi, changes: readonly DnsChange[]): Promise<void> {
+  for (const [{ metadata }, ofConfigMap] of Map.groupBy(changes, ({ configMap }) => configMap)) {
+    // Other empty files stay: CoreDNS does not start if an `import` or a volume names a missing one.
+    const data = Object.fromEntries(
+      ofConfigMap.map(({ key, after }) => [key, key === IMPORTED_KEY && after === "" ? null : after]),
+    );
+    const { resourceVersion } = metadata;
+    if (resourceVersion === undefined)
+      await api.save(configMapPath(metadata), { apiVersion: "v1", kind: "ConfigMap", metadata, data });
+    else await api.patch(configMapPath(metadata), { metadata: { resourceVersion }, data });
+  }
+}
+
+export async function readDaemonAddress(api: ObjectApi, namespace: string): Promise<string | undefined> {
+  const service = await api.get<Service>(`/api/v1/namespaces/${namespace}/services/causeway-dns`);
+  return service?.spec.clusterIP || undefined;
+}
+
+export async function readDnsSettings(
+  api: ObjectApi,
+  namespace: string,
+): Promise<Record<"zones" | "reverseRanges", readonly string[]>> {
+  const configMap = await api.get<ConfigMap>(configMapPath({ name: "causeway", namespace }));
+  const dns = configMap?.data?.["daemon.yaml"] ? fields(fields(parseSettings(configMap).toJS()).dns) : {};
+  const read = (key: "zones" | "reverseRanges") => {
+    const setting = DNS_SETTINGS[key];
+    if (!dns[key]) return setting.fallback;
+    const parsed = setting.parse(dns[key]);
+    if (parsed.kind === "value") return parsed.value;
+    throw usageError(
+      `dns.${key} in ConfigMap causeway must be ${setting.form}: got ${JSON.stringify(dns[key])}`,
+    );
+  };
+  return { zones: read("zones"), reverseRanges: read("reverseRanges") };
+}
+
+/** Lists the nodes' pod ranges, which many network plugins ignore, and the addresses that have names in the cluster's domain. */
+async function listOwnRanges(api: ObjectApi): Promise<readonly string[]> {
+  const [podRanges, ...addresses] = await Promise.all([
+    api.list(NODES, "", ({ spec }) => items(fields(spec).podCIDRs)),
+    api.list(SERVICES, "", ({ spec }) => items(fields(spec).clusterIPs)),
+    api.list(ENDPOINT_SLICES, OWN_SLICES, ({ endpoints }) =>
+      items(endpoints).flatMap((endpoint) => items(fields(endpoint).addresses)),
+    ),
+  ]);
+  const hosts = addresses
+    .flat(2)
+    .map(text)
+    .filter((address) => parseAddress(address) !== undefined)
+    .map((address) => `${address}/${familyOf(address) === "IPv4" ? 32 : 128}`);
+  return [...podRanges.flat().map(text), ...hosts];
+}

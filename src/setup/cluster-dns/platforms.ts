@@ -1,0 +1,99 @@
+/** What the platforms that manage a cluster's DNS need from the user. */
+import { stringify } from "yaml";
+import type { ConfigMap } from "../object-types.ts";
+import { argumentsOf, nameOf, parseCorefile, type Statement } from "./corefile.ts";
+import type { DnsChange } from "./dns-plan.ts";
+import { SYSTEM_NAMESPACE } from "./find-servers.ts";
+import { blockLines, type WantedBlock } from "./own-blocks.ts";
+import { IMPORTED_KEY } from "./server-blocks.ts";
+
+export const KUBESPRAY_CACHE = "nodelocaldns";
+export const RKE2_CONFIG_MAP = "rke2-coredns-rke2-coredns";
+
+export function showConfigMap({ metadata: { name, namespace = SYSTEM_NAMESPACE } }: ConfigMap): string {
+  return `ConfigMap ${namespace}/${name}`;
+}
+
+export function isEks({ metadata }: ConfigMap): boolean {
+  return metadata.labels?.["eks.amazonaws.com/component"] !== undefined;
+}
+
+export function eksInstruction(corefile: string): string {
+  return `EKS: set "corefile" in the configuration of the CoreDNS add-on to this text:\n${corefile}`;
+}
+
+/** Returns how to keep a change, if a tool writes that ConfigMap from its own settings. */
+export function revertWarnings(
+  { configMap, key, after }: DnsChange,
+  block: WantedBlock,
+  isKubespray: boolean,
+): readonly string[] {
+  if (key === IMPORTED_KEY) return [];
+  const { name, labels = {}, annotations = {} } = configMap.metadata;
+  const subject = showConfigMap(configMap);
+  if (name === RKE2_CONFIG_MAP)
+    return [
+      `RKE2 rewrites ${subject} at its next upgrade. To keep the change, put this into valuesContent of HelmChartConfig kube-system/rke2-coredns:\n${helmValues(after)}`,
+    ];
+  if (isKubespray)
+    return [
+      `Kubespray rewrites ${subject} when its playbooks run. To keep the change, add this to the inventory:\n${externalZones("coredns_external_zones", block)}`,
+    ];
+  const owners = {
+    "The add-on manager": labels["addonmanager.kubernetes.io/mode"] === "Reconcile",
+    Helm: labels["app.kubernetes.io/managed-by"] === "Helm",
+    Gardener: isGardener(configMap),
+    k3s: annotations["objectset.rio.cattle.io/owner-name"] !== undefined,
+  };
+  const owner = Object.entries(owners).find(([, isOwner]) => isOwner)?.[0];
+  if (owner === undefined) return [];
+  const start = `${owner} manages ${subject}, and may revert the change. To keep it, make the source of that ConfigMap contain this block once:`;
+  return [[start, ...blockLines(block)].join("\n")];
+}
+
+export function platformRequirements(corefile: ConfigMap): readonly string[] {
+  const requirement =
+    "Gardener's NetworkPolicies let CoreDNS connect only to port 53: allow its connections to the daemon's port 1053, as in deploy/manual/dns.md";
+  return isGardener(corefile) ? [requirement] : [];
+}
+
+export function cacheInstruction(configMap: ConfigMap, block: WantedBlock): string {
+  if (configMap.metadata.name === KUBESPRAY_CACHE)
+    return `Kubespray: pods query a node cache. Add this to the inventory, and run the playbook with --tags nodelocaldns:\n${externalZones("nodelocaldns_external_zones", block)}`;
+  if (isGardener(configMap))
+    return "Gardener: pods query a node cache. Set spec.systemComponents.nodeLocalDNS.disableForwardToUpstreamDNS of the Shoot to true";
+  return [`NodeLocal DNSCache: add this block to ${showConfigMap(configMap)}:`, ...blockLines(block)].join(
+    "\n",
+  );
+}
+
+function isGardener({ metadata }: ConfigMap): boolean {
+  return metadata.labels?.["resources.gardener.cloud/managed-by"] !== undefined;
+}
+
+function externalZones(variable: string, { zones, address }: WantedBlock): string {
+  return stringify({ [variable]: [{ zones, nameservers: [address], cache: 5 }] });
+}
+
+/** Returns a Corefile as the value `servers` of the CoreDNS chart. Helm replaces a list as a whole, so all blocks are included. */
+function helmValues(corefile: string): string {
+  const parametersOf = ({ words }: Statement) => corefile.slice(words[1]!.start, words.at(-1)!.end);
+  const pluginOf = (directive: Statement) => ({
+    name: nameOf(directive),
+    ...(argumentsOf(directive).length > 0 && { parameters: parametersOf(directive) }),
+    ...(directive.body.length > 0 && {
+      configBlock: directive.body.map(({ start, end }) => corefile.slice(start, end)).join("\n"),
+    }),
+  });
+  const servers = parseCorefile(corefile)
+    .filter((statement) => nameOf(statement) !== "import")
+    .map(({ words, body }) => {
+      // The chart appends the port to the last zone.
+      const port = /:(\d+)$/.exec(words.at(-1)!.text)?.[1] ?? "53";
+      const zones = words.map(({ text }, at) => ({
+        zone: at < words.length - 1 ? text : text.replace(/:\d+$/, ""),
+      }));
+      return { zones, port: Number(port), plugins: body.map(pluginOf) };
+    });
+  return stringify({ servers });
+}

@@ -1,0 +1,53 @@
+import { readdirSync, readFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import { parseAllDocuments } from "yaml";
+import type { KubeObject } from "./object-types.ts";
+import { usageError } from "./usage-error.ts";
+
+/** Folder with the manifests: `deploy/` in the Git repository or in the npm package. */
+export const DEPLOY_FOLDER = fileURLToPath(new URL("../../deploy/", import.meta.url));
+
+/** The default namespace of the daemon. */
+export const NAMESPACE = "causeway-system";
+
+export const CRD_FILES: readonly string[] = readdirSync(`${DEPLOY_FOLDER}crds`)
+  .sort()
+  .map((name) => `crds/${name}`);
+
+/** The manifests of an installation, in the order in which they are applied. */
+export const INSTALL_FILES: readonly string[] = [
+  ...CRD_FILES,
+  "rbac.yaml",
+  "replicas.yaml",
+  "dns/service.yaml",
+  "daemon.yaml",
+  "certificate-controller.yaml",
+];
+
+/**
+ * @param image replaces the image of all containers
+ * @param namespace replaces the daemon's default namespace
+ */
+export function readDeployFile(name: string, image?: string, namespace = NAMESPACE): string {
+  const original = readFileSync(`${DEPLOY_FOLDER}${name}`, "utf8");
+  // The quotes keep a namespace such as 123 or "no" a text.
+  const text = namespace === NAMESPACE ? original : original.replaceAll(`: ${NAMESPACE}`, `: "${namespace}"`);
+  if (image === undefined) return text;
+  if (!/^\w[\w.:/@-]*\w$/.test(image))
+    throw usageError(
+      `--image must be a name such as registry.example/causeway:1.0.0: got ${JSON.stringify(image)}`,
+    );
+  return text.replaceAll(/(?<=^ +image: )\S+$/gm, image);
+}
+
+/** The image of this release. Undefined in a clone, whose manifests name no registry. */
+export function releasedImage(): string | undefined {
+  return /^ +image: (?!REGISTRY)(\S+)$/m.exec(readDeployFile("daemon.yaml"))?.[1];
+}
+
+export function readManifests(name: string, image?: string, namespace?: string): readonly KubeObject[] {
+  // kubectl reads YAML 1.1, in which the file mode 0440 is an octal number.
+  return parseAllDocuments(readDeployFile(name, image, namespace), { version: "1.1" }).map(
+    (each) => each.toJS() as KubeObject,
+  );
+}

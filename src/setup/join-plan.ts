@@ -1,0 +1,100 @@
+import { timestamp } from "../kubernetes/objects/conditions.ts";
+import { parseTrustBundle } from "../trust/identity.ts";
+import { fingerprints, readAuthorities } from "./ca-fingerprints.ts";
+import { type Identity, type Member, memberOf } from "./members.ts";
+import { usageError } from "./usage-error.ts";
+
+export interface JoiningCluster {
+  readonly context: string;
+  readonly identity: Identity;
+  /** SPIFFE URI of the clusterset; undefined if the daemon's configuration is not in ConfigMap causeway. */
+  readonly clusterset: string | undefined;
+  readonly members: readonly Member[];
+}
+
+export interface JoinOptions {
+  readonly namespaces: readonly string[] | undefined;
+  readonly isReplaceAllowed: boolean;
+  readonly nowMs: number;
+}
+
+/** @throws DaemonError CONFIG_INVALID if the clusters could not connect */
+export function checkClusters(clusters: readonly JoiningCluster[]): void {
+  for (const [id, same] of Map.groupBy(clusters, ({ identity }) => identity.cluster))
+    if (same.length > 1)
+      throw usageError(
+        `Contexts ${same.map(({ context }) => context).join(" and ")} have the same cluster id "${id}": each cluster needs its own`,
+        "To see the steps that change an id, run causeway install --cluster-id NEW_ID in one of them",
+      );
+  const known = clusters.filter(({ clusterset }) => clusterset !== undefined);
+  if (new Set(known.map(({ clusterset }) => clusterset)).size > 1)
+    throw usageError(
+      `The clusters are in different clustersets: ${known.map(({ context, clusterset }) => `${context} in ${clusterset}`).join(", ")}`,
+    );
+  if (clusters.every(({ identity }) => identity.addresses.length === 0))
+    throw usageError(
+      "No cluster has an address: wait for the load balancer of Service causeway-gossip, or repeat install with --advertise",
+    );
+}
+
+/** Returns the ClusterSetMembers that one cluster needs, including its own. Settings unrelated to joining are kept. */
+export function planMembers(
+  here: JoiningCluster,
+  clusters: readonly JoiningCluster[],
+  options: JoinOptions,
+): readonly Member[] {
+  const { namespaces, nowMs } = options;
+  return clusters.map((cluster) => {
+    const { identity } = cluster;
+    const member = memberOf(identity);
+    const before = findMember(here, identity.cluster)?.spec;
+    const admittedAt = before?.admittedAt ?? chooseAdmission(cluster, clusters, nowMs);
+    const spec = { ...before, ...member.spec, ...(admittedAt !== undefined && { admittedAt }) };
+    if (cluster === here) return { ...member, spec };
+    const grants = namespaces && { grants: { ...before?.grants, namespaces } };
+    return { ...member, spec: { ...spec, ...grants, ...planReplacement(here, identity, options) } };
+  });
+}
+
+export function findMember({ members }: Pick<JoiningCluster, "members">, name: string): Member | undefined {
+  return members.find(({ metadata }) => metadata.name === name);
+}
+
+/**
+ * Chooses a member's `admittedAt`, the earliest creation time that counts for its exports. The oldest export wins a conflict, so
+ * all clusters need the same value. Returns undefined for a cluster that has already joined without `admittedAt`, because a new
+ * value could change the winners.
+ */
+function chooseAdmission(
+  { identity, members }: JoiningCluster,
+  clusters: readonly JoiningCluster[],
+  nowMs: number,
+): string | undefined {
+  const [earliest] = clusters
+    .flatMap((each) => findMember(each, identity.cluster)?.spec?.admittedAt ?? [])
+    .sort();
+  const hasJoined = members.some(
+    ({ metadata, status }) => metadata.name !== identity.cluster && status?.head !== undefined,
+  );
+  return earliest ?? (hasJoined ? undefined : timestamp(nowMs));
+}
+
+/** Sets `certificatesNotBefore` if the cluster's CA was replaced. The daemon then discards data signed under the old CA. */
+function planReplacement(
+  here: JoiningCluster,
+  { cluster, trustBundle }: Identity,
+  { isReplaceAllowed }: JoinOptions,
+): Member["spec"] {
+  const trusted = findMember(here, cluster)?.spec?.trustBundle;
+  if (trusted === undefined) return {};
+  const keys = typeof parseTrustBundle(trusted) === "string" ? [] : fingerprints(trusted);
+  if (fingerprints(trustBundle).some((key) => keys.includes(key))) return {};
+  if (!isReplaceAllowed)
+    throw usageError(
+      `Context "${here.context}" trusts another CA for cluster "${cluster}". If that cluster was rebuilt or its CA replaced, repeat the command with --replace`,
+    );
+  const createdMs = Math.min(
+    ...readAuthorities(trustBundle).map(({ validFromDate }) => validFromDate.getTime()),
+  );
+  return { certificatesNotBefore: timestamp(createdMs) };
+}

@@ -1,0 +1,16 @@
+import { DaemonError, type ErrorCode } from "../model/errors.ts";
+
+/** An error with further lines for the user, such as the commands to run next. */
+export class CommandError extends DaemonError {
+  readonly details: readonly string[];
+
+  constructor(code: ErrorCode, message: string, details: readonly string[]) {
+    super(code, message);
+    this.details = details;
+  }
+}
+
+/** Creates an error for wrong use of a command, or for a change that it refuses. */
+export function usageError(message: string, ...details: readonly string[]): DaemonError {
+  return new CommandError("CONFIG_INVALID", message, details);
+}

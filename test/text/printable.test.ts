@@ -1,0 +1,17 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { quote, toPrintable } from "../../src/text/printable.ts";
+import * as fc from "../support/fast-check.ts";
+
+const text = fc.string({ unit: "binary" });
+
+test("toPrintable replaces only characters that are not printable ASCII", () => {
+  fc.assert(fc.property(text, (any) => assert.match(toPrintable(any), /^[ -~]*$/)));
+  assert.equal(toPrintable("\u001b[2Jready\n\u202e\u200b\u009b"), "?[2Jready????");
+  assert.equal(toPrintable("node pool is replaced"), "node pool is replaced");
+  assert.equal(toPrintable("abcdef", 3), "abc...");
+});
+
+test("quote escapes quotation marks", () => {
+  fc.assert(fc.property(text, (any) => assert.match(quote(toPrintable(any)), /^"(\\.|[^"\\])*"$/)));
+});
