@@ -1,0 +1,213 @@
+import type { FailoverPolicy, FailoverRules } from "../../../src/model/failover.ts";
+import type { MemberPolicy, MemberView, PeerState } from "../../../src/model/member.ts";
+import {
+  type ClusterId,
+  parseClusterId,
+  parseServiceName,
+  type ServiceName,
+} from "../../../src/model/names.ts";
+import type { Endpoint, ServiceExportState } from "../../../src/model/record.ts";
+import type { Random } from "../../../src/runtime/random.ts";
+import { memberView } from "../../kubernetes/world.ts";
+import { HTTP } from "../../resolve/builders.ts";
+import { VirtualClock } from "../../support/virtual-clock.ts";
+import { seededRandom } from "../world/random.ts";
+import { FailoverCluster, type PodPort } from "./cluster.ts";
+import { FailoverDaemon } from "./daemon.ts";
+import { withDownNodes } from "./dead-nodes.ts";
+
+export const SECOND_MS = 1_000;
+export const EXPIRE_MS = 900_000;
+/** After this time without changes, the daemon has written everything. */
+export const SETTLE_MS = 6 * SECOND_MS;
+export const WRITTEN_MS = 2 * SECOND_MS;
+/**
+ * After a restart, an unreachable cluster is `unknown` for this time, during which its state from before the restart applies.
+ */
+export const UNKNOWN_MS = 30 * SECOND_MS;
+export const DNS_PORT = { name: "dns", protocol: "UDP", port: 53 } as const;
+export const PORTS = [HTTP, DNS_PORT];
+
+const PLACES = {
+  east: { region: "eu", zone: "eu-a", network: "near" },
+  west: { region: "eu", zone: "eu-a", network: "near" },
+  north: { region: "eu", zone: "eu-b", network: "near" },
+  "south.asia": { region: "asia", zone: "", network: "far" },
+} as const;
+export const CLUSTERS = Object.keys(PLACES).map(parseClusterId);
+export const [EAST] = CLUSTERS as [ClusterId];
+export const OTHERS = CLUSTERS.slice(1);
+
+/** A service with a ClusterSet IP, and a headless one. */
+export const CART = parseServiceName("shop/cart");
+export const DB = parseServiceName("shop/db");
+export const SERVICES = [CART, DB];
+
+/**
+ * Cluster east with its daemon, and the other clusters as east receives them. The real resolver and controllers run on a virtual
+ * clock. A scene only applies changes: it neither chooses them nor checks their results.
+ */
+export class Scene implements AsyncDisposable {
+  readonly clock = new VirtualClock();
+  readonly cluster: FailoverCluster;
+  /** Description of each step, for error messages. */
+  readonly steps: string[] = [];
+  daemon: FailoverDaemon | undefined;
+  startedMs = 0;
+  /** Time of the last change. */
+  disturbedMs = 0;
+  isApiDown = false;
+  /** Whether the API server refuses some requests. */
+  isBusy = false;
+  /** Cluster whose EndpointSlices the API server refuses. */
+  refused: ClusterId | undefined;
+  /** Separate, so that the changes of a seed stay the same when the daemon's code changes. */
+  readonly #daemonRandom: Random;
+  /** Current exports of the other clusters, even of unreachable ones. */
+  readonly #exports = new Map<ClusterId, Map<ServiceName, ServiceExportState>>();
+  /** When each unreachable cluster became unreachable. Wall clock, ms. */
+  readonly #unreachableSince = new Map<ClusterId, number>();
+  /** The nodes that the node check of each cluster has found to be down. */
+  readonly #downNodes = new Map<ClusterId, ReadonlySet<string>>();
+  readonly #memberPolicies = new Map<ClusterId, Partial<MemberPolicy>>();
+  #policies: readonly FailoverPolicy[] = [];
+
+  /** @param ports the ports of the Services in east */
+  constructor(seed: string, ports: readonly PodPort[]) {
+    this.#daemonRandom = seededRandom(`${seed} daemon`);
+    this.cluster = new FailoverCluster(this.clock, ports);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.cluster.api.comeBack();
+    await this.stop();
+    this.cluster.close();
+  }
+
+  async passTime(ms: number): Promise<void> {
+    this.steps.push(`${ms / SECOND_MS} s pass`);
+    await this.clock.advance(ms);
+    this.#updateMembers();
+    await this.clock.advance(1);
+  }
+
+  /** The IPv4 endpoints of a cluster's pods. */
+  endpointsOf(service: ServiceName, cluster: ClusterId): readonly Endpoint[] {
+    if (cluster === EAST) return this.cluster.podsOf(service);
+    const endpoints = this.#exports.get(cluster)?.get(service)?.endpoints ?? [];
+    return endpoints.filter(({ family }) => family === "IPv4");
+  }
+
+  /** Replaces an export of another cluster. East receives it when that cluster is reachable. */
+  setExport(state: ServiceExportState): void {
+    this.#exports.getOrInsert(state.cluster, new Map()).set(state.record.service, state);
+    this.#sendExports(state.cluster);
+  }
+
+  downNodesOf(cluster: ClusterId): ReadonlySet<string> {
+    return this.#downNodes.get(cluster) ?? new Set();
+  }
+
+  setDownNodes(cluster: ClusterId, down: ReadonlySet<string>): void {
+    this.#downNodes.set(cluster, down);
+    if (cluster === EAST) this.daemon?.setDownNodes(down);
+    else this.#sendExports(cluster);
+  }
+
+  /** @returns wall clock; undefined if the cluster is reachable */
+  unreachableSinceMs(cluster: ClusterId): number | undefined {
+    return this.#unreachableSince.get(cluster);
+  }
+
+  /** Reachable clusters are suspected first, as by the failure detector. */
+  async setUnreachable(clusters: readonly ClusterId[], isUnreachable: boolean): Promise<void> {
+    this.#updateMembers(clusters.filter((cluster) => !this.#unreachableSince.has(cluster)));
+    await this.clock.advance(0);
+    for (const cluster of clusters) {
+      if (!isUnreachable) this.#unreachableSince.delete(cluster);
+      else if (!this.#unreachableSince.has(cluster)) this.#unreachableSince.set(cluster, this.clock.wall());
+    }
+    this.#updateMembers();
+    for (const cluster of clusters) this.#sendExports(cluster);
+  }
+
+  setMemberPolicy(cluster: ClusterId, policy: Partial<MemberPolicy>): void {
+    this.#memberPolicies.set(cluster, policy);
+    this.daemon?.memberPoliciesChanged();
+  }
+
+  /** Gives each service a FailoverPolicy with these rules, or none. */
+  setRules(rules: FailoverRules | undefined): void {
+    this.#policies = SERVICES.flatMap((service): FailoverPolicy | [] => {
+      const target = { kind: "import", service } as const;
+      return rules === undefined ? [] : { namespace: "shop", name: service, createdAtMs: 0, target, rules };
+    });
+    this.daemon?.enqueueAll();
+  }
+
+  /** @param onRestored called when the daemon has restored its state, before it receives anything from other clusters */
+  async start(onRestored: (daemon: FailoverDaemon) => void = () => {}): Promise<void> {
+    const daemon = new FailoverDaemon({
+      self: EAST,
+      client: this.cluster.client,
+      clock: this.clock,
+      random: this.#daemonRandom,
+      expireAfterMs: EXPIRE_MS,
+      place: PLACES.east,
+      userPolicies: {
+        policies: () => this.#policies,
+        memberPolicyOf: (cluster) => ({
+          pinned: false,
+          revoked: false,
+          ...this.#memberPolicies.get(cluster),
+        }),
+      },
+    });
+    const begun = daemon.begin().then(() => true);
+    while (!(await Promise.race([begun, this.clock.advance(100).then(() => false)])));
+    this.daemon = daemon;
+    onRestored(daemon);
+    this.#downNodes.delete(EAST); // A new process has no results of the node check.
+    this.startedMs = this.clock.now();
+    this.#updateMembers();
+    for (const cluster of OTHERS) this.#sendExports(cluster);
+  }
+
+  async stop(): Promise<void> {
+    const stopped = this.daemon?.[Symbol.asyncDispose]().then(() => true);
+    this.daemon = undefined;
+    while (!((await Promise.race([stopped, this.clock.advance(1_000).then(() => false)])) ?? true));
+  }
+
+  #sendExports(cluster: ClusterId): void {
+    if (this.#unreachableSince.has(cluster)) return;
+    const states = [...(this.#exports.get(cluster)?.values() ?? [])];
+    this.daemon?.setExports(
+      cluster,
+      states.map((state) => withDownNodes(state, this.downNodesOf(cluster))),
+    );
+  }
+
+  #updateMembers(suspects: readonly ClusterId[] = []): void {
+    const members = CLUSTERS.map((cluster): MemberView => {
+      const place = PLACES[cluster as keyof typeof PLACES];
+      const record = { cluster, instanceUid: "", addresses: [], softwareVersion: "", ...place };
+      const sinceMs = this.#unreachableSince.get(cluster) ?? 0;
+      return memberView(cluster, {
+        verdict: suspects.includes(cluster) ? "suspect" : this.#peerStateOf(cluster),
+        sinceMs,
+        record: { ...record, state: "alive", drainSeconds: 0 },
+      });
+    });
+    const reachableCount = CLUSTERS.length - this.#unreachableSince.size;
+    this.daemon?.setMembers(members, reachableCount * 2 <= CLUSTERS.length);
+  }
+
+  #peerStateOf(cluster: ClusterId): PeerState {
+    const sinceMs = this.#unreachableSince.get(cluster);
+    if (sinceMs === undefined) return "connected";
+    const isNew = this.clock.now() - this.startedMs < UNKNOWN_MS;
+    const startedWallMs = this.clock.wall() - this.clock.now() + this.startedMs;
+    return isNew && sinceMs < startedWallMs ? "unknown" : "unreachable";
+  }
+}
