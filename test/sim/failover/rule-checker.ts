@@ -99,22 +99,21 @@ export class RuleChecker {
   async checkRestart(): Promise<void> {
     const daemon = this.#scene.daemon ?? assert.fail("no daemon runs");
     const isComparable = () =>
-      !daemon.hasPathEvidence &&
-      !this.#scene.cluster.isSelectorSuspended(CART) &&
-      SERVICES.every((service) => survivesRestart(daemon.table?.get(service)));
+      !daemon.hasPathEvidence && SERVICES.every((service) => survivesRestart(daemon.table?.get(service)));
     if (!isComparable()) return;
     // Some writes follow seconds after a change. Wait for them, so that they do not count as writes of the restart.
     if (this.#scene.cluster.sinceLastWriteMs < SETTLE_MS / 2) await this.#scene.clock.advance(SETTLE_MS);
     if (!isComparable()) return; // A cluster may have expired during the wait.
     const before = listAnswers(daemon);
     const { writes } = this.#scene.cluster;
+    const isSuspended = this.#scene.cluster.isSelectorSuspended(CART);
     this.#scene.steps.push("restart without other changes");
     await this.#scene.stop();
     await this.#scene.start((next) =>
       assert.deepEqual(listAnswers(next), before, "a restart changes no DNS answer"),
     );
     await this.#scene.clock.advance(SETTLE_MS);
-    assert.equal(this.#scene.cluster.writes, writes, "a restart writes nothing");
+    if (!isSuspended) assert.equal(this.#scene.cluster.writes, writes, "a restart writes nothing");
   }
 
   /**
