@@ -105,9 +105,9 @@ function hasReadyPort(imported: ImportedService, exporter: ImportedCluster): boo
 
 function readyPort(
   imported: ImportedService,
-  { endpoint, ports, unresponsive }: ImportedEndpoint,
+  { endpoint, ports, failure }: ImportedEndpoint,
 ): number | undefined {
-  if (!endpoint.ready || unresponsive || !hasFamily(imported, endpoint)) return undefined;
+  if (!endpoint.ready || failure !== undefined || !hasFamily(imported, endpoint)) return undefined;
   return ports.find(({ protocol }) => protocol === "TCP")?.port;
 }
 

@@ -122,9 +122,31 @@ export interface PassedOver {
   readonly because: "older" | "named";
 }
 
+/**
+ * Why a cluster has traffic, or has none. Except with `preferred`, a cluster has traffic only because no better one is left.
+ * - `preferred`, `othersPreferred`: the cluster works, and the order of the tiers decides.
+ * - `belowMinReady`: its tier has fewer than `minReady` ready endpoints.
+ * - `shareTooSmall`: it has a share, but its endpoints would receive far more. Only for clients without weights.
+ * - `clusterFailed`, `notEligible`: see its eligibility. With the second, its endpoints work.
+ * - `nodesDown`: all its ready endpoints are on nodes that are down.
+ */
+export type Reason =
+  | "preferred"
+  | "othersPreferred"
+  | "belowMinReady"
+  | "shareTooSmall"
+  | "noTier"
+  | "weightless"
+  | "notEligible"
+  | "clusterFailed"
+  | "nodesDown"
+  | "noneReady"
+  | "noEndpoints";
+
 /** Numbers of endpoints of one cluster. */
 export interface TierCluster {
   readonly cluster: ClusterId;
+  readonly because: Reason;
   /** All endpoints except terminating ones. */
   readonly total: number;
   /** Ready endpoints except those in `leftOut`. */
@@ -138,8 +160,6 @@ export interface TierCluster {
   readonly chosen: number;
   /** Part of all traffic that the cluster should receive by its tier, its weight and its ready pods. Absent: none. */
   readonly meantRatio?: number;
-  /** Present if no endpoint is chosen because they would receive far more than `meantRatio`. */
-  readonly isHeld?: true;
   /** Part of all traffic that the cluster receives, 0 to 1. */
   readonly reachedRatio: number;
   /** Ready endpoints that kube-proxy uses as soon as no chosen one is ready. */

@@ -42,6 +42,13 @@ export interface PolicyTier {
   readonly title: string;
 }
 
+/**
+ * Why a single endpoint counts as failed.
+ * - `nodeDown`: its cluster reports that its node does not respond.
+ * - `probeFailed`: it does not respond to probes, while other endpoints of its cluster do.
+ */
+export type EndpointFailure = "nodeDown" | "probeFailed";
+
 export interface ImportedEndpoint {
   /** As the exporting cluster reports it. */
   readonly endpoint: Endpoint;
@@ -49,8 +56,8 @@ export interface ImportedEndpoint {
   readonly ports: readonly EndpointPort[];
   /** Whether the name of a headless service resolves to this endpoint. */
   readonly listed: boolean;
-  /** The endpoint does not respond to probes while other endpoints of its cluster do, or its node is down. */
-  readonly unresponsive?: true;
+  /** Present if the endpoint is ready, but known to have failed. */
+  readonly failure?: EndpointFailure;
   /** The {@link Demotion}s of this endpoint. If absent, those of its cluster apply. */
   readonly demotions?: readonly Demotion[];
   /** Priority and weight of the SRV record. If present, the endpoint has an SRV record even if it is not `listed`. */

@@ -1,9 +1,9 @@
 import type { ProbeRules } from "../model/failover.ts";
 import type { ImportedCluster, ImportedService } from "../model/imported-service.ts";
 import { type ClusterId, nameOf, namespaceOf, type ServiceName } from "../model/names.ts";
+import { pickSome } from "../resolve/outputs/weighted-sample.ts";
 import { socketKey } from "../resolve/report/unresponsive-endpoints.ts";
 import type { ProbeResult } from "../resolve/selection/cluster-eligibility.ts";
-import { pickSome } from "../resolve/selection/weighted-sample.ts";
 import type { Clock } from "../runtime/clock.ts";
 import type { Random } from "../runtime/random.ts";
 import { Timers } from "../runtime/timers.ts";

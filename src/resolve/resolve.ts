@@ -10,6 +10,7 @@ import { isApplicableKey } from "./merge/exportable-metadata.ts";
 import { mergeFamilies } from "./merge/ip-families.ts";
 import { mergePorts, portMapper } from "./merge/merge-ports.ts";
 import { byPrecedence, type Exporter, toExporter } from "./merge/precedence.ts";
+import { prefersOwn, type Selection, selectEndpoints } from "./outputs/select-endpoints.ts";
 import { isUnresponsive } from "./report/unresponsive-endpoints.ts";
 import { eligibilityOf, type ProbeResult } from "./selection/cluster-eligibility.ts";
 import type { ClusterFacts } from "./selection/cluster-facts.ts";
@@ -20,12 +21,11 @@ import {
   NO_POLICY,
   ONE_TIER,
 } from "./selection/effective-policy.ts";
-import type { Candidate } from "./selection/endpoint-roles.ts";
 import type { Flaps } from "./selection/flap-damping.ts";
 import { nearnessOf } from "./selection/locality.ts";
 import { isNodeLocal } from "./selection/node-local.ts";
+import type { Candidate } from "./selection/plan.ts";
 import { UNKNOWN_BAND } from "./selection/rtt-bands.ts";
-import { prefersOwn, type Selection, selectEndpoints } from "./selection/select-endpoints.ts";
 import { findTier } from "./selection/tier-order.ts";
 
 export interface FailoverInput {
@@ -262,8 +262,9 @@ function importEndpoints(
     }
     lists.add(ports);
     const imported = { endpoint, ports, listed: endpoint.ready };
-    const hasFailed = endpoint.isNodeDown || isUnresponsive(unresponsive, endpoint.address, ports);
-    endpoints.push(endpoint.ready && hasFailed ? { ...imported, unresponsive: true } : imported);
+    const hasProbeFailed = isUnresponsive(unresponsive, endpoint.address, ports);
+    const failure = endpoint.isNodeDown ? "nodeDown" : hasProbeFailed ? "probeFailed" : undefined;
+    endpoints.push(endpoint.ready && failure !== undefined ? { ...imported, failure } : imported);
   }
   // Copy the array to save memory: V8 reserves extra space in an array that grew by `push`.
   return { endpoints: endpoints.slice(), refused };

@@ -63,7 +63,16 @@ export function headless(
 }
 
 function tieredFailover(sketches: readonly ClusterSketch[]): Failover {
-  const counts = { total: 1, ready: 1, leftOut: 0, weight: 1, chosen: 0, reachedRatio: 0, reserve: 0 };
+  const counts = {
+    total: 1,
+    ready: 1,
+    leftOut: 0,
+    weight: 1,
+    chosen: 0,
+    reachedRatio: 0,
+    reserve: 0,
+    because: "preferred" as const,
+  };
   const tiers = [...Map.groupBy(sketches, ({ tier = 0 }) => tier)]
     .sort(([a], [b]) => a - b)
     .map(([index, members], at) => ({

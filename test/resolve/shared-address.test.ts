@@ -64,7 +64,7 @@ test("resolveService distinguishes unresponsive endpoints that share an address"
     failover: wishes({ rules: { probe }, unresponsiveEndpoints }),
   });
   assert.deepEqual(
-    clusters[0]?.endpoints.map(({ unresponsive }) => unresponsive),
+    clusters[0]?.endpoints.map(({ failure }) => (failure === "probeFailed" ? true : undefined)),
     [undefined, true],
   );
 });

@@ -2,7 +2,7 @@ import type { ImportedCluster, ImportedService } from "../../model/imported-serv
 import { isReachable } from "../../model/member.ts";
 import { isDnsLabel } from "../../model/names.ts";
 import type { EndpointPort, IpFamily } from "../../model/record.ts";
-import { hasZoneNames, priorityOf } from "../../resolve/selection/select-headless.ts";
+import { hasZoneNames, priorityOf } from "../../resolve/outputs/select-headless.ts";
 import { ZONE_NAMES } from "../message/zone-names.ts";
 import {
   addressSets,

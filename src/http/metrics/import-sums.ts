@@ -1,9 +1,9 @@
 import type { TrafficRoute } from "../../model/failover.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import type { ServiceName } from "../../model/names.ts";
+import { defaultRoutes } from "../../resolve/outputs/default-routes.ts";
 import { availabilityOf, isElsewhere } from "../../resolve/report/availability.ts";
 import { sharesOf } from "../../resolve/report/failover-text.ts";
-import { defaultRoutes } from "../../resolve/selection/default-routes.ts";
 import { isOnDownNode } from "../../resolve/selection/port-groups.ts";
 import { samplesOf } from "../../resolve/table/compact-endpoints.ts";
 import type { Shard, Table } from "../../resolve/table/table.ts";

@@ -1,6 +1,7 @@
 import type { TrafficRoute } from "../../model/failover.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import { byText } from "../../model/names.ts";
+import { nearestTier } from "../../resolve/outputs/default-routes.ts";
 import { isUndisturbed, whyNotServed } from "../../resolve/report/availability.ts";
 import {
   type ClusterShare,
@@ -13,7 +14,6 @@ import {
 import { effectiveRoutes } from "../../resolve/report/traffic-share.ts";
 import { isSharedAt } from "../../resolve/report/traffic-shift.ts";
 import { isEligible } from "../../resolve/selection/cluster-eligibility.ts";
-import { nearestTier } from "../../resolve/selection/default-routes.ts";
 
 /** Destinations of a service's traffic, the worst first. The help text of `causeway_import_traffic` defines them. */
 const DESTINATIONS = ["nothing", "last_resort", "further", "shared", "nearest"] as const;

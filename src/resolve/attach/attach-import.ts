@@ -11,13 +11,13 @@ import type { Endpoint, Port } from "../../model/record.ts";
 import { ATTACH_CLUSTERS_ANNOTATION } from "../../model/well-known-labels.ts";
 import { listText } from "../../text/printable.ts";
 import { memoizeByPorts } from "../merge/merge-ports.ts";
+import { selectEndpoints } from "../outputs/select-endpoints.ts";
 import type { AttachmentProblem } from "../report/attachment-report.ts";
 import { MAX_NAMED, sourceText } from "../report/failover-text.ts";
 import { type EffectivePolicy, NO_POLICY, ONE_TIER } from "../selection/effective-policy.ts";
-import type { Candidate } from "../selection/endpoint-roles.ts";
 import { isNodeLocal, NODE_LOCAL } from "../selection/node-local.ts";
+import type { Candidate } from "../selection/plan.ts";
 import { isOnDownNode } from "../selection/port-groups.ts";
-import { selectEndpoints } from "../selection/select-endpoints.ts";
 
 export interface Attachment {
   /**
@@ -178,7 +178,7 @@ function ownCandidate(
   const toImported = (endpoint: Endpoint): ImportedEndpoint => {
     const each = { endpoint, ports: endpoint.ports, listed: endpoint.ready };
     const isDown = endpoint.ready && down.has(endpoint.address);
-    return isDown ? { ...each, endpoint: { ...endpoint, isNodeDown: true }, unresponsive: true } : each;
+    return isDown ? { ...each, endpoint: { ...endpoint, isNodeDown: true }, failure: "nodeDown" } : each;
   };
   return {
     imported: {

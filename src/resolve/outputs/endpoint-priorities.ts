@@ -4,9 +4,9 @@ import type { ClusterId } from "../../model/names.ts";
 import { formatHostPort, type HostPort } from "../../model/network/host-port.ts";
 import { type IpFamily, isDraining, type Port } from "../../model/record.ts";
 import { PRIORITY_USES, type PriorityUse } from "../../model/xds.ts";
-import { pickSome } from "../selection/weighted-sample.ts";
 import { type PortPart, portSplitter } from "./split-by-port.ts";
 import { receivesTraffic } from "./weighted-endpoints.ts";
+import { pickSome } from "./weighted-sample.ts";
 
 /** Endpoints that a client uses only if it can reach no endpoint of an earlier priority. */
 export interface Priority {

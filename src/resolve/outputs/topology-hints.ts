@@ -2,8 +2,8 @@ import type { Failover } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
 import type { Endpoint, IpFamily } from "../../model/record.ts";
 import { isLabelValue } from "../../text/label-syntax.ts";
-import { asksForZones } from "../selection/default-routes.ts";
 import { isOtherRegion } from "../selection/locality.ts";
+import { asksForZones } from "./default-routes.ts";
 import { portSplitter } from "./split-by-port.ts";
 
 /** Maximum number of zones, and of nodes, that the Kubernetes API accepts in the hints of an endpoint. */

@@ -2,8 +2,8 @@ import type { TrafficRoute } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedEndpoint, ImportedService } from "../../model/imported-service.ts";
 import type { ClusterId } from "../../model/names.ts";
 import { type Endpoint, type IpFamily, isDraining, type Port } from "../../model/record.ts";
-import { pickSome } from "../selection/weighted-sample.ts";
 import { type PortPart, portSplitter } from "./split-by-port.ts";
+import { pickSome } from "./weighted-sample.ts";
 
 /** An endpoint that receives traffic for one port of a service. */
 export interface WeightedEndpoint {
@@ -60,7 +60,7 @@ export function weighEndpoints(
 function sharesOf(route: TrafficRoute | undefined): ReadonlyMap<ClusterId, number> {
   const shares = new Map<ClusterId, number>();
   for (const { clusters, loadRatio } of route?.active.kind === "tier" ? route.tiers : []) {
-    const used = clusters.filter(({ chosen, isHeld }) => chosen > 0 || isHeld);
+    const used = clusters.filter(({ chosen, because }) => chosen > 0 || because === "shareTooSmall");
     const total = used.reduce((sum, { weight, ready }) => sum + weight * ready, 0);
     for (const { cluster, weight, ready } of used) shares.set(cluster, (loadRatio * weight * ready) / total);
   }
@@ -93,9 +93,9 @@ function listUsable(
  * out of the sample for kube-proxy, unless the endpoint itself has failed.
  */
 export function receivesTraffic(
-  { unresponsive }: ImportedEndpoint,
+  { failure }: ImportedEndpoint,
   role: PortPart["role"],
   hasShare: boolean,
 ): boolean {
-  return role === undefined || (hasShare && !unresponsive);
+  return role === undefined || (hasShare && failure === undefined);
 }

@@ -47,7 +47,7 @@ export function isUndisturbed(imported: ImportedService): boolean {
   if (clusters.some(({ eligibility }) => eligibility !== undefined)) return false;
   const samples = clusters.flatMap(samplesOf);
   const areAllReady = samples.every(
-    (each) => each.endpoint.ready && !each.unresponsive && each.ports.length === ports.length,
+    (each) => each.endpoint.ready && each.failure === undefined && each.ports.length === ports.length,
   );
   return areAllReady && samples.some(({ endpoint }) => hasFamily(imported, endpoint));
 }

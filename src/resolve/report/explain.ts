@@ -6,10 +6,10 @@ import { type ExternalAddresses, isDraining, type PodCount } from "../../model/r
 import type { ExplainedTarget } from "../../model/xds.ts";
 import { listText } from "../../text/printable.ts";
 import { type PlannedEndpoint, planSlices } from "../outputs/plan-slices.ts";
+import { hasZoneNames } from "../outputs/select-headless.ts";
 import { isEligible } from "../selection/cluster-eligibility.ts";
 import { ONE_TIER } from "../selection/effective-policy.ts";
 import { isNodeLocal, NODE_LOCAL, OWN_NODE } from "../selection/node-local.ts";
-import { hasZoneNames } from "../selection/select-headless.ts";
 import { orderText } from "../selection/tier-order.ts";
 import { unpacked } from "../table/compact-endpoints.ts";
 import { type AttachmentReport, attachmentLine } from "./attachment-report.ts";
@@ -216,7 +216,7 @@ function tierText({ own, policyTier }: ImportedCluster, imported: ImportedServic
 function explainEndpoint(
   imported: ImportedService,
   cluster: ImportedCluster,
-  { endpoint, listed, ports, unresponsive }: ImportedEndpoint,
+  { endpoint, listed, ports, failure }: ImportedEndpoint,
   planned: readonly PlannedEndpoint[],
 ): Pick<ExplainedEndpoint, "decision" | "because"> {
   const { type, failover } = imported;
@@ -248,26 +248,26 @@ function explainEndpoint(
   if (isChosen)
     return {
       decision: "chosen",
-      because: whyChosen(imported, cluster, eligibilityNote, unresponsive === true),
+      because: whyChosen(imported, cluster, eligibilityNote, failure !== undefined),
     };
   if (eligibilityNote !== undefined) return demoted(eligibilityNote);
-  if (unresponsive)
+  if (failure !== undefined)
     return demoted(
       `it did not respond to ${failover?.rules.probe?.failures} successive probes from this cluster`,
     );
-  const held = whyHeld(imported, name);
-  if (!isOffered) return leftOut(held ?? whyIdle(imported, cluster));
+  const tooSmall = whyTooSmall(imported, name);
+  if (!isOffered) return leftOut(tooSmall ?? whyIdle(imported, cluster));
   const because = "used automatically if no chosen endpoint is ready";
-  return { decision: "reserve", because: held === undefined ? because : `${held}; ${because}` };
+  return { decision: "reserve", because: tooSmall === undefined ? because : `${tooSmall}; ${because}` };
 }
 
-function whyHeld({ failover }: ImportedService, name: ClusterId): string | undefined {
-  const held = failover?.routes
+function whyTooSmall({ failover }: ImportedService, name: ClusterId): string | undefined {
+  const tooSmall = failover?.routes
     .flatMap(({ tiers }) => tiers.flatMap(({ clusters }) => clusters))
-    .find(({ cluster, isHeld }) => isHeld && cluster === name);
+    .find(({ cluster, because }) => because === "shareTooSmall" && cluster === name);
   return (
-    held &&
-    `${name} should receive ${percentText(held.meantRatio ?? 0)} of the traffic, and would receive more than twice that`
+    tooSmall &&
+    `${name} should receive ${percentText(tooSmall.meantRatio ?? 0)} of the traffic, and would receive more than twice that`
   );
 }
 

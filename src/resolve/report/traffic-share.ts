@@ -2,8 +2,8 @@ import { DEFAULT_WEIGHT, type TierCluster, type TierState, type TrafficRoute } f
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
 import type { ClusterId } from "../../model/names.ts";
 import { type IpFamily, isDraining } from "../../model/record.ts";
+import { defaultRoutes, hasDefaultRoutes } from "../outputs/default-routes.ts";
 import { type PlannedEndpoint, planSlices, type SlicePlan } from "../outputs/plan-slices.ts";
-import { defaultRoutes, hasDefaultRoutes } from "../selection/default-routes.ts";
 import { isNodeLocal } from "../selection/node-local.ts";
 import { hasOnlyDownNodes } from "./failover-text.ts";
 
@@ -118,6 +118,7 @@ function routeToTerminating(route: TrafficRoute, targets: readonly ClusterId[]):
 }
 
 const NO_READY = {
+  because: "noTier",
   total: 0,
   ready: 0,
   leftOut: 0,

@@ -43,5 +43,5 @@ export function findResponsivenessChanges(
 }
 
 function listUnresponsive(cluster: ImportedCluster | undefined): ReadonlySet<string> {
-  return new Set(cluster && addressesOf(cluster, ({ unresponsive }) => unresponsive === true));
+  return new Set(cluster && addressesOf(cluster, ({ failure }) => failure !== undefined));
 }

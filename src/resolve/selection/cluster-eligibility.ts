@@ -1,5 +1,5 @@
 import type { RecoveryDelay } from "../../model/failover.ts";
-import type { Eligibility } from "../../model/imported-service.ts";
+import type { Eligibility, EndpointRole } from "../../model/imported-service.ts";
 import { isReachable } from "../../model/member.ts";
 import type { ClusterId } from "../../model/names.ts";
 import { type ClusterFacts, effectivePeerState } from "./cluster-facts.ts";
@@ -65,15 +65,58 @@ function checkRecovery(cluster: ClusterId, rules: EligibilityRules): Eligibility
   return last && { kind: "recovering", ...last };
 }
 
-type Eligible = Extract<Eligibility, { readonly kind: "serving" | "responsive" | "frozen" }>;
-
-/** Whether the ready endpoints of the cluster are used in the normal order, and not only as a last resort. */
-export function isEligible(eligibility: Eligibility): eligibility is Eligible {
-  const { kind } = eligibility;
-  return kind === "serving" || kind === "responsive" || kind === "frozen";
+interface Treatment {
+  /** Absent if the cluster is used normally. Otherwise it gets traffic only if no tier, and no lower rank, has a ready endpoint. */
+  readonly lastResort?: { readonly rank: number; readonly title: string };
+  /** The role of its endpoints while they have no traffic. */
+  readonly role: EndpointRole;
+  /** Whether its endpoints count in the total of its tier. A cluster that is out of use on purpose must not make the tier spill. */
+  readonly isExpected: boolean;
+  /** Whether its endpoints are known to have failed. */
+  readonly hasFailed: boolean;
 }
 
-/** Whether the cluster is unreachable, or its endpoints do not respond. */
+const NORMAL: Treatment = { role: "reserve", isExpected: true, hasFailed: false };
+const UNREACHABLE = { rank: 5, title: "unreachable" };
+
+/** What each eligibility means for the traffic. Rank 1 is that of eligible clusters with weight 0. */
+export const ELIGIBILITIES: Readonly<Record<Eligibility["kind"], Treatment>> = {
+  serving: NORMAL,
+  responsive: NORMAL,
+  frozen: NORMAL,
+  recovering: {
+    lastResort: { rank: 2, title: "recent failures" },
+    role: "lastResort",
+    isExpected: true,
+    hasFailed: false,
+  },
+  draining: {
+    lastResort: { rank: 3, title: "draining" },
+    role: "lastResort",
+    isExpected: false,
+    hasFailed: false,
+  },
+  maintenance: {
+    lastResort: { rank: 4, title: "in maintenance" },
+    role: "idle",
+    isExpected: false,
+    hasFailed: false,
+  },
+  unreachable: { lastResort: UNREACHABLE, role: "lastResort", isExpected: true, hasFailed: true },
+  expired: { lastResort: UNREACHABLE, role: "removed", isExpected: false, hasFailed: true },
+  unresponsive: {
+    lastResort: { rank: 6, title: "endpoints do not respond" },
+    role: "lastResort",
+    isExpected: true,
+    hasFailed: true,
+  },
+};
+
+/** Whether the ready endpoints of the cluster are used in the normal order, and not only as a last resort. */
+export function isEligible({ kind }: Eligibility): boolean {
+  return ELIGIBILITIES[kind].lastResort === undefined;
+}
+
 export function hasFailed({ kind }: Eligibility): boolean {
-  return kind === "unreachable" || kind === "expired" || kind === "unresponsive";
+  return ELIGIBILITIES[kind].hasFailed;
 }

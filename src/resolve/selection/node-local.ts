@@ -1,7 +1,6 @@
 import { DEFAULT_WEIGHT, type TierState, type TrafficRoute } from "../../model/failover.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
-import type { ClusterId } from "../../model/names.ts";
-import type { EndpointPool } from "./port-groups.ts";
+import type { ClusterPlan } from "./plan.ts";
 
 /** The setting as a user writes it in the Service. */
 export const NODE_LOCAL = "internalTrafficPolicy: Local";
@@ -17,17 +16,22 @@ export function isNodeLocal({
 }
 
 /** Changes a route so that all traffic goes to this cluster. A node-local service ignores the tiers of its failover policy. */
-export function routeWithinNode(
-  route: TrafficRoute,
-  own: ClusterId | undefined,
-  pool: EndpointPool | undefined,
-): TrafficRoute {
+export function routeWithinNode(route: TrafficRoute, own: ClusterPlan | undefined): TrafficRoute {
+  const pool = own?.pool;
   if (own === undefined || pool === undefined || pool.ready.length === 0)
     return { ...route, tiers: route.tiers.map(withoutTraffic), active: { kind: "none" } };
   const tier = { index: 0, title: OWN_NODE };
   const ready = pool.ready.length;
   const counts = { total: pool.total, ready, leftOut: 0, chosen: ready, reserve: 0 };
-  const clusters = [{ cluster: own, weight: DEFAULT_WEIGHT, ...counts, reachedRatio: 1 }];
+  const clusters = [
+    {
+      cluster: own.cluster,
+      because: "preferred" as const,
+      weight: DEFAULT_WEIGHT,
+      ...counts,
+      reachedRatio: 1,
+    },
+  ];
   const active = { kind: "tier", ...tier } as const;
   return { ...route, active, tiers: [{ ...tier, clusters, loadRatio: 1, reachedRatio: 1, panic: false }] };
 }

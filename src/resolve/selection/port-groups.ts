@@ -55,7 +55,7 @@ export function listPortGroups(
     return groups.map((group): PortGroup => {
       const byCluster = Map.groupBy(group.buckets, ({ cluster }) => cluster);
       const hasSubstitute = group.buckets.some(
-        ({ cluster, ready }) => mayTakeOver[cluster] && ready.some(({ unresponsive }) => !unresponsive),
+        ({ cluster, ready }) => mayTakeOver[cluster] && ready.some(({ failure }) => failure === undefined),
       );
       const pools = clusters.map((_, at) => {
         const own = byCluster.get(at);
@@ -111,7 +111,7 @@ function groupByBuckets(buckets: readonly Bucket[]): readonly BucketGroup[] {
 }
 
 /**
- * Leaves out unresponsive endpoints:
+ * Leaves out failed endpoints:
  * - Those on nodes that are down, if any other endpoint can take their traffic.
  * - Those that do not respond to probes. The probes may fail because of a fault in this cluster, so at most `maxLeftOutRatio` of
  *   the remaining endpoints are left out, and never all.
@@ -131,7 +131,7 @@ function createPool(
     Math.ceil((ready.length - down.length) * maxLeftOutRatio),
     ready.length - down.length - 1,
   );
-  const failing = maxCount <= 0 ? [] : ready.filter((each) => each.unresponsive && !isOnDownNode(each));
+  const failing = maxCount <= 0 ? [] : ready.filter(({ failure }) => failure === "probeFailed");
   const leftOut = isDownUsed ? [] : [...down, ...failing.slice(0, maxCount)];
   if (leftOut.length === 0) return { ready, leftOut, total, onDownNodes: down.length };
   const excluded = new Set(leftOut);
@@ -139,6 +139,6 @@ function createPool(
 }
 
 /** Whether an endpoint is ready, but its cluster reports that its node is down. */
-export function isOnDownNode({ endpoint }: ImportedEndpoint): boolean {
-  return endpoint.ready && endpoint.isNodeDown === true;
+export function isOnDownNode({ failure }: ImportedEndpoint): boolean {
+  return failure === "nodeDown";
 }

@@ -44,7 +44,7 @@ function isSameEndpoint(a: ImportedEndpoint, b: ImportedEndpoint): boolean {
   if (a === b) return true;
   return (
     a.listed === b.listed &&
-    a.unresponsive === b.unresponsive &&
+    a.failure === b.failure &&
     isSame(a.endpoint, b.endpoint) &&
     isSame(a.ports, b.ports) &&
     isSame(a.demotions, b.demotions) &&

@@ -34,8 +34,8 @@ function hasClusterLosses(before: ImportedCluster, after: ImportedCluster | unde
   return haveSameEndpoints(before, after) !== true && isSomeLost(before, after, isUsable);
 }
 
-function isUsable({ endpoint, unresponsive }: ImportedEndpoint): boolean {
-  return endpoint.ready && unresponsive !== true;
+function isUsable({ endpoint, failure }: ImportedEndpoint): boolean {
+  return endpoint.ready && failure === undefined;
 }
 
 function demotionKey({ role, family, port }: Demotion): string {

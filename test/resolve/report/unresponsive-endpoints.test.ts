@@ -51,7 +51,7 @@ test("listPortGroups leaves out only unresponsive endpoints, up to the maximum, 
           if (pool === undefined || pool.leftOut.length === 0) return;
           const count = pool.ready.length + pool.leftOut.length;
           assert.ok(pool.ready.length > 0 && pool.leftOut.length <= Math.ceil(count * ratio));
-          assert.ok(pool.leftOut.every(({ unresponsive, endpoint }) => unresponsive && endpoint.ready));
+          assert.ok(pool.leftOut.every(({ failure, endpoint }) => failure !== undefined && endpoint.ready));
           assert.ok(!clusters[at]!.own, "endpoints of this cluster are not probed");
         });
       }

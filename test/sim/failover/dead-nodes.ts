@@ -51,7 +51,7 @@ export function checkDownNodesAvoided(imported: ImportedService): void {
       );
     const hasSubstitute = imported.clusters
       .filter((cluster) => isAllowed(cluster) && !hasFailed(cluster.eligibility ?? { kind: "serving" }))
-      .some((cluster) => readyOf(cluster).some(({ unresponsive }) => !unresponsive));
+      .some((cluster) => readyOf(cluster).some(({ failure }) => failure === undefined));
     for (const cluster of imported.clusters) {
       const ready = readyOf(cluster).map(({ endpoint }) => endpoint);
       if (!hasSubstitute && ready.every(({ isNodeDown }) => isNodeDown)) continue;

@@ -30,7 +30,7 @@ export function survivesRestart(imported: ImportedService | undefined): boolean 
       isKnown &&
       !TEMPORARY.has(eligibility?.kind ?? "") &&
       // What another cluster reports about its nodes is stored in the slices.
-      !endpoints.some(({ unresponsive, endpoint }) => unresponsive && (own || !endpoint.isNodeDown))
+      !endpoints.some(({ failure, endpoint }) => failure !== undefined && (own || !endpoint.isNodeDown))
     );
   });
 }

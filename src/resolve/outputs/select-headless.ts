@@ -7,9 +7,9 @@ import type {
 } from "../../model/imported-service.ts";
 import type { ClusterId } from "../../model/names.ts";
 import type { IpFamily } from "../../model/record.ts";
+import type { ClusterPlan } from "../selection/plan.ts";
 import { asksForZones } from "./default-routes.ts";
-import { type Candidate, isUsable, type RoleAssignment } from "./endpoint-roles.ts";
-import type { PortGroup } from "./port-groups.ts";
+import type { RoleAssignment } from "./endpoint-roles.ts";
 
 /** The sum of the SRV weights of priority 0, if several tiers share it. */
 const SHARED_WEIGHT = 10_000;
@@ -17,27 +17,26 @@ const SHARED_WEIGHT = 10_000;
 /**
  * Selects the endpoints of one cluster that DNS returns. In the EndpointSlices, they keep the reported conditions until their
  * cluster has been unreachable for too long. Then they become unready, but stay: a daemon that restarts needs their names.
- * @param at index of the cluster in `candidates`
+ * @param at index of the cluster in the plans
  */
 export function selectHeadless(
-  candidates: readonly Candidate[],
+  imported: ImportedCluster,
   at: number,
-  groups: readonly (PortGroup & RoleAssignment)[],
-  { dns }: FailoverRules,
+  groups: readonly RoleAssignment[],
+  dns: FailoverRules["dns"],
 ): ImportedCluster {
-  const candidate = candidates[at]!;
-  const { imported } = candidate;
   const demotions: Demotion[] = [];
   const selected = new Map<ImportedEndpoint, ImportedEndpoint>();
-  for (const { family, pools, roles, tiers, active } of groups) {
-    const pool = pools[at];
+  for (const group of groups) {
+    const { plan, roles } = group;
+    const { family, active } = plan;
+    const { pool, isUsable } = plan.clusters[at]!;
     if (pool === undefined) continue;
     const { chosen, unchosenRole } = roles[at]!;
     if (unchosenRole === "removed") demotions.push({ role: "idle", family });
-    const isInTier = isUsable(candidate) && candidate.policyTier !== undefined;
-    const isAllListed = dns.headless === "all" && active.kind === "tier" && isInTier;
-    const hasPriority = dns.srv === "tiered" && pool.ready.length > 0 && (isInTier || chosen !== "none");
-    const srv = hasPriority ? rankInSrv(candidate, candidates, tiers) : undefined;
+    const isAllListed = dns.headless === "all" && active.kind === "tier" && isUsable;
+    const hasPriority = dns.srv === "tiered" && pool.ready.length > 0 && (isUsable || chosen !== "none");
+    const srv = hasPriority ? rankInSrv(plan.clusters[at]!, group) : undefined;
     for (const endpoint of pool.ready) {
       const listed = isAllListed || (typeof chosen === "string" ? chosen === "all" : chosen.has(endpoint));
       if (!listed || srv !== undefined) selected.set(endpoint, { ...endpoint, listed, ...(srv && { srv }) });
@@ -76,16 +75,15 @@ function priorityIn(tiers: readonly TierState[], cluster: ClusterId): number {
 
 /** Within a tier, the weights are those of the clusters. Tiers that share priority 0 are scaled to their shares of the traffic. */
 function rankInSrv(
-  { imported: { cluster }, weight }: Candidate,
-  candidates: readonly Candidate[],
-  tiers: readonly TierState[],
+  { cluster, weight }: ClusterPlan,
+  { plan, route: { tiers } }: RoleAssignment,
 ): NonNullable<ImportedEndpoint["srv"]> {
   const priority = priorityIn(tiers, cluster);
   const tier = tiers.find((each) => hasCluster(each, cluster))!;
   // The weight is at least 1: a target with weight 0 receives almost no traffic if others have a higher weight (RFC 2782).
   const own = Math.max(1, weight);
   if (priority > 0 || tier.reachedRatio > 1 - 1e-9) return { priority, weight: own };
-  const usable = new Set(candidates.filter(isUsable).map(({ imported }) => imported.cluster));
+  const usable = new Set(plan.clusters.flatMap((each) => (each.isUsable ? each.cluster : [])));
   const total = tier.clusters
     .filter((each) => each.chosen > 0 || usable.has(each.cluster))
     .reduce((sum, each) => sum + Math.max(1, each.weight) * each.ready, 0);

@@ -1,5 +1,5 @@
 import { byText, type ClusterId, type ServiceName } from "../../model/names.ts";
-import { hashText } from "./hash.ts";
+import { hashText } from "../selection/hash.ts";
 
 export interface Pickable {
   readonly address: string;

@@ -1,9 +1,10 @@
 import { DEFAULT_WEIGHT, type TrafficRoute } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedService, PolicyTier } from "../../model/imported-service.ts";
-import { NO_POLICY, ONE_TIER } from "./effective-policy.ts";
-import { assignRoles, type Candidate, mayTakeOver } from "./endpoint-roles.ts";
-import { isNodeLocal, routeWithinNode } from "./node-local.ts";
-import { listPortGroups } from "./port-groups.ts";
+import { NO_POLICY, ONE_TIER } from "../selection/effective-policy.ts";
+import { isNodeLocal, routeWithinNode } from "../selection/node-local.ts";
+import type { Candidate } from "../selection/plan.ts";
+import { planTraffic } from "../selection/plan-traffic.ts";
+import { assignRoles } from "./endpoint-roles.ts";
 
 /**
  * Whether a service uses {@link defaultRoutes}. That is true without a FailoverPolicy. If a ClusterSetMember drains or weights a
@@ -22,14 +23,12 @@ export function defaultRoutes(imported: ImportedService): readonly TrafficRoute[
     return { imported: cluster, eligibility, policyTier: defaultTier(cluster, imported), weight };
   });
   const ownAt = clusters.findIndex(({ own }) => own);
-  const context = { rules: NO_POLICY.rules, importer: clusters[0]!.cluster, service, isAlone: false };
-  const endpoints = clusters.map((cluster) => cluster.endpoints);
-  return listPortGroups(endpoints, type, 0, isNodeLocal(imported) ? [] : candidates.map(mayTakeOver))
+  const context = { rules: NO_POLICY.rules, type, isNodeLocal: isNodeLocal(imported), isAlone: false };
+  return planTraffic(candidates, context)
     .filter(({ family }) => type === "Headless" || ipFamilies.includes(family))
-    .map(({ family, ports, pools }) => {
-      const { tiers, active } = assignRoles(pools, candidates, context);
-      const route = { family, ports, tiers, active };
-      return isNodeLocal(imported) ? routeWithinNode(route, clusters[ownAt]?.cluster, pools[ownAt]) : route;
+    .map((plan) => {
+      const { route } = assignRoles(plan, { importer: clusters[0]!.cluster, service });
+      return context.isNodeLocal ? routeWithinNode(route, plan.clusters[ownAt]) : route;
     });
 }
 

@@ -3,7 +3,6 @@ import {
   type Failover,
   type FailoverRules,
   type FailoverSource,
-  type TrafficRoute,
 } from "../../model/failover.ts";
 import type {
   Demotion,
@@ -12,25 +11,18 @@ import type {
   ImportedEndpoint,
 } from "../../model/imported-service.ts";
 import type { IpFamily, ServiceType } from "../../model/record.ts";
-import { isEligible } from "./cluster-eligibility.ts";
-import type { EffectivePolicy } from "./effective-policy.ts";
-import {
-  assignRoles,
-  type Candidate,
-  mayTakeOver,
-  type RoleAssignment,
-  type RoleContext,
-} from "./endpoint-roles.ts";
-import { routeWithinNode } from "./node-local.ts";
-import { isOnDownNode, listPortGroups, type PortGroup } from "./port-groups.ts";
+import { isEligible } from "../selection/cluster-eligibility.ts";
+import type { EffectivePolicy } from "../selection/effective-policy.ts";
+import { routeWithinNode } from "../selection/node-local.ts";
+import type { Candidate } from "../selection/plan.ts";
+import { type PlanContext, planTraffic } from "../selection/plan-traffic.ts";
+import { isOnDownNode } from "../selection/port-groups.ts";
+import { assignRoles, type RoleAssignment, type SampleContext } from "./endpoint-roles.ts";
 import { selectHeadless } from "./select-headless.ts";
 
-interface SelectionContext extends EffectivePolicy, RoleContext {
-  readonly type: ServiceType;
+interface SelectionContext extends EffectivePolicy, PlanContext, SampleContext {
   /** Families of the import's ClusterSet IPs. */
   readonly ipFamilies: readonly IpFamily[];
-  /** Whether the service has `internalTrafficPolicy: Local`. */
-  readonly isNodeLocal: boolean;
 }
 
 export interface Selection {
@@ -40,10 +32,7 @@ export interface Selection {
   readonly failover?: Failover;
 }
 
-/** A port group with the roles of its endpoints. */
-interface AssignedGroup extends PortGroup, RoleAssignment {}
-
-/** Decides what each endpoint is used for. The conditions that the exporting cluster reports are not changed. */
+/** Plans the traffic, and records in each cluster what its endpoints are used for. Their reported conditions are not changed. */
 export function selectEndpoints(candidates: readonly Candidate[], context: SelectionContext): Selection {
   const { source, rules, type } = context;
   const isPlain = source.kind === "members" && candidates.every(isPlainCandidate);
@@ -52,17 +41,12 @@ export function selectEndpoints(candidates: readonly Candidate[], context: Selec
   if (isPlain && isServing && !endpoints.some((each) => each.some(isOnDownNode)))
     return { clusters: candidates.map(({ imported }) => imported) };
   // Without a policy, every ready endpoint is used (KEP-1645). DNS has no reserve for a headless service.
-  const roleContext = { ...context, mayHold: source.kind !== "members" && type === "ClusterSetIP" };
-  const substitutes = context.isNodeLocal ? [] : candidates.map(mayTakeOver);
-  const groups = listPortGroups(endpoints, type, rules.probe?.maxLeftOutRatio, substitutes).map(
-    (group): AssignedGroup => {
-      return { ...group, ...assignRoles(group.pools, candidates, roleContext) };
-    },
-  );
+  const sampling = { ...context, dropsSmallShares: source.kind !== "members" && type === "ClusterSetIP" };
+  const groups = planTraffic(candidates, context).map((plan) => assignRoles(plan, sampling));
   const clusters = candidates.map((candidate, at) => {
     const { imported, eligibility, policyTier, weight } = candidate;
     const selected =
-      type === "Headless" ? selectHeadless(candidates, at, groups, rules) : demote(imported, at, groups);
+      type === "Headless" ? selectHeadless(imported, at, groups, rules.dns) : demote(imported, at, groups);
     return {
       // With `internalTrafficPolicy: Local`, the local endpoints always stay in use: no other cluster can replace them.
       ...(context.isNodeLocal && imported.own ? imported : selected),
@@ -83,11 +67,12 @@ interface DemotedPart {
   readonly demotions: readonly Demotion[];
 }
 
-function demote(imported: ImportedCluster, at: number, groups: readonly AssignedGroup[]): ImportedCluster {
+function demote(imported: ImportedCluster, at: number, groups: readonly RoleAssignment[]): ImportedCluster {
   const demotions: Demotion[] = [];
   const parts: DemotedPart[] = [];
-  for (const { family, ports, pools, roles } of groups) {
-    const pool = pools[at];
+  for (const { plan, roles } of groups) {
+    const { family, ports } = plan;
+    const { pool } = plan.clusters[at]!;
     if (pool === undefined) continue;
     const { chosen, unchosenRole, leftOut } = roles[at]!;
     const forPorts = (role: EndpointRole) => ports.map((port): Demotion => ({ role, family, port }));
@@ -128,25 +113,25 @@ function demoteParts(
 
 function describeFailover(
   candidates: readonly Candidate[],
-  groups: readonly AssignedGroup[],
+  groups: readonly RoleAssignment[],
   context: SelectionContext,
 ): Failover {
   const { source, rules, passedOver, type, ipFamilies } = context;
   const ownAt = candidates.findIndex(({ imported }) => imported.own);
   const own = candidates[ownAt];
   const routes = groups
-    .filter(({ family }) => type === "Headless" || ipFamilies.includes(family))
-    .map(({ family, ports, tiers, active, pools }): TrafficRoute => {
-      const route = { family, ports, tiers, active };
-      return context.isNodeLocal ? routeWithinNode(route, own?.imported.cluster, pools[ownAt]) : route;
-    });
-  const isOwnHeld = routes.some(({ tiers }) =>
+    .filter(({ plan }) => type === "Headless" || ipFamilies.includes(plan.family))
+    .map(({ plan, route }) => (context.isNodeLocal ? routeWithinNode(route, plan.clusters[ownAt]) : route));
+  const isOwnDropped = routes.some(({ tiers }) =>
     tiers.some(({ clusters }) =>
-      clusters.some(({ cluster, isHeld }) => isHeld && cluster === context.importer),
+      clusters.some(({ cluster, because }) => because === "shareTooSmall" && cluster === context.importer),
     ),
   );
   const keepsOwn =
-    own !== undefined && isEligible(own.eligibility) && !isOwnHeld && prefersOwn(candidates, type, context);
+    own !== undefined &&
+    isEligible(own.eligibility) &&
+    !isOwnDropped &&
+    prefersOwn(candidates, type, context);
   return { source, rules, passedOver, routes, keepsOwn };
 }
 

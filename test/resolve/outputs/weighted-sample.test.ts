@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseClusterId } from "../../../src/model/names.ts";
-import { type Pickable, pickSome } from "../../../src/resolve/selection/weighted-sample.ts";
+import { type Pickable, pickSome } from "../../../src/resolve/outputs/weighted-sample.ts";
 import * as fc from "../../support/fast-check.ts";
 import { CART, EAST } from "../builders.ts";
 

@@ -1,0 +1,243 @@
+import { type ActiveTier, DEFAULT_WEIGHT, type FailoverRules, type Reason } from "../../model/failover.ts";
+import type { EndpointRole } from "../../model/imported-service.ts";
+import type { PodCount, ServiceType } from "../../model/record.ts";
+import { ELIGIBILITIES, hasFailed, isEligible } from "./cluster-eligibility.ts";
+import type { Candidate, ClusterPlan, Plan } from "./plan.ts";
+import { type EndpointPool, listPortGroups, type PortGroup } from "./port-groups.ts";
+import { activePassiveLoads, spillLoads, type TierLoad } from "./tier-loads.ts";
+
+export interface PlanContext {
+  readonly rules: FailoverRules;
+  readonly type: ServiceType;
+  /** Whether the service has `internalTrafficPolicy: Local`. */
+  readonly isNodeLocal: boolean;
+  /** Whether no other cluster is reachable. */
+  readonly isAlone: boolean;
+}
+
+/** A candidate that has endpoints for the ports of the plan. */
+interface Member extends Candidate {
+  readonly pool: EndpointPool;
+  /** Its endpoints. If these are external addresses, the pods behind them. */
+  readonly pods: PodCount;
+}
+
+/** Clusters with the same preference: a tier of the policy, or clusters that are used only after all tiers. */
+interface Group {
+  /** 0 for a tier. Groups are ordered by this number, and then by `index`. */
+  readonly rank: number;
+  /** Index of the tier. */
+  readonly index: number;
+  readonly title: string;
+  readonly members: Member[];
+}
+
+const WEIGHTLESS = { rank: 1, title: "weight 0" } as const;
+
+/**
+ * Decides which clusters receive the traffic of a service, with one plan for each IP family and group of ports. If any cluster in
+ * a tier has a ready endpoint, some cluster has traffic, even if it is unreachable or in maintenance.
+ */
+export function planTraffic(candidates: readonly Candidate[], context: PlanContext): readonly Plan[] {
+  const { rules, type, isNodeLocal } = context;
+  const endpoints = candidates.map(({ imported }) => imported.endpoints);
+  const substitutes = isNodeLocal ? [] : candidates.map(mayTakeOver);
+  return listPortGroups(endpoints, type, rules.probe?.maxLeftOutRatio, substitutes).map((group) =>
+    planGroup(group, candidates, context),
+  );
+}
+
+function planGroup(
+  { family, ports, pools }: PortGroup,
+  candidates: readonly Candidate[],
+  context: PlanContext,
+): Plan {
+  const { rules } = context;
+  const all = candidates.map((candidate, at) => pools[at] && toMember(candidate, pools[at]));
+  const members = all.filter((each) => each !== undefined);
+  const tiers = groupBy(members, ({ policyTier }) => policyTier && { rank: 0, ...policyTier });
+  const fallbacks = groupBy(members, fallbackOf);
+  const { loads, minReady } = calculateLoads(tiers, rules);
+  const { active, shares } = shareAmongTiers(tiers, loads, context) ?? chooseLastResort(fallbacks, members);
+  const ranks = rankStandbys(tiers, fallbacks, rules);
+  const belowMinReady = new Set(tiers.flatMap((tier) => (countUsable(tier) < minReady ? tier.members : [])));
+  const clusters = candidates.map((candidate, at): ClusterPlan => {
+    const member = all[at];
+    const share = member && shares.get(member);
+    return {
+      cluster: candidate.imported.cluster,
+      pool: member?.pool,
+      hasTraffic: share !== undefined,
+      share: share ?? 0,
+      weight: candidate.weight,
+      because: reasonOf(candidate, member?.pool, share !== undefined, belowMinReady.has(member!)),
+      isUsable: isUsable(candidate) && candidate.policyTier !== undefined,
+      standbyRole: standbyRoleOf(candidate, rules),
+      standbyRank: member && ranks.get(member),
+    };
+  });
+  const plans = new Map(all.map((member, at) => [member, clusters[at]!]));
+  return {
+    family,
+    ports,
+    active,
+    tiers: tiers.map(({ index, title, members }, at) => {
+      const { loadRatio: share, panic } = loads[at]!;
+      return { index, title, share, panic, clusters: members.map((member) => plans.get(member)!) };
+    }),
+    clusters,
+    reserveFrom: rules.reserve.from,
+  };
+}
+
+function toMember(candidate: Candidate, pool: EndpointPool): Member {
+  const { backingPods } = candidate.imported;
+  const ready = pool.ready.length;
+  const pods = backingPods !== undefined && ready > 0 ? backingPods : { ready, total: pool.total };
+  return { ...candidate, pool, pods };
+}
+
+/** @returns the groups in order of preference */
+function groupBy(
+  members: readonly Member[],
+  groupOf: (member: Member) => Omit<Group, "members"> | undefined,
+): readonly Group[] {
+  const groups = new Map<string, Group>();
+  for (const member of members) {
+    const group = groupOf(member);
+    if (group !== undefined)
+      groups.getOrInsert(`${group.rank} ${group.index}`, { ...group, members: [] }).members.push(member);
+  }
+  return [...groups.values()].sort((a, b) => a.rank - b.rank || a.index - b.index);
+}
+
+function fallbackOf({ eligibility, policyTier, weight }: Candidate): Omit<Group, "members"> | undefined {
+  const lastResort = ELIGIBILITIES[eligibility.kind].lastResort ?? (weight === 0 ? WEIGHTLESS : undefined);
+  if (lastResort === undefined || policyTier === undefined) return undefined;
+  // The tiers of failed clusters are ignored: it is not known which of these clusters still work.
+  return { ...lastResort, index: hasFailed(eligibility) ? 0 : policyTier.index };
+}
+
+function calculateLoads(
+  tiers: readonly Group[],
+  rules: FailoverRules,
+): { readonly loads: readonly TierLoad[]; readonly minReady: number } {
+  // If no tier reaches minReady, ignore minReady: some traffic is better than none.
+  const minReady = tiers.some((tier) => countUsable(tier) >= rules.minReady) ? rules.minReady : 0;
+  const healths = tiers.map((tier) => ({
+    total: sum(tier.members.filter(isExpected), ({ weight, pods }) => weight * pods.total),
+    ready: sum(tier.members.filter(isUsable), ({ weight, pods }) => weight * pods.ready),
+    isEnough: countUsable(tier) >= minReady,
+  }));
+  const loads = rules.mode === "spill" ? spillLoads(healths, rules) : activePassiveLoads(healths);
+  return { loads, minReady };
+}
+
+function countUsable({ members }: Group): number {
+  return sum(members.filter(isUsable), ({ pods }) => pods.ready);
+}
+
+/** Where traffic goes. `shares` has the clusters with traffic. */
+interface Choice {
+  readonly active: ActiveTier;
+  readonly shares: ReadonlyMap<Member, number>;
+}
+
+/** @returns undefined if no tier has a usable ready endpoint */
+function shareAmongTiers(
+  tiers: readonly Group[],
+  loads: readonly TierLoad[],
+  { isAlone, rules }: PlanContext,
+): Choice | undefined {
+  const first = tiers.find((_, at) => loads[at]!.loadRatio > 0);
+  if (first === undefined) return undefined;
+  const skipsUnreachable = isAlone && rules.onIsolation === "preferLocal";
+  const joinsPanic = (member: Member) =>
+    isExpected(member) && !(skipsUnreachable && member.eligibility.kind === "unreachable");
+  const shares = tiers.flatMap(({ members }, at) => {
+    const { loadRatio, panic } = loads[at]!;
+    const used = members.filter((each) => hasReady(each) && (isUsable(each) || (panic && joinsPanic(each))));
+    return loadRatio > 0 ? divide(loadRatio, used) : [];
+  });
+  return { active: { kind: "tier", index: first.index, title: first.title }, shares: new Map(shares) };
+}
+
+/** Without any ready endpoint, all clusters that the policy allows have traffic: their terminating endpoints may still serve. */
+function chooseLastResort(fallbacks: readonly Group[], members: readonly Member[]): Choice {
+  const group = fallbacks.find((each) => each.members.some(hasReady));
+  const used = group?.members ?? members.filter(({ policyTier }) => policyTier !== undefined);
+  const active: ActiveTier =
+    group === undefined ? { kind: "none" } : { kind: "lastResort", title: group.title };
+  return { active, shares: new Map(divide(1, used)) };
+}
+
+/** Divides a share among clusters, by weight and ready pods. */
+function divide(share: number, members: readonly Member[]): readonly (readonly [Member, number])[] {
+  const sizeOf = ({ weight, pods }: Member) => (weight || DEFAULT_WEIGHT) * pods.ready;
+  const total = sum(members, sizeOf);
+  return members.map((member) => [member, total === 0 ? 0 : (share * sizeOf(member)) / total]);
+}
+
+/** Orders the clusters that can take over without the daemon: first the tiers, then the last resorts. */
+function rankStandbys(
+  tiers: readonly Group[],
+  fallbacks: readonly Group[],
+  rules: FailoverRules,
+): ReadonlyMap<Member, number> {
+  const groups = [
+    ...tiers.map(({ members }) => members.filter(isUsable)),
+    ...fallbacks.map(({ members }) => members),
+  ];
+  return new Map(
+    groups.flatMap((members, rank) =>
+      members.flatMap((member) => (standbyRoleOf(member, rules) === "idle" ? [] : [[member, rank] as const])),
+    ),
+  );
+}
+
+function standbyRoleOf(
+  { imported, eligibility, policyTier }: Candidate,
+  { reserve }: FailoverRules,
+): EndpointRole {
+  const { role } = ELIGIBILITIES[eligibility.kind];
+  const mayBeReserve = reserve.from !== "none" && (reserve.clusters?.includes(imported.cluster) ?? true);
+  return policyTier === undefined || (role === "reserve" && !mayBeReserve) ? "idle" : role;
+}
+
+/** The first cause in this order is the one that an administrator has to remove first. */
+function reasonOf(
+  { eligibility, policyTier, weight }: Candidate,
+  pool: EndpointPool | undefined,
+  hasTraffic: boolean,
+  isBelowMinReady: boolean,
+): Reason {
+  if (policyTier === undefined) return "noTier";
+  if (!isEligible(eligibility)) return hasFailed(eligibility) ? "clusterFailed" : "notEligible";
+  if (weight === 0) return "weightless";
+  if (pool === undefined || pool.total === 0) return "noEndpoints";
+  if (pool.ready.length + pool.leftOut.length === 0) return "noneReady";
+  if (pool.onDownNodes === pool.ready.length + pool.leftOut.length) return "nodesDown";
+  if (hasTraffic) return "preferred";
+  return isBelowMinReady ? "belowMinReady" : "othersPreferred";
+}
+
+function hasReady({ pool }: Member): boolean {
+  return pool.ready.length > 0;
+}
+
+function isUsable({ eligibility, weight }: Candidate): boolean {
+  return isEligible(eligibility) && weight > 0;
+}
+
+function isExpected({ eligibility, weight }: Candidate): boolean {
+  return ELIGIBILITIES[eligibility.kind].isExpected && weight > 0;
+}
+
+/** Whether the cluster is a better choice than endpoints whose nodes are down: it may be used, and is not known to have failed. */
+function mayTakeOver({ eligibility, policyTier }: Candidate): boolean {
+  return policyTier !== undefined && !hasFailed(eligibility);
+}
+
+function sum(members: readonly Member[], count: (member: Member) => number): number {
+  return members.reduce((total, member) => total + count(member), 0);
+}

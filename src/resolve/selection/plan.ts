@@ -1,0 +1,83 @@
+import type { ActiveTier, FailoverRules, Reason } from "../../model/failover.ts";
+import type { Eligibility, EndpointRole, ImportedCluster, PolicyTier } from "../../model/imported-service.ts";
+import type { ClusterId } from "../../model/names.ts";
+import type { IpFamily } from "../../model/record.ts";
+import type { EndpointPool } from "./port-groups.ts";
+
+/** A cluster that exports the service, with everything that decides whether its endpoints are used. */
+export interface Candidate {
+  readonly imported: ImportedCluster;
+  readonly eligibility: Eligibility;
+  /** The tier (preference level) of the cluster in the failover policy. Undefined if no tier matches the cluster. */
+  readonly policyTier: PolicyTier | undefined;
+  /** A cluster with weight 0 is used only if no other is left. */
+  readonly weight: number;
+}
+
+/**
+ * What the policy intends for one IP family and group of ports, and why. All outputs are derived from it: EndpointSlices, weights,
+ * DNS answers and reports. None of them looks at the eligibility of a cluster or at the tiers of the policy again.
+ */
+export interface Plan {
+  readonly family: IpFamily;
+  /** Port names as in the ServiceImport. Empty for a headless service. */
+  readonly ports: readonly string[];
+  readonly active: ActiveTier;
+  /** The tiers that have endpoints, the most preferred first. */
+  readonly tiers: readonly TierPlan[];
+  /** One item for each exporting cluster, in the order of the candidates. */
+  readonly clusters: readonly ClusterPlan[];
+  /** Which endpoints without traffic are offered to the data plane. */
+  readonly reserveFrom: FailoverRules["reserve"]["from"];
+}
+
+export interface TierPlan extends PolicyTier {
+  readonly clusters: readonly ClusterPlan[];
+  /** Intended part of all traffic, 0 to 1. */
+  readonly share: number;
+  readonly panic: boolean;
+}
+
+export interface ClusterPlan {
+  readonly cluster: ClusterId;
+  /** Its ready endpoints, and those that are left out because they have failed. Undefined if it has none for these ports. */
+  readonly pool: EndpointPool | undefined;
+  readonly hasTraffic: boolean;
+  /** Intended part of all traffic, by weight and ready pods, 0 to 1. */
+  readonly share: number;
+  readonly weight: number;
+  readonly because: Reason;
+  /** Whether the cluster may receive traffic in normal operation, now or when nearer clusters fail. */
+  readonly isUsable: boolean;
+  /** The role of its endpoints that have no traffic, if they are next in line: see {@link standbyRoles}. */
+  readonly standbyRole: EndpointRole;
+  /** Its place in that line; the lowest is next. Undefined if it does not take over without the daemon. */
+  readonly standbyRank: number | undefined;
+}
+
+export interface StandbyRoles {
+  /** For each cluster of the plan: the role of its ready endpoints that have no traffic. */
+  readonly roles: readonly EndpointRole[];
+  /** Whether any ready endpoint takes over when those with traffic fail. */
+  readonly hasStandby: boolean;
+}
+
+/**
+ * Decides which endpoints take over when those with traffic fail.
+ * @param hasSpare whether a cluster has ready endpoints without traffic. An output that uses only a sample has more of them.
+ */
+export function standbyRoles(
+  { clusters, reserveFrom }: Plan,
+  hasSpare: (cluster: ClusterPlan) => boolean,
+): StandbyRoles {
+  const ranks = clusters.map((each) => (hasSpare(each) ? each.standbyRank : undefined));
+  const next = Math.min(...ranks.filter((rank) => rank !== undefined));
+  const roles = clusters.map(({ standbyRole }, at) =>
+    standbyRole === "removed" || reserveFrom !== "nextTier" || ranks[at] === next ? standbyRole : "idle",
+  );
+  return { roles, hasStandby: Number.isFinite(next) };
+}
+
+export function countReady({ pool }: ClusterPlan): number {
+  return pool?.ready.length ?? 0;
+}
