@@ -1,24 +1,25 @@
 import type { Logger } from "pino";
 import { type Config, configuredClusterId } from "../config/config.ts";
-import type { DnsServer } from "../dns/server.ts";
+import type { TlsCredentials } from "../grpc/tls-credentials.ts";
 import { logPlatformVersions } from "../kubernetes/client/platform-versions.ts";
-import {
-  CLUSTER_ID_PROPERTY,
-  CLUSTERSET_PROPERTY,
-} from "../kubernetes/clusterset-member/cluster-property-controller.ts";
 import { readClusterId } from "../kubernetes/clusterset-member/read-cluster-id.ts";
-import { Kubernetes } from "../kubernetes/kubernetes.ts";
 import { systemClock } from "../runtime/clock.ts";
-import { systemRandom } from "../runtime/random.ts";
 import { untilAborted } from "../runtime/until-aborted.ts";
 import { openSpanSender } from "../tracing/open-span-sender.ts";
 import { findConfigWarnings } from "./check-config.ts";
-import type { Components } from "./components.ts";
+import type { DaemonContext } from "./context.ts";
+import type { Started } from "./facts/started.ts";
 import { startIdleGc } from "./idle-gc.ts";
-import { connect, openCredentials, openDns, openHttp } from "./open-components.ts";
-import { Pipeline } from "./pipeline/pipeline.ts";
+import { connect, openCredentials, openKubernetes } from "./open-cluster.ts";
+import { findFirstImportAtMs } from "./open-cluster-dns-checks.ts";
+import { openDns, openOutsideZone } from "./open-dns.ts";
+import { openHttp } from "./open-http.ts";
+import { type NameServers, Pipeline } from "./pipeline/pipeline.ts";
 import { Replica } from "./replica.ts";
 import { VERSION } from "./version.ts";
+
+/** This file records each part as soon as it has started. */
+type Progress = { -readonly [Part in keyof Started]: Started[Part] };
 
 /**
  * Runs the daemon of one cluster until the signal fires. Then the daemon announces a restart to its peers, answers DNS for
@@ -40,65 +41,76 @@ export async function runDaemon(
   );
   for (const warning of findConfigWarnings(config)) log.warn({ warning }, "a setting has no effect");
   void untilAborted(signal).then(() => log.info({ lameduckSeconds }, "daemon stopping"));
-  await openAll({ config, log, signal, startedAtMs: systemClock.wall(), shifts: new Map() });
+  await openAll({ config, log, signal });
   log.info("daemon stopped");
 }
 
-async function openAll(components: Components): Promise<void> {
+async function openAll(context: DaemonContext): Promise<void> {
   await using servers = new AsyncDisposableStack();
   await using stack = new AsyncDisposableStack(); // Closes before the servers: DNS answers for as long as possible.
-  const { config, log, signal } = components;
+  const { config, log, signal } = context;
+  const started: Progress = { config, startedAtMs: systemClock.wall() };
   stack.use(startIdleGc());
   const cluster = configuredClusterId(config);
+  let credentials: TlsCredentials | undefined;
   if (cluster !== undefined) {
-    components.cluster = cluster;
-    components.credentials = servers.use(await openCredentials(config, cluster, log));
+    credentials = servers.use(await openCredentials(config, cluster, log));
+    started.cluster = cluster;
+    started.credentials = credentials;
   }
-  const dns = openDns(components, servers);
-  const running = joinClusterset(components, stack, dns).catch((error: unknown) => {
-    if (!signal.aborted) throw error;
-  });
-  await Promise.all([dns, openHttp(components, servers), running]);
+  const nameServers = openNameServers(context, started, servers);
+  const running = joinClusterset(context, { credentials, nameServers }, started, stack).catch(
+    (error: unknown) => {
+      if (!signal.aborted) throw error;
+    },
+  );
+  await Promise.all([nameServers, openHttp(context, started, servers), running]);
+}
+
+async function openNameServers(
+  context: DaemonContext,
+  started: Progress,
+  stack: AsyncDisposableStack,
+): Promise<NameServers> {
+  const dns = await openDns(
+    context,
+    () => started.kubernetes && findFirstImportAtMs(started.kubernetes),
+    stack,
+  );
+  started.dns = dns;
+  const outside = stack.use(await openOutsideZone(context));
+  if (outside !== undefined) started.outside = outside;
+  return { dns: dns.server, outside };
+}
+
+/** The parts that start without the Kubernetes API. */
+interface EarlyParts {
+  /** Undefined if the cluster id must be read from the API first. */
+  readonly credentials: TlsCredentials | undefined;
+  readonly nameServers: Promise<NameServers>;
 }
 
 /** Waits for the Kubernetes API without a time limit, joins the clusterset, and runs until the daemon stops. */
 async function joinClusterset(
-  components: Components,
+  context: DaemonContext,
+  early: EarlyParts,
+  started: Progress,
   stack: AsyncDisposableStack,
-  dns: Promise<DnsServer>,
 ): Promise<void> {
-  const { config, log, signal } = components;
+  const { config, log, signal } = context;
   const client = stack.use(await connect(config, log));
-  components.client = client;
-  const cluster = components.cluster ?? (await readClusterId({ client, clock: systemClock, log, signal }));
+  started.client = client;
+  const configured = configuredClusterId(config);
+  const cluster = configured ?? (await readClusterId({ client, clock: systemClock, log, signal }));
   if (cluster === undefined) return;
-  if (components.cluster === undefined) log.setBindings({ cluster });
-  components.cluster = cluster;
-  components.credentials ??= stack.use(await openCredentials(config, cluster, log));
+  if (configured === undefined) log.setBindings({ cluster });
+  started.cluster = cluster;
+  const credentials = early.credentials ?? stack.use(await openCredentials(config, cluster, log));
+  started.credentials = credentials;
   const replica = new Replica(config);
-  components.replica = replica;
-  const kubernetes = stack.use(
-    new Kubernetes({
-      cluster,
-      region: config.region,
-      client,
-      clock: systemClock,
-      random: systemRandom,
-      log,
-      isLeader: () => replica.isLeader,
-      replicaService: replica.serviceKey,
-      namespace: replica.namespace,
-      podRanges: config.podRanges,
-      ...(config.istio.serviceEntries === "write" && { serviceEntryZone: config.dns.zones[0] }),
-      ...(config.clusterProperties === "keep" && {
-        keptProperties: new Map([
-          [CLUSTER_ID_PROPERTY, cluster],
-          [CLUSTERSET_PROPERTY, config.clusterset],
-        ]),
-      }),
-    }),
-  );
-  components.kubernetes = kubernetes;
+  started.replica = replica;
+  const kubernetes = stack.use(openKubernetes(context, cluster, client, replica));
+  started.kubernetes = kubernetes;
   const spans = stack.use(
     await openSpanSender(config.tracing, process.env, {
       cluster,
@@ -109,16 +121,9 @@ async function joinClusterset(
   );
   await kubernetes.synced(signal);
   void logPlatformVersions(client, log, signal);
-  const pipeline = new Pipeline({
-    components,
-    self: cluster,
-    client,
-    credentials: components.credentials,
-    kubernetes,
-    dns: await dns,
-    replica,
-    spans,
-  });
+  const parts = { self: cluster, client, credentials, kubernetes, replica, spans };
+  const pipeline = new Pipeline({ ...context, ...parts, ...(await early.nameServers) });
+  started.pipeline = pipeline;
   await pipeline.start(stack);
   await untilAborted(signal);
   await pipeline.stop();

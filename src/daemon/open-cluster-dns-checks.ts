@@ -3,24 +3,25 @@ import type { Config } from "../config/config.ts";
 import { ClusterDnsCheck } from "../dns/cluster-dns-check.ts";
 import { clusterNameServers, PodResolver } from "../dns/pod-resolver.ts";
 import type { DnsServer } from "../dns/server.ts";
+import type { Kubernetes } from "../kubernetes/kubernetes.ts";
 import { type HostPort, parseHostPort } from "../model/network/host-port.ts";
 import { systemClock } from "../runtime/clock.ts";
-import type { Components } from "./components.ts";
+import type { DaemonContext } from "./context.ts";
 import { isInCluster } from "./in-cluster.ts";
 
 /** Starts one check for each zone, or none if the daemon cannot resolve as a pod does. */
 export function openClusterDnsChecks(
-  components: Components,
+  { config, log, signal }: DaemonContext,
   dns: DnsServer,
+  firstImportAtMs: () => number | undefined,
   stack: AsyncDisposableStack,
 ): readonly ClusterDnsCheck[] {
-  const { config, log, signal } = components;
   const servers = findServersToCheck(config, process.env, readResolvConf);
   if (servers.length === 0) return [];
   const options = {
     resolver: new PodResolver(servers),
     isServing: () => dns.isSynced && !signal.aborted && !dns.omissions().some((each) => each.isTableFull),
-    firstImportAtMs: () => findFirstImportAtMs(components),
+    firstImportAtMs,
     clock: systemClock,
     log,
   };
@@ -47,9 +48,9 @@ function readResolvConf(): string {
   }
 }
 
-function findFirstImportAtMs({ kubernetes }: Components): number | undefined {
+export function findFirstImportAtMs(kubernetes: Kubernetes): number | undefined {
   let firstMs: number | undefined;
-  for (const { isManaged, meta } of kubernetes?.informers.imports.values() ?? [])
+  for (const { isManaged, meta } of kubernetes.informers.imports.values())
     if (isManaged) firstMs = Math.min(firstMs ?? Number.POSITIVE_INFINITY, meta.createdAtMs ?? 0);
   return firstMs;
 }

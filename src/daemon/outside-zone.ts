@@ -1,3 +1,4 @@
+import type { Config } from "../config/config.ts";
 import { outsideZoneOptions } from "../dns/outside-zone.ts";
 import { SelfCheck } from "../dns/self-check.ts";
 import { DnsServer } from "../dns/server.ts";
@@ -11,45 +12,43 @@ import type { ServiceExportState } from "../model/record.ts";
 import { type OutsideRules, resolveOutside } from "../resolve/outside.ts";
 import type { ResolveInput } from "../resolve/resolve.ts";
 import { systemClock } from "../runtime/clock.ts";
-import { isGranted } from "../trust/import-grants.ts";
+import { type ImportGrants, isGranted } from "../trust/import-grants.ts";
 import { ownRanges, toBindAddress } from "./bind-address.ts";
-import type { Components } from "./components.ts";
+import type { DaemonContext } from "./context.ts";
 import { gatherSelfCheck } from "./facts/status-facts.ts";
 import type { SyncedClusters } from "./pipeline/synced-clusters.ts";
-import type { ResolvedChanges } from "./resolver.ts";
+import type { ResolvedChanges, Resolver } from "./resolver.ts";
 
 /** Above the rate limit, every second answer is sent truncated, as in BIND. */
 const SLIP = 2;
 
+/** See {@link resolveOutside}. */
+export interface OutsideResolver {
+  resolve(input: ResolveInput, exported: readonly ServiceExportState[]): OutsideName | undefined;
+}
+
 /** Serves the zone for clients outside the clusters, by a second DNS server whose table has only the services that opted in. */
 export class OutsideZone implements AsyncDisposable {
-  readonly #components: Components;
+  readonly #config: Config;
   readonly #server: DnsServer;
   readonly #selfCheck: SelfCheck;
-  readonly #rules: OutsideRules;
   /** The services that have a name in the zone. */
   readonly #served = new Set<ServiceName>();
   /** Services without addresses. They get no name until every member has sent its exports, which may have addresses. */
   readonly #withheld = new Map<ServiceName, ImportedService>();
   #isComplete = false;
 
-  private constructor(components: Components, server: DnsServer) {
-    const { zone, namespaces } = components.config.outside;
-    this.#components = components;
+  private constructor(config: Config, server: DnsServer) {
+    const { zone } = config.outside;
+    this.#config = config;
     this.#server = server;
     this.#selfCheck = new SelfCheck({ addresses: server.addresses, zone, record: "soa", clock: systemClock });
-    // The replica and the grants exist before the first service is resolved.
-    this.#rules = {
-      zone,
-      isNamespaceServed: (namespace) => isGranted(namespaces, namespace, components.replica!.namespace),
-      whyRefused: (cluster, address) => components.grants!.whyRefused(cluster, address),
-    };
     server.expectServices(true);
   }
 
   /** @throws DaemonError if an address of `outside.listen` cannot be used */
-  static async open(components: Components): Promise<OutsideZone> {
-    const { outside } = components.config;
+  static async open({ config, log }: Pick<DaemonContext, "config" | "log">): Promise<OutsideZone> {
+    const { outside } = config;
     const listen = outside.listen.map(toBindAddress);
     const server = await DnsServer.start({
       ...outsideZoneOptions(outside),
@@ -58,14 +57,19 @@ export class OutsideZone implements AsyncDisposable {
       backend: "dgram",
       allow: [...outside.allow, ...ownRanges(listen)],
       rateLimit: { ...outside.rateLimit, slip: SLIP },
-      log: components.log.child({ listener: "outside" }),
+      log: log.child({ listener: "outside" }),
     });
-    return new OutsideZone(components, server);
+    return new OutsideZone(config, server);
   }
 
-  /** See {@link resolveOutside}. */
-  resolve(input: ResolveInput, exported: readonly ServiceExportState[]): OutsideName | undefined {
-    return resolveOutside(input, exported, this.#rules);
+  resolverFor(ownNamespace: string, grants: ImportGrants): OutsideResolver {
+    const { zone, namespaces } = this.#config.outside;
+    const rules: OutsideRules = {
+      zone,
+      isNamespaceServed: (namespace) => isGranted(namespaces, namespace, ownNamespace),
+      whyRefused: (cluster, address) => grants.whyRefused(cluster, address),
+    };
+    return { resolve: (input, exported) => resolveOutside(input, exported, rules) };
   }
 
   update(changes: ResolvedChanges): void {
@@ -91,19 +95,22 @@ export class OutsideZone implements AsyncDisposable {
    * Lets the server deny unknown names once every member has sent its exports. Until then they get SERVFAIL, so that resolvers
    * query another name server: a service is not restored after a restart if it is new, or if its namespace is missing here.
    */
-  async membersChanged(members: readonly MemberView[], synced: SyncedClusters): Promise<void> {
-    const { config, resolver } = this.#components;
-    const awaitsFirstPeer = config.gossip.peers.length > 0 && members.every(({ self }) => self);
+  async membersChanged(
+    members: readonly MemberView[],
+    synced: SyncedClusters,
+    resolver: Pick<Resolver, "settled">,
+  ): Promise<void> {
+    const awaitsFirstPeer = this.#config.gossip.peers.length > 0 && members.every(({ self }) => self);
     if (this.#isComplete || awaitsFirstPeer || !members.every(({ cluster }) => synced.hasSynced(cluster)))
       return;
-    await resolver?.settled();
+    await resolver.settled();
     this.#isComplete = true;
     this.update(new Map(this.#withheld));
     this.#server.expectServices(false);
   }
 
   get facts(): OutsideFacts {
-    const { zone, nameServers } = this.#components.config.outside;
+    const { zone, nameServers } = this.#config.outside;
     const { synced, counts } = this.#server.stats();
     const queries: Record<string, number> = {};
     for (const { rcode, count } of counts.queries) queries[rcode] = (queries[rcode] ?? 0) + count;

@@ -29,7 +29,7 @@ import { inSlices, nextTurn, SLICE_MS } from "../runtime/event-loop.ts";
 import { Timers } from "../runtime/timers.ts";
 import type { Store } from "../store/store.ts";
 import type { ImportGrants } from "../trust/import-grants.ts";
-import type { OutsideZone } from "./outside-zone.ts";
+import type { OutsideResolver } from "./outside-zone.ts";
 import { PreparedDemotion } from "./prepared-demotion.ts";
 import { ResolveRateLimiter } from "./resolve-rate-limiter.ts";
 
@@ -53,7 +53,7 @@ interface ResolverOptions {
   >;
   readonly prober: Pick<Prober, "probeResultOf" | "unresponsiveEndpoints">;
   /** Absent if this daemon serves no zone for outside clients. */
-  readonly outside?: Pick<OutsideZone, "resolve">;
+  readonly outside?: OutsideResolver;
   /** The conclusion of the path check. Call {@link Resolver.membersChanged} after it has changed. */
   readonly pathEvidenceOf?: (cluster: ClusterId) => PathEvidence | undefined;
   /** Called once for each batch of services in which something changed. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Components } from "../../src/daemon/components.ts";
+import type { DaemonContext } from "../../src/daemon/context.ts";
 import { OutsideZone } from "../../src/daemon/outside-zone.ts";
 import type { SyncedClusters } from "../../src/daemon/pipeline/synced-clusters.ts";
 import type { ImportedService } from "../../src/model/imported-service.ts";
@@ -30,8 +30,8 @@ function published(name: string, addresses: readonly string[]) {
 }
 
 test("a name without addresses gets SERVFAIL until every member has sent its exports", async () => {
-  const components = { config: { outside: OUTSIDE, gossip: { peers: [] } }, log: silentLog };
-  await using zone = await OutsideZone.open(components as unknown as Components);
+  const context = { config: { outside: OUTSIDE, gossip: { peers: [] } }, log: silentLog };
+  await using zone = await OutsideZone.open(context as unknown as DaemonContext);
   const lookUp = async (name: string): Promise<string> => {
     using client = await TcpClient.open(parseHostPort(zone.facts.listening[0]!)!);
     const reply = (await client.ask(query(`${name}.shop.global.test`, "A")))!;
@@ -41,7 +41,7 @@ test("a name without addresses gets SERVFAIL until every member has sent its exp
   zone.update(new Map([published("orders", ["192.0.2.1"])]));
   await zone.markSynced();
   assert.deepEqual([await lookUp("cart"), await lookUp("orders")], ["SERVFAIL", "192.0.2.1"]);
-  await zone.membersChanged([], {} as SyncedClusters);
+  await zone.membersChanged([], {} as SyncedClusters, { settled: async () => {} });
   await eventually(async () => assert.equal(await lookUp("cart"), "NOERROR"));
   assert.equal(await lookUp("orders"), "192.0.2.1");
 });

@@ -1,13 +1,13 @@
 import type { CounterFacts, DnsCounterFacts } from "../../http/metrics/counter-facts.ts";
 import type { Distribution } from "../../http/metrics/histogram.ts";
-import type { Components } from "../components.ts";
+import type { Started } from "./started.ts";
 
 const EMPTY: Distribution = { bounds: [], buckets: [0], sum: 0 };
 
-export function gatherCounters(components: Components): CounterFacts {
-  const { dns, gossip, kubernetes, replica, prober, shifts } = components;
-  const counts = dns?.stats().counts;
-  const gossipCounts = gossip?.view.counters;
+export function gatherCounters(started: Started): CounterFacts {
+  const { dns, kubernetes, replica, pipeline } = started;
+  const counts = dns?.server.stats().counts;
+  const gossipCounts = pipeline?.gossip?.view.counters;
   const api = kubernetes?.status();
   const kinds = api?.kinds ?? [];
   return {
@@ -19,17 +19,17 @@ export function gatherCounters(components: Components): CounterFacts {
     })),
     dnsDropped: new Map(Object.entries(counts?.dropped ?? {})),
     dnsTcpConnections: counts?.connectionsOpen ?? 0,
-    dns: gatherDnsCounters(components),
+    dns: gatherDnsCounters(started),
     gossipFrames: gossipCounts?.frames ?? [],
     gossipBytes: (["sent", "received"] as const).map((direction) => ({
       direction,
       value: gossipCounts?.bytes[direction] ?? 0,
     })),
     gossipEvents: gossipCounts?.events ?? new Map(),
-    shifts,
-    propagation: components.changes?.propagation.durations() ?? [],
-    probeRounds: prober?.rounds ?? { answered: 0, silent: 0 },
-    pathChecks: components.pathCheck?.counts ?? {},
+    shifts: pipeline?.shifts ?? new Map(),
+    propagation: pipeline?.changes.propagation.durations() ?? [],
+    probeRounds: pipeline?.prober.rounds ?? { answered: 0, silent: 0 },
+    pathChecks: pipeline?.pathChecks?.check?.counts ?? {},
     apiWrites: [...(api?.writes ?? []), ...(replica?.writes ?? [])].map(([key, value]) => {
       const [verb = "", kind = "", code = ""] = key.split(" ");
       return { verb, kind, code, value };
@@ -42,8 +42,8 @@ export function gatherCounters(components: Components): CounterFacts {
   };
 }
 
-function gatherDnsCounters({ dns, selfCheck }: Components): DnsCounterFacts {
-  const stats = dns?.stats();
+function gatherDnsCounters({ dns }: Started): DnsCounterFacts {
+  const stats = dns?.server.stats();
   const counts = stats?.counts;
   return {
     latency: counts?.latency ?? EMPTY,
@@ -58,7 +58,7 @@ function gatherDnsCounters({ dns, selfCheck }: Components): DnsCounterFacts {
     leftOut: stats?.omittedCount ?? 0,
     unplaced: stats?.unplacedCount ?? 0,
     pending: stats?.pendingCount ?? 0,
-    selfChecks: selfCheck?.rounds ?? 0,
-    failedSelfChecks: selfCheck?.failedRounds ?? 0,
+    selfChecks: dns?.selfCheck.rounds ?? 0,
+    failedSelfChecks: dns?.selfCheck.failedRounds ?? 0,
   };
 }

@@ -1,6 +1,6 @@
 import { AUTO_ADDRESS } from "../../config/setting-types.ts";
 import type { KubernetesStatus } from "../../kubernetes/kubernetes-status.ts";
-import type { Components } from "../components.ts";
+import type { Started } from "./started.ts";
 import { listOwnProblems } from "./status-facts.ts";
 
 /** After this many consecutive failed UDP self-checks, the daemon is not ready, so that resolvers query another replica. */
@@ -10,7 +10,7 @@ const MAX_FAILED_SELF_CHECKS = 3;
  * Returns why the daemon is not ready. It is ready once the first lists from the Kubernetes API are complete and DNS answers.
  * Unreachable peers and later failures of the API do not make the daemon unready.
  */
-export function findReasonsNotReady({ client, kubernetes, dns, selfCheck }: Components): readonly string[] {
+export function findReasonsNotReady({ client, kubernetes, dns }: Started): readonly string[] {
   const reasons: string[] = [];
   if (client?.health.isDown && kubernetes?.isSynced !== true) {
     reasons.push(`the Kubernetes API does not answer: ${client.health.lastError}`);
@@ -18,11 +18,11 @@ export function findReasonsNotReady({ client, kubernetes, dns, selfCheck }: Comp
     reasons.push("this cluster's id has not been read from the Kubernetes API yet");
   else if (!kubernetes.isSynced) reasons.push(...listMissingKinds(kubernetes.status()));
   if (dns === undefined) reasons.push("DNS is not open");
-  else if (!dns.isSynced)
+  else if (!dns.server.isSynced)
     reasons.push("DNS answers SERVFAIL until the first lists from the Kubernetes API are complete");
   // Only UDP counts: one client can use all TCP connections, while other clients still get answers over UDP.
-  const udp = selfCheck?.last()?.udp;
-  if (udp?.kind === "failed" && (selfCheck?.silentRounds ?? 0) >= MAX_FAILED_SELF_CHECKS)
+  const udp = dns?.selfCheck.last()?.udp;
+  if (udp?.kind === "failed" && (dns?.selfCheck.silentRounds ?? 0) >= MAX_FAILED_SELF_CHECKS)
     reasons.push(`DNS does not answer the daemon's own query over UDP: ${udp.message}`);
   return reasons;
 }
@@ -34,18 +34,14 @@ function listMissingKinds({ kinds }: KubernetesStatus): readonly string[] {
 }
 
 /** Problems that do not make the daemon unready. */
-export function findReadinessNotes(components: Components): readonly string[] {
-  const problems = listOwnProblems(components).filter(
+export function findReadinessNotes(started: Started): readonly string[] {
+  const problems = listOwnProblems(started).filter(
     ({ code, severity }) => (severity === "critical" && code !== "DnsNotSynced") || code === "Isolated",
   );
-  return [
-    ...describeKinds(components),
-    ...describeAddress(components),
-    ...problems.map(({ message }) => message),
-  ];
+  return [...describeKinds(started), ...describeAddress(started), ...problems.map(({ message }) => message)];
 }
 
-function describeAddress({ config, kubernetes, replica }: Components): readonly string[] {
+function describeAddress({ config, kubernetes, replica }: Started): readonly string[] {
   const isMissing = replica !== undefined && kubernetes?.gossipAddresses(replica.namespace).length === 0;
   return isMissing && config.gossip.advertise.includes(AUTO_ADDRESS)
     ? ["gossip.advertise is auto, but Service causeway-gossip has no load balancer address yet"]
@@ -53,7 +49,7 @@ function describeAddress({ config, kubernetes, replica }: Components): readonly 
 }
 
 /** Returns a sentence for each kind that is not installed, may not be listed, or lost its objects when its CRD was deleted. */
-export function describeKinds({ kubernetes }: Pick<Components, "kubernetes">): readonly string[] {
+export function describeKinds({ kubernetes }: Pick<Started, "kubernetes">): readonly string[] {
   const kinds = kubernetes?.status().kinds ?? [];
   const absent = kinds.filter(({ state, optional }) => state === "absent" && !optional);
   const forbidden = kinds.filter(({ state }) => state === "forbidden");

@@ -6,7 +6,7 @@ import type { ApiFacts, DnsFacts, ExportFacts, SelfFacts, StatusFacts } from "..
 import { clusterIdWarnings } from "../../kubernetes/clusterset-member/read-cluster-id.ts";
 import type { ClusterWarning } from "../../kubernetes/informer/other-controllers.ts";
 import { countPolicies } from "../../kubernetes/kubernetes-status.ts";
-import { type MemberView, type Refusal, withoutPast } from "../../model/member.ts";
+import type { Refusal } from "../../model/member.ts";
 import type { ServiceName } from "../../model/names.ts";
 import { formatHostPort } from "../../model/network/host-port.ts";
 import { attachmentLine } from "../../resolve/report/attachment-report.ts";
@@ -19,42 +19,29 @@ import {
 import { trafficRestrictionOf } from "../../resolve/selection/drain-and-weight.ts";
 import { Table } from "../../resolve/table/table.ts";
 import { systemClock } from "../../runtime/clock.ts";
-import type { Components } from "../components.ts";
-import { pathTo } from "../pipeline/path-checks.ts";
 import { VERSION } from "../version.ts";
 import { findCaExpiry } from "./ca-expiry.ts";
-
-/** Lists all known clusters, this cluster first. Each entry includes the exports that this cluster refuses to import. */
-export function listMembers(components: Components): readonly MemberView[] {
-  const { gossip, grants } = components;
-  return (gossip?.view.members() ?? []).map((member) => {
-    const withheld = grants?.withheldOf(member.cluster) ?? [];
-    const notices = grants?.noticesOf(member.cluster) ?? [];
-    return withoutPast({
-      ...member,
-      ...(!member.self && { path: pathTo(components, member.cluster) }),
-      ...(withheld.length > 0 && { withheld: [...(member.withheld ?? []), ...withheld] }),
-      ...(notices.length > 0 && { notices }),
-    });
-  });
-}
+import type { Started } from "./started.ts";
 
 /** Problems of this daemon itself, not of its peers or services. */
-export function listOwnProblems(components: Components): readonly Problem[] {
+export function listOwnProblems(started: Started): readonly Problem[] {
   return findOwnProblems({
-    self: gatherSelf(components),
-    members: listMembers(components),
-    dns: { synced: components.dns?.isSynced ?? false, selfCheck: gatherSelfCheck(components.selfCheck) },
-    api: gatherApi(components),
+    self: gatherSelf(started),
+    members: started.pipeline?.members() ?? [],
+    dns: {
+      synced: started.dns?.server.isSynced ?? false,
+      selfCheck: gatherSelfCheck(started.dns?.selfCheck),
+    },
+    api: gatherApi(started),
     nowMs: systemClock.wall(),
   });
 }
 
-export function gatherStatus(components: Components): StatusFacts {
-  const { kubernetes, resolver } = components;
+export function gatherStatus(started: Started): StatusFacts {
+  const { kubernetes, pipeline } = started;
   return {
-    ...gatherExceptImports(components),
-    imports: Array.from(resolver?.table.values() ?? [], (imported) => {
+    ...gatherExceptImports(started),
+    imports: Array.from(pipeline?.resolver.table.values() ?? [], (imported) => {
       const refusal = kubernetes?.controllers?.imports.errors.messageOf(imported.service);
       return { imported, ...(refusal !== undefined && { refusal }) };
     }),
@@ -64,22 +51,22 @@ export function gatherStatus(components: Components): StatusFacts {
   };
 }
 
-export function gatherGauges(components: Components): GaugeFacts {
-  const { kubernetes, resolver } = components;
+export function gatherGauges(started: Started): GaugeFacts {
+  const { kubernetes, pipeline } = started;
   return {
-    ...gatherExceptImports(components),
+    ...gatherExceptImports(started),
     importSums: sumImports(
-      resolver?.table ?? Table.empty,
+      pipeline?.resolver.table ?? Table.empty,
       kubernetes?.controllers?.imports.errors.messages() ?? [],
     ),
   };
 }
 
-function gatherExceptImports(components: Components): Omit<StatusFacts, "imports" | "objectsOf"> {
-  const { kubernetes } = components;
-  const members = listMembers(components);
+function gatherExceptImports(started: Started): Omit<StatusFacts, "imports" | "objectsOf"> {
+  const { kubernetes, pipeline } = started;
+  const members = pipeline?.members() ?? [];
   return {
-    self: gatherSelf(components),
+    self: gatherSelf(started),
     members,
     restrictions: new Map(
       members.map((member) => [
@@ -87,23 +74,23 @@ function gatherExceptImports(components: Components): Omit<StatusFacts, "imports
         kubernetes && trafficRestrictionOf(member, kubernetes.policyOf(member.cluster)),
       ]),
     ),
-    seeds: components.gossip?.view.seeds ?? [],
-    strangers: gatherUnverifiedClusters(components),
-    exports: gatherExports(components),
-    withdrawnImports: components.withdrawnImports?.inUse(components.gossip?.view.missedElsewhere) ?? [],
-    ...(components.nodeCheck && { nodes: components.nodeCheck.states }),
-    clusterWarnings: findClusterWarnings(components),
-    defaultPolicyWarnings: findDefaultPolicyWarnings(components),
+    seeds: pipeline?.gossip?.view.seeds ?? [],
+    strangers: gatherUnverifiedClusters(started),
+    exports: gatherExports(started),
+    withdrawnImports: pipeline?.withdrawnImports.inUse(pipeline?.gossip?.view.missedElsewhere) ?? [],
+    ...(pipeline?.nodeCheck && { nodes: pipeline.nodeCheck.states }),
+    clusterWarnings: findClusterWarnings(started),
+    defaultPolicyWarnings: findDefaultPolicyWarnings(started),
     policies: kubernetes ? countPolicies(kubernetes.informers.policies) : { inEffect: 0, idle: 0 },
-    dns: gatherDns(components),
-    ...(components.xds && { xds: components.xds.facts }),
-    ...(components.outside && { outside: components.outside.facts }),
-    api: gatherApi(components),
+    dns: gatherDns(started),
+    ...(pipeline?.xds && { xds: pipeline.xds.facts }),
+    ...(started.outside && { outside: started.outside.facts }),
+    api: gatherApi(started),
     nowMs: systemClock.wall(),
   };
 }
 
-function findClusterWarnings({ config, cluster, kubernetes }: Components): readonly ClusterWarning[] {
+function findClusterWarnings({ config, cluster, kubernetes }: Started): readonly ClusterWarning[] {
   if (cluster === undefined || !kubernetes?.isSynced) return [];
   const isIdFromProperty = config.clusterId === "";
   return [
@@ -113,10 +100,10 @@ function findClusterWarnings({ config, cluster, kubernetes }: Components): reado
 }
 
 /** Warnings about `failover.default` of the configuration. Warnings about a FailoverPolicy are in its own status. */
-export function findDefaultPolicyWarnings(components: Components): readonly PolicyWarning[] {
-  const { config, cluster: self, kubernetes } = components;
+export function findDefaultPolicyWarnings(started: Started): readonly PolicyWarning[] {
+  const { config, cluster: self, kubernetes } = started;
   const rules = config.failover.default;
-  const members = listMembers(components).map(({ cluster, record }) => ({
+  const members = (started.pipeline?.members() ?? []).map(({ cluster, record }) => ({
     cluster,
     region: record?.region ?? "",
     zone: record?.zone ?? "",
@@ -127,45 +114,49 @@ export function findDefaultPolicyWarnings(components: Components): readonly Poli
 }
 
 /** @returns undefined if neither an import nor an attached Service with endpoints has this name */
-export function explainService(components: Components, service: ServiceName): Explanation | undefined {
-  const imported = components.resolver?.table.get(service);
-  const attached = components.kubernetes?.controllers?.attached;
-  if (imported === undefined) return attached?.explain(service, (cluster) => pathTo(components, cluster));
-  const refusal = components.kubernetes?.controllers?.imports.errors.messageOf(service);
+export function explainService(started: Started, service: ServiceName): Explanation | undefined {
+  const { pipeline } = started;
+  if (pipeline === undefined) return undefined;
+  const imported = pipeline.resolver.table.get(service);
+  const attached = started.kubernetes?.controllers?.attached;
+  if (imported === undefined) return attached?.explain(service, (cluster) => pipeline.pathTo(cluster));
+  const refusal = started.kubernetes?.controllers?.imports.errors.messageOf(service);
   return explain(imported, {
     attached: attached?.reportsAbout(service) ?? [],
     apiErrors: refusal === undefined ? [] : [refusal],
-    notGranted: explainMissingGrants(components, service),
-    xds: components.xds?.explain(imported) ?? [],
-    pathTo: (cluster) => pathTo(components, cluster),
-    brokenZones: (components.clusterDnsChecks ?? []).flatMap(({ result }) =>
+    notGranted: explainMissingGrants(started, service),
+    xds: pipeline.xds?.explain(imported) ?? [],
+    pathTo: (cluster) => pipeline.pathTo(cluster),
+    brokenZones: (started.dns?.forwardingChecks ?? []).flatMap(({ result }) =>
       result.state === "broken" ? [result.zone] : [],
     ),
   });
 }
 
-export function whyNotImported(components: Components, service: ServiceName): string {
-  const report = components.kubernetes?.controllers?.attached.reportOf(service);
+export function whyNotImported(started: Started, service: ServiceName): string {
+  const report = started.kubernetes?.controllers?.attached.reportOf(service);
   if (report !== undefined && report.import !== service)
     return `${attachmentLine(report)}: ${report.problems[0]?.message}`;
-  const notGranted = explainMissingGrants(components, service);
+  const notGranted = explainMissingGrants(started, service);
   if (notGranted.length > 0) return notGranted.join("\n");
-  const invalid = components.kubernetes?.controllers?.exportStatus
+  const invalid = started.kubernetes?.controllers?.exportStatus
     .facts()
     .find((fact) => fact.service === service && !fact.valid);
   const because = invalid && `; the ServiceExport in this cluster is not valid: ${invalid.message}`;
   return `No cluster exports a service ${service}${because ?? ""}`;
 }
 
-function explainMissingGrants({ grants }: Components, service: ServiceName): readonly string[] {
-  const excluded = grants?.excludedFrom(service) ?? [];
+function explainMissingGrants({ pipeline }: Started, service: ServiceName): readonly string[] {
+  const excluded = pipeline?.grants.excludedFrom(service) ?? [];
   return excluded.map(
     ({ cluster, because }) => `${cluster} exports it, but is not allowed to in this cluster: ${because}`,
   );
 }
 
-function gatherSelf(components: Components): SelfFacts {
-  const { config, startedAtMs, cluster, credentials, kubernetes, gossip, replica, claimProblem } = components;
+function gatherSelf(started: Started): SelfFacts {
+  const { config, startedAtMs, cluster, credentials, kubernetes, replica, pipeline } = started;
+  const gossip = pipeline?.gossip;
+  const claimProblem = pipeline?.clusterIdClaim.problem;
   const { clusterset, trustDomain, region, zone, network } = config;
   const certificateNotAfterMs = credentials?.status.notAfterMs;
   const caNotAfterMs = credentials && findCaExpiry(credentials.current);
@@ -198,17 +189,17 @@ function gatherSelf(components: Components): SelfFacts {
   };
 }
 
-function gatherExports({ kubernetes, gossip }: Components): readonly ExportFacts[] {
+function gatherExports({ kubernetes, pipeline }: Started): readonly ExportFacts[] {
   return (kubernetes?.controllers?.exportStatus.facts() ?? []).map((fact) => {
-    const publication = gossip?.view.publicationOf(fact.service);
+    const publication = pipeline?.gossip?.view.publicationOf(fact.service);
     return { ...fact, ackedBy: publication?.ackedBy ?? 0, peers: publication?.connected ?? 0 };
   });
 }
 
 /** Counts the failed connections, incoming and outgoing, for which the other cluster is unknown. */
-function gatherUnverifiedClusters({ grpc, gossip }: Components): StatusFacts["strangers"] {
-  const incoming = grpc?.status.unidentified;
-  const outgoing = gossip?.view.unidentifiedRefusals;
+function gatherUnverifiedClusters({ pipeline }: Started): StatusFacts["strangers"] {
+  const incoming = pipeline?.gossipServer?.status.unidentified;
+  const outgoing = pipeline?.gossip?.view.unidentifiedRefusals;
   const counts = [incoming?.count ?? 0, ...(outgoing?.counts.values() ?? [])];
   const last = newest(incoming?.last, outgoing?.last);
   return { refused: counts.reduce((sum, count) => sum + count, 0), ...(last !== undefined && { last }) };
@@ -219,9 +210,10 @@ function newest(a: Refusal | undefined, b: Refusal | undefined): Refusal | undef
   return a.atMs >= b.atMs ? a : b;
 }
 
-function gatherDns({ dns, selfCheck, dnsLoad, clusterDnsChecks = [] }: Components): DnsFacts {
+function gatherDns(started: Started): DnsFacts {
+  const { server: dns, selfCheck, rate, forwardingChecks = [] } = started.dns ?? {};
   const stats = dns?.stats();
-  const forwarding = clusterDnsChecks.map(({ result }) => result);
+  const forwarding = forwardingChecks.map(({ result }) => result);
   return {
     listening: (dns?.addresses ?? []).map(formatHostPort),
     zones: dns?.zones ?? [],
@@ -229,7 +221,7 @@ function gatherDns({ dns, selfCheck, dnsLoad, clusterDnsChecks = [] }: Component
     serial: stats?.serial ?? 0,
     names: stats?.table.names ?? 0,
     queries: (stats?.counts.queries ?? []).reduce((sum, { count }) => sum + count, 0),
-    load: dnsLoad?.load ?? { queriesPerSecond: 0 },
+    load: rate?.load ?? { queriesPerSecond: 0 },
     omissions: dns?.omissions() ?? [],
     dropped: Object.values(stats?.counts.dropped ?? {}).reduce((sum, count) => sum + count, 0),
     forwarding,
@@ -252,7 +244,7 @@ function describeReply(reply: CheckResult): string {
   return reply.kind === "unready" ? "SERVFAIL" : `answered in ${reply.tookMs.toFixed(1)} ms`;
 }
 
-function gatherApi({ client, kubernetes }: Components): ApiFacts {
+function gatherApi({ client, kubernetes }: Started): ApiFacts {
   const status = kubernetes?.status();
   const nowMs = systemClock.now();
   return {

@@ -5,7 +5,6 @@ import { MAX_WITHDRAWN_IMPORTS } from "../../model/limits.ts";
 import type { ServiceName } from "../../model/names.ts";
 import type { Table } from "../../resolve/table/table.ts";
 import type { Clock } from "../../runtime/clock.ts";
-import type { XdsServer } from "../../xds/server.ts";
 import type { ResolvedChanges } from "../resolver.ts";
 
 /** Queries this soon after the end of an import are no sign of a client: tools wait for the name to disappear. */
@@ -13,24 +12,19 @@ const GRACE_MS = 8_000;
 /** A name counts as in use for this time after a query. */
 const IN_USE_MS = 30_000;
 
-/** The xDS server starts later than this class. */
-interface WithXds {
-  readonly xds?: Pick<XdsServer, "isRequested">;
-}
-
 /** Finds clients that fail because an import has ended: they keep looking up its name, or request it over xDS. */
 export class WithdrawnImports {
   readonly #dns: Pick<DnsServer, "watchDenials" | "lastDeniedAtMs">;
   readonly #clock: Clock;
-  readonly #components: WithXds;
+  readonly #isRequestedOverXds: (service: ServiceName) => boolean;
   readonly #withdrawn = new LRUCache<ServiceName, WithdrawnImport>({ max: MAX_WITHDRAWN_IMPORTS });
 
   constructor(
     dns: Pick<DnsServer, "watchDenials" | "lastDeniedAtMs">,
     clock: Clock,
-    components: WithXds = {},
+    isRequestedOverXds: (service: ServiceName) => boolean,
   ) {
-    this.#components = components;
+    this.#isRequestedOverXds = isRequestedOverXds;
     this.#dns = dns;
     this.#clock = clock;
   }
@@ -52,7 +46,7 @@ export class WithdrawnImports {
   inUse(elsewhere: readonly ServiceName[] = []): readonly WithdrawnImport[] {
     const nowMs = this.#clock.wall();
     return [...this.#withdrawn.values()].filter(({ service, atMs }) => {
-      const usedAtMs = this.#components.xds?.isRequested(service) ? nowMs : this.#dns.lastDeniedAtMs(service);
+      const usedAtMs = this.#isRequestedOverXds(service) ? nowMs : this.#dns.lastDeniedAtMs(service);
       return elsewhere.includes(service) || usedAtMs > Math.max(nowMs - IN_USE_MS, atMs + GRACE_MS);
     });
   }

@@ -2,7 +2,7 @@ import type { EpochClaim } from "../../kubernetes/clusterset-member/claim-epoch.
 import { CLUSTER_ID_PROPERTY } from "../../kubernetes/clusterset-member/cluster-property-controller.ts";
 import type { Kubernetes } from "../../kubernetes/kubernetes.ts";
 import { DaemonError, messageOf } from "../../model/errors.ts";
-import type { Components } from "../components.ts";
+import type { ClusterContext } from "../context.ts";
 
 type Claimed = Extract<EpochClaim, { kind: "claimed" }>;
 
@@ -11,12 +11,13 @@ type Claimed = Extract<EpochClaim, { kind: "claimed" }>;
  * when a replica of this cluster has claimed an epoch (a number that rises with each new leader) on the ClusterSetMember.
  */
 export class ClusterIdClaim {
-  readonly #components: Components;
+  readonly #signal: AbortSignal;
   readonly #kubernetes: Kubernetes;
   readonly #confirmed = Promise.withResolvers<void>();
+  #problem: string | undefined;
 
-  constructor(components: Components, kubernetes: Kubernetes) {
-    this.#components = components;
+  constructor({ kubernetes, log, signal }: ClusterContext) {
+    this.#signal = signal;
     this.#kubernetes = kubernetes;
     const { cluster, informers } = kubernetes;
     informers.members.onChange((name) => {
@@ -24,7 +25,7 @@ export class ClusterIdClaim {
     });
     informers.properties.onChange((property, next) => {
       if (property !== CLUSTER_ID_PROPERTY || next === undefined || next.value === cluster) return;
-      components.log.warn(
+      log.warn(
         { property, value: next.value },
         "ClusterProperty names another cluster id; the daemon keeps its own until it restarts",
       );
@@ -34,6 +35,16 @@ export class ClusterIdClaim {
   /** Resolves when the id is confirmed, or cannot be checked because the CRD or the permission is missing. */
   get confirmed(): Promise<void> {
     return this.#confirmed.promise;
+  }
+
+  /** Why the leader could not reserve an epoch in the Kubernetes API. It needs this number to publish changes. */
+  get problem(): string | undefined {
+    return this.#problem;
+  }
+
+  /** Forgets the problem of the previous leader. */
+  roleChanged(): void {
+    this.#problem = undefined;
   }
 
   /** Resolves {@link confirmed} if another replica of this cluster has claimed an epoch. */
@@ -47,17 +58,16 @@ export class ClusterIdClaim {
   async claimEpoch(atLeast: bigint): Promise<Claimed> {
     try {
       const claim = await this.#claim(atLeast);
-      delete this.#components.claimProblem;
+      this.#problem = undefined;
       return claim;
     } catch (cause) {
-      this.#components.claimProblem = messageOf(cause);
+      this.#problem = messageOf(cause);
       throw cause;
     }
   }
 
   async #claim(atLeast: bigint): Promise<Claimed> {
-    const { signal } = this.#components;
-    const claim = await this.#kubernetes.claimEpoch(atLeast, signal).catch((cause: unknown) => {
+    const claim = await this.#kubernetes.claimEpoch(atLeast, this.#signal).catch((cause: unknown) => {
       // If the API server rejects the claim, for example for lack of permission, let the daemon start. Such an error does not
       // mean that another cluster has the id.
       if (cause instanceof DaemonError && cause.code === "API_REFUSED") this.#confirmed.resolve();

@@ -3,13 +3,14 @@ import { NODE_TIMEOUT_MS, NodeCheck } from "../../checks/node-check.ts";
 import { connectToNode } from "../../checks/node-connection.ts";
 import type { Config } from "../../config/config.ts";
 import type { NodeObject } from "../../kubernetes/objects/types.ts";
+import type { ExportNodes } from "../../kubernetes/service-export/export-nodes.ts";
 import { isEndpointAddress, parseAddress } from "../../model/network/address.ts";
 import type { CheckedNode } from "../../model/node.ts";
 import type { IpFamily } from "../../model/record.ts";
 import { systemClock } from "../../runtime/clock.ts";
 import { listText } from "../../text/printable.ts";
+import type { ClusterContext } from "../context.ts";
 import { isInCluster } from "../in-cluster.ts";
-import type { GossipSources } from "./open-gossip.ts";
 import { podFamilies } from "./path-checks.ts";
 
 const MAX_LOGGED = 10;
@@ -26,11 +27,12 @@ export function isNodeCheckOn(config: Config, environment: NodeJS.ProcessEnv = p
   );
 }
 
-/** Starts to check the nodes of this cluster's exports. Sets `components.nodeCheck`, unless the check is off. */
-export function openNodeCheck({ components, kubernetes }: GossipSources, stack: AsyncDisposableStack): void {
-  const { config, log } = components;
-  if (!isNodeCheckOn(config)) return;
-  const exportNodes = kubernetes.controllers!.exports.nodes;
+/** Starts to check the nodes of this cluster's exports. Returns undefined if the check is off. */
+export function openNodeCheck(
+  { config, log, client, kubernetes }: ClusterContext,
+  exportNodes: ExportNodes,
+): NodeCheck | undefined {
+  if (!isNodeCheckOn(config)) return undefined;
   const informer = kubernetes.informers.nodes;
   const families = podFamilies();
   let nodes: ReadonlyMap<string, CheckedNode> | undefined;
@@ -38,20 +40,18 @@ export function openNodeCheck({ components, kubernetes }: GossipSources, stack: 
     nodes = undefined;
   });
   let before: ReadonlySet<string> = new Set();
-  components.nodeCheck = stack.use(
-    new NodeCheck({
-      clock: systemClock,
-      nodes: () => (nodes ??= listCheckedNodes(informer.values(), families)),
-      namesInUse: () => exportNodes.names,
-      isApiAvailable: () => components.client?.health.isDown === false,
-      connect: (address) => connectToNode(address, config.checks.portOnNodes, NODE_TIMEOUT_MS),
-      onChanged: (down) => {
-        exportNodes.setDown(down);
-        logChanges(log, before, down);
-        before = down;
-      },
-    }),
-  );
+  return new NodeCheck({
+    clock: systemClock,
+    nodes: () => (nodes ??= listCheckedNodes(informer.values(), families)),
+    namesInUse: () => exportNodes.names,
+    isApiAvailable: () => !client.health.isDown,
+    connect: (address) => connectToNode(address, config.checks.portOnNodes, NODE_TIMEOUT_MS),
+    onChanged: (down) => {
+      exportNodes.setDown(down);
+      logChanges(log, before, down);
+      before = down;
+    },
+  });
 }
 
 /**

@@ -1,21 +1,18 @@
-import type { ClusterId } from "../../model/names.ts";
 import { systemClock } from "../../runtime/clock.ts";
+import type { XdsServer } from "../../xds/server.ts";
 import { toBindAddress } from "../bind-address.ts";
-import type { Components } from "../components.ts";
+import type { ClusterContext } from "../context.ts";
 import type { Resolver } from "../resolver.ts";
 
 /** Starts the xDS server if `xds.listen` is set. Its code is loaded only then. */
 export async function openXds(
-  components: Components,
-  self: ClusterId,
+  { config, log, self }: ClusterContext,
   resolver: Resolver,
-  stack: AsyncDisposableStack,
-): Promise<void> {
-  const { config, log } = components;
+): Promise<XdsServer | undefined> {
   const { listen, allow, maxStreams } = config.xds;
-  if (listen === undefined) return;
+  if (listen === undefined) return undefined;
   const { XdsServer } = await import("../../xds/server.ts");
-  const server = await XdsServer.start({
+  return XdsServer.start({
     listen: toBindAddress(listen),
     allow,
     limits: { maxStreams },
@@ -26,5 +23,4 @@ export async function openXds(
     startupMs: config.gossip.unknownSeconds * 1_000,
     log,
   });
-  components.xds = stack.use(server);
 }

@@ -1,8 +1,9 @@
 import { networkInterfaces } from "node:os";
 import { PathCheck } from "../../checks/path-check.ts";
 import { PathClient, PathServer } from "../../checks/path-protocol.ts";
-import type { TlsCredentials } from "../../grpc/tls-credentials.ts";
+import type { Config } from "../../config/config.ts";
 import { readStoredPath } from "../../kubernetes/clusterset-member/path-condition.ts";
+import type { Kubernetes } from "../../kubernetes/kubernetes.ts";
 import { DaemonError } from "../../model/errors.ts";
 import { MAX_CHECK_ADDRESSES } from "../../model/limits.ts";
 import type { ClusterId } from "../../model/names.ts";
@@ -10,18 +11,26 @@ import { parseAddress } from "../../model/network/address.ts";
 import { formatHostPort } from "../../model/network/host-port.ts";
 import { notChecked, type PathView } from "../../model/path.ts";
 import type { IpFamily } from "../../model/record.ts";
-import { Table } from "../../resolve/table/table.ts";
 import { systemClock } from "../../runtime/clock.ts";
+import type { ImportGrants } from "../../trust/import-grants.ts";
 import { toBindAddress } from "../bind-address.ts";
-import type { Components } from "../components.ts";
+import type { ClusterContext } from "../context.ts";
 import { isInCluster } from "../in-cluster.ts";
-import type { GossipSources } from "./open-gossip.ts";
+import type { Resolver } from "../resolver.ts";
 
-/** @returns why this daemon neither checks paths nor responds to checks; undefined if it does both */
-function whyOff({ config, pathCheckProblem }: Components): string | undefined {
-  if (config.checks.path === "off") return "The check is off in this cluster (checks.path)";
-  const isPossible = isInCluster(config) || config.checks.advertise.length > 0;
-  return isPossible ? pathCheckProblem : "This daemon does not run in a pod";
+interface PathCheckSources extends ClusterContext {
+  readonly grants: ImportGrants;
+  readonly resolver: Resolver;
+  readonly onChanged: () => void;
+}
+
+/** The path check of a daemon. It also answers for a check that is off. */
+export interface PathChecks {
+  /** Undefined if the check is off. */
+  readonly check: PathCheck | undefined;
+  /** The addresses at which the replicas of this daemon respond to path checks. */
+  addresses(): readonly string[];
+  pathTo(cluster: ClusterId): PathView;
 }
 
 /**
@@ -29,49 +38,49 @@ function whyOff({ config, pathCheckProblem }: Components): string | undefined {
  * are: the endpoints of the demo and of the embedded API server are made up, and can be real hosts of the user's network.
  */
 export function whyForbidden(
-  { config, grants }: Pick<Components, "config" | "grants">,
+  { config, grants }: Pick<PathCheckSources, "config" | "grants">,
   cluster: ClusterId,
   host: string,
 ): string | undefined {
   const address = parseAddress(host);
   if (address === undefined) return "it is not an IP address";
-  if (isInCluster(config)) return grants!.whyRefused(cluster, address);
+  if (isInCluster(config)) return grants.whyRefused(cluster, address);
   const isLoopback = address.address.startsWith("127.") || address.address === "::1";
   return isLoopback
     ? undefined
     : "this daemon does not run in a pod, and connects only to loopback addresses";
 }
 
-/** Starts to respond to path checks, and to check the peers. Sets `components.pathCheck`, unless the check is off. */
-export async function openPathCheck(
-  { components, credentials, kubernetes }: GossipSources,
+/** Starts to respond to path checks, and to check the peers. */
+export async function openPathChecks(
+  sources: PathCheckSources,
   stack: AsyncDisposableStack,
-  onChanged: () => void,
-): Promise<void> {
-  if (whyOff(components) !== undefined) return;
-  const { config, log } = components;
+): Promise<PathChecks> {
+  const { config, log, credentials, kubernetes, resolver, onChanged } = sources;
+  if (config.checks.path === "off") return withoutCheck("The check is off in this cluster (checks.path)");
+  if (!isInCluster(config) && config.checks.advertise.length === 0)
+    return withoutCheck("This daemon does not run in a pod");
   const clock = systemClock;
-  const server = await startServer(components, credentials);
+  const server = await startServer(sources);
   if (typeof server === "string") {
     log.warn({ problem: server }, "path check is off");
-    components.pathCheckProblem = server;
-    return;
+    return withoutCheck(server);
   }
   stack.use(server);
   const client = stack.use(
     new PathClient({
       clock,
       verifier: () => credentials.current.verifier,
-      whyForbidden: (cluster, host) => whyForbidden(components, cluster, host),
+      whyForbidden: (cluster, host) => whyForbidden(sources, cluster, host),
     }),
   );
-  components.pathCheck = stack.use(
+  const check = stack.use(
     new PathCheck({
       client,
       clock,
       network: config.network,
       families: isInCluster(config) ? podFamilies() : ["IPv4", "IPv6"],
-      table: () => components.resolver?.table ?? Table.empty,
+      table: () => resolver.table,
       movesTraffic: config.gossip.failureDetection === "fast",
       storedPathTo: (cluster) => readStoredPath(kubernetes.informers.members.get(cluster)),
       onChanged: (peer, { state, evidence, message }) => {
@@ -81,13 +90,19 @@ export async function openPathCheck(
       },
     }),
   );
+  return {
+    check,
+    addresses: () => checkAddresses(config, kubernetes),
+    pathTo: (cluster) => withAttachedServices(check.viewOf(cluster), cluster, kubernetes),
+  };
+}
+
+function withoutCheck(reason: string): PathChecks {
+  return { check: undefined, addresses: () => [], pathTo: () => notChecked(reason) };
 }
 
 /** @returns the server, or why it cannot listen. The daemon then runs without the check: an installation may use its port already */
-async function startServer(
-  { config, log }: Components,
-  credentials: TlsCredentials,
-): Promise<PathServer | string> {
+async function startServer({ config, log, credentials }: ClusterContext): Promise<PathServer | string> {
   const listen = toBindAddress(config.checks.listen);
   if (listen.port === config.gossip.listen.port) return "checks.listen has the port of gossip.listen";
   try {
@@ -103,20 +118,16 @@ async function startServer(
   }
 }
 
-/** The addresses at which the replicas of this daemon respond to path checks. */
-export function checkAddresses({ components, kubernetes }: GossipSources): readonly string[] {
-  if (whyOff(components) !== undefined) return [];
-  const { advertise, listen } = components.config.checks;
+function checkAddresses(config: Config, kubernetes: Kubernetes): readonly string[] {
+  const { advertise, listen } = config.checks;
   const pods = kubernetes.replicaPodAddresses().map((host) => formatHostPort({ host, port: listen.port }));
   return [...new Set(advertise.length > 0 ? advertise : pods)].slice(0, MAX_CHECK_ADDRESSES);
 }
 
-export function pathTo(components: Components, cluster: ClusterId): PathView {
-  const path =
-    components.pathCheck?.viewOf(cluster) ?? notChecked(whyOff(components) ?? "The daemon is starting");
+/** An attached Service can send traffic to a cluster that its import does not use. */
+function withAttachedServices(path: PathView, cluster: ClusterId, kubernetes: Kubernetes): PathView {
   if (path.state !== "broken" || path.servicesInUse) return path;
-  // An attached Service can send traffic to a cluster that its import does not use.
-  const attached = components.kubernetes?.controllers?.attached.reports() ?? [];
+  const attached = kubernetes.controllers?.attached.reports() ?? [];
   const using = attached.filter(({ shares }) => shares.some((share) => share.cluster === cluster));
   return { ...path, servicesInUse: using.length };
 }

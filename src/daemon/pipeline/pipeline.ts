@@ -1,12 +1,16 @@
+import type { NodeCheck } from "../../checks/node-check.ts";
 import type { DnsServer } from "../../dns/server.ts";
 import type { Gossip } from "../../gossip/driver.ts";
-import type { KubeClient } from "../../kubernetes/client/client.ts";
+import type { GrpcServer } from "../../grpc/server.ts";
 import { type ClusterChange, watchClusterChanges } from "../../kubernetes/cluster-changes.ts";
 import { readConnections } from "../../kubernetes/clusterset-member/member-connections.ts";
 import type { ControllerManager } from "../../kubernetes/controller-manager.ts";
-import { namespaceOf, type ServiceName } from "../../model/names.ts";
+import { type MemberView, withoutPast } from "../../model/member.ts";
+import { type ClusterId, namespaceOf, type ServiceName } from "../../model/names.ts";
+import { notChecked, type PathView } from "../../model/path.ts";
 import { probeEndpoint } from "../../probe/probe-endpoint.ts";
 import { Prober } from "../../probe/prober.ts";
+import type { Shift } from "../../resolve/report/traffic-shift.ts";
 import { servicesWithLostEndpoints } from "../../resolve/table/lost-endpoints.ts";
 import type { Table } from "../../resolve/table/table.ts";
 import { systemClock } from "../../runtime/clock.ts";
@@ -17,26 +21,28 @@ import { ImportReports } from "../../store/import-reports.ts";
 import type { Store } from "../../store/store.ts";
 import { ChangeRecorder } from "../../tracing/change-recorder.ts";
 import type { SpanSender } from "../../tracing/span-sender.ts";
-import { ImportGrants } from "../../trust/import-grants.ts";
-import { maxServicesFor } from "../../trust/service-limits.ts";
-import { listMembers } from "../facts/status-facts.ts";
+import type { ImportGrants } from "../../trust/import-grants.ts";
+import type { XdsServer } from "../../xds/server.ts";
+import type { ClusterContext } from "../context.ts";
 import { WithdrawnImports } from "../facts/withdrawn-imports.ts";
 import { logImports } from "../logging/import-log.ts";
 import { ResolutionLog } from "../logging/resolution-log.ts";
+import type { OutsideZone } from "../outside-zone.ts";
 import { type ResolvedChanges, Resolver } from "../resolver.ts";
 import { ClusterIdClaim } from "./cluster-id-claim.ts";
+import { createGrants, withGrants } from "./grants.ts";
 import { createStore, watchHeap } from "./heap-watch.ts";
 import { ImportReporter } from "./import-reporter.ts";
 import { openNodeCheck } from "./node-checks.ts";
 import {
   advertisedAddresses,
-  type GossipSources,
   locationOf,
   openGossip,
+  openGossipServer,
   replicaAddresses,
 } from "./open-gossip.ts";
 import { openXds } from "./open-xds.ts";
-import { checkAddresses, openPathCheck } from "./path-checks.ts";
+import { openPathChecks, type PathChecks } from "./path-checks.ts";
 import { guardProbes } from "./probe-guard.ts";
 import { RestoredClusters } from "./restored-clusters.ts";
 import { SyncedClusters } from "./synced-clusters.ts";
@@ -48,9 +54,13 @@ const MEMBERS_INTERVAL_MS = 5_000;
 /** Maximum number of services that are named in one line of the debug log. */
 const MAX_LOGGED = 20;
 
-interface PipelineOptions extends GossipSources {
-  readonly client: KubeClient;
+export interface NameServers {
   readonly dns: DnsServer;
+  /** Undefined without `outside.listen`. */
+  readonly outside: OutsideZone | undefined;
+}
+
+interface PipelineOptions extends ClusterContext, NameServers {
   readonly spans: SpanSender | undefined;
 }
 
@@ -59,61 +69,67 @@ interface PipelineOptions extends GossipSources {
  * resolver computes the imported services from them. DNS, the Kubernetes controllers and the prober use the imported services.
  */
 export class Pipeline {
+  readonly changes: ChangeRecorder;
+  readonly clusterIdClaim: ClusterIdClaim;
+  readonly grants: ImportGrants;
+  readonly prober: Prober;
+  readonly resolver: Resolver;
+  readonly withdrawnImports: WithdrawnImports;
+  /** How often traffic has moved, for the metrics. */
+  readonly shifts = new Map<Shift["direction"], number>();
   readonly #options: PipelineOptions;
   readonly #store: Store;
-  readonly #changes: ChangeRecorder;
   readonly #syncedClusters: SyncedClusters;
-  readonly #clusterIdClaim: ClusterIdClaim;
-  readonly #grants: ImportGrants;
-  readonly #prober: Prober;
   readonly #resolutionLog: ResolutionLog;
   readonly #restored: RestoredClusters;
-  readonly #resolver: Resolver;
   readonly #importReporter: ImportReporter;
+  // `start` opens these parts in this order. Events can arrive before it has finished.
+  pathChecks: PathChecks | undefined;
+  /** Stays undefined if xDS is off. */
+  xds: XdsServer | undefined;
+  gossip: Gossip | undefined;
+  gossipServer: GrpcServer | undefined;
+  /** Stays undefined if the check is off. */
+  nodeCheck: NodeCheck | undefined;
   #isStopping = false;
 
   constructor(options: PipelineOptions) {
     this.#options = options;
-    const { components, self, kubernetes } = options;
-    const { log, shifts } = components;
+    const { self, kubernetes, log } = options;
     this.#store = createStore(self, kubernetes);
-    this.#changes = new ChangeRecorder({ ...options, store: this.#store, clock: systemClock });
+    this.changes = new ChangeRecorder({ ...options, store: this.#store, clock: systemClock });
     this.#syncedClusters = new SyncedClusters(self, this.#store);
-    this.#clusterIdClaim = new ClusterIdClaim(components, kubernetes);
-    this.#grants = this.#createGrants();
-    this.#prober = new Prober({
+    this.clusterIdClaim = new ClusterIdClaim(options);
+    this.grants = createGrants(options, (...refusal) => this.gossip?.refused(...refusal));
+    this.prober = new Prober({
       self,
       clock: systemClock,
       random: systemRandom,
       probe: guardProbes(probeEndpoint, options.client, log),
-      onChanged: (service) => this.#resolver.enqueue([service]),
+      onChanged: (service) => this.resolver.enqueue([service]),
     });
     this.#resolutionLog = new ResolutionLog({
       groupedLog: kubernetes.groupedLog,
       clock: systemClock,
-      shifts,
+      shifts: this.shifts,
       events: kubernetes.events,
       limiter: kubernetes.limiter,
     });
     this.#restored = new RestoredClusters(kubernetes, this.#store, this.#syncedClusters, log);
-    this.#resolver = this.#createResolver();
-    components.withdrawnImports = new WithdrawnImports(options.dns, systemClock, components);
+    this.resolver = this.#createResolver();
+    this.withdrawnImports = new WithdrawnImports(
+      options.dns,
+      systemClock,
+      (service) => this.xds?.isRequested(service) ?? false,
+    );
     this.#importReporter = new ImportReporter({
       ...options,
       clock: systemClock,
       store: this.#store,
-      grants: this.#grants,
-      resolver: this.#resolver,
+      grants: this.grants,
+      resolver: this.resolver,
     });
-    components.changes = this.#changes;
-    components.grants = this.#grants;
-    components.prober = this.#prober;
-    components.resolver = this.#resolver;
     watchClusterChanges(kubernetes, (change) => this.#onClusterChange(change));
-  }
-
-  get #gossip(): Gossip | undefined {
-    return this.#options.components.gossip;
   }
 
   get #controllers(): ControllerManager | undefined {
@@ -127,65 +143,82 @@ export class Pipeline {
    * 3. Once the cluster id is confirmed, this cluster's exports are published, and the leader writes to the Kubernetes API.
    */
   async start(stack: AsyncDisposableStack): Promise<void> {
-    const { components, client, kubernetes, dns, replica } = this.#options;
-    const { log, signal } = components;
+    const { client, kubernetes, dns, outside, replica, log, signal } = this.#options;
     stack.use(watchHeap(this.#store));
-    stack.use(this.#changes);
-    stack.use(this.#prober);
+    stack.use(this.changes);
+    stack.use(this.prober);
     stack.use(this.#resolutionLog);
-    stack.use(this.#resolver);
+    stack.use(this.resolver);
     stack.use(this.#importReporter);
-    // Before the pod is ready, because peers check the ready pods, and before the first services are resolved.
-    await openPathCheck(this.#options, stack, () => this.#onMembersChanged());
-    dns.onServed((service) => this.#changes.step(service, "dns"));
+    // The path check starts first. Peers check this pod as soon as it is ready, and the resolver needs the stored results.
+    const pathChecks = await openPathChecks(
+      {
+        ...this.#options,
+        grants: this.grants,
+        resolver: this.resolver,
+        onChanged: () => this.#onMembersChanged(),
+      },
+      stack,
+    );
+    this.pathChecks = pathChecks;
+    dns.onServed((service) => this.changes.step(service, "dns"));
     this.#store.onChanged(() => this.#onRecordsChanged());
     this.#store.onBacklog(() => void this.#indexBacklog());
     this.#onRecordsChanged();
-    await this.#resolver.settled();
-    await components.outside?.markSynced();
-    await openXds(components, this.#options.self, this.#resolver, stack);
+    await this.resolver.settled();
+    await outside?.markSynced();
+    this.xds = stack.use(await openXds(this.#options, this.resolver));
     await dns.markSynced();
     log.info(
-      { services: this.#resolver.table.size },
+      { services: this.resolver.table.size },
       "DNS ready: imported services restored from the Kubernetes API",
     );
     // Load the CAs of the ClusterSetMembers first: gossip needs them to verify restored signatures and the first peers.
     await this.#applyMemberConnections();
-    const parts = {
-      store: this.#store,
-      restoredMembers: this.#restored.members,
-      clusterIdClaim: this.#clusterIdClaim,
-    };
-    this.#watchGossip(await openGossip({ ...this.#options, ...parts }, stack), stack);
+    await this.#openGossip(pathChecks, stack);
     void this.#applyMemberConnections();
     this.#onMembersChanged();
-    await this.#resolver.settled(); // The leader must write imports that reflect the current peer states.
+    await this.resolver.settled(); // The leader must write imports that reflect the current peer states.
     stack.use(replica.join(client, log, () => this.#onRoleChanged()));
-    this.#clusterIdClaim.check();
-    await Promise.race([this.#clusterIdClaim.confirmed, untilAborted(signal)]);
+    this.clusterIdClaim.check();
+    await Promise.race([this.clusterIdClaim.confirmed, untilAborted(signal)]);
     if (signal.aborted) return;
-    stack.use(
+    const controllers = stack.use(
       kubernetes.begin({
         store: this.#store,
-        resolver: this.#resolver,
+        resolver: this.resolver,
         syncedClusters: this.#syncedClusters,
         importReports: new ImportReports(this.#store),
-        changes: this.#changes,
+        changes: this.changes,
         onImportErrorChanged: (service) => this.#importReporter.servicesChanged([service]),
         onExportsComplete: () => this.#onExportsComplete(),
       }),
     );
-    openNodeCheck(this.#options, stack);
+    this.nodeCheck = stack.use(openNodeCheck(this.#options, controllers.exports.nodes));
     this.#updateMemberObjects();
   }
 
   /** Stops writing, announces a restart to the peers, and leaves DNS running for the lame-duck period. */
   async stop(): Promise<void> {
-    const { config } = this.#options.components;
+    const { config } = this.#options;
     this.#isStopping = true;
     const stopped = this.#stopWriting();
-    this.#gossip?.announceRestart(RESTART_TIMEOUT_MS);
+    this.gossip?.announceRestart(RESTART_TIMEOUT_MS);
     await Promise.all([stopped, systemClock.sleep(config.lameduckSeconds * 1_000)]);
+  }
+
+  /** Lists all known clusters, this cluster first. Each entry includes the exports that this cluster refuses to import. */
+  members(): readonly MemberView[] {
+    return (this.gossip?.view.members() ?? []).map((member) =>
+      withoutPast({
+        ...withGrants(member, this.grants),
+        ...(!member.self && { path: this.pathTo(member.cluster) }),
+      }),
+    );
+  }
+
+  pathTo(cluster: ClusterId): PathView {
+    return this.pathChecks?.pathTo(cluster) ?? notChecked("The daemon is starting");
   }
 
   /** Releases the Lease after the last write, so that the next leader does not write at the same time. */
@@ -198,10 +231,10 @@ export class Pipeline {
     switch (change.kind) {
       case "clusterIps":
         this.#logStage([change.service], "ClusterSet IPs changed");
-        this.#resolver.enqueue([change.service]);
+        this.resolver.enqueue([change.service]);
         break;
       case "importLabels":
-        this.#resolver.enqueue([change.service]);
+        this.resolver.enqueue([change.service]);
         break;
       case "failover":
       case "namespace":
@@ -209,24 +242,24 @@ export class Pipeline {
         break;
       case "ownAddresses":
         // The resolver refuses imported endpoints that have an address of this cluster. These addresses have changed.
-        if (change.addresses === undefined) this.#resolver.enqueueAll();
-        else this.#resolver.enqueueWithAddress(change.addresses);
+        if (change.addresses === undefined) this.resolver.enqueueAll();
+        else this.resolver.enqueueWithAddress(change.addresses);
         break;
       case "policy":
         this.#restored.policyChanged(change.cluster);
         void this.#applyMemberConnections();
-        this.#grants.changed();
-        this.#gossip?.handle({ kind: "policy", cluster: change.cluster });
-        this.#resolver.memberPoliciesChanged();
+        this.grants.changed();
+        this.gossip?.handle({ kind: "policy", cluster: change.cluster });
+        this.resolver.memberPoliciesChanged();
         this.#importReporter.schedule();
         break;
       case "forgotten":
         this.#syncedClusters.forget(change.cluster);
-        this.#changes.propagation.forget(change.cluster);
-        this.#gossip?.handle({ kind: "forget", cluster: change.cluster });
+        this.changes.propagation.forget(change.cluster);
+        this.gossip?.handle({ kind: "forget", cluster: change.cluster });
         break;
       case "replicas":
-        this.#gossip?.handle({ kind: "replicaAddresses", addresses: replicaAddresses(this.#options) });
+        this.gossip?.handle({ kind: "replicaAddresses", addresses: replicaAddresses(this.#options) });
         this.#publishAddresses();
         break;
     }
@@ -234,7 +267,7 @@ export class Pipeline {
 
   #enqueueNamespace(namespace: string): void {
     const services = [...this.#store.services()];
-    this.#resolver.enqueue(services.filter((service) => namespaceOf(service) === namespace));
+    this.resolver.enqueue(services.filter((service) => namespaceOf(service) === namespace));
   }
 
   /** Applies the CAs and addresses in the ClusterSetMembers. The promise resolves when the CAs are in use. */
@@ -242,13 +275,13 @@ export class Pipeline {
     const { self, credentials, kubernetes } = this.#options;
     const { trustBundles, addresses } = readConnections(kubernetes.retained.members.values(), self);
     const trusted = credentials.setMemberBundles(trustBundles);
-    this.#gossip?.handle({ kind: "memberAddresses", members: addresses });
+    this.gossip?.handle({ kind: "memberAddresses", members: addresses });
     await trusted;
   }
 
   #onExportsComplete(): void {
     this.#syncedClusters.ownComplete();
-    this.#gossip?.handle({ kind: "complete" });
+    this.gossip?.handle({ kind: "complete" });
     this.#controllers?.imports.enqueueAll();
     this.#importReporter.schedule();
   }
@@ -256,7 +289,7 @@ export class Pipeline {
   #onRecordsChanged(): void {
     const changed = this.#store.takeChanged();
     this.#logStage(changed, "records changed");
-    this.#resolver.enqueue(changed);
+    this.resolver.enqueue(changed);
     this.#importReporter.schedule();
   }
 
@@ -266,57 +299,61 @@ export class Pipeline {
   }
 
   #onResolved(changes: ResolvedChanges, before: Table): void {
-    const { kubernetes, dns } = this.#options;
-    this.#changes.resolved(changes.keys());
+    const { kubernetes, dns, outside } = this.#options;
+    this.changes.resolved(changes.keys());
     dns.update(changes);
-    this.#options.components.xds?.servicesChanged(changes.keys());
-    this.#options.components.outside?.update(changes);
-    this.#options.components.withdrawnImports?.update(changes, before);
+    this.xds?.servicesChanged(changes.keys());
+    outside?.update(changes);
+    this.withdrawnImports.update(changes, before);
     this.#logStage(changes.keys(), "services resolved");
     const priorities = Array.from(
       servicesWithLostEndpoints(changes, before),
       (service) => [service, dns.wasQueried(service) ? "critical" : "urgent"] as const,
     );
     this.#controllers?.servicesResolved([...changes.keys()], new Map(priorities));
-    for (const [service, after] of changes) this.#prober.update(service, before.get(service), after);
+    for (const [service, after] of changes) this.prober.update(service, before.get(service), after);
     this.#resolutionLog.record(changes, before);
     this.#importReporter.servicesChanged(changes.keys());
     // Before gossip starts, the changes are services restored from the API, not new imports.
-    if (this.#gossip !== undefined) logImports(kubernetes.groupedLog, changes, before);
+    if (this.gossip !== undefined) logImports(kubernetes.groupedLog, changes, before);
   }
 
   #publishAddresses(): void {
     const addresses = advertisedAddresses(this.#options);
-    this.#gossip?.handle({ kind: "ownAddresses", addresses, checkAddresses: checkAddresses(this.#options) });
+    this.gossip?.handle({
+      kind: "ownAddresses",
+      addresses,
+      checkAddresses: this.pathChecks?.addresses() ?? [],
+    });
   }
 
   #onRoleChanged(): void {
-    delete this.#options.components.claimProblem; // The error belongs to the previous leader term.
-    this.#gossip?.handle({ kind: "role" });
+    this.clusterIdClaim.roleChanged();
+    this.gossip?.handle({ kind: "role" });
     this.#controllers?.leaderChanged();
     this.#importReporter.schedule();
     this.#updateMemberObjects();
   }
 
   #onMembersChanged(): void {
-    const gossip = this.#gossip;
+    const gossip = this.gossip;
     if (gossip === undefined || this.#isStopping) return; // While the daemon stops, disconnected peers have not failed.
     const members = gossip.view.members();
-    this.#options.components.pathCheck?.membersChanged(members); // First, because the resolver reads its evidence.
-    this.#resolver.membersChanged(members, gossip.view.isIsolated);
-    this.#resolver.enqueue(this.#grants.takeFreed());
+    this.pathChecks?.check?.membersChanged(members); // First, because the resolver reads its evidence.
+    this.resolver.membersChanged(members, gossip.view.isIsolated);
+    this.resolver.enqueue(this.grants.takeFreed());
     this.#importReporter.membersChanged(members);
     if (this.#syncedClusters.update(members, systemClock.now())) this.#controllers?.imports.enqueueAll();
-    void this.#options.components.outside?.membersChanged(members, this.#syncedClusters);
+    void this.#options.outside?.membersChanged(members, this.#syncedClusters, this.resolver);
     this.#updateMemberObjects();
   }
 
   #updateMemberObjects(): void {
-    const { components, credentials, replica } = this.#options;
+    const { credentials, replica } = this.#options;
     const { ownBundle } = credentials.current;
-    const isIsolated = this.#gossip?.view.isIsolated ?? false;
+    const isIsolated = this.gossip?.view.isIsolated ?? false;
     this.#controllers?.membersChanged(
-      listMembers(components).map((member) =>
+      this.members().map((member) =>
         member.self
           ? { ...replica.describe(member), isIsolated, ...(ownBundle && { trustBundle: ownBundle }) }
           : member,
@@ -324,24 +361,9 @@ export class Pipeline {
     );
   }
 
-  #createGrants(): ImportGrants {
-    const { components, self, kubernetes, replica } = this.#options;
-    return new ImportGrants({
-      self,
-      ownNamespace: replica.namespace,
-      configured: components.config.grants,
-      memberGrantsOf: (cluster) => kubernetes.policyOf(cluster).grants,
-      localOwnerOf: (address) => kubernetes.local.ownerOf(address),
-      refused: (cluster, reason, message) => this.#gossip?.refused(cluster, reason, message),
-      defaultMaxServices: () => maxServicesFor(kubernetes.local.serviceAddressCount),
-      isImported: (service) => kubernetes.isImported(service),
-      namespaceExists: (namespace) => kubernetes.namespaceExists(namespace),
-    });
-  }
-
   #createResolver(): Resolver {
-    const { components, self, kubernetes } = this.#options;
-    const { default: defaultRules, expireAfterSeconds } = components.config.failover;
+    const { config, self, kubernetes, replica, outside } = this.#options;
+    const { default: defaultRules, expireAfterSeconds } = config.failover;
     const own = { cluster: self, verdict: "connected", sinceMs: 0, ...locationOf(this.#options) } as const;
     return new Resolver({
       self,
@@ -350,28 +372,38 @@ export class Pipeline {
       expireAfterMs: expireAfterSeconds * 1_000,
       ...(defaultRules !== undefined && { defaultRules }),
       store: this.#store,
-      grants: this.#grants,
+      grants: this.grants,
       kubernetes,
-      prober: this.#prober,
-      ...(components.outside && { outside: components.outside }),
-      pathEvidenceOf: (cluster) => components.pathCheck?.evidenceOf(cluster),
+      prober: this.prober,
+      ...(outside && { outside: outside.resolverFor(replica.namespace, this.grants) }),
+      pathEvidenceOf: (cluster) => this.pathChecks?.check?.evidenceOf(cluster),
       onResolved: (changes, before) => this.#onResolved(changes, before),
     });
   }
 
-  #watchGossip(gossip: Gossip, stack: AsyncDisposableStack): void {
+  async #openGossip(pathChecks: PathChecks, stack: AsyncDisposableStack): Promise<void> {
+    const parts = {
+      store: this.#store,
+      restoredMembers: this.#restored.members,
+      clusterIdClaim: this.clusterIdClaim,
+      checkAddresses: pathChecks.addresses(),
+    };
+    const gossip = openGossip({ ...this.#options, ...parts }, stack);
+    this.gossip = gossip; // Changes of members and policies must reach gossip while the server starts.
+    this.gossipServer = stack.use(await openGossipServer(this.#options, gossip));
+    stack.use(gossip);
     gossip.onMembersChanged(() => this.#onMembersChanged());
     gossip.onAcknowledged((peer, version) =>
-      this.#changes.propagation.acknowledged(peer, version, systemClock.now()),
+      this.changes.propagation.acknowledged(peer, version, systemClock.now()),
     );
     gossip.onSigned((services, connected) => {
-      this.#changes.signed(services, connected);
+      this.changes.signed(services, connected);
       this.#logStage(services, "records signed");
       this.#controllers?.exportStatus.recordsSigned();
     });
     const timer = setInterval(() => {
       this.#publishAddresses();
-      const missed = this.#options.components.withdrawnImports?.inUse() ?? [];
+      const missed = this.withdrawnImports.inUse();
       gossip.handle({ kind: "missedServices", services: missed.map(({ service }) => service) });
       this.#onMembersChanged();
     }, MEMBERS_INTERVAL_MS);
@@ -380,7 +412,7 @@ export class Pipeline {
 
   /** Writes a debug line that names the services and the stage of the pipeline that their changes have reached. */
   #logStage(services: Iterable<ServiceName>, stage: string): void {
-    const { log } = this.#options.components;
+    const { log } = this.#options;
     if (log.isLevelEnabled("debug")) log.debug({ services: [...services].slice(0, MAX_LOGGED) }, stage);
   }
 }

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Components } from "../../../src/daemon/components.ts";
 import { describeKinds, findReasonsNotReady } from "../../../src/daemon/facts/readiness.ts";
+import type { Started } from "../../../src/daemon/facts/started.ts";
 import type { CheckResult, SelfCheck } from "../../../src/dns/self-check.ts";
 import { status } from "../../kubernetes/memory-api.ts";
 import { CRDS, crd, POLICIES, World } from "../../kubernetes/world.ts";
 
 /** Kinds that the ClusterRole of an older version does not permit. */
 const NEW_KINDS = [POLICIES, "servicecidrs.networking.k8s.io"];
-const SYNCED_DNS = { isSynced: true } as Components["dns"];
+const SYNCED_DNS = { server: { isSynced: true }, selfCheck: { last: () => undefined } } as Started["dns"];
 
 async function startWithForbidden(forbidden: readonly string[]): Promise<World> {
   const world = World.create();
@@ -48,7 +48,10 @@ test("findReasonsNotReady includes the self-check after three failures over UDP,
   const answered: CheckResult = { kind: "answered", tookMs: 1 };
   const reasons = (udp: CheckResult, tcp: CheckResult, silentRounds: number) => {
     const selfCheck = { last: () => ({ udp, tcp }), silentRounds } as Partial<SelfCheck> as SelfCheck;
-    return findReasonsNotReady({ kubernetes: world.kubernetes, dns: SYNCED_DNS, selfCheck } as Components);
+    return findReasonsNotReady({
+      kubernetes: world.kubernetes,
+      dns: { ...SYNCED_DNS, selfCheck },
+    } as Started);
   };
   assert.deepEqual(reasons(answered, failed, 0), []);
   assert.deepEqual(reasons(failed, failed, 2), []);
@@ -62,7 +65,7 @@ test("findReasonsNotReady ignores a failure of the Kubernetes API after the firs
   world.open();
   const health = { isDown: true, lastError: "connection refused" };
   const reasons = () =>
-    findReasonsNotReady({ client: { health }, kubernetes: world.kubernetes, dns: SYNCED_DNS } as Components);
+    findReasonsNotReady({ client: { health }, kubernetes: world.kubernetes, dns: SYNCED_DNS } as Started);
   assert.deepEqual(reasons(), ["the Kubernetes API does not answer: connection refused"]);
   await world.settle();
   assert.deepEqual(reasons(), []);

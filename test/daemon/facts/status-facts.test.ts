@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Components } from "../../../src/daemon/components.ts";
+import type { Started } from "../../../src/daemon/facts/started.ts";
 import { findDefaultPolicyWarnings, listOwnProblems } from "../../../src/daemon/facts/status-facts.ts";
 import { DEFAULT_RULES } from "../../../src/model/failover.ts";
 import { member } from "../../http/facts.ts";
@@ -12,7 +12,7 @@ test("listOwnProblems reports lost revocations when the ClusterSetMember CRD was
     api.put(MEMBERS, { metadata: { name: WEST }, spec: { revoked: true } }),
   );
   const isReported = () =>
-    listOwnProblems({ config: {}, kubernetes: world.kubernetes } as Components).some(
+    listOwnProblems({ config: {}, kubernetes: world.kubernetes } as Started).some(
       ({ code }) => code === "RevocationsLost",
     );
   world.api.remove(CRDS, MEMBERS);
@@ -28,11 +28,11 @@ test("listOwnProblems reports lost revocations when the ClusterSetMember CRD was
 test("findDefaultPolicyWarnings compares the configured default policy with the known clusters", () => {
   const tiers = [{ kind: "clusters", clusters: [WEST, NORTH] }] as const;
   const rules = { ...DEFAULT_RULES, tiers, weights: [{ cluster: WEST, weight: 50 }] };
-  const config = { failover: { default: rules }, checks: { path: "off" } } as unknown as Components["config"];
+  const config = { failover: { default: rules } } as unknown as Started["config"];
   const reasonsFor = (...clusters: readonly string[]) => {
-    const gossip = { view: { members: () => clusters.map((cluster) => member(cluster)) } };
-    const components = { config, cluster: EAST, gossip } as unknown as Components;
-    return findDefaultPolicyWarnings(components).map(({ reason }) => reason);
+    const pipeline = { members: () => clusters.map((cluster) => member(cluster)) };
+    const started = { config, cluster: EAST, pipeline } as unknown as Started;
+    return findDefaultPolicyWarnings(started).map(({ reason }) => reason);
   };
   assert.deepEqual(reasonsFor(), []);
   assert.deepEqual(reasonsFor(EAST, WEST), ["UnknownCluster", "WithoutEffect"]);

@@ -8,7 +8,11 @@ import { VirtualClock } from "../../support/virtual-clock.ts";
 test("WithdrawnImports reports an import that has ended only while clients keep looking up its name", async () => {
   const clock = new VirtualClock();
   let deniedAtMs = 0;
-  const withdrawn = new WithdrawnImports({ watchDenials: () => {}, lastDeniedAtMs: () => deniedAtMs }, clock);
+  const withdrawn = new WithdrawnImports(
+    { watchDenials: () => {}, lastDeniedAtMs: () => deniedAtMs },
+    clock,
+    () => false,
+  );
   const cart = imported("shop/cart");
   const exportersAfterQuery = async (waitMs: number) => {
     await clock.advance(waitMs);
@@ -29,7 +33,7 @@ test("WithdrawnImports reports an import that has ended while gRPC clients reque
   const clock = new VirtualClock();
   let isRequested = true;
   const dns = { watchDenials: () => {}, lastDeniedAtMs: () => 0 };
-  const withdrawn = new WithdrawnImports(dns, clock, { xds: { isRequested: () => isRequested } });
+  const withdrawn = new WithdrawnImports(dns, clock, () => isRequested);
   const cart = imported("shop/cart");
   withdrawn.update(new Map([[cart.service, undefined]]), Table.empty.with(new Map([[cart.service, cart]])));
   await clock.advance(60_000);

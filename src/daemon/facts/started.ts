@@ -1,0 +1,28 @@
+import type { Config } from "../../config/config.ts";
+import type { TlsCredentials } from "../../grpc/tls-credentials.ts";
+import type { KubeClient } from "../../kubernetes/client/client.ts";
+import type { Kubernetes } from "../../kubernetes/kubernetes.ts";
+import type { ClusterId } from "../../model/names.ts";
+import type { DnsParts } from "../open-dns.ts";
+import type { OutsideZone } from "../outside-zone.ts";
+import type { Pipeline } from "../pipeline/pipeline.ts";
+import type { Replica } from "../replica.ts";
+
+/**
+ * The parts that have started so far, so that /status, /metrics and /readyz also work while the daemon waits for the Kubernetes
+ * API. Only `daemon.ts` records them, and only the reports read them: a part receives the parts that it needs as arguments.
+ */
+export interface Started {
+  readonly config: Config;
+  /** Wall-clock time. */
+  readonly startedAtMs: number;
+  readonly cluster?: ClusterId;
+  readonly credentials?: TlsCredentials;
+  readonly dns?: DnsParts;
+  /** Stays absent without `outside.listen`. */
+  readonly outside?: OutsideZone;
+  readonly client?: Pick<KubeClient, "server" | "health">;
+  readonly replica?: Replica;
+  readonly kubernetes?: Kubernetes;
+  readonly pipeline?: Pipeline;
+}

@@ -1,0 +1,62 @@
+import { createMetrics } from "../http/metrics/metrics.ts";
+import { serveHttp } from "../http/server.ts";
+import { formatHostPort } from "../model/network/host-port.ts";
+import { forecastOf } from "../resolve/what-if.ts";
+import { toBindAddress } from "./bind-address.ts";
+import type { DaemonContext } from "./context.ts";
+import { gatherCounters } from "./facts/counter-facts.ts";
+import { findReadinessNotes, findReasonsNotReady } from "./facts/readiness.ts";
+import type { Started } from "./facts/started.ts";
+import {
+  explainService,
+  gatherGauges,
+  gatherStatus,
+  listOwnProblems,
+  whyNotImported,
+} from "./facts/status-facts.ts";
+import { ProblemLog } from "./logging/problem-log.ts";
+
+const PROBLEM_CHECK_INTERVAL_MS = 5_000;
+
+export async function openHttp(
+  { config, log, signal }: DaemonContext,
+  started: Started,
+  stack: AsyncDisposableStack,
+): Promise<void> {
+  const metrics = createMetrics(() => ({
+    facts: gatherGauges(started),
+    counters: gatherCounters(started),
+  }));
+  const http = await serveHttp({
+    probes: toBindAddress(config.http.listen),
+    status: toBindAddress(config.status.listen),
+    allowedHosts: config.status.allowedHosts,
+    sources: {
+      notReady: () => findReasonsNotReady(started),
+      notes: () => findReadinessNotes(started),
+      metrics: () => metrics.render(),
+      status: () => gatherStatus(started),
+      explain: (service) => explainService(started, service),
+      whyNotImported: (service) => whyNotImported(started, service),
+      trace: (service) => started.pipeline?.changes.traceOf(service),
+      known: () =>
+        started.pipeline?.resolver.known() ?? { cluster: new Set(), region: new Set(), zone: new Set() },
+      whatIf: async (losses, client) =>
+        started.pipeline === undefined
+          ? forecastOf(new Map())
+          : started.pipeline.resolver.forecast(
+              losses,
+              client,
+              (service) => started.kubernetes?.controllers?.attached.services.of(service) ?? [],
+            ),
+      failed: (error, url) => log.error({ err: error, url }, "bug: HTTP request failed"),
+    },
+  });
+  stack.use(http);
+  const problems = new ProblemLog(log);
+  const timer = setInterval(() => {
+    if (!signal.aborted) problems.update(listOwnProblems(started)); // Disconnected peers are normal while the daemon stops.
+  }, PROBLEM_CHECK_INTERVAL_MS);
+  stack.defer(() => clearInterval(timer));
+  log.info({ probes: formatHostPort(http.probes), status: formatHostPort(http.status) }, "HTTP listening");
+}

@@ -1,0 +1,33 @@
+import type { Gossip } from "../../gossip/driver.ts";
+import type { MemberView } from "../../model/member.ts";
+import { ImportGrants } from "../../trust/import-grants.ts";
+import { maxServicesFor } from "../../trust/service-limits.ts";
+import type { ClusterContext } from "../context.ts";
+
+export function createGrants(
+  { config, self, kubernetes, replica }: ClusterContext,
+  refused: Gossip["refused"],
+): ImportGrants {
+  return new ImportGrants({
+    self,
+    ownNamespace: replica.namespace,
+    configured: config.grants,
+    memberGrantsOf: (cluster) => kubernetes.policyOf(cluster).grants,
+    localOwnerOf: (address) => kubernetes.local.ownerOf(address),
+    refused,
+    defaultMaxServices: () => maxServicesFor(kubernetes.local.serviceAddressCount),
+    isImported: (service) => kubernetes.isImported(service),
+    namespaceExists: (namespace) => kubernetes.namespaceExists(namespace),
+  });
+}
+
+/** Adds what the grants of this cluster refuse of the member's exports. */
+export function withGrants(member: MemberView, grants: ImportGrants): MemberView {
+  const withheld = grants.withheldOf(member.cluster);
+  const notices = grants.noticesOf(member.cluster);
+  return {
+    ...member,
+    ...(withheld.length > 0 && { withheld: [...(member.withheld ?? []), ...withheld] }),
+    ...(notices.length > 0 && { notices }),
+  };
+}
