@@ -510,6 +510,45 @@ spec:
                     changes of this cluster and writes to its API; status.cause says why.
                   type: string
                   maxLength: 253
+                terms:
+                  description: >-
+                    Only for this cluster: the highest term of each promoted service. The daemon never returns to a lower
+                    one, unless a cluster that the entry names is revoked.
+                  type: array
+                  maxItems: 1000
+                  x-kubernetes-list-type: atomic
+                  items:
+                    description: The term of one service.
+                    type: object
+                    required:
+                      - service
+                      - term
+                      - cluster
+                    properties:
+                      service:
+                        description: Namespace and name of the service.
+                        type: string
+                        maxLength: 127
+                      term:
+                        description: The highest term.
+                        type: integer
+                        format: int64
+                        minimum: 1
+                      cluster:
+                        description: The cluster whose export claimed the term. It is the primary, unless cleared is set.
+                        type: string
+                        maxLength: 63
+                      cleared:
+                        description: The term has no primary, so all exports are used.
+                        type: boolean
+                      via:
+                        description: Clusters through whose exports the term was learned, if not from that cluster itself.
+                        type: array
+                        maxItems: 3
+                        x-kubernetes-list-type: atomic
+                        items:
+                          type: string
+                          maxLength: 63
                 leavingSince:
                   description: "Only for this cluster: when it began to leave the clusterset because of spec.leave."
                   type: string

@@ -6,6 +6,8 @@ import type { Kubernetes } from "./kubernetes.ts";
 /** A change in the Kubernetes API after which other parts of the daemon have to compute something again. */
 export type ClusterChange =
   | { readonly kind: "clusterIps"; readonly service: ServiceName }
+  /** The term that this cluster follows has changed, or can be recorded now. */
+  | { readonly kind: "term"; readonly service: ServiceName }
   /** A namespace was created or deleted, or is terminating. */
   | { readonly kind: "namespace"; readonly namespace: string }
   /** The FailoverPolicies of a namespace changed. */
@@ -25,6 +27,7 @@ export type ClusterChange =
 export function watchClusterChanges(kubernetes: Kubernetes, onChange: (change: ClusterChange) => void): void {
   const { cluster: self, replicaService, informers, retained, failoverPolicies } = kubernetes;
   kubernetes.clusterSetIps.onChange = (service) => onChange({ kind: "clusterIps", service });
+  kubernetes.terms.onChange((service) => onChange({ kind: "term", service }));
   kubernetes.local.onAddressesChange = (addresses) =>
     onChange({ kind: "ownAddresses", ...(addresses && { addresses }) });
 

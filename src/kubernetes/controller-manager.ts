@@ -4,6 +4,7 @@ import type { ServiceExportState } from "../model/record.ts";
 import { AttachedServiceController } from "./attached-service/attached-service-controller.ts";
 import { ClusterPropertyController } from "./clusterset-member/cluster-property-controller.ts";
 import { ClusterSetMemberController } from "./clusterset-member/clusterset-member-controller.ts";
+import type { FollowedTerms } from "./clusterset-member/followed-terms.ts";
 import type { RetainedKinds } from "./crd-removal/retained-kinds.ts";
 import type { Priority } from "./reconcile/concurrency-limiter.ts";
 import type { ControllerContext } from "./reconcile/controller-context.ts";
@@ -20,6 +21,7 @@ interface DerivedCaches {
   readonly clusterSetIps: ClusterSetIps;
   readonly failoverPolicies: FailoverPolicyIndex;
   readonly retained: RetainedKinds;
+  readonly terms: FollowedTerms;
 }
 
 /** Objects that are written only if the configuration enables them. */
@@ -49,16 +51,16 @@ export class ControllerManager implements AsyncDisposable {
   /** @param restored what this cluster exported before a restart, read from its own EndpointSlices */
   constructor(
     context: ControllerContext,
-    { clusterSetIps, failoverPolicies, retained }: DerivedCaches,
+    { clusterSetIps, failoverPolicies, retained, terms }: DerivedCaches,
     restored: readonly ServiceExportState[],
     { keptProperties = new Map(), serviceEntryZone }: OptionalObjects,
   ) {
     this.#context = context;
-    this.exports = new ServiceExportController(context, restored);
+    this.exports = new ServiceExportController(context, restored, terms);
     this.exportStatus = new ExportStatusController(context, this.exports);
     this.imports = new ServiceImportController(context, clusterSetIps, retained.members);
     this.attached = new AttachedServiceController(context, retained.members);
-    this.members = new ClusterSetMemberController(context, retained.members);
+    this.members = new ClusterSetMemberController(context, retained.members, terms);
     this.properties = new ClusterPropertyController(context, keptProperties);
     this.policies = new FailoverPolicyController(context, failoverPolicies, retained.members);
     if (serviceEntryZone !== undefined)

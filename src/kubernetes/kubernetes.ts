@@ -10,6 +10,7 @@ import type { Clock } from "../runtime/clock.ts";
 import type { Random } from "../runtime/random.ts";
 import type { KubeClient } from "./client/client.ts";
 import { claimEpoch, type EpochClaim } from "./clusterset-member/claim-epoch.ts";
+import { FollowedTerms } from "./clusterset-member/followed-terms.ts";
 import { readPolicy } from "./clusterset-member/member-policy.ts";
 import { ControllerManager, type OptionalObjects } from "./controller-manager.ts";
 import { RetainedKinds } from "./crd-removal/retained-kinds.ts";
@@ -74,6 +75,7 @@ export class Kubernetes implements AsyncDisposable {
   readonly local: LocalCluster;
   readonly retained: RetainedKinds;
   readonly failoverPolicies: FailoverPolicyIndex;
+  readonly terms: FollowedTerms;
   readonly clusterSetIps: ClusterSetIps;
   readonly events: ServiceEvents;
   readonly groupedLog: GroupedLog;
@@ -119,6 +121,7 @@ export class Kubernetes implements AsyncDisposable {
     // Handlers are called in the order in which they are added: first these caches, then the daemon, then the controllers.
     this.retained = new RetainedKinds({ informers, crds, clock, groupedLog });
     this.failoverPolicies = new FailoverPolicyIndex(this.retained.policies);
+    this.terms = new FollowedTerms(this.cluster, this.retained.members, clock);
     this.local = new LocalCluster(informers, options);
     this.clusterSetIps = new ClusterSetIps(informers, writer);
     this.#otherControllers = new OtherControllers(informers);
@@ -259,6 +262,7 @@ export class Kubernetes implements AsyncDisposable {
   warnings(): readonly ClusterWarning[] {
     return [
       ...this.#otherControllers.warnings(),
+      ...this.terms.warnings(),
       ...(this.controllers?.imports.deletions.warnings() ?? []),
       ...(this.controllers?.imports.sliceCheck.warnings() ?? []),
       ...(this.controllers?.attached.warnings() ?? []),

@@ -40,6 +40,8 @@ export interface MemberRecord {
   readonly checkAddresses?: readonly string[];
   /** Whether the cluster reports which services it does not import. Absent for versions that cannot. */
   readonly reportsImports?: boolean;
+  /** Whether the cluster uses only the primary of a service with a term. Absent for versions that ignore terms. */
+  readonly followsTerms?: boolean;
 }
 
 /** An admin's request that traffic avoids a cluster, although it stays a member. */

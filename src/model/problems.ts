@@ -106,6 +106,9 @@ export const PROBLEMS = {
     condition: "Granted",
     endsWith: "exports",
   }),
+  TermTied: critical("services", "Two exports claim to be the primary", "problems/TermTied", {
+    effect: "mayFail",
+  }),
   ImportRefused: critical("services", "Import refused", "problems/ImportRefused", { effect: "mayFail" }),
   OutsideNoAddress: critical("services", "No address for outside clients", "problems/OutsideNoAddress"),
   ClusterLeft: critical("daemon", "This cluster has left the clusterset", "problems/ClusterLeft", {
@@ -212,6 +215,11 @@ export const PROBLEMS = {
   InvalidServiceType: warning("services", "This type of Service cannot be exported"),
   InvalidExport: warning("services", "Invalid export"),
   ExportLimitExceeded: warning("services", "An export does not fit into the limits of its cluster"),
+
+  // Promoted services.
+  TermLowered: warning("services", "The term of the primary's export was lowered"),
+  TermIgnored: warning("services", "The term of an export is ignored"),
+  TermNotStored: warning("services", "A term is not stored"),
 
   // Attached Services.
   NotAttached: warning("services", "A Service cannot be attached"),

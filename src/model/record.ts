@@ -1,5 +1,6 @@
 import { byText, type ClusterId, type ServiceName } from "./names.ts";
 import type { Address } from "./network/address.ts";
+import type { Promotion, TermClaim } from "./term.ts";
 
 export type ServiceType = "ClusterSetIP" | "Headless";
 export type IpFamily = "IPv4" | "IPv6";
@@ -75,6 +76,10 @@ export interface ServiceRecord {
   readonly annotations: readonly (readonly [string, string])[];
   /** Absent: only clients in the same network can reach the service. */
   readonly externalAddresses?: ExternalAddresses;
+  /** The term annotation of the ServiceExport. */
+  readonly claim?: TermClaim;
+  /** The promotion that the exporting cluster follows. If it names another primary, this export is superseded. */
+  readonly followed?: Promotion;
 }
 
 /** Number of pods behind a load balancer or node ports. */

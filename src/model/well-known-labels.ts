@@ -58,6 +58,8 @@ export const NO_SELECTOR_ANNOTATION = "causeway.dev/no-selector";
 export const EXPORTED_ANNOTATION = "causeway.dev/exported";
 /** On a derived Service: `trafficDistribution=<value>` if this API server does not support the value. */
 export const LEFT_OUT_ANNOTATION = "causeway.dev/left-out";
+/** On a ServiceExport: its term. Clients use only the export with the highest one. */
+export const TERM_ANNOTATION = "causeway.dev/term";
 /** On a user's Service: the name of the import whose endpoints the Service shall get. */
 export const ATTACH_ANNOTATION = "causeway.dev/attach";
 /** On an attached Service: the clusters whose endpoints it may get, separated by commas. */

@@ -70,6 +70,7 @@ export function decodeMember(payload: Uint8Array, cluster: ClusterId): MemberRec
     softwareVersion,
     ...(wire.weight !== undefined && { weight: wire.weight }),
     ...(wire.reportsImports && { reportsImports: true }),
+    ...(wire.followsTerms && { followsTerms: true }),
     ...(wire.duty && { duty: decodeDuty(invalid, wire.duty) }),
     ...(wire.checkAddresses.length > 0 && { checkAddresses: wire.checkAddresses }),
   };

@@ -15,6 +15,7 @@ import {
   type ServiceRecord,
   VERSION_END,
 } from "../../src/model/record.ts";
+import { MAX_TERM, MAX_WITNESSES } from "../../src/model/term.ts";
 import { type BinaryText, toBinary } from "../../src/wire/binary.ts";
 import type { CertificateChain, Frame, Held, LogId, SignedHead, WireRecord } from "../../src/wire/frames.ts";
 import type { Head } from "../../src/wire/heads.ts";
@@ -77,6 +78,15 @@ const externalAddresses: fc.Arbitrary<ExternalAddresses> = record({
   ports: fc.array(port, { maxLength: 3 }),
 });
 
+const cleared = fc.constantFrom(undefined, true as const);
+const claim = record({ term: fc.integer({ min: 0, max: MAX_TERM }), isCleared: cleared }).map(defined);
+const promotion = record({
+  term: fc.integer({ min: 1, max: MAX_TERM }),
+  isCleared: cleared,
+  cluster: clusterId,
+  via: fc.option(fc.array(clusterId, { minLength: 1, maxLength: MAX_WITNESSES }), { nil: undefined }),
+}).map(defined);
+
 export const serviceRecord: fc.Arbitrary<ServiceRecord> = record({
   service,
   type: fc.constantFrom("ClusterSetIP" as const, "Headless" as const),
@@ -93,6 +103,8 @@ export const serviceRecord: fc.Arbitrary<ServiceRecord> = record({
   labels: pairs,
   annotations: pairs,
   externalAddresses: fc.option(externalAddresses, { nil: undefined }),
+  claim: fc.option(claim, { nil: undefined }),
+  followed: fc.option(promotion, { nil: undefined }),
 }).map(({ affinity, ...record }) =>
   defined({
     ...record,
@@ -117,6 +129,7 @@ export const memberRecord: fc.Arbitrary<MemberRecord> = record({
   drainSeconds: fc.integer({ min: 0, max: 86_400 }),
   softwareVersion: fc.stringMatching(/^[ -~]{0,20}$/),
   checkAddresses: optional(fc.subarray(["10.1.0.7:7301", "[fd00::7]:7301"], { minLength: 1 })),
+  followsTerms: optional(fc.constant(true)),
   weight: optional(fc.integer({ min: 0, max: 1_000 })),
   duty: optional(
     record({

@@ -78,6 +78,7 @@ export class OwnMember {
       ...this.#stageAt(policy, at),
       softwareVersion,
       reportsImports: true,
+      followsTerms: true,
       ...(weight !== undefined && { weight }),
       ...(isRestricted && { duty }),
       ...(checkAddresses.length > 0 && { checkAddresses }),

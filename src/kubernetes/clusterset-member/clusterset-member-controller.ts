@@ -11,6 +11,7 @@ import type { ClusterSetMemberObject } from "../objects/types.ts";
 import type { ControllerContext } from "../reconcile/controller-context.ts";
 import { DONE, ReconcileOutcome, type ReconcileResult, STALE } from "../reconcile/reconcile-result.ts";
 import { type AddOptions, WorkQueue } from "../reconcile/workqueue.ts";
+import type { FollowedTerms } from "./followed-terms.ts";
 import { ISOLATED, memberStatus, memberToCreate, notJoinedStatus, URGENT_FIELDS } from "./member-status.ts";
 
 /** Minimum interval between two writes of the same member if only statistics changed, such as round-trip times. */
@@ -30,6 +31,7 @@ export class ClusterSetMemberController {
   readonly queue: WorkQueue;
   readonly #context: ControllerContext;
   readonly #retained: RetainedObjects<ClusterSetMemberObject>;
+  readonly #terms: FollowedTerms;
   #members = new Map<string, MemberView>();
   /** The fields of the installed CRD, as last read. */
   #schema: KindSchema | undefined;
@@ -39,10 +41,15 @@ export class ClusterSetMemberController {
   readonly #turnAtMs = new Map<string, number>();
   #nextTurnAtMs: number;
 
-  constructor(context: ControllerContext, retained: RetainedObjects<ClusterSetMemberObject>) {
+  constructor(
+    context: ControllerContext,
+    retained: RetainedObjects<ClusterSetMemberObject>,
+    terms: FollowedTerms,
+  ) {
     const { informers, clock, limits } = context;
     this.#context = context;
     this.#retained = retained;
+    this.#terms = terms;
     this.#nextTurnAtMs = clock.now() + STATISTICS_INTERVAL_MS;
     this.queue = new WorkQueue({
       ...context,
@@ -57,6 +64,7 @@ export class ClusterSetMemberController {
     informers.crds.onChange((name) => {
       if (name === resourceName(CLUSTERSET_MEMBERS)) this.enqueueAll();
     });
+    terms.onChange(() => this.queue.add(context.cluster, { priority: "critical", skipsRateLimit: true }));
     retained.onRetained((key, { endsAtMs }) => {
       if (endsAtMs !== undefined) this.queue.add(key, { skipsRateLimit: true });
     });
@@ -69,6 +77,7 @@ export class ClusterSetMemberController {
   }
 
   membersChanged(members: readonly MemberView[]): void {
+    this.#terms.membersChanged(members, this.#context.syncedClusters);
     this.#members = new Map(members.map((member) => [member.cluster, member]));
     for (const times of [this.#lastWriteMs, this.#turnAtMs])
       for (const key of times.keys()) if (!this.#members.has(key)) times.delete(key);
@@ -179,10 +188,13 @@ export class ClusterSetMemberController {
 
   #statusOf(member: MemberView, object: ClusterSetMemberObject): JsonObject {
     const nowMs = this.#context.clock.wall();
-    return pruneFields(
-      memberStatus(this.#withAllowedVerdict(member), object.status, nowMs, object),
-      this.#schema?.status,
-    );
+    const status = memberStatus(this.#withAllowedVerdict(member), object.status, nowMs, object);
+    return pruneFields(member.self ? this.#withTerms(status) : status, this.#schema?.status);
+  }
+
+  #withTerms(status: JsonObject): JsonObject {
+    const terms = this.#terms.toStore((service) => this.#context.store.statesOf(service).length > 0);
+    return terms.length === 0 && status.terms === undefined ? status : { ...status, terms };
   }
 
   #notJoined(object: ClusterSetMemberObject): JsonObject {

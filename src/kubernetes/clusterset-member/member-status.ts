@@ -111,6 +111,7 @@ export const URGENT_FIELDS = [
   "network",
   "sequencer",
   "trustBundle",
+  "terms",
 ] as const;
 
 /**

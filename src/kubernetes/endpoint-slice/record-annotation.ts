@@ -34,7 +34,16 @@ export type PersistedRecord = Pick<
 
 /** Encodes a record as the value of an annotation. A record describes one cluster's export of a service, without endpoints. */
 export function recordText({ record, version, countsFromMs, backingPods, refused }: PersistedRecord): string {
-  const { service: _, labels, annotations, externalAddresses: entrances, ...rest } = record;
+  // Terms are left out: tenants can edit a slice, so a term must not be restored from it.
+  const {
+    service: _,
+    claim: _claim,
+    followed: _followed,
+    labels,
+    annotations,
+    externalAddresses: entrances,
+    ...rest
+  } = record;
   return JSON.stringify({
     v: 1,
     ...rest,

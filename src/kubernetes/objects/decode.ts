@@ -2,6 +2,7 @@ import { readAttachRequest } from "../../model/attached-service.ts";
 import { parseAddress } from "../../model/network/address.ts";
 import { isAddressRange } from "../../model/network/ranges.ts";
 import { readFailoverPolicy } from "../../model/read-failover.ts";
+import { parseTermClaim, TERM_SYNTAX } from "../../model/term.ts";
 import {
   ATTACHED_CLUSTER_LABEL,
   CILIUM_SCHEMA_LABEL,
@@ -11,10 +12,12 @@ import {
   SLICE_MANAGED_BY_LABEL,
   SOURCE_CLUSTER_LABEL,
   SOURCE_SERVICE_LABEL,
+  TERM_ANNOTATION,
 } from "../../model/well-known-labels.ts";
 import type { LocalTarget } from "../../resolve/outputs/desired-import-and-service.ts";
 import type { JsonObject, JsonValue } from "../../text/json.ts";
 import { fields, integer, isJsonObject, items, stringMap, text, textOrNone } from "../../text/json.ts";
+import { clip } from "../../text/printable.ts";
 import { readConditions } from "./conditions.ts";
 import {
   findOmissions,
@@ -152,8 +155,15 @@ export function decodeServiceExport(raw: unknown, intern: StringInterner): Servi
       if (typeof value !== "string") malformed.push(`spec.${field}[${JSON.stringify(key)}] is not a string`);
     }
   }
+  const term = fields(fields(fields(raw).metadata).annotations)[TERM_ANNOTATION];
+  const claim = parseTermClaim(text(term));
+  if (term !== undefined && claim === undefined)
+    malformed.push(
+      `Annotation ${TERM_ANNOTATION} is ignored: it must be ${TERM_SYNTAX}: got ${JSON.stringify(clip(text(term), 40))}`,
+    );
   return {
     meta,
+    ...optional("claim", claim),
     exportedLabels: stringMap(fields(spec).exportedLabels),
     exportedAnnotations: stringMap(fields(spec).exportedAnnotations),
     malformed,

@@ -1,6 +1,7 @@
 import type { AttachRequest, InvalidAttachRequest } from "../../model/attached-service.ts";
 import type { FailoverPolicy } from "../../model/failover.ts";
 import type { Endpoint, EndpointPort, IpFamily } from "../../model/record.ts";
+import type { TermClaim } from "../../model/term.ts";
 import type { LocalTarget } from "../../resolve/outputs/desired-import-and-service.ts";
 import type { JsonObject, StringMap } from "../../text/json.ts";
 
@@ -116,6 +117,8 @@ export interface ServiceExportObject {
   /** Labels and annotations as the user wrote them. `decideExport` validates them. */
   readonly exportedLabels: StringMap;
   readonly exportedAnnotations: StringMap;
+  /** The term annotation, if it is valid. */
+  readonly claim?: TermClaim;
   /** One error message for each field that has the wrong type. */
   readonly malformed: readonly string[];
   readonly conditions: readonly Condition[];

@@ -10,6 +10,7 @@ import type {
   ServiceRecord,
   ServiceType,
 } from "../../model/record.ts";
+import type { Promotion } from "../../model/term.ts";
 import { listText } from "../../text/printable.ts";
 import type {
   EndpointSliceObject,
@@ -40,6 +41,8 @@ export interface ExportInput {
   ) => ExternalAddresses | undefined;
   /** The record exported until now. If a limit is exceeded, its ports, labels and annotations are preferred to new ones. */
   readonly before?: ServiceRecord | undefined;
+  /** The promotion of the service that this cluster follows. */
+  readonly followed?: Promotion | undefined;
 }
 
 export type ExportDecision =
@@ -85,6 +88,8 @@ export function decideExport(input: ExportInput): ExportDecision {
     ...(externalAddresses === undefined
       ? {}
       : { externalAddresses: withoutLongProtocols(externalAddresses) }),
+    ...(exported.claim && { claim: exported.claim }),
+    ...(input.followed && { followed: input.followed }),
   };
   return {
     kind: "export",

@@ -1,6 +1,7 @@
 import { DaemonError } from "../../model/errors.ts";
 import { isServiceName, nameOf, namespaceOf, type ServiceName } from "../../model/names.ts";
 import type { ServiceExportState, ServiceRecord } from "../../model/record.ts";
+import type { FollowedTerms } from "../clusterset-member/followed-terms.ts";
 import { RemovalGuard, type RemovalResult, type Retained } from "../crd-removal/removal-guard.ts";
 import { ownerOf } from "../informer/slice-owner.ts";
 import { keyOf, resourceName, SERVICE_EXPORTS } from "../objects/resources.ts";
@@ -30,6 +31,7 @@ export class ServiceExportController implements Disposable {
   readonly queue: WorkQueue;
   readonly nodes: ExportNodes;
   readonly #context: ControllerContext;
+  readonly #terms: FollowedTerms;
   readonly #guard: RemovalGuard;
   readonly #access: ExternalAccess;
   readonly #decisions = new Map<string, ExportDecision>();
@@ -46,9 +48,10 @@ export class ServiceExportController implements Disposable {
   #progress: "listing" | "evaluated" | "complete" = "listing";
 
   /** @param restored what this cluster exported before a restart, read from its own EndpointSlices */
-  constructor(context: ControllerContext, restored: readonly ServiceExportState[]) {
+  constructor(context: ControllerContext, restored: readonly ServiceExportState[], terms: FollowedTerms) {
     const { informers, crds, clock } = context;
     this.#context = context;
+    this.#terms = terms;
     this.queue = new WorkQueue({
       ...context,
       name: "publish",
@@ -105,6 +108,7 @@ export class ServiceExportController implements Disposable {
       this.#context.log.debug({ services: [key] }, "ServiceExport changed");
       this.#enqueue(key);
     });
+    this.#terms.onChange((service) => this.#enqueue(service));
     exports.onState((state) => {
       if (state !== "synced") return;
       this.#evaluateAll();
@@ -219,6 +223,7 @@ export class ServiceExportController implements Disposable {
       slices: informers.sliceIndex.ofService(key),
       findExternalAddresses: this.#access.findExternalAddresses,
       before: last?.record,
+      followed: isServiceName(key) ? this.#terms.get(key) : undefined,
     });
     const marked =
       decided.kind === "export" ? { ...decided, state: this.nodes.mark(decided.state) } : decided;

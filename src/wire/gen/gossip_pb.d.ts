@@ -1554,6 +1554,13 @@ export declare type MemberPayload = Message<"causeway.gossip.v1.MemberPayload"> 
    * @generated from field: bool reports_imports = 13;
    */
   reportsImports: boolean;
+
+  /**
+   * The origin uses only the primary of a service that has a term. Older versions use all exports.
+   *
+   * @generated from field: bool follows_terms = 14;
+   */
+  followsTerms: boolean;
 };
 
 /**
@@ -1679,6 +1686,20 @@ export declare type ServicePayload = Message<"causeway.gossip.v1.ServicePayload"
    * @generated from field: causeway.gossip.v1.Entrances entrances = 11;
    */
   entrances?: Entrances | undefined;
+
+  /**
+   * The annotation `causeway.dev/term` of the ServiceExport; absent without it.
+   *
+   * @generated from field: causeway.gossip.v1.TermClaim claim = 12;
+   */
+  claim?: TermClaim | undefined;
+
+  /**
+   * The highest term of the service that the origin has accepted. If it names another primary, this export is superseded.
+   *
+   * @generated from field: causeway.gossip.v1.Promotion followed = 13;
+   */
+  followed?: Promotion | undefined;
 };
 
 /**
@@ -1686,6 +1707,74 @@ export declare type ServicePayload = Message<"causeway.gossip.v1.ServicePayload"
  * Use `create(ServicePayloadSchema)` to create a new message.
  */
 export declare const ServicePayloadSchema: GenMessage<ServicePayload>;
+
+/**
+ * A claim to be the only export of a service that clients use.
+ *
+ * @generated from message causeway.gossip.v1.TermClaim
+ */
+export declare type TermClaim = Message<"causeway.gossip.v1.TermClaim"> & {
+  /**
+   * Below 10^15. The highest term wins. 0 claims nothing, and consents to terms for the service.
+   *
+   * @generated from field: uint64 term = 1;
+   */
+  term: bigint;
+
+  /**
+   * The term has no primary: all exports are used again.
+   *
+   * @generated from field: bool cleared = 2;
+   */
+  cleared: boolean;
+};
+
+/**
+ * Describes the message causeway.gossip.v1.TermClaim.
+ * Use `create(TermClaimSchema)` to create a new message.
+ */
+export declare const TermClaimSchema: GenMessage<TermClaim>;
+
+/**
+ * A claim that a cluster has accepted.
+ *
+ * @generated from message causeway.gossip.v1.Promotion
+ */
+export declare type Promotion = Message<"causeway.gossip.v1.Promotion"> & {
+  /**
+   * At least 1, and below 10^15.
+   *
+   * @generated from field: uint64 term = 1;
+   */
+  term: bigint;
+
+  /**
+   * The term has no primary.
+   *
+   * @generated from field: bool cleared = 2;
+   */
+  cleared: boolean;
+
+  /**
+   * Id of the cluster whose export claimed the term.
+   *
+   * @generated from field: string cluster = 3;
+   */
+  cluster: string;
+
+  /**
+   * Ids of the clusters through whose exports the origin learned the term, at most 3. Empty if it saw the claim itself.
+   *
+   * @generated from field: repeated string via = 4;
+   */
+  via: string[];
+};
+
+/**
+ * Describes the message causeway.gossip.v1.Promotion.
+ * Use `create(PromotionSchema)` to create a new message.
+ */
+export declare const PromotionSchema: GenMessage<Promotion>;
 
 /**
  * External addresses of a Service, for clusters that cannot reach its pods. 1 to 16 in total.

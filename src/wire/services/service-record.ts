@@ -26,6 +26,7 @@ import { Interner } from "../interner.ts";
 import { PAYLOAD_MAX_BYTES, parseMessage } from "../payload.ts";
 import { externalAddressesFromWire, externalAddressesToWire } from "./external-addresses.ts";
 import { checkPorts, portsFromWire, portsToWire } from "./ports.ts";
+import { checkTerms, termsFromWire, termsToWire } from "./terms.ts";
 
 type Pairs = ServiceRecord["labels"];
 
@@ -57,6 +58,7 @@ export function encodeService(record: ServiceRecord): Uint8Array {
       ...(record.externalAddresses !== undefined && {
         entrances: externalAddressesToWire(invalid, record.externalAddresses),
       }),
+      ...termsToWire(record),
     }),
   );
   if (payload.length > PAYLOAD_MAX_BYTES) {
@@ -113,6 +115,7 @@ function fromWire(
     ...(wire.entrances !== undefined && {
       externalAddresses: externalAddressesFromWire(invalid, wire.entrances),
     }),
+    ...termsFromWire(wire),
   });
 }
 
@@ -136,6 +139,7 @@ function checkService(invalid: FieldError, record: ServiceRecord): void {
   checkInteger(invalid, "exportedAtMs", record.exportedAtMs, 0, TIME_MAX_MS);
   checkServicePorts(invalid, record.ports);
   checkAffinity(invalid, record);
+  checkTerms(invalid, record);
   if (record.trafficDistribution !== undefined) {
     checkText(invalid, "trafficDistribution", record.trafficDistribution, 63, TRAFFIC_DISTRIBUTION);
   }
