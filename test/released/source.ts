@@ -1,7 +1,7 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { symlinkSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { RELEASES, type Release } from "./released.ts";
+import { RELEASES } from "./released.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
@@ -12,8 +12,8 @@ export function whyNoRelease(): string | false {
 }
 
 /** Writes the source of a released version into a folder, and returns the path of its daemon. */
-export function extractRelease(folder: string, release: Release): string {
-  const archive = execFileSync("git", ["archive", release, "package.json", "src", "deploy"], {
+export function extractRelease(folder: string, release: string, morePaths: readonly string[] = []): string {
+  const archive = execFileSync("git", ["archive", release, "package.json", "src", "deploy", ...morePaths], {
     cwd: ROOT,
     maxBuffer: 64 * 1024 * 1024,
   });

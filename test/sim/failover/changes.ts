@@ -120,7 +120,7 @@ export class RandomChanges {
   async #changeMachines(): Promise<string> {
     const count = pick(this.#random, [0, 1, 2]);
     const machines = Array.from({ length: count }, (_, at) => this.#endpoint(`10.1.9.${at + 1}`, EAST));
-    this.#scene.cluster.setMachines(CART, machines);
+    this.#scene.setMachines(CART, machines);
     return this.#complete(`east lists ${count} machines beside the pods of cart`);
   }
 
@@ -176,7 +176,7 @@ export class RandomChanges {
 
   #setEndpoints(service: ServiceName, cluster: ClusterId, endpoints: readonly Endpoint[]): void {
     if (cluster === EAST) {
-      this.#scene.cluster.setPods(service, endpoints);
+      this.#scene.setOwnPods(service, endpoints);
       return;
     }
     const type = service === CART ? "ClusterSetIP" : "Headless";
@@ -247,7 +247,7 @@ export class RandomChanges {
       {},
       {},
     ]);
-    this.#scene.daemon?.setProbeResults(cluster, { ...all, path, unresponsive });
+    this.#scene.setProbeResults(cluster, { ...all, path, unresponsive });
     return `probes of ${cluster}: ${all.result}; path: ${path}; unresponsive endpoints: ${[...unresponsive].join(", ")}`;
   }
 

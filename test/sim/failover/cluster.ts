@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import type { ApiRequest, KubeClient } from "../../../src/kubernetes/client/client.ts";
 import { nameOf, namespaceOf, type ServiceName } from "../../../src/model/names.ts";
-import type { Endpoint, IpFamily } from "../../../src/model/record.ts";
+import { parseAddress } from "../../../src/model/network/address.ts";
+import type { Endpoint, IpFamily, Protocol, ServiceExportState } from "../../../src/model/record.ts";
 import {
   IMPORT_ANNOTATION,
   NO_SELECTOR_ANNOTATION,
@@ -15,6 +16,7 @@ import { fields, isSameJson, items, text } from "../../../src/text/json.ts";
 import { backendsIn, CiliumBackends, SlicesByName } from "../../kubernetes/cilium.ts";
 import { type Json, MemoryApi } from "../../kubernetes/memory-api.ts";
 import { CRDS, crd, EXPORTS, IMPORTS, MEMBERS, SLICES } from "../../kubernetes/world.ts";
+import { makeRecord } from "../../resolve/builders.ts";
 
 /** Delay of the controllers after a write of the daemon. */
 const CONTROL_MS = 300;
@@ -23,7 +25,7 @@ const CILIUM_MS = 3_000;
 
 export interface PodPort {
   readonly name: string;
-  readonly protocol: string;
+  readonly protocol: Protocol;
   readonly port: number;
   readonly targetPort: number;
 }
@@ -87,11 +89,42 @@ export class FailoverCluster {
     };
   }
 
-  serve(service: ServiceName, isHeadless: boolean): void {
+  serve(service: ServiceName, isHeadless: boolean, exportedAnnotations?: JsonObject): void {
     const metadata = { namespace: namespaceOf(service), name: nameOf(service) };
     const spec = { selector: { app: nameOf(service) }, ports: this.#ports.map((port) => ({ ...port })) };
     this.api.put("services", { metadata, spec: { ...spec, ...(isHeadless && { clusterIP: "None" }) } });
-    this.api.put(EXPORTS, { metadata, spec: {} });
+    this.api.put(EXPORTS, { metadata, spec: { ...(exportedAnnotations && { exportedAnnotations }) } });
+  }
+
+  /** Does nothing if there are no addresses. */
+  setLoadBalancer(service: ServiceName, addresses: readonly string[]): void {
+    if (addresses.length === 0) return;
+    this.api.edit("services", service, (object) => {
+      object.spec = { ...fields(object.spec), type: "LoadBalancer" };
+      object.status = { loadBalancer: { ingress: addresses.map((ip) => ({ ip })) } };
+    });
+  }
+
+  /** What this cluster should export, by its objects and pods. */
+  exportOf(service: ServiceName): Pick<ServiceExportState, "record" | "endpoints"> {
+    const { spec, status } = fields(this.api.get("services", service));
+    const exported = fields(fields(this.api.get(EXPORTS, service)?.spec).exportedAnnotations);
+    const ports = this.#ports.map(({ name, protocol, port }) => ({ name, protocol, port }));
+    const addresses = items(fields(fields(status).loadBalancer).ingress).flatMap(
+      (each) => parseAddress(text(fields(each).ip)) ?? [],
+    );
+    const record = makeRecord({
+      service,
+      type: fields(spec).clusterIP === "None" ? "Headless" : "ClusterSetIP",
+      ports,
+      annotations: Object.entries(exported).map(([key, value]) => [key, text(value)]),
+      ...(addresses.length > 0 && { externalAddresses: { kind: "LoadBalancer", addresses, ports } }),
+    });
+    const pods = this.podsOf(service);
+    const twins = items(fields(spec).ipFamilies).includes("IPv6") ? pods.map(ipv6Twin) : [];
+    const podPorts = this.#ports.map(({ targetPort, ...port }) => ({ ...port, port: targetPort }));
+    const endpoints = [...pods, ...twins, ...this.machinesOf(service)];
+    return { record, endpoints: endpoints.map((each) => ({ ...each, ports: podPorts })) };
   }
 
   /** Changes the annotations of a Service in namespace shop, and the given fields of its spec. A new Service has no selector. */

@@ -4,12 +4,14 @@ import { Resolver } from "../../../src/daemon/resolver.ts";
 import type { KubeClient } from "../../../src/kubernetes/client/client.ts";
 import { type ClusterChange, watchClusterChanges } from "../../../src/kubernetes/cluster-changes.ts";
 import { readStoredPath } from "../../../src/kubernetes/clusterset-member/path-condition.ts";
+import type { ClusterWarning } from "../../../src/kubernetes/informer/other-controllers.ts";
 import { Kubernetes } from "../../../src/kubernetes/kubernetes.ts";
 import type { FailoverPolicy } from "../../../src/model/failover.ts";
 import type { MemberPolicy, MemberView } from "../../../src/model/member.ts";
 import type { ClusterId, ServiceName } from "../../../src/model/names.ts";
 import type { PathEvidence, PathView } from "../../../src/model/path.ts";
 import type { ServiceExportState } from "../../../src/model/record.ts";
+import { resolveOutside } from "../../../src/resolve/outside.ts";
 import type { ProbeResult } from "../../../src/resolve/selection/cluster-eligibility.ts";
 import { hasLosses } from "../../../src/resolve/table/lost-endpoints.ts";
 import { Table } from "../../../src/resolve/table/table.ts";
@@ -22,6 +24,10 @@ import { silentLog } from "../../support/silent-log.ts";
  * repeatedly.
  */
 const QUIET_MS = 7 * 24 * 3_600_000;
+
+export const CLUSTERSET_ZONE = "clusterset.local";
+export const OUTSIDE_ZONE = "global.example.com";
+const OUTSIDE_RULES = { zone: OUTSIDE_ZONE, isNamespaceServed: () => true, whyRefused: () => undefined };
 
 /** What users have configured in FailoverPolicies and ClusterSetMembers. */
 export interface UserPolicies {
@@ -37,7 +43,7 @@ export interface ProbeResults {
   readonly unresponsive: ReadonlySet<string>;
 }
 
-const NOT_PROBED: ProbeResults = { unresponsive: new Set() };
+export const NOT_PROBED: ProbeResults = { unresponsive: new Set() };
 
 export interface FailoverDaemonOptions {
   readonly self: ClusterId;
@@ -47,6 +53,8 @@ export interface FailoverDaemonOptions {
   readonly expireAfterMs: number;
   readonly place: { readonly region: string; readonly zone: string; readonly network: string };
   readonly userPolicies: UserPolicies;
+  /** Whether the daemon writes ServiceEntries. */
+  readonly hasIstio?: boolean;
   /** If present, the daemon runs the path check. */
   readonly paths?: {
     readonly client: Pick<PathClient, "checkDaemon" | "connect">;
@@ -83,6 +91,7 @@ export class FailoverDaemon implements AsyncDisposable {
       random,
       log: silentLog,
       isLeader: () => true,
+      serviceEntryZone: options.hasIstio ? CLUSTERSET_ZONE : undefined,
       watchLimits: { idleMs: QUIET_MS },
       queueLimits: { maxRefusalMs: 20_000 },
     });
@@ -175,6 +184,11 @@ export class FailoverDaemon implements AsyncDisposable {
     this.#resolver?.enqueueAll();
   }
 
+  /** The problems that the controllers report. */
+  get warnings(): readonly ClusterWarning[] {
+    return this.#kubernetes.warnings();
+  }
+
   /** The problems that the check of slices reports. */
   get sliceProblems(): readonly string[] {
     const { imports, attached } = this.#kubernetes.controllers ?? {};
@@ -231,6 +245,7 @@ export class FailoverDaemon implements AsyncDisposable {
         unresponsiveEndpoints: (_service, cluster) =>
           (this.#probeResults.get(cluster) ?? NOT_PROBED).unresponsive,
       },
+      outside: { resolve: (input, exported) => resolveOutside(input, exported, OUTSIDE_RULES) },
       pathEvidenceOf: (cluster) =>
         this.#pathCheck?.evidenceOf(cluster) ?? this.#probeResults.get(cluster)?.path,
       onResolved: (changes, before) => {

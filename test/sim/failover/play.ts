@@ -1,4 +1,5 @@
 import { SLICE_MS } from "../../../src/runtime/event-loop.ts";
+import { CLIENT_STEPS, ClientWorld } from "./client-world.ts";
 import { PathWorld } from "./path-world.ts";
 import { playTwoNetworks } from "./two-networks.ts";
 import { FailoverWorld } from "./world.ts";
@@ -8,12 +9,23 @@ const STEPS = 60;
 const PATH_STEPS = 2;
 const REPORTED_STEPS = 20;
 
+interface World extends AsyncDisposable {
+  readonly steps: readonly string[];
+  begin(): Promise<void>;
+  step(): Promise<void>;
+}
+
 /** @throws Error with the seed and the last steps if a rule is broken */
 export async function playFailover(seed: number): Promise<void> {
   using _ = replaceRealTime(seed);
   await play(seed, new FailoverWorld(`failover ${seed}`), STEPS);
   await playPaths(seed);
   await playTwoNetworks(seed);
+}
+
+export async function playClients(seed: number): Promise<void> {
+  using _ = replaceRealTime(seed);
+  await play(seed, new ClientWorld(`clients ${seed}`), CLIENT_STEPS);
 }
 
 export async function playPaths(seed: number): Promise<void> {
@@ -39,7 +51,7 @@ function replaceRealTime(seed: number): Disposable {
   };
 }
 
-async function play(seed: number, created: FailoverWorld | PathWorld, stepCount: number): Promise<void> {
+async function play(seed: number, created: World, stepCount: number): Promise<void> {
   await using world = created;
   try {
     await world.begin();

@@ -1,3 +1,4 @@
+import assert from "node:assert/strict";
 import type { FailoverPolicy, FailoverRules } from "../../../src/model/failover.ts";
 import type { MemberPolicy, MemberView, PeerState } from "../../../src/model/member.ts";
 import {
@@ -13,8 +14,11 @@ import { HTTP } from "../../resolve/builders.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 import { seededRandom } from "../world/random.ts";
 import { FailoverCluster, type PodPort } from "./cluster.ts";
-import { FailoverDaemon } from "./daemon.ts";
+import { FailoverDaemon, NOT_PROBED, type ProbeResults } from "./daemon.ts";
 import { withDownNodes } from "./dead-nodes.ts";
+import type { Outputs } from "./judge/clients.ts";
+import type { Place } from "./judge/truth.ts";
+import { OutputReader } from "./outputs.ts";
 
 export const SECOND_MS = 1_000;
 export const EXPIRE_MS = 900_000;
@@ -43,6 +47,22 @@ export const CART = parseServiceName("shop/cart");
 export const DB = parseServiceName("shop/db");
 export const SERVICES = [CART, DB];
 
+export function placeOf(cluster: ClusterId): Place {
+  return { cluster, ...PLACES[cluster as keyof typeof PLACES] };
+}
+
+/** The parts that run the code of one version of Causeway. */
+export interface Product {
+  readonly FailoverDaemon: typeof FailoverDaemon;
+  readonly OutputReader: typeof OutputReader;
+}
+
+interface SceneOptions {
+  readonly hasIstio?: boolean;
+  /** Default: today's code. */
+  readonly product?: Product | undefined;
+}
+
 /**
  * Cluster east with its daemon, and the other clusters as east receives them. The real resolver and controllers run on a virtual
  * clock. A scene only applies changes: it neither chooses them nor checks their results.
@@ -70,10 +90,22 @@ export class Scene implements AsyncDisposable {
   /** The nodes that the node check of each cluster has found to be down. */
   readonly #downNodes = new Map<ClusterId, ReadonlySet<string>>();
   readonly #memberPolicies = new Map<ClusterId, Partial<MemberPolicy>>();
+  /** What the checks of the running daemon have found. */
+  readonly #probeResults = new Map<ClusterId, ProbeResults>();
+  /** When the pods of each cluster, or the way to them, changed last. */
+  readonly #changedMs = new Map<ClusterId, number>();
+  /** Unreachable clusters whose current exports the running daemon may not have. */
+  readonly #outdated = new Set<ClusterId>();
+  readonly #product: Product;
+  readonly #hasIstio: boolean;
+  #outputs: OutputReader | undefined;
+  #members: readonly MemberView[] = [];
   #policies: readonly FailoverPolicy[] = [];
 
   /** @param ports the ports of the Services in east */
-  constructor(seed: string, ports: readonly PodPort[]) {
+  constructor(seed: string, ports: readonly PodPort[], options: SceneOptions = {}) {
+    this.#product = options.product ?? { FailoverDaemon, OutputReader };
+    this.#hasIstio = options.hasIstio ?? false;
     this.#daemonRandom = seededRandom(`${seed} daemon`);
     this.cluster = new FailoverCluster(this.clock, ports);
   }
@@ -91,6 +123,56 @@ export class Scene implements AsyncDisposable {
     await this.clock.advance(1);
   }
 
+  readOutputs(): Promise<Outputs> {
+    this.#outputs ??= new this.#product.OutputReader(EAST, this.cluster.api);
+    return this.#outputs.read(this.daemon ?? assert.fail("no daemon runs"));
+  }
+
+  exportOf(
+    service: ServiceName,
+    cluster: ClusterId,
+  ): Pick<ServiceExportState, "record" | "endpoints"> | undefined {
+    return cluster === EAST ? this.cluster.exportOf(service) : this.#exports.get(cluster)?.get(service);
+  }
+
+  sinceChangeMs(cluster: ClusterId): number {
+    return this.clock.now() - (this.#changedMs.get(cluster) ?? Number.NEGATIVE_INFINITY);
+  }
+
+  /** Declares that the changes so far were no failures. */
+  forgetChanges(): void {
+    this.#changedMs.clear();
+  }
+
+  isOutdated(cluster: ClusterId): boolean {
+    return this.#outdated.has(cluster);
+  }
+
+  /** Whether a restarted daemon still waits for the first contact with an unreachable cluster. */
+  isUnknown(cluster: ClusterId): boolean {
+    return this.#members.some((each) => each.cluster === cluster && each.verdict === "unknown");
+  }
+
+  setOwnPods(service: ServiceName, pods: readonly Endpoint[]): void {
+    this.#changedMs.set(EAST, this.clock.now());
+    this.cluster.setPods(service, pods);
+  }
+
+  setMachines(service: ServiceName, machines: readonly Endpoint[]): void {
+    this.#changedMs.set(EAST, this.clock.now());
+    this.cluster.setMachines(service, machines);
+  }
+
+  probeResultsOf(cluster: ClusterId): ProbeResults {
+    return this.#probeResults.get(cluster) ?? NOT_PROBED;
+  }
+
+  setProbeResults(cluster: ClusterId, results: ProbeResults): void {
+    this.#changedMs.set(cluster, this.clock.now());
+    this.#probeResults.set(cluster, results);
+    this.daemon?.setProbeResults(cluster, results);
+  }
+
   /** The IPv4 endpoints of a cluster's pods. */
   endpointsOf(service: ServiceName, cluster: ClusterId): readonly Endpoint[] {
     if (cluster === EAST) return this.cluster.podsOf(service);
@@ -101,6 +183,7 @@ export class Scene implements AsyncDisposable {
   /** Replaces an export of another cluster. East receives it when that cluster is reachable. */
   setExport(state: ServiceExportState): void {
     this.#exports.getOrInsert(state.cluster, new Map()).set(state.record.service, state);
+    this.#changedMs.set(state.cluster, this.clock.now());
     this.#sendExports(state.cluster);
   }
 
@@ -110,6 +193,7 @@ export class Scene implements AsyncDisposable {
 
   setDownNodes(cluster: ClusterId, down: ReadonlySet<string>): void {
     this.#downNodes.set(cluster, down);
+    this.#changedMs.set(cluster, this.clock.now());
     if (cluster === EAST) this.daemon?.setDownNodes(down);
     else this.#sendExports(cluster);
   }
@@ -124,16 +208,27 @@ export class Scene implements AsyncDisposable {
     this.#updateMembers(clusters.filter((cluster) => !this.#unreachableSince.has(cluster)));
     await this.clock.advance(0);
     for (const cluster of clusters) {
+      this.#changedMs.set(cluster, this.clock.now());
       if (!isUnreachable) this.#unreachableSince.delete(cluster);
       else if (!this.#unreachableSince.has(cluster)) this.#unreachableSince.set(cluster, this.clock.wall());
     }
     this.#updateMembers();
-    for (const cluster of clusters) this.#sendExports(cluster);
+    if (!isUnreachable) for (const cluster of clusters) this.#sendExports(cluster);
+  }
+
+  memberPolicyOf(cluster: ClusterId): MemberPolicy {
+    const { duty, ...policy } = this.#memberPolicies.get(cluster) ?? {};
+    const hasEnded = duty?.endsAtMs !== undefined && duty.endsAtMs <= this.clock.wall();
+    return { pinned: false, revoked: false, ...policy, ...(duty && !hasEnded && { duty }) };
   }
 
   setMemberPolicy(cluster: ClusterId, policy: Partial<MemberPolicy>): void {
     this.#memberPolicies.set(cluster, policy);
     this.daemon?.memberPoliciesChanged();
+  }
+
+  get rules(): FailoverRules | undefined {
+    return this.#policies[0]?.rules;
   }
 
   /** Gives each service a FailoverPolicy with these rules, or none. */
@@ -147,7 +242,8 @@ export class Scene implements AsyncDisposable {
 
   /** @param onRestored called when the daemon has restored its state, before it receives anything from other clusters */
   async start(onRestored: (daemon: FailoverDaemon) => void = () => {}): Promise<void> {
-    const daemon = new FailoverDaemon({
+    const daemon = new this.#product.FailoverDaemon({
+      hasIstio: this.#hasIstio,
       self: EAST,
       client: this.cluster.client,
       clock: this.clock,
@@ -156,18 +252,16 @@ export class Scene implements AsyncDisposable {
       place: PLACES.east,
       userPolicies: {
         policies: () => this.#policies,
-        memberPolicyOf: (cluster) => ({
-          pinned: false,
-          revoked: false,
-          ...this.#memberPolicies.get(cluster),
-        }),
+        memberPolicyOf: (cluster) => this.memberPolicyOf(cluster),
       },
     });
     const begun = daemon.begin().then(() => true);
     while (!(await Promise.race([begun, this.clock.advance(100).then(() => false)])));
     this.daemon = daemon;
     onRestored(daemon);
-    this.#downNodes.delete(EAST); // A new process has no results of the node check.
+    // A new process has no results of checks.
+    this.#downNodes.delete(EAST);
+    this.#probeResults.clear();
     this.startedMs = this.clock.now();
     this.#updateMembers();
     for (const cluster of OTHERS) this.#sendExports(cluster);
@@ -180,7 +274,11 @@ export class Scene implements AsyncDisposable {
   }
 
   #sendExports(cluster: ClusterId): void {
-    if (this.#unreachableSince.has(cluster)) return;
+    if (this.#unreachableSince.has(cluster)) {
+      this.#outdated.add(cluster);
+      return;
+    }
+    this.#outdated.delete(cluster);
     const states = [...(this.#exports.get(cluster)?.values() ?? [])];
     this.daemon?.setExports(
       cluster,
@@ -189,9 +287,8 @@ export class Scene implements AsyncDisposable {
   }
 
   #updateMembers(suspects: readonly ClusterId[] = []): void {
-    const members = CLUSTERS.map((cluster): MemberView => {
-      const place = PLACES[cluster as keyof typeof PLACES];
-      const record = { cluster, instanceUid: "", addresses: [], softwareVersion: "", ...place };
+    this.#members = CLUSTERS.map((cluster): MemberView => {
+      const record = { instanceUid: "", addresses: [], softwareVersion: "", ...placeOf(cluster) };
       const sinceMs = this.#unreachableSince.get(cluster) ?? 0;
       return memberView(cluster, {
         verdict: suspects.includes(cluster) ? "suspect" : this.#peerStateOf(cluster),
@@ -200,7 +297,7 @@ export class Scene implements AsyncDisposable {
       });
     });
     const reachableCount = CLUSTERS.length - this.#unreachableSince.size;
-    this.daemon?.setMembers(members, reachableCount * 2 <= CLUSTERS.length);
+    this.daemon?.setMembers(this.#members, reachableCount * 2 <= CLUSTERS.length);
   }
 
   #peerStateOf(cluster: ClusterId): PeerState {

@@ -14,7 +14,7 @@ export function randomMemberPolicy(random: Random, nowMs: number): Partial<Membe
   ]);
 }
 
-const PROBE: ProbeRules = {
+export const PROBE: ProbeRules = {
   kind: "TCP",
   path: "/",
   service: "",

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import type { ClusterId } from "../../../src/model/names.ts";
 import { ATTACH_ANNOTATION } from "../../../src/model/well-known-labels.ts";
 import type { Random } from "../../../src/runtime/random.ts";
-import { fields } from "../../../src/text/json.ts";
 import { memberView } from "../../kubernetes/world.ts";
 import { CART, EAST, HTTP, makeEndpoint, WEST } from "../../resolve/builders.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
@@ -28,10 +27,7 @@ class Site {
     this.#pod = `10.${number}.0.1`;
     this.cluster = new FailoverCluster(clock, [{ ...HTTP, targetPort: 8080 }]);
     this.cluster.serve(CART, false);
-    this.cluster.api.edit("services", CART, (service) => {
-      service.spec = { ...fields(service.spec), type: "LoadBalancer" };
-      service.status = { loadBalancer: { ingress: [{ ip: this.loadBalancer }] } };
-    });
+    this.cluster.setLoadBalancer(CART, [this.loadBalancer]);
     this.daemon = new FailoverDaemon({
       self: id,
       client: this.cluster.client,

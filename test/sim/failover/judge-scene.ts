@@ -1,0 +1,89 @@
+import type { ClusterId, ServiceName } from "../../../src/model/names.ts";
+import type { Endpoint } from "../../../src/model/record.ts";
+import { OUTSIDE_ANNOTATION } from "../../../src/model/well-known-labels.ts";
+import { ipv6Twin } from "./cluster.ts";
+import { judge, type Violation } from "./judge/judge.ts";
+import type { Export, Fault, FaultKind, Pod, Truth } from "./judge/truth.ts";
+import { CLUSTERS, EAST, OTHERS, placeOf, type Scene, SERVICES, SETTLE_MS } from "./scene.ts";
+
+export class JudgeError extends Error {
+  readonly violations: readonly Violation[];
+
+  constructor(violations: readonly Violation[]) {
+    super(violations.map(({ message }) => message).join("\n"));
+    this.violations = violations;
+  }
+}
+
+/** @throws JudgeError if the judge finds that a client of the scene is not served as promised */
+export async function checkClients(scene: Scene): Promise<void> {
+  if (scene.cluster.failure !== undefined) throw scene.cluster.failure;
+  const outputs = await scene.readOutputs();
+  const violations = SERVICES.flatMap((service) => judge(truthOf(scene, service), outputs));
+  if (violations.length > 0) throw new JudgeError(violations);
+}
+
+/** Describes a service of the scene for the judge, from the changes that were made, without a look at the daemon. */
+function truthOf(scene: Scene, service: ServiceName): Truth {
+  return {
+    service,
+    isHeadless: scene.exportOf(service, EAST)?.record.type === "Headless",
+    self: placeOf(EAST),
+    rules: scene.rules,
+    isAlone: OTHERS.every((cluster) => scene.unreachableSinceMs(cluster) !== undefined),
+    exports: CLUSTERS.flatMap((cluster) => exportOf(scene, service, cluster) ?? []),
+  };
+}
+
+function exportOf(scene: Scene, service: ServiceName, cluster: ClusterId): Export | undefined {
+  const state = scene.exportOf(service, cluster);
+  if (state === undefined) return undefined;
+  const { ports, externalAddresses, annotations } = state.record;
+  const { duty, weight } = scene.memberPolicyOf(cluster);
+  const holdMs = scene.rules?.recoveryDelay.maxMs ?? 0;
+  return {
+    ...placeOf(cluster),
+    ports,
+    pods: state.endpoints.map((endpoint) => podOf(scene, cluster, endpoint)),
+    faults: toFaults(faultsOfCluster(scene, cluster)),
+    loadBalancer: externalAddresses?.addresses.map(({ address }) => address) ?? [],
+    outside: annotations.find(([key]) => key === OUTSIDE_ANNOTATION)?.[1],
+    weight,
+    isDrained: duty !== undefined,
+    mayBeHeld: holdMs > 0 && scene.sinceChangeMs(cluster) < holdMs + SETTLE_MS,
+    silentSinceMs: scene.unreachableSinceMs(cluster),
+    isOutdated: scene.isOutdated(cluster),
+  };
+}
+
+function faultsOfCluster(scene: Scene, cluster: ClusterId): readonly FaultKind[] {
+  const { result, path } = scene.probeResultsOf(cluster);
+  const isProbed = scene.rules?.probe !== undefined;
+  if (scene.isUnknown(cluster)) return ["unnoticed"];
+  if (scene.unreachableSinceMs(cluster) !== undefined)
+    // If its pods respond, only its daemon has failed.
+    return ((isProbed ? result : undefined) ?? path) === "responsive" ? [] : ["clusterDown"];
+  return [
+    ...(path === "unresponsive" ? ["pathBroken" as const] : []),
+    ...(result === "unresponsive" ? [isProbed ? ("serviceFailed" as const) : ("unnoticed" as const)] : []),
+  ];
+}
+
+function podOf(scene: Scene, cluster: ClusterId, endpoint: Endpoint): Pod {
+  const { address, ports, ready, serving, terminating, node = "" } = endpoint;
+  const { unresponsive } = scene.probeResultsOf(cluster);
+  const isTwinFailing = unresponsive
+    .values()
+    .some((each) => ipv6Twin({ ...endpoint, address: each }).address === address);
+  const kinds: FaultKind[] = [];
+  // The node check marks only ready endpoints.
+  if (scene.downNodesOf(cluster).has(node)) kinds.push(ready ? "nodeDown" : "unnoticed");
+  if (unresponsive.has(address) && ready && scene.rules?.probe !== undefined) kinds.push("endpointFailed");
+  else if (unresponsive.has(address) || isTwinFailing) kinds.push("unnoticed");
+  const state = ready ? "ready" : serving && terminating ? "terminating" : "unready";
+  return { address, ports, state, faults: toFaults(kinds) };
+}
+
+function toFaults(kinds: readonly FaultKind[]): readonly Fault[] {
+  return kinds.map((kind) => ({ kind }));
+}

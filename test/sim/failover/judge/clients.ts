@@ -1,0 +1,258 @@
+import { fromBinary } from "@bufbuild/protobuf";
+import { nameOf, namespaceOf } from "../../../../src/model/names.ts";
+import type { IpFamily, Port } from "../../../../src/model/record.ts";
+import { fields, items, type JsonObject, text } from "../../../../src/text/json.ts";
+import { AnySchema, ClusterLoadAssignmentSchema } from "../../../../src/wire/gen/xds/xds_pb.js";
+import { addressesIn, decode } from "../../../dns/decode.ts";
+import { query } from "../../../dns/wire.ts";
+import type { Truth } from "./truth.ts";
+
+const OUTSIDE_ZONE = "global.example.com";
+export const SERVICE_ENTRIES = "serviceentries.networking.istio.io";
+const BOTH_FAMILIES: readonly IpFamily[] = ["IPv4", "IPv6"];
+
+/** Everything that the daemon gives to clients and people, in the form in which they receive it. */
+export interface Outputs {
+  readonly objectsOf: (resource: string) => readonly JsonObject[];
+  /** Sends a DNS query to the name server of a zone. */
+  readonly ask: (zone: "clusterset" | "outside", packet: Uint8Array) => Uint8Array;
+  /** The encoded ClusterLoadAssignment of each xDS target. */
+  readonly xds: ReadonlyMap<string, Uint8Array>;
+  readonly problems: readonly { readonly severity: string; readonly code: string; readonly object: string }[];
+}
+
+export interface Destination {
+  readonly address: string;
+  /** Absent if the client chooses the port itself. */
+  readonly port?: number;
+  /** Present if the client supports weights. */
+  readonly weight?: number;
+}
+
+/** A client of one port of a service, and where it opens its connections. */
+export interface Client {
+  readonly kind: "ClusterSet IP" | "attached Service" | "headless DNS" | "Istio" | "xDS" | "outside";
+  /** Tells it from the other clients of its kind and port. */
+  readonly detail: string;
+  readonly port: Port;
+  /** The IP families that it can use. */
+  readonly families: readonly IpFamily[];
+  readonly destinations: readonly Destination[];
+  readonly attached?: Attached;
+}
+
+interface Attached {
+  /** The Service, as problems name it. */
+  readonly object: string;
+  /** Whether it is the exported Service, whose own pods Kubernetes lists. */
+  readonly hasOwnPods: boolean;
+  /** Absent: all clusters. */
+  readonly clusters?: readonly string[];
+}
+
+/** Reads the outputs for a service as each kind of client does. */
+export function listClients(truth: Truth, outputs: Outputs): readonly Client[] {
+  const imported = outputs
+    .objectsOf("serviceimports.multicluster.x-k8s.io")
+    .find((object) => keyOf(object) === truth.service);
+  const families = familiesOf(imported);
+  const readers = truth.isHeadless ? [byHeadlessName, bySrv] : [byClusterSetIp, byAttachedServices, byIstio];
+  return portsOf(truth).flatMap((port) => {
+    const request = { truth, outputs, port, families, host: `${shortName(truth)}.svc.clusterset.local` };
+    return [...readers, byXds, byOutsideName].flatMap((read) => read(request));
+  });
+}
+
+interface Request {
+  readonly truth: Truth;
+  readonly outputs: Outputs;
+  readonly port: Port;
+  /** Those of the ServiceImport. */
+  readonly families: readonly IpFamily[];
+  readonly host: string;
+}
+
+/** The addresses of a headless name are chosen without regard to ports, so only the ports that all its pods have are judged. */
+function portsOf({ exports, isHeadless }: Truth): readonly Port[] {
+  const all = new Map(exports.flatMap(({ ports }) => ports).map((port) => [port.name, port]));
+  const pods = exports.flatMap((each) => each.pods);
+  const isEverywhere = ({ name }: Port) =>
+    pods.every(({ ports }) => ports.some((each) => each.name === name));
+  return [...all.values()].filter((port) => !isHeadless || isEverywhere(port));
+}
+
+function byClusterSetIp({ outputs, port, host }: Request): readonly Client[] {
+  const ips = lookUp(outputs, "clusterset", host);
+  if (ips.length === 0)
+    return [{ kind: "ClusterSet IP", detail: "none", port, families: BOTH_FAMILIES, destinations: [] }];
+  return ips.flatMap((ip) => {
+    const service = outputs
+      .objectsOf("services")
+      .find(({ spec }) => items(fields(spec).clusterIPs).includes(ip));
+    return byDataPlanes(outputs, service ?? {}, port, familyOf(ip)).map((read) => ({
+      kind: "ClusterSet IP",
+      ...read,
+    }));
+  });
+}
+
+function byAttachedServices({ truth, outputs, port, families }: Request): readonly Client[] {
+  return outputs.objectsOf("services").flatMap((service) => {
+    const annotations = fields(fields(service.metadata).annotations);
+    if (annotations["causeway.dev/attach"] !== nameOf(truth.service) || findPort(service, port) === undefined)
+      return [];
+    const clusters = text(annotations["causeway.dev/attach-clusters"]);
+    const attached: Attached = {
+      object: `Service ${keyOf(service)}`,
+      hasOwnPods: keyOf(service) === truth.service,
+      ...(clusters !== "" && { clusters: clusters.split(",") }),
+    };
+    return familiesOf(service)
+      .filter((family) => families.includes(family))
+      .flatMap((family) => byDataPlanes(outputs, service, port, family))
+      .map(
+        (read): Client => ({
+          ...read,
+          kind: "attached Service",
+          detail: `${keyOf(service)}, ${read.detail}`,
+          attached,
+        }),
+      );
+  });
+}
+
+/**
+ * kube-proxy uses the ready endpoints, else those that are serving and terminating (KEP-1669). Ingress controllers and some other
+ * data planes use only ready ones.
+ */
+function byDataPlanes(
+  outputs: Outputs,
+  service: JsonObject,
+  port: Port,
+  family: IpFamily,
+): readonly Omit<Client, "kind">[] {
+  const portName = findPort(service, port)?.name;
+  const listed = outputs.objectsOf("endpointslices.discovery.k8s.io").flatMap((slice) => {
+    const { namespace, labels } = fields(slice.metadata);
+    const { "kubernetes.io/service-name": name, "service.kubernetes.io/headless": headless } = fields(labels);
+    const target = items(slice.ports)
+      .map(fields)
+      .find((each) => each.name === portName);
+    const isOfService = `${text(namespace)}/${text(name)}` === keyOf(service) && headless === undefined;
+    if (!isOfService || slice.addressType !== family || target === undefined) return [];
+    return items(slice.endpoints)
+      .map(fields)
+      .map(({ addresses, conditions }) => ({
+        address: text(items(addresses)[0]),
+        port: Number(target.port),
+        conditions: fields(conditions),
+      }));
+  });
+  const ready = listed.filter(({ conditions }) => conditions.ready !== false);
+  const serving = listed.filter(
+    ({ conditions }) => conditions.serving !== false && conditions.terminating === true,
+  );
+  const common = { port, families: [family] };
+  return [
+    { ...common, detail: `${family}, kube-proxy`, destinations: ready.length > 0 ? ready : serving },
+    ...(ready.length > 0
+      ? []
+      : [{ ...common, detail: `${family}, only ready endpoints`, destinations: ready }]),
+  ];
+}
+
+function byHeadlessName({ outputs, port, host }: Request): readonly Client[] {
+  const destinations = lookUp(outputs, "clusterset", host).map((address) => ({ address }));
+  return [{ kind: "headless DNS", detail: "A and AAAA", port, families: BOTH_FAMILIES, destinations }];
+}
+
+/** A client uses the targets with the lowest priority (RFC 2782). */
+function bySrv({ outputs, port, host }: Request): readonly Client[] {
+  const name = `_${port.name}._${port.protocol.toLowerCase()}.${host}`;
+  const records = decode(outputs.ask("clusterset", query(name, "SRV"))).answers.map((answer) => {
+    const [priority, _weight, number, target = ""] = answer.split(" ").slice(-4);
+    return { priority: Number(priority), port: Number(number), target };
+  });
+  const best = Math.min(...records.map(({ priority }) => priority));
+  const destinations = records
+    .filter(({ priority }) => priority === best)
+    .flatMap((record) =>
+      lookUp(outputs, "clusterset", record.target).map((address) => ({ address, port: record.port })),
+    );
+  return [{ kind: "headless DNS", detail: "SRV", port, families: BOTH_FAMILIES, destinations }];
+}
+
+function byIstio({ outputs, port, families, host }: Request): readonly Client[] {
+  const crds = outputs.objectsOf("customresourcedefinitions.apiextensions.k8s.io");
+  if (port.protocol !== "TCP" || !crds.some(({ metadata }) => fields(metadata).name === SERVICE_ENTRIES))
+    return [];
+  const destinations = outputs.objectsOf(SERVICE_ENTRIES).flatMap(({ spec }) => {
+    const { hosts, ports, endpoints } = fields(spec);
+    const named = items(ports)
+      .map(fields)
+      .find(({ number }) => number === port.port);
+    if (named === undefined || !items(hosts).includes(host)) return [];
+    return items(endpoints)
+      .map(fields)
+      .map((each) => ({
+        address: text(each.address),
+        port: Number(fields(each.ports)[text(named.name)]),
+        weight: Number(each.weight),
+      }));
+  });
+  return [{ kind: "Istio", detail: "ServiceEntry", port, families, destinations }];
+}
+
+/** A gRPC client uses the first priority, and divides the weight of a locality among its endpoints. */
+function byXds({ outputs, port, families, host }: Request): readonly Client[] {
+  if (port.protocol !== "TCP") return [];
+  const encoded = outputs.xds.get(`${host}:${port.port}`);
+  const localities = encoded
+    ? fromBinary(ClusterLoadAssignmentSchema, fromBinary(AnySchema, encoded).value).endpoints
+    : [];
+  const destinations = localities
+    .filter(({ priority }) => priority === 0)
+    .flatMap(({ lbEndpoints, loadBalancingWeight }) =>
+      lbEndpoints.map(({ endpoint }) => {
+        const { address = "", portValue = 0 } = endpoint?.address?.socketAddress ?? {};
+        return { address, port: portValue, weight: (loadBalancingWeight?.value ?? 0) / lbEndpoints.length };
+      }),
+    );
+  return [{ kind: "xDS", detail: "first priority", port, families, destinations }];
+}
+
+/** A dual-stack client may use any address of the two answers, for any port. */
+function byOutsideName({ truth, outputs, port }: Request): readonly Client[] {
+  if (truth.exports.every(({ outside }) => outside === undefined)) return [];
+  const destinations = lookUp(outputs, "outside", `${shortName(truth)}.${OUTSIDE_ZONE}`).map((address) => ({
+    address,
+  }));
+  return [{ kind: "outside", detail: "A and AAAA", port, families: BOTH_FAMILIES, destinations }];
+}
+
+function lookUp({ ask }: Outputs, zone: "clusterset" | "outside", name: string): readonly string[] {
+  return (["A", "AAAA"] as const).flatMap((type) => addressesIn(ask(zone, query(name, type))));
+}
+
+export function familyOf(address: string): IpFamily {
+  return address.includes(":") ? "IPv6" : "IPv4";
+}
+
+function familiesOf(object: JsonObject | undefined): readonly IpFamily[] {
+  const listed = items(fields(object?.spec).ipFamilies);
+  return listed.length === 0 ? BOTH_FAMILIES : BOTH_FAMILIES.filter((family) => listed.includes(family));
+}
+
+function findPort({ spec }: JsonObject, { port, protocol }: Port): JsonObject | undefined {
+  return items(fields(spec).ports)
+    .map(fields)
+    .find((each) => each.port === port && each.protocol === protocol);
+}
+
+function keyOf({ metadata }: JsonObject): string {
+  return `${text(fields(metadata).namespace)}/${text(fields(metadata).name)}`;
+}
+
+function shortName({ service }: Truth): string {
+  return `${nameOf(service)}.${namespaceOf(service)}`;
+}

@@ -1,0 +1,219 @@
+import { type Client, familyOf, listClients, type Outputs } from "./clients.ts";
+import { isTakenOut, maxLeftOut, tierOf } from "./policy.ts";
+import { hasFailed, listPods, listTargets, type Target } from "./targets.ts";
+import type { Export, Truth } from "./truth.ts";
+
+export const RULES = {
+  guarantee: "no client is sent to a failed endpoint while a working one is allowed",
+  served: "a client has an endpoint while a working one is allowed",
+  exists: "a client is sent only to addresses and ports that exist",
+  allowed: "no client is sent to a cluster that is not allowed",
+  preferred: "no client is sent to a passive or drained cluster while a preferred one can serve",
+  ports: "no outside client is sent to a cluster that lacks its port while one with all ports serves",
+  reported: "a failed endpoint that gets traffic is reported as critical",
+  quiet: "no problem is critical while all clients work",
+  shares: "Istio and xDS give each cluster the same share",
+} as const;
+export type Rule = keyof typeof RULES;
+
+export interface Violation {
+  readonly rule: Rule;
+  readonly message: string;
+}
+
+/** Istio's weights are rounded. */
+const MAX_SHARE_DIFFERENCE = 0.02;
+
+/** A client, with the truth about the addresses that it could use. */
+interface Case {
+  readonly truth: Truth;
+  readonly client: Client;
+  /** The targets that the policy and the annotations allow, and that have the client's port. */
+  readonly allowed: readonly Target[];
+  /** The targets that get its connections. */
+  readonly used: readonly Target[];
+  /** Its destinations that are no target. */
+  readonly unknown: readonly string[];
+}
+
+/**
+ * Judges what the daemon gives to the clients of a service, by the promises of the manual. Call it when the daemon has had the time to
+ * write everything, and no write is refused.
+ */
+export function judge(truth: Truth, outputs: Outputs): readonly Violation[] {
+  const cases = listClients(truth, outputs).map((client) => caseOf(truth, client));
+  const found: Violation[] = [];
+  const add = (rule: Rule, who: string, what: readonly string[]) => {
+    if (what.length > 0) found.push({ rule, message: `${RULES[rule]}: ${who}: ${what.join(", ")}` });
+  };
+  for (const each of cases) {
+    const { client, allowed, used, unknown } = each;
+    const who = `${truth.service}, ${client.kind} (${client.detail}), port ${client.port.name}`;
+    const working = allowed.filter(({ outcome }) => outcome === "works");
+    if (working.length > 0) add("guarantee", who, findUnexcused(each).map(describe));
+    if (client.destinations.length === 0) add("served", who, working.map(describe));
+    if (!truth.exports.some(({ isOutdated }) => isOutdated)) add("exists", who, unknown);
+    add(
+      "allowed",
+      who,
+      used.filter((target) => !isAllowed(each, target.of) && !isOwnPod(each, target)).map(describe),
+    );
+    add("preferred", who, used.filter((target) => isPassedOver(each, target)).map(describe));
+    if (client.kind === "outside") add("ports", who, findWithoutPort(each).map(describe));
+    if (!isReported(each, outputs)) add("reported", who, used.filter(hasFailed).map(describe));
+  }
+  add("quiet", truth.service, findFalseAlarms(truth, cases, outputs));
+  add("shares", truth.service, findUnequalShares(cases));
+  return found;
+}
+
+function caseOf(truth: Truth, client: Client): Case {
+  const targets = truth.exports.flatMap((of) => listTargets(truth, client, of));
+  const used: Target[] = [];
+  const unknown: string[] = [];
+  for (const { address, port } of client.destinations) {
+    const target = targets.find((each) => each.address === address);
+    if (target !== undefined && (port === undefined || port === target.port || target.of.isOutdated))
+      used.push(target);
+    else unknown.push(port === undefined ? address : `${address} port ${port}`);
+  }
+  const allowed = targets.filter(({ of, port }) => port !== undefined && isAllowed({ truth, client }, of));
+  return { truth, client, allowed, used, unknown };
+}
+
+function isAllowed({ truth, client }: Pick<Case, "truth" | "client">, of: Export): boolean {
+  return tierOf(truth, of) !== undefined && (client.attached?.clusters?.includes(of.cluster) ?? true);
+}
+
+/** Kubernetes lists the own pods of an attached Service, and Causeway cannot take them out of use. */
+function isOwnPod({ truth, client }: Case, { of }: Pick<Target, "of">): boolean {
+  return client.attached?.hasOwnPods === true && of.cluster === truth.self.cluster;
+}
+
+/** Finds the failed targets in use, except own pods and those beyond the cap on endpoints that checks leave out. */
+function findUnexcused(each: Case): readonly Target[] {
+  const { truth, client, used } = each;
+  const isBeyondCap = ({ of, address }: Target): boolean => {
+    const isPeer = (other: Target) => other.of === of && familyOf(other.address) === familyOf(address);
+    const ready = listPods(truth, client, of).filter(
+      (other, at) =>
+        isPeer(other) &&
+        of.pods[at]!.state === "ready" &&
+        other.outcome !== "nodeDown" &&
+        (truth.isHeadless || other.port !== undefined),
+    );
+    const countFailed = (some: readonly Target[]) =>
+      some.filter(({ outcome }) => outcome === "endpointFailed").length;
+    return countFailed(ready) - countFailed(used.filter(isPeer)) >= maxLeftOut(truth, ready.length);
+  };
+  return used
+    .filter((target) => hasFailed(target) && !isOwnPod(each, target))
+    .filter((target) => target.outcome !== "endpointFailed" || !isBeyondCap(target));
+}
+
+/** Whether the policy wants no traffic at a target, because other clusters can carry all of it. */
+function isPassedOver(each: Case, target: Target): boolean {
+  const { truth, client } = each;
+  if (isOwnPod(each, target)) return false;
+  const candidates = listServing(each).filter((of) => client.kind !== "outside" || hasAllPorts(truth, of));
+  if (isTakenOut(truth, target.of)) return candidates.length > 0;
+  const { rules, isHeadless } = truth;
+  const ignoresTiers =
+    (isHeadless && rules?.dns.headless === "all") || client.attached?.clusters !== undefined;
+  if (rules === undefined || ignoresTiers) return false;
+  const tier = tierOf(truth, target.of) ?? 0;
+  return candidates.some(
+    (of) => tierOf(truth, of)! < tier && canCarryAll(each, candidates, tierOf(truth, of)!),
+  );
+}
+
+/** The exports that certainly are in normal use if their tier is. */
+function listServing({ truth, allowed }: Case): readonly Export[] {
+  const working = new Set(allowed.filter(({ outcome }) => outcome === "works").map(({ of }) => of));
+  return [...working].filter((of) => !of.mayBeHeld && !isTakenOut(truth, of));
+}
+
+/** A tier needs `minReady` working pods. In the mode `Spill`, it is certain to keep all traffic only if none of its pods fails. */
+function canCarryAll(each: Case, serving: readonly Export[], tier: number): boolean {
+  const { truth, client } = each;
+  const { mode, minReady } = truth.rules!;
+  const members = truth.exports.filter(
+    (of) => tierOf(truth, of) === tier && (!isTakenOut(truth, of) || isOwnPod(each, { of })),
+  );
+  const pods = members.flatMap((of) => listPods(truth, client, of));
+  const isWorking = ({ of, outcome, port }: Target) =>
+    serving.includes(of) && outcome === "works" && port !== undefined;
+  if (mode === "spill" && (!pods.every(isWorking) || members.some(({ isOutdated }) => isOutdated)))
+    return false;
+  // Every cluster is counted with the family of its working targets, so that a dual-stack pod counts once.
+  return client.families.some((family) => {
+    const offering = new Set(
+      each.allowed.filter(({ address }) => familyOf(address) === family).map(({ of }) => of),
+    );
+    const counted = pods.filter(
+      (pod) => isWorking(pod) && offering.has(pod.of) && familyOf(pod.address) === family,
+    );
+    return counted.length >= minReady;
+  });
+}
+
+function hasAllPorts({ exports }: Truth, of: Export): boolean {
+  const published = exports.filter(({ outside }) => outside !== undefined).flatMap(({ ports }) => ports);
+  return published.every(({ name }) => of.ports.some((port) => port.name === name));
+}
+
+function findWithoutPort(each: Case): readonly Target[] {
+  const { truth, used } = each;
+  const complete = listServing(each).filter((of) => hasAllPorts(truth, of));
+  return complete.length > 0 ? used.filter(({ port }) => port === undefined) : [];
+}
+
+/** Under `Freeze` no outcome counts as failed, so each failed target in use needs a critical problem. */
+function isReported({ truth, client }: Case, { problems }: Outputs): boolean {
+  return problems.some(
+    ({ severity, code, object }) =>
+      severity === "critical" &&
+      (object === truth.service || object === client.attached?.object) &&
+      code.startsWith("Outside") === (client.kind === "outside"),
+  );
+}
+
+function findFalseAlarms(
+  { service }: Truth,
+  cases: readonly Case[],
+  { problems }: Outputs,
+): readonly string[] {
+  const isFine = ({ used, unknown }: Case) =>
+    used.length > 0 &&
+    unknown.length === 0 &&
+    used.every(({ outcome, port }) => outcome === "works" && port !== undefined);
+  if (!cases.every(isFine)) return [];
+  return problems.flatMap(({ severity, code, object }) =>
+    severity === "critical" && object === service ? code : [],
+  );
+}
+
+function findUnequalShares(cases: readonly Case[]): readonly string[] {
+  return cases.flatMap((istio) => {
+    const { kind, port } = istio.client;
+    const xds = cases.find(({ client }) => client.kind === "xDS" && client.port === port);
+    if (kind !== "Istio" || xds === undefined) return [];
+    return istio.truth.exports.flatMap((of) => {
+      const [ofIstio, ofXds] = [shareOf(istio, of), shareOf(xds, of)];
+      if (Math.abs(ofIstio - ofXds) <= MAX_SHARE_DIFFERENCE) return [];
+      return `${of.cluster} gets ${ofIstio.toFixed(2)} and ${ofXds.toFixed(2)} of port ${port.name}`;
+    });
+  });
+}
+
+function shareOf({ client, used }: Case, of: Export): number {
+  const addresses = new Set(used.filter((target) => target.of === of).map(({ address }) => address));
+  const sum = (some: Client["destinations"]) => some.reduce((total, { weight = 1 }) => total + weight, 0);
+  return (
+    sum(client.destinations.filter(({ address }) => addresses.has(address))) / (sum(client.destinations) || 1)
+  );
+}
+
+function describe({ address, of, outcome }: Target): string {
+  return `${address} of ${of.cluster} (${outcome})`;
+}
