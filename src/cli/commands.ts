@@ -3,10 +3,12 @@ import { VERSION } from "../daemon/version.ts";
 import { findOption } from "./arguments.ts";
 import { EXIT_STATUS } from "./exit-status.ts";
 import { COMMON_OPTIONS, type Command } from "./operate/command.ts";
-import { print, printError } from "./output.ts";
+import { wrapHelp } from "./operate/layout.ts";
+import { print, printError, screen } from "./output.ts";
 
 interface Entry {
-  readonly summary: string;
+  /** Absent for a command that only Causeway itself runs. Help and completion do not offer it. */
+  readonly summary?: string;
   readonly load: () => Promise<{ readonly command: Command }>;
 }
 
@@ -33,10 +35,7 @@ const COMMANDS: Readonly<Record<string, Entry>> = {
     summary: "prove that names and packets work between clusters",
     load: () => import("./verify/verify.ts"),
   },
-  "verify-probe": {
-    summary: "run in the pods that verify creates",
-    load: () => import("./verify/probe-server.ts"),
-  },
+  "verify-probe": { load: () => import("./verify/probe-server.ts") },
   docs: { summary: "print a runbook or a page of the manual", load: () => import("./inspect/docs.ts") },
   gather: { summary: "save the data for a bug report", load: () => import("./inspect/gather.ts") },
   drain: { summary: "move traffic away from a cluster", load: () => import("./drills/drain.ts") },
@@ -75,20 +74,37 @@ const COMMANDS: Readonly<Record<string, Entry>> = {
   },
 };
 
-/** The names of all commands, each with its summary. */
+/** The names of all commands for users, each with its summary. */
 export const SUMMARIES: ReadonlyMap<string, string> = new Map([
   ["demo", "run three clusters on this machine, to try Causeway"],
   ["daemon", "run the daemon of one cluster"],
-  ...Object.entries(COMMANDS).map(([name, { summary }]) => [name, summary] as const),
+  ...Object.entries(COMMANDS).flatMap(([name, { summary }]) =>
+    summary === undefined ? [] : [[name, summary] as const],
+  ),
   ["version", "print the version"],
+]);
+
+/** The help lists the commands by task. */
+const TASKS: Readonly<Record<string, readonly string[]>> = {
+  "Get started": ["demo", "install", "join", "export"],
+  "See what is happening": ["status", "explain", "peers", "ui"],
+  "Find and repair a fault": ["check", "verify", "trace", "docs", "gather"],
+  "Plan and move traffic": ["whatif", "drain", "undrain", "game-day"],
+  "Maintain an installation": ["certificate", "rotate-ca", "identity", "manifests", "uninstall"],
+  Other: ["xds-bootstrap", "joiner", "daemon", "completion", "version"],
+};
+
+const taskLines = Object.entries(TASKS).flatMap(([task, names]) => [
+  `${task}:`,
+  ...names.map((name) => `  ${name.padEnd(13)}  ${SUMMARIES.get(name)}`),
+  "",
 ]);
 
 const HELP = `Causeway: cross-cluster service discovery for Kubernetes
 
 Usage: causeway COMMAND [OPTION …]
 
-${[...SUMMARIES].map(([name, summary]) => `  ${name.padEnd(13)} ${summary}`).join("\n")}
-
+${taskLines.join("\n")}
 causeway COMMAND --help describes a command. Installed with npm, kubectl finds the same commands as \`kubectl causeway\`.`;
 
 /**
@@ -105,7 +121,8 @@ export async function runCommand(words: readonly string[]): Promise<number> {
   if (["version", "--version"].includes(name)) print(VERSION);
   else if (name === "__complete")
     print((await (await import("./completion/candidates.ts")).complete(args)).join("\n"));
-  else if (["help", "--help", "-h"].includes(name)) print((await loadCommand(args[0] ?? ""))?.help ?? HELP);
+  else if (["help", "--help", "-h"].includes(name))
+    printHelp((await loadCommand(args[0] ?? ""))?.help ?? HELP);
   else {
     const command = await loadCommand(name);
     if (command === undefined) {
@@ -113,9 +130,13 @@ export async function runCommand(words: readonly string[]): Promise<number> {
       return EXIT_STATUS.task.wrongUse;
     }
     if (!args.includes("--help") && !args.includes("-h")) return command.run(args);
-    print(command.help);
+    printHelp(command.help);
   }
   return 0;
+}
+
+function printHelp(help: string): void {
+  print(wrapHelp(help, screen.widthOf(process.stdout)));
 }
 
 export async function loadCommand(name: string): Promise<Command | undefined> {
@@ -131,9 +152,9 @@ export function splitCommand(words: readonly string[]): {
   for (;;) {
     const word = words[at] ?? "";
     const flag = /^(--[^=]+|-.)/.exec(word)?.[0] ?? "";
-    if (findOption(COMMON_OPTIONS, flag) === undefined)
-      return { name: words[at], args: words.toSpliced(at, 1) };
-    at += word === flag ? 2 : 1;
+    const [, option] = findOption(COMMON_OPTIONS, flag) ?? [];
+    if (option === undefined) return { name: words[at], args: words.toSpliced(at, 1) };
+    at += word === flag && option.type !== "boolean" ? 2 : 1;
   }
 }
 

@@ -1,5 +1,6 @@
+import { closestName } from "../config/suggest.ts";
 import { apiVersionOf, resourceName, SERVICE_EXPORTS } from "../kubernetes/objects/resources.ts";
-import { isDnsLabel, isPlatformNamespace } from "../model/names.ts";
+import { isDnsLabel, isPlatformNamespace, isServiceName, nameOf, namespaceOf } from "../model/names.ts";
 import { ATTACH_ANNOTATION, MANAGED_BY_LABEL } from "../model/well-known-labels.ts";
 import { NAMESPACE } from "../setup/deploy-files.ts";
 import type { KubeObject } from "../setup/object-types.ts";
@@ -10,13 +11,14 @@ import type { Kubectl } from "./kubectl.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "./operate/command.ts";
 import { parseNamespace } from "./operate/flags.ts";
 import type { Health } from "./operate/health.ts";
+import { whyNoNamespace } from "./operate/names.ts";
 import type { Session } from "./operate/session.ts";
 import { MARKS } from "./operate/text.ts";
 
 const HELP = `Creates a ServiceExport for each selected Service, in each context. Existing ServiceExports stay as they are. It needs only the
 rights to list Services and ServiceExports, and to write ServiceExports.
 
-Usage: causeway export NAME … [-n NAMESPACE] [--dry-run]
+Usage: causeway export [NAMESPACE/]NAME … [-n NAMESPACE] [--dry-run]
        causeway export --selector LABELS [-n NAMESPACE | --all-namespaces] [--dry-run]
        causeway export --all [-n NAMESPACE] [--dry-run]
 
@@ -93,8 +95,12 @@ async function print(session: Session, selection: Selection): Promise<Health> {
 
 function readSelection(values: Values<typeof OPTIONS>, operands: readonly string[]): Selection {
   const { selector, all, "all-namespaces": isEverywhere } = values;
-  const names = [...new Set(operands.filter((name) => name !== ""))];
-  const namespace = parseNamespace("--namespace", values.namespace);
+  // A name without a namespace must not take that of another operand: the user may mean the namespace of the context.
+  const qualified = operands.every(isServiceName) ? operands[0] : undefined;
+  const namespace = parseNamespace("--namespace", values.namespace) ?? (qualified && namespaceOf(qualified));
+  const withoutNamespace = (name: string) =>
+    isServiceName(name) && namespaceOf(name) === namespace ? nameOf(name) : name;
+  const names = [...new Set(operands.filter((name) => name !== "").map(withoutNamespace))];
   if ([names.length > 0, selector !== undefined, all].filter(Boolean).length !== 1)
     throw usageError("Name the Services in one way: by their names, --selector or --all (see --help)");
   // A shell variable that is not set must not export everything.
@@ -103,9 +109,7 @@ function readSelection(values: Values<typeof OPTIONS>, operands: readonly string
     throw usageError("--all-namespaces needs --selector, and cannot be combined with --namespace");
   const invalid = names.find((name) => !isDnsLabel(name));
   if (invalid !== undefined)
-    throw usageError(
-      `Expected the name of a Service, with its namespace in -n: got ${JSON.stringify(invalid)}`,
-    );
+    throw usageError(`Expected names of Services in one namespace: got ${JSON.stringify(invalid)}`);
   return { names, selector, namespace, isEverywhere };
 }
 
@@ -121,13 +125,24 @@ async function plan(
     return (JSON.parse(text) as { readonly items: readonly KubeObject[] }).items;
   };
   const found = await list("services", ...(selector === undefined ? [] : [`--selector=${selector}`]));
+  const namespaceHint = async (): Promise<string> => {
+    const missing = namespace === undefined ? undefined : await whyNoNamespace(kubectl, namespace);
+    return missing === undefined ? "" : `. ${missing}`;
+  };
   const unknown = names.filter((name) => !found.some(({ metadata }) => metadata.name === name));
-  if (unknown.length > 0) throw usageError(`There is no Service ${unknown.join(", ")} in ${where}`);
+  if (unknown.length > 0) {
+    const similar = closestName(
+      unknown[0]!,
+      found.map(({ metadata }) => metadata.name),
+    );
+    const hint = similar === undefined ? await namespaceHint() : `: did you mean ${similar}?`;
+    throw usageError(`There is no Service ${unknown.join(", ")} in ${where}${hint}`);
+  }
   // Users do not know of derived Services, so these are left out without a word unless they are named.
   const selected = found.filter(({ metadata: { name, labels } }) =>
     names.length > 0 ? names.includes(name) : labels?.[MANAGED_BY_LABEL] === undefined,
   );
-  if (selected.length === 0) throw usageError(`No Service matches in ${where}`);
+  if (selected.length === 0) throw usageError(`No Service matches in ${where}${await namespaceHint()}`);
   const skipped = selected.flatMap((service) => {
     const because =
       whyNotExportable(service) ?? (names.length > 0 ? undefined : whyOnlyByName(service, isEverywhere));

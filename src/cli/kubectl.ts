@@ -1,6 +1,7 @@
 import { mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter } from "node:path";
+import { unknownNameText } from "../config/suggest.ts";
 import { DaemonError, messageOf } from "../model/errors.ts";
 import { ObjectApi } from "../setup/object-api.ts";
 import type { KubeObject } from "../setup/object-types.ts";
@@ -26,6 +27,8 @@ const DEFAULT_TIMEOUT_MS = 120_000;
 export const FIELD_MANAGER = "causeway-cli";
 
 const STDIN_FLAG = "--filename=-";
+const UNKNOWN_CONTEXT =
+  /context ".+" does not exist|cannot locate context|context was not found for specified context/;
 const LOGIN_FAILED = /getting credentials|interactive mode|You must be logged in/;
 
 /** Calls that read from the terminal run one after the other, so that the user's input reaches the login that asked for it. */
@@ -98,6 +101,7 @@ export class Kubectl implements AsyncDisposable {
         .untilListening(listening)
         .finally(() => start.removeEventListener("abort", stop));
       if (address !== undefined) return { process, address };
+      if (this.#isContextUnknown(process.stderr)) throw await this.#unknownContextError();
       const name = args.find((arg) => !arg.startsWith("-"));
       throw new DaemonError(
         "API_REFUSED",
@@ -188,6 +192,12 @@ export class Kubectl implements AsyncDisposable {
     return (await this.#readConfig("{.contexts[0].context.namespace}")) || "default";
   }
 
+  /** The names of all contexts of the kubeconfig. */
+  async listContexts(): Promise<readonly string[]> {
+    const names = await this.#execute(["config", "get-contexts", "--output=name"], false);
+    return names.split("\n").filter((name) => name !== "");
+  }
+
   /** `kubectl config current-context` would ignore a `--context` that a wrapper adds, and so name another cluster. */
   async #readCurrentContext(): Promise<string> {
     try {
@@ -205,6 +215,17 @@ export class Kubectl implements AsyncDisposable {
     ).trim();
   }
 
+  #isContextUnknown(stderr: string): boolean {
+    return this.context !== "" && UNKNOWN_CONTEXT.test(stderr);
+  }
+
+  async #unknownContextError(): Promise<DaemonError> {
+    return new DaemonError(
+      "API_REFUSED",
+      unknownNameText("context", this.context, await this.listContexts()),
+    );
+  }
+
   async #execute(args: readonly string[], readsTerminal: boolean, input?: string): Promise<string> {
     const all = [...this.#flags, ...args];
     let hasTimedOut = false;
@@ -215,7 +236,11 @@ export class Kubectl implements AsyncDisposable {
     const process = new KubectlProcess(all, { readsTerminal, input, onPrompt: () => clearTimeout(timer) });
     const status = await process.ended;
     if (status === 0) return process.stdout;
-    const command = `kubectl ${all.join(" ")}`;
+    if (this.#isContextUnknown(process.stderr) && args[1] !== "get-contexts")
+      throw await this.#unknownContextError();
+    // If the server has not answered, it does not matter which path was requested.
+    const isPathIrrelevant = args[1]?.startsWith("--raw=") && !process.stderr.includes("Error from server");
+    const command = isPathIrrelevant ? "kubectl" : `kubectl ${all.join(" ")}`;
     if (hasTimedOut)
       throw new DaemonError("API_UNAVAILABLE", `${command}: no answer within ${this.#timeoutMs / 1_000} s`);
     throw new DaemonError("API_REFUSED", `${command}: ${process.stderr || `exit status ${status}`}`);

@@ -4,6 +4,11 @@ import { isatty } from "node:tty";
 /** The console of all commands. It ignores a closed pipe. Unlike {@link print}, it does not replace control characters. */
 export const terminal = new Console(process.stdout, process.stderr);
 
+export const screen = {
+  /** @returns the number of columns, which is infinite for a file or a pipe */
+  widthOf: (stream: NodeJS.WriteStream): number => stream.columns || Number.POSITIVE_INFINITY,
+};
+
 /** Text from a cluster could use these characters to move the cursor or to reorder a line. */
 const CONTROL_CHARACTERS = /(?![\n\t])[\p{Cc}\p{Bidi_Control}]/gu;
 

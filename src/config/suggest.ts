@@ -1,8 +1,26 @@
+import { listText } from "../text/printable.ts";
+
 /** Maximum edit distance between an unknown name and a suggestion, relative to the length of the name. */
 const MAX_RELATIVE_DISTANCE = 0.34;
+const MAX_LISTED = 20;
 
 /** @returns the end of a sentence about an unknown name: "is unknown: did you mean dns.zones?" */
 export function suggestion(written: string, known: Iterable<string>): string {
+  const best = closestName(written, known);
+  return best === undefined ? "is unknown (see --help)" : `is unknown: did you mean ${best}?`;
+}
+
+/** @returns for example "No cluster is called wset: did you mean west?", or the known names if none is similar */
+export function unknownNameText(kind: string, written: string, known: Iterable<string>): string {
+  const names = [...new Set(known)].sort();
+  const best = closestName(written, names);
+  const subject = `No ${kind} is called ${written}`;
+  if (best !== undefined) return `${subject}: did you mean ${best}?`;
+  return `${subject}; ${names.length === 0 ? "none is known" : `known are ${listText(names, MAX_LISTED)}`}`;
+}
+
+/** @returns undefined if no known name is similar */
+export function closestName(written: string, known: Iterable<string>): string | undefined {
   const wanted = normalize(written);
   let best: string | undefined;
   let bestDistance = Math.max(1, Math.floor(wanted.length * MAX_RELATIVE_DISTANCE)) + 1;
@@ -13,7 +31,7 @@ export function suggestion(written: string, known: Iterable<string>): string {
     const distance = Math.min(editDistance(wanted, whole), last === wanted ? 1 : Number.POSITIVE_INFINITY);
     if (distance < bestDistance) [best, bestDistance] = [name, distance];
   }
-  return best === undefined ? "is unknown (see --help)" : `is unknown: did you mean ${best}?`;
+  return best;
 }
 
 /** Removes case and separators, so that `cluster_id` equals `clusterId`. */

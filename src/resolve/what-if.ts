@@ -1,3 +1,4 @@
+import { unknownNameText } from "../config/suggest.ts";
 import type { AttachedService } from "../model/attached-service.ts";
 import type { ImportedService } from "../model/imported-service.ts";
 import { byText, isClusterId, type ServiceName } from "../model/names.ts";
@@ -28,9 +29,7 @@ export type KnownNames = Readonly<Record<Loss["kind"], ReadonlySet<string>>>;
 /** @returns an error message for the first name that does not exist */
 export function unknownLoss(losses: readonly Loss[], known: KnownNames): string | undefined {
   const unknown = losses.find(({ kind, name }) => !known[kind].has(name));
-  if (unknown === undefined) return undefined;
-  const names = [...known[unknown.kind]].sort(byText).join(", ");
-  return `No ${unknown.kind} is called ${unknown.name}; ${names === "" ? "none is known" : `known are ${names}`}`;
+  return unknown && unknownNameText(unknown.kind, unknown.name, known[unknown.kind]);
 }
 
 /** Effect of a loss on one service. `before` and `after` say where the traffic goes. */

@@ -151,7 +151,8 @@ test("/whatif returns a forecast, and 400 for unknown names", async () => {
     assert.match(await wrong.text(), /^Use \/whatif\?without=/);
   }
   for (const [query, words] of [
-    ["wset", "No cluster is called wset; known are east, west\n"],
+    ["wset", "No cluster is called wset: did you mean west?\n"],
+    ["mars", "No cluster is called mars; known are east, west\n"],
     ["west&without=region:europe", "No region is called europe; known are us\n"],
   ] as const) {
     const misspelt = await fetch(url(server.status, `/whatif?without=${query}`));

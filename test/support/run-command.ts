@@ -1,6 +1,6 @@
 import { mock } from "node:test";
 import { runCommand } from "../../src/cli/commands.ts";
-import { terminal } from "../../src/cli/output.ts";
+import { screen, terminal } from "../../src/cli/output.ts";
 
 export interface CommandResult {
   readonly code: number;
@@ -9,7 +9,13 @@ export interface CommandResult {
 }
 
 /** Runs a command of `causeway` in this process and captures its output. Only one command may run at a time. */
-export async function causeway(...args: readonly string[]): Promise<CommandResult> {
+export function causeway(...args: readonly string[]): Promise<CommandResult> {
+  return causewayInColumns(Number.POSITIVE_INFINITY, ...args);
+}
+
+/** Like {@link causeway}, as on a terminal of this width. */
+export async function causewayInColumns(columns: number, ...args: readonly string[]): Promise<CommandResult> {
+  const width = mock.method(screen, "widthOf", () => columns);
   const output = { log: "", error: "" };
   const methods = (["log", "error"] as const).map((name) =>
     mock.method(terminal, name, (text: string) => {
@@ -19,6 +25,6 @@ export async function causeway(...args: readonly string[]): Promise<CommandResul
   try {
     return { code: await runCommand(args), stdout: output.log, stderr: output.error };
   } finally {
-    for (const method of methods) method.mock.restore();
+    for (const method of [...methods, width]) method.mock.restore();
   }
 }

@@ -236,7 +236,8 @@ components:
         ackedSeq: {type: string}
         lagSeconds: {type: number, description: For how long it has not confirmed the latest changes of this cluster.}
         services: {type: integer}
-        endpoints: {type: integer}
+        endpoints: {type: integer, description: Addresses that it exports.}
+        pods: {type: integer, description: The pods behind them that this cluster imports. A pod with two addresses counts once.}
         records: {type: integer}
         refused: {type: object, description: Counts by reason., additionalProperties: {type: integer}}
         lastRefusal: {$ref: "#/components/schemas/Refusal"}

@@ -15,8 +15,8 @@ export async function findKnownClusters(session: Session): Promise<KnownClusters
   const contexts = await session.contexts();
   const names = await session
     .kubectl(contexts[0] ?? "")
-    .run(["config", "get-contexts", "--output=name"])
-    .catch(() => "");
+    .listContexts()
+    .catch(() => []);
   const asked = await (contexts.length < 2
     ? []
     : session.queryAll(async ({ kubectl }) => ({
@@ -25,7 +25,7 @@ export async function findKnownClusters(session: Session): Promise<KnownClusters
   const identified = asked.flatMap((answer) =>
     answer.error === undefined && answer.own ? { context: answer.context, own: answer.own } : [],
   );
-  const others = names.split("\n").filter((name) => !identified.some(({ context }) => context === name));
+  const others = names.filter((name) => !identified.some(({ context }) => context === name));
   return new Map([
     ...others.map((context) => [context, { context }] as const),
     ...identified.map(

@@ -1,3 +1,4 @@
+import { unknownNameText } from "../../config/suggest.ts";
 import { parseClusterId } from "../../model/names.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { forDrain, forecastLines, readForecast } from "../inspect/forecast.ts";
@@ -96,8 +97,7 @@ export const command: Command = defineCommand({
  */
 function chooseTargets(all: readonly Cluster[], cluster: string, isLocal: boolean): readonly Cluster[] {
   const known = new Set(all.flatMap(({ id, peers }) => [id, ...peers.map((peer) => peer.cluster)]));
-  if (!known.has(cluster))
-    throw usageError(`No cluster is called ${cluster}; known are ${[...known].join(", ")}`);
+  if (!known.has(cluster)) throw usageError(unknownNameText("cluster", cluster, known));
   const own = all.find(({ id }) => id === cluster);
   if (isLocal && own !== undefined)
     throw usageError(

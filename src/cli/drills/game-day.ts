@@ -1,14 +1,15 @@
 import { access, constants } from "node:fs/promises";
 import { resolve } from "node:path";
+import { unknownNameText } from "../../config/suggest.ts";
 import { FAULT_STATE_ANNOTATION } from "../../demo/cli-annotations.ts";
 import { byText } from "../../model/names.ts";
 import { usageError } from "../../setup/usage-error.ts";
-import { table } from "../../text/safe-text.ts";
 import { isReachable, restrictionText } from "../inspect/status-report.ts";
 import { type Cluster, identifyClusters, isMember, membersWithoutContext } from "../operate/clusterset.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
 import { parseChoices } from "../operate/flags.ts";
 import { worstOf } from "../operate/health.ts";
+import { fitTable } from "../operate/layout.ts";
 import { readNamespaceAnnotation } from "../operate/replicas.ts";
 import type { Session } from "../operate/session.ts";
 import { MARKS, shorten } from "../operate/text.ts";
@@ -21,9 +22,9 @@ import { type DrillResult, failedResult, OUTCOMES, runDrill } from "./run-drill.
 const HELP = `Takes a clusterset through five failures. For each one it predicts the effect, causes the failure, compares, and undoes it.
 It stops at once if a client would be left without a service. Without --yes it only predicts.
 
-Usage: causeway game-day --contexts ALL,MEMBERS --cluster ID [--yes] [OPTION …]
+Usage: causeway game-day CLUSTER --contexts ALL,MEMBERS [--yes] [OPTION …]
 
-  --cluster ID             the cluster that fails
+  --cluster ID             the same as CLUSTER: the cluster that fails
   --yes                    cause the failures
   --only LIST              of ${DRILL_NAMES.join(", ")} (default: all)
   --zone NAME              the zone that fails (default: the first zone of the cluster)
@@ -46,13 +47,16 @@ export const command: Command = defineCommand({
     hold: { type: "string", default: "10s" },
     faults: { type: "string", completion: "files" },
   },
-  async run(session, values) {
+  operand: { name: "cluster", isOptional: true, completion: "clusters" },
+  async run(session, values, operand) {
     const { output } = session;
     const names = parseChoices("--only", values.only, DRILL_NAMES);
     const holdMs = parseSeconds("--hold", values.hold) * 1_000;
-    if (values.cluster === undefined) throw usageError("--cluster must name the cluster that fails");
+    const cluster = values.cluster ?? operand;
+    if (cluster === "" || ![cluster, ""].includes(operand))
+      throw usageError("Name the one cluster that fails (see --help)");
     const program = values.faults === undefined ? undefined : await findProgram(values.faults);
-    const chosen = chooseClusters(await identifyClusters(session), values.cluster, values.peer);
+    const chosen = chooseClusters(await identifyClusters(session), cluster, values.peer);
     const zone = names.includes("zone") ? (values.zone ?? (await findZone(chosen.target))) : undefined;
 
     const drills: NamedResult[] = [];
@@ -105,7 +109,11 @@ function chooseClusters(
   const target = all.find(({ id }) => id === cluster);
   if (target === undefined)
     throw usageError(
-      `--cluster must be one of ${all.map(({ id }) => id).join(", ")}: got ${JSON.stringify(cluster)}`,
+      unknownNameText(
+        "cluster",
+        cluster,
+        all.map(({ id }) => id),
+      ),
     );
   for (const observer of all) {
     const silent = observer.peers.find((each) => isMember(each) && !isReachable(each));
@@ -155,7 +163,7 @@ function outcomeText({ outcome }: DrillResult): string {
 
 function summaryLines(drills: readonly NamedResult[]): readonly string[] {
   const time = (seconds: number | undefined) => (seconds === undefined ? "-" : `${seconds.toFixed(1)}s`);
-  return table([
+  return fitTable([
     ["DRILL", "OUTCOME", "REACTION", "RECOVERY"],
     ...drills.map((each) => [
       each.drill,

@@ -1,4 +1,6 @@
+import { unknownNameText } from "../../config/suggest.ts";
 import type { StatusDocument } from "../../http/status/status-text.ts";
+import { DaemonError } from "../../model/errors.ts";
 import { MEMBERS } from "../../setup/members.ts";
 import type { KubeObject } from "../../setup/object-types.ts";
 import { type Restriction, restrictionText } from "../inspect/status-report.ts";
@@ -22,10 +24,11 @@ export interface DrainState {
 
 /** @throws DaemonError if the ClusterSetMember does not exist */
 export async function readDrain(kubectl: Kubectl, cluster: string): Promise<Drain | undefined> {
-  const member = JSON.parse(await kubectl.run(["get", MEMBERS, cluster, "--output=json"])) as KubeObject & {
-    readonly spec?: { readonly drain?: Drain };
-  };
-  return member.spec?.drain;
+  type Member = KubeObject & { readonly spec?: { readonly drain?: Drain } };
+  const member = await kubectl.get<Member>(MEMBERS, cluster);
+  if (member !== undefined) return member.spec?.drain;
+  const known = (await kubectl.list(MEMBERS)).map(({ metadata }) => metadata.name);
+  throw new DaemonError("API_REFUSED", unknownNameText("cluster", cluster, known));
 }
 
 /** Replaces or removes the drain. All fields of an earlier drain are cleared, because its end time could be in the past. */

@@ -5,8 +5,8 @@ import { type Explanation, explanationText } from "../../resolve/report/explain.
 import { escapeStrings } from "../../text/safe-text.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.ts";
 import { type DaemonClient, parseResponse } from "../operate/daemon-client.ts";
-import { parseService } from "../operate/flags.ts";
 import { type Health, healthOf, worstOf } from "../operate/health.ts";
+import { listServices, resolveService, withServiceSuggestion } from "../operate/names.ts";
 import { answerLines } from "../operate/session.ts";
 import { MARKS } from "../operate/text.ts";
 import { queryDaemonOrObjects } from "./daemon-or-objects.ts";
@@ -17,8 +17,10 @@ const HELP = `Shows where the traffic of a service goes, and why each endpoint i
 attached Service. If you may not query the daemon, it shows the conditions and EndpointSlices in the namespace of the service.
 
 Usage: causeway explain NAMESPACE/NAME
-       causeway explain NAME -n NAMESPACE
-       causeway explain NAME.NAMESPACE.svc.clusterset.local`;
+       causeway explain NAME [-n NAMESPACE]
+       causeway explain NAME.NAMESPACE.svc.clusterset.local
+
+  -n, --namespace NAME     default: the namespace of the context`;
 
 type Report = {
   readonly health: Health;
@@ -41,7 +43,7 @@ export const command: Command = defineCommand({
   options: { namespace: COMMON_OPTIONS.namespace },
   operand: { name: "service", completion: "services" },
   async run(session, { namespace }, operand) {
-    const service = parseService(operand, namespace);
+    const service = await resolveService(session, operand, namespace);
     const clusters = await queryDaemonOrObjects(
       session,
       (daemon) => readReport(daemon, service),
@@ -59,14 +61,19 @@ export const command: Command = defineCommand({
 
 /** The health comes from the problems in the status, so that this command and `status` agree. */
 async function readReport(daemon: DaemonClient, service: ServiceName): Promise<Report> {
-  const { problems: all, exports } = await daemon.status();
+  const status = await daemon.status();
+  const { problems: all, exports } = status;
   const own = all.filter(
     ({ code, object }) =>
       object === service || object === attachedObject(service) || FORWARDING_CODES.has(code),
   );
   const response = await daemon.get(`/explain/${service}`);
   if (response.status === 404)
-    return { health: "critical", problems: own, notImported: response.body.trim() };
+    return {
+      health: "critical",
+      problems: own,
+      notImported: withServiceSuggestion(response.body.trim(), service, listServices(status)),
+    };
   const explanation = parseResponse(response) as Explanation;
   const isInUse = (id: string) =>
     explanation.clusters.some(

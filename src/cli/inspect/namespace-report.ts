@@ -1,9 +1,9 @@
 import type { Condition } from "../../kubernetes/objects/types.ts";
 import { namespaceOf, type ServiceName } from "../../model/names.ts";
 import { isProblemCode, kindOf, PROBLEMS, type Severity } from "../../model/problems.ts";
-import { table } from "../../text/safe-text.ts";
 import type { Kubectl } from "../kubectl.ts";
 import { type Health, healthOf, worstOf } from "../operate/health.ts";
+import { fitTable } from "../operate/layout.ts";
 import type { Session } from "../operate/session.ts";
 import { countText, MARKS, shorten } from "../operate/text.ts";
 import {
@@ -129,7 +129,7 @@ function attachedRows({ attachedServices = [] }: NamespaceReport): readonly stri
   });
   return rows.length === 0
     ? []
-    : ["", ...table([["ATTACHED SERVICE", "IMPORT", "READY", "RESERVE"], ...rows], "  ")];
+    : ["", ...fitTable([["ATTACHED SERVICE", "IMPORT", "READY", "RESERVE"], ...rows], "  ")];
 }
 
 function exportProblems(view: ObjectView): readonly ObjectProblem[] {
@@ -190,10 +190,10 @@ export function namespaceLines(report: InContext, session: Session): readonly st
   return [
     `${MARKS[health]} ${context}, namespace ${namespace}: ${countText(exported.length, "service")} exported, ${serviceImports.length} imported`,
     ...problemLines(report, session),
-    ...(exportRows.length === 0 ? [] : ["", ...table([["EXPORT", "STATE"], ...exportRows], "  ")]),
+    ...(exportRows.length === 0 ? [] : ["", ...fitTable([["EXPORT", "STATE"], ...exportRows], "  ")]),
     ...(importRows.length === 0
       ? []
-      : ["", ...table([["IMPORT", "TYPE", "IP", "STATE"], ...importRows], "  ")]),
+      : ["", ...fitTable([["IMPORT", "TYPE", "IP", "STATE"], ...importRows], "  ")]),
     ...attachedRows(report),
     ...sourceLines(report, session),
   ];
@@ -221,7 +221,7 @@ export function serviceLines(report: InContext, service: ServiceName, session: S
     ...results.flatMap(({ message }) =>
       message === "" || report.problems.some((problem) => problem.message === message) ? [] : `  ${message}`,
     ),
-    ...(rows.length === 0 ? [] : ["", ...table([["CLUSTER", "ENDPOINT", "STATE"], ...rows], "  ")]),
+    ...(rows.length === 0 ? [] : ["", ...fitTable([["CLUSTER", "ENDPOINT", "STATE"], ...rows], "  ")]),
     ...attachedRows(report),
     ...sourceLines(report, session),
   ];

@@ -1,10 +1,10 @@
 import { byText } from "../../model/names.ts";
 import { PATH_TEXTS, pathProblemCode } from "../../model/path.ts";
 import { PROBLEMS } from "../../model/problems.ts";
-import { table } from "../../text/safe-text.ts";
 import { isMember } from "../operate/clusterset.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
 import { type Health, healthOf, worstOf } from "../operate/health.ts";
+import { fitTable } from "../operate/layout.ts";
 import { type Answer, noAnswerLine } from "../operate/session.ts";
 import { durationText, MARKS } from "../operate/text.ts";
 import { daemonTimeMs, isReachable, type Peer, pathOf, rttText, type StatusReport } from "./status-report.ts";
@@ -59,7 +59,7 @@ function uncheckedLines(views: readonly View[]): readonly string[] {
   );
   return [...Map.groupBy(unchecked, ({ message }) => message)].flatMap(([message, all]) => {
     const more = all.length > 1 ? ` and ${all.length - 1} more` : "";
-    return table([[`Path between pods not checked (${all[0]!.pair}${more}): ${message}`]]);
+    return `Path between pods not checked (${all[0]!.pair}${more}): ${message}`;
   });
 }
 
@@ -80,7 +80,7 @@ function peersLines(answers: readonly Answer<View>[], isWide: boolean): readonly
     ...uncheckedLines(views),
     ...errors,
   ];
-  return [...table(overview), ...(details.length > 0 ? ["", ...details] : [])];
+  return [...fitTable(overview), ...(details.length > 0 ? ["", ...details] : [])];
 }
 
 function matrixRows(answers: readonly Answer<View>[], ids: readonly string[]): readonly string[][] {
@@ -112,7 +112,7 @@ function connectionLines(views: readonly View[], isShown: (peer: Peer) => boolea
       return [view.self.cluster, cluster, stateText(peer, view), PATH_TEXTS[path.state], because];
     }),
   );
-  return rows.length === 0 ? [] : table([["FROM", "TO", "STATE", "PATH", "CAUSE"], ...rows]);
+  return rows.length === 0 ? [] : fitTable([["FROM", "TO", "STATE", "PATH", "CAUSE"], ...rows]);
 }
 
 function stateText(peer: Peer, { self }: View): string {

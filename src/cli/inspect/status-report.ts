@@ -2,10 +2,10 @@ import type { StatusDocument } from "../../http/status/status-text.ts";
 import { isServiceName } from "../../model/names.ts";
 import { notChecked, PATH_TEXTS, type PathView } from "../../model/path.ts";
 import { attachmentCells, serviceOfObject } from "../../resolve/report/attachment-report.ts";
-import { table } from "../../text/safe-text.ts";
 import { isMember } from "../operate/clusterset.ts";
 import { decodeReason } from "../operate/drain-reason.ts";
 import { type Health, healthOf, worstOf } from "../operate/health.ts";
+import { fitTable } from "../operate/layout.ts";
 import type { Session } from "../operate/session.ts";
 import { countText, durationText, MARKS, shorten } from "../operate/text.ts";
 
@@ -108,7 +108,7 @@ export function statusLines(
       exportRows(report),
       importRows(report),
       attachedRows(report),
-    ].flatMap((rows) => (rows.length > 1 ? ["", ...table(rows, "  ")] : [])),
+    ].flatMap((rows) => (rows.length > 1 ? ["", ...fitTable(rows, "  ")] : [])),
   ];
 }
 
@@ -135,7 +135,7 @@ function peerRows({ self, peers }: StatusReport, isWide: boolean): readonly stri
     "RTT",
     "LAG",
     "EXPORTS",
-    "ENDPOINTS",
+    "PODS",
     "CERTIFICATE",
     "VERSION",
     "PATH",
@@ -148,7 +148,8 @@ function peerRows({ self, peers }: StatusReport, isWide: boolean): readonly stri
       durationText(nowMs - Date.parse(peer.since ?? "")),
       ...(isReachable(peer) ? [rttText(peer), durationText(peer.lagSeconds * 1_000)] : ["-", "-"]),
       String(peer.services),
-      String(peer.endpoints),
+      // Older daemons count only addresses.
+      String(peer.pods ?? peer.endpoints),
       validMs < 0 ? "expired" : durationText(validMs),
       peer.version,
       PATH_TEXTS[pathOf(peer).state],
@@ -172,12 +173,13 @@ function exportRows({ exports = [] }: StatusReport): readonly string[][] {
 
 function importRows({ imports = [] }: StatusReport): readonly string[][] {
   return [
-    ["IMPORT", "TYPE", "IP", "READY"],
-    ...imports.map(({ service, type, ips, clusters }) => [
+    ["IMPORT", "TYPE", "IP", "READY", "TRAFFIC"],
+    ...imports.map(({ service, type, ips, clusters, traffic }) => [
       service,
       type,
       ips.join(",") || "-",
       clusters.map(({ cluster, ready, endpoints }) => `${cluster} ${ready}/${endpoints}`).join(", "),
+      traffic?.shares.map(({ cluster, percent }) => `${cluster} ${percent || "<1"} %`).join(", ") || "-",
     ]),
   ];
 }

@@ -3,12 +3,16 @@ import { usageError } from "../../setup/usage-error.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.ts";
 import { parseNamespace } from "../operate/flags.ts";
 import { type Health, worstOf } from "../operate/health.ts";
+import { whyNoNamespace } from "../operate/names.ts";
 import { type Answer, answerLines, describeUnhealthy, type Session } from "../operate/session.ts";
+import { MARKS } from "../operate/text.ts";
 import { queryDaemonOrObjects } from "./daemon-or-objects.ts";
 import { type NamespaceReport, namespaceLines, reportNamespace } from "./namespace-report.ts";
 import { reportStatus, type StatusReport, statusLines } from "./status-report.ts";
 
-type Reports = readonly Answer<StatusReport | NamespaceReport>[];
+/** `notFound`: no context has the namespace of `-n`. */
+type Report = (StatusReport | NamespaceReport) & { readonly notFound?: string };
+type Reports = readonly Answer<Report>[];
 
 const WATCH_INTERVAL_MS = 2_000;
 
@@ -34,7 +38,7 @@ export const command: Command = defineCommand({
     if (values.wait && values.watch) throw usageError("--wait cannot be combined with --watch");
     const namespace = parseNamespace("--namespace", values.namespace);
     const filter = { namespace, listsServices: values.services || namespace !== undefined };
-    const read = () =>
+    const query = () =>
       queryDaemonOrObjects(
         session,
         async (daemon) =>
@@ -47,17 +51,47 @@ export const command: Command = defineCommand({
           throw new Error("You may not query the daemon: name your namespace with -n");
         },
       );
+    const read = async () =>
+      namespace === undefined ? query() : checkNamespace(session, namespace, await query());
     if (values.watch) return watch(session, read);
     return print(session, await (values.wait ? session.waitFor(read, describeUnhealthy) : read()));
   },
 });
 
+/** A namespace that no context has is not healthy, although it has no problems. */
+async function checkNamespace(session: Session, namespace: string, reports: Reports): Promise<Reports> {
+  const checked: Answer<Report>[] = [];
+  if (reports.some((report) => report.error === undefined && hasServices(report))) return reports;
+  for (const report of reports) {
+    if (report.error !== undefined) checked.push(report);
+    else {
+      const notFound = await whyNoNamespace(session.kubectl(report.context), namespace);
+      if (notFound === undefined) return reports;
+      checked.push({ ...report, notFound, health: worstOf([report.health, "unknown"]) });
+    }
+  }
+  return checked;
+}
+
+function hasServices(report: Report): boolean {
+  const lists =
+    "source" in report ? [report.serviceExports, report.serviceImports] : [report.exports, report.imports];
+  return lists.some((list) => list?.length);
+}
+
+function reportLines(report: Report & { readonly context: string }, session: Session): readonly string[] {
+  const lines = "source" in report ? namespaceLines(report, session) : statusLines(report, session);
+  if (report.notFound === undefined) return lines;
+  return [
+    `${MARKS.unknown} ${report.context}: ${report.notFound}`,
+    ...(report.health === "critical" ? lines : []),
+  ];
+}
+
 async function print(session: Session, clusters: Reports): Promise<Health> {
   const health = worstOf(clusters.map((cluster) => cluster.health));
   await session.output.result("status", { health, clusters }, () =>
-    answerLines(clusters, (report) =>
-      "source" in report ? namespaceLines(report, session) : statusLines(report, session),
-    ),
+    answerLines(clusters, (report) => reportLines(report, session)),
   );
   return health;
 }
@@ -88,6 +122,7 @@ function stablePart(report: Reports[number]): unknown {
   if (report.error !== undefined) return report.health;
   if ("source" in report) return report;
   return [
+    report.notFound,
     report.exported,
     report.imported,
     report.problems.map(({ code, object }) => [code, object]),

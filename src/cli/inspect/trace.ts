@@ -1,10 +1,11 @@
 import { DaemonError } from "../../model/errors.ts";
-import { table } from "../../text/safe-text.ts";
 import { type ChangeTrace, describeStep, type ServiceTrace } from "../../tracing/service-trace.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.ts";
 import { parseResponse } from "../operate/daemon-client.ts";
-import { parseNamespace, parseService } from "../operate/flags.ts";
+import { parseNamespace } from "../operate/flags.ts";
 import { type Health, worstOf } from "../operate/health.ts";
+import { fitTable } from "../operate/layout.ts";
+import { listServices, resolveService, withServiceSuggestion } from "../operate/names.ts";
 import { type Answer, noAnswerLine } from "../operate/session.ts";
 import { MARKS } from "../operate/text.ts";
 
@@ -12,9 +13,9 @@ type ClusterChange = ChangeTrace & { readonly cluster: string };
 
 const HELP = `Shows when the last change of a service passed each step, from the export to DNS and the Kubernetes API.
 
-Usage: causeway trace NAMESPACE/SERVICE [--contexts EXPORTER,IMPORTER]
+Usage: causeway trace [NAMESPACE/]SERVICE [--contexts EXPORTER,IMPORTER]
 
-  -n, --namespace NAME     namespace of the service
+  -n, --namespace NAME     namespace of the service (default: that of the context)
 
 It needs no collector. The exit status is 1 while a change waits for a step.`;
 
@@ -23,11 +24,15 @@ export const command: Command = defineCommand({
   options: { namespace: COMMON_OPTIONS.namespace },
   operand: { name: "service", completion: "services" },
   async run(session, values, operand) {
-    const service = parseService(operand, parseNamespace("--namespace", values.namespace));
+    const service = await resolveService(session, operand, parseNamespace("--namespace", values.namespace));
     const clusters = await session.queryAll(async (daemon) => {
       const response = await daemon.get(`/trace/${service}`);
       if (response.body.startsWith("No such path"))
         throw new DaemonError("API_REFUSED", "This version of the daemon records no changes: upgrade it");
+      if (response.status === 404) {
+        const known = listServices(await daemon.status());
+        throw new DaemonError("API_REFUSED", withServiceSuggestion(response.body.trim(), service, known));
+      }
       const trace = parseResponse(response) as ServiceTrace;
       return { health: healthOf(trace.changes), ...trace };
     });
@@ -61,7 +66,7 @@ function changeLines(service: string, changes: readonly ClusterChange[]): readon
   const rows = [...new Set([first, ...changes])].flatMap((change) => stepRows(change, Date.parse(startedAt)));
   return [
     `${MARKS[healthOf(changes)]} ${service}: change from ${origin} at ${startedAt}${id}`,
-    ...table([["CLUSTER", "STEP", "AFTER", "TOOK"], ...rows], "  "),
+    ...fitTable([["CLUSTER", "STEP", "AFTER", "TOOK"], ...rows], "  "),
   ];
 }
 

@@ -1,27 +1,29 @@
 import { readLoss } from "../../resolve/what-if.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
-import { parseNames } from "../operate/flags.ts";
 import { worstOf } from "../operate/health.ts";
 import { answerLines } from "../operate/session.ts";
+import { parseList } from "../options.ts";
 import { forecastLines, readForecast } from "./forecast.ts";
 
 const HELP = `Predicts where traffic would go without some clusters, regions or zones. It changes nothing.
 
-Usage: causeway whatif --without CLUSTER,region:NAME,zone:NAME
+Usage: causeway whatif CLUSTER|region:NAME|zone:NAME …
+
+  --without LIST           the same, as a list with commas
 
 The exit status is 2 if a service would have no endpoints, and 1 if one would have only a last resort.`;
 
 export const command: Command = defineCommand({
   help: HELP,
   options: { without: { type: "list" } },
-  async run(session, values) {
-    const without = parseNames("--without", values.without);
+  operand: { name: "cluster", isList: true, completion: "clusters" },
+  async run(session, values, ...operands) {
+    const without = parseList([...operands, ...(values.without ?? [])].join());
+    if (without.length === 0) throw usageError("Name at least one cluster, region or zone (see --help)");
     const invalid = without.find((loss) => readLoss(loss) === undefined);
     if (invalid !== undefined)
-      throw usageError(
-        `--without must list CLUSTER, region:NAME or zone:NAME: got ${JSON.stringify(invalid)}`,
-      );
+      throw usageError(`Expected CLUSTER, region:NAME or zone:NAME: got ${JSON.stringify(invalid)}`);
     const clusters = await session.queryAll((daemon) => readForecast(session, daemon, without));
     const health = worstOf(clusters.map((cluster) => cluster.health));
     await session.output.result("whatif", { health, clusters }, () =>

@@ -7,6 +7,7 @@ import {
   exitStatusOfError,
   exitStatusOfSignal,
 } from "../exit-status.ts";
+import { Kubectl } from "../kubectl.ts";
 import { parseChoice, parseSeconds } from "../options.ts";
 import { parseDurationMs, parseNames, parseNamespace, parsePort } from "./flags.ts";
 import type { Health } from "./health.ts";
@@ -53,6 +54,7 @@ interface CommandSpec<Declared extends Options> {
 export const COMMON_OPTIONS = {
   context: { type: "string", completion: "contexts" },
   contexts: { type: "list", completion: "contexts" },
+  "all-contexts": { type: "boolean" },
   kubeconfig: { type: "string", completion: "files" },
   namespace: { type: "string", short: "n", completion: "namespaces" },
   "daemon-namespace": { type: "string", completion: "namespaces" },
@@ -79,7 +81,10 @@ export function defineCommand<const Declared extends Options>(spec: CommandSpec<
       checkOperands(operands, operand);
       const common = values as Values<typeof COMMON_OPTIONS>;
       const output = new Printer(parseChoice("--output", common.output ?? "table", FORMATS));
-      await using session = new Session({ ...readSessionOptions(spec, common), signal }, output);
+      const given = readSessionOptions(spec, common);
+      using _ = setKubeconfigVariable(given.kubeconfig);
+      const contexts = common["all-contexts"] ? await listAllContexts(given) : given.contexts;
+      await using session = new Session({ ...given, contexts, signal }, output);
       return EXIT_STATUS[kind][await spec.run(session, values, operands[0] ?? "", ...operands.slice(1))];
     } catch (error) {
       new Printer("table").error(
@@ -99,6 +104,7 @@ function commonHelp({ kind = "report", timeout = DEFAULT_TIMEOUT, options }: Def
   return `Common options (a list may be repeated):
   --context NAME           context of the kubeconfig (default: the current one)
   --contexts A,B           several contexts
+  --all-contexts           all contexts of the kubeconfig
   --kubeconfig FILE        default: as in kubectl
   --daemon-namespace NAME  namespace of the daemon (default: found in each context)${"namespace" in options ? "" : "\n  -n, --namespace NAME     the same"}
   -o, --output FORMAT      ${FORMATS.join(", ")} (default table)
@@ -123,6 +129,8 @@ function readSessionOptions(
   const { context, contexts } = values;
   if (context !== undefined && contexts !== undefined)
     throw usageError("--context cannot be combined with --contexts");
+  if (values["all-contexts"] && (context ?? contexts) !== undefined)
+    throw usageError("--all-contexts cannot be combined with --context or --contexts");
   if (context === "") throw usageError("--context must not be empty");
   const namespace = parseNamespace("--daemon-namespace", values["daemon-namespace"]);
   const alias = "namespace" in options ? undefined : parseNamespace("--namespace", values.namespace);
@@ -150,6 +158,28 @@ function readSessionOptions(
         : requestTimeoutMs,
     kubeconfig: values.kubeconfig || undefined,
     waitTimeoutMs,
+  };
+}
+
+async function listAllContexts({
+  kubeconfig,
+  requestTimeoutMs,
+}: Omit<SessionOptions, "signal">): Promise<readonly string[]> {
+  const contexts = await new Kubectl("", { kubeconfig, timeoutMs: requestTimeoutMs }).listContexts();
+  if (contexts.length === 0) throw usageError("The kubeconfig has no contexts");
+  return contexts;
+}
+
+/** Makes child processes, such as the program of `game-day --faults`, use the file of `--kubeconfig`. */
+function setKubeconfigVariable(kubeconfig: string | undefined): Disposable | undefined {
+  if (kubeconfig === undefined) return undefined;
+  const before = process.env.KUBECONFIG;
+  process.env.KUBECONFIG = kubeconfig;
+  return {
+    [Symbol.dispose]() {
+      if (before === undefined) delete process.env.KUBECONFIG;
+      else process.env.KUBECONFIG = before;
+    },
   };
 }
 

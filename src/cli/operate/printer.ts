@@ -1,7 +1,8 @@
 import { styleText } from "node:util";
 import { escapeText, UNSAFE_CHARACTERS } from "../../text/printable.ts";
 import { escapeLines, toJson } from "../../text/safe-text.ts";
-import { print, terminal } from "../output.ts";
+import { print, screen, terminal } from "../output.ts";
+import { wrapLine } from "./layout.ts";
 import { MARKS } from "./text.ts";
 
 export const FORMATS = ["table", "wide", "json", "yaml"] as const;
@@ -74,8 +75,8 @@ export class Printer {
 function writeLines(method: "log" | "error", lines: readonly string[]): void {
   const stream = method === "log" ? process.stdout : process.stderr;
   const colour = (mark: string) => styleText(COLOURS.get(mark)!, mark, { stream });
-  if (lines.length > 0)
-    terminal[method](lines.map((line) => escapeText(line).replace(MARK, colour)).join("\n"));
+  const fitted = lines.flatMap((line) => wrapLine(escapeText(line), screen.widthOf(stream)));
+  if (fitted.length > 0) terminal[method](fitted.map((line) => line.replace(MARK, colour)).join("\n"));
 }
 
 async function toYaml(value: object): Promise<string> {

@@ -36,8 +36,9 @@ export type Answer<T> = (T & { readonly context: string; readonly error?: undefi
 
 /** Limits processes and memory: each cluster needs a kubectl process, and its status can have tens of megabytes. */
 const MAX_CONCURRENT_CLUSTERS = 8;
-/** A wait says what it waits for after this time. It says it again when that changes, or after the second time. */
+/** Time until a wait reports what it is waiting for, and minimum time between two reports. */
 const WAIT_NOTICE_MS = 3_000;
+/** An unchanged report is repeated after this time. */
 const REPEAT_NOTICE_MS = 30_000;
 
 /** One run of a command: its clusters and its output. */
@@ -52,7 +53,6 @@ export class Session implements AsyncDisposable {
   constructor(options: SessionOptions, output: Printer) {
     this.options = options;
     this.output = output;
-    if (options.kubeconfig !== undefined) this.#parts.use(setKubeconfigVariable(options.kubeconfig));
   }
 
   /** Fires at Ctrl-C, SIGTERM and SIGHUP. */
@@ -100,7 +100,13 @@ export class Session implements AsyncDisposable {
 
   /** One client for each context. Unlike {@link queryAll}, it fails if one cluster does not answer. */
   daemons(): Promise<readonly DaemonClient[]> {
-    return this.#mapContexts((context) => this.daemon(context));
+    return this.mapContexts((context) => this.daemon(context));
+  }
+
+  /** Works on a few contexts at a time. @returns the results in the order of the contexts */
+  async mapContexts<T>(work: (context: string) => Promise<T>): Promise<readonly T[]> {
+    const contexts = Readable.from(await this.contexts());
+    return (await contexts.map(work, { concurrency: MAX_CONCURRENT_CLUSTERS }).toArray()) as T[];
   }
 
   /** Runs a query for each context. An error in one cluster becomes its answer, and does not affect the others. */
@@ -108,7 +114,7 @@ export class Session implements AsyncDisposable {
     query: (daemon: DaemonClient) => Promise<T>,
     healthOfError: (error: unknown) => NoAnswer["health"] = () => "unknown",
   ): Promise<readonly Answer<T>[]> {
-    const answers = await this.#mapContexts(async (context): Promise<Answer<T>> => {
+    const answers = await this.mapContexts(async (context): Promise<Answer<T>> => {
       try {
         return { context, ...(await query(await this.daemon(context))) };
       } catch (error) {
@@ -203,23 +209,6 @@ export class Session implements AsyncDisposable {
     const timeoutMs = this.options.daemonTimeoutMs;
     return this.#parts.use(new DaemonClient(kubectl, { ...this.options, namespace, timeoutMs }));
   }
-
-  async #mapContexts<T>(work: (context: string) => Promise<T>): Promise<readonly T[]> {
-    const contexts = Readable.from(await this.contexts());
-    return (await contexts.map(work, { concurrency: MAX_CONCURRENT_CLUSTERS }).toArray()) as T[];
-  }
-}
-
-/** Makes child processes, such as the program of `game-day --faults`, use the file of `--kubeconfig`. */
-function setKubeconfigVariable(kubeconfig: string): Disposable {
-  const before = process.env.KUBECONFIG;
-  process.env.KUBECONFIG = kubeconfig;
-  return {
-    [Symbol.dispose]() {
-      if (before === undefined) delete process.env.KUBECONFIG;
-      else process.env.KUBECONFIG = before;
-    },
-  };
 }
 
 /** Returns the message of an error as one line. Messages of kubectl can have several lines. */

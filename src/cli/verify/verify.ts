@@ -2,9 +2,9 @@ import { randomBytes } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { isDnsLabel } from "../../model/names.ts";
 import { usageError } from "../../setup/usage-error.ts";
-import { table } from "../../text/safe-text.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.ts";
 import { parseChoices, parseNamespace } from "../operate/flags.ts";
+import { fitTable } from "../operate/layout.ts";
 import type { Session } from "../operate/session.ts";
 import { MARKS } from "../operate/text.ts";
 import { type CaseResult, caseName, runTest, TESTS, type TestName } from "./cases.ts";
@@ -114,7 +114,7 @@ async function runTests(
         : await runTest(session, test, running);
     session.output.progress(
       test,
-      ...table(
+      ...fitTable(
         results.map((each) => [`${RESULT_MARKS[each.result]} ${caseName(each)}`, each.message]),
         "  ",
       ),

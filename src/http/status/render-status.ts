@@ -1,8 +1,9 @@
 import { byText, namespaceOf } from "../../model/names.ts";
 import { toJson } from "../../text/safe-text.ts";
 import { mapInSlices, mapToSlices } from "./map-in-slices.ts";
+import { addPods } from "./pod-counts.ts";
 import { findProblems, importProblems } from "./problems.ts";
-import { buildStatus, type ImportFacts, type StatusFacts, showImport } from "./status.ts";
+import { buildStatus, type ImportFacts, type StatusFacts, showImport, showPeers } from "./status.ts";
 import { importRow, statusText } from "./status-text.ts";
 
 /**
@@ -17,7 +18,13 @@ export async function* renderStatus(
 ): AsyncGenerator<string> {
   const imports = facts.imports.toSorted((a, b) => byText(a.imported.service, b.imported.service));
   const problems = (await mapInSlices(imports, importProblems)).flat();
-  const status = { ...buildStatus({ ...facts, imports: [] }), problems: findProblems(facts, problems) };
+  const pods = new Map<string, number>();
+  await mapInSlices(imports, (fact) => addPods(pods, fact));
+  const status = {
+    ...buildStatus({ ...facts, imports: [] }),
+    peers: showPeers(facts, pods),
+    problems: findProblems(facts, problems),
+  };
   const show = (fact: ImportFacts) =>
     showImport(fact, facts, detailsFor?.includes(namespaceOf(fact.imported.service)));
   if (type === "text/plain") {

@@ -13,6 +13,7 @@ import { serviceText } from "../../resolve/report/policy-status.ts";
 import type { PolicyWarning } from "../../resolve/report/policy-warnings.ts";
 import type { DnsOmissionFacts } from "./dns-problems.ts";
 import type { OutsideFacts } from "./outside.ts";
+import { addPods } from "./pod-counts.ts";
 import { findProblems, importProblems } from "./problems.ts";
 import { showTime } from "./time.ts";
 import { trafficOf } from "./traffic.ts";
@@ -246,7 +247,7 @@ export function buildStatus(facts: StatusFacts) {
     schema: STATUS_SCHEMA,
     self: showSelf(facts),
     podRanges: facts.podRanges ?? [],
-    peers: showPeers(facts),
+    peers: showPeers(facts, imports.reduce(addPods, new Map())),
     seeds: facts.seeds.map(showSeed),
     strangers: { refused: facts.strangers.refused, lastRefusal: showRefusal(facts.strangers.last) },
     exports: [...facts.exports].sort((a, b) => byText(a.service, b.service)),
@@ -279,10 +280,15 @@ export function showSelf(facts: MemberFacts) {
   };
 }
 
-export function showPeers(facts: MemberFacts) {
+/** @param pods results of {@link addPods} */
+export function showPeers(facts: MemberFacts, pods?: ReadonlyMap<string, number>) {
   return facts.members
     .filter(({ self }) => !self)
-    .map((member) => ({ ...showMember(member), restriction: showRestriction(member.cluster, facts) }));
+    .map((member) => ({
+      ...showMember(member),
+      pods: pods && (pods.get(member.cluster) ?? 0),
+      restriction: showRestriction(member.cluster, facts),
+    }));
 }
 
 function showRestriction(cluster: string, { restrictions, nowMs }: MemberFacts) {

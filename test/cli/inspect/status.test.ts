@@ -18,7 +18,7 @@ test("status shows the cause beside many affected services, and -n ignores those
     2,
     /^✗ east .*0 of 1 peer reachable/,
     /45 more.*\n.* explain shop\/s0 --context east\n +! PeerSilent west/,
-    /west +unreachable +60s +- +- +1 +2 +- /,
+    /west +unreachable +60s +- +- +1 +0 +- /,
   );
   assert.equal((await expectCommand("status -o wide", 2)).match(/NothingReady/g)?.length, 50);
   await expectCommand("status -n bank", 1, /0 imported/);

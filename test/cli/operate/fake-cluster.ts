@@ -23,6 +23,8 @@ for rule in $(ls -r rule-* 2>/dev/null); do
 done
 case "$*" in
   *"{.current-context}") echo east ;;
+  *get-contexts*) printf 'east\\nwest\\n' ;;
+  *"{.contexts[0].context.namespace}") cat "\${1#--context=}.namespace" 2>/dev/null || true ;;
   *port-forward*)
     echo $$ >> tunnels
     cat "\${5#pod/}.forward" 2>/dev/null || { echo "error: pod not found" >&2; exit 1; }

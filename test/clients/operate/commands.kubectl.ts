@@ -27,6 +27,23 @@ test("status, peers, explain, whatif and check describe a healthy clusterset", a
   await expectCommand("check --wait", 0, /1 of 1 replica ready/);
 });
 
+test("a misspelt name is never healthy, and gets a suggestion", async () => {
+  const cases = [
+    ["status -n shpo --all-contexts", 3, "shop"],
+    ["status --context esat", 3, "east"],
+    ["explain shop/crat", 2, "shop/cart"],
+    ["trace cart", 3, "shop/cart"],
+    ["export shop/crat", 2, "cart"],
+    ["export --all -n shpo", 2, "shop"],
+    ["drain wset", 3, "west"],
+    ["undrain wset", 3, "west"],
+    ["game-day wset --all-contexts", 3, "west"],
+    ["uninstall --dry-run --context esat", 1, "east"],
+  ] as const;
+  for (const [line, code, meant] of cases)
+    await expectCommand(line, code, new RegExp(`did you mean ${meant}\\?`));
+});
+
 test("trace shows the steps of a change in the exporting and the importing cluster", async () => {
   await awaitCommand("trace shop/cart --contexts east,north", 0, /east +sign +\d/, /north +receive +-?\d/);
   await expectCommand("trace shop/none", 3, /No cluster exports/);

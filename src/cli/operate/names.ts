@@ -1,0 +1,62 @@
+/** Completes the names that users type, and suggests the right one for a name that does not exist. */
+import { closestName, unknownNameText } from "../../config/suggest.ts";
+import type { StatusDocument } from "../../http/status/status-text.ts";
+import { messageOf } from "../../model/errors.ts";
+import { isDnsLabel, nameOf, namespaceOf, type ServiceName } from "../../model/names.ts";
+import type { KubeObject } from "../../setup/object-types.ts";
+import { usageError } from "../../setup/usage-error.ts";
+import { type Kubectl, readApi } from "../kubectl.ts";
+import { parseService } from "./flags.ts";
+import type { Session } from "./session.ts";
+
+/** Like {@link parseService}. A name without a namespace has that of the contexts, as in kubectl. */
+export async function resolveService(
+  session: Session,
+  text: string,
+  namespace: string | undefined,
+): Promise<ServiceName> {
+  if (namespace !== undefined || !isDnsLabel(text.toLowerCase())) return parseService(text, namespace);
+  const all = await session.mapContexts((context) => session.kubectl(context).defaultNamespace());
+  const namespaces = [...new Set(all)];
+  if (namespaces.length > 1)
+    throw usageError(`The contexts have different namespaces (${namespaces.join(", ")}): name one with -n`);
+  return parseService(text, namespaces[0]);
+}
+
+export function listServices({ imports, exports, attached }: StatusDocument): readonly ServiceName[] {
+  // Older daemons do not have `attached`.
+  return [...imports, ...exports, ...(attached ?? [])].map(({ service }) => service);
+}
+
+/** Adds a suggestion to the message about a missing service: a similar name in its namespace, or its name in another namespace. */
+export function withServiceSuggestion(
+  message: string,
+  service: ServiceName,
+  known: readonly ServiceName[],
+): string {
+  if (known.includes(service)) return message;
+  const [namespace, name] = [namespaceOf(service), nameOf(service)];
+  const similar = closestName(name, known.filter((each) => namespaceOf(each) === namespace).map(nameOf));
+  const others = known.filter((each) => nameOf(each) === name).map(namespaceOf);
+  if (similar !== undefined) return `${message}: did you mean ${namespace}/${similar}?`;
+  if (others.length === 0) return message;
+  return `${message}: did you mean ${closestName(namespace, others) ?? others[0]}/${name}?`;
+}
+
+/** @returns undefined if the namespace exists, or if the user may not read it */
+export async function whyNoNamespace(kubectl: Kubectl, namespace: string): Promise<string | undefined> {
+  const isMissing = await kubectl.getRaw(`/api/v1/namespaces/${namespace}`).then(
+    () => false,
+    (error: unknown) => messageOf(error).includes("(NotFound)"),
+  );
+  if (!isMissing) return undefined;
+  const list = await readApi<{ readonly items: readonly KubeObject[] }>(kubectl, "/api/v1/namespaces").catch(
+    () => undefined,
+  );
+  if (list === undefined) return `No namespace is called ${namespace}`;
+  return unknownNameText(
+    "namespace",
+    namespace,
+    list.items.map(({ metadata }) => metadata.name),
+  );
+}

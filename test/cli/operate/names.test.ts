@@ -1,0 +1,82 @@
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { test } from "node:test";
+import { exporter, facts, imported } from "../../http/facts.ts";
+import { makeEndpoint } from "../../resolve/builders.ts";
+import { expectCommand } from "./expect-command.ts";
+import { fakeCluster } from "./fake-cluster.ts";
+
+const NOT_FOUND = 'Error from server (NotFound): namespaces "shpo" not found';
+const leader = {
+  status: () => facts({ imports: [{ imported: imported("shop/cart") }] }),
+  explain: () => undefined,
+  whyNotImported: (service: string) => `No cluster exports a service ${service}`,
+};
+
+test("status is not healthy for a namespace that no context has, and suggests one", async () => {
+  await using cluster = await fakeCluster({ leader });
+  cluster.answer("--raw=/api/v1/namespaces/shpo", NOT_FOUND);
+  await expectCommand("status -n shpo", 3, /^\? east: No namespace is called shpo/);
+  await expectCommand("status -n shpo --wait --timeout 1s", 3, /No namespace is called shpo/);
+  cluster.answer("--context=west get --raw=/api/v1/namespaces/shpo", { metadata: {} });
+  await expectCommand("status -n shpo --contexts east,west", 0);
+});
+
+test("status trusts a namespace that the user may not read", async () => {
+  await using cluster = await fakeCluster({ leader });
+  cluster.answer("--raw=/api/v1/namespaces/bank", "Error from server (Forbidden): no");
+  await expectCommand("status -n bank", 0);
+});
+
+test("explain suggests a similar service, or the same name in another namespace", async () => {
+  await using _ = await fakeCluster({ leader });
+  for (const typed of ["shop/crat", "shpo/cart", "cart"])
+    await expectCommand(`explain ${typed}`, 2, /: did you mean shop\/cart\?$/m);
+  await expectCommand("explain shop/db", 2, /a service shop\/db$/m);
+});
+
+test("a service without a namespace has that of the contexts, if they agree", async () => {
+  await using cluster = await fakeCluster({ leader });
+  writeFileSync(`${cluster.folder}/east.namespace`, "bank");
+  await expectCommand("explain db", 2, /a service bank\/db/);
+  await expectCommand("explain db --contexts east,west", 3, /different namespaces \(bank, default\)/);
+});
+
+test("an unknown context gets a suggestion or the known contexts, without the arguments of kubectl", async () => {
+  await using cluster = await fakeCluster({ leader });
+  for (const name of ["esat", "mars"])
+    cluster.answer(`--context=${name} get`, `error: context "${name}" does not exist`);
+  await expectCommand(
+    "status --context esat",
+    3,
+    /^\? esat: No context is called esat: did you mean east\?\n$/,
+  );
+  await expectCommand("drain west --context mars", 3, /No context is called mars; known are east, west\n$/);
+});
+
+test("--all-contexts selects every context of the kubeconfig, also before the command", async () => {
+  await using _ = await fakeCluster({ leader });
+  await expectCommand("--all-contexts status", 0, /^✓ east \(clusterset/, /context west,/);
+});
+
+test("whatif takes clusters as arguments, as drain does", async () => {
+  await using _ = await fakeCluster({ leader });
+  assert.equal(await expectCommand("whatif west", 0), await expectCommand("whatif --without west", 0));
+  await expectCommand("whatif wset", 3, /did you mean west\?/);
+});
+
+test("status counts a pod with two addresses once", async () => {
+  const [ready] = imported("shop/cart").clusters[0]!.endpoints;
+  const endpoints = ["10.2.0.1", "10.2.0.2", "fd00::1", "fd00::2"].map((address) => ({
+    ...ready!,
+    endpoint: makeEndpoint(address),
+  }));
+  const imports = [{ imported: imported("shop/cart", { clusters: [{ ...exporter("west"), endpoints }] }) }];
+  await using _ = await fakeCluster({ leader: { status: () => facts({ imports }) } });
+  await expectCommand(
+    "status --services",
+    0,
+    /EXPORTS +PODS .*\n +west .* 0s +1 +2 /,
+    /west 2\/2 +west 100 %/,
+  );
+});
