@@ -8,7 +8,7 @@ const FOLDERS = [
   ["setup", "demo"],
   ["main.ts", "embedded-kubernetes", "certificates"],
   ["daemon"],
-  ["kubernetes", "dns", "grpc", "http", "probe", "checks", "xds"],
+  ["kubernetes", "dns", "grpc", "http", "probe", "checks", "health", "xds"],
   ["gossip", "resolve", "tracing"],
   ["store"],
   ["trust"],

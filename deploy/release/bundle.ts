@@ -4,7 +4,12 @@ import { fileURLToPath } from "node:url";
 import { build, type Plugin } from "esbuild";
 import { copyAssets, PROJECT } from "./project.ts";
 
-const WORKERS = ["src/dns/workers/worker.ts", "src/dns/workers/worker-ffi.ts", "src/xds/worker.ts"];
+const WORKERS = [
+  "src/dns/workers/worker.ts",
+  "src/dns/workers/worker-ffi.ts",
+  "src/xds/worker.ts",
+  "src/health/handshake/worker.ts",
+];
 /** The files that start as a process or a thread. */
 const ENTRY_POINTS = {
   image: ["src/cli/image-main.ts", ...WORKERS],

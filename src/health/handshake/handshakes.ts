@@ -1,0 +1,108 @@
+import { once } from "node:events";
+import { connect } from "node:net";
+import { Worker } from "node:worker_threads";
+import ipaddr from "ipaddr.js";
+import { LRUCache } from "lru-cache";
+import { formatHostPort, type HostPort } from "../../model/network/host-port.ts";
+import { MODULE_EXTENSION } from "../../runtime/command-names.ts";
+import {
+  type Handshake,
+  type Result,
+  resultOfError,
+  type ThreadRequest,
+  type ThreadResult,
+} from "./result.ts";
+
+/** An address and port is no longer tried after it may have seen this many connections. MySQL blocks a host after 100. */
+export const MAX_LATE_CLOSES = 50;
+
+interface Pending {
+  readonly address: HostPort;
+  readonly resolve: (result: Result) => void;
+}
+
+/** Handshakes that the other side's program never sees: see {@link HalfOpenSockets}. A thread of their own performs them. */
+export class Handshakes implements AsyncDisposable {
+  readonly #thread: Worker;
+  readonly #exited: Promise<unknown>;
+  readonly #pending = new Map<number, Pending>();
+  /** For each address and port, the handshakes that a pause of the whole process may have completed. */
+  readonly #lateCloses = new LRUCache<string, number>({ maxSize: 10_000, sizeCalculation: () => 1 });
+  #requests: ThreadRequest[] = [];
+  #nextId = 0;
+  #isClosed = false;
+
+  private constructor(thread: Worker) {
+    this.#thread = thread;
+    this.#exited = new Promise((resolve) => thread.once("exit", resolve));
+    thread.on("message", (results: readonly ThreadResult[]) => this.#finish(results));
+  }
+
+  /** @returns undefined if this system completes every handshake, or has no `node:ffi` */
+  static async start(): Promise<Handshakes | undefined> {
+    const thread = new Worker(new URL(`./worker${MODULE_EXTENSION}`, import.meta.url), {
+      name: "handshakes",
+      execArgv: ["--disable-warning=ExperimentalWarning"],
+      resourceLimits: { maxYoungGenerationSizeMb: 2 },
+    });
+    const [isSupported] = await once(thread, "message");
+    return isSupported === true ? new Handshakes(thread) : undefined;
+  }
+
+  /** The address must be an IP address. */
+  readonly attempt: Handshake = (address, timeoutMs) => {
+    if (this.#isClosed || this.isUsedUp(address)) return Promise.resolve("unknown");
+    const id = this.#nextId++;
+    if (this.#requests.length === 0) queueMicrotask(() => this.#send());
+    this.#requests.push([id, ipaddr.parse(address.host).toByteArray(), address.port, timeoutMs]);
+    return new Promise((resolve) => this.#pending.set(id, { address, resolve }));
+  };
+
+  /** Whether an address has reached {@link MAX_LATE_CLOSES}. */
+  isUsedUp(address: HostPort): boolean {
+    if (this.#lateCloses.size === 0) return false;
+    return (this.#lateCloses.get(formatHostPort(address)) ?? 0) >= MAX_LATE_CLOSES;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#isClosed = true;
+    this.#thread.postMessage(null);
+    await this.#exited;
+    this.#finish(Array.from(this.#pending.keys(), (id) => [id, "unknown", false]));
+  }
+
+  #send(): void {
+    this.#thread.postMessage(this.#requests);
+    this.#requests = [];
+  }
+
+  #finish(results: readonly ThreadResult[]): void {
+    for (const [id, result, isLate] of results) {
+      const { address, resolve } = this.#pending.get(id)!;
+      this.#pending.delete(id);
+      if (isLate) {
+        const key = formatHostPort(address);
+        this.#lateCloses.set(key, (this.#lateCloses.get(key) ?? 0) + 1);
+      }
+      resolve(result);
+    }
+  }
+}
+
+/** Opens an ordinary connection, for systems without {@link Handshakes}. Its program sees it, so it is only for daemons and nodes. */
+export const completeHandshake: Handshake = ({ host, port }, timeoutMs) =>
+  new Promise((resolve) => {
+    const socket = connect({ host, port });
+    const finish = (result: Result): void => {
+      clearTimeout(timer);
+      resolve(result);
+      socket.destroy();
+    };
+    // After a pause of the process, timers fire before sockets are read. `setImmediate` lets a waiting response come first.
+    const timer = setTimeout(() => setImmediate(finish, "silent"), timeoutMs);
+    socket.once("connect", () => {
+      socket.resetAndDestroy(); // After a normal close, conntrack would keep an entry for two minutes on both nodes.
+      finish("accepted");
+    });
+    socket.on("error", ({ code }: NodeJS.ErrnoException) => finish(resultOfError(code)));
+  });
