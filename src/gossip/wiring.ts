@@ -75,7 +75,7 @@ export function createParts(options: CoreOptions, at: Instant) {
   const base = { self, store, identity, ...members, ...network };
   const ownLog = new OwnLog(context, { ...base, isLeader });
   const logs = new ReplicatedLogs(context, { ...options, ownLog, replicas });
-  const handshake = new Handshake(context, { ...base, logs });
+  const handshake = new Handshake(context, { ...base, ownLog, logs });
   const failureReports = new FailureReports(context, { ...base, handshake, logs });
   const liveness = new IndirectLiveness(context, { ...base, handshake, logs, failureReports });
   const hostChecks = new HostChecks(context, { ...base, failureReports, probes: liveness.probes });

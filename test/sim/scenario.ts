@@ -37,8 +37,6 @@ export interface Outcome {
 const FAULT_PHASE_MS = 30_000;
 /** Clusters without faults must agree within this time, even if others still have faults. */
 const SETTLE_MS = 30_000;
-/** At each conflict about its id, a cluster pauses twice as long. Many duplicates can cause a pause that outlasts the faults by this time. */
-const MANY_DUPLICATES = { count: 5, pauseMs: 32_000 };
 /** Interval of the checks. Most runs agree early, and then end. */
 const SETTLE_STEP_MS = 6_000;
 const DAY_MS = 86_400_000;
@@ -135,13 +133,6 @@ function hasRareBeacons({ seed }: Scenario): boolean {
   return seed % 7 === 3;
 }
 
-function hasManyDuplicates({ faults }: Scenario): boolean {
-  const duplicated = faults.flatMap((fault) => (fault.kind === "double" ? fault.a : []));
-  return Map.groupBy(duplicated, (name) => name)
-    .values()
-    .some(({ length }) => length >= MANY_DUPLICATES.count);
-}
-
 function settle(simulation: Simulation, scenario: Scenario): void {
   const random = seededRandom(`${scenario.seed} core`);
   const repaired = chooseRepaired(simulation, random);
@@ -165,8 +156,7 @@ function settle(simulation: Simulation, scenario: Scenario): void {
     assertAgreement(simulation, running, hasRareBeacons(scenario));
     checkDetected();
   };
-  const endMs =
-    simulation.timeline.nowMs + SETTLE_MS + (hasManyDuplicates(scenario) ? MANY_DUPLICATES.pauseMs : 0);
+  const endMs = simulation.timeline.nowMs + SETTLE_MS;
   do simulation.advance(SETTLE_STEP_MS);
   while (
     simulation.timeline.nowMs < endMs &&

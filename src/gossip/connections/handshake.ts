@@ -6,6 +6,7 @@ import { equalBytes } from "../../wire/binary.ts";
 import type { GoAway, GoAwayReason, Held, Hello } from "../../wire/frames.ts";
 import type { Context } from "../context/context.ts";
 import type { LinkPeer } from "../context/transport.ts";
+import type { OwnLog } from "../logs/own-log.ts";
 import type { ReplicatedLogs } from "../logs/replicated-logs.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { OwnMember, Self } from "../membership/own-member.ts";
@@ -24,6 +25,7 @@ interface HandshakeParts {
   readonly admission: Admission;
   readonly membership: Membership;
   readonly replicas: Replicas;
+  readonly ownLog: OwnLog;
   readonly logs: ReplicatedLogs;
   readonly refusals: RefusalLog;
   readonly wantedSessions: WantedSessions;
@@ -33,8 +35,8 @@ interface HandshakeParts {
 const IDENTITIES_MAX_COUNT = 4;
 
 /**
- * Messages for the reasons that a peer gives when it ends a session. A peer can give any reason without proof, so the reason has
- * no effect: it is only recorded as `RefusedByPeer`.
+ * Messages for the reasons that a peer gives when it ends a session. A peer can give any reason without proof, so the reason is
+ * recorded as `RefusedByPeer`, and starts nothing.
  */
 const REPORTS: Partial<Record<GoAwayReason, (peer: ClusterId, self: ClusterId) => string>> = {
   duplicateClusterId: (peer, self) => `${peer} reports that another cluster uses the id ${self}`,
@@ -118,6 +120,7 @@ export class Handshake {
     const peer = membership.get(session.cluster);
     const isReplica = session.cluster === self.cluster;
     if (isReplica) replicas.receiveHello(session, hello);
+    if (isReplica && rejection?.goAway === "duplicateClusterId") this.#parts.ownLog.duplicateNoticed();
     if (rejection !== undefined || (peer === undefined && !isReplica)) return rejection;
     const sessions = peer?.sessions.all ?? replicas.sessions;
     const duplicate = duplicateToClose(self, session, hello, sessions, this.#context.nowMs);
@@ -139,6 +142,7 @@ export class Handshake {
     if (reason === "restarting" && session.phase === "open") peer?.restartAnnounced(session, withinMs);
     if (reason === "busy") wantedSessions.rejectedBy(session);
     if (reason === "busy" || reason === "linkNotWanted") peer?.sessions.expectEnd(session);
+    if (reason === "duplicateClusterId") this.#parts.ownLog.duplicateNoticed();
     const report = REPORTS[reason]?.(session.cluster, self.cluster);
     if (report !== undefined)
       refusals.add(session.cluster, "RefusedByPeer", `${report}: ${quote(toPrintable(message))}`);

@@ -12,6 +12,8 @@ export class EpochClaims {
   /** The lowest acceptable epoch, and why it is needed. Cleared when a claim succeeds. */
   #wanted: { readonly atLeast: bigint; readonly cause: string } | undefined;
   #isClaiming = false;
+  /** Whether the next claim is that of {@link startAfter}. */
+  #isDelayed = false;
   /** Whether the leader changed since the claim began. Then another replica may have taken a later epoch. */
   #isOutdated = false;
   #overtookAtMs = Number.NEGATIVE_INFINITY;
@@ -32,7 +34,13 @@ export class EpochClaims {
 
   startAfter(delayMs: number, atLeast: bigint, cause: string): void {
     this.#wanted = { atLeast, cause };
-    this.#nextClaim.set(this.#context.nowMs + this.#context.jitter(delayMs));
+    this.#isDelayed = true;
+    this.postpone(delayMs);
+  }
+
+  /** Changes the delay of {@link startAfter}. It has no effect if that claim has begun. */
+  postpone(delayMs: number): void {
+    if (this.#isDelayed) this.#nextClaim.set(this.#context.nowMs + this.#context.jitter(delayMs));
   }
 
   /**
@@ -84,6 +92,7 @@ export class EpochClaims {
   #claim(): void {
     if (this.#wanted === undefined || this.#isClaiming) return;
     this.#isClaiming = true;
+    this.#isDelayed = false;
     this.#nextClaim.clear();
     this.#context.outbox.add({ kind: "claim", atLeast: this.#wanted.atLeast });
   }

@@ -17,6 +17,7 @@ import type { StallBypass } from "../overlay/stall-bypass.ts";
 import { EpochClaims } from "./epoch-claims.ts";
 import { FlushHistory } from "./flush-history.ts";
 import { FlushRate } from "./flush-rate.ts";
+import { IdConflicts } from "./id-conflicts.ts";
 
 interface OwnLogParts {
   readonly self: Self;
@@ -42,8 +43,6 @@ const PHASES: Readonly<Record<MemberRecord["state"], Phase>> = {
  */
 const EPOCH_STOLEN = VERSION_END / 2n;
 
-const MAX_PAUSE_MS = 3_600_000;
-
 /** The age of tombstones (records of deletions) is measured in steps of `tombstoneMs` divided by this number. */
 const TOMBSTONE_AGE_STEPS = 60;
 
@@ -67,6 +66,7 @@ export class OwnLog {
   readonly #nextBeacon: Timer;
   readonly #flushRate: FlushRate;
   readonly #tombstoneAges: FlushHistory;
+  readonly #idConflicts: IdConflicts;
   /** The epoch in which this replica signs. */
   #epoch: EpochClaim | undefined;
   /** Whether this replica may number changes: it has claimed an epoch since it became the leader. */
@@ -80,10 +80,6 @@ export class OwnLog {
   #signOfLife: VerifiedHead | undefined;
   /** The latest epoch of this cluster that peers held while another replica was the leader. */
   #seenEpoch = 0n;
-  /** Times at which this cluster claimed an epoch because another cluster uses the same id. */
-  #conflictsAtMs: number[] = [];
-  /** The last pause because of such a cluster. */
-  #pause = { lengthMs: 0, endMs: Number.NEGATIVE_INFINITY };
 
   constructor(context: Context, parts: OwnLogParts) {
     const { limits, timers, nowMs } = context;
@@ -94,6 +90,7 @@ export class OwnLog {
     this.#nextFlush = timers.create(() => this.#flush());
     this.#nextBeacon = timers.create(() => this.#signAgain());
     this.claims = new EpochClaims(context);
+    this.#idConflicts = new IdConflicts(context);
   }
 
   /** A head without records that proves that this cluster is alive. Undefined once the log is complete. */
@@ -167,15 +164,22 @@ export class OwnLog {
       if (isOfThisCluster) this.#stopSigning();
       return;
     }
+    if (!isOfThisCluster) this.duplicateNoticed();
     if ((this.claims.wantedEpoch ?? 0n) > mark.epoch) return;
     const epoch = mark.epoch + 1n;
     if (isOfThisCluster) this.claims.overtake(epoch, "A peer has a later head of this cluster");
-    else if (this.#takeConflictAttempt())
+    else if (this.#idConflicts.takeClaim())
       this.claims.start(
         epoch,
         `Another cluster with the same id signed a later head (instance ${instanceUid})`,
       );
     else this.#backOff(epoch, instanceUid);
+  }
+
+  /** Call it at each sign that another cluster uses this cluster's id. A pause because of that cluster then continues. */
+  duplicateNoticed(): void {
+    const restMs = this.#idConflicts.extendPause();
+    if (restMs !== undefined) this.claims.postpone(restMs);
   }
 
   /** Applies `spec.minEpoch` of this cluster's ClusterSetMember. */
@@ -234,29 +238,16 @@ export class OwnLog {
     this.#nextBeacon.clear();
   }
 
-  #takeConflictAttempt(): boolean {
-    const { limits, nowMs } = this.#context;
-    this.#conflictsAtMs = this.#conflictsAtMs.filter((atMs) => nowMs - atMs < limits.idConflictWindowMs);
-    if (this.#conflictsAtMs.length >= limits.idConflictsMax) return false;
-    this.#conflictsAtMs.push(nowMs);
-    return true;
-  }
-
-  /**
-   * Stops signing for a while, because another cluster keeps signing with this cluster's id. Each pause is twice as long as the
-   * previous one, up to an hour. After `idConflictWindowMs` without a pause, they start with the shortest one again.
-   */
+  /** Stops signing for a while, because another cluster keeps signing with this cluster's id. */
   #backOff(atLeast: bigint, instanceUid: string): void {
     this.#stopSigning();
     this.#isNumbering = false;
     this.#nextFlush.clear();
-    const { limits, nowMs } = this.#context;
-    const isRepeated = nowMs - this.#pause.endMs < limits.idConflictWindowMs;
-    const lengthMs = isRepeated
-      ? Math.min(2 * this.#pause.lengthMs, MAX_PAUSE_MS)
-      : limits.idConflictWindowMs / 10;
-    this.#pause = { lengthMs, endMs: nowMs + lengthMs };
-    this.claims.startAfter(lengthMs, atLeast, "Another cluster uses the same id");
+    this.claims.startAfter(
+      this.#idConflicts.startPause(instanceUid),
+      atLeast,
+      "Another cluster uses the same id",
+    );
     const message = `Another cluster (instance ${instanceUid}) uses this cluster's id: change the id of one of them`;
     this.#parts.refusals.add(this.#parts.store.self, "DuplicateClusterId", message);
   }

@@ -279,6 +279,68 @@ test("OwnLog starts with the shortest pause again after a long time without a du
   }
 });
 
+/** Returns east at the start of a pause of 16 minutes. Another cluster with its id has been visible during all earlier pauses. */
+function inLongPause(): { east: TestCore; showDuplicate: () => void } {
+  const east = new TestCore();
+  let epoch = 1n;
+  const showDuplicate = (): void => void showOwn(east, earlierLife(epoch + 1n, "uid-other"));
+  for (let pauseCount = 0; ; epoch += 2n) {
+    const claimCount = east.claims.length;
+    showDuplicate();
+    if (east.claims.length === claimCount) pauseCount += 1;
+    if (pauseCount === 5) return { east, showDuplicate };
+    untilClaim(east, () => refuse(east), claimCount);
+    east.claimed(epoch + 2n);
+  }
+}
+
+function refuse(east: TestCore): void {
+  east
+    .accept(WEST)
+    .send({ kind: "goAway", reason: "duplicateClusterId", message: "", withinMs: 0, retryAfterMs: 0 });
+}
+
+/** @returns the minutes until the next claim */
+function untilClaim(east: TestCore, every30Seconds = () => {}, claimCount = east.claims.length): number {
+  let minutes = 0;
+  for (; east.claims.length === claimCount; minutes += 0.5) {
+    every30Seconds();
+    east.advance(30_000);
+  }
+  return minutes;
+}
+
+test("OwnLog ends a long pause two minutes after the last sign of the cluster with its id", () => {
+  assert.ok(untilClaim(inLongPause().east) <= 2.5);
+});
+
+for (const [sign, give] of Object.entries({
+  "a peer refuses it because of the other cluster": ({ east }) => refuse(east),
+  "a peer has the other cluster's head": ({ showDuplicate }) => showDuplicate(),
+  "the other cluster connects": ({ east }) => {
+    const twin = east.accept(EAST, "twin");
+    twin.send(twin.hello({ instanceUid: "uid-other" }));
+  },
+} satisfies Record<string, (scene: ReturnType<typeof inLongPause>) => void>)) {
+  test(`OwnLog pauses for the full time, and no longer, while ${sign}`, () => {
+    const scene = inLongPause();
+    const minutes = untilClaim(scene.east, () => give(scene));
+    assert.ok(minutes >= 15.5 && minutes <= 16.5, `${minutes} minutes`);
+  });
+}
+
+test("OwnLog waits longer for a sign of a cluster with its id that was only out of sight", () => {
+  const east = new TestCore();
+  const pauses: number[] = [];
+  for (let epoch = 2n; pauses.length < 6; epoch += 2n) {
+    const claimCount = east.claims.length;
+    showOwn(east, earlierLife(epoch, "uid-other"));
+    if (east.claims.length === claimCount) pauses.push(untilClaim(east));
+    east.claimed(epoch + 1n);
+  }
+  assert.ok(pauses.at(-1)! > 14, pauses.join());
+});
+
 /** Returns east after it has deleted a service, and the version of its log with this deletion. */
 function withDeletion(options: TestCoreOptions): { east: TestCore; point: { epoch: bigint; seq: bigint } } {
   const east = new TestCore(options);
