@@ -40,6 +40,8 @@ export class SelfCheck implements AsyncDisposable {
   failedRounds = 0;
   /** Number of consecutive rounds in which the UDP query failed. One failure means little, because the CPU may have been busy. */
   silentRounds = 0;
+  /** Like `silentRounds`, for UDP or TCP. */
+  failures = 0;
 
   constructor(options: SelfCheckOptions) {
     this.#options = options;
@@ -63,6 +65,7 @@ export class SelfCheck implements AsyncDisposable {
       this.#last = { udp, tcp };
       this.rounds += 1;
       this.silentRounds = udp.kind === "failed" ? this.silentRounds + 1 : 0;
+      this.failures = udp.kind === "failed" || tcp.kind === "failed" ? this.failures + 1 : 0;
       if (udp.kind !== "answered" || tcp.kind !== "answered") this.failedRounds += 1;
       await this.#options.clock.sleep(INTERVAL_MS, signal);
     }

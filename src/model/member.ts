@@ -95,7 +95,8 @@ export function isOver(
   if (endsWith === "exports") return !member.withheld?.some((each) => each.reason === reason);
   // A session can be replaced without a change of the peer's state. Its certificate then shows the renewal.
   if (reason === "CertificateExpired" && (member.certificateNotAfterMs ?? 0) > atMs) return true;
-  return endsWith === "connection" && (lastConnectedMs(member) ?? 0) > atMs;
+  if (endsWith === "contact" && member.verdict === "connected") return true;
+  return endsWith !== undefined && (lastConnectedMs(member) ?? 0) > atMs;
 }
 
 function lastConnectedMs({

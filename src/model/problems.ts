@@ -39,10 +39,11 @@ export interface ProblemKind {
   /** Only for refusals of a peer: the condition of its ClusterSetMember that reports them. */
   readonly condition?: RefusalCondition;
   /**
-   * Only for refusals: what proves that the cause is gone. `connection`: the peer has connected since. `exports`: the peer no
-   * longer has the refused exports. Without a proof, a refusal ends when it has not recurred for some minutes.
+   * Only for refusals: what proves that the cause is gone. `connection`: the peer has connected since. `contact`: also an
+   * older connection that still works. `exports`: the peer no longer has the refused exports. Without a proof,
+   * a refusal ends when it has not recurred for some minutes.
    */
-  readonly endsWith?: "connection" | "exports";
+  readonly endsWith?: "connection" | "contact" | "exports";
 }
 
 type Details = Omit<ProblemKind, "severity" | "group" | "title">;
@@ -254,7 +255,7 @@ export const PROBLEMS = {
   WrongCluster: refusal("Trusted", "Data names another cluster than its certificate"),
   WrongClusterset: refusal("Trusted", "Peer of another clusterset", "connection"),
   FrameTooLarge: refusal("WithinLimits", "Frame too large"),
-  NoStream: refusal("WithinLimits", "Connection without a stream", "connection"),
+  NoStream: refusal("WithinLimits", "Connection without a stream", "contact"),
   MemoryFull: warning("daemon", "Too little memory for all exports", {
     effect: "outdatedHere",
     condition: "WithinLimits",
@@ -276,9 +277,9 @@ export const PROBLEMS = {
   NamespaceNotGranted: refusal("Granted", "Namespace not granted", "exports"),
   CompressedFrames: refusal("Understood", "Peer compresses its frames"),
   FrameInvalid: refusal("Understood", "Invalid frame"),
-  HandshakeFailed: refusal("Understood", "TLS handshake failed", "connection"),
-  HandshakeOvertaken: refusal("Understood", "TLS handshake made way for newer ones", "connection"),
-  HandshakeTimeout: refusal("Understood", "TLS handshake timed out", "connection"),
+  HandshakeFailed: refusal("Understood", "TLS handshake failed", "contact"),
+  HandshakeOvertaken: refusal("Understood", "TLS handshake made way for newer ones", "contact"),
+  HandshakeTimeout: refusal("Understood", "TLS handshake timed out", "contact"),
   HeadInvalid: refusal("Understood", "Invalid summary of a log"),
   NoHttp2: refusal("Understood", "Peer does not use HTTP/2"),
   NotAdmitted: refusal("Understood", "Peer not admitted"),

@@ -79,6 +79,7 @@ export class MemoryApi implements KubeClient {
   #isAway = false;
   readonly health: ApiHealth = {
     isDown: false,
+    downSinceMs: undefined,
     lastAnswerMs: undefined,
     consecutiveFailures: 0,
     lastError: undefined,

@@ -54,6 +54,7 @@ export class ModelApi implements KubeClient {
   loseNext = false;
   health: ApiHealth = {
     isDown: false,
+    downSinceMs: undefined,
     lastAnswerMs: undefined,
     consecutiveFailures: 0,
     lastError: undefined,

@@ -173,6 +173,7 @@ components:
         code: {type: string, description: "A code of problems.md, or several with commas."}
         object: {type: string, description: "A cluster, service, kind or address."}
         message: {type: string}
+        clusters: {type: array, items: {type: string}, description: "For a service: up to five of its clusters that have failed, or whose exports are refused here."}
     Self:
       type: object
       required: [cluster, clusterset, version, sequencer, isolated]
@@ -342,6 +343,7 @@ components:
           properties:
             ok: {type: boolean}
             message: {type: string}
+            failures: {type: integer, description: Successive rounds that have failed.}
         forwarding: {type: array, description: Results of queries through the cluster's DNS., items: {type: object}}
         notForwarded: {type: array, items: {type: string}}
         omissions: {type: array, description: Services with records that DNS omits., items: {type: object}}
@@ -363,6 +365,7 @@ components:
           properties:
             ok: {type: boolean}
             message: {type: string}
+            failures: {type: integer, description: Successive rounds that have failed.}
     OutsideName:
       type: object
       description: The service's name for clients outside the clusters. Absent unless an export has opted in.
@@ -458,6 +461,7 @@ components:
       properties:
         server: {type: string}
         available: {type: boolean}
+        downSeconds: {type: integer, description: For how long the server has not answered.}
         lastError: {type: string}
         kinds:
           type: array

@@ -1,7 +1,9 @@
+import { foldProblems, type Incident } from "../../http/status/causes.ts";
+import { briefMessage, listEffects, nextStepOf, objectsText } from "../../http/status/incident-text.ts";
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import { isServiceName } from "../../model/names.ts";
 import { notChecked, PATH_TEXTS, type PathView } from "../../model/path.ts";
-import { attachmentCells, serviceOfObject } from "../../resolve/report/attachment-report.ts";
+import { attachmentCells } from "../../resolve/report/attachment-report.ts";
 import { isMember } from "../operate/clusterset.ts";
 import { decodeReason } from "../operate/drain-reason.ts";
 import { type Health, healthOf, worstOf } from "../operate/health.ts";
@@ -97,9 +99,21 @@ export function statusLines(
 ): readonly string[] {
   const { context, self, peers, health, exported, imported } = report;
   const origin = `${context === self.cluster ? "" : `context ${context}, `}clusterset ${self.clusterset}`;
+  const counts = `${reachableText(peers)}, ${countText(exported, "service")} exported, ${imported} imported`;
+  const incidents = foldProblems(report.problems, self.cluster);
+  const problems = incidents.flatMap((incident) => incidentLines(incident, context, session));
+  const [effect = "No effect on clients is known"] = incidents.flatMap((each) =>
+    listEffects(each, self.cluster),
+  );
   return [
-    `${MARKS[health]} ${self.cluster} (${origin}): ${reachableText(peers)}, ${countText(exported, "service")} exported, ${imported} imported`,
-    ...problemLines(report.problems, context, session),
+    ...(health === "ok"
+      ? [`${MARKS.ok} ${self.cluster} (${origin}): ${counts}`, ...problems]
+      : [
+          `${MARKS[health]} ${self.cluster}: ${effect}`,
+          ...problems,
+          "",
+          `  ${self.cluster} (${origin}): ${counts}`,
+        ]),
     ...[self, ...peers].flatMap(({ cluster, restriction }) =>
       restriction ? `  - ${cluster} ${restrictionText(restriction)}` : [],
     ),
@@ -112,18 +126,36 @@ export function statusLines(
   ];
 }
 
-function problemLines(problems: readonly Problem[], context: string, session: Session): readonly string[] {
-  return [...Map.groupBy(problems, ({ code }) => code)].flatMap(([code, all]) => {
-    const first = all[0]!;
-    const mark = first.severity === "info" ? "-" : MARKS[first.severity];
-    const lines = all.map(({ object, message }) => `${mark} ${code} ${object}: ${message}`);
-    const service = serviceOfObject(first.object);
-    const next = service === undefined ? ["check"] : ["explain", service];
-    return [
-      ...shorten(lines, session.output.isWide, MAX_PROBLEMS_PER_CODE).map((line) => `  ${line}`),
-      ...(first.severity === "info" ? [] : [`      ${session.suggest(context, ...next)}`]),
-    ];
-  });
+/** The cause, the next step, and then further objects with that cause, and the consequences. */
+function incidentLines(
+  { severity, causes, consequences }: Incident,
+  context: string,
+  session: Session,
+): readonly string[] {
+  const { isWide } = session.output;
+  const mark = severity === "info" ? "-" : MARKS[severity];
+  const describe = (problem: Problem) =>
+    `${problem.code} ${problem.object}: ${isWide ? problem.message : briefMessage(problem)}`;
+  const [first, ...others] = shorten(
+    causes.map((problem) => `${mark} ${describe(problem)}`),
+    isWide,
+    MAX_PROBLEMS_PER_CODE,
+  );
+  const { advice, words } = nextStepOf(causes[0]!);
+  const folded = Array.from(
+    Map.groupBy(consequences, ({ code }) => code),
+    ([code, same]) => `${code} ${objectsText(same)}`,
+  );
+  const results =
+    isWide || folded.length === 0
+      ? consequences.map(describe)
+      : [`${folded.join("; ")} (-o wide has details)`];
+  return [
+    `  ${first}`,
+    ...(severity === "info" ? [] : [`    Next, ${advice}: ${session.suggest(context, ...words)}`]),
+    ...others.map((line) => `  ${line}`),
+    ...results.map((text) => `    As a result: ${text}`),
+  ];
 }
 
 function peerRows({ self, peers }: StatusReport, isWide: boolean): readonly string[][] {

@@ -16,7 +16,8 @@ type Reports = readonly Answer<Report>[];
 
 const WATCH_INTERVAL_MS = 2_000;
 
-const HELP = `Shows the problems and the peers of each cluster, the most important first.
+const HELP = `Shows for each cluster the effect of its problems on clients, their causes, the next steps, and its peers. -o wide adds addresses,
+and the details of consequences.
 
 Usage: causeway status [--services] [-n NAMESPACE] [--wait | --watch]
 

@@ -236,6 +236,7 @@ export function gatherSelfCheck(selfCheck: SelfCheck | undefined): DnsFacts["sel
   return {
     ok: last.udp.kind !== "failed" && last.tcp.kind !== "failed",
     message: `UDP: ${describeReply(last.udp)}; TCP: ${describeReply(last.tcp)}`,
+    ...(selfCheck?.failures ? { failures: selfCheck.failures } : {}),
   };
 }
 
@@ -250,6 +251,9 @@ function gatherApi({ client, kubernetes }: Started): ApiFacts {
   return {
     server: client?.server ?? "",
     available: client?.health.isDown === false,
+    ...(client?.health.downSinceMs !== undefined && {
+      downSeconds: Math.floor((nowMs - client.health.downSinceMs) / 1_000),
+    }),
     lastError: client?.health.lastError ?? "",
     kinds: (status?.kinds ?? []).map(({ kind, state, optional, objects, held, stats }) => ({
       kind,

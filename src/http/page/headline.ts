@@ -1,84 +1,69 @@
-import { type Effect, kindOf, type Severity } from "../../model/problems.ts";
+import { kindOf, type Severity } from "../../model/problems.ts";
+import type { Incident } from "../status/causes.ts";
+import { listEffects, objectsText } from "../status/incident-text.ts";
 import type { showPeers, showSelf } from "../status/status.ts";
-import type { ProblemGroup } from "./problem-groups.ts";
 
 export type Level = Severity | "ok" | "unknown";
 
-/** The first lines of the page: what is wrong, and which clients are affected. */
+/** The first lines of the page: the effect on clients, and then its cause. */
 export interface Headline {
   readonly level: Level;
   readonly title: string;
+  /** Absent if nothing is wrong. */
+  readonly cause?: string;
   readonly sentences: readonly string[];
 }
 
 interface HeadlineFacts {
   readonly self: ReturnType<typeof showSelf>;
   readonly peers: ReturnType<typeof showPeers>;
-  readonly problems: readonly ProblemGroup[];
+  readonly incidents: readonly Incident[];
   readonly services: { readonly total: number; readonly moved: number; readonly partlyUnavailable: number };
 }
 
-const MAX_NAMED = 3;
-
 export function writeHeadline(facts: HeadlineFacts): Headline {
-  const { self, peers, problems, services } = facts;
-  const worst = problems.find(({ severity }) => severity !== "info");
-  const effects = [...new Set(problems.flatMap((group) => effectOf(group, self.cluster) ?? []))];
+  const { self, peers, incidents, services } = facts;
+  const worst = incidents.find(({ severity }) => severity !== "info");
+  const effects = [...new Set(incidents.flatMap((incident) => listEffects(incident, self.cluster)))];
   if (services.partlyUnavailable > 0)
     effects.push(
-      `Some ports or IP families of ${countOf(services.partlyUnavailable, "service")} have no endpoints.`,
+      `Some ports or IP families of ${countOf(services.partlyUnavailable, "service")} have no endpoints`,
     );
   const notes = listNotes(facts);
   if (worst === undefined && effects.length === 0) {
     const members = peers.filter(({ verdict }) => verdict !== "left" && verdict !== "revoked");
     const title = `Healthy: ${countOf(members.length + 1, "cluster")}, ${countOf(services.total, "service")}, none without endpoints`;
-    const missing = problems
+    const missing = incidents
       .filter(({ code }) => code === "NamespaceMissing")
-      .map((group) => `Not imported, because ${self.cluster} lacks the namespace: ${objectsOf(group)}.`);
+      .map(
+        ({ causes }) => `Not imported, because ${self.cluster} lacks the namespace: ${objectsText(causes)}.`,
+      );
     return { level: "ok", title, sentences: [...missing, ...notes] };
   }
-  if (effects.length === 0)
-    effects.push(`Every service that ${self.cluster} imports still has ready endpoints.`);
-  const title = worst === undefined ? "Services are partly unavailable" : titleOf(worst, facts);
-  return { level: worst?.severity ?? "warning", title, sentences: [...effects, ...notes] };
+  const [title = `Every service that ${self.cluster} imports still has ready endpoints`, ...others] = effects;
+  return {
+    level: worst?.severity ?? "warning",
+    title,
+    ...(worst && { cause: causeOf(worst) }),
+    sentences: [...others.map((effect) => `${effect}.`), ...notes],
+  };
 }
 
-/** The title prefers peers that do not answer to the problems that they are likely to cause. */
-function titleOf(worst: ProblemGroup, { self, problems }: HeadlineFacts): string {
-  const silent = problems.find(({ code }) => code === "PeerSilent");
-  if (worst.code === "NothingReady")
-    return worst.count === 1
-      ? `${objectsOf(worst)} has no endpoints`
-      : `${countOf(worst.count, "service")} have no endpoints`;
-  if (silent !== undefined && (worst.severity !== "critical" || worst.code === "NoReachableEndpoint"))
-    return self.isolated && silent.count > 1
-      ? `${self.cluster} is cut off from the clusterset`
-      : `${objectsOf(silent)} ${silent.count === 1 ? "does" : "do"} not answer`;
-  return `${worst.title}: ${objectsOf(worst)}`;
+function causeOf({ code, causes }: Incident): string {
+  const objects = objectsText(causes);
+  if (code === "PeerSilent") return `${objects} ${causes.length === 1 ? "does" : "do"} not answer.`;
+  if (code === "NothingReady") return `${objects} ${causes.length === 1 ? "has" : "have"} no endpoints.`;
+  return `${kindOf(code).title}: ${objects}.`;
 }
 
-const EFFECTS: Readonly<Record<Effect, (cluster: string, objects: string) => string>> = {
-  unreachable: (cluster, objects) => `Clients in ${cluster} cannot reach ${objects}.`,
-  podsUnreachable: (cluster, objects) => `Connections from ${cluster} to pods in ${objects} fail.`,
-  mayFail: (cluster, objects) => `Requests from ${cluster} to ${objects} may fail.`,
-  namesMayFail: (cluster) => `DNS queries for imported services may fail in ${cluster}.`,
-  outdatedHere: (cluster) => `Clients in ${cluster} keep their last endpoints, which may be outdated.`,
-  outdatedElsewhere: (cluster) => `Other clusters may use outdated endpoints of ${cluster}.`,
-  withdrawn: (cluster) => `Other clusters lose the services of ${cluster}.`,
-  late: (cluster) => `Changes in ${cluster} may take effect late.`,
-};
-
-function effectOf(group: ProblemGroup, cluster: string): string | undefined {
-  const { effect } = kindOf(group.code);
-  return effect && EFFECTS[effect](cluster, objectsOf(group));
-}
-
-/** Describes unusual states that the title does not name. */
-function listNotes({ self, peers, problems, services }: HeadlineFacts): readonly string[] {
+/** Describes unusual states that the title and the cause do not name. */
+function listNotes({ self, peers, incidents, services }: HeadlineFacts): readonly string[] {
   const describe = (members: readonly { readonly cluster: string }[], state: string) =>
     members.length === 0
       ? []
-      : [`${listOf(members.map(({ cluster }) => cluster))} ${members.length === 1 ? "is" : "are"} ${state}.`];
+      : [
+          `${objectsText(members.map(({ cluster }) => ({ object: cluster })))} ${members.length === 1 ? "is" : "are"} ${state}.`,
+        ];
   const restricted = (kind: string) =>
     [self, ...peers].filter(({ restriction }) => restriction?.kind === kind);
   const inState = (state: string) => peers.filter(({ verdict }) => verdict === state);
@@ -86,7 +71,7 @@ function listNotes({ self, peers, problems, services }: HeadlineFacts): readonly
     ...(services.moved > 0
       ? [`Traffic of ${countOf(services.moved, "service")} has moved to other clusters.`]
       : []),
-    ...(problems[0]?.severity === "critical" || self.isolated
+    ...(incidents[0]?.severity === "critical" && incidents[0].code !== "PeerSilent"
       ? describe(inState("unreachable"), "unreachable")
       : []),
     ...describe(restricted("draining"), "draining"),
@@ -95,21 +80,6 @@ function listNotes({ self, peers, problems, services }: HeadlineFacts): readonly
     ...describe(inState("restarting"), "restarting"),
     ...describe(inState("unknown"), "not connected yet"),
   ];
-}
-
-function objectsOf({ examples, count }: ProblemGroup): string {
-  return listOf(
-    examples.map(({ object }) => object),
-    count,
-  );
-}
-
-function listOf(names: readonly string[], count = names.length): string {
-  const items =
-    count > MAX_NAMED
-      ? [...names.slice(0, MAX_NAMED), `${(count - MAX_NAMED).toLocaleString("en")} more`]
-      : names;
-  return new Intl.ListFormat("en-GB").format(items);
 }
 
 function countOf(count: number, noun: string): string {

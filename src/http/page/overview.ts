@@ -2,13 +2,14 @@ import type { ImportedService } from "../../model/imported-service.ts";
 import { byText } from "../../model/names.ts";
 import { type AttachmentReport, attachedObject } from "../../resolve/report/attachment-report.ts";
 import { samplesOf } from "../../resolve/table/compact-endpoints.ts";
+import { foldProblems } from "../status/causes.ts";
 import { mapInSlices } from "../status/map-in-slices.ts";
 import { findProblems, importProblems, type Problem } from "../status/problems.ts";
 import { type ImportFacts, type StatusFacts, showPeers, showSelf } from "../status/status.ts";
 import { destinationOf, listIneligible, type Traffic, trafficOf } from "../status/traffic.ts";
 import { attachedCause, attachedNote, attachedState } from "./attached-rows.ts";
 import { type Headline, type Level, writeHeadline } from "./headline.ts";
-import { groupProblems, type ProblemGroup } from "./problem-groups.ts";
+import { groupIncident, type ProblemGroup } from "./problem-groups.ts";
 
 /** What the page shows of one cluster. Unlike /status, it does not grow with the number of services. */
 export interface Overview {
@@ -84,12 +85,11 @@ export async function buildOverview(
     facts.clusterWarnings?.flatMap(({ reason, object }) => (reason === "WrongEndpoints" ? object : [])),
   );
   const summaries = await mapInSlices(facts.imports, (fact) => withChecks(summaryOf(fact), broken, wrong));
-  const problems = groupProblems(
-    findProblems(
-      facts,
-      summaries.flatMap((each) => each.problems),
-    ),
+  const problems = findProblems(
+    facts,
+    summaries.flatMap((each) => each.problems),
   );
+  const incidents = foldProblems(problems, facts.self.cluster);
   const self = { ...showSelf(facts), services: facts.members.find((member) => member.self)?.services ?? 0 };
   const peers = showPeers(facts);
   const words = search
@@ -110,8 +110,8 @@ export async function buildOverview(
   };
   return {
     nowMs: facts.nowMs,
-    headline: writeHeadline({ self, peers, problems, services }),
-    problems,
+    headline: writeHeadline({ self, peers, incidents, services }),
+    problems: incidents.map(groupIncident),
     self,
     peers,
     zones: [...new Set(summaries.flatMap(({ zones }) => zones))].sort(byText).slice(0, MAX_ZONES),

@@ -1,37 +1,45 @@
 import { byText } from "../../model/names.ts";
-import { bySeverity, kindOf, runbookOf } from "../../model/problems.ts";
-import { serviceOfObject } from "../../resolve/report/attachment-report.ts";
+import { kindOf, runbookOf } from "../../model/problems.ts";
+import type { Incident } from "../status/causes.ts";
+import { briefMessage, nextStepOf } from "../status/incident-text.ts";
 import type { Problem } from "../status/problems.ts";
 
 /** All problems with the same code. One failure can cause thousands of them. */
 export interface ProblemGroup extends Pick<Problem, "code" | "severity"> {
   readonly title: string;
   readonly count: number;
-  readonly examples: readonly Pick<Problem, "object" | "message">[];
+  /** `brief` is the message without addresses. Like `advice` and `consequences`, it is absent for daemons up to 0.2.0. */
+  readonly examples: readonly (Pick<Problem, "object" | "message"> & { readonly brief?: string })[];
+  readonly advice?: string;
   /** The command that shows the details. It contains no text that a shell would interpret. */
   readonly command: string;
   readonly runbook: string;
+  readonly consequences?: readonly ProblemGroup[];
 }
 
 const MAX_EXAMPLES = 3;
 
-/** The groups with the largest effect on clients come first. */
-export function groupProblems(problems: readonly Problem[]): readonly ProblemGroup[] {
-  return Array.from(
-    Map.groupBy(problems, ({ code }) => code),
-    ([code, group]): ProblemGroup => {
-      const examples = group.sort((a, b) => byText(a.object, b.object)).slice(0, MAX_EXAMPLES);
-      const { severity, object } = examples[0]!;
-      const service = serviceOfObject(object);
-      return {
-        code,
-        severity,
-        title: kindOf(code).title,
-        count: group.length,
-        examples: examples.map(({ object, message }) => ({ object, message })),
-        command: `kubectl causeway ${service === undefined ? "check" : `explain ${service}`}`,
-        runbook: runbookOf(code),
-      };
-    },
-  ).sort(bySeverity);
+export function groupIncident({ severity, causes, consequences }: Incident): ProblemGroup {
+  const byCode = Map.groupBy(consequences, ({ code }) => code);
+  return { ...groupOf(causes), severity, consequences: Array.from(byCode.values(), groupOf) };
+}
+
+function groupOf(problems: readonly Problem[]): ProblemGroup {
+  const examples = problems.toSorted((a, b) => byText(a.object, b.object)).slice(0, MAX_EXAMPLES);
+  const { code, severity } = examples[0]!;
+  const { advice, words } = nextStepOf(examples[0]!);
+  return {
+    code,
+    severity,
+    title: kindOf(code).title,
+    count: problems.length,
+    examples: examples.map(({ object, message }) => ({
+      object,
+      message,
+      brief: briefMessage({ code, message }),
+    })),
+    advice,
+    command: `kubectl causeway ${words.join(" ")}`,
+    runbook: runbookOf(code),
+  };
 }

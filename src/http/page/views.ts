@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { messageOf } from "../../model/errors.ts";
+import { concludeFor } from "./conclusion.ts";
 import type { Headline } from "./headline.ts";
 import type { Overview } from "./overview.ts";
 
@@ -17,6 +18,8 @@ export interface View extends Pick<Upstream, "context" | "flags">, Pick<Headline
   /** Absent while the daemon does not answer. */
   readonly cluster?: string;
   readonly peers: readonly Pick<Overview["peers"][number], "cluster" | "verdict" | "rttMs" | "path">[];
+  /** Why this cluster does not reach some peers, as all views together show it. */
+  readonly conclusion?: string | undefined;
 }
 
 /**
@@ -39,7 +42,8 @@ export class Views {
       this.#requests.getOrInsertComputed(upstream, () => this.#refresh(upstream)),
     );
     await Promise.race([Promise.all(requests), sleep(this.#maxWaitMs)]);
-    return [...this.#views.values()];
+    const views = [...this.#views.values()];
+    return views.map((view) => ({ ...view, conclusion: concludeFor(view, views) }));
   }
 
   async #refresh(upstream: Upstream): Promise<void> {

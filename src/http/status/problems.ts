@@ -10,6 +10,8 @@ import {
 import { usesOnlyFailedEndpoints } from "../../resolve/report/availability.ts";
 import { endpointsCondition } from "../../resolve/report/endpoints-condition.ts";
 import { shareWarning } from "../../resolve/report/share-warning.ts";
+import { hasFailed } from "../../resolve/selection/cluster-eligibility.ts";
+import { samplesOf } from "../../resolve/table/compact-endpoints.ts";
 import { listText } from "../../text/printable.ts";
 import { dnsProblems, forwardingProblems } from "./dns-problems.ts";
 import { nodeProblems } from "./node-problems.ts";
@@ -33,6 +35,8 @@ export interface Problem {
   /** A cluster, service, kind or address. */
   readonly object: string;
   readonly message: string;
+  /** For a service: some of its clusters that have failed, or whose exports are refused here. Absent if there are none. */
+  readonly clusters?: readonly string[];
 }
 
 const SILENT: ReadonlySet<PeerState> = new Set(["suspect", "unreachable"]);
@@ -43,6 +47,10 @@ const HANDSHAKE_REPEAT_MS = 60_000;
 const DAY_MS = 86_400_000;
 /** With the default settings, a leader is elected within this time. */
 const ELECTION_TIMEOUT_MS = 15_000;
+/** A busy machine can delay a response by some seconds, so a shorter failure of the API or of DNS is no problem. */
+const MIN_API_OUTAGE_SECONDS = 5;
+const MIN_FAILED_SELF_CHECKS = 3;
+const MAX_CAUSING_CLUSTERS = 5;
 /** A start without errors counts as slow, not as failed, for this time. */
 const START_TIMEOUT_MS = 300_000;
 
@@ -78,8 +86,14 @@ export function findProblems(
   return problems.sort(bySeverity);
 }
 
-function problemOf(code: ProblemCodes, object: string, message: string): Problem {
-  return { severity: kindOf(code).severity, code, object, message };
+function problemOf(
+  code: ProblemCodes,
+  object: string,
+  message: string,
+  clusters: readonly string[] = [],
+): Problem {
+  const causing = clusters.length > 0 && { clusters: clusters.slice(0, MAX_CAUSING_CLUSTERS) };
+  return { severity: kindOf(code).severity, code, object, message, ...causing };
 }
 
 interface OwnFacts extends Pick<StatusFacts, "self" | "members" | "api" | "nowMs"> {
@@ -90,7 +104,9 @@ interface OwnFacts extends Pick<StatusFacts, "self" | "members" | "api" | "nowMs
 export function findOwnProblems({ self, members, dns, api, nowMs }: OwnFacts): readonly Problem[] {
   const found: Problem[] = [];
   const add = (code: ProblemCode, message: string) => found.push(problemOf(code, self.cluster, message));
-  const hasApiFailed = !api.available && api.server !== ""; // Without a server, no request has been sent yet.
+  const isBrief = dns.synced && (api.downSeconds ?? Number.POSITIVE_INFINITY) < MIN_API_OUTAGE_SECONDS;
+  // Without a server, no request has been sent yet.
+  const hasApiFailed = !api.available && api.server !== "" && !isBrief;
   const isStarting =
     nowMs - self.startedAtMs < START_TIMEOUT_MS &&
     !hasApiFailed &&
@@ -106,12 +122,16 @@ export function findOwnProblems({ self, members, dns, api, nowMs }: OwnFacts): r
       isStarting ? "Starting" : "DnsNotSynced",
       "DNS answers SERVFAIL until the first lists from the Kubernetes API are complete",
     );
-  if (dns.synced && !dns.selfCheck.ok) add("DnsSelfCheckFailed", dns.selfCheck.message);
+  if (
+    dns.synced &&
+    !dns.selfCheck.ok &&
+    (dns.selfCheck.failures ?? Number.POSITIVE_INFINITY) >= MIN_FAILED_SELF_CHECKS
+  )
+    add("DnsSelfCheckFailed", dns.selfCheck.message);
   if (self.isolated) {
     add(
       "Isolated",
-      "At most half of the members are reachable: until that changes, no endpoints expire and nothing is deleted because of silence. " +
-        "Either this cluster is cut off, or the others have failed",
+      "At most half of the members are reachable: until that changes, no endpoints expire and nothing is deleted because of silence",
     );
   }
   const own = members.find((each) => each.self);
@@ -210,14 +230,22 @@ function seedProblems({ address, problem }: SeedFacts, members: readonly MemberV
 /**
  * Returns the last connection that failed before its cluster id was verified. Returns undefined if a member has connected since
  * then, because the failed connection was probably from that member. Any other cluster retries, and is reported again.
+ * An interrupted handshake counts only while a cluster is missing: a cut link or a busy machine causes it, and it needs no repair.
  */
 function lastUnverifiedRefusal({
   strangers,
   members,
-}: Pick<StatusFacts, "strangers" | "members">): Refusal | undefined {
+  seeds,
+}: Pick<StatusFacts, "strangers" | "members" | "seeds">): Refusal | undefined {
   const { last } = strangers;
-  const hasConnected = members.some((member) => !member.self && last !== undefined && isOver(last, member));
-  return hasConnected ? undefined : last;
+  if (last === undefined) return undefined;
+  const peers = members.filter(({ self }) => !self);
+  if (kindOf(last.reason).endsWith !== "contact")
+    return peers.some((peer) => isOver(last, peer)) ? undefined : last;
+  const isMissing =
+    peers.some(({ verdict }) => SILENT.has(verdict) || verdict === "unknown") ||
+    seeds.some(({ problem }) => problem !== undefined);
+  return isMissing || peers.length === 0 ? last : undefined;
 }
 
 function refusalProblems(object: string, last: Refusal | undefined, nowMs: number): readonly Problem[] {
@@ -256,7 +284,18 @@ function inClusterProblems({ imported, refusal }: ImportFacts): readonly Problem
   const { reason, message } = endpointsCondition(imported);
   if (reason === "EndpointsReady") return shareProblems(imported);
   const isFailing = reason === "LastResort" && usesOnlyFailedEndpoints(imported);
-  return [problemOf(isFailing ? "NoReachableEndpoint" : reason, object, message)];
+  return [
+    problemOf(isFailing ? "NoReachableEndpoint" : reason, object, message, listCausingClusters(imported)),
+  ];
+}
+
+function listCausingClusters({ clusters }: ImportFacts["imported"]): readonly string[] {
+  const causing = clusters.filter((exporter) => {
+    const { eligibility, refused } = exporter;
+    if (refused !== undefined || (eligibility !== undefined && hasFailed(eligibility))) return true;
+    return samplesOf(exporter).some(({ failure }) => failure !== undefined);
+  });
+  return causing.map(({ cluster }) => cluster);
 }
 
 /** A FailoverPolicy reports this in its own status. Weights of members and the default policy have no such place. */
@@ -278,7 +317,16 @@ function withdrawnProblem(
   };
   const cause = isNamespaceDeleted ? "its namespace was deleted here" : listText(exporters.map(causeOf), 3);
   const message = `Clients still look up its name, which has not existed since ${showTime(atMs)}: ${cause}`;
-  return problemOf("ImportWithdrawn", service, message);
+  const refused = members.filter(
+    ({ cluster, verdict, withheld }) =>
+      exporters.includes(cluster) && (verdict === "revoked" || withheld?.length),
+  );
+  return problemOf(
+    "ImportWithdrawn",
+    service,
+    message,
+    refused.map(({ cluster }) => cluster),
+  );
 }
 
 function kindProblems(kind: KindFacts, isAvailable: boolean): readonly Problem[] {

@@ -186,7 +186,12 @@ export interface DnsFacts {
   /** Load during the last minute. */
   readonly load: { readonly queriesPerSecond: number; readonly p99Ms?: number };
   /** Result of the daemon's own queries over UDP and TCP. */
-  readonly selfCheck: { readonly ok: boolean; readonly message: string };
+  readonly selfCheck: {
+    readonly ok: boolean;
+    readonly message: string;
+    /** Number of successive rounds that have failed. Absent while `ok`. */
+    readonly failures?: number;
+  };
   /** Results of the queries through the cluster's DNS. Empty if they are off, or the daemon does not run in a pod. */
   readonly forwarding?: readonly ZoneForwarding[];
   /** Zones that the DNS server of the cluster does not forward to the daemon. */
@@ -198,6 +203,8 @@ export interface DnsFacts {
 export interface ApiFacts {
   readonly server: string;
   readonly available: boolean;
+  /** For how long the server has not answered. Absent while it answers. */
+  readonly downSeconds?: number;
   /** The last error, also after recovery. */
   readonly lastError: string;
   readonly kinds: readonly KindFacts[];

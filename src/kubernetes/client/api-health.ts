@@ -4,7 +4,7 @@ import type { Clock } from "../../runtime/clock.ts";
 /** Availability of the API server, as seen by all requests. */
 export type ApiHealth = Pick<
   HealthMonitor,
-  "isDown" | "lastAnswerMs" | "consecutiveFailures" | "lastError" | "onRecovery"
+  "isDown" | "downSinceMs" | "lastAnswerMs" | "consecutiveFailures" | "lastError" | "onRecovery"
 >;
 
 interface HealthOptions {
@@ -25,6 +25,8 @@ export class HealthMonitor implements Disposable {
   readonly #closed = new AbortController();
   /** Whether the server fails to respond, or responds only with internal errors. While true, a probe runs every `probeMs`. */
   isDown = false;
+  /** Monotonic time at which `isDown` became true. Undefined while it is false. */
+  downSinceMs: number | undefined;
   /** Monotonic time of the last response. */
   lastAnswerMs: number | undefined;
   /** Failed requests since the last response. */
@@ -108,6 +110,7 @@ export class HealthMonitor implements Disposable {
   #setDown(isDown: boolean): void {
     if (this.isDown === isDown) return;
     this.isDown = isDown;
+    this.downSinceMs = isDown ? this.#options.clock.now() : undefined;
     this.#options.onChange(isDown, this.lastError);
     if (!isDown) for (const listener of this.#listeners) listener();
   }

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { explain } from "../../../src/resolve/report/explain.ts";
 import { exporter, facts, imported, member } from "../../http/facts.ts";
+import { largeClusterset } from "../../http/page/large-clusterset.ts";
 import { CART, EAST, makeEndpoint, makeState, resolve } from "../../resolve/builders.ts";
 import { expectCommand } from "../operate/expect-command.ts";
 import { fakeCluster } from "../operate/fake-cluster.ts";
@@ -16,8 +17,9 @@ test("status shows the cause beside many affected services, and -n ignores those
   await expectCommand(
     "status",
     2,
-    /^✗ east .*0 of 1 peer reachable/,
-    /45 more.*\n.* explain shop\/s0 --context east\n +! PeerSilent west/,
+    /^✗ east: Clients in east cannot reach shop\/s0, shop\/s1, shop\/s10 and 47 more\n.*\n.* explain shop\/s0 --context east\n/,
+    /45 more.*\n +! PeerSilent west/,
+    /^ {2}east .*0 of 1 peer reachable/m,
     /west +unreachable +60s +- +- +1 +0 +- /,
   );
   assert.equal((await expectCommand("status -o wide", 2)).match(/NothingReady/g)?.length, 50);
@@ -96,4 +98,28 @@ test("status requests the clusters of imports only if it lists them, because the
   for (const line of ["status --services", "status -n shop"])
     await expectCommand(line, 0, /shop\/cart .* \d+\/\d+/);
   assert.ok(readVersion.mock.callCount() > 0);
+});
+
+test("status begins with the effect of a dead cluster, its cause and the next step, and keeps addresses for -o wide", async () => {
+  const large = largeClusterset(49);
+  const dialProblem = { address: "10.7.0.1:7300", message: "timed out", atMs: 0 };
+  const path = { state: "broken", message: "No longer reached", servicesInUse: 1, tried: [] } as const;
+  const members = large.members.map((each) =>
+    each.verdict === "unreachable" ? { ...each, dialProblem, path } : each,
+  );
+  const self = { ...large.self, isolated: true };
+  await using _ = await fakeCluster({ leader: { status: () => ({ ...large, self, members }) } });
+  const lines = (await expectCommand("status", 2)).split("\n");
+  assert.match(lines[0]!, /^✗ east: Requests from east to \S+ may fail$/);
+  assert.match(lines[1]!, /^ {2}✗ PeerSilent site-07: unreachable since/);
+  assert.match(lines[2]!, /^ {4}Next, find out whether that cluster .* check --context east$/);
+  assert.match(lines[3]!, /^ {4}As a result: PathBroken site-07; NoReachableEndpoint \S+; Isolated east/);
+  assert.equal(lines[4], "");
+  assert.doesNotMatch(lines.join(), /10\.7\.0\.1/);
+  await expectCommand(
+    "status -o wide",
+    2,
+    /10\.7\.0\.1/,
+    /As a result: PathBroken site-07: No longer reached/,
+  );
 });

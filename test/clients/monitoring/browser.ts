@@ -6,7 +6,7 @@ import { type Browser, chromium, type Page } from "playwright-core";
 import { HANGS_AFTER_MS } from "../../support/until.ts";
 
 const DESKTOP = { width: 1_280, height: 800 };
-const PHONE = { width: 400, height: 800 };
+const PHONE = { width: 390, height: 800 };
 
 /** Starts the Chromium that `CHROMIUM` names, or else the one on PATH. It can connect only to 127.0.0.1. */
 export function startBrowser(): Promise<Browser> {
@@ -72,7 +72,7 @@ export async function inspectPage(page: Page, name: string): Promise<void> {
       });
     }
     const tooWide = await page
-      .locator("html, .card")
+      .locator("html, .card, #clusters > .scroll")
       .evaluateAll((all) => all.filter((each) => each.scrollWidth > each.clientWidth).map(({ id }) => id));
     assert.deepEqual(tooWide, [], `${name} at ${size.width} px`);
   }

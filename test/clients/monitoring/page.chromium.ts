@@ -45,7 +45,9 @@ test("the page lists 50 clusters and 10,000 services in parts, the worst first",
   });
   await using ui = await serveUi([upstreamAt(daemon.url, "east"), ...others], 0, { failed: assert.ifError });
   await using page = await openPage(browser, `${ui.url}?context=east`);
-  await untilText(page, "#banner", /site-07 does not answer.*and 201 more may fail/);
+  await untilText(page, "#banner", /and 201 more may fail.*site-07 does not answer.*site-07 is down/);
+  assert.equal(await page.locator("#problems article").count(), 1);
+  await untilText(page, "#problems summary", "As a result: No endpoint is known to answer (204)");
   await untilText(page, "#clusters tbody tr:nth-child(2)", /site-07.*unreachable/);
   assert.equal(await page.locator("#services tbody tr", { hasText: "Last resort" }).count(), 10);
   await untilText(page, "#connections tbody tr:nth-child(50)", "site-49");
@@ -81,6 +83,7 @@ test("the page shows a broken path as critical only while it receives traffic", 
   await using daemon = await serveSources({ status: () => status });
   await using page = await openPage(browser, daemon.url);
   const pathOf = (cluster: string) => `#clusters tr:has-text("${cluster}") [title="No longer reached"]`;
+  await untilText(page, "#problems code", "kubectl causeway check --context east");
   await untilText(page, `${pathOf("north")} > .critical`, "broken");
   await untilText(page, `${pathOf("west")} > .warning`, "broken, not in use");
 });

@@ -71,7 +71,11 @@ describe("the page over the demo", () => {
 
   test("a stopped cluster is named first, with the services that depend on it", async () => {
     await page.goto(ui.url);
-    await untilText(page, "#banner", /west does not answer.*Requests from \w+ to shop\/db may fail/);
+    await untilText(
+      page,
+      "#banner",
+      /Requests from \w+ to shop\/db may fail.*west does not answer.*west is down/,
+    );
     await untilText(
       page,
       "#services tbody tr:first-child",
@@ -89,7 +93,7 @@ describe("the page over the demo", () => {
   test("a service without endpoints comes before everything else", async () => {
     await shop.kubectl.ok("--context east -n shop scale deployment orders --replicas=0");
     await click(page, "north");
-    await untilText(page, "#banner", /orders has no endpoints.*Clients in north cannot reach shop\/orders/);
+    await untilText(page, "#banner", /Clients in north cannot reach shop\/orders.*orders has no endpoints/);
     await untilText(page, "#problems > :first-child", "kubectl causeway explain shop/orders --context north");
     await inspectPage(page, "no-endpoints");
   });

@@ -70,7 +70,7 @@ export class OnCall {
   async sees(cluster: TestCluster, { status, page = status, alert, log }: Signs): Promise<void> {
     await this.readsLog(cluster, log);
     print(cluster, "alert", await this.#readAlerts(cluster, alert));
-    await this.runs(cluster, ["status"], status);
+    await this.runs(cluster, ["status", "-o", "wide"], status);
     await using tab = await openPage(this.#browser, cluster.facts.httpUrl);
     await untilText(tab, "body", page);
     const texts = await tab.locator("#banner, #problems").allInnerTexts();

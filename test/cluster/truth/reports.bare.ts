@@ -71,6 +71,7 @@ for (const { name, apply, cause } of FAULTS) {
   test(`status, the page and an alert report that ${name}`, async (t) => {
     await untilHealthy();
     {
+      const { problems: earlier } = await reports.status();
       await using undo = new AsyncDisposableStack();
       const startMs = performance.now();
       const reported = reports
@@ -80,6 +81,7 @@ for (const { name, apply, cause } of FAULTS) {
       await Promise.allSettled(steps); // No step may outlast its test.
       const [, failedMs, { problem, atMs }] = await Promise.all(steps);
       const [alert] = await Promise.all([reports.untilAlert(problem), reports.untilPageShows(problem)]);
+      t.diagnostic(await reports.untilOneCause(earlier));
       const delay = ((atMs - failedMs) / 1_000).toFixed(1);
       t.diagnostic(
         `reported ${delay} s after the first failed request: ${alert}, ${problem.code}: ${problem.message}`,

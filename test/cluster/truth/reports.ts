@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { Page } from "playwright-core";
+import { foldProblems } from "../../../src/http/status/causes.ts";
 import type { Problem } from "../../../src/http/status/problems.ts";
 import { kindOf, runbookOf } from "../../../src/model/problems.ts";
 import { openPage, startBrowser, untilText } from "../../clients/monitoring/browser.ts";
@@ -73,6 +74,21 @@ export class Reports implements AsyncDisposable {
       return (status.exitStatus === exitStatus && found) || assert.fail(JSON.stringify(status));
     };
     return waitFor(`status to report ${cause}`, find, WAIT);
+  }
+
+  /** Waits until `status` shows one problem at the top level. @param earlier problems from before the fault, which do not count */
+  untilOneCause(earlier: readonly Problem[]): Promise<string> {
+    const find = async () => {
+      const { problems } = await this.status();
+      const isNew = ({ severity, code }: Problem) =>
+        severity !== "info" && !earlier.some((each) => each.code === code);
+      const incidents = foldProblems(problems.filter(isNew), this.#cluster.id);
+      assert.equal(incidents.length, 1, JSON.stringify(incidents));
+      const { stdout } = await causeway("status", "--context", this.#cluster.id);
+      return stdout.split("\n", 3).join("\n");
+    };
+    // With a longer wait, a second problem could pass by expiring.
+    return waitFor("one problem at the top level", find, { ...WAIT, timeoutMs: 10_000 });
   }
 
   async untilPageShows({ severity, code }: Problem): Promise<void> {

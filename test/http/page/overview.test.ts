@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { buildOverview, type OverviewQuery } from "../../../src/http/page/overview.ts";
-import { groupProblems } from "../../../src/http/page/problem-groups.ts";
+import { nextStepOf } from "../../../src/http/status/incident-text.ts";
 import type { StatusFacts } from "../../../src/http/status/status.ts";
 import { exporter, facts, imported, member, NOW_MS } from "../facts.ts";
 import { largeClusterset } from "./large-clusterset.ts";
@@ -37,8 +37,9 @@ test("buildOverview puts a service without endpoints first, and one without a na
   });
   assert.deepEqual(headline, {
     level: "critical",
-    title: "c/empty has no endpoints",
-    sentences: ["Clients in east cannot reach c/empty.", "north is unreachable."],
+    title: "Clients in east cannot reach c/empty",
+    cause: "c/empty has no endpoints.",
+    sentences: ["north is unreachable."],
   });
   assert.deepEqual(
     services.map(({ state }) => state),
@@ -49,7 +50,7 @@ test("buildOverview puts a service without endpoints first, and one without a na
 test("buildOverview names the effect of an API server that is down", async () => {
   const { headline } = await overviewOf({ api: { ...facts().api, available: false } });
   assert.equal(headline.level, "critical");
-  assert.deepEqual(headline.sentences, ["Clients in east keep their last endpoints, which may be outdated."]);
+  assert.equal(headline.title, "Clients in east keep their last endpoints, which may be outdated");
 });
 
 test("buildOverview notices the start and end of a refusal, although the service is unchanged", async () => {
@@ -67,19 +68,22 @@ test("buildOverview searches all services, but returns only a range of them and 
   });
   assert.deepEqual([matchCount, services.length], [10, 2]);
   assert.deepEqual(
-    problems.map(({ code, count, examples }) => [code, count, examples.length]),
+    [...problems, ...problems[0]!.consequences!].map(({ code, count, examples }) => [
+      code,
+      count,
+      examples.length,
+    ]),
     [
-      ["NoReachableEndpoint", 10, 3],
       ["PeerSilent", 1, 1],
+      ["NoReachableEndpoint", 10, 3],
     ],
   );
 });
 
-test("groupProblems puts only valid service names into commands", () => {
-  const commandFor = (object: string) =>
-    groupProblems([{ severity: "warning", code: "ImportRefused", object, message: "" }])[0]?.command;
-  assert.equal(commandFor("shop/cart"), "kubectl causeway explain shop/cart");
-  assert.equal(commandFor("shop/$(id)"), "kubectl causeway check");
+test("nextStepOf puts only valid service names into commands", () => {
+  const commandFor = (object: string) => nextStepOf({ code: "ImportRefused", object }).words.join(" ");
+  assert.equal(commandFor("shop/cart"), "explain shop/cart");
+  assert.equal(commandFor("shop/$(id)"), "check");
 });
 
 test("buildOverview names a service without a namespace in a healthy headline", async () => {

@@ -435,11 +435,11 @@ test("buildStatus omits the refusal of a relayed head once its origin is connect
   assert.deepEqual(codesWith(member("north")), []);
 });
 
-test("buildStatus omits a failed connection if a member connected later", () => {
-  const last = { reason: "HandshakeTimeout" as const, message: "no identity", atMs: NOW_MS - 5_000 };
+test("buildStatus omits a refused connection if a member connected later", () => {
+  const last = { reason: "NoCertificate" as const, message: "no identity", atMs: NOW_MS - 5_000 };
   const codesWhenConnected = (sinceMs: number) =>
     problemCodes({ strangers: { refused: 1, last }, members: [member("west", { sinceMs })] });
-  assert.deepEqual(codesWhenConnected(NOW_MS - 9_000), ["HandshakeTimeout unverified cluster"]);
+  assert.deepEqual(codesWhenConnected(NOW_MS - 9_000), ["NoCertificate unverified cluster"]);
   assert.deepEqual(codesWhenConnected(NOW_MS - 1_000), []);
 });
 

@@ -78,12 +78,12 @@ function clusterRow(member, nowMs) {
       restriction && [badge("info", restriction.kind), note(restriction.reason)],
     ),
     "verdict" in member
-      ? h("td", { title: member.path?.message }, badge(...describePath(member.path)))
-      : h("td", null, "–"),
-    h("td", null, numberText(services)),
+      ? h("td", { title: member.path?.message, "data-label": "Path" }, badge(...describePath(member.path)))
+      : h("td", { "data-label": "Path" }, "–"),
+    h("td", { "data-label": "Exports" }, numberText(services)),
     h(
       "td",
-      null,
+      { "data-label": "Certificate" },
       certificateNotAfter === undefined ? "–" : timeLeft(Date.parse(certificateNotAfter) - nowMs),
     ),
   );

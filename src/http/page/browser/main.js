@@ -70,7 +70,8 @@ function ClusterView({ base, view, views, choices, choose }) {
   /** @type {Answer<Overview>} */
   const answer = useRequest(`${base}page/overview?${query}`, { intervalMs: POLL_MS });
   const { value: overview, at, error } = answer;
-  const flags = view?.flags ?? "";
+  // A daemon does not know the name of its context. Most users name it after the cluster.
+  const flags = view?.flags ?? (overview === undefined ? "" : `--context ${overview.self.cluster}`);
   const name = overview?.self.cluster ?? view?.context;
   const headline =
     overview === undefined || error !== undefined ? withoutAnswer(answer, name) : overview.headline;
@@ -81,7 +82,7 @@ function ClusterView({ base, view, views, choices, choose }) {
   return h(
     "main",
     { class: error === undefined ? "" : "stale" },
-    h(Banner, { headline, flags, source }),
+    h(Banner, { headline, flags, source, conclusion: error === undefined ? view?.conclusion : undefined }),
     overview && h(Problems, { problems: overview.problems, flags }),
     isMatrixWide && connections,
     overview &&
@@ -112,8 +113,8 @@ function withoutAnswer({ error, at }, cluster) {
   return { level: "unknown", title: `No answer from ${daemon}`, sentences: [`${error}.`, ...stale] };
 }
 
-/** @param {{ headline: Headline, flags: string, source?: string | undefined }} props */
-function Banner({ headline: { level, title, sentences }, flags, source }) {
+/** @param {{ headline: Headline, flags: string, source?: string | undefined, conclusion?: string | undefined }} props */
+function Banner({ headline: { level, title, cause, sentences }, flags, source, conclusion }) {
   useEffect(() => {
     document.title = `${title} · Causeway`;
   }, [title]);
@@ -128,7 +129,7 @@ function Banner({ headline: { level, title, sentences }, flags, source }) {
         "div",
         { role: "status" },
         h("h1", null, title),
-        sentences.map((sentence) => h("p", null, sentence)),
+        [cause, conclusion, ...sentences].map((sentence) => sentence && h("p", null, sentence)),
       ),
       level === "unknown" ? h(Command, { command: "kubectl causeway check", flags }) : note(source),
     ),

@@ -29,7 +29,10 @@ export function Problems({ problems, flags }) {
  * @param {ProblemGroup} group
  * @param {string} flags
  */
-function problemRow({ code, severity, title, count, examples, command, runbook }, flags) {
+function problemRow(group, flags) {
+  const { code, severity, title, examples, advice, command, runbook, consequences = [] } = group;
+  const hasAddresses = examples.some(({ message, brief = message }) => brief !== message);
+  const results = consequences.map((each) => `${each.title} (${numberText(each.count)})`).join(", ");
   return h(
     "article",
     { key: code },
@@ -37,24 +40,47 @@ function problemRow({ code, severity, title, count, examples, command, runbook }
     h(
       "div",
       null,
-      Array.from(
-        Map.groupBy(examples, ({ message }) => message),
-        ([message, same]) =>
-          h(
-            "p",
-            null,
-            h("strong", null, same.map(({ object }) => object).join(", ")),
-            " ",
-            shortenTimes(message),
-          ),
-      ),
-      count > examples.length && note(`and ${numberText(count - examples.length)} more`),
-      h(
-        "footer",
-        null,
-        h(Command, { command, flags }),
-        h("a", { href: `docs/${runbook}`, target: "_blank" }, "Runbook"),
-      ),
+      messages(group, ({ message, brief }) => brief ?? message),
+      advice && severity !== "info" && h("p", null, `Next, ${advice}:`),
+      h("footer", null, h(Command, { command, flags }), runbookLink(runbook, "Runbook")),
+      (hasAddresses || results !== "") &&
+        h(
+          "details",
+          null,
+          h("summary", null, results === "" ? "Addresses" : `As a result: ${results}`),
+          hasAddresses && messages(group, ({ message }) => message),
+          consequences.map((each) => [
+            h("h3", null, badge(each.severity, each.title), " ", runbookLink(each.runbook, each.code)),
+            messages(each, ({ message }) => message),
+          ]),
+        ),
     ),
   );
+}
+
+/**
+ * @param {ProblemGroup} group
+ * @param {(example: ProblemGroup["examples"][number]) => string} textOf
+ */
+function messages({ count, examples }, textOf) {
+  return [
+    Array.from(Map.groupBy(examples, textOf), ([message, same]) =>
+      h(
+        "p",
+        null,
+        h("strong", null, same.map(({ object }) => object).join(", ")),
+        " ",
+        shortenTimes(message),
+      ),
+    ),
+    count > examples.length && note(`and ${numberText(count - examples.length)} more`),
+  ];
+}
+
+/**
+ * @param {string} runbook
+ * @param {string} text
+ */
+function runbookLink(runbook, text) {
+  return h("a", { href: `docs/${runbook}`, target: "_blank" }, text);
 }

@@ -44,6 +44,7 @@ export function Services({ overview, choices: { search, offset }, choose }) {
             ? "No cluster exports a service yet. Apply a ServiceExport."
             : "No service matches.",
         ),
+    rows.length > 0 && h("footer", null, note("Shares are calculated from the endpoints, not measured.")),
     (matchCount > PAGE_SIZE || offset > 0) && pager(offset, matchCount, choose),
   );
 }

@@ -1,0 +1,49 @@
+import { objectsText } from "../status/incident-text.ts";
+import type { View } from "./views.ts";
+
+type Witness = Pick<View, "context" | "cluster" | "peers">;
+
+/**
+ * Explains from the views of all clusters why one of them does not reach some peers. A single daemon cannot tell whether it is
+ * cut off, or the others have failed.
+ * @returns undefined if it reaches all peers, or the other views add nothing
+ */
+export function concludeFor(own: Witness, views: readonly Witness[]): string | undefined {
+  const silent = own.peers.flatMap(({ cluster, verdict }) =>
+    verdict === "unreachable" || verdict === "suspect" ? cluster : [],
+  );
+  if (own.cluster === undefined || silent.length === 0) return undefined;
+  const others = views.filter((view) => view !== own && view.cluster !== undefined);
+  const witnessesOf = (target: string) =>
+    others.filter((view) => reaches(view, target)).map(({ cluster }) => cluster!);
+  const connected = others.flatMap(({ cluster }) => (witnessesOf(cluster!).length > 0 ? cluster! : []));
+  if (connected.length > 1 && witnessesOf(own.cluster).length === 0)
+    return `${own.cluster} is cut off: ${namesText(connected)} reach each other, but not ${own.cluster}.`;
+  const byFinding = Map.groupBy(silent, (peer) => {
+    if (witnessesOf(peer).length > 0) return "split";
+    if (others.some(({ cluster }) => cluster === peer)) return "running";
+    return views.some(({ cluster, context }) => cluster === undefined && context === peer)
+      ? "down"
+      : "unseen";
+  });
+  const sentences = [...byFinding].flatMap(([finding, peers]) => {
+    const [names, is] = [namesText(peers), peers.length === 1 ? "is" : "are"];
+    if (finding === "split")
+      return `The network between ${own.cluster} and ${names} has failed: other clusters still reach ${names}.`;
+    if (finding === "running") return `${names} ${is} running, but cut off from the other clusters.`;
+    if (finding === "down")
+      return `${names} ${is} down: no daemon there answers the other clusters or this page.`;
+    return others.length === 0 ? [] : `${names} ${is} down or cut off: no other cluster has contact either.`;
+  });
+  return sentences.join(" ") || undefined;
+}
+
+function reaches({ peers }: Witness, target: string): boolean {
+  return peers.some(
+    ({ cluster, verdict }) => cluster === target && (verdict === "connected" || verdict === "relayed"),
+  );
+}
+
+function namesText(names: readonly string[]): string {
+  return objectsText(names.map((object) => ({ object })));
+}

@@ -1,0 +1,123 @@
+/** Folds problems under their causes. One failure, such as a dead cluster, has several codes, and needs one repair. */
+import { bySeverity, type ProblemCode, type Severity } from "../../model/problems.ts";
+import { serviceOfObject } from "../../resolve/report/attachment-report.ts";
+import type { Problem } from "./problems.ts";
+
+/**
+ * A cause explains a consequence:
+ * - `always`: whatever their objects are;
+ * - `sameSubject`: if both are about the same cluster or service, or the consequence names that cluster in `clusters`.
+ */
+interface Rule {
+  readonly causes: readonly ProblemCode[];
+  readonly consequences: readonly ProblemCode[];
+  readonly scope: "always" | "sameSubject";
+}
+
+const SILENCE = ["PeerSilent", "PeerNotConnected"] as const;
+const PATHS = ["PathBroken", "UnusedPathBroken", "PathNotVerified"] as const;
+const HANDSHAKES = ["HandshakeFailed", "HandshakeOvertaken", "HandshakeTimeout", "NoStream"] as const;
+const LOST_SERVICES = ["NothingReady", "NoReachableEndpoint", "LastResort"] as const;
+const REFUSED_PEERS = [
+  "BadCertificate",
+  "CertificateExpired",
+  "CertificateNotYetValid",
+  "CertificateTooOld",
+  "RefusedByPeer",
+  "Revoked",
+  "ShutOut",
+  "UntrustedAuthority",
+  "WrongClusterset",
+] as const;
+
+/** The first rule that finds a cause applies. No chain of rules leads back to its start. */
+const RULES: readonly Rule[] = [
+  { causes: REFUSED_PEERS, consequences: SILENCE, scope: "sameSubject" },
+  { causes: SILENCE, consequences: [...PATHS, ...LOST_SERVICES], scope: "sameSubject" },
+  { causes: SILENCE, consequences: ["Isolated", ...HANDSHAKES], scope: "always" },
+  {
+    causes: ["PodRangesOverlap", "AddressNotGranted"],
+    consequences: [...PATHS, ...LOST_SERVICES],
+    scope: "sameSubject",
+  },
+  { causes: [...PATHS, "NodeDown"], consequences: LOST_SERVICES, scope: "sameSubject" },
+  { causes: ["Revoked", "NamespaceNotGranted"], consequences: ["ImportWithdrawn"], scope: "sameSubject" },
+  {
+    causes: [...LOST_SERVICES, "ImportWithdrawn"],
+    consequences: ["AttachedServiceDown", "OutsideNoAddress", "NotAttached"],
+    scope: "sameSubject",
+  },
+  {
+    causes: ["ApiUnavailable"],
+    consequences: [
+      "DnsNotSynced",
+      "NoSequencer",
+      "NotNumbered",
+      "WatchUnreliable",
+      "EndpointsMissing",
+      "Pending",
+    ],
+    scope: "always",
+  },
+  {
+    causes: ["ImportRefused"],
+    consequences: ["WrongEndpoints", "EndpointsMissing", "ObjectDeleted"],
+    scope: "sameSubject",
+  },
+  {
+    causes: ["DnsSelfCheckFailed", "DnsNotSynced", "Starting"],
+    consequences: ["ClusterDnsNotForwarding", "ClusterDnsNotVerified"],
+    scope: "always",
+  },
+];
+
+/** The problems of one code that have no known cause, and the problems that follow from them. */
+export interface Incident {
+  readonly code: Problem["code"];
+  /** The worst of all its problems. */
+  readonly severity: Severity;
+  readonly causes: readonly Problem[];
+  /** The worst first. */
+  readonly consequences: readonly Problem[];
+}
+
+/**
+ * @param self this cluster
+ * @returns each problem exactly once; the incident with the largest effect on clients first
+ */
+export function foldProblems(problems: readonly Problem[], self: string): readonly Incident[] {
+  const rootOf = findRoots(problems, self);
+  return Array.from(
+    Map.groupBy(problems.toSorted(bySeverity), (problem) => rootOf(problem).code),
+    ([code, all]): Incident => ({
+      code,
+      severity: all[0]!.severity,
+      causes: all.filter((problem) => problem.code === code),
+      consequences: all.filter((problem) => problem.code !== code),
+    }),
+  );
+}
+
+/** @returns a function that finds the first cause of a problem, which may be the problem itself */
+function findRoots(problems: readonly Problem[], self: string): (problem: Problem) => Problem {
+  const subjectOf = ({ code, object }: Problem) =>
+    code === "NodeDown" ? self : (serviceOfObject(object) ?? object);
+  const byCode = Map.groupBy(problems, ({ code }): string => code);
+  const bySubject = new Map(problems.map((problem) => [`${problem.code} ${subjectOf(problem)}`, problem]));
+  const causesOf = (problem: Problem): readonly Problem[] =>
+    RULES.filter(({ consequences }) => consequences.some((code) => code === problem.code)).flatMap(
+      ({ causes, scope }) =>
+        causes.flatMap((code) =>
+          scope === "always"
+            ? (byCode.get(code)?.[0] ?? [])
+            : [subjectOf(problem), ...(problem.clusters ?? [])].flatMap(
+                (each) => bySubject.get(`${code} ${each}`) ?? [],
+              ),
+        ),
+    );
+  const rootOf = (problem: Problem): Problem => {
+    const [cause] = causesOf(problem);
+    return cause === undefined ? problem : rootOf(cause);
+  };
+  return rootOf;
+}

@@ -1,0 +1,95 @@
+/** The words with which `status` and the page begin: the effect on clients, the cause, and the next step. */
+import { byText } from "../../model/names.ts";
+import { type Effect, kindOf, type ProblemCode, SEVERITIES } from "../../model/problems.ts";
+import { serviceOfObject } from "../../resolve/report/attachment-report.ts";
+import type { Incident } from "./causes.ts";
+import type { Problem } from "./problems.ts";
+
+const MAX_NAMED = 3;
+
+/** The most specific first: a reader wants to know which services fail. */
+const EFFECTS: Readonly<Record<Effect, (cluster: string, objects: string) => string>> = {
+  unreachable: (cluster, objects) => `Clients in ${cluster} cannot reach ${objects}`,
+  mayFail: (cluster, objects) => `Requests from ${cluster} to ${objects} may fail`,
+  podsUnreachable: (cluster, objects) => `Connections from ${cluster} to pods in ${objects} fail`,
+  namesMayFail: (cluster) => `DNS queries for imported services may fail in ${cluster}`,
+  withdrawn: (cluster) => `Other clusters lose the services of ${cluster}`,
+  outdatedHere: (cluster) => `Clients in ${cluster} keep their last endpoints, which may be outdated`,
+  outdatedElsewhere: (cluster) => `Other clusters may use outdated endpoints of ${cluster}`,
+  late: (cluster) => `Changes in ${cluster} may take effect late`,
+};
+
+/** Describes what clients notice, the worst first. A critical problem without such an effect is described by its title. */
+export function listEffects({ causes, consequences }: Incident, cluster: string): readonly string[] {
+  const rankOf = ({ severity, code }: Problem) => {
+    const order = Object.keys(EFFECTS);
+    return SEVERITIES.indexOf(severity) * (order.length + 1) + order.indexOf(kindOf(code).effect ?? "late");
+  };
+  const relevant = [...causes, ...consequences].filter(
+    ({ severity, code }) => severity === "critical" || kindOf(code).effect,
+  );
+  const groups = Map.groupBy(
+    relevant.sort((a, b) => rankOf(a) - rankOf(b)),
+    ({ code }) => kindOf(code).effect ?? code,
+  );
+  return Array.from(groups.values(), (same) => {
+    const { effect, title } = kindOf(same[0]!.code);
+    return effect === undefined
+      ? `${title}: ${objectsText(same)}`
+      : EFFECTS[effect](cluster, objectsText(same));
+  });
+}
+
+/** For example `east, north, south and 2 more`. */
+export function objectsText(problems: readonly Pick<Problem, "object">[]): string {
+  const names = [...new Set(problems.map(({ object }) => object))].sort(byText);
+  const more = names.length > MAX_NAMED ? [`${(names.length - MAX_NAMED).toLocaleString("en")} more`] : [];
+  return new Intl.ListFormat("en-GB").format([...names.slice(0, MAX_NAMED), ...more]);
+}
+
+/** The messages of these problems list the addresses that were tried. */
+const WITH_ADDRESSES = /^(PeerSilent|(Unused)?Path\w+)$/;
+const ADDRESS = /\d+\.\d+\.\d+\.\d+|\[[\da-f:]+\]|[a-z]\w*:\d{2,5}\b/;
+
+/** Leaves out the later sentences of a message that name addresses. */
+export function briefMessage({ code, message }: Pick<Problem, "code" | "message">): string {
+  if (!WITH_ADDRESSES.test(code)) return message;
+  return message
+    .split(/\. (?=[A-Z])/)
+    .filter((sentence, at) => at === 0 || !ADDRESS.test(sentence))
+    .join(". ");
+}
+
+export interface NextStep {
+  readonly advice: string;
+  /** The arguments of `causeway`. They contain no text that a shell would interpret. */
+  readonly words: readonly string[];
+}
+
+const FIX_DNS: NextStep = { advice: "restore the forwarding", words: ["check", "--fix", "dns"] };
+const CHECK_PATH = "check the routes and firewalls between the pods of both clusters";
+const CHECK_GRANTS = "check the grants in the ClusterSetMember of that cluster";
+
+const ADVICE: Partial<Record<string, string>> = {
+  PeerSilent:
+    "find out whether that cluster and its daemon are running, and whether the network reaches them",
+  PathBroken: CHECK_PATH,
+  UnusedPathBroken: CHECK_PATH,
+  PodRangesOverlap: "give the clusters different pod ranges, or different networks",
+  AddressNotGranted: CHECK_GRANTS,
+  NamespaceNotGranted: CHECK_GRANTS,
+  Revoked: "end the revocation in the ClusterSetMember of that cluster, unless it is intended",
+  NothingReady: "find out why no pod can be used",
+  ImportWithdrawn: "export the service again, or move its clients",
+  ImportRefused: "remove the cause of the refusal",
+  WrongEndpoints: "stop the controller or webhook that changes these objects",
+  ApiUnavailable: "repair the API server, and do not restart the daemon",
+} satisfies Partial<Record<ProblemCode, string>>;
+
+export function nextStepOf({ code, object }: Pick<Problem, "code" | "object">): NextStep {
+  if (code === "ClusterDnsNotForwarding") return FIX_DNS;
+  const service = serviceOfObject(object);
+  return service === undefined
+    ? { advice: ADVICE[code] ?? "see how to repair it", words: ["check"] }
+    : { advice: ADVICE[code] ?? "see the state of the service", words: ["explain", service] };
+}

@@ -1,0 +1,43 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { concludeFor } from "../../../src/http/page/conclusion.ts";
+import { parseClusterId } from "../../../src/model/names.ts";
+
+const CLUSTERS = ["east", "north", "west"].map(parseClusterId);
+
+/** @param reached for each context, the peers that its daemon reaches; undefined if it does not answer */
+function concludeInEast(reached: Readonly<Record<string, string | undefined>>): string | undefined {
+  const views = Object.entries(reached).map(([context, names]) => {
+    if (names === undefined) return { context, peers: [] };
+    const peers = CLUSTERS.filter((cluster) => cluster !== context).map((cluster) => {
+      const verdict = names.includes(cluster) ? "connected" : "unreachable";
+      return { cluster, verdict, rttMs: undefined, path: undefined } as const;
+    });
+    return { context, cluster: context, peers };
+  });
+  return concludeFor(views[0]!, views);
+}
+
+test("concludeFor tells a cluster that is cut off from the failure of the others", () => {
+  assert.match(
+    concludeInEast({ east: "", north: "west", west: "north" })!,
+    /^east is cut off: north and west reach each other/,
+  );
+  assert.match(concludeInEast({ east: "", north: undefined, west: undefined })!, /^north and west are down:/);
+});
+
+test("concludeFor tells a peer that is down from one that is cut off", () => {
+  const others = { east: "north", north: "east" };
+  assert.match(concludeInEast({ ...others, west: undefined })!, /^west is down:/);
+  assert.match(concludeInEast({ ...others, west: "" })!, /^west is running, but cut off/);
+  assert.match(concludeInEast(others)!, /^west is down or cut off/);
+  assert.match(
+    concludeInEast({ ...others, north: "east west" })!,
+    /^The network between east and west has failed/,
+  );
+});
+
+test("concludeFor has no conclusion without a failure, or from one view", () => {
+  assert.equal(concludeInEast({ east: "north west", west: undefined }), undefined);
+  assert.equal(concludeInEast({ east: "" }), undefined);
+});
