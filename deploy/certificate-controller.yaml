@@ -82,7 +82,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: certificate
-          image: REGISTRY/causeway:0.2.0
+          image: REGISTRY/causeway:0.3.0
           args: ["certificate", "--config", "/etc/causeway/daemon.yaml"]
           resources:
             requests:

@@ -92,7 +92,7 @@ spec:
                     app.kubernetes.io/name: causeway
       containers:
         - name: causeway
-          image: REGISTRY/causeway:0.2.0
+          image: REGISTRY/causeway:0.3.0
           args: ["--config", "/etc/causeway/daemon.yaml"]
           ports:
             - name: dns

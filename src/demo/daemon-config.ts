@@ -22,6 +22,8 @@ export interface ExtraSettings {
     readonly backend?: "auto" | "dgram" | "ffi";
     readonly forwardingCheck?: { readonly servers: readonly string[] };
   };
+  /** The settings `checks` of each cluster. Outside a pod, the checks connect only to loopback addresses. */
+  readonly checks?: object;
   /** The settings `outside` of each cluster. */
   readonly outside?: object;
   readonly log?: { readonly level?: string };
@@ -74,6 +76,7 @@ export function daemonConfig(
     http: { listen: at(ports.http) },
     status: { listen: at(ports.http) },
     lameduckSeconds: 0,
+    ...(extra.checks && { checks: extra.checks }),
     ...(extra.outside && { outside: extra.outside }),
     ...(extra.xdsPortOf && { xds: { listen: at(extra.xdsPortOf(ports)) } }),
     ...(extra.log && { log: extra.log }),

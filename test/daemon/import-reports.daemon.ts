@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { describe, test } from "node:test";
 import type { RunningCluster } from "../../src/demo/demo.ts";
 import { NAMESPACES, SERVICES } from "../../src/embedded-kubernetes/api/kinds/resources.ts";
-import { RELEASES } from "../released/released.ts";
+import { EARLY_RELEASES } from "../released/released.ts";
 import { extractRelease, whyNoRelease } from "../released/source.ts";
 import { eventually } from "../support/eventually.ts";
 import { exportService, openDemoClusters, status, verdictOf } from "./demo-clusters.ts";
@@ -61,7 +61,7 @@ describe("import reports", { concurrency: true }, () => {
     );
   });
 
-  for (const commit of RELEASES)
+  for (const commit of EARLY_RELEASES)
     test(`version ${commit} relays import reports, and counts as not reported`, {
       skip: whyNoRelease(),
     }, async () => {

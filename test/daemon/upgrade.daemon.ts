@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
-import { isIPv4 } from "node:net";
+import { type AddressInfo, createServer, isIPv4 } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
@@ -10,6 +11,7 @@ import { DEPLOYMENTS } from "../../src/embedded-kubernetes/api/kinds/resources.t
 import type { KubeObject, ResourceName } from "../../src/embedded-kubernetes/api/objects.ts";
 import {
   DOCUMENT_PATHS,
+  EARLY_RELEASES,
   RELEASES,
   releasedInterface,
   releasedObjects,
@@ -24,6 +26,7 @@ import {
   exportService,
   openDemoClusters,
   ready,
+  status,
   verdictOf,
 } from "./demo-clusters.ts";
 import { IMPORTS, MEMBERS, type ServiceImport, SLICES } from "./kinds.ts";
@@ -32,6 +35,7 @@ interface Service extends KubeObject {
   readonly spec: { readonly clusterIPs?: readonly string[] };
 }
 const SERVICES: ResourceName<Service> = "services";
+const POLICIES = "failoverpolicies.causeway.dev";
 const CLUSTERS = ["east", "west", "north"];
 const DERIVED = { labelSelector: "causeway.dev/managed-by=causeway" };
 const CART = { namespace: "shop", name: "cart" };
@@ -70,12 +74,24 @@ async function allConnected(clusters: DemoClusters): Promise<void> {
         );
 }
 
+/** Settings with which the path check finds the daemons of all peers closed. */
+async function checksOfClosedPort(): Promise<object> {
+  await using server = createServer().listen(0, DEMO_HOST);
+  await once(server, "listening");
+  const { port } = server.address() as AddressInfo;
+  return { listen: `${DEMO_HOST}:0`, advertise: [`${DEMO_HOST}:${port}`] };
+}
+
 for (const release of RELEASES)
   describe(`objects that ${release} stored`, () => {
+    const isEarly = EARLY_RELEASES.includes(release);
     let clusters: DemoClusters;
 
     before(async () => {
-      clusters = await openDemoClusters([], {}, { stateOf: (cluster) => releasedState(release, cluster) });
+      const settings = isEarly ? {} : { checks: await checksOfClosedPort() };
+      clusters = await openDemoClusters([], settings, {
+        stateOf: (cluster) => releasedState(release, cluster),
+      });
       await allConnected(clusters);
     });
     after(() => clusters[Symbol.asyncDispose]());
@@ -116,7 +132,7 @@ for (const release of RELEASES)
 
     test("keep the specs that an administrator wrote", () => {
       for (const id of CLUSTERS)
-        for (const resource of [MEMBERS, "failoverpolicies.causeway.dev"] as const) {
+        for (const resource of [MEMBERS, POLICIES] as const) {
           const specs = (objects: readonly KubeObject[]) =>
             new Map(objects.map((each) => [each.metadata.name, "spec" in each ? each.spec : undefined]));
           const today = clusters.of(id).api.storage.list(resource);
@@ -153,6 +169,33 @@ for (const release of RELEASES)
         }
         return true;
       });
+    });
+
+    if (isEarly) return;
+
+    test("show that a path has worked before, so that its failure is reported as such", async () => {
+      await eventually(async () => {
+        const { peers } = await status(clusters.of("east"));
+        const states = Object.fromEntries(peers.map(({ cluster, path }) => [cluster, path?.state]));
+        assert.deepEqual(states, { north: "broken", west: "notVerified" });
+      });
+    });
+
+    test("keep the slices of an attached Service, which follow the import again", async () => {
+      const [east, west] = [clusters.of("east"), clusters.of("west")];
+      const labelSelector = "causeway.dev/attached-cluster=west";
+      const uids = (slices: readonly KubeObject[]) =>
+        slices
+          .flatMap(({ metadata }) => (metadata.labels?.["causeway.dev/attached-cluster"] ? metadata.uid : []))
+          .sort();
+      const stored = uids(releasedObjects(release, "east", SLICES));
+      assert.deepEqual([stored.length, endpointsIn(east, labelSelector).length], [2, 2]);
+      west.api.storage.patch(DEPLOYMENTS, CART, { spec: { replicas: 3 } });
+      await eventually(
+        "cart has the three pods of west",
+        () => endpointsIn(east, labelSelector).length === 3,
+      );
+      assert.deepEqual(uids(east.api.storage.list(SLICES)), stored);
     });
   });
 
@@ -233,7 +276,7 @@ for (const release of RELEASES)
         );
     });
 
-    test("neither export nor change the slices of an attached Service, which a newer one updates again", async () => {
+    test("do not export the slices of an attached Service, which a newer one updates again", async () => {
       const [east, west, north] = [clusters.of("east"), clusters.of("west"), clusters.of("north")];
       const runInEast = async (wantsRelease: boolean) => {
         if (isReleased("east") === wantsRelease) return;
@@ -261,7 +304,8 @@ for (const release of RELEASES)
         const own = endpointsIn(east, "kubernetes.io/service-name=cart,!causeway.dev/attached-cluster");
         return own.length === 3 && imported(north, "east").join() === own.join();
       });
-      assert.deepEqual(attached(), reserve);
+      if (EARLY_RELEASES.includes(release)) assert.deepEqual(attached(), reserve);
+      else await eventually("the released daemon updates the slices", () => attached().length === 3);
 
       await runInEast(false);
       await eventually("cart has the three pods of west in reserve", () => attached().length === 3);

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import * as interning from "../../src/wire/interner.ts";
 import * as records from "../../src/wire/services/endpoints-record.ts";
 import { CART, HTTP, makeEndpoint } from "../resolve/builders.ts";
-import { RELEASES } from "./released.ts";
+import { EARLY_RELEASES, RELEASES } from "./released.ts";
 import { extractRelease, whyNoRelease } from "./source.ts";
 
 /** The last two endpoints share an address. */
@@ -23,7 +23,8 @@ test("decodeEndpoints reads which endpoints are on down nodes", () => {
 });
 
 for (const release of RELEASES) {
-  test(`version ${release} reads endpoints on down nodes as ready ones`, {
+  const isEarly = EARLY_RELEASES.includes(release);
+  test(`version ${release} reads endpoints on down nodes as ${isEarly ? "ready" : "marked"} ones`, {
     skip: whyNoRelease(),
   }, async () => {
     using folder = mkdtempDisposableSync(join(tmpdir(), "causeway-released-"));
@@ -33,7 +34,7 @@ for (const release of RELEASES) {
     )) as typeof records;
     const { Interner } = (await import(`${folder.path}/src/wire/interner.ts`)) as typeof interning;
     const decoded = decodeEndpoints(marked!, CART, new Interner());
-    assert.deepEqual(decoded, decodeEndpoints(plain!, CART, new Interner()));
+    assert.deepEqual(decoded, isEarly ? decodeEndpoints(plain!, CART, new Interner()) : MARKED);
     assert.ok(decoded.length >= 2 && decoded.every(({ ready }) => ready));
   });
 }

@@ -56,4 +56,21 @@ END
 kubectl --context north patch csm west --type merge -p '{"spec":{"drain":{"reason":"upgrade"}}}'
 kubectl --context north patch csm east --type merge -p '{"spec":{"weight":50,"grants":{"namespaces":["shop"]}}}'
 kubectl --context east patch csm west --type merge -p '{"spec":{"pinned":true}}'
+
+# An attached Service, and a policy with one tier. The API server adds the default of panicPercent.
+kubectl --context east -n shop annotate service cart causeway.dev/attach=cart
+kubectl --context north -n shop patch failoverpolicy cart --type merge -p '{"spec":{"tiers":[{"type":"Clusters","clusters":["east","west"]}]}}'
+
+# Results of the path check, which connects only to loopback addresses in the demo. At the end, north advertises a closed port.
+restart_with_checks() {
+  sed -i '/^checks:/d' ".causeway/$1/daemon.yaml"
+  echo "checks: {listen: '127.0.0.1:$2', advertise: ['127.0.0.1:$3']}" >> ".causeway/$1/daemon.yaml"
+  kill "$(grep 'daemon starting' ".causeway/$1/daemon.log" | tail -n 1 | sed -E 's/.*"pid":([0-9]+).*/\1/')"
+  sleep 20
+}
+restart_with_checks east 9301 9301
+restart_with_checks west 9302 9302
+restart_with_checks north 9303 9303
+sleep 40
+restart_with_checks north 9303 9304
 sleep 40 # Numbers in the members' status are written every 30 s.

@@ -4,8 +4,11 @@ import type { KubeObject } from "../../src/embedded-kubernetes/api/objects.ts";
 import type { StoredState } from "../../src/embedded-kubernetes/api/stored-state.ts";
 
 /** The released commits, oldest first. Each has a folder here with its public interface and stored data: see `test/README.md`. */
-export const RELEASES = ["7b06c0b", "6881e6db"] as const;
+export const RELEASES = ["7b06c0b", "6881e6db", "fda27c6c"] as const;
 export type Release = (typeof RELEASES)[number];
+
+/** The releases that report version 0.1.0. They have no attached Services, import reports or checks of paths and nodes. */
+export const EARLY_RELEASES: readonly Release[] = RELEASES.slice(0, 2);
 
 export const DOCUMENT_PATHS = {
   status: "/status",

@@ -55,7 +55,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: joiner
-          image: REGISTRY/causeway:0.2.0
+          image: REGISTRY/causeway:0.3.0
           args: ["joiner", "--selector", "causeway.dev/clusterset=default"]
           resources:
             requests:

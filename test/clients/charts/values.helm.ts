@@ -4,6 +4,7 @@ import { cpSync, mkdtempDisposableSync, readFileSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { test } from "node:test";
 import { parse } from "yaml";
+import { RELEASES } from "../../released/released.ts";
 import type { Manifest } from "../../support/manifests.ts";
 import { useKubectl } from "../cluster.ts";
 import { fieldOf, findHelm, idOf, objectOf, render } from "./helm.ts";
@@ -182,10 +183,13 @@ test("config accepts all spellings that the daemon accepts", async () => {
   assert.partialDeepStrictEqual(parse(data["daemon.yaml"]), config);
 });
 
-test("the chart accepts the default values of the second release, and all of its optional ones", async () => {
-  for (const file of ["deploy/charts/causeway/values.yaml", "test/clients/charts/all-values.yaml"]) {
-    const values: unknown = parse(execFileSync("git", ["show", `6881e6db:${file}`], { encoding: "utf8" }));
-    const ids = (await render(helm, values)).map(idOf);
-    assert(ids.includes("Deployment/causeway") && ids.includes("Job/causeway-uninstall"), file);
-  }
-});
+for (const release of RELEASES.slice(1))
+  test(`the chart accepts the default values of ${release}, and all of its optional ones`, async () => {
+    for (const file of ["deploy/charts/causeway/values.yaml", "test/clients/charts/all-values.yaml"]) {
+      const values: unknown = parse(
+        execFileSync("git", ["show", `${release}:${file}`], { encoding: "utf8" }),
+      );
+      const ids = (await render(helm, values)).map(idOf);
+      assert(ids.includes("Deployment/causeway") && ids.includes("Job/causeway-uninstall"), file);
+    }
+  });

@@ -13,7 +13,8 @@ import { expectReleasedPods, openShellWithRelease, releaseCommands } from "./loc
 import { expectPropagation, listAddresses, recordAnswers, recordRequests } from "./upgrade-checks.ts";
 import { exportAndReachOrders, ORDERS, startShop, WAIT } from "./user.ts";
 
-const PREVIOUS = RELEASES[1];
+const PREVIOUS = RELEASES[2];
+const PREVIOUS_IMAGE = "causeway:0.2.0";
 
 const clusters = openClusters().clusters.slice(0, 2);
 const [east, west] = [clusters[0]!, clusters[1]!];
@@ -35,9 +36,9 @@ function buildPrevious(): Promise<string> {
 async function installPrevious(): Promise<void> {
   const folder = await buildPrevious();
   const dockerfile = readFileSync(`${folder}/source/deploy/Dockerfile`, "utf8");
-  addImage(readFacts().images, "causeway:0.1.0", { ...configOf(dockerfile), Layers: [`${folder}/image`] });
+  addImage(readFacts().images, PREVIOUS_IMAGE, { ...configOf(dockerfile), Layers: [`${folder}/image`] });
   await shell.run(`cd ${folder}/source
-    src/cli/causeway install --context east --image ${REGISTRY}/causeway:0.1.0
+    src/cli/causeway install --context east --image ${REGISTRY}/${PREVIOUS_IMAGE}
     helm --kube-context west -n causeway-system upgrade --install causeway-crds deploy/charts/causeway-crds --create-namespace --wait
     helm --kube-context west -n causeway-system upgrade --install causeway deploy/charts/causeway --wait \\
       --set clusterId=west --set image.repository=${REGISTRY}/causeway

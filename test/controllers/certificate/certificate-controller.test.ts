@@ -18,6 +18,7 @@ import { parseClusterId } from "../../../src/model/names.ts";
 import { fingerprints } from "../../../src/setup/ca-fingerprints.ts";
 import { NAMESPACE } from "../../../src/setup/deploy-files.ts";
 import { readSecret, startEmptyApi } from "../../cli/install/empty-api.ts";
+import { RELEASES } from "../../released/released.ts";
 import { extractRelease, whyNoRelease } from "../../released/source.ts";
 import { silentLog } from "../../support/silent-log.ts";
 import { until } from "../../support/until.ts";
@@ -157,27 +158,28 @@ test("CertificateController.run repeats a refused write", async (t) => {
   assert.equal((await read()).authorities.length, 1);
 });
 
-test("CertificateController keeps the Secrets of 6881e6db, and finishes a rotation that it began", {
-  skip: whyNoRelease(),
-}, async (t) => {
-  const { api, folder, options, read, reconcile } = await setUp(t);
-  extractRelease(folder, "6881e6db");
-  const released = (await import(`${folder}/src/cli/install/certificate-controller.ts`)) as {
-    readonly CertificateController: typeof CertificateController;
-  };
-  const old = new released.CertificateController({
-    ...options,
-    clusterset: "default",
-    cluster: parseClusterId("east"),
+for (const release of RELEASES.slice(1))
+  test(`CertificateController keeps the Secrets of ${release}, and finishes a rotation that it began`, {
+    skip: whyNoRelease(),
+  }, async (t) => {
+    const { api, folder, options, read, reconcile } = await setUp(t);
+    extractRelease(folder, release);
+    const released = (await import(`${folder}/src/cli/install/certificate-controller.ts`)) as {
+      readonly CertificateController: typeof CertificateController;
+    };
+    const old = new released.CertificateController({
+      ...options,
+      clusterset: "default",
+      cluster: parseClusterId("east"),
+    });
+    await old.reconcile();
+    await api.patch(secretPath(CA_SECRET, NAMESPACE), {
+      metadata: { annotations: { [ANNOTATIONS.request]: "rotate" } },
+    });
+    await old.reconcile();
+    const stored = await read();
+    const save = t.mock.method(api, "save");
+    assert.deepEqual(await reconcile(), stored);
+    assert.equal(save.mock.callCount(), 0);
+    assert.deepEqual((await reconcile("finish")).authorities, stored.authorities.toReversed());
   });
-  await old.reconcile();
-  await api.patch(secretPath(CA_SECRET, NAMESPACE), {
-    metadata: { annotations: { [ANNOTATIONS.request]: "rotate" } },
-  });
-  await old.reconcile();
-  const stored = await read();
-  const save = t.mock.method(api, "save");
-  assert.deepEqual(await reconcile(), stored);
-  assert.equal(save.mock.callCount(), 0);
-  assert.deepEqual((await reconcile("finish")).authorities, stored.authorities.toReversed());
-});
