@@ -18,6 +18,11 @@ interface Place {
   readonly endpoint: PlannedEndpoint;
 }
 
+/** An endpoint that leaves a slice, and has not arrived in its new one. */
+interface Unmoved extends Place {
+  readonly wasReady: boolean;
+}
+
 /**
  * Finds the endpoints that move between the EndpointSlices of a Service, to work around a defect of Cilium.
  *
@@ -76,26 +81,33 @@ export class EndpointMoves {
    */
   withUnmovedEndpoints(plan: SlicePlan): SlicePlan {
     if (!this.#losing.has(plan.name)) return plan;
-    const planned = keysOf(plan);
+    const unmoved = this.#listUnmoved(plan);
+    const source = withPortsFor(plan, unmoved);
     const kept = new Map<string, PlannedEndpoint>();
-    for (const [key, wasReady] of this.#written.get(plan.name) ?? []) {
-      if (planned.has(key)) continue;
-      for (const { target, endpoint } of this.#placesOf(key)) {
-        const isReadyThere = this.#written.get(target.name)?.get(key);
-        const hasArrived = endpoint.ready ? isReadyThere === true : isReadyThere !== undefined;
-        const staying = hasArrived ? undefined : asStaying(endpoint, plan, target, wasReady);
-        const { address } = endpoint.endpoint;
-        if (staying !== undefined && (staying.ready || !kept.has(address))) kept.set(address, staying);
-      }
+    for (const { target, endpoint, wasReady } of unmoved) {
+      const staying = asStaying(endpoint, source, target, wasReady);
+      const { address } = endpoint.endpoint;
+      if (staying !== undefined && (staying.ready || !kept.has(address))) kept.set(address, staying);
     }
     if (kept.size === 0) return plan;
     const others = plan.endpoints.filter(({ endpoint }) => !kept.has(endpoint.address));
-    return { ...plan, endpoints: [...others, ...kept.values()] };
+    return { ...source, endpoints: [...others, ...kept.values()] };
   }
 
   written(plan: SlicePlan): void {
     if (this.#moving.size === 0 || !isRead(plan.labels)) return;
     this.#written.set(plan.name, new Map([...keysOf(plan)].map((key) => [key, true])));
+  }
+
+  #listUnmoved(plan: SlicePlan): readonly Unmoved[] {
+    const planned = keysOf(plan);
+    return [...(this.#written.get(plan.name) ?? [])].flatMap(([key, wasReady]) =>
+      (planned.has(key) ? [] : this.#placesOf(key)).flatMap((place) => {
+        const isReadyThere = this.#written.get(place.target.name)?.get(key);
+        const hasArrived = place.endpoint.ready ? isReadyThere === true : isReadyThere !== undefined;
+        return hasArrived ? [] : { ...place, wasReady };
+      }),
+    );
   }
 
   #placesOf(key: number): readonly Place[] {
@@ -107,6 +119,21 @@ export class EndpointMoves {
     );
     return this.#places.get(key) ?? [];
   }
+}
+
+/**
+ * An endpoint that has lost a port cannot stay in a slice with that port. If none of the slice's own endpoints gets traffic, the slice
+ * therefore gives that port up until the endpoint has moved.
+ */
+function withPortsFor(plan: SlicePlan, unmoved: readonly Unmoved[]): SlicePlan {
+  if (plan.endpoints.some(isReached)) return plan;
+  const { originPorts: _originPorts, ...rest } = plan;
+  const narrower = unmoved
+    .toSorted((a, b) => Number(b.endpoint.ready) - Number(a.endpoint.ready))
+    .find(({ target }) => isSameSource(plan, target) && !canList(plan, target));
+  if (narrower === undefined) return plan;
+  const { ports, originPorts } = narrower.target;
+  return { ...rest, ports, ...(originPorts && { originPorts }) };
 }
 
 /**
@@ -145,8 +172,11 @@ function keysOf({ endpoints }: SlicePlan): ReadonlySet<number> {
 function canList(slice: SlicePlan, other: SlicePlan): boolean {
   const keysOfPorts = ({ ports, originPorts = ports }: SlicePlan) =>
     new Set(originPorts.map((port) => portsKey([port])));
-  const isSameSource = slice.cluster === other.cluster && slice.addressType === other.addressType;
-  return isSameSource && keysOfPorts(slice).isSubsetOf(keysOfPorts(other));
+  return isSameSource(slice, other) && keysOfPorts(slice).isSubsetOf(keysOfPorts(other));
+}
+
+function isSameSource(a: SlicePlan, b: SlicePlan): boolean {
+  return a.cluster === b.cluster && a.addressType === b.addressType;
 }
 
 /** The pause must be longer than the 500 ms for which Cilium collects changes (reflectorWaitTime). */

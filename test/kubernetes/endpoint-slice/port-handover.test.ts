@@ -162,6 +162,25 @@ test("writeSlices makes an endpoint ready for no other port while the slice for 
   assert.deepEqual([...backendsIn(world.api, DERIVED.slice("shop/".length), true)], [`${NORTH_IP}:80/TCP`]);
 });
 
+for (const code of [403, 503]) {
+  test(`an endpoint that loses a port keeps the others while its new slice gets ${code}, if no endpoint needs the old slice`, async () => {
+    await using world = await World.begun();
+    const ports = [HTTP, DNS];
+    const unready = makeEndpoint("10.2.0.2", { ports, ready: false, serving: false });
+    world.setExport(makeState(WEST, { ports }, [makeEndpoint(WEST_IP, { ports }), unready]));
+    world.setExport(offering(NORTH, [NORTH_IP], ports));
+    await world.settle();
+    world.api.fault = ({ verb }) => (verb === "create" ? status(code, "Refused", "not now") : undefined);
+    world.setExport(makeState(WEST, { ports }, [makeEndpoint(WEST_IP, { ports: [HTTP] }), unready]));
+    const expected = [[WEST_IP, NORTH_IP], [NORTH_IP]];
+    await world.settle(3_000);
+    assert.deepEqual([reached(world, HTTP.port), reached(world, DNS.port)], expected);
+    world.api.fault = () => undefined;
+    await world.settle(RETRIED_MS);
+    assert.deepEqual([reached(world, HTTP.port), reached(world, DNS.port)], expected);
+  });
+}
+
 test("withKeptPorts uses the endpoints of a demoted cluster only for the port that has no successor yet", async () => {
   await using world = await World.begun();
   const ports = [HTTP, DNS];

@@ -40,6 +40,8 @@ export class RandomChanges {
   readonly #scene: Scene;
   readonly #attached: AttachedServices;
   readonly #random: Random;
+  /** Whether only new slices are refused, as by a quota. Otherwise changes are refused too, as by a webhook. */
+  readonly #hasQuota: boolean;
   /** Ports of each cluster's Services. Default: `PORTS`. */
   readonly #ports = new Map<ClusterId, readonly Port[]>();
   /** Other clusters that export `cart` with both IP families. */
@@ -47,7 +49,8 @@ export class RandomChanges {
   /** Age of the exports of the other clusters. If they are older than those of east, they decide the IP families of the import. */
   readonly #exportedAtMs: number;
 
-  constructor(scene: Scene, attached: AttachedServices, random: Random) {
+  constructor(scene: Scene, attached: AttachedServices, random: Random, hasQuota: boolean) {
+    this.#hasQuota = hasQuota;
     this.#scene = scene;
     this.#attached = attached;
     this.#random = random;
@@ -273,23 +276,27 @@ export class RandomChanges {
     return `the API server is ${this.#scene.isApiDown ? "down" : "up"}`;
   }
 
-  /** Starts or ends a fault: the API server refuses random requests, or a webhook refuses all slices of one cluster. */
+  /** Starts or ends a fault: the API server refuses random requests, or the slices of one cluster. */
   #toggleBusy(): string {
     const { api } = this.#scene.cluster;
     this.#scene.isBusy = !this.#scene.isBusy;
     const refused = this.#random() < 0.5 ? pick(this.#random, CLUSTERS) : undefined;
     this.#scene.refused = this.#scene.isBusy ? refused : undefined;
-    api.fault = ({ resource, body }) => {
+    api.fault = ({ verb, resource, body }) => {
       if (!this.#scene.isBusy) return undefined;
       if (refused !== undefined) {
         const isRefused = resource === SLICES && labelsOf(body)[SOURCE_CLUSTER_LABEL] === refused;
-        return isRefused ? status(403, "Forbidden", "denied by policy") : undefined;
+        return isRefused && (verb === "create" || !this.#hasQuota)
+          ? status(403, "Forbidden", "denied by policy")
+          : undefined;
       }
       if (this.#random() < 0.7) return undefined;
       return status(pick(this.#random, [429, 500, 503]), "Busy", "too much to do");
     };
     if (!this.#scene.isBusy) return "the API server is not busy";
-    return refused === undefined ? "the API server is busy" : `the API server refuses slices of ${refused}`;
+    return refused === undefined
+      ? "the API server is busy"
+      : `the API server refuses ${this.#hasQuota ? "new " : ""}slices of ${refused}`;
   }
 
   /** Stops the daemon, and starts another at once or later. */

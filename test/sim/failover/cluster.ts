@@ -232,6 +232,11 @@ export class FailoverCluster {
     return backendsIn(this.api, text(fields(this.derivedOf(service)?.metadata).name), true);
   }
 
+  /** Like {@link readyBackends}, with those that are terminating and still serve. */
+  backendsInUse(service: ServiceName): ReadonlySet<string> {
+    return backendsIn(this.api, text(fields(this.derivedOf(service)?.metadata).name));
+  }
+
   /** Checks that a consumer that stores slices by name has the same backends as one that selects slices by label. */
   checkSlicesByName(service: ServiceName): void {
     const derived = text(fields(this.derivedOf(service)?.metadata).name);

@@ -16,21 +16,41 @@ export function checkReadsChosen(imported: ImportedService, read: ReadonlySet<st
 
 /**
  * Checks a single write. A change can take several writes, so each one only has to lead towards the chosen addresses.
- * @param before what the data plane read before the write
+ * @param before the ready backends before the write
+ * @param inUse the ready and the terminating backends after the write
  */
 export function checkApproachesChosen(
   imported: ImportedService,
   before: ReadonlySet<string>,
   after: ReadonlySet<string>,
+  inUse: ReadonlySet<string>,
 ): void {
   const added = ofImportedFamilies(imported, addressesOf(after).difference(addressesOf(before)));
   const removed = addressesOf(before).difference(addressesOf(after));
   if (added.size + removed.size === 0) return;
   const chosen = chosenIn(imported);
   assert.deepEqual([...added.difference(chosen)], [], "a write adds no endpoint that is not chosen");
-  // An endpoint that has lost a port cannot stay in its old slice, which would send it traffic for that port.
-  const mustStay = chosen.difference(addressesOf(before.difference(exportedBackends(imported))));
+  const lost = [...before.difference(exportedBackends(imported))];
+  const mustStay = chosen.difference(
+    addressesOf(new Set(lost.filter((each) => isPortNeeded(imported, each, inUse)))),
+  );
   assert.deepEqual([...removed.intersection(mustStay)], [], "a write removes no endpoint that is chosen");
+}
+
+/**
+ * All endpoints of a slice have the same ports. So an endpoint that has lost a port must leave its slice if another endpoint of its
+ * cluster still uses that port, even if its new slice cannot be written.
+ */
+function isPortNeeded({ clusters }: ImportedService, backend: string, inUse: ReadonlySet<string>): boolean {
+  const at = backend.lastIndexOf(":");
+  const [address, port] = [backend.slice(0, at), backend.slice(at)];
+  const endpoints = clusters
+    .map((cluster) => cluster.endpoints.map(({ endpoint }) => endpoint))
+    .find((ofCluster) => ofCluster.some((each) => each.address === address));
+  return (
+    endpoints?.some((each) => each.family === familyOf(address) && inUse.has(`${each.address}${port}`)) ??
+    false
+  );
 }
 
 function addressesOf(backends: ReadonlySet<string>): ReadonlySet<string> {

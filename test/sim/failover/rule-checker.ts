@@ -127,7 +127,12 @@ export class RuleChecker {
       const imported = this.#scene.daemon?.table?.get(CART);
       this.#scene.cluster.checkSlicesByName(CART);
       if (imported !== undefined && this.#hasCurrentPods(imported))
-        checkApproachesChosen(imported, read, this.#scene.cluster.readyBackends(CART));
+        checkApproachesChosen(
+          imported,
+          read,
+          this.#scene.cluster.readyBackends(CART),
+          this.#scene.cluster.backendsInUse(CART),
+        );
       this.#checkCompleted().catch((cause: unknown) => {
         this.#scene.cluster.failure ??= cause;
       });

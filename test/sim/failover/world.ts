@@ -25,7 +25,8 @@ export class FailoverWorld implements AsyncDisposable {
       this.#scene.cluster,
       PORTS.map(({ name }) => name),
     );
-    this.#changes = new RandomChanges(this.#scene, attached, this.#random);
+    const hasQuota = seededRandom(`${seed} slices`)() < 0.35;
+    this.#changes = new RandomChanges(this.#scene, attached, this.#random, hasQuota);
     this.#checker = new RuleChecker(this.#scene, attached);
   }
 
