@@ -11,8 +11,11 @@ export type Priority = "critical" | "urgent" | "default" | "background";
 export const PRIORITIES: readonly Priority[] = ["critical", "urgent", "default", "background"];
 export const URGENT_PRIORITIES: readonly Priority[] = ["critical", "urgent"];
 
-/** Events and log lines wait at most this long for urgent writes, and check at this interval whether these have ended. */
-export const URGENT_WAIT = { maxMs: 5_000, intervalMs: 100 } as const;
+/**
+ * Events, log lines and the status of policies wait at most this long for urgent writes: long enough for a failover of thousands
+ * of services. They check at this interval whether the writes have ended.
+ */
+export const URGENT_WAIT = { maxMs: 30_000, intervalMs: 100 } as const;
 
 /** The part of a work queue that the limiter uses. */
 interface LimitedQueue {

@@ -35,7 +35,7 @@ export type EventType = "Normal" | "Warning";
 const AGGREGATION_MS = 600_000;
 const MAX_SENT = 1_000;
 /** Maximum number of Events that wait to be sent: enough for all services that fail over together when one cluster fails. */
-const MAX_WAITING = 4_096;
+const MAX_WAITING = 10_000;
 const MAX_MESSAGE_LENGTH = 1_024;
 const COMPONENT = "causeway";
 /**

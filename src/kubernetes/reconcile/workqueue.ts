@@ -27,7 +27,7 @@ interface WorkQueueOptions {
   /** Name of the queue in logs and metrics. */
   readonly name: string;
   /** Never called for a key while another call for this key is running. */
-  reconcile(key: string, signal: AbortSignal): Promise<ReconcileResult>;
+  reconcile(key: string, signal: AbortSignal, priority: Priority): Promise<ReconcileResult>;
   /** Shared by all queues that write to one API server. */
   readonly limiter: ConcurrencyLimiter;
   readonly clock: Clock;
@@ -126,7 +126,7 @@ export class WorkQueue implements AsyncDisposable {
     entry.isContinuation ||= continuation;
     if (entry.state === "running") entry.next = entry.next ? merge(entry.next, request) : request;
     else this.#schedule(entry, request);
-    this.#update();
+    if (entry.state === "ready") this.#update();
   }
 
   /** Whether a key waits only for the concurrency limiter, and its last run, if any, has not failed. */
@@ -227,17 +227,17 @@ export class WorkQueue implements AsyncDisposable {
     this.#runningCount += 1;
     this.stats.runs += 1;
     const startedMs = this.#options.clock.now();
-    const result = await this.#reconcile(entry.key);
+    const result = await this.#reconcile(entry.key, priority);
     this.#runningCount -= 1;
     this.#finish(entry, result, startedMs);
     this.#update();
   }
 
-  async #reconcile(key: string): Promise<ReconcileResult> {
+  async #reconcile(key: string, priority: Priority): Promise<ReconcileResult> {
     const { signal } = this.#closed;
     const { name, log } = this.#options;
     try {
-      return await this.#options.reconcile(key, signal);
+      return await this.#options.reconcile(key, signal, priority);
     } catch (err) {
       if (!signal.aborted) log.error({ queue: name, key, err }, "reconcile failed");
       return { kind: "retry", reason: messageOf(err) };
@@ -293,7 +293,7 @@ export class WorkQueue implements AsyncDisposable {
     this.#update();
   }
 
-  /** Must be called after every change of an entry. */
+  /** Must be called after an entry has become ready, or has ended its run. */
   #update(): void {
     this.#options.limiter.startReady();
     if (!this.#isDrained) return;

@@ -12,6 +12,7 @@ import { nextConditions, timestamp, withForeignConditions } from "../objects/con
 import { pruneFields } from "../objects/crd-schema.ts";
 import { FAILOVER_POLICIES, keyOf, objectKey } from "../objects/resources.ts";
 import type { ClusterSetMemberObject, FailoverPolicyObject } from "../objects/types.ts";
+import { URGENT_WAIT } from "../reconcile/concurrency-limiter.ts";
 import type { ControllerContext } from "../reconcile/controller-context.ts";
 import { DONE, ReconcileOutcome, type ReconcileResult, STALE } from "../reconcile/reconcile-result.ts";
 import { WorkQueue } from "../reconcile/workqueue.ts";
@@ -31,6 +32,8 @@ export class FailoverPolicyController {
   readonly #context: ControllerContext;
   readonly #policies: FailoverPolicyIndex;
   readonly #members: RetainedObjects<ClusterSetMemberObject>;
+  /** The policies whose status waits for urgent writes, and the latest time for each. */
+  readonly #waitingUntilMs = new Map<string, number>();
 
   constructor(
     context: ControllerContext,
@@ -60,9 +63,10 @@ export class FailoverPolicyController {
   }
 
   servicesResolved(services: Iterable<ServiceName>): void {
-    for (const service of services) {
-      for (const { namespace, name, target } of this.#policies.in(namespaceOf(service))) {
-        if (target.kind === "selector" || target.service === service)
+    const changed = new Set(services);
+    for (const namespace of new Set(Array.from(changed, namespaceOf))) {
+      for (const { name, target } of this.#policies.in(namespace)) {
+        if (target.kind === "selector" || changed.has(target.service))
           this.queue.add(objectKey(namespace, name), { priority: "background", afterMs: REPORT_DELAY_MS });
       }
     }
@@ -70,7 +74,7 @@ export class FailoverPolicyController {
 
   async #reconcile(key: string, signal: AbortSignal): Promise<ReconcileResult> {
     const { isLeader, crds, informers, writer, clock } = this.#context;
-    if (!isLeader()) return DONE;
+    if (this.#postpone(key) || !isLeader()) return DONE;
     const schema = await crds.schemaOf(FAILOVER_POLICIES);
     const object = informers.policies.get(key);
     if (object === undefined || object.meta.deleting) return DONE;
@@ -85,6 +89,16 @@ export class FailoverPolicyController {
       await writer.replaceStatus(FAILOVER_POLICIES, written, object.meta, signal),
     );
     return outcome.toResult();
+  }
+
+  /** Requeues a policy while a failover is being written. Each status would read all services, and be outdated at once. */
+  #postpone(key: string): boolean {
+    const { limiter, clock } = this.#context;
+    const latestMs = this.#waitingUntilMs.getOrInsert(key, clock.now() + URGENT_WAIT.maxMs);
+    const mustWait = limiter.hasUrgentKeys && clock.now() < latestMs;
+    if (mustWait) this.queue.add(key, { priority: "background", afterMs: REPORT_DELAY_MS });
+    else this.#waitingUntilMs.delete(key);
+    return mustWait;
   }
 
   #report({ policy, problems }: FailoverPolicyObject): PolicyReport {

@@ -7,11 +7,7 @@ import {
   parseServiceName,
   type ServiceName,
 } from "../../model/names.ts";
-import {
-  type DesiredService,
-  desiredImport,
-  desiredService,
-} from "../../resolve/outputs/desired-import-and-service.ts";
+import { type DesiredService, desiredService } from "../../resolve/outputs/desired-import-and-service.ts";
 import type { RetainedObjects } from "../crd-removal/retained-objects.ts";
 import { Pauses } from "../endpoint-slice/endpoint-moves.ts";
 import { ReturningEndpoints } from "../endpoint-slice/returning-endpoints.ts";
@@ -24,7 +20,7 @@ import type {
   ServiceImportObject,
   ServiceObject,
 } from "../objects/types.ts";
-import type { Priority } from "../reconcile/concurrency-limiter.ts";
+import { type Priority, URGENT_PRIORITIES } from "../reconcile/concurrency-limiter.ts";
 import type { ControllerContext } from "../reconcile/controller-context.ts";
 import { DONE, ReconcileOutcome, type ReconcileResult } from "../reconcile/reconcile-result.ts";
 import { WorkQueue } from "../reconcile/workqueue.ts";
@@ -46,8 +42,8 @@ interface ImportResult {
   readonly conflict?: ImportError | undefined;
 }
 
-/** Requeue delay while the resolver has not yet processed the ClusterIPs of a new derived Service. */
-const RESOLVE_MS = 100;
+/** Delay of a ServiceImport that waits for urgent writes, or for the resolver to process the ClusterIPs of a new derived Service. */
+const POSTPONE_MS = 100;
 
 /** Writes the ServiceImport, the EndpointSlices and the derived Service (which holds the ClusterIPs) of each imported service. */
 export class ServiceImportController {
@@ -72,7 +68,7 @@ export class ServiceImportController {
     this.queue = new WorkQueue({
       ...context,
       name: "imports",
-      reconcile: (key, signal) => this.#reconcileAndRecord(parseServiceName(key), signal),
+      reconcile: (key, signal, priority) => this.#reconcileAndRecord(parseServiceName(key), signal, priority),
     });
     this.errors = new ImportErrors(context);
     this.deletions = new ForeignDeletions(context);
@@ -180,10 +176,15 @@ export class ServiceImportController {
     return imported.clusters.some(({ cluster }) => !written.has(cluster));
   }
 
-  async #reconcileAndRecord(service: ServiceName, signal: AbortSignal): Promise<ReconcileResult> {
+  async #reconcileAndRecord(
+    service: ServiceName,
+    signal: AbortSignal,
+    priority: Priority,
+  ): Promise<ReconcileResult> {
     const startMs = this.#context.clock.now();
     this.sliceCheck.reconciling(service);
-    const result = await this.#reconcile(service, signal);
+    const isHurried = URGENT_PRIORITIES.includes(priority) && this.#context.limiter.hasUrgentKeys;
+    const result = await this.#reconcile(service, signal, isHurried);
     const imported = this.#context.resolver.table.get(service);
     const awaitsAddress = imported?.namespaceExists && imported.problem?.reason === "Pending";
     if (result.kind === "done" && !awaitsAddress) this.#context.changes?.reconciled(service, startMs);
@@ -198,7 +199,7 @@ export class ServiceImportController {
     });
   }
 
-  async #reconcile(service: ServiceName, signal: AbortSignal): Promise<ReconcileResult> {
+  async #reconcile(service: ServiceName, signal: AbortSignal, isHurried: boolean): Promise<ReconcileResult> {
     if (!this.#context.isLeader()) {
       this.errors.clear(service);
       return DONE;
@@ -207,7 +208,7 @@ export class ServiceImportController {
     // Nothing can be created in a terminating namespace, and Kubernetes deletes what is in it.
     const isUsable = namespace !== "absent" && namespace !== "terminating";
     const imported = isUsable ? this.#context.resolver.table.get(service) : undefined;
-    if (imported !== undefined) return this.#reconcileImport(imported, signal);
+    if (imported !== undefined) return this.#reconcileImport(imported, signal, isHurried);
     this.errors.clear(service);
     this.#selector.forget(service);
     this.#slices.forget(service);
@@ -215,16 +216,21 @@ export class ServiceImportController {
     return isUsable ? this.#remove(service, signal) : DONE;
   }
 
-  async #reconcileImport(imported: ImportedService, signal: AbortSignal): Promise<ReconcileResult> {
+  /** @param isHurried whether other services wait for urgent writes. The ServiceImport moves no traffic, and is then written later */
+  async #reconcileImport(
+    imported: ImportedService,
+    signal: AbortSignal,
+    isHurried: boolean,
+  ): Promise<ReconcileResult> {
     const { service } = imported;
     const schema = await this.#context.crds.schemaOf(SERVICE_IMPORTS);
     const found = this.#imports.find(service);
     const outcome = this.#createOutcome(service);
-    const run: ImportRun = { imported, desired: desiredImport(imported), found, schema, outcome, signal };
+    const run: ImportRun = { imported, found, schema, outcome, signal };
     const wanted = desiredService(imported);
     const result = await (wanted === undefined
       ? this.#reconcileHeadless(run)
-      : this.#reconcileClusterSetIp(run, this.#selector.apply(wanted, imported)));
+      : this.#reconcileClusterSetIp(run, this.#selector.apply(wanted, imported), isHurried));
     const foreign = found?.isManaged === false ? foreignImport(service) : undefined;
     const refused = outcome.refusal && refusedWrite(outcome.refusal);
     const error = this.errors.update(service, foreign ?? result.conflict ?? refused);
@@ -234,7 +240,11 @@ export class ServiceImportController {
   }
 
   /** Writes the derived Service first, because this allocates the addresses, then the EndpointSlices, then the ServiceImport. */
-  async #reconcileClusterSetIp(run: ImportRun, wanted: DesiredService): Promise<ImportResult> {
+  async #reconcileClusterSetIp(
+    run: ImportRun,
+    wanted: DesiredService,
+    isHurried: boolean,
+  ): Promise<ImportResult> {
     const { imported, found, outcome, signal } = run;
     const { service } = imported;
     const renamed = this.#findRenamed(imported);
@@ -253,9 +263,9 @@ export class ServiceImportController {
     }
     if (result.kind === "missing") return { written: await this.#imports.write(run) };
     const { conflict } = await this.#slices.reconcile(run, parentOf(result.derived, wanted));
-    if (hasAddressesOf(imported, result.derived))
+    if (!isHurried && hasAddressesOf(imported, result.derived))
       return { written: await this.#imports.write(run), conflict };
-    this.queue.add(service, { afterMs: RESOLVE_MS });
+    this.queue.add(service, { afterMs: POSTPONE_MS });
     return { written: undefined, conflict };
   }
 

@@ -1,6 +1,6 @@
 import type { ImportedService } from "../../model/imported-service.ts";
 import type { ServiceName } from "../../model/names.ts";
-import type { DesiredImport } from "../../resolve/outputs/desired-import-and-service.ts";
+import { desiredImport } from "../../resolve/outputs/desired-import-and-service.ts";
 import { importedEndpointsCondition } from "../../resolve/report/endpoints-condition.ts";
 import type { KindSchema } from "../informer/crds.ts";
 import {
@@ -24,7 +24,6 @@ import { endpointSliceObjects, importObject, ipsOfImport, isImportAsDesired } fr
 /** One run of the controller for one imported service. */
 export interface ImportRun {
   readonly imported: ImportedService;
-  readonly desired: DesiredImport;
   /** The existing ServiceImport: it may belong to another controller. */
   readonly found: ServiceImportObject | undefined;
   /** The fields of the installed ServiceImport CRD. */
@@ -61,7 +60,6 @@ export class ServiceImportWriter {
   /** @returns the ServiceImport as the API server has it; undefined if it does not exist, or has to be written later */
   async write({
     imported,
-    desired,
     found,
     schema,
     outcome,
@@ -75,6 +73,7 @@ export class ServiceImportWriter {
       outcome.retryStale(`ServiceImport ${service}`);
       return undefined;
     }
+    const desired = desiredImport(imported);
     if (found !== undefined && isImportAsDesired(found, desired, schema)) return found;
     const object = importObject(desired, found, schema);
     const result = await writer.save(SERVICE_IMPORTS, object, found?.meta, signal);
@@ -83,13 +82,14 @@ export class ServiceImportWriter {
   }
 
   async writeStatus(
-    { imported, desired, schema, outcome, signal }: ImportRun,
+    { imported, schema, outcome, signal }: ImportRun,
     existing: ServiceImportObject,
     error: ImportError | undefined,
   ): Promise<void> {
     const { clock, writer, events } = this.#context;
     const { meta, spec, status: observed } = existing;
     const { namespace, name, labels, annotations, generation } = meta;
+    const desired = desiredImport(imported);
     const ready: DesiredCondition =
       error === undefined
         ? withLeftOut(desired.status.ready, imported)

@@ -34,10 +34,10 @@ test("AfterUrgentWrites runs all tasks in order after the urgent writes", async 
   assert.deepEqual(done, [...Array(100).keys()]);
 });
 
-test("AfterUrgentWrites delays a task for at most five seconds", async () => {
+test("AfterUrgentWrites delays a task for at most 30 seconds", async () => {
   const { clock, add, done } = open(true);
   add(1);
-  await clock.advance(4_900);
+  await clock.advance(29_900);
   assert.equal(done.length, 0);
   await clock.advance(200);
   assert.equal(done.length, 1);

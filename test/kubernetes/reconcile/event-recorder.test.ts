@@ -36,7 +36,7 @@ async function withRecorder(
 
 const accepted = () => ({ status: 201, body: {} });
 
-test("EventRecorder waits for urgent writes, but not longer than 5 s", async () => {
+test("EventRecorder waits for urgent writes, but not longer than 30 s", async () => {
   const limiter = new ConcurrencyLimiter();
   const removeQueue = limiter.add({
     nextGroup: (priority) => (priority === "urgent" ? "shop" : undefined),
@@ -46,7 +46,7 @@ test("EventRecorder waits for urgent writes, but not longer than 5 s", async () 
     accepted,
     async ({ recorder, requests, clock }) => {
       recorder.record(target, "Warning", "TrafficMoved", "away");
-      await clock.advance(4_800);
+      await clock.advance(29_800);
       assert.equal(requests.length, 0);
       await clock.advance(400);
       assert.equal(requests.length, 1);
@@ -180,15 +180,15 @@ test("EventRecorder limits the waiting Events, and sends those of one namespace 
       return { status: 201, body: {} };
     },
     async ({ recorder, requests }) => {
-      for (let n = 0; n < 4_140; n += 1) recorder.record({ ...target, name: `s${n}` }, "Warning", "A", "x");
+      for (let n = 0; n < 10_044; n += 1) recorder.record({ ...target, name: `s${n}` }, "Warning", "A", "x");
       assert.equal(recorder.dropped, 44);
-      for (let n = 0; n < 4_140; n += 1)
-        recorder.record({ ...target, name: `s${n % 4_096}` }, "Warning", "A", "x");
+      for (let n = 0; n < 10_044; n += 1)
+        recorder.record({ ...target, name: `s${n % 10_000}` }, "Warning", "A", "x");
       assert.equal(recorder.dropped, 44);
       await clock.advance(500);
       assert.equal(requests.length, 1);
-      await clock.advance(5_000_000);
-      assert.equal(requests.length, 4_096);
+      await clock.advance(11_000_000);
+      assert.equal(requests.length, 10_000);
     },
   );
 });

@@ -4,7 +4,17 @@ import { parseServiceName } from "../../../src/model/names.ts";
 import { fields, items, text } from "../../../src/text/json.ts";
 import { CART, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
 import { type MemoryRequest, status } from "../memory-api.ts";
-import { addressesOf, annotationsOf, IMPORTS, World } from "../world.ts";
+import {
+  addressesOf,
+  annotationsOf,
+  CRDS,
+  conditionOf,
+  crd,
+  IMPORTS,
+  POLICIES,
+  SLICES,
+  World,
+} from "../world.ts";
 
 const SERVICES = 200;
 /** Duration of each request. One namespace has four at once, so all imports take 10 s. */
@@ -71,4 +81,34 @@ test("ServiceImportController.isQueued is true until an import's turn, and not f
     [last, failing, CART].map((service) => imports.isQueued(service)),
     [true, false, false],
   );
+});
+
+test("the slices of a large failover are written before the status of the imports and of their policy", async () => {
+  await using world = await World.begun((api) => {
+    api.put(CRDS, crd(POLICIES));
+    const spec = { targetRef: { selector: {} } };
+    api.put(POLICIES, { metadata: { namespace: "shop", name: "all", generation: 1 }, spec });
+  });
+  const services = Array.from({ length: SERVICES }, (_, at) => parseServiceName(`shop/many-${at}`));
+  const setReady = (ready: boolean) => {
+    for (const [at, service] of services.entries())
+      world.setExport(
+        makeState(WEST, { service }, [makeEndpoint(`10.2.0.${1 + at}`, { ready, serving: ready })]),
+      );
+  };
+  setReady(true);
+  await world.settle(ALL_MS);
+  world.api.writes.length = 0;
+  world.api.fault = () => world.clock.sleep(4 * REQUEST_MS).then(() => undefined);
+  setReady(false);
+  world.controllers.servicesResolved(services, new Map(services.map((service) => [service, "urgent"])));
+  await world.settle(4 * ALL_MS);
+  const written = world.api.writes.map(({ resource }) => resource);
+  // The last slices are still being written when no urgent key waits any more.
+  const early = written.slice(0, written.lastIndexOf(SLICES) - 8);
+  assert.equal(early.includes(POLICIES), false);
+  assert.ok(written.includes(POLICIES));
+  assert.ok(early.filter((resource) => resource === IMPORTS).length <= SERVICES / 16);
+  for (const service of services)
+    assert.equal(conditionOf(world.api.get(IMPORTS, service), "EndpointsAvailable").status, "False");
 });
