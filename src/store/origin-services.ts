@@ -218,6 +218,7 @@ export class OriginServices {
     const lists = shards.map(({ record, endpoints }) => endpoints ?? this.#decodeEndpoints(service, record));
     // A single shard is decoded again quickly, so it need not stay in memory.
     const isSingle = shards.length === 1;
+    if (isSingle && shards[0]!.endpoints === undefined) return lists[0]!;
     entry.shards = shards.map((shard, at) => ({ ...shard, endpoints: isSingle ? undefined : lists[at] }));
     if (isSingle) return lists[0]!;
     entry.ordered = mergeShards(lists);

@@ -61,9 +61,9 @@ export function timeMs(value: unknown): number | undefined {
 
 /** The entries whose values are strings. */
 export function stringMap(value: unknown): StringMap {
-  return Object.fromEntries(
-    Object.entries(fields(value)).filter((entry): entry is [string, string] => typeof entry[1] === "string"),
-  );
+  const map = { ...fields(value) };
+  for (const key in map) if (typeof map[key] !== "string") delete map[key];
+  return map as StringMap;
 }
 
 export function pick<T extends JsonValue>(
@@ -82,7 +82,8 @@ export function omit<T extends JsonValue>(
   from: Readonly<Record<string, T>> | undefined,
   names: readonly string[],
 ): Readonly<Record<string, T>> {
-  return Object.fromEntries(Object.entries(from ?? {}).filter(([name]) => !names.includes(name)));
+  const kept = Object.keys(from ?? {}).filter((name) => !names.includes(name));
+  return Object.fromEntries(kept.map((name) => [name, from![name]!]));
 }
 
 /**
@@ -107,12 +108,12 @@ export function isSameJson(a: unknown, b: unknown): boolean {
     return a.length === b.length && a.every((item, at) => isSameJson(item, b[at]));
   if (!isJsonObject(a) || !isJsonObject(b)) return (a ?? null) === (b ?? null);
   let unmatchedCount = 0;
-  for (const key of Object.keys(a)) {
+  for (const key in a) {
     if (isAbsent(a[key])) continue;
     if (!Object.hasOwn(b, key) || !isSameJson(a[key], b[key])) return false;
     unmatchedCount -= 1;
   }
-  for (const key of Object.keys(b)) if (!isAbsent(b[key])) unmatchedCount += 1;
+  for (const key in b) if (!isAbsent(b[key])) unmatchedCount += 1;
   return unmatchedCount === 0;
 }
 

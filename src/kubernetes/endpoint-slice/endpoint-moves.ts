@@ -51,7 +51,8 @@ export class EndpointMoves {
     const [only] = this.#plans;
     if (this.#plans.length <= 1 && observed.every(({ meta }) => meta.name === only?.name)) return;
     const planned = new Map(this.#plans.map((plan) => [plan.name, keysOf(plan)]));
-    const wanted = new Set([...planned.values()].flatMap((keys) => [...keys]));
+    const wanted = new Set<number>();
+    for (const keys of planned.values()) for (const key of keys) wanted.add(key);
     for (const slice of observed) {
       const { labels, name } = slice.meta;
       if (!isRead(labels)) continue;

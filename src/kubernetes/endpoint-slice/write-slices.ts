@@ -333,13 +333,12 @@ async function writeSlice(
   }
   if (observed?.meta.deleting) return "refused";
   const annotation = moved.get(plan.name);
+  const isWritten =
+    observed !== undefined && isOwnedBy(observed, owner) && isAsPlanned(observed, plan, annotation, altered);
+  if (isWritten && annotation !== "leaving") return "written";
   const object = sliceObject(namespace, plan, observed, owner, annotation);
-  if (
-    observed !== undefined &&
-    isOwnedBy(observed, owner) &&
-    isAsPlanned(observed, plan, annotation, altered)
-  ) {
-    if (annotation === "leaving") receiving.push({ plan, object, observed: observed.meta });
+  if (isWritten) {
+    receiving.push({ plan, object, observed: observed.meta });
     return "written";
   }
   const result = await writer.save(ENDPOINT_SLICES, object, observed?.meta, signal);

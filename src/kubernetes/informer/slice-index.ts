@@ -45,8 +45,11 @@ export class SliceIndex {
   }
 
   of(kind: "service" | "import" | "attached", key: string): readonly EndpointSliceObject[] {
-    return Array.from(this.#keysByOwner[kind].keysOf(key)).flatMap(
-      (sliceKey) => this.#slices.get(sliceKey) ?? [],
-    );
+    const slices: EndpointSliceObject[] = [];
+    for (const sliceKey of this.#keysByOwner[kind].keysOf(key)) {
+      const slice = this.#slices.get(sliceKey);
+      if (slice !== undefined) slices.push(slice);
+    }
+    return slices;
   }
 }

@@ -45,10 +45,10 @@ export function internMap(
   map: Readonly<Record<string, string>>,
   intern: StringInterner,
 ): Readonly<Record<string, string>> {
-  const entries = Object.entries(map);
-  return entries.length === 0
-    ? NONE
-    : Object.fromEntries(entries.map(([key, value]) => [key, intern(value)]));
+  if (Object.keys(map).length === 0) return NONE;
+  const interned = { ...map };
+  for (const key in interned) interned[key] = intern(interned[key]!);
+  return interned;
 }
 
 export function internOrNone(value: unknown, intern: StringInterner): string | undefined {

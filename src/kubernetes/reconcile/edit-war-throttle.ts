@@ -4,7 +4,7 @@ import type { Clock } from "../../runtime/clock.ts";
 /** The last write of an object. Times are monotonic. */
 interface LastWrite {
   /**
-   * Digest of the written content. Undefined for the first write after a pause of a minute: most objects are written only once,
+   * Digest of the written content. Undefined for the first two writes after a pause: most objects are written only once or twice,
    * and computing their digests would slow down a failover.
    */
   readonly digest: string | undefined;
@@ -55,10 +55,10 @@ export class EditWarThrottle {
   /** Must be called after each successful write. */
   recordWrite(id: string, body: unknown): void {
     const before = this.#lastWrites.get(id);
-    const digest = before && digestOf(body);
-    // The first write has no digest, so the second always counts as a repeat. It uses one of the free repeats.
-    const isRepeat = before !== undefined && (before.digest ?? digest) === digest;
     const nowMs = this.#clock.now();
+    const digest = (before?.repeatsEndMs ?? 0) > nowMs ? digestOf(body) : undefined;
+    // A write that cannot be compared with the previous one counts as a repeat. It uses one of the free repeats.
+    const isRepeat = before !== undefined && (digest === undefined || (before.digest ?? digest) === digest);
     const startMs = Math.max(nowMs, before?.repeatsEndMs ?? 0);
     const repeatsEndMs = isRepeat ? startMs + REPEAT_INTERVAL_MS : startMs;
     const isReported = before?.isReported === true && startMs > nowMs;

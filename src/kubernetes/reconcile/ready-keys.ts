@@ -44,6 +44,7 @@ export class ReadyKeys<T> {
   }
 
   nextGroup(hasCapacity: (group: string) => boolean): string | undefined {
+    if (this.isEmpty) return undefined; // The usual case needs no iterator.
     for (const group of this.#groups.keys()) if (hasCapacity(group)) return group;
     return undefined;
   }

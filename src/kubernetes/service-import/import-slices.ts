@@ -84,7 +84,7 @@ export class ImportSlices {
       region,
       nodeZones: local.nodeZones,
       existing: new Set(observed.map(({ meta }) => meta.name)),
-      ignored: new Set(observed.flatMap(({ meta }) => (isIgnored(meta.labels) ? meta.name : []))),
+      ignored: new Set(observed.filter(({ meta }) => isIgnored(meta.labels)).map(({ meta }) => meta.name)),
       hasSelector: isMaintained,
     });
     const present = this.#returning.leaveOut(imported, wanted, currentSlices(service, this.#slices));

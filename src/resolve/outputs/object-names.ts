@@ -1,20 +1,17 @@
 import { hash } from "node:crypto";
-import { LRUCache } from "lru-cache";
 import { type ClusterId, nameOf, type ServiceName } from "../../model/names.ts";
 import type { IpFamily } from "../../model/record.ts";
 
-const BASE32_HEX = "0123456789abcdefghijklmnopqrstuv";
-/** Number of characters of a hash in a name. They encode 50 bits. */
-const LENGTH = 10;
-/** Caches the hashes in names, about three per service. A failover needs each name twice: to plan an object and to write it. */
-const recentDigests = new LRUCache<string, string>({ max: 4_096, memoMethod: digest });
+/** One reconcile needs the name of the derived Service many times. */
+let last: { readonly service: ServiceName; readonly name: string } | undefined;
 
 /**
  * Name of the Service whose ClusterIPs are the ClusterSet IPs of an import. The reference controller gives it the same name
  * (kubernetes-sigs/mcs-api controllers/common.go).
  */
 export function derivedServiceName(service: ServiceName): string {
-  return `derived-${recentDigests.memo(service)}`;
+  if (last?.service !== service) last = { service, name: `derived-${digest(service)}` };
+  return last.name;
 }
 
 /**
@@ -31,7 +28,7 @@ export function nameOfNoService(service: ServiceName, isOwn: boolean): string {
 
 /** Returns the name prefix of the EndpointSlices for one service, cluster and IP family. A full name adds a number. */
 export function sliceNamePrefix(service: ServiceName, cluster: ClusterId, family: IpFamily): string {
-  return `causeway-${recentDigests.memo(`${service}/${cluster}/${family}`)}-`;
+  return `causeway-${digest(`${service}/${cluster}/${family}`)}-`;
 }
 
 /** Returns the number in the name of a slice; undefined if the name is not `prefix` and a number. */
@@ -40,13 +37,10 @@ export function sliceNumber(name: string, prefix: string): number | undefined {
   return /^\d{1,9}$/.test(digits) ? Number(digits) : undefined;
 }
 
-/** Start of the SHA-256 hash in base32hex (RFC 4648, section 7). */
+/** The first 50 bits of the SHA-256 hash, as 10 characters of base32hex (RFC 4648, section 7). */
 function digest(text: string): string {
-  const bytes = hash("sha256", text, "buffer");
-  let out = "";
-  for (let bit = 0; bit < LENGTH * 5; bit += 5) {
-    const pair = bytes.readUInt16BE(bit >> 3);
-    out += BASE32_HEX[(pair >> (11 - (bit & 7))) & 31];
-  }
-  return out;
+  const first52Bits = Number.parseInt(hash("sha256", text).slice(0, 13), 16);
+  return Math.floor(first52Bits / 4)
+    .toString(32)
+    .padStart(10, "0");
 }

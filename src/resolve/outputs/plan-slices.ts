@@ -286,5 +286,5 @@ function createLabels({ service }: ImportedService, cluster: ClusterId, parent: 
 }
 
 function listNumbers(names: ReadonlySet<string>, prefix: string): readonly number[] {
-  return Array.from(names).flatMap((name) => sliceNumber(name, prefix) ?? []);
+  return [...names].map((name) => sliceNumber(name, prefix)).filter((number) => number !== undefined);
 }

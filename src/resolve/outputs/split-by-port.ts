@@ -23,6 +23,7 @@ export interface PortPart {
 type Split = (ports: Ports) => readonly PortPart[];
 
 const ROLES = [undefined, "lastResort", "reserve", "idle"] as const;
+const USES = ROLES.flatMap((role) => [false, true].map((hasReserve) => ({ role, hasReserve })));
 const NO_PORTS: ReadonlySet<string> = new Set();
 const NO_DEMOTIONS: readonly Demotion[] = [];
 
@@ -71,14 +72,12 @@ function createSplit(
   const roles = new Map(demotions.map(({ port, role }) => [port, role]));
   return (ports) => {
     if (ports.length === 0) return whole(ports);
-    return ROLES.flatMap((role) =>
-      [false, true].flatMap((hasReserve) => {
-        const part = ports.filter(
-          ({ name }) => roles.get(name) === role && reserved.has(name) === hasReserve,
-        );
-        if (part.length === 0) return [];
-        return { ports: part.length === ports.length ? ports : part, role, hasReserve };
-      }),
-    );
+    const parts: PortPart[] = [];
+    for (const { role, hasReserve } of USES) {
+      const part = ports.filter(({ name }) => roles.get(name) === role && reserved.has(name) === hasReserve);
+      if (part.length === ports.length) return [{ ports, role, hasReserve }];
+      if (part.length > 0) parts.push({ ports: part, role, hasReserve });
+    }
+    return parts;
   };
 }

@@ -8,9 +8,8 @@ const IGNORED: ReadonlySet<string> = new Set(["version", "sinceMs", "endpoints"]
 export function isSameService(a: ImportedService, b: ImportedService): boolean {
   if (a === b) return true;
   if (a.clusters.length !== b.clusters.length) return false;
-  const { clusters: aClusters, ...aRest } = a;
-  const { clusters: bClusters, ...bRest } = b;
-  return isSame(aRest, bRest) && aClusters.every((cluster, at) => isSameCluster(cluster, bClusters[at]!));
+  if (!a.clusters.every((cluster, at) => isSameCluster(cluster, b.clusters[at]!))) return false;
+  return isSame({ ...a, clusters: undefined }, { ...b, clusters: undefined });
 }
 
 /**
@@ -59,10 +58,9 @@ function isSame(a: unknown, b: unknown): boolean {
   if (Array.isArray(a)) {
     return Array.isArray(b) && a.length === b.length && a.every((item, at) => isSame(item, b[at]));
   }
-  const [aFields, bFields] = [a, b] as Readonly<Record<string, unknown>>[];
-  const [aKeys, bKeys] = [a, b].map((each) => Object.keys(each).filter((key) => !IGNORED.has(key)));
-  return (
-    aKeys!.length === bKeys!.length &&
-    aKeys!.every((key) => Object.hasOwn(b, key) && isSame(aFields![key], bFields![key]))
-  );
+  const [aFields, bFields] = [a as Readonly<Record<string, unknown>>, b as Readonly<Record<string, unknown>>];
+  for (const key in b) if (!IGNORED.has(key) && !Object.hasOwn(a, key)) return false;
+  for (const key in a)
+    if (!IGNORED.has(key) && !(Object.hasOwn(b, key) && isSame(aFields[key], bFields[key]))) return false;
+  return true;
 }
