@@ -1,7 +1,7 @@
 import { parseArgs } from "node:util";
 import { HarnessError } from "./errors.ts";
 import type { ClustersOptions } from "./harness/clusters.ts";
-import { MAX_CLUSTERS, type TopologyOptions } from "./harness/topology.ts";
+import { MAX_CLUSTERS, MAX_CLUSTERS_FOR_FAILURES, type TopologyOptions } from "./harness/topology.ts";
 import type { ProgramOptions } from "./programs/programs.ts";
 
 /** A combination of clusters to start, and the tests to run on them if no files are given. */
@@ -17,7 +17,7 @@ export interface Round extends ClustersOptions {
  * - `replicas`: tests that need a cluster with several replicas of its daemon.
  * - `bare`: tests that install Causeway themselves. Each file gets new clusters.
  * - `situations`: outages as `causeway status`, the page, alerts and logs show them. They need three clusters.
- * - `failures`: the connections that clients lose in each kind of failure. The test installs Causeway itself, in three clusters.
+ * - `failures`: the connections that clients lose in each kind of failure. The test installs Causeway itself.
  * - `api`: tests of the embedded API server and of the Kubernetes controllers, which must pass with a real API server, too.
  * - `quickApi`: the tests of `api` without those of kubectl.
  */
@@ -42,6 +42,8 @@ export interface Options {
   readonly files: readonly string[];
   /** Pattern for the names of the tests to run. Default: all. */
   readonly only: string | undefined;
+  /** Whether the suite `failures` checks only where traffic ends, and not when. */
+  readonly isUntimed: boolean;
   readonly programs: ProgramOptions;
   /** Whether to install the programs into the cache without starting anything. */
   readonly isInstallOnly: boolean;
@@ -55,6 +57,8 @@ export interface Options {
 export const FAILURE_LOGS = ".causeway/cluster-logs";
 /** The only file of the suite `failures`. */
 export const FAILURES_FILE = "every-failure.cluster.ts";
+/** Environment variable that is set for the tests with `--untimed`. */
+export const UNTIMED_VARIABLE = "CAUSEWAY_UNTIMED";
 const MAX_TIMES = 1_000;
 
 export const HELP = `Starts real Kubernetes clusters on this machine, without containers, with a Causeway daemon in each.
@@ -68,14 +72,16 @@ Usage: npm run test:cluster -- [options] [test files]   runs the tests against t
   --programs DIR   search for programs in this folder first, then in PATH, then in the cache
   --kubernetes V   version of Kubernetes, 1.25 or newer, such as 1.34, or 1.37.3 to build one that conda-forge lacks
   --keep           after a failure, leave the clusters running until Ctrl-C
-  --clusters N     number of clusters, 1 to ${MAX_CLUSTERS} (default 2; with --failures 3)
+  --clusters N     number of clusters, 1 to ${MAX_CLUSTERS} (default 2); with --failures 2, 3, 5 or ${MAX_CLUSTERS_FOR_FAILURES} (default)
   --families F     ipv4, dual (IPv4 and IPv6), or mixed (the first cluster is dual, the others are ipv4) (default ipv4)
   --reverse        reverse the order of the clusters; tests export from the first one
   --conformance    run only the tests that cover the public conformance suite
   --quick          run only the tests that can run in parallel, and no tests of kubectl; takes a few minutes
   --replicas       start a replica of the daemon on every node, and run the tests of replicas
   --situations     test what status, page, alerts and logs show during outages, with three clusters; needs chromium and prometheus
-  --failures       apply each kind of failure under client load, and print lost connections and times; with three clusters
+  --failures       apply each kind of failure under client load, and print lost connections and times; with fewer
+                   clusters, fewer cases run at the same time
+  --untimed        with --failures, check only where traffic ends, and not when; for busy machines
   --api            start only one API server, and run the tests of the embedded API server and of the Kubernetes
                    controllers against it
   --all            run the tests in all combinations: 2 and 3 clusters, each family, both orders
@@ -106,15 +112,14 @@ export function readOptions(argv: readonly string[]): Options | undefined {
     throw new HarnessError("--bare and --failures cannot be combined with --all or --api", {
       isUsageError: true,
     });
-  const { clusters = values.failures ? "3" : "2" } = values;
   const round: Round = {
-    clusterCount: values.situations ? 3 : readCount("--clusters", clusters, MAX_CLUSTERS),
+    clusterCount: readClusterCount(values),
     ...readFamilies(values.families),
     reverse: values.reverse,
     withDaemons: !values["no-daemons"] && !isBare,
     isBare,
     isReplicated: values.replicas,
-    ...(values.failures && { hasThirdZone: true }),
+    ...(values.failures && { isForFailures: true }),
     suites: suitesOf(values),
   };
   const rounds = values.all ? allRounds(round) : [values.api ? apiRound(round) : round];
@@ -123,11 +128,20 @@ export function readOptions(argv: readonly string[]): Options | undefined {
     times: readCount("--times", values.times, MAX_TIMES),
     files: positionals,
     only: values.only,
+    isUntimed: values.untimed,
     programs: { folder: values.programs, kubernetes: readVersion(values.kubernetes) },
     isInstallOnly: values.install,
     isKeptOnFailure: values.keep,
     logs: values.logs,
   };
+}
+
+function readClusterCount({ clusters, situations, failures }: ReturnType<typeof parse>["values"]): number {
+  if (situations) return 3;
+  if (!failures) return readCount("--clusters", clusters ?? "2", MAX_CLUSTERS);
+  if (clusters === undefined) return MAX_CLUSTERS_FOR_FAILURES;
+  if (["2", "3", "5", "7"].includes(clusters)) return Number(clusters);
+  throw wrong("with --failures, --clusters must be 2, 3, 5 or 7", clusters);
 }
 
 function readCount(name: string, text: string, max: number): number {
@@ -210,6 +224,7 @@ function parse(argv: readonly string[]) {
         conformance: { type: "boolean", default: false },
         situations: { type: "boolean", default: false },
         failures: { type: "boolean", default: false },
+        untimed: { type: "boolean", default: false },
         quick: { type: "boolean", default: false },
         replicas: { type: "boolean", default: false },
         times: { type: "string", default: "1" },

@@ -6,7 +6,14 @@ import { fileURLToPath } from "node:url";
 import type { Clusters } from "./harness/clusters.ts";
 import { FACTS_VARIABLE } from "./harness/facts.ts";
 import { log, seconds } from "./log.ts";
-import { describeRound, FAILURES_FILE, type Options, type Round, type SuiteName } from "./options.ts";
+import {
+  describeRound,
+  FAILURES_FILE,
+  type Options,
+  type Round,
+  type SuiteName,
+  UNTIMED_VARIABLE,
+} from "./options.ts";
 
 const FOLDER = fileURLToPath(new URL(".", import.meta.url));
 /** Exit status if a signal has ended the test runner. */
@@ -16,9 +23,10 @@ const FAILED = 1;
 export async function runTests(
   clusters: Clusters,
   round: Round,
-  { files, times, only }: Options,
+  { files, times, only, isUntimed }: Options,
   signal: AbortSignal,
 ): Promise<number> {
+  if (isUntimed) process.env[UNTIMED_VARIABLE] = "true";
   let worst = 0;
   for (let run = 1; run <= times; run += 1) {
     const startedMs = performance.now();

@@ -12,7 +12,8 @@ import { Scene } from "../support/scene.ts";
 import { openClusters } from "../support/test-cluster.ts";
 import { Traffic } from "../support/traffic.ts";
 import { waitFor } from "../wait.ts";
-import { addPodToEachNode, placeDaemons } from "./dead-nodes.ts";
+import { placeDaemons } from "./staged/daemon-pods.ts";
+import { startPods } from "./staged/pods.ts";
 
 const cluster = openClusters().clusters[0]!;
 const { nodes, folder } = cluster.facts;
@@ -28,12 +29,11 @@ test("clients of the own cluster avoid a dead node, the commands name it, and th
   await shell.run(`causeway install --image ${IMAGE}`, cluster);
   await placeDaemons(cluster, nodes[0]!, nodes[1]!);
   await using scene = await Scene.open([cluster]);
-  await using undo = new AsyncDisposableStack();
   await cluster.create(
     scene.path("services"),
     helloService({ sessionAffinity: "None", sessionAffinityConfig: null }),
   );
-  await addPodToEachNode(cluster, scene.namespace, undo);
+  await startPods(cluster, scene.namespace, HELLO, nodes);
   await cluster.create(scene.path("failoverpolicies"), POLICY);
   await scene.export(cluster);
   const untilSelector = () =>

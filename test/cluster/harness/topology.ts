@@ -33,8 +33,8 @@ export interface TopologyOptions {
   readonly otherFamilies?: readonly Family[];
   /** Whether the order of the clusters is reversed. */
   readonly reverse: boolean;
-  /** Whether east has two more nodes, in a third zone. */
-  readonly hasThirdZone?: boolean;
+  /** Whether the clusters are those of {@link PLACES_FOR_FAILURES}. */
+  readonly isForFailures?: boolean;
 }
 
 interface Place {
@@ -52,6 +52,14 @@ const PLACES: readonly Place[] = [
 ];
 export const MAX_CLUSTERS = PLACES.length;
 
+/** Three clustersets, in which failures are applied at the same time. The first has three members. */
+const PLACES_FOR_FAILURES: readonly Place[] = ["", "2", "3"].flatMap((suffix) => [
+  { id: `east${suffix}`, region: "eu", zones: ["eu-a", "eu-b", "eu-d", "eu-d"] },
+  { id: `west${suffix}`, region: "eu", zones: ["eu-c"] },
+  ...(suffix === "" ? [{ id: "north.us", region: "us", zones: ["us-a", "us-b"] }] : []),
+]);
+export const MAX_CLUSTERS_FOR_FAILURES = PLACES_FOR_FAILURES.length;
+
 /** Prefix lengths of the network that connects all nodes of all clusters. */
 export const NODE_PREFIX = { IPv4: 16, IPv6: 64 } as const;
 
@@ -61,10 +69,8 @@ export const NODE_PREFIX = { IPv4: 16, IPv6: 64 } as const;
  */
 export function planClusters(options: TopologyOptions): readonly ClusterPlan[] {
   const { clusterCount, families, otherFamilies = families, reverse } = options;
-  const numbered = PLACES.slice(0, clusterCount).map((place, at) => {
-    const more = at === 0 && options.hasThirdZone ? ["eu-d", "eu-d"] : [];
-    return { place: { ...place, zones: [...place.zones, ...more] }, number: at + 1 };
-  });
+  const places = options.isForFailures ? PLACES_FOR_FAILURES : PLACES;
+  const numbered = places.slice(0, clusterCount).map((place, at) => ({ place, number: at + 1 }));
   const ordered = reverse ? numbered.toReversed() : numbered;
   return ordered.map(({ place, number }, at) => {
     const isSmall = at > 0 && options.otherFamilies !== undefined;

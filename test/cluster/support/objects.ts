@@ -81,6 +81,7 @@ export interface Endpoint {
 }
 
 export interface PodObject extends KubeObject {
+  readonly spec?: { readonly nodeName?: string };
   readonly status?: {
     readonly podIPs?: readonly { readonly ip: string }[];
     readonly conditions?: readonly { readonly type: string; readonly status: string }[];

@@ -3,19 +3,43 @@ import { globSync, readFileSync } from "node:fs";
 import { run } from "../commands.ts";
 import type { TestCluster } from "./test-cluster.ts";
 
-/** Pauses the daemon in all its pods until disposal. Their connections stay open. */
-export async function pauseDaemonPods({ facts }: TestCluster): Promise<Disposable> {
+/** The ids of the daemon's processes in all its pods. */
+export async function daemonPids({ facts }: TestCluster): Promise<readonly number[]> {
   const lists = await Promise.all(
     facts.nodes.map(({ namespace }) => run("ip", ["netns", "pids", namespace])),
   );
   // A pod's processes descend from the node program, which runs in the node's network namespace.
   const daemons = new Set(lists.flatMap(parsePids).flatMap(descendantsOf).filter(isDaemon));
   assert.ok(daemons.size > 0, `no daemon runs in ${facts.id}`);
+  return [...daemons];
+}
+
+/** Pauses processes until disposal. Their connections stay open. */
+export function pauseProcesses(pids: readonly number[]): Disposable {
   const signal = (name: NodeJS.Signals) => {
-    for (const pid of daemons) process.kill(pid, name);
+    for (const pid of pids) process.kill(pid, name);
   };
   signal("SIGSTOP");
   return { [Symbol.dispose]: () => signal("SIGCONT") };
+}
+
+const PTRACE_DETACH = 17;
+const PTRACE_SEIZE = 0x4206;
+const PTRACE_INTERRUPT = 0x4207;
+const WAIT_FOR_ALL_KINDS = 0x40000000;
+
+/** Stops the main thread of a process until disposal, as a long garbage collection does. Its other threads keep running. */
+export function stallMainThread(pid: number): Disposable {
+  const { functions } = process.getBuiltinModule("node:ffi").dlopen(null, {
+    ptrace: { arguments: ["i32", "i32", "pointer", "pointer"], return: "i32" },
+    waitpid: { arguments: ["i32", "pointer", "i32"], return: "i32" },
+  });
+  const trace = (request: number) =>
+    assert.equal(functions.ptrace(request, pid, 0n, 0n), 0, `ptrace ${request} of process ${pid}`);
+  trace(PTRACE_SEIZE);
+  trace(PTRACE_INTERRUPT);
+  functions.waitpid(pid, 0n, WAIT_FOR_ALL_KINDS);
+  return { [Symbol.dispose]: () => trace(PTRACE_DETACH) };
 }
 
 function descendantsOf(pid: number): readonly number[] {

@@ -3,7 +3,8 @@
  *
  * Usage: node traffic-process.ts KIND=HOST … where KIND is tcp, udp, flow, name or http.
  *
- * It prints a line for each request: the start time (ms since 1970), the index of the target, and the pod that answered or `-`.
+ * It prints a line for each request: the start time (ms since 1970), the index of the target, the pod that answered or `-`, and for
+ * a TCP connection its source port.
  */
 import { createSocket, type Socket } from "node:dgram";
 import { Resolver } from "node:dns/promises";
@@ -18,8 +19,15 @@ const TIMEOUT_MS = 1_000;
 
 const resolver = new Resolver({ timeout: TIMEOUT_MS, tries: 1 });
 
-async function requestTcp(host: string): Promise<string> {
+/** Details that are recorded while a request is sent. */
+interface Attempt {
+  sourcePort?: number | undefined;
+}
+
+async function requestTcp(host: string, attempt: Attempt): Promise<string> {
   const socket = connect({ host, port: PORT, signal: AbortSignal.timeout(TIMEOUT_MS) });
+  // The event comes just before the system call that chooses the port.
+  socket.once("connectionAttempt", () => process.nextTick(() => (attempt.sourcePort = socket.localPort)));
   socket.on("error", () => {}); // The request is reported as lost.
   let reply = "";
   socket.on("data", (chunk: Buffer) => (reply += chunk.toString()));
@@ -46,9 +54,9 @@ async function requestUdpOnce(host: string): Promise<string> {
 }
 
 /** Looks the name up for each connection, and takes the first address, as most clients do. */
-async function requestByName(name: string): Promise<string> {
+async function requestByName(name: string, attempt: Attempt): Promise<string> {
   const [address] = await resolver.resolve4(name);
-  return address === undefined ? "" : requestTcp(address);
+  return address === undefined ? "" : requestTcp(address, attempt);
 }
 
 /** The pods close each connection, so the system's resolver is asked for each request. */
@@ -56,24 +64,29 @@ async function requestHttp(url: string): Promise<string> {
   return (await fetch(url, { signal: AbortSignal.timeout(TIMEOUT_MS) })).text();
 }
 
-function senderOf(kind: string, host: string): () => Promise<string> {
+type Send = (attempt: Attempt) => Promise<string>;
+
+function senderOf(kind: string, host: string): Send {
   if (kind === "http") return () => requestHttp(`http://${host}`);
   if (kind === "flow") {
     const socket = openUdp(); // Uses the same port for all requests.
     return () => requestUdp(socket, host);
   }
   if (kind === "udp") return () => requestUdpOnce(host);
-  return kind === "name" ? () => requestByName(host) : () => requestTcp(host);
+  return (attempt) => (kind === "name" ? requestByName : requestTcp)(host, attempt);
 }
 
-async function keepSending(target: number, kind: string, send: () => Promise<string>): Promise<void> {
+async function keepSending(target: number, kind: string, send: Send): Promise<void> {
   for (;;) {
     const atMs = Date.now();
-    const pending = send().then(
+    const attempt: Attempt = {};
+    const pending = send(attempt).then(
       (reply) => /pod ip (\S+)/.exec(reply)?.[1] ?? "-",
       () => "-",
     );
-    const printed = pending.then((pod) => process.stdout.write(`${atMs} ${target} ${pod}\n`));
+    const printed = pending.then((pod) =>
+      process.stdout.write(`${atMs} ${target} ${pod} ${attempt.sourcePort ?? 0}\n`),
+    );
     if (kind === "flow") await printed; // The socket can wait for only one answer at a time.
     await sleep(EVERY_MS);
   }

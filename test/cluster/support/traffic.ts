@@ -6,11 +6,13 @@ import type { TestCluster } from "./test-cluster.ts";
 
 const PROGRAM = fileURLToPath(new URL("traffic-process.ts", import.meta.url));
 
-interface Request {
+export interface Request {
   readonly atMs: number;
   readonly target: string;
   /** Undefined if there was no answer within a second. */
   readonly pod: string | undefined;
+  /** 0 unless the request was a TCP connection. */
+  readonly sourcePort: number;
 }
 
 /** Results of the requests in a period. */
@@ -56,10 +58,20 @@ export class Traffic implements Disposable {
           )
         : from.kubectl.start(`exec -n ${where.namespace} ${where.pod} --`, program);
     createInterface({ input: this.#child.stdout! }).on("line", (line) => {
-      const [at, target, pod] = line.split(" ");
+      const [at, target, pod, port] = line.split(" ");
       const answered = pod === "-" ? undefined : pod;
-      this.#requests.push({ atMs: Number(at), target: this.targets[Number(target)]!, pod: answered });
+      this.#requests.push({
+        atMs: Number(at),
+        target: this.targets[Number(target)]!,
+        pod: answered,
+        sourcePort: Number(port),
+      });
     });
+  }
+
+  /** The finished requests to all targets that started at or after `sinceMs`. */
+  since(sinceMs: number): readonly Request[] {
+    return this.#requests.filter(({ atMs }) => atMs >= sinceMs);
   }
 
   /** Pods that answered requests to this target since `sinceMs`; undefined for each lost request. */

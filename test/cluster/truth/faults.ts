@@ -279,10 +279,13 @@ async function onNodes(
   opposite: string,
   undo: AsyncDisposableStack,
 ): Promise<void> {
-  for (const { namespace } of nodes) {
-    await run("ip", ["netns", "exec", namespace, ...command.split(" ")]);
-    undo.defer(async () => void (await run("ip", ["netns", "exec", namespace, ...opposite.split(" ")])));
-  }
+  const runOn = ({ namespace }: NodeFacts, line: string) =>
+    run("ip", ["netns", "exec", namespace, ...line.split(" ")]);
+  const apply = async (node: NodeFacts) => {
+    await runOn(node, command);
+    undo.defer(async () => void (await runOn(node, opposite)));
+  };
+  await Promise.all(nodes.map(apply));
 }
 
 export function addRule(
@@ -293,7 +296,7 @@ export function addRule(
   return onNodes(nodes, `iptables -w -I ${rule}`, `iptables -w -D ${rule}`, undo);
 }
 
-function loseRoute({ client, undo }: Scene, range: string): Promise<void> {
+export function loseRoute({ client, undo }: Scene, range: string): Promise<void> {
   return onNodes(
     client.facts.nodes,
     `ip rule add to ${range} unreachable`,

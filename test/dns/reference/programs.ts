@@ -1,10 +1,8 @@
-import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { run } from "../../cluster/commands.ts";
 import { HarnessError } from "../../cluster/errors.ts";
 import { buildCoreDns } from "../../cluster/programs/build.ts";
-import { cached } from "../../cluster/programs/cache.ts";
+import { libraryPath, unpackDebian } from "../../cluster/programs/debian.ts";
 import { isOnPath } from "../../cluster/programs/requirements.ts";
 
 /** Debian packages of the reference servers. They are unpacked and not installed, so that no service starts. */
@@ -49,7 +47,7 @@ export async function referencePrograms(log: (text: string) => void): Promise<Re
  * @param log called with a message before each long step
  */
 export async function debianPrograms(log: (text: string) => void): Promise<DebianPrograms> {
-  const root = await unpackDebian(log);
+  const root = await unpackDebian("dns", PACKAGES, log);
   const at = (name: string) => {
     const own = join(root, "usr/sbin", name);
     // `apt-get` does not download packages that are already installed.
@@ -60,41 +58,6 @@ export async function debianPrograms(log: (text: string) => void): Promise<Debia
     knotd: at("knotd"),
     nsd: at("nsd"),
     unbound: at("unbound"),
-    environment: { ...process.env, LD_LIBRARY_PATH: libraryFolders(root).join(":") },
+    environment: { ...process.env, LD_LIBRARY_PATH: libraryPath(root) },
   };
-}
-
-async function unpackDebian(log: (text: string) => void): Promise<string> {
-  const policy = await run("apt-cache", ["policy", ...PACKAGES]);
-  const versions = policy.split("\n").filter((line) => /^\S|Candidate/.test(line));
-  const key = createHash("sha256").update(versions.join("\n")).digest("hex");
-  return cached(`debian-dns-${key.slice(0, 16)}`, async (into) => {
-    log(`Downloading ${PACKAGES.join(", ")}. This is done once.`);
-    const archives = join(into, "archives");
-    mkdirSync(join(archives, "partial"), { recursive: true });
-    const options = ["Debug::NoLocking=1", `Dir::Cache::archives=${archives}`].flatMap((each) => [
-      "-o",
-      each,
-    ]);
-    await run("apt-get", [
-      "install",
-      "--download-only",
-      "--no-install-recommends",
-      "-qq",
-      "-y",
-      ...options,
-      ...PACKAGES,
-    ]);
-    for (const file of readdirSync(archives).filter((name) => name.endsWith(".deb"))) {
-      await run("dpkg-deb", ["-x", join(archives, file), into]);
-    }
-  });
-}
-
-function libraryFolders(root: string): string[] {
-  const lib = join(root, "usr/lib");
-  if (!existsSync(lib)) return [];
-  return readdirSync(lib, { withFileTypes: true })
-    .filter((entry) => entry.isDirectory() && entry.name.endsWith("-linux-gnu"))
-    .map((entry) => join(lib, entry.name));
 }

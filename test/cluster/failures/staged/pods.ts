@@ -1,0 +1,76 @@
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import type { NodeFacts } from "../../harness/facts.ts";
+import { HELLO } from "../../support/hello.ts";
+import type { PodObject } from "../../support/objects.ts";
+import { resourcePath, type TestCluster } from "../../support/test-cluster.ts";
+import { waitFor } from "../../wait.ts";
+
+export interface Pod {
+  readonly name: string;
+  readonly address: string;
+  readonly node: NodeFacts;
+}
+
+/** Waits until `check` no longer throws. The limit only ends a test that hangs. */
+export async function until(what: string, check: () => unknown, timeoutMs = 120_000): Promise<void> {
+  const passes = async () => {
+    await check();
+    return true;
+  };
+  await waitFor(what, passes, { timeoutMs });
+}
+
+/** Creates a namespace, and waits until it can have pods. */
+export async function createNamespace(cluster: TestCluster, name: string): Promise<void> {
+  await cluster.create("/api/v1/namespaces", { metadata: { name } });
+  await until(`the service account of ${name}`, async () =>
+    assert.ok(await cluster.api.find(`/api/v1/namespaces/${name}/serviceaccounts/default`)),
+  );
+}
+
+/**
+ * Starts a pod for each entry of `nodes`, and waits until all are ready.
+ * @param spec replaces fields of the default, which is a pod that answers at port 42
+ */
+export async function startPods(
+  cluster: TestCluster,
+  namespace: string,
+  app: string,
+  nodes: readonly NodeFacts[],
+  spec: object = {},
+): Promise<readonly Pod[]> {
+  const start = async (node: NodeFacts): Promise<Pod> => {
+    const name = `${app}-${randomBytes(4).toString("hex")}`;
+    await cluster.create(resourcePath("pods", namespace), {
+      metadata: { name, labels: { app } },
+      spec: { nodeName: node.name, containers: [{ name: app, image: HELLO }], ...spec },
+    });
+    let pod: PodObject | undefined;
+    await until(`pod ${name}`, async () => {
+      pod = await cluster.api.find<PodObject>(resourcePath("pods", namespace, name));
+      assert.ok(pod && isReady(pod));
+    });
+    return { name, node, address: pod!.status!.podIPs![0]!.ip };
+  };
+  return Promise.all(nodes.map(start));
+}
+
+/** Deletes pods, and waits until they are gone. They answer for two more seconds. */
+export async function deletePods(
+  cluster: TestCluster,
+  namespace: string,
+  pods: readonly Pod[],
+): Promise<void> {
+  const remove = async ({ name }: Pod) => {
+    const path = resourcePath("pods", namespace, name);
+    await cluster.api.delete(path);
+    await until(`the end of pod ${name}`, async () => assert.ok(!(await cluster.api.find(path))));
+  };
+  await Promise.all(pods.map(remove));
+}
+
+export function isReady({ metadata, status }: PodObject): boolean {
+  const condition = status?.conditions?.find(({ type }) => type === "Ready");
+  return metadata.deletionTimestamp === undefined && condition?.status === "True";
+}

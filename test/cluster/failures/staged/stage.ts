@@ -1,0 +1,249 @@
+import assert from "node:assert/strict";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { TestCluster } from "../../support/test-cluster.ts";
+import type { Clusterset } from "./clusterset.ts";
+import { until } from "./pods.ts";
+import { causedByCauseway, lastLostMs, type Result, seconds } from "./results.ts";
+import { NO_POLICY, NO_STANDBY, type ServiceKind } from "./services.ts";
+import { CLIENT_TIMEOUT_MS, CONTROL, type Loss, type Shop, type ShopOptions } from "./shop.ts";
+
+/** A failover is complete when no connection has been lost for this time. */
+const STEADY_MS = 3_000;
+/** A failover that has exceeded its limit is awaited for this much longer, so that the table shows its time. */
+const OVERTIME_MS = { timed: 15_000, untimed: 60_000 };
+const STATUS_LIMIT_MS = 20_000;
+/** A harmless change is observed for longer than any conclusion about pods may take. */
+export const OBSERVED_MS = 11_000;
+
+export interface Case {
+  readonly name: string;
+  /** Whether the clusterset needs its third member. */
+  readonly needsThird?: true;
+  readonly run: (stage: Stage) => Promise<unknown>;
+}
+
+/** Cases that run at the same time, because each has its own pods or changes something that the others do not use. */
+export interface Group {
+  readonly name: string;
+  readonly cases: readonly Case[];
+}
+
+export interface Failure {
+  /** Tells the failures of one case apart. */
+  readonly name?: string;
+  /** Default: the shop that stays for all cases. */
+  readonly shop?: Shop;
+  /** Maximum time from the failure to the last lost connection. */
+  readonly limitSeconds: number;
+  /** Causes the failure. The time starts with the call. */
+  readonly apply: () => Promise<unknown>;
+  /** Whether the time starts only when `apply` has ended. Traffic may have left by then. */
+  readonly isTimedFromEnd?: true;
+  /** Which of the server's addresses fail, if not all do. The others must keep their traffic. */
+  readonly isFailed?: (address: string) => boolean;
+  /** If set, `status` must exit with 2, and name this cause and the service that has no standby. */
+  readonly cause?: RegExp;
+}
+
+export interface Change {
+  readonly name?: string;
+  readonly shop?: Shop;
+  /** Applies the change, and returns when it has been observed for long enough. */
+  readonly apply: () => Promise<unknown>;
+  /** Whether the change itself loses connections. */
+  readonly losesConnections?: true;
+}
+
+/** The clusters as one case uses them, and the checks of what its clients get. */
+export class Stage {
+  readonly set: Clusterset;
+  readonly server: TestCluster;
+  readonly client: TestCluster;
+  /** Repairs what the case has broken. */
+  readonly undo = new AsyncDisposableStack();
+  readonly results: Result[] = [];
+  /** Lines for the output of the test. */
+  readonly notes: string[] = [];
+  readonly #name: string;
+  readonly #isTimed: boolean;
+  readonly #shops = new AsyncDisposableStack();
+  readonly #failedShops = new Set<Shop>();
+  /** Exceeded limits. They fail the case at its end, so that its later steps still run. */
+  readonly #misses: string[] = [];
+
+  /** @param isTimed whether limits and lost connections count, which both depend on the load of the machine */
+  constructor(set: Clusterset, name: string, isTimed: boolean) {
+    this.set = set;
+    this.server = set.server;
+    this.client = set.client;
+    this.#name = name;
+    this.#isTimed = isTimed;
+  }
+
+  get shop(): Shop {
+    return this.set.shop;
+  }
+
+  /** Runs a case and repairs its failures. Traffic must then return. */
+  async play({ run, needsThird }: Case): Promise<void> {
+    await this.set.untilHealthy(needsThird);
+    await using _shops = this.#shops;
+    await using undo = this.undo;
+    await run(this);
+    const repairedMs = Date.now();
+    await undo.disposeAsync();
+    for (const shop of this.#failedShops)
+      this.results.at(-1)!.returnedMs = (await shop.untilHealthy()) - repairedMs;
+    assert.ok(this.#misses.length === 0, this.#misses.join("; "));
+  }
+
+  /** Opens a shop for this case alone. */
+  openShop(namespace: string, options: Partial<ShopOptions> = {}): Promise<Shop> {
+    return this.set.openShop(this.#shops, namespace, options);
+  }
+
+  /** Applies a failure. All services must leave the failed endpoints in time, unless they have no others. */
+  async expectFailover(failure: Failure): Promise<void> {
+    const { shop = this.shop, limitSeconds, isFailed, isTimedFromEnd, cause } = failure;
+    const appliedMs = Date.now();
+    await failure.apply();
+    const sinceMs = isTimedFromEnd ? Date.now() : appliedMs;
+    const moving = shop.services.filter((service) => isFailed !== undefined || service !== NO_STANDBY);
+    const services = moving.map(({ name }) => name);
+    const result: Result = { name: this.#nameOf(failure), limitSeconds, sinceMs, services, losses: [] };
+    this.results.push(result);
+    this.#failedShops.add(shop);
+    const readLosses = async () => (result.losses = await lossesOf(shop, result));
+    const hasLeft = () => shop.assertLeft(isFailed);
+    const isSteady = async () => {
+      hasLeft();
+      await readLosses();
+      const quietSinceMs = sinceMs + (lastLostMs(result) ?? 0);
+      const answered = shop.traffic.since(quietSinceMs + CLIENT_TIMEOUT_MS + STEADY_MS);
+      assert.ok(
+        services.every((name) => answered.some(({ target }) => target === name)),
+        "they are still lost",
+      );
+    };
+    const timeoutMs = limitSeconds * 1_000 + OVERTIME_MS[this.#isTimed ? "timed" : "untimed"];
+    try {
+      await until("traffic to leave the failed endpoints", hasLeft, timeoutMs);
+    } finally {
+      await readLosses();
+    }
+    await Promise.all([
+      until("connections to succeed", isSteady, timeoutMs),
+      cause && this.#untilReported(shop, cause, result),
+    ]);
+
+    if (isFailed !== undefined) {
+      shop.assertInUse(isFailed);
+      assert.ok(shop.reachesServer(NO_POLICY, Date.now() - STEADY_MS), "the working pods get no traffic");
+    }
+    if (!isTimedFromEnd) {
+      assert.ok(lastLostMs(result, NO_POLICY.name) !== undefined, "the failure had no effect");
+      assertKeepsEndpoints(shop, sinceMs);
+    }
+    const lastMs = lastLostMs(result) ?? 0;
+    this.#expectOnTime(
+      lastMs <= limitSeconds * 1_000,
+      `${result.name}: lost a connection after ${seconds(lastMs)} s`,
+    );
+  }
+
+  /** Applies a change. No endpoint may lose its traffic, even for a moment, unless its pod is deleted. */
+  async expectNoMove(change: Change): Promise<void> {
+    const { shop = this.shop } = change;
+    const { sinceMs } = await this.#observe(change, shop.services);
+    for (const service of shop.services) {
+      const used = new Set<string>();
+      for (const { atMs, inUse } of shop.routesOf(service, sinceMs)) {
+        const when = `after ${seconds(atMs - sinceMs)} s, ${service.name}`;
+        assert.equal(
+          inUse.length > 0,
+          service.uses !== "none",
+          `${when} used ${inUse.length} remote endpoints`,
+        );
+        const left = shop.pods
+          .map(({ address }) => address)
+          .filter((each) => used.has(each) && !inUse.includes(each));
+        assert.ok(service.uses !== "all" || left.length === 0, `${when} left ${left.join(" ")}`);
+        for (const address of inUse) used.add(address);
+      }
+    }
+    await until("all pods to be in use", () => shop.assertInUse(), OVERTIME_MS.timed);
+    assert.ok(shop.reachesServer(NO_POLICY, Date.now() - STEADY_MS), "the server's pods get no traffic");
+  }
+
+  /** Applies a change during which traffic leaves the server, or has left it. It must not return. */
+  async expectNoReturn(change: Change): Promise<void> {
+    const { shop = this.shop } = change;
+    const result = await this.#observe(
+      change,
+      shop.services.filter((service) => service !== NO_STANDBY),
+    );
+    this.#failedShops.add(shop);
+    for (const service of shop.services) {
+      const routes = shop.routesOf(service, result.sinceMs);
+      const back = routes.find(
+        ({ inUse }, at) => at > 0 && inUse.length > 0 && routes[at - 1]!.inUse.length === 0,
+      );
+      assert.ok(!back, `${service.name} returned after ${seconds(back && back.atMs - result.sinceMs)} s`);
+    }
+  }
+
+  async #observe(change: Change, judged: readonly ServiceKind[]): Promise<Result> {
+    const { shop = this.shop } = change;
+    const services = judged.map(({ name }) => name);
+    const result: Result = { name: this.#nameOf(change), sinceMs: Date.now(), services, losses: [] };
+    this.results.push(result);
+    await change.apply();
+    result.losses = await lossesOf(shop, result);
+    const lost = change.losesConnections ? 0 : causedByCauseway(result.losses).length;
+    this.#expectOnTime(lost === 0, `${result.name}: lost ${lost} connections`);
+    return result;
+  }
+
+  async #untilReported(shop: Shop, cause: RegExp, result: Result): Promise<void> {
+    const service = `${shop.namespace}/${NO_STANDBY.name}`;
+    const isReported = async () => {
+      const { exitStatus, problems } = await this.set.status();
+      const isNamed = problems.some(
+        (text) => text.startsWith("critical") && text.includes(service) && cause.test(text),
+      );
+      if (exitStatus === 2 && isNamed) return;
+      await sleep(1_000); // The command needs much CPU time.
+      assert.fail(`exit status ${exitStatus}\n${problems.join("\n")}`);
+    };
+    await until(
+      `status to name ${service} and ${cause}`,
+      isReported,
+      this.#isTimed ? STATUS_LIMIT_MS : OVERTIME_MS.untimed,
+    );
+    result.reportedMs = Date.now() - result.sinceMs;
+    this.#expectOnTime(result.reportedMs <= STATUS_LIMIT_MS, `status took ${seconds(result.reportedMs)} s`);
+  }
+
+  #expectOnTime(isMet: boolean, message: string): void {
+    if (this.#isTimed && !isMet) this.#misses.push(message);
+  }
+
+  #nameOf({ name }: { readonly name?: string }): string {
+    return name === undefined ? this.#name : `${this.#name}: ${name}`;
+  }
+}
+
+function assertKeepsEndpoints(shop: Shop, sinceMs: number): void {
+  if (!shop.services.includes(NO_STANDBY)) return;
+  const routes = shop.routesOf(NO_STANDBY, sinceMs);
+  assert.ok(
+    routes.every(({ inUse }) => inUse.length > 0),
+    `${NO_STANDBY.name} lost its last endpoints`,
+  );
+}
+
+async function lossesOf(shop: Shop, { sinceMs, services }: Result): Promise<readonly Loss[]> {
+  return (await shop.lossesSince(sinceMs)).filter(
+    ({ target }) => target === CONTROL || services.includes(target),
+  );
+}
