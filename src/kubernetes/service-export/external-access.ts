@@ -1,3 +1,4 @@
+import type { Logger } from "pino";
 import { parseAddress } from "../../model/network/address.ts";
 import type { ServiceExportState } from "../../model/record.ts";
 import type { Clock } from "../../runtime/clock.ts";
@@ -13,6 +14,7 @@ interface ExternalAccessOptions {
   readonly services: Lister<ServiceObject>;
   readonly exportedKeys: () => Iterable<string>;
   readonly clock: Clock;
+  readonly log: Logger;
   readonly lookUp: LookUp;
   /** Called when the external addresses of an exported Service may have changed. */
   readonly onChange: (key: string) => void;
@@ -26,11 +28,12 @@ export class ExternalAccess implements Disposable {
 
   /** @param restored exports from before a restart. Their load balancer addresses are used until the host names are resolved */
   constructor(options: ExternalAccessOptions, restored: readonly ServiceExportState[]) {
-    const { nodes, services, clock, lookUp } = options;
+    const { nodes, services, clock, log, lookUp } = options;
     this.#options = options;
     this.#nodes = someNodes(nodes.values());
     this.#loadBalancers = new LoadBalancerLookup({
       clock,
+      log,
       lookUp,
       hostsInUse: () => [...this.#exposed()].flatMap(({ exposure }) => hostsOf(exposure)),
       onChange: (host) => this.#report(({ loadBalancer }) => loadBalancer.includes(host)),

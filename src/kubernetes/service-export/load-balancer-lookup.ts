@@ -1,26 +1,37 @@
 import { Resolver } from "node:dns/promises";
+import type { Logger } from "pino";
+import { messageOf } from "../../model/errors.ts";
 import type { Clock } from "../../runtime/clock.ts";
 
-/** @returns IPv4 and IPv6 addresses; rejects if the lookup fails */
+/** @returns IPv4 and IPv6 addresses, or none if the name does not exist; rejects if the lookup fails */
 export type LookUp = (host: string) => Promise<readonly string[]>;
 
 interface LoadBalancerLookupOptions {
   readonly clock: Clock;
+  readonly log: Logger;
   readonly lookUp: LookUp;
   readonly hostsInUse: () => Iterable<string>;
   /** Called when the addresses of a host changed. */
   readonly onChange: (host: string) => void;
 }
 
+interface Answer {
+  readonly addresses: readonly string[];
+  /** When the addresses were received or restored (monotonic). */
+  readonly atMs: number;
+}
+
 const REFRESH_MS = 30_000;
+/** How long addresses outlast failing lookups. A cloud gives the addresses of a deleted load balancer to other customers. */
+const MAX_AGE_MS = 15 * 60_000;
 
 /**
- * Resolves the host names of load balancers every 30 s: on AWS, for example, a load balancer has a name instead of an address. A
- * failed lookup keeps the last addresses.
+ * Resolves the host names of load balancers every 30 s: on AWS, for example, a load balancer has a name instead of an address.
+ * An answer without addresses withdraws them at once. Without any answer, they stay for {@link MAX_AGE_MS}.
  */
 export class LoadBalancerLookup implements Disposable {
   readonly #options: LoadBalancerLookupOptions;
-  readonly #hosts = new Map<string, readonly string[]>();
+  readonly #hosts = new Map<string, Answer>();
   readonly #closed = new AbortController();
   #isRefreshing = false;
 
@@ -31,7 +42,7 @@ export class LoadBalancerLookup implements Disposable {
   /** Adds a host with the addresses that were known before a restart. */
   restore(host: string, addresses: readonly string[]): void {
     if (this.#hosts.has(host)) return;
-    this.#hosts.set(host, addresses);
+    this.#hosts.set(host, { addresses, atMs: this.#options.clock.now() });
     void this.#resolve(host);
     if (!this.#isRefreshing) void this.#refresh();
   }
@@ -39,7 +50,7 @@ export class LoadBalancerLookup implements Disposable {
   /** Returns the last known addresses of a host. Empty until the first lookup succeeds; then `onChange` is called. */
   addressesOf(host: string): readonly string[] {
     this.restore(host, []);
-    return this.#hosts.get(host) ?? [];
+    return this.#hosts.get(host)?.addresses ?? [];
   }
 
   [Symbol.dispose](): void {
@@ -62,12 +73,21 @@ export class LoadBalancerLookup implements Disposable {
   }
 
   async #resolve(host: string): Promise<void> {
-    const found = await this.#options.lookUp(host).catch(() => []);
-    const addresses = [...found].sort();
-    const isSame = addresses.join() === this.#hosts.get(host)?.join();
-    if (addresses.length === 0 || isSame || this.#closed.signal.aborted) return;
-    this.#hosts.set(host, addresses);
-    this.#options.onChange(host);
+    const { clock, log, lookUp, onChange } = this.#options;
+    const found = await lookUp(host).catch(messageOf);
+    const before = this.#hosts.get(host);
+    if (before === undefined || this.#closed.signal.aborted) return;
+    const hasFailed = typeof found === "string";
+    if (hasFailed && clock.now() - before.atMs < MAX_AGE_MS) return;
+    const addresses = hasFailed ? [] : found.toSorted();
+    this.#hosts.set(host, { addresses, atMs: clock.now() });
+    if (addresses.join() === before.addresses.join()) return;
+    if (addresses.length === 0)
+      log.warn(
+        { host, problem: hasFailed ? found : "the name has no address" },
+        "load balancer addresses withdrawn",
+      );
+    onChange(host);
   }
 }
 

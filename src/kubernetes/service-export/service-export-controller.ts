@@ -67,6 +67,7 @@ export class ServiceExportController implements Disposable {
         services: informers.services,
         exportedKeys: () => this.#exportedKeys(),
         clock,
+        log: context.log,
         lookUp: lookUpHost,
         onChange: (key) => this.#enqueue(key),
       },

@@ -6,6 +6,7 @@ import { createStringInterner } from "../../../src/kubernetes/objects/interners.
 import type { NodeObject, ServiceObject } from "../../../src/kubernetes/objects/types.ts";
 import { ExternalAccess } from "../../../src/kubernetes/service-export/external-access.ts";
 import { HTTP } from "../../resolve/builders.ts";
+import { silentLog } from "../../support/silent-log.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
 const CART = "shop/cart";
@@ -42,6 +43,7 @@ class Caches {
         },
         exportedKeys: () => [CART],
         clock: this.clock,
+        log: silentLog,
         lookUp: async () => addresses,
         onChange: (key) => this.changed.push(key),
       },

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LoadBalancerLookup } from "../../../src/kubernetes/service-export/load-balancer-lookup.ts";
+import { silentLog } from "../../support/silent-log.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
 const HOST = "lb.example";
@@ -13,6 +14,7 @@ class Bench {
   inUse: readonly string[] = [HOST];
   readonly hosts = new LoadBalancerLookup({
     clock: this.clock,
+    log: silentLog,
     lookUp: async () => {
       this.lookUps += 1;
       return this.answer ?? Promise.reject(new Error("no answer"));
@@ -36,11 +38,38 @@ test("LoadBalancerLookup calls onChange when the addresses of a host change", as
   assert.deepEqual([bench.hosts.addressesOf(HOST), bench.changed.length], [["192.0.2.3"], 2]);
 });
 
-test("LoadBalancerLookup keeps the last addresses while lookups fail", async () => {
+test("LoadBalancerLookup withdraws the addresses of a name that no longer exists, until it returns", async () => {
+  const bench = new Bench();
+  bench.answer = ["192.0.2.1"];
+  bench.hosts.addressesOf(HOST);
+  await bench.clock.advance(0);
+  bench.answer = [];
+  await bench.clock.advance(30_000);
+  assert.deepEqual([bench.hosts.addressesOf(HOST), bench.changed.length], [[], 2]);
+  bench.answer = ["192.0.2.2"];
+  await bench.clock.advance(30_000);
+  assert.deepEqual([bench.hosts.addressesOf(HOST), bench.changed.length], [["192.0.2.2"], 3]);
+});
+
+test("LoadBalancerLookup withdraws restored addresses at once if the name no longer exists", async () => {
+  const bench = new Bench();
+  bench.answer = [];
+  bench.hosts.restore(HOST, ["192.0.2.1"]);
+  await bench.clock.advance(0);
+  assert.deepEqual([bench.hosts.addressesOf(HOST), bench.changed], [[], [HOST]]);
+});
+
+test("LoadBalancerLookup keeps addresses for 15 minutes after the last answer while lookups fail", async () => {
   const bench = new Bench();
   bench.hosts.restore(HOST, ["192.0.2.1"]);
-  await bench.clock.advance(120_000);
+  await bench.clock.advance(600_000);
+  bench.answer = ["192.0.2.1"];
+  await bench.clock.advance(30_000);
+  bench.answer = undefined;
+  await bench.clock.advance(870_000);
   assert.deepEqual([bench.hosts.addressesOf(HOST), bench.changed], [["192.0.2.1"], []]);
+  await bench.clock.advance(30_000);
+  assert.deepEqual([bench.hosts.addressesOf(HOST), bench.changed], [[], [HOST]]);
 });
 
 test("LoadBalancerLookup keeps a host that is added during the lookup of another", async () => {
