@@ -6,10 +6,20 @@ import type { Table } from "../resolve/table/table.ts";
 import type { Clock } from "../runtime/clock.ts";
 import { inSlices } from "../runtime/event-loop.ts";
 import { toPrintable } from "../text/printable.ts";
-import { explainLookup, formatTarget, type Lookup, lookUp, parseTarget, type Target } from "./targets.ts";
+import {
+  explainLookup,
+  findPort,
+  formatTarget,
+  type Lookup,
+  lookUp,
+  parseTarget,
+  type Target,
+} from "./targets.ts";
 import type { TargetEndpoints } from "./worker-messages.ts";
 
 const MAX_LISTED_UNKNOWN = 20;
+/** For each service. Each target holds a copy of the endpoints, and only capital letters give a name countless spellings. */
+const MAX_TARGETS_WITH_CAPITALS = 16;
 
 export interface TargetOptions {
   readonly self: ClusterId;
@@ -25,8 +35,8 @@ export interface TargetOptions {
 }
 
 interface Requested {
-  /** Undefined if the name has the wrong form. */
-  readonly target: Target | undefined;
+  /** Or why the name is not accepted. */
+  readonly target: Target | string;
   wasServed: boolean;
 }
 
@@ -36,6 +46,7 @@ export class RequestedTargets implements Disposable {
   readonly #send: (targets: TargetEndpoints) => void;
   readonly #all = new Map<string, Requested>();
   readonly #namesByService = new Map<ServiceName, Set<string>>();
+  readonly #countsWithCapitals = new Map<ServiceName, number>();
   /** Why a target is unknown, by its name. */
   readonly #unknown = new Map<string, string>();
   readonly #queue = new Set<string>();
@@ -81,20 +92,26 @@ export class RequestedTargets implements Disposable {
   explain(imported: ImportedService): readonly ExplainedTarget[] {
     const { self, zones } = this.#options;
     const { service, ports } = imported;
+    const names = [...(this.#namesByService.get(service) ?? [])];
+    const requested = new Set(names.map((name) => findPort(imported, parseTarget(name, zones)!.port)));
     return ports
       .filter(({ protocol }) => protocol === "TCP")
-      .map(({ port }) => {
-        const names = zones.map((zone) => formatTarget({ service, port }, zone));
-        return {
-          target: `xds:///${names[0]}`,
-          isRequested: names.some((name) => this.#all.has(name)),
-          ...explainLookup(lookUp(imported, port, self)),
-        };
-      });
+      .map((port) => ({
+        target: `xds:///${formatTarget({ service, port: port.port }, zones[0]!)}`,
+        isRequested: requested.has(port),
+        ...explainLookup(lookUp(imported, port.port, self)),
+      }));
   }
 
   clear(): void {
-    for (const each of [this.#all, this.#namesByService, this.#unknown, this.#queue]) each.clear();
+    for (const each of [
+      this.#all,
+      this.#namesByService,
+      this.#countsWithCapitals,
+      this.#unknown,
+      this.#queue,
+    ])
+      each.clear();
   }
 
   [Symbol.dispose](): void {
@@ -103,17 +120,34 @@ export class RequestedTargets implements Disposable {
   }
 
   #add(name: string): void {
-    const target = parseTarget(name, this.#options.zones);
+    const target = this.#accept(name);
     this.#all.set(name, { target, wasServed: false });
-    if (target !== undefined) this.#namesByService.getOrInsert(target.service, new Set()).add(name);
+    if (typeof target !== "string") this.#namesByService.getOrInsert(target.service, new Set()).add(name);
     this.#enqueue(name);
   }
 
+  #accept(name: string): Target | string {
+    const { zones } = this.#options;
+    const target = parseTarget(name, zones);
+    if (target === undefined) return `a target has the form NAME.NAMESPACE.svc.${zones[0]}:PORT`;
+    if (!hasCapitals(name)) return target;
+    const count = this.#countsWithCapitals.get(target.service) ?? 0;
+    if (count >= MAX_TARGETS_WITH_CAPITALS)
+      return "the service has too many spellings; write the target in lower case";
+    this.#countsWithCapitals.set(target.service, count + 1);
+    return target;
+  }
+
   #delete(name: string): void {
-    const service = this.#all.get(name)?.target?.service;
+    const target = this.#all.get(name)?.target;
     for (const each of [this.#all, this.#unknown, this.#queue]) each.delete(name);
-    const names = service && this.#namesByService.get(service);
-    if (service && names?.delete(name) && names.size === 0) this.#namesByService.delete(service);
+    if (typeof target !== "object") return;
+    const { service } = target;
+    if (hasCapitals(name)) this.#countsWithCapitals.set(service, this.#countsWithCapitals.get(service)! - 1);
+    const names = this.#namesByService.get(service)!;
+    names.delete(name);
+    if (names.size === 0)
+      for (const each of [this.#namesByService, this.#countsWithCapitals]) each.delete(service);
   }
 
   #enqueue(name: string): void {
@@ -146,9 +180,13 @@ export class RequestedTargets implements Disposable {
     if (batch.size > 0) this.#send(batch);
   }
 
-  #lookUp(target: Target | undefined): Lookup {
-    const { resolver, self, zones } = this.#options;
-    if (target !== undefined) return lookUp(resolver.table.get(target.service), target.port, self);
-    return { kind: "unknown", because: `a target has the form NAME.NAMESPACE.svc.${zones[0]}:PORT` };
+  #lookUp(target: Target | string): Lookup {
+    const { resolver, self } = this.#options;
+    if (typeof target === "string") return { kind: "unknown", because: target };
+    return lookUp(resolver.table.get(target.service), target.port, self);
   }
+}
+
+function hasCapitals(name: string): boolean {
+  return /[A-Z]/.test(name);
 }

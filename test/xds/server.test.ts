@@ -9,7 +9,7 @@ import { Table } from "../../src/resolve/table/table.ts";
 import { ADS_METHOD, TYPE_URLS } from "../../src/xds/messages.ts";
 import { type XdsOptions, XdsServer } from "../../src/xds/server.ts";
 import { facts } from "../http/facts.ts";
-import { CART, EAST, makeEndpoint, makeState, resolve, WEST } from "../resolve/builders.ts";
+import { CART, EAST, HTTP, makeEndpoint, makeState, resolve, WEST } from "../resolve/builders.ts";
 import { eventually } from "../support/eventually.ts";
 import { silentLog } from "../support/silent-log.ts";
 import { until } from "../support/until.ts";
@@ -106,6 +106,77 @@ describe("XdsServer", () => {
         "XdsTargetUnknown xds:///cart?:80: a target has the form NAME.NAMESPACE.svc.clusterset.local:PORT",
       ],
     );
+  });
+
+  test("serves each spelling of a target that has one meaning", async () => {
+    const ports = [HTTP, { name: "dns", protocol: "UDP", port: 53 } as const];
+    const cart = resolve([makeState(EAST, { ports }, [makeEndpoint("10.1.0.1")])]);
+    await using xds = await startServer(cart);
+    const hosts = [
+      "cart.shop",
+      "cart.shop.svc",
+      "cart.shop.svc.clusterset.local",
+      "cart.shop.svc.clusterset.local.",
+      "Cart.Shop",
+    ];
+    const targets = hosts
+      .flatMap((host) => [host, `${host}:80`, `${host}:http`])
+      .filter((each) => each !== TARGET);
+    const client = xds.connect().watch(targets);
+    for (const target of targets) await receives(client, "10.1.0.1", target);
+    assert.deepEqual(
+      xds.server.explain(cart).map(({ isRequested }) => isRequested),
+      [true],
+    );
+  });
+
+  test("serves the target port of a headless service, and no target with several meanings", async () => {
+    const admin = { name: "admin", protocol: "TCP", port: 81 } as const;
+    const pod = (address: string, httpPort: number, adminPort: number) =>
+      makeEndpoint(address, {
+        ports: [
+          { ...HTTP, port: httpPort },
+          { ...admin, port: adminPort },
+        ],
+      });
+    const pods = [pod("10.1.0.1", 8080, 9090), pod("10.1.0.2", 9090, 9091)];
+    const cartOf = (type: "Headless" | "ClusterSetIP") =>
+      resolve([makeState(EAST, { type, ports: [HTTP, admin] }, pods)]);
+    await using xds = await startServer(cartOf("Headless"));
+    const unclear = [
+      "cart.shop",
+      "cart.shop:9090",
+      "cart.shop:web",
+      "cart.shop.svc.cluster.local:80",
+      "cart:80",
+    ];
+    const client = xds.connect().watch(["cart.shop:8080", ...unclear]);
+    await receives(client, "10.1.0.1 10.1.0.2", "cart.shop:8080");
+    await xds.clock.advance(STARTUP_MS);
+    for (const target of unclear) await receives(client, "", target);
+    assert.match(
+      xds.problems().join("\n"),
+      /cart.shop: .* several such ports; end the target with :80 or :81/,
+    );
+    xds.change(cartOf("ClusterSetIP"));
+    await receives(client, "", "cart.shop:8080");
+  });
+
+  test("limits the spellings with capital letters, and still serves the others", async () => {
+    await using xds = await startServer(cartAt("10.1.0.1"));
+    const spellings = Array.from({ length: 20 }, (_, number) =>
+      "cart.shop".replace(/[a-z]/g, (letter, at: number) =>
+        ((number + 1) >> (at > 4 ? at - 1 : at)) & 1 ? letter.toUpperCase() : letter,
+      ),
+    );
+    const client = xds.connect().watch([...spellings, TARGET]);
+    await receives(client, "10.1.0.1");
+    await xds.clock.advance(STARTUP_MS);
+    await until("each target has a response", () => client.chosen.size === 21);
+    assert.equal(spellings.filter((each) => client.chosen.get(each)?.length === 1).length, 16);
+    client.watch([TARGET]);
+    await until("the spellings are forgotten", () => xds.server.facts.targets === 1);
+    await receives(xds.connect().watch(["CART.SHOP"]), "10.1.0.1", "CART.SHOP");
   });
 
   test("explains what clients receive", async () => {
