@@ -12,7 +12,7 @@ import {
   type YAMLMap,
 } from "yaml";
 import { PlainScalar } from "../text/plain-scalar.ts";
-import { clip } from "../text/printable.ts";
+import { quoteValue } from "../text/printable.ts";
 
 /** A map of a YAML file, with the line of each key for error messages. */
 export class YamlMap {
@@ -168,7 +168,7 @@ function describe({ message, pos }: YAMLError, text: string, lines: LineCounter)
 
 function atLine(line: number, text: string, problem: string): string {
   const written = text.split("\n")[line - 1]?.trim() ?? "";
-  return `line ${line}, ${JSON.stringify(clip(written))}: ${adviceFor(written) ?? problem}`;
+  return `line ${line}, ${quoteValue(written)}: ${adviceFor(written) ?? problem}`;
 }
 
 function adviceFor(written: string): string | undefined {

@@ -1,6 +1,7 @@
 import fastify, { type FastifyInstance, type FastifyReply } from "fastify";
 import { DaemonError } from "../model/errors.ts";
 import { formatHostPort } from "../model/network/host-port.ts";
+import { escapeLines } from "../text/safe-text.ts";
 import { limitConnections } from "./connection-limits.ts";
 
 export interface HttpAddress {
@@ -55,10 +56,7 @@ export function createListener(log: ErrorLog): FastifyInstance {
   const paths = new Set<string>();
   server.addHook("onRoute", ({ url }) => void paths.add(url));
   server.setNotFoundHandler((request, reply) =>
-    reply
-      .code(404)
-      .type("text/plain")
-      .send(`No such path: ${request.url}\nPaths: ${[...paths].join(" ")}\n`),
+    sendText(reply, 404, `No such path: ${request.url}\nPaths: ${[...paths].join(" ")}\n`),
   );
   return server;
 }
@@ -69,7 +67,12 @@ function noSchemas(): never {
 }
 
 export function sendError(reply: FastifyReply, code: number, sentence: string): FastifyReply {
-  return reply.code(code).type("text/plain").send(`${sentence}\n`);
+  return sendText(reply, code, `${sentence}\n`);
+}
+
+/** Escapes the text, which may quote objects, other clusters or the request. */
+export function sendText(reply: FastifyReply, code: number, text: string): FastifyReply {
+  return reply.code(code).type("text/plain").send(escapeLines(text));
 }
 
 export async function listen(server: FastifyInstance, { host, port }: HttpAddress): Promise<HttpAddress> {

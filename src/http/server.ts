@@ -13,7 +13,15 @@ import { escapeStrings, toJson } from "../text/safe-text.ts";
 import { type ServiceTrace, traceText } from "../tracing/service-trace.ts";
 import { chooseType } from "./accept.ts";
 import { isAllowedHost } from "./allowed-hosts.ts";
-import { BusyError, createListener, type ErrorLog, type HttpAddress, listen, sendError } from "./listener.ts";
+import {
+  BusyError,
+  createListener,
+  type ErrorLog,
+  type HttpAddress,
+  listen,
+  sendError,
+  sendText,
+} from "./listener.ts";
 import { addPageData, addPageFiles } from "./page-routes.ts";
 import { RequestQueue, shareNext } from "./request-queue.ts";
 import { sendParts } from "./send-parts.ts";
@@ -86,7 +94,7 @@ function addProbes(server: FastifyInstance, sources: HttpSources): void {
   server.get("/livez", (_request, reply) => reply.type("text/plain").send("ok\n"));
   server.get("/readyz", async (_request, reply) => {
     const { code, text } = await readiness();
-    return reply.code(code).type("text/plain").send(text);
+    return sendText(reply, code, text);
   });
   server.get("/metrics", async (_request, reply) => {
     const { contentType, body } = await metrics();

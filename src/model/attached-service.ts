@@ -1,4 +1,4 @@
-import { clip } from "../text/printable.ts";
+import { quoteValue } from "../text/printable.ts";
 import { type ClusterId, isClusterId, isServiceName, type ServiceName } from "./names.ts";
 import type { Endpoint, IpFamily, Port } from "./record.ts";
 import { ATTACH_ANNOTATION, ATTACH_CLUSTERS_ANNOTATION } from "./well-known-labels.ts";
@@ -44,13 +44,13 @@ export function readAttachRequest(
   const imported = `${namespace}/${name}`;
   if (!isServiceName(imported))
     return invalid(
-      `Annotation ${ATTACH_ANNOTATION} must be the name of a ServiceImport in the same namespace: got ${JSON.stringify(clip(name))}`,
+      `Annotation ${ATTACH_ANNOTATION} must be the name of a ServiceImport in the same namespace: got ${quoteValue(name)}`,
     );
   if (typeof list !== "string") return { kind: "valid", import: imported };
   const clusters = list.split(",", MAX_LISTED_CLUSTERS + 1).map((each) => each.trim());
   if (clusters.length > MAX_LISTED_CLUSTERS || !clusters.every(isClusterId))
     return invalid(
-      `Annotation ${ATTACH_CLUSTERS_ANNOTATION} must be 1 to ${MAX_LISTED_CLUSTERS} cluster ids, separated by commas: got ${JSON.stringify(clip(list))}`,
+      `Annotation ${ATTACH_CLUSTERS_ANNOTATION} must be 1 to ${MAX_LISTED_CLUSTERS} cluster ids, separated by commas: got ${quoteValue(list)}`,
     );
   return { kind: "valid", import: imported, clusters: [...new Set(clusters)] };
 }

@@ -1,4 +1,4 @@
-import { clip } from "../text/printable.ts";
+import { quoteValue } from "../text/printable.ts";
 import { DaemonError } from "./errors.ts";
 
 declare const clusterIdBrand: unique symbol;
@@ -29,7 +29,7 @@ export function parseClusterId(text: string): ClusterId {
   if (isClusterId(text)) return text;
   throw new DaemonError(
     "NAME_INVALID",
-    `Cluster id must be one or two DNS labels (a-z, 0-9, "-") joined by ".", 63 characters at most: got ${JSON.stringify(clip(text, 100))}`,
+    `Cluster id must be one or two DNS labels (a-z, 0-9, "-") joined by ".", 63 characters at most: got ${quoteValue(text, 100)}`,
   );
 }
 
@@ -37,7 +37,7 @@ export function serviceName(namespace: string, name: string): ServiceName {
   if (isDnsLabel(namespace) && isDnsLabel(name)) return `${namespace}/${name}` as ServiceName;
   throw new DaemonError(
     "NAME_INVALID",
-    `Service name must be <namespace>/<name>, each a DNS label: got ${JSON.stringify(clip(`${namespace}/${name}`, 100))}`,
+    `Service name must be <namespace>/<name>, each a DNS label: got ${quoteValue(`${namespace}/${name}`, 100)}`,
   );
 }
 

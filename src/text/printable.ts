@@ -19,6 +19,11 @@ export function clip(text: string, maxLength = 80): string {
   return text.length > maxLength ? `${text.slice(0, maxLength)}…` : text;
 }
 
+/** Shortens, quotes and escapes a value for a message. Unlike `JSON.stringify`, it escapes all {@link UNSAFE_CHARACTERS}. */
+export function quoteValue(text: string, maxLength?: number): string {
+  return escapeText(JSON.stringify(clip(text, maxLength)));
+}
+
 /** For example `a, b and 3 more`. */
 export function listText(items: readonly string[], maxCount: number): string {
   const moreCount = items.length - maxCount;

@@ -1,7 +1,7 @@
 import { type KeyObject, X509Certificate } from "node:crypto";
 import { id_ce_nameConstraints } from "@peculiar/asn1-x509";
 import { messageOf } from "../model/errors.ts";
-import { clip } from "../text/printable.ts";
+import { quoteValue } from "../text/printable.ts";
 import { type Extensions, readExtensions } from "./certificate-extensions.ts";
 
 export interface Certificate {
@@ -106,5 +106,5 @@ export function keyName(key: KeyObject): string {
 
 /** Quotes text of a certificate for a message, shortened and with control characters escaped. */
 export function quote(text: string): string {
-  return JSON.stringify(clip(text, 120));
+  return quoteValue(text, 120);
 }

@@ -8,7 +8,7 @@ import {
   serviceName,
 } from "../model/names.ts";
 import { InternTable } from "../runtime/intern-table.ts";
-import { clip } from "../text/printable.ts";
+import { quoteValue } from "../text/printable.ts";
 import { type BinaryText, sha256, toBytes } from "./binary.ts";
 
 /** Kinds of records that this version supports. Records of other kinds are stored and forwarded unchanged. */
@@ -130,6 +130,6 @@ function parseService(key: KeyBinary, namespace: string, name: string): ServiceN
 }
 
 function invalid(key: KeyBinary, wanted: string): DaemonError {
-  const shown = JSON.stringify(clip(key, 100));
+  const shown = quoteValue(key, 100);
   return new DaemonError("RECORD_INVALID", `Record key must have ${wanted}: got ${shown}`);
 }

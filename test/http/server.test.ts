@@ -121,6 +121,14 @@ test("/explain returns JSON or text, and 404 for a service that is not imported"
   }
 });
 
+test("errors and /readyz escape control characters", async () => {
+  const text = "a\u009b\u202e";
+  const unsafe = sources({ whyNotImported: () => text, notes: () => [text] });
+  await using server = await serveHttp({ probes: ANY_PORT, status: ANY_PORT, sources: unsafe });
+  for (const path of ["/explain/shop/other", `/trace/shop/${encodeURIComponent(text)}`, "/readyz"])
+    assert.match(await (await fetch(url(server.status, path))).text(), /a\\u009b\\u202e/, path);
+});
+
 test("/whatif returns a forecast, and 400 for unknown names", async () => {
   const received: unknown[] = [];
   const whatIf: HttpSources["whatIf"] = async (losses) => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { quote, toPrintable } from "../../src/text/printable.ts";
+import { quote, quoteValue, toPrintable } from "../../src/text/printable.ts";
 import * as fc from "../support/fast-check.ts";
 
 const text = fc.string({ unit: "binary" });
@@ -14,4 +14,8 @@ test("toPrintable replaces only characters that are not printable ASCII", () => 
 
 test("quote escapes quotation marks", () => {
   fc.assert(fc.property(text, (any) => assert.match(quote(toPrintable(any)), /^"(\\.|[^"\\])*"$/)));
+});
+
+test("quoteValue escapes the characters that JSON leaves raw, and shortens", () => {
+  assert.equal(quoteValue('"é\u009b\u202e\n', 4), String.raw`"\"é\u009b\u202e…"`);
 });

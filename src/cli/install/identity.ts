@@ -6,7 +6,7 @@ import { fingerprints } from "../../setup/ca-fingerprints.ts";
 import { memberOf } from "../../setup/members.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { fields, isJsonObject, text } from "../../text/json.ts";
-import { clip } from "../../text/printable.ts";
+import { clip, quoteValue } from "../../text/printable.ts";
 import { decodeText, unreadable } from "../../text/text-file.ts";
 import type { Values } from "../arguments.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
@@ -92,7 +92,7 @@ function findProblem(document: unknown): string | undefined {
   // With a key `items`, kubectl would read the file as a list of other objects.
   const [unknown] = Object.keys(rest);
   if (unknown !== undefined)
-    return `must contain one ClusterSetMember and nothing else: it has the key ${JSON.stringify(clip(unknown, 100))}`;
+    return `must contain one ClusterSetMember and nothing else: it has the key ${quoteValue(unknown, 100)}`;
   const { name } = fields(metadata);
   if (!isClusterId(text(name)))
     return expected("metadata.name", "a cluster id of one or two DNS labels in lower case", name);

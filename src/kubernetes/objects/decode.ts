@@ -17,7 +17,7 @@ import {
 import type { LocalTarget } from "../../resolve/outputs/desired-import-and-service.ts";
 import type { JsonObject, JsonValue } from "../../text/json.ts";
 import { fields, integer, isJsonObject, items, stringMap, text, textOrNone } from "../../text/json.ts";
-import { clip } from "../../text/printable.ts";
+import { quoteValue } from "../../text/printable.ts";
 import { readConditions } from "./conditions.ts";
 import {
   findOmissions,
@@ -159,7 +159,7 @@ export function decodeServiceExport(raw: unknown, intern: StringInterner): Servi
   const claim = parseTermClaim(text(term));
   if (term !== undefined && claim === undefined)
     malformed.push(
-      `Annotation ${TERM_ANNOTATION} is ignored: it must be ${TERM_SYNTAX}: got ${JSON.stringify(clip(text(term), 40))}`,
+      `Annotation ${TERM_ANNOTATION} is ignored: it must be ${TERM_SYNTAX}: got ${quoteValue(text(term), 40)}`,
     );
   return {
     meta,

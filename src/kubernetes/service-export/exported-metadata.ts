@@ -10,7 +10,7 @@ import { OUTSIDE_ANNOTATION, OWN_PREFIX, SERVICE_ACCOUNT_ANNOTATION } from "../.
 import { isApplicableKey } from "../../resolve/merge/exportable-metadata.ts";
 import type { StringMap } from "../../text/json.ts";
 import { isDnsSubdomain, isLabelValue, isQualifiedName } from "../../text/label-syntax.ts";
-import { clip, listText } from "../../text/printable.ts";
+import { listText, quoteValue } from "../../text/printable.ts";
 
 interface ExportedEntries {
   /** Sorted by key. */
@@ -56,7 +56,7 @@ function pickEntries(
     const problem = problemOf(key, value);
     if (problem === undefined) valid.push([key, value]);
     else if (notes.length < MAX_EXPORTED_ENTRIES)
-      notes.push(`${field}: ${JSON.stringify(clip(key))} is left out: ${problem}`);
+      notes.push(`${field}: ${quoteValue(key)} is left out: ${problem}`);
   }
   const known = new Set(before.map(([key]) => key));
   const byPrecedence = valid.toSorted(([a], [b]) => Number(known.has(b)) - Number(known.has(a)));
@@ -82,16 +82,14 @@ function pickEntries(
 
 function findLabelProblem(key: string, value: string): string | undefined {
   const problem = findProblem(key, value);
-  return (
-    problem ?? (isLabelValue(value) ? undefined : `${JSON.stringify(clip(value))} is not a valid label value`)
-  );
+  return problem ?? (isLabelValue(value) ? undefined : `${quoteValue(value)} is not a valid label value`);
 }
 
 function findAnnotationProblem(key: string, value: string): string | undefined {
   // This key is exported, but not copied to ServiceImports: it applies only to the cluster that sets it.
   if (key !== OUTSIDE_ANNOTATION) return findProblem(key, value);
   if (isOutsideTarget(value)) return undefined;
-  return `the value must be ${OUTSIDE_TARGETS.join(" or ")}: got ${JSON.stringify(clip(value))}`;
+  return `the value must be ${OUTSIDE_TARGETS.join(" or ")}: got ${quoteValue(value)}`;
 }
 
 function findProblem(key: string, value: string): string | undefined {
@@ -100,6 +98,6 @@ function findProblem(key: string, value: string): string | undefined {
   if (!isApplicableKey(key))
     return "other clusters ignore keys that Kubernetes, GitOps tools or other controllers act on";
   if (key === SERVICE_ACCOUNT_ANNOTATION && !isDnsSubdomain(value))
-    return `${JSON.stringify(clip(value))} is not a valid name of a ServiceAccount`;
+    return `${quoteValue(value)} is not a valid name of a ServiceAccount`;
   return undefined;
 }
