@@ -128,6 +128,12 @@ export function ratio(spec: Described<number>): Setting<number> {
   });
 }
 
+/** Tools that read YAML 1.1, such as Helm, turn `on` and `off` without quotes into booleans. */
+const SWITCH_VALUES: ReadonlyMap<string | undefined, string> = new Map([
+  ["true", "on"],
+  ["false", "off"],
+]);
+
 export function oneOf<const V extends string>({
   values,
   ...spec
@@ -136,7 +142,8 @@ export function oneOf<const V extends string>({
     ...spec,
     values,
     form: `one of ${values.join(", ")}`,
-    read: (raw) => values.find((value) => value === scalar(raw)),
+    read: (raw) =>
+      values.find((value) => value === (SWITCH_VALUES.get(scalar(raw)?.toLowerCase()) ?? scalar(raw))),
   });
 }
 

@@ -62,6 +62,16 @@ describe("readConfig", () => {
     assert.equal(all.dns.ttlSeconds, 9);
   });
 
+  test("accepts booleans for each setting that is on or off, as Helm writes them", () => {
+    const switches = NAMED_SETTINGS.filter(({ values }) => values?.includes("off"));
+    assert.ok(switches.length >= 3);
+    for (const { key } of switches) {
+      const read = (value: string) => run(`${GOOD_FILE}${key}: ${value}\n`);
+      assert.deepEqual([read("false"), read("true")], [read("off"), read("on")], key);
+    }
+    assert.match(errorOf(`${GOOD_FILE}log.level: true\n`), /log.level.* must be one of/);
+  });
+
   test("accepts a list as a YAML list, with commas, or as a repeated flag", () => {
     const wanted = ["a.example:1", "b.example:2"];
     assert.deepEqual(run(`${GOOD_FILE}\n`, ["--gossip-peers=a.example:1,b.example:2"]).gossip.peers, wanted);

@@ -44,7 +44,10 @@ function settingSchema({ asText, range, values, entryKeys }: NamedSetting): obje
       pattern: "^\\s*([-+.0-9].*)?$",
     };
   if (values !== undefined)
-    return { type: ["string", "array", "null"], pattern: `^\\s*(${values.join("|")})?\\s*$` };
+    return {
+      type: ["string", ...(values.includes("off") ? ["boolean"] : []), "array", "null"],
+      pattern: `^\\s*(${[...values, ...(values.includes("off") ? ["true", "false"] : [])].join("|")})?\\s*$`,
+    };
   if (entryKeys !== undefined) {
     const properties = Object.fromEntries(entryKeys.map((key) => [key, {}]));
     return {

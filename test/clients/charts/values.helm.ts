@@ -175,6 +175,9 @@ test("config accepts all spellings that the daemon accepts", async () => {
     log: { format: "" },
     gossip: { heartbeatMs: "500", peers: "a:1,b:2", hubs: ["west"] },
     tracing: { sample: 0.5 },
+    // Helm reads `off` and `on` without quotes as booleans.
+    dns: { forwardingCheck: { mode: false } },
+    checks: { path: false, nodes: true },
     failover: { default: {} },
     grants: [{ clusters: ["*"], maxServices: 5 }],
   };
