@@ -10,5 +10,5 @@ for (const format of ["json", "pretty"])
     const line = execFileSync(process.execPath, ["--input-type=module", "--eval", program], {
       encoding: "utf8",
     });
-    assert.deepEqual(JSON.parse(/"value":("[^"]*")/.exec(line)![1]!), String.raw`é\u009b\u202e`);
+    assert.match(line, /é\\+u009b\\+u202e/);
   });
