@@ -113,7 +113,7 @@ export class Dialer<Target> {
 
   /**
    * Records that a dialed link could not be opened.
-   * @returns whether to log the failure: only the second one in a row, because the first dial may fail while clusters start
+   * @returns whether to log it. Only the second failure in a row is logged: a single one is normal while clusters start
    */
   failed(link: LinkId, message: string): boolean {
     const address = this.#dialing.get(link);

@@ -37,7 +37,7 @@ type Phase =
       readonly state: "connected" | "relayed" | "restarting";
       readonly cause: string;
       readonly untilMs: number;
-      /** When the suspicion timeout began; undefined if it begins only when the probes fail. */
+      /** When the suspicion timeout began. Undefined if it will begin once the probes have failed. */
       readonly suspectedAtMs: number | undefined;
       readonly suspectedBy: ReadonlySet<ClusterId>;
     }

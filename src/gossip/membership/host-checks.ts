@@ -21,7 +21,7 @@ interface HostChecksParts {
 interface Check {
   readonly peer: Peer;
   readonly startedAtMs: number;
-  /** The peer's last sign of life before the check. A later one ends the check. */
+  /** The peer's last sign of life when the check began. The check ends when a newer one arrives. */
   readonly answeredMs: number | undefined;
   /** Sessions on which the kernel has not reported a retransmission yet. */
   readonly pending: Set<Session>;

@@ -16,7 +16,7 @@ export class LateHeartbeats {
     this.#late.add(nowMs);
   }
 
-  /** Records that a late heartbeat was sent in time, so the network has delayed it. */
+  /** Records a heartbeat that the peer sent on time, but that the network delayed. */
   recordNetworkDelay(nowMs: number): void {
     this.#delayed.add(nowMs);
   }

@@ -31,7 +31,7 @@ export class OwnMember {
   /** When the cluster began to leave. The time is `-Infinity` if the cluster had left before this process started. */
   #leavingSince: Instant | undefined;
   /**
-   * Whether a leave was cancelled since this process started. If so, `leave.sinceMs` of the policy is outdated, and is ignored.
+   * Whether a leave was cancelled since this process started. `leave.sinceMs` of the policy then belongs to that leave, and is ignored.
    */
   #hasReturned = false;
 

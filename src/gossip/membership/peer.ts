@@ -143,7 +143,7 @@ export class Peer {
     return this.#detector.isRestarting;
   }
 
-  /** Whether the peer is missed on a path that loses packets, and still has time to connect again. */
+  /** Whether the peer is being probed or suspect, while its timeouts are lengthened because its path loses packets. */
   get isAwaited(): boolean {
     return this.#detector.isProbedOrSuspect && this.lateHeartbeats.lossMultiplier(this.#context.nowMs) > 1;
   }
@@ -180,7 +180,7 @@ export class Peer {
   }
 
   recordAlive(instanceUid: string): void {
-    // The cluster was rebuilt. Its new instance was refused only while the old one still counted as alive.
+    // A new uid means that the cluster was rebuilt. Earlier refusals of this uid as a duplicate no longer apply.
     if (this.#instanceUid !== instanceUid) this.refusals.clear(new Set(["DuplicateClusterId"]));
     this.#instanceUid = instanceUid;
     this.#provedAliveMs = this.#context.nowMs;
@@ -209,8 +209,8 @@ export class Peer {
   replicaConnectionChanged(isConnected: boolean): void {
     const { nowMs, limits } = this.#context;
     if (isConnected) this.sessions.heardByReplica(nowMs - MISSED_BEATS * limits.heartbeatMs);
-    // If the peer's host seems to have failed, stay suspicious even if another replica of this cluster is still connected: that
-    // replica may not have detected the failure yet.
+    // The connection of another replica is a sign of life, unless this replica suspects the peer's host: the other replica may
+    // not have detected the failure yet.
     if (!isConnected) this.reportedLost("another replica of this cluster lost its connection");
     else if (!this.#detector.isSuspectedEarly) this.onIndirectSignOfLife("nonce");
     this.#update();
@@ -299,7 +299,7 @@ export class Peer {
     this.#update(() => this.#detector.restartAnnounced(boundMs, this.#context.nowMs));
   }
 
-  /** Handles a restart that the peer announced to another replica of this cluster, if this one has no session with the peer. */
+  /** Handles a restart that the peer announced to another replica of this cluster. Ignored if this replica has its own session. */
   restartAnnouncedToReplica(): void {
     const { limits, nowMs } = this.#context;
     if (this.sessions.open.length === 0)
@@ -329,7 +329,7 @@ export class Peer {
     this.dialer.stop();
   }
 
-  /** After a session that ended before it opened, the peer has until this time to connect again. */
+  /** A session that ends during its handshake postpones the verdict until this time, so that the peer can try again. */
   get #lastAttemptEndsMs(): number {
     return this.sessions.lastAttemptMs + this.#context.limits.suspicionTimeoutMinMs;
   }
@@ -338,7 +338,7 @@ export class Peer {
     const { nowMs, limits } = this.#context;
     // Wait for a session that is about to open. `sessionEnded` sets the deadline again.
     if (this.#detector.isProbedOrSuspect && this.sessions.isOpening) return;
-    // Also wait for the host check of another replica, whose connection would otherwise count as a new sign of life.
+    // If another replica is still connected, give it time to detect the failure too. Its connection would undo the verdict.
     const awaitsReplica = this.#detector.isSuspectedEarly && this.#parts.replicas.isConnectedTo(this.cluster);
     const notBeforeMs = awaitsReplica
       ? (this.#detector.deadlineMs ?? nowMs) + limits.probeMs
@@ -362,12 +362,12 @@ export class Peer {
   #retry(): void {
     const { nowMs, limits } = this.#context;
     this.#nextRetry.set(nowMs + limits.suspectRetryMs);
-    // A refused session postpones the deadline. If the next one came before it, the peer would stay suspect forever.
+    // Each failed handshake postpones the verdict. Dialing again before that time would keep the peer suspect forever.
     if (this.sessions.isOpening || nowMs < this.#lastAttemptEndsMs) return;
-    // A peer without an address dials again when its session ends. It may still receive frames, and not know of the silence.
+    // A peer without an address cannot be dialed, and may not know that its frames are lost. End its sessions, so that it dials.
     if (this.dialer.addresses.length === 0)
       for (const session of this.sessions.open) session.end("other", "No message for too long");
-    // A host that acknowledges nothing is not burdened by parallel dials, and the first one after a short outage succeeds.
+    // If the host seems to be down, dial again while earlier dials are pending: a new one succeeds soonest after a short outage.
     if (!this.#detector.isSuspectedEarly) this.#probe();
     else if (this.#parts.links.mayDial(this)) this.dialer.dialAgain();
   }
@@ -400,7 +400,7 @@ export class Peer {
     this.#state = state;
     if (state === "suspect") {
       this.#parts.probes.probe(this.cluster, true);
-      // A connected peer was already dialed when its session failed.
+      // If the peer was connected, the failure of its session has already started the dials.
       if (from !== "connected") this.#dialAll();
     }
     // Keep the restored time if the peer has the same state as before this daemon restarted.
