@@ -10,6 +10,7 @@ import type { PeerState } from "../../src/model/member.ts";
 import { type ClusterId, namespaceOf, type ServiceName } from "../../src/model/names.ts";
 import type { ServiceExportState } from "../../src/model/record.ts";
 import { resolveService } from "../../src/resolve/resolve.ts";
+import type { ClusterFacts } from "../../src/resolve/selection/cluster-facts.ts";
 import { isSameService } from "../../src/resolve/table/compare-services.ts";
 import type { Clock } from "../../src/runtime/clock.ts";
 import type { Store } from "../../src/store/store.ts";
@@ -34,6 +35,7 @@ export class Clusterset {
   /** Whether other clusters would refuse a record of this cluster. */
   isRefused: (state: ServiceExportState) => boolean = () => false;
   readonly #client: KubeClient;
+  readonly #facts = new Map<ClusterId, Partial<ClusterFacts>>();
   readonly #clock: Clock;
   isLeader = true;
   /** If set, the controllers publish to this store, and not to {@link states}. */
@@ -139,6 +141,12 @@ export class Clusterset {
     this.#resolveAll();
   }
 
+  /** Sets the drain or weight of a cluster. */
+  setFacts(cluster: ClusterId, facts: Partial<ClusterFacts>): void {
+    this.#facts.set(cluster, facts);
+    this.#resolveAll();
+  }
+
   flush(): void {
     this.signed.clear();
     for (const service of this.states.get(EAST)?.keys() ?? []) this.signed.add(service);
@@ -182,7 +190,11 @@ export class Clusterset {
   #resolve(service: ServiceName): void {
     const states = this.#statesOf(service).filter(({ cluster }) => !this.ungranted.has(cluster));
     const factsOf = (cluster: ClusterId) =>
-      makeFacts(cluster, { verdict: this.verdicts.get(cluster) ?? "connected", sinceMs: this.#clock.wall() });
+      makeFacts(cluster, {
+        verdict: this.verdicts.get(cluster) ?? "connected",
+        sinceMs: this.#clock.wall(),
+        ...this.#facts.get(cluster),
+      });
     const imported = resolveService({
       service,
       states,

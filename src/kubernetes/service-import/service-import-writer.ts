@@ -20,6 +20,7 @@ import type { WorkQueue } from "../reconcile/workqueue.ts";
 import { derivedKey } from "./derived-service.ts";
 import { type ImportError, withLeftOut } from "./import-errors.ts";
 import { endpointSliceObjects, importObject, ipsOfImport, isImportAsDesired } from "./import-object.ts";
+import { TrafficInstructions } from "./traffic-instructions.ts";
 
 /** One run of the controller for one imported service. */
 export interface ImportRun {
@@ -36,6 +37,7 @@ export interface ImportRun {
 export class ServiceImportWriter {
   readonly #context: ControllerContext;
   readonly #endpoints: EndpointsConditions;
+  readonly #instructions = new TrafficInstructions();
 
   constructor(context: ControllerContext, queue: WorkQueue) {
     this.#context = context;
@@ -98,8 +100,9 @@ export class ServiceImportWriter {
     const isNew = before?.status !== ready.status || before.reason !== ready.reason;
     const hasSameClusters = observed.clusters.join() === desired.status.clusters.join();
     const available = importedEndpointsCondition(imported, error !== undefined);
-    // A delay saves no write if the status changes anyway.
-    const delayFrom = isNew || !hasSameClusters ? [] : observed.conditions;
+    // A delay saves no write if the status changes anyway. After a drain or a new policy, an administrator waits for the result.
+    const delayFrom =
+      isNew || !hasSameClusters || this.#instructions.haveChanged(imported) ? [] : observed.conditions;
     const wanted = [ready, this.#endpoints.next(imported.service, available, delayFrom)];
     const next = nextConditions(wanted, observed.conditions, generation, clock.wall());
     const conditions = pruneConditions(next, schema?.status);
@@ -108,7 +111,7 @@ export class ServiceImportWriter {
       hasConditions(observed.conditions, conditions) &&
       hasSameClusters &&
       (sliceFields.endpointSliceObjects ?? "") === (observed.endpointSliceObjects ?? "");
-    if (isSame) return;
+    if (isSame) return this.#instructions.markReported(imported);
     const status = {
       clusters: desired.status.clusters.map((cluster) => ({ cluster })),
       conditions: withForeignConditions(conditions, observed.conditions),
@@ -117,7 +120,9 @@ export class ServiceImportWriter {
     const object = { metadata: { namespace, name, labels, annotations }, spec, status };
     const result = await writer.replaceStatus(SERVICE_IMPORTS, object, meta, signal);
     outcome.add(`ServiceImport ${imported.service}`, result);
-    if (result.kind === "written" && error !== undefined && isNew) events.importFailed(existing, error);
+    if (result.kind !== "written") return;
+    this.#instructions.markReported(imported);
+    if (error !== undefined && isNew) events.importFailed(existing, error);
   }
 
   async remove(service: ServiceName, outcome: ReconcileOutcome, signal: AbortSignal): Promise<void> {
@@ -131,5 +136,6 @@ export class ServiceImportWriter {
 
   forget(service: ServiceName): void {
     this.#endpoints.clear(service);
+    this.#instructions.forget(service);
   }
 }

@@ -4,7 +4,7 @@ import type { Endpoint } from "../../../src/model/record.ts";
 import { text } from "../../../src/text/json.ts";
 import { makeEndpoint, makeState, NORTH, WEST } from "../../resolve/builders.ts";
 import { status } from "../memory-api.ts";
-import { conditionOf, SLICES, World } from "../world.ts";
+import { CRDS, conditionOf, crd, POLICIES, SLICES, World } from "../world.ts";
 
 const READY = makeEndpoint("10.2.0.1");
 const NOT_READY = makeEndpoint("10.2.0.1", { ready: false, serving: false });
@@ -97,6 +97,33 @@ test("EndpointsAvailable names the clusters that receive the traffic", async () 
   world.setPeerState(WEST, "unreachable");
   await world.settle(35_000);
   assert.equal(messageOf(), "Traffic goes to north");
+});
+
+test("EndpointsAvailable follows a drain, a weight and a policy at once", async () => {
+  await using world = await World.begun((api) => api.put(CRDS, crd(POLICIES)));
+  world.setExport(makeState(WEST, {}, [READY]));
+  world.setExport(makeState(NORTH, {}, [makeEndpoint("10.3.0.1")]));
+  await world.settle(60_000);
+  const putPolicy = (cluster: string) =>
+    world.api.put(POLICIES, {
+      metadata: { namespace: "shop", name: "cart" },
+      spec: { targetRef: { name: "cart" }, tiers: [{ type: "Clusters", clusters: [cluster] }] },
+    });
+  for (const [change, expected] of [
+    [
+      () => world.setFacts(WEST, { restriction: { kind: "draining", reason: "", by: "itself" } }),
+      /^Traffic goes to north(?!, west)/,
+    ],
+    [() => world.setFacts(WEST, {}), /^Traffic goes to north, west/],
+    [() => world.setFacts(WEST, { weight: 0 }), /^Traffic goes to north(?!, west)/],
+    [() => world.setFacts(WEST, {}), /^Traffic goes to north, west/],
+    [() => putPolicy("west"), /^Traffic goes to west/],
+    [() => putPolicy("north"), /^Traffic goes to north/],
+  ] as const) {
+    change();
+    await world.settle(1_500);
+    assert.match(text(conditionOf(world.import, "EndpointsAvailable").message), expected);
+  }
 });
 
 for (const [resource, expected] of [
