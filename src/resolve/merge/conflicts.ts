@@ -1,5 +1,6 @@
 import type { Conflict, ConflictReason } from "../../model/imported-service.ts";
 import type { Port, ServiceRecord } from "../../model/record.ts";
+import { OUTSIDE_ANNOTATION, SERVICE_ACCOUNT_ANNOTATION } from "../../model/well-known-labels.ts";
 import { timeText } from "../../runtime/format-time.ts";
 import { clip, escapeText } from "../../text/printable.ts";
 import { hasSameFamilies } from "./ip-families.ts";
@@ -8,6 +9,11 @@ import type { Exporter } from "./precedence.ts";
 
 const MAX_VALUE_LENGTH = 200;
 const MAX_DROPPED_PORTS = 5;
+/** These annotations describe only the endpoints of the exporting cluster, so they may differ. */
+const PER_CLUSTER_ANNOTATIONS: ReadonlySet<string> = new Set([
+  OUTSIDE_ANNOTATION,
+  SERVICE_ACCOUNT_ANNOTATION,
+]);
 
 interface Property {
   readonly reason: ConflictReason;
@@ -50,8 +56,8 @@ const PROPERTIES: readonly Property[] = [
   {
     reason: "AnnotationsConflict",
     field: "exportedAnnotations",
-    isSame: (a, b) => isSameEntries(a.annotations, b.annotations),
-    text: (record) => entriesText(record.annotations),
+    isSame: (a, b) => isSameEntries(sharedAnnotations(a), sharedAnnotations(b)),
+    text: (record) => entriesText(sharedAnnotations(record)),
   },
   {
     reason: "InternalTrafficPolicyConflict",
@@ -180,6 +186,10 @@ function portText({ name, protocol, port, appProtocol }: Port): string {
 }
 
 type Entries = ServiceRecord["labels"];
+
+function sharedAnnotations({ annotations }: ServiceRecord): Entries {
+  return annotations.filter(([key]) => !PER_CLUSTER_ANNOTATIONS.has(key));
+}
 
 /** Compares two lists that are sorted by key. */
 function isSameEntries(a: Entries, b: Entries): boolean {

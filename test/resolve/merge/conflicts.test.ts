@@ -212,3 +212,17 @@ test("conflictCondition quotes the annotations of another cluster as printable t
   assert.match(message, /^[ -~]+$/);
   assert(message.includes(String.raw`note=\u001b[2J\u009b31m\u202eX\u000d\u000aFAKE`), message);
 });
+
+test("annotations that apply only to the exporting cluster cause no conflict", () => {
+  const conflictsOf = (annotations: ServiceRecord["annotations"]) =>
+    resolve([makeState(EAST, { annotations }), makeState(WEST, {})]).conflicts.map(({ message }) => message);
+  const perCluster = [
+    ["dns.causeway.dev/outside", "Pods"],
+    ["istio.causeway.dev/service-account", "cart"],
+  ] as const;
+  assert.deepEqual(conflictsOf(perCluster), []);
+  assert.match(
+    conflictsOf([...perCluster, ["team", "a"]]).join(),
+    /"east" has team=a, cluster "west" has none/,
+  );
+});
