@@ -117,8 +117,8 @@ test("EndpointsAvailable follows a drain, a weight and a policy at once", async 
     [() => world.setFacts(WEST, {}), /^Traffic goes to north, west/],
     [() => world.setFacts(WEST, { weight: 0 }), /^Traffic goes to north(?!, west)/],
     [() => world.setFacts(WEST, {}), /^Traffic goes to north, west/],
-    [() => putPolicy("west"), /^Traffic goes to west/],
-    [() => putPolicy("north"), /^Traffic goes to north/],
+    [() => putPolicy("west"), /^Traffic goes to cluster west/],
+    [() => putPolicy("north"), /^Traffic goes to cluster north/],
   ] as const) {
     change();
     await world.settle(1_500);
