@@ -38,6 +38,8 @@ export interface Client {
   /** The IP families that it can use. */
   readonly families: readonly IpFamily[];
   readonly destinations: readonly Destination[];
+  /** Addresses that it uses without another change by the daemon, if all destinations fail. */
+  readonly reserve?: readonly string[];
   readonly attached?: Attached;
 }
 
@@ -154,7 +156,12 @@ function byDataPlanes(
   );
   const common = { port, families: [family] };
   return [
-    { ...common, detail: `${family}, kube-proxy`, destinations: ready.length > 0 ? ready : serving },
+    {
+      ...common,
+      detail: `${family}, kube-proxy`,
+      destinations: ready.length > 0 ? ready : serving,
+      reserve: serving.map(({ address }) => address),
+    },
     ...(ready.length > 0
       ? []
       : [{ ...common, detail: `${family}, only ready endpoints`, destinations: ready }]),
@@ -179,7 +186,10 @@ function bySrv({ outputs, port, host }: Request): readonly Client[] {
     .flatMap((record) =>
       lookUp(outputs, "clusterset", record.target).map((address) => ({ address, port: record.port })),
     );
-  return [{ kind: "headless DNS", detail: "SRV", port, families: BOTH_FAMILIES, destinations }];
+  const reserve = records
+    .filter(({ priority }) => priority > best)
+    .flatMap(({ target }) => lookUp(outputs, "clusterset", target));
+  return [{ kind: "headless DNS", detail: "SRV", port, families: BOTH_FAMILIES, destinations, reserve }];
 }
 
 function byIstio({ outputs, port, families, host }: Request): readonly Client[] {
@@ -218,7 +228,12 @@ function byXds({ outputs, port, families, host }: Request): readonly Client[] {
         return { address, port: portValue, weight: (loadBalancingWeight?.value ?? 0) / lbEndpoints.length };
       }),
     );
-  return [{ kind: "xDS", detail: "first priority", port, families, destinations }];
+  const reserve = localities
+    .filter(({ priority }) => priority > 0)
+    .flatMap(({ lbEndpoints }) =>
+      lbEndpoints.map(({ endpoint }) => endpoint?.address?.socketAddress?.address ?? ""),
+    );
+  return [{ kind: "xDS", detail: "first priority", port, families, destinations, reserve }];
 }
 
 /** A dual-stack client may use any address of the two answers, for any port. */
@@ -228,6 +243,17 @@ function byOutsideName({ truth, outputs, port }: Request): readonly Client[] {
     address,
   }));
   return [{ kind: "outside", detail: "A and AAAA", port, families: BOTH_FAMILIES, destinations }];
+}
+
+/** The addresses of the name that one pod of a headless service has. */
+export function lookUpPod(
+  truth: Truth,
+  outputs: Outputs,
+  cluster: string,
+  address: string,
+): readonly string[] {
+  const label = address.replaceAll(/[.:]/g, "-");
+  return lookUp(outputs, "clusterset", `${label}.${cluster}.${shortName(truth)}.svc.clusterset.local`);
 }
 
 function lookUp({ ask }: Outputs, zone: "clusterset" | "outside", name: string): readonly string[] {

@@ -1,4 +1,4 @@
-import { type Client, familyOf, listClients, type Outputs } from "./clients.ts";
+import { type Client, familyOf, listClients, lookUpPod, type Outputs } from "./clients.ts";
 import { isTakenOut, maxLeftOut, tierOf } from "./policy.ts";
 import { hasFailed, listPods, listTargets, type Target } from "./targets.ts";
 import type { Export, Truth } from "./truth.ts";
@@ -8,9 +8,12 @@ export const RULES = {
   served: "a client has an endpoint while a working one is allowed",
   exists: "a client is sent only to addresses and ports that exist",
   allowed: "no client is sent to a cluster that is not allowed",
+  term: "no client has an endpoint or a reserve in another cluster than the primary",
+  podNames: "each ready pod of a headless service keeps its own name",
   preferred: "no client is sent to a passive or drained cluster while a preferred one can serve",
   ports: "no outside client is sent to a cluster that lacks its port while one with all ports serves",
   reported: "a failed endpoint that gets traffic is reported as critical",
+  outage: "a service without any endpoint is reported as critical",
   quiet: "no problem is critical while all clients work",
   shares: "Istio and xDS give each cluster the same share",
 } as const;
@@ -32,6 +35,8 @@ interface Case {
   readonly allowed: readonly Target[];
   /** The targets that get its connections. */
   readonly used: readonly Target[];
+  /** The targets that take over if those fail. */
+  readonly reserve: readonly Target[];
   /** Its destinations that are no target. */
   readonly unknown: readonly string[];
 }
@@ -47,7 +52,7 @@ export function judge(truth: Truth, outputs: Outputs): readonly Violation[] {
     if (what.length > 0) found.push({ rule, message: `${RULES[rule]}: ${who}: ${what.join(", ")}` });
   };
   for (const each of cases) {
-    const { client, allowed, used, unknown } = each;
+    const { client, allowed, used, reserve, unknown } = each;
     const who = `${truth.service}, ${client.kind} (${client.detail}), port ${client.port.name}`;
     const working = allowed.filter(({ outcome }) => outcome === "works");
     if (working.length > 0) add("guarantee", who, findUnexcused(each).map(describe));
@@ -59,9 +64,18 @@ export function judge(truth: Truth, outputs: Outputs): readonly Violation[] {
       used.filter((target) => !isAllowed(each, target.of) && !isOwnPod(each, target)).map(describe),
     );
     add("preferred", who, used.filter((target) => isPassedOver(each, target)).map(describe));
+    add(
+      "term",
+      who,
+      [...used, ...reserve]
+        .filter((target) => !mayBePrimary(truth, target.of) && !isOwnPod(each, target))
+        .map(describe),
+    );
     if (client.kind === "outside") add("ports", who, findWithoutPort(each).map(describe));
     if (!isReported(each, outputs)) add("reported", who, used.filter(hasFailed).map(describe));
   }
+  add("podNames", truth.service, findNamelessPods(truth, outputs));
+  if (isUnreportedOutage(cases, outputs)) add("outage", truth.service, ["no client has an endpoint"]);
   add("quiet", truth.service, findFalseAlarms(truth, cases, outputs));
   add("shares", truth.service, findUnequalShares(cases));
   return found;
@@ -77,12 +91,19 @@ function caseOf(truth: Truth, client: Client): Case {
       used.push(target);
     else unknown.push(port === undefined ? address : `${address} port ${port}`);
   }
-  const allowed = targets.filter(({ of, port }) => port !== undefined && isAllowed({ truth, client }, of));
-  return { truth, client, allowed, used, unknown };
+  const allowed = targets.filter(
+    ({ of, port }) => port !== undefined && isAllowed({ truth, client }, of) && mayBePrimary(truth, of),
+  );
+  const reserve = targets.filter(({ address }) => client.reserve?.includes(address));
+  return { truth, client, allowed, used, reserve, unknown };
 }
 
 function isAllowed({ truth, client }: Pick<Case, "truth" | "client">, of: Export): boolean {
   return tierOf(truth, of) !== undefined && (client.attached?.clusters?.includes(of.cluster) ?? true);
+}
+
+function mayBePrimary({ primaries }: Truth, { cluster }: Export): boolean {
+  return primaries?.includes(cluster) ?? true;
 }
 
 /** Kubernetes lists the own pods of an attached Service, and Causeway cannot take them out of use. */
@@ -175,6 +196,29 @@ function isReported({ truth, client }: Case, { problems }: Outputs): boolean {
       severity === "critical" &&
       (object === truth.service || object === client.attached?.object) &&
       code.startsWith("Outside") === (client.kind === "outside"),
+  );
+}
+
+function isUnreportedOutage(cases: readonly Case[], outputs: Outputs): boolean {
+  const byName = cases.filter(
+    ({ client }) => client.kind === "ClusterSet IP" || client.kind === "headless DNS",
+  );
+  const [first] = byName;
+  return (
+    first !== undefined &&
+    byName.every(({ client }) => client.destinations.length === 0) &&
+    !isReported(first, outputs)
+  );
+}
+
+function findNamelessPods(truth: Truth, outputs: Outputs): readonly string[] {
+  const near = truth.exports.filter(
+    ({ network, isOutdated }) => truth.isHeadless && network === truth.self.network && !isOutdated,
+  );
+  return near.flatMap(({ cluster, pods }) =>
+    pods.flatMap(({ address, state }) =>
+      state !== "ready" || lookUpPod(truth, outputs, cluster, address).includes(address) ? [] : address,
+    ),
   );
 }
 

@@ -75,4 +75,9 @@ export interface Truth {
   /** Whether all other members are silent. */
   readonly isAlone?: boolean;
   readonly exports: readonly Export[];
+  /**
+   * The primary of the highest term that has reached this cluster. While later terms are on their way, also their primaries.
+   * Absent if the service has no primary.
+   */
+  readonly primaries?: readonly ClusterId[] | undefined;
 }
