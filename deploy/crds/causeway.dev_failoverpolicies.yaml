@@ -311,9 +311,8 @@ spec:
                 panicPercent:
                   description: >-
                     For mode Spill. If fewer than this percentage of a tier's endpoints are ready, and all tiers
-                    together cannot carry the traffic, the last resort is used as well: endpoints of clusters that are
-                    unreachable, do not respond to probes or failed recently. If no other cluster is reachable,
-                    onIsolation applies instead. Default: 50. 0 turns it off.
+                    together cannot carry the traffic, a cluster that works again after a single failure is used
+                    before its hold has ended. Failed clusters are never added. Default: 50. 0 turns it off.
                   type: integer
                   format: int32
                   default: 50

@@ -5,12 +5,13 @@ import type { ImportedService } from "../model/imported-service.ts";
 import { isReachable, type MemberView } from "../model/member.ts";
 import { type ClusterId, namespaceOf, type ServiceName } from "../model/names.ts";
 import type { PathEvidence } from "../model/path.ts";
-import type { Endpoint, ServiceExportState } from "../model/record.ts";
+import type { ServiceExportState } from "../model/record.ts";
 import type { Prober } from "../probe/prober.ts";
 import { type FailoverInput, type ResolveInput, resolveService } from "../resolve/resolve.ts";
 import type { ClusterFacts } from "../resolve/selection/cluster-facts.ts";
 import { ClusterTracker, type RestoredFacts } from "../resolve/selection/cluster-tracker.ts";
 import { withReachableEndpoints } from "../resolve/selection/cross-network.ts";
+import { PodFailures } from "../resolve/selection/pod-failures.ts";
 import { Packer } from "../resolve/table/compact-endpoints.ts";
 import { isSameService, shareEndpoints } from "../resolve/table/compare-services.ts";
 import { Table } from "../resolve/table/table.ts";
@@ -68,6 +69,7 @@ interface ResolverOptions {
 export class Resolver implements Disposable {
   readonly #options: ResolverOptions;
   readonly #clusters: ClusterTracker;
+  readonly #podFailures = new PodFailures();
   readonly #packer = new Packer();
   readonly #queue = new Set<ServiceName>();
   readonly #limiter: ResolveRateLimiter;
@@ -178,7 +180,7 @@ export class Resolver implements Disposable {
     let untilMs = performance.now() + SLICE_MS;
     for (const imported of this.#table.values()) {
       const { service } = imported;
-      const input = this.#inputOf(service);
+      const input = this.#inputOf(service, this.#admittedStatesOf(service));
       consequences.set(service, consequenceOf(imported, input, losses));
       attached.push(...attachedConsequences(attachedTo(service), imported, input, losses));
       if (performance.now() < untilMs) continue;
@@ -240,24 +242,29 @@ export class Resolver implements Disposable {
 
   /** @param assumed replaces the facts of one cluster, as if they had just changed */
   #resolve(service: ServiceName, assumed?: ClusterFacts): ImportedService | undefined {
-    const input = this.#inputOf(service, assumed);
+    const states = this.#admittedStatesOf(service);
+    this.#podFailures.update(service, this.#table.get(service), states, this.#options.clock.wall());
+    const input = this.#inputOf(service, states, assumed);
     this.#limiter.record(
       service,
       input.states.reduce((sum, { endpoints }) => sum + endpoints.length, 0),
     );
-    this.#trackReadiness(service, input.states, input.nowMs);
     const resolved = resolveService(input);
     if (resolved === undefined) return undefined;
     const outside = this.#options.outside?.resolve(input, this.#options.store.statesOf(service));
     return this.#packer.pack(outside ? { ...resolved, outside } : resolved, this.#table.get(service));
   }
 
-  #inputOf(service: ServiceName, assumed?: ClusterFacts): ResolveInput {
+  #inputOf(
+    service: ServiceName,
+    states: readonly ServiceExportState[],
+    assumed?: ClusterFacts,
+  ): ResolveInput {
     const { clock, expireAfterMs, self, kubernetes } = this.#options;
     const nowMs = clock.wall();
     return {
       service,
-      states: this.#admittedStatesOf(service),
+      states,
       self: this.#clusters.factsOf(self),
       factsOf: (cluster) =>
         cluster === assumed?.cluster ? { ...assumed, sinceMs: nowMs } : this.#clusters.factsOf(cluster),
@@ -291,32 +298,17 @@ export class Resolver implements Disposable {
       policies: kubernetes.failoverIn(namespaceOf(service)),
       labels: kubernetes.labelsOf(service),
       ...(defaultRules !== undefined && { fallback: defaultRules }),
-      flapsOf: (cluster, isOutside) => {
-        const flaps = this.#clusters.flapsOf(service, cluster, nowMs, isOutside);
-        return cluster === failing ? { ...(flaps.service && { service: flaps.service }) } : flaps;
+      flapsOf: (cluster, sinceMs, isOutside) => {
+        const ofPods = this.#podFailures.flapsOf(service, cluster, nowMs, sinceMs);
+        const outages =
+          cluster === failing ? undefined : this.#clusters.flapsOf(cluster, nowMs, sinceMs, isOutside);
+        return outages === undefined ? ofPods : [outages, ...ofPods];
       },
+      haveOwnPodsFailed: this.#podFailures.isFailing(service, this.#options.self),
       probeResultOf: (cluster) => prober.probeResultOf(service, cluster),
       unresponsiveEndpoints: (cluster) => prober.unresponsiveEndpoints(service, cluster),
       allUnreachableSinceMs: this.#clusters.allUnreachableSinceMs,
     };
-  }
-
-  /**
-   * Records when a cluster has ready endpoints again. For services with a FailoverPolicy, also records when the ready endpoints
-   * of a cluster have failed. Terminating or deleted endpoints have not failed: a Deployment may have been scaled to zero.
-   */
-  #trackReadiness(service: ServiceName, states: readonly ServiceExportState[], nowMs: number): void {
-    const before = this.#table.get(service);
-    const hasPolicy = before?.failover !== undefined && before.failover.source.kind !== "members";
-    const exporters = new Set(states.map(({ cluster }) => cluster));
-    for (const { cluster } of before?.clusters ?? []) {
-      if (!exporters.has(cluster)) this.#clusters.forgetReadiness(service, cluster);
-    }
-    for (const { cluster, endpoints } of states) {
-      if (endpoints.some(({ ready }) => ready)) this.#clusters.recordReadiness(service, cluster, true, nowMs);
-      else if (hasPolicy && endpoints.some(hasFailed) && hadReady(before, cluster))
-        this.#clusters.recordReadiness(service, cluster, false, nowMs);
-    }
   }
 
   /** @returns clusters that changed */
@@ -388,15 +380,6 @@ function endOfRecoveryDelay({ clusters, outside }: ImportedService): number | un
   for (const { heldUntil } of outside?.clusters ?? [])
     if (heldUntil !== undefined) ends.push(Date.parse(heldUntil));
   return ends.length === 0 ? undefined : Math.min(...ends);
-}
-
-function hasFailed({ ready, terminating }: Endpoint): boolean {
-  return !ready && !terminating;
-}
-
-function hadReady({ clusters }: ImportedService, cluster: ClusterId): boolean {
-  const before = clusters.find((each) => each.cluster === cluster);
-  return before?.endpoints.some(({ endpoint }) => endpoint.ready) ?? false;
 }
 
 function isSame(before: ImportedService | undefined, after: ImportedService | undefined): boolean {

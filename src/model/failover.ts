@@ -155,6 +155,8 @@ export interface TierCluster {
   readonly leftOut: number;
   /** Ready endpoints whose nodes are down, whether they are used or left out. Absent: none. */
   readonly onDownNodes?: number;
+  /** Endpoints in `ready` that have failed, because no more may be left out. Absent: none. */
+  readonly failedInUse?: number;
   readonly weight: number;
   /** Ready endpoints that receive traffic. */
   readonly chosen: number;
@@ -176,10 +178,7 @@ export interface TierState {
   readonly loadRatio: number;
   /** Part of all traffic that the tier receives, 0 to 1. */
   readonly reachedRatio: number;
-  /**
-   * Whether the tier also uses clusters that are unreachable, unresponsive or failed recently, because too few endpoints are
-   * ready.
-   */
+  /** Whether the tier uses a cluster before its hold has ended, because too few other endpoints are ready. */
   readonly panic: boolean;
 }
 

@@ -85,6 +85,12 @@ export const PROBLEMS = {
     "problems/NoReachableEndpoint",
     { effect: "mayFail" },
   ),
+  FailedEndpointsInUse: critical(
+    "services",
+    "Failed endpoints receive a part of the traffic",
+    "problems/FailedEndpointsInUse",
+    { effect: "mayFail" },
+  ),
   ImportWithdrawn: critical(
     "services",
     "Clients use a service that is no longer imported",
@@ -235,6 +241,7 @@ export const PROBLEMS = {
   TierNeverUsed: warning("services", "A policy has a tier that is never used"),
   NoPortToProbe: warning("services", "A policy has no port to probe"),
   NodeLocalTraffic: warning("services", "A policy cannot move node-local traffic"),
+  NoStandby: warning("services", "The standby of a policy cannot be used"),
   SharesFarOff: warning("services", "Shares of the traffic are far from the intended ones"),
   WithoutEffect: warning("services", "A setting of a policy has no effect"),
 

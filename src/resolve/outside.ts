@@ -1,17 +1,17 @@
+import type { TierCluster, TrafficRoute } from "../model/failover.ts";
 import type { ImportedCluster, ImportedService } from "../model/imported-service.ts";
 import { type ClusterId, nameOf, namespaceOf } from "../model/names.ts";
 import type { Address } from "../model/network/address.ts";
 import { type OutsideCluster, type OutsideName, outsideTargetOf } from "../model/outside.ts";
-import type { ServiceExportState } from "../model/record.ts";
+import type { Endpoint, IpFamily, ServiceExportState } from "../model/record.ts";
 import { OUTSIDE_ANNOTATION } from "../model/well-known-labels.ts";
 import { isoTime } from "../runtime/format-time.ts";
-import { portSplitter } from "./outputs/split-by-port.ts";
-import { eligibilityText, readyText } from "./report/failover-text.ts";
+import { defaultRoutes } from "./outputs/default-routes.ts";
+import { eligibilityText, partOf, reasonText } from "./report/failover-text.ts";
 import { type ResolveInput, resolveService } from "./resolve.ts";
-import { hasFailed } from "./selection/cluster-eligibility.ts";
 import { seenFromOutside } from "./selection/cluster-facts.ts";
 import { isOtherNetwork, withExternalEndpoints } from "./selection/cross-network.ts";
-import { isOnDownNode } from "./selection/port-groups.ts";
+import { hasFailedEndpoints } from "./selection/plan.ts";
 
 const NODES_DOWN = "the nodes of its ready pods are down";
 
@@ -57,22 +57,72 @@ export function resolveOutside(
   const states = Array.from(offers.values(), ({ state }): ServiceExportState => {
     return { ...state, record: { ...state.record, internalTrafficPolicy: "Cluster" } };
   });
-  const resolved = resolveService({ ...withoutOwnPaths(input), states })!;
-  const clusters = resolved.clusters.map((each) =>
-    describe(resolved, each, offers.get(each.cluster)!.refused),
-  );
-  const used = resolved.clusters.filter((_, at) => clusters[at]!.addresses.length > 0);
-  return { name, exists: true, stale: used.length > 0 && used.every(isSilent), clusters };
+  const resolved = resolveAddresses(input, states);
+  const complete = withAllPorts(resolved, states);
+  // An address record has no port, so addresses that lack a port are used only if they are a better choice than all others.
+  const preferred = complete && resolveAddresses(input, complete);
+  const result = preferred !== undefined && rankOf(preferred) <= rankOf(resolved) ? preferred : resolved;
+  const routes = routesOf(result);
+  const families = new Set(result.clusters.flatMap(listedIn).map(({ family }) => family));
+  const clusters = result.clusters.map((exporter, at): OutsideCluster => {
+    const { cluster, eligibility } = exporter;
+    const { refused } = offers.get(cluster)!;
+    const addresses = [...new Set(listedIn(exporter).map(({ address }) => address))];
+    const part = partOf(routes, cluster);
+    const because =
+      addresses.length > 0
+        ? whyChosen(exporter, part)
+        : (whyNothingOffered(exporter, resolved.clusters[at]!, refused) ??
+          whyNotChosen(result, exporter, part) + missingFamilyNote(exporter, families));
+    return {
+      cluster,
+      addresses,
+      because,
+      ...(refused !== undefined && { refused }),
+      ...(eligibility?.kind === "recovering" && { heldUntil: isoTime(Math.ceil(eligibility.untilMs)) }),
+    };
+  });
+  return { name, exists: true, stale: families.size > 0 && rankOf(result) === RANKS.failed, clusters };
 }
 
 /** A broken path from this cluster to another one says nothing about what outside clients can reach. */
-function withoutOwnPaths(input: ResolveInput): ResolveInput {
-  const { factsOf, failover } = input;
-  return {
-    ...input,
-    factsOf: (cluster) => seenFromOutside(factsOf(cluster)),
-    ...(failover && { failover: { ...failover, flapsOf: (cluster) => failover.flapsOf(cluster, true) } }),
-  };
+function resolveAddresses(input: ResolveInput, states: readonly ServiceExportState[]): ImportedService {
+  const factsOf = (cluster: ClusterId) => seenFromOutside(input.factsOf(cluster));
+  return resolveService({ ...input, states, factsOf, isOutside: true })!;
+}
+
+/** @returns the states without the endpoints that lack a port of another one; undefined if no endpoint does */
+function withAllPorts(
+  { clusters }: ImportedService,
+  states: readonly ServiceExportState[],
+): readonly ServiceExportState[] | undefined {
+  const all = clusters.flatMap(({ endpoints }) => endpoints);
+  const portCount = new Set(all.flatMap(({ ports }) => ports.map(({ name }) => name))).size;
+  const lacking = new Set(all.flatMap(({ endpoint, ports }) => (ports.length < portCount ? endpoint : [])));
+  if (lacking.size === 0) return undefined;
+  return states.map((state) => ({
+    ...state,
+    endpoints: state.endpoints.filter((each) => !lacking.has(each)),
+  }));
+}
+
+function routesOf(resolved: ImportedService): readonly TrafficRoute[] {
+  return resolved.failover?.routes ?? defaultRoutes({ ...resolved, type: "Headless" });
+}
+
+/** What the name resolves to; lower is better. */
+const RANKS = { tier: 0, lastResort: 1, failed: 2, none: 3 } as const;
+
+function rankOf(resolved: ImportedService): number {
+  const ranks = routesOf(resolved).map(({ active, tiers }) => {
+    const used = tiers.flatMap(({ clusters }) => clusters).filter(({ chosen }) => chosen > 0);
+    return used.length > 0 && used.every(hasFailedEndpoints) ? RANKS.failed : RANKS[active.kind];
+  });
+  return Math.min(RANKS.none, ...ranks);
+}
+
+function listedIn({ endpoints }: ImportedCluster): readonly Endpoint[] {
+  return endpoints.flatMap(({ endpoint, listed }) => (listed ? endpoint : []));
 }
 
 function offerOf(state: ServiceExportState, { self, factsOf }: ResolveInput, rules: OutsideRules): Offer {
@@ -100,68 +150,40 @@ function offerOf(state: ServiceExportState, { self, factsOf }: ResolveInput, rul
   return { state: { ...offered, endpoints }, ...(refused !== undefined && { refused }) };
 }
 
-function describe(
-  resolved: ImportedService,
-  exporter: ImportedCluster,
-  refused: string | undefined,
-): OutsideCluster {
-  const addresses = chosenAddresses(resolved, exporter);
-  const because = addresses.length > 0 ? whyChosen(exporter) : whyNotChosen(resolved, exporter, refused);
-  const { cluster, eligibility } = exporter;
-  return {
-    cluster,
-    addresses,
-    because,
-    ...(refused !== undefined && { refused }),
-    ...(eligibility?.kind === "recovering" && { heldUntil: isoTime(Math.ceil(eligibility.untilMs)) }),
-  };
-}
-
-/** An address record has no port, so an endpoint is listed only if it is chosen for all its ports. */
-function chosenAddresses(resolved: ImportedService, exporter: ImportedCluster): readonly string[] {
-  const split = {
-    IPv4: portSplitter(resolved, exporter, "IPv4"),
-    IPv6: portSplitter(resolved, exporter, "IPv6"),
-  };
-  const chosen = exporter.endpoints.filter((each) => {
-    if (resolved.type === "Headless") return each.listed;
-    const parts = each.endpoint.ready && each.ports.length > 0 ? split[each.endpoint.family](each) : [];
-    return parts.length > 0 && parts.every(({ role }) => role === undefined);
-  });
-  return [...new Set(chosen.map(({ endpoint }) => endpoint.address))];
-}
-
-function whyChosen(exporter: ImportedCluster): string {
-  const { record, eligibility } = exporter;
+function whyChosen({ record, eligibility }: ImportedCluster, part: TierCluster | undefined): string {
   const what = outsideTargetOf(record) === "Pods" ? "its ready pods" : "its load balancer";
+  if (part?.because === "nodesDown") return `${what}, although ${NODES_DOWN}`;
   const note = eligibilityText(eligibility);
-  if (note !== "") return `${what}, although it ${note}`;
-  return areNodesDown(exporter) ? `${what}, although ${NODES_DOWN}` : what;
+  return note === "" ? what : `${what}, although it ${note}`;
+}
+
+/** @param offered the same cluster with its endpoints that lack a port */
+function whyNothingOffered(
+  { record, endpoints }: ImportedCluster,
+  offered: ImportedCluster,
+  refused: string | undefined,
+): string | undefined {
+  if (outsideTargetOf(record) === undefined) return `its export lacks the annotation ${OUTSIDE_ANNOTATION}`;
+  if (offered.endpoints.length === 0) return refused ?? "it has no endpoints";
+  return endpoints.length === 0
+    ? "it lacks a port that another cluster has, and an address record has no port"
+    : undefined;
 }
 
 function whyNotChosen(
-  { failover }: ImportedService,
-  exporter: ImportedCluster,
-  refused: string | undefined,
+  resolved: ImportedService,
+  { backingPods }: ImportedCluster,
+  part: TierCluster | undefined,
 ): string {
-  const { record, endpoints, backingPods, eligibility, policyTier, weight } = exporter;
-  if (outsideTargetOf(record) === undefined) return `its export lacks the annotation ${OUTSIDE_ANNOTATION}`;
-  if (endpoints.length === 0) return refused ?? "it has no endpoints";
-  if (!endpoints.some(({ endpoint }) => endpoint.ready))
-    return `it has ${readyText(0, backingPods?.total ?? endpoints.length)}`;
-  const note = eligibilityText(eligibility);
-  if (note !== "") return `it ${note}`;
-  if (areNodesDown(exporter)) return NODES_DOWN;
-  if (failover === undefined) return "it has none of the import's ports";
-  if (policyTier === undefined) return "the policy has no tier for it";
-  return weight === 0 ? "it has weight 0" : "the policy prefers other clusters";
+  if (part === undefined) return "the policy has no tier for it";
+  if (part.because === "nodesDown") return NODES_DOWN;
+  return reasonText(resolved, { ...part, ...backingPods }, "it", "it");
 }
 
-function isSilent(exporter: ImportedCluster): boolean {
-  return (exporter.eligibility !== undefined && hasFailed(exporter.eligibility)) || areNodesDown(exporter);
-}
-
-/** @param exporter has a ready endpoint */
-function areNodesDown({ endpoints }: ImportedCluster): boolean {
-  return endpoints.every((each) => !each.endpoint.ready || isOnDownNode(each));
+/** @param families those of the name's addresses */
+function missingFamilyNote({ endpoints }: ImportedCluster, families: ReadonlySet<IpFamily>): string {
+  const missing = endpoints.find(({ endpoint }) => endpoint.ready && !families.has(endpoint.family));
+  return missing === undefined || families.size === 0
+    ? ""
+    : `; the name has no ${missing.endpoint.family} address, because the clusters in use have none`;
 }

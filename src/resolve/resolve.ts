@@ -10,7 +10,7 @@ import { isApplicableKey } from "./merge/exportable-metadata.ts";
 import { mergeFamilies } from "./merge/ip-families.ts";
 import { mergePorts, portMapper } from "./merge/merge-ports.ts";
 import { byPrecedence, type Exporter, toExporter } from "./merge/precedence.ts";
-import { prefersOwn, type Selection, selectEndpoints } from "./outputs/select-endpoints.ts";
+import { type Selection, selectEndpoints } from "./outputs/select-endpoints.ts";
 import { isUnresponsive } from "./report/unresponsive-endpoints.ts";
 import { eligibilityOf, type ProbeResult } from "./selection/cluster-eligibility.ts";
 import type { ClusterFacts } from "./selection/cluster-facts.ts";
@@ -35,11 +35,13 @@ export interface FailoverInput {
   readonly labels: Labels;
   /** The configured default policy. */
   readonly fallback?: FailoverRules;
-  /** @param isOutside whether to count only the failures that clients outside the clusters have noticed */
-  readonly flapsOf: (
-    cluster: ClusterId,
-    isOutside?: boolean,
-  ) => { readonly cluster?: Flaps; readonly service?: Flaps };
+  /**
+   * The failures of a cluster, or of the service's pods in it, that have ended since `sinceMs`.
+   * @param isOutside whether to count only the failures that clients outside the clusters have noticed
+   */
+  readonly flapsOf: (cluster: ClusterId, sinceMs: number, isOutside: boolean) => readonly Flaps[];
+  /** Whether the last ready pod in this cluster has failed, and none is ready yet. */
+  readonly haveOwnPodsFailed?: boolean;
   readonly probeResultOf: (cluster: ClusterId) => ProbeResult | undefined;
   /** Endpoints that do not respond to probes while others of the cluster do: see {@link isUnresponsive}. */
   readonly unresponsiveEndpoints: (cluster: ClusterId) => ReadonlySet<string>;
@@ -67,6 +69,8 @@ export interface ResolveInput {
   /** How long this cluster was isolated since `sinceMs`: see {@link IsolationLog}. */
   readonly isolatedMsSince: (sinceMs: number) => number;
   readonly failover?: FailoverInput;
+  /** Whether the endpoints are selected for clients outside the clusters. */
+  readonly isOutside?: boolean;
 }
 
 const NO_ENDPOINTS: ReadonlySet<string> = new Set();
@@ -145,7 +149,7 @@ function selectFrom(
   exporters: readonly Exporter[],
   { ports, labels, ipFamilies }: Pick<ImportedService, "ports" | "labels" | "ipFamilies">,
 ): Selection {
-  const { service, self, failover } = input;
+  const { service, self, failover, nowMs, isOutside = false } = input;
   const winner = exporters[0]!.state.record;
   const policy = findPolicy(input, labels, winner.trafficDistribution);
   const isProbed = policy.rules.probe !== undefined;
@@ -157,22 +161,18 @@ function selectFrom(
     const imported = importCluster(state, facts, self, ports, unresponsive);
     return { facts, imported, ...findTierAndWeight(imported, facts, policy) };
   });
-  const isOwnPreferred = prefersOwn(ordered, winner.type, policy);
+  // A time in the future comes from a wrong clock, and must not switch the hold off.
+  const { createdAtMs = 0 } = policy;
+  const policySinceMs = createdAtMs > nowMs ? 0 : createdAtMs;
   const aloneSinceMs = failover?.allUnreachableSinceMs;
   const isFrozen = policy.rules.onIsolation === "freeze" && aloneSinceMs !== undefined;
   const rules = {
     self: self.cluster,
-    nowMs: input.nowMs,
+    nowMs,
     expireAfterMs: input.expireAfterMs,
     isolatedMsSince: input.isolatedMsSince,
     recoveryDelay: policy.rules.recoveryDelay,
-    flapsOf(cluster: ClusterId) {
-      // Ignore this cluster's recent failures (flaps) if the policy always prefers this cluster. Kubernetes then writes the
-      // EndpointSlices of the local endpoints, so Causeway cannot delay their return after a failure.
-      if (isOwnPreferred && cluster === self.cluster) return [];
-      const flaps = failover?.flapsOf(cluster);
-      return [flaps?.cluster, flaps?.service].filter((each) => each !== undefined);
-    },
+    flapsOf: (cluster: ClusterId) => failover?.flapsOf(cluster, policySinceMs, isOutside) ?? [],
     probeResultOf: (cluster: ClusterId) => (isProbed ? failover?.probeResultOf(cluster) : undefined),
     ...(isFrozen && { frozenSinceMs: aloneSinceMs }),
   };
@@ -185,7 +185,8 @@ function selectFrom(
     type: winner.type,
     ipFamilies,
     importer: self.cluster,
-    isAlone: aloneSinceMs !== undefined,
+    usesAddresses: isOutside || winner.type === "Headless",
+    haveOwnPodsFailed: failover?.haveOwnPodsFailed ?? false,
     isNodeLocal: isNodeLocal(winner),
   });
 }

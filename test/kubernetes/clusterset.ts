@@ -210,7 +210,7 @@ export class Clusterset {
       failover: {
         policies: this.kubernetes.failoverIn(namespaceOf(service)),
         labels: this.kubernetes.labelsOf(service),
-        flapsOf: () => ({}),
+        flapsOf: () => [],
         probeResultOf: () => undefined,
         unresponsiveEndpoints: () => new Set(),
         allUnreachableSinceMs: undefined,

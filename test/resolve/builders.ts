@@ -112,7 +112,7 @@ export function wishes({
   return {
     policies: rules === undefined ? [] : [policy],
     labels: {},
-    flapsOf: () => ({}),
+    flapsOf: () => [],
     probeResultOf: () => undefined,
     unresponsiveEndpoints: () => new Set(),
     allUnreachableSinceMs: undefined,

@@ -165,6 +165,53 @@ test("resolveOutside leaves out a drained cluster that alone has one of the port
   ]);
 });
 
+test("resolveOutside has no IPv6 address of the passive cluster while the active one serves, and says why", () => {
+  const addresses = [
+    { family: "IPv4", address: WEST_LB },
+    { family: "IPv6", address: "2001:db8::2" },
+  ] as const;
+  const west = exported(WEST, "LoadBalancer", {
+    externalAddresses: { kind: "LoadBalancer", addresses, ports: [HTTP] },
+  });
+  const setting = { failover: wishes({ rules: EAST_FIRST }) };
+  const name = outside([exported(EAST, "LoadBalancer"), west], setting);
+  assert.deepEqual(addressesOf(name), [EAST_LB]);
+  assert.match(
+    clusterOf(name, WEST).because,
+    /^the policy prefers other clusters; the name has no IPv6 address/,
+  );
+  for (const failure of [{ ready: false }, { isNodeDown: true }] as const)
+    assert.deepEqual(addressesOf(outside([exported(EAST, "LoadBalancer", {}, failure), west], setting)), [
+      WEST_LB,
+      "2001:db8::2",
+    ]);
+  assert.deepEqual(
+    addressesOf(outside([exported(EAST, "LoadBalancer"), west], { facts: [silentFor(WEST, MINUTE_MS)] })),
+    [EAST_LB],
+  );
+});
+
+test("resolveOutside leaves out a cluster that lacks a port while one with all ports serves", () => {
+  const ports = [HTTP, { name: "https", protocol: "TCP", port: 443 } as const];
+  const externalAddresses = {
+    kind: "LoadBalancer",
+    addresses: [{ family: "IPv4", address: WEST_LB }],
+    ports,
+  } as const;
+  const states = [
+    exported(EAST, "LoadBalancer"),
+    exported(WEST, "LoadBalancer", { ports, externalAddresses }, { ports }),
+  ];
+  for (const failover of [wishes(), wishes({ rules: EAST_FIRST })]) {
+    const name = outside(states, { failover });
+    assert.deepEqual(addressesOf(name), [WEST_LB]);
+    assert.match(clusterOf(name, EAST).because, /^it lacks a port/);
+    assert.deepEqual(addressesOf(outside(states, { failover, facts: [silentFor(WEST, MINUTE_MS)] })), [
+      EAST_LB,
+    ]);
+  }
+});
+
 test("resolveOutside leaves out a load balancer without a ready pod", () => {
   const name = outside([exported(EAST, "LoadBalancer", {}, { ready: false, serving: false })]);
   assert.deepEqual(addressesOf(name), []);

@@ -314,6 +314,7 @@ components:
               cluster: {type: string}
               percent: {type: number}
         reserve: {type: array, description: Clusters that take over without the daemon., items: {type: string}}
+        notes: {type: array, description: Matches of ports that may surprise., items: {type: string}}
         problems:
           type: array
           items:
@@ -523,7 +524,15 @@ components:
                     title: {type: string}
                     meantPercent: {type: number, description: The intended share.}
                     reachedPercent: {type: number, description: The actual share.}
-                    panic: {type: boolean}
+                    panic: {type: boolean, description: Whether the tier uses a cluster before its hold has ended.}
+              shares:
+                type: array
+                items:
+                  type: object
+                  properties:
+                    cluster: {type: string}
+                    meantPercent: {type: number, description: The intended share. Istio and xDS clients get it.}
+                    reachedPercent: {type: number, description: The share behind the ClusterSet IP.}
         clusters:
           type: array
           items:

@@ -17,7 +17,7 @@ interface Rule {
 const SILENCE = ["PeerSilent", "PeerNotConnected"] as const;
 const PATHS = ["PathBroken", "UnusedPathBroken", "PathNotVerified"] as const;
 const HANDSHAKES = ["HandshakeFailed", "HandshakeOvertaken", "HandshakeTimeout", "NoStream"] as const;
-const LOST_SERVICES = ["NothingReady", "NoReachableEndpoint", "LastResort"] as const;
+const LOST_SERVICES = ["NothingReady", "NoReachableEndpoint", "FailedEndpointsInUse", "LastResort"] as const;
 const REFUSED_PEERS = [
   "BadCertificate",
   "CertificateExpired",

@@ -7,8 +7,8 @@ import {
   type ProblemCodes,
   type Severity,
 } from "../../model/problems.ts";
-import { usesOnlyFailedEndpoints } from "../../resolve/report/availability.ts";
 import { endpointsCondition } from "../../resolve/report/endpoints-condition.ts";
+import { findFailedInUse, usesOnlyFailedEndpoints } from "../../resolve/report/failed-in-use.ts";
 import { shareWarning } from "../../resolve/report/share-warning.ts";
 import { hasFailed } from "../../resolve/selection/cluster-eligibility.ts";
 import { samplesOf } from "../../resolve/table/compact-endpoints.ts";
@@ -282,11 +282,11 @@ function inClusterProblems({ imported, refusal }: ImportFacts): readonly Problem
   const { problem } = imported;
   if (problem !== undefined) return [problemOf(problem.reason, object, problem.message)];
   const { reason, message } = endpointsCondition(imported);
-  if (reason === "EndpointsReady") return shareProblems(imported);
-  const isFailing = reason === "LastResort" && usesOnlyFailedEndpoints(imported);
-  return [
-    problemOf(isFailing ? "NoReachableEndpoint" : reason, object, message, listCausingClusters(imported)),
-  ];
+  if (reason === "LastResort" && usesOnlyFailedEndpoints(imported))
+    return [problemOf("NoReachableEndpoint", object, message, listCausingClusters(imported))];
+  const found = findFailedInUse(imported) ?? (reason === "EndpointsReady" ? undefined : { reason, message });
+  if (found === undefined) return shareProblems(imported);
+  return [problemOf(found.reason, object, found.message, listCausingClusters(imported))];
 }
 
 function listCausingClusters({ clusters }: ImportFacts["imported"]): readonly string[] {

@@ -42,7 +42,8 @@ export class AttachmentEvents {
     const isAttaching =
       before === undefined ? isNew : before.targets === undefined || before.import !== report.import;
     if (attached && isAttaching) {
-      const message = `Attached to import ${nameOf(report.import!)}: ${attachmentText(report)}`;
+      const summary = `Attached to import ${nameOf(report.import!)}: ${attachmentText(report)}`;
+      const message = [summary, ...(report.notes ?? [])].join(". ");
       events.record(SERVICES, meta, "Normal", "Attached", message);
     } else if (targets && before !== undefined && before.targets !== targets) {
       events.record(SERVICES, meta, "Normal", "TrafficMoved", `Now ${attachmentText(report)}`, {

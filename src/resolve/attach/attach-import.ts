@@ -7,7 +7,7 @@ import type {
   PolicyTier,
 } from "../../model/imported-service.ts";
 import { type ClusterId, nameOf } from "../../model/names.ts";
-import type { Endpoint, Port } from "../../model/record.ts";
+import type { Endpoint } from "../../model/record.ts";
 import { ATTACH_CLUSTERS_ANNOTATION } from "../../model/well-known-labels.ts";
 import { listText } from "../../text/printable.ts";
 import { memoizeByPorts } from "../merge/merge-ports.ts";
@@ -18,6 +18,13 @@ import { type EffectivePolicy, NO_POLICY, ONE_TIER } from "../selection/effectiv
 import { isNodeLocal, NODE_LOCAL } from "../selection/node-local.ts";
 import type { Candidate } from "../selection/plan.ts";
 import { isOnDownNode } from "../selection/port-groups.ts";
+import {
+  listAmbiguousPorts,
+  listUnnamedMatches,
+  matchPorts,
+  type PortMatches,
+  unmatchedText,
+} from "./match-ports.ts";
 
 export interface Attachment {
   /**
@@ -25,13 +32,12 @@ export interface Attachment {
    * Undefined if the Service gets no endpoints.
    */
   readonly view: ImportedService | undefined;
-  /** Whether the Service has endpoints of its own. They stand for this cluster, and Causeway writes no slices for them. */
+  /** Whether the Service has endpoints of its own. They are the first cluster of `view`, and Causeway writes no slices for them. */
   readonly keepsOwn: boolean;
   readonly problems: readonly AttachmentProblem[];
+  /** Matches of ports that may surprise. */
+  readonly notes?: readonly string[];
 }
-
-/** The port of the import that each port of the Service gets. */
-type PortMatches = ReadonlyMap<Port, Port>;
 
 const OWN_FIRST: PolicyTier = { index: -1, title: "own cluster" };
 const OWN_LAST: PolicyTier = { index: Number.MAX_SAFE_INTEGER, title: "own cluster" };
@@ -67,7 +73,7 @@ export function attachImport(
     attached.service === imported.service ? imported.clusters.find(({ own }) => own) : undefined;
   const ownEndpoints = attached.ownEndpoints ?? (exported && []);
   const keepsOwn = ownEndpoints !== undefined;
-  const others = listOthers(attached, imported, matches, keepsOwn);
+  const others = listOthers(attached, imported, matches, ownEndpoints);
   const own = ownEndpoints && ownCandidate(attached, imported, ownEndpoints, exported, self);
   const { clusters, failover } = selectEndpoints(own === undefined ? others : [own, ...others], {
     ...policyFor(attached, imported, keepsOwn),
@@ -75,7 +81,7 @@ export function attachImport(
     type: "ClusterSetIP",
     ipFamilies,
     importer: self,
-    isAlone: !sharesWithUnreachable(imported),
+    usesAddresses: false,
     isNodeLocal: false,
   });
   const isOwnDemoted = own !== undefined && isDemoted(clusters[0]!);
@@ -94,16 +100,25 @@ export function attachImport(
     ...(failover && { failover: { ...failover, source: imported.failover?.source ?? NO_POLICY.source } }),
     ...(trafficDistribution !== undefined && { trafficDistribution }),
   };
-  const stay = whyOwnStays(imported, exported, isOwnDemoted);
-  const gaps = listGaps(attached, imported, view);
+  const down = isOwnDemoted ? own.imported.endpoints.find(isOnDownNode) : undefined;
+  const stay = down === undefined ? whyOwnStays(imported, exported, isOwnDemoted) : undefined;
+  const gaps = [...listGaps(attached, imported, view), ...listAmbiguousPorts(matches, imported)];
+  const notes = listUnnamedMatches(matches, imported);
   return {
     view,
     keepsOwn,
     problems: [
+      ...(down === undefined ? [] : [downPodProblem(down.endpoint)]),
       ...(stay === undefined ? [] : [{ reason: "OwnPodsStay", message: stay } as const]),
       ...gaps.map((message) => ({ reason: "PartlyAttached", message }) as const),
     ],
+    ...(notes.length > 0 && { notes }),
   };
+}
+
+function downPodProblem({ address }: Endpoint): AttachmentProblem {
+  const message = `The node of the Service's own pod ${address} does not respond, and the pod receives traffic until Kubernetes detects that`;
+  return { reason: "FailedEndpointsInUse", message };
 }
 
 function withoutImport({ request, ownEndpoints }: AttachedService): Attachment {
@@ -113,25 +128,18 @@ function withoutImport({ request, ownEndpoints }: AttachedService): Attachment {
   return { view: undefined, keepsOwn: false, problems: [{ reason: "AttachedServiceDown", message }] };
 }
 
-/** Matches by protocol and number first, as the ports of several exports are merged, and then by protocol and name. */
-function matchPorts(ports: readonly Port[], imported: readonly Port[]): PortMatches {
-  return new Map(
-    ports.flatMap((port) => {
-      const some = imported.filter(({ protocol }) => protocol === port.protocol);
-      const match =
-        some.find((each) => each.port === port.port) ?? some.find(({ name }) => name === port.name);
-      return match === undefined ? [] : [[port, match] as const];
-    }),
-  );
-}
-
-/** Lists the exporters whose endpoints the Service may get, with the port names of the Service. */
+/**
+ * Lists the exporters whose endpoints the Service may get, with the port names of the Service. This cluster's export is one of
+ * them, unless it comes from the Service itself. Endpoints that the Service has already are left out.
+ */
 function listOthers(
-  { request }: AttachedService,
+  { request, service }: AttachedService,
   imported: ImportedService,
   matches: PortMatches,
-  keepsOwn: boolean,
+  ownEndpoints: readonly Endpoint[] | undefined,
 ): readonly Candidate[] {
+  const keepsOwn = ownEndpoints !== undefined;
+  const ownAddresses = new Set(ownEndpoints?.map(({ address }) => address));
   const rename = memoizeByPorts((ports) =>
     [...matches].flatMap(([{ name }, match]) => {
       const found = ports.find((port) => port.name === match.name);
@@ -140,7 +148,10 @@ function listOthers(
   );
   const isOrdered = hasPolicy(imported) && request.clusters === undefined;
   return imported.clusters
-    .filter(({ own, cluster }) => !(own && keepsOwn) && (request.clusters?.includes(cluster) ?? true))
+    .filter(
+      ({ own, cluster }) =>
+        !(own && service === imported.service) && (request.clusters?.includes(cluster) ?? true),
+    )
     .filter(({ policyTier }) => !hasPolicy(imported) || policyTier !== undefined)
     .map(
       ({
@@ -150,9 +161,11 @@ function listOthers(
         weight = DEFAULT_WEIGHT,
         ...cluster
       }) => {
-        const endpoints = cluster.endpoints.map(({ demotions: _demotions, ...each }) => {
-          return { ...each, ports: rename(each.ports) };
-        });
+        const endpoints = cluster.endpoints
+          .filter(({ endpoint }) => !(cluster.own && ownAddresses.has(endpoint.address)))
+          .map(({ demotions: _demotions, ...each }) => {
+            return { ...each, ports: rename(each.ports) };
+          });
         const tier = isOrdered ? policyTier : keepsOwn ? OTHERS : ONE_TIER;
         return { imported: { ...cluster, endpoints }, eligibility, policyTier: tier, weight };
       },
@@ -174,7 +187,12 @@ function ownCandidate(
   const isOrdered = exported !== undefined && hasPolicy(imported) && request.clusters === undefined;
   const isTakenOut = exported !== undefined && whyTakenOut(exported) !== undefined;
   // The node check marks endpoints only in the export.
-  const down = new Set(exported?.endpoints.filter(isOnDownNode).map(({ endpoint }) => endpoint.address));
+  const down = new Set(
+    imported.clusters
+      .find(({ own }) => own)
+      ?.endpoints.filter(isOnDownNode)
+      .map(({ endpoint }) => endpoint.address),
+  );
   const toImported = (endpoint: Endpoint): ImportedEndpoint => {
     const each = { endpoint, ports: endpoint.ports, listed: endpoint.ready };
     const isDown = endpoint.ready && down.has(endpoint.address);
@@ -223,20 +241,6 @@ function hasPolicy({ failover }: ImportedService): boolean {
   return failover !== undefined && failover.source.kind !== "members";
 }
 
-/**
- * Whether a tier of the import is in panic and uses an unreachable cluster. It does not while this cluster is cut off. A tier with
- * `loadRatio` 0 does not count: its endpoints are chosen only as a last resort, which also happens while this cluster is cut off.
- */
-function sharesWithUnreachable({ failover, clusters }: ImportedService): boolean {
-  const unreachable = new Set(
-    clusters.flatMap(({ cluster, eligibility }) => (eligibility?.kind === "unreachable" ? cluster : [])),
-  );
-  return (failover?.routes ?? [])
-    .flatMap(({ tiers }) => tiers)
-    .filter(({ panic, loadRatio }) => panic && loadRatio > 0)
-    .some((tier) => tier.clusters.some(({ cluster, chosen }) => chosen > 0 && unreachable.has(cluster)));
-}
-
 function isDemoted({ endpoints, demotions: ofCluster }: ImportedCluster): boolean {
   return endpoints.some(
     ({ endpoint, demotions = ofCluster }) => endpoint.ready && Boolean(demotions?.length),
@@ -254,9 +258,6 @@ function whyOwnStays(
   exported: ImportedCluster | undefined,
   isOwnDemoted: boolean,
 ): string | undefined {
-  const down = isOwnDemoted ? exported?.endpoints.find(isOnDownNode) : undefined;
-  if (down !== undefined)
-    return `The node of the Service's own pod ${down.endpoint.address} does not respond, and the pod receives traffic until Kubernetes detects that`;
   const hasReady = exported?.endpoints.some(({ endpoint }) => endpoint.ready) === true;
   const byPolicy = isOwnDemoted ? `${policyText(imported)} prefers other endpoints` : undefined;
   const although = (hasReady ? whyTakenOut(exported) : undefined) ?? byPolicy;
@@ -289,13 +290,4 @@ function listGaps(
     absent.length > 0 && `Annotation ${names(absent)}, from which import ${name} has no export`,
     excluded.length > 0 && `Annotation ${names(excluded)}, for which ${policyText(imported)} has no tier`,
   ].filter((message) => message !== false);
-}
-
-function unmatchedText(ports: readonly Port[], imported: ImportedService): string {
-  const list = (some: readonly Port[]) =>
-    listText(
-      some.map(({ name, port, protocol }) => `${name} ${port}/${protocol}`.trim()),
-      MAX_NAMED,
-    ) || "none";
-  return `Import ${nameOf(imported.service)} has no port with the number or name of ${list(ports)}: its ports are ${list(imported.ports)}`;
 }

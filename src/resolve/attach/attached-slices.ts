@@ -20,11 +20,9 @@ export function planAttachedSlices(
 ): readonly SlicePlan[] {
   const name = nameOf(view.service);
   const prefix = `${name}-`;
-  const own = keepsOwn ? view.clusters.find((each) => each.own)?.cluster : undefined;
   const unprefixed = new Set(Array.from(existing, (each) => each.slice(prefix.length)));
-  return planSlices(view, { region, nodeZones, existing: unprefixed })
-    .filter(({ cluster }) => cluster !== own)
-    .map(({ record: _record, ...plan }) => ({
+  return planSlices(view, { region, nodeZones, existing: unprefixed, skipsFirst: keepsOwn }).map(
+    ({ record: _record, ...plan }) => ({
       ...plan,
       name: `${prefix}${plan.name}`,
       labels: {
@@ -32,5 +30,6 @@ export function planAttachedSlices(
         [SLICE_MANAGED_BY_LABEL]: SLICE_MANAGED_BY,
         [ATTACHED_CLUSTER_LABEL]: plan.cluster,
       },
-    }));
+    }),
+  );
 }

@@ -3,7 +3,8 @@ import type { ImportedService } from "../../model/imported-service.ts";
 import { byText, type ClusterId, type ServiceName } from "../../model/names.ts";
 import { listText } from "../../text/printable.ts";
 import type { AttachmentProblem, AttachmentReport } from "../report/attachment-report.ts";
-import { usesOnlyFailedEndpoints, whyNotServed } from "../report/availability.ts";
+import { whyNotServed } from "../report/availability.ts";
+import { findFailedInUse, usesOnlyFailedEndpoints } from "../report/failed-in-use.ts";
 import { MAX_NAMED, percent } from "../report/failover-text.ts";
 import { reachOf } from "../report/traffic-share.ts";
 import { type Attachment, policyText } from "./attach-import.ts";
@@ -16,7 +17,7 @@ export function reportAttachment(
   service: ServiceName,
   request: AttachRequest | undefined,
   imported: ImportedService | undefined,
-  { view, keepsOwn, problems }: Attachment,
+  { view, keepsOwn, problems, notes }: Attachment,
 ): AttachmentReport {
   const named = { service, ...(request && { import: request.import }) };
   if (view === undefined || imported === undefined)
@@ -33,6 +34,7 @@ export function reportAttachment(
     shares,
     reserve: listReserve(view).filter((id) => !shares.some(({ cluster }) => cluster === id)),
     problems: outage === undefined ? problems : [outage, ...problems],
+    ...(notes && { notes }),
   };
 }
 
@@ -40,7 +42,7 @@ function describeOutage(view: ImportedService, isServed: boolean): AttachmentPro
   const reason = "AttachedServiceDown";
   if (!isServed)
     return { reason, message: `No endpoint can be used: ${whyNotServed(view) || "no cluster is left"}` };
-  if (!usesOnlyFailedEndpoints(view)) return undefined;
+  if (!usesOnlyFailedEndpoints(view)) return findFailedInUse(view);
   return { reason, message: `No endpoint is known to answer: ${whyNotServed(view)}` };
 }
 

@@ -1,9 +1,8 @@
-import { DEFAULT_WEIGHT, type TrafficRoute } from "../../model/failover.ts";
+import type { TrafficRoute } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedService, PolicyTier } from "../../model/imported-service.ts";
-import { NO_POLICY, ONE_TIER } from "../selection/effective-policy.ts";
+import { ONE_TIER } from "../selection/effective-policy.ts";
 import { isNodeLocal, routeWithinNode } from "../selection/node-local.ts";
-import type { Candidate } from "../selection/plan.ts";
-import { planTraffic } from "../selection/plan-traffic.ts";
+import { plansOf } from "../selection/plans-of.ts";
 import { assignRoles } from "./endpoint-roles.ts";
 
 /**
@@ -17,19 +16,12 @@ export function hasDefaultRoutes({ type, failover, trafficDistribution }: Import
 
 /** Calculates the routes of a service without a policy. They are not stored, because most services have no policy. */
 export function defaultRoutes(imported: ImportedService): readonly TrafficRoute[] {
-  const { clusters, service, type, ipFamilies } = imported;
-  const candidates = clusters.map((cluster): Candidate => {
-    const { eligibility = { kind: "serving" }, weight = DEFAULT_WEIGHT } = cluster;
-    return { imported: cluster, eligibility, policyTier: defaultTier(cluster, imported), weight };
-  });
+  const { clusters, service } = imported;
   const ownAt = clusters.findIndex(({ own }) => own);
-  const context = { rules: NO_POLICY.rules, type, isNodeLocal: isNodeLocal(imported), isAlone: false };
-  return planTraffic(candidates, context)
-    .filter(({ family }) => type === "Headless" || ipFamilies.includes(family))
-    .map((plan) => {
-      const { route } = assignRoles(plan, { importer: clusters[0]!.cluster, service });
-      return context.isNodeLocal ? routeWithinNode(route, plan.clusters[ownAt]) : route;
-    });
+  return plansOf(imported, (cluster) => defaultTier(cluster, imported)).map((plan) => {
+    const { route } = assignRoles(plan, { importer: clusters[0]!.cluster, service });
+    return isNodeLocal(imported) ? routeWithinNode(route, plan.clusters[ownAt]) : route;
+  });
 }
 
 /** Returns the lowest tier index among the exporting clusters. A tier is a group of clusters; a lower index is preferred. */

@@ -90,7 +90,7 @@ function rankOf({ ready, serving, terminating }: Conditions): number {
 function conditionsOf(endpoint: Endpoint, { ports, role, hasReserve }: PortPart): Conditions {
   const { ready, serving, terminating } = endpoint;
   if (!ready) {
-    const isOffered = !hasReserve && (role !== "lastResort" || !hasUdp(ports));
+    const isOffered = !hasReserve && role !== "idle" && (role !== "lastResort" || !hasUdp(ports));
     return { ready, serving: isDraining(endpoint) ? isOffered : serving, terminating };
   }
   switch (role) {

@@ -1,11 +1,16 @@
-import { DEFAULT_WEIGHT } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedEndpoint, ImportedService } from "../../model/imported-service.ts";
-import type { ClusterId } from "../../model/names.ts";
+import type { ClusterId, ServiceName } from "../../model/names.ts";
 import { formatHostPort, type HostPort } from "../../model/network/host-port.ts";
-import { type IpFamily, isDraining, type Port } from "../../model/record.ts";
+import { type Endpoint, type IpFamily, isDraining, type Port } from "../../model/record.ts";
 import { PRIORITY_USES, type PriorityUse } from "../../model/xds.ts";
-import { type PortPart, portSplitter } from "./split-by-port.ts";
-import { receivesTraffic } from "./weighted-endpoints.ts";
+import {
+  type ClusterPlan,
+  countReady,
+  hasFailedEndpoints,
+  type Plan,
+  standbyRoles,
+} from "../selection/plan.ts";
+import { plansOf } from "../selection/plans-of.ts";
 import { pickSome } from "./weighted-sample.ts";
 
 /** Endpoints that a client uses only if it can reach no endpoint of an earlier priority. */
@@ -21,17 +26,25 @@ export interface Priority {
   }[];
 }
 
+/** The endpoints of one cluster in a priority. */
+export interface ClusterSample {
+  readonly exporter: ImportedCluster;
+  readonly ratio: number;
+  readonly endpoints: readonly { readonly endpoint: Endpoint; readonly port: number }[];
+}
+
 interface UsedEndpoint {
-  readonly cluster: ImportedCluster;
+  readonly exporter: ImportedCluster;
   readonly use: PriorityUse;
-  readonly address: string;
+  readonly endpoint: Endpoint;
   readonly port: number;
-  readonly weight: 1;
+  /** Traffic of its cluster, relative to the other clusters of the priority. Undefined: the number of its endpoints. */
+  readonly size: number | undefined;
 }
 
 /**
- * Lists the endpoints of a port for a client that supports weights and priorities. Each cluster gets exactly the share that the
- * policy intends, also a share that is too small for EndpointSlices. No priority is empty, and no address and port occurs twice.
+ * Lists the endpoints of a port for a client that supports weights and priorities. Each cluster gets exactly the share of the
+ * plan, also a share that is too small for EndpointSlices. No priority is empty, and no address and port occurs twice.
  * @param maxCount if there are more endpoints, each cluster is reduced to a sample, whose size is rounded up
  */
 export function prioritizeEndpoints(
@@ -40,84 +53,117 @@ export function prioritizeEndpoints(
   importer: ClusterId,
   maxCount: number,
 ): readonly Priority[] {
-  let best: readonly Priority[] = [];
-  // A client opens its own connections, so one address of each dual-stack pod is enough.
-  for (const family of imported.ipFamilies) {
-    const shares = meantShares(imported, family, port);
-    const all = imported.clusters.flatMap((cluster) =>
-      listUsed(imported, cluster, family, port, shares.has(cluster.cluster)),
-    );
-    const sample = (some: readonly UsedEndpoint[]) =>
-      pickSome(some, Math.ceil((some.length * maxCount) / all.length), importer, imported.service);
-    const priorities = groupByUse(all).map(([use, used]): Priority => {
-      const groups = Array.from(
-        Map.groupBy(used, ({ cluster }) => cluster),
-        ([cluster, some]) => ({
-          cluster: cluster.cluster,
-          size:
-            (use === "chosen" ? shares.get(cluster.cluster) : undefined) ?? sizeOf(imported, cluster, some),
-          endpoints: sample(some).map((each) => ({ host: each.address, port: each.port })),
-        }),
-      );
-      const total = groups.reduce((sum, { size }) => sum + size, 0);
-      return { use, clusters: groups.map(({ size, ...group }) => ({ ...group, ratio: size / total })) };
-    });
-    if (priorities[0]?.use === "chosen") return priorities;
-    if (best.length === 0) best = priorities;
-  }
-  return best;
+  const priorities = groupByUse(imported, port);
+  const keptRatio = maxCount / priorities.reduce((sum, [, used]) => sum + used.length, 0);
+  return priorities.map(([use, used]) => ({
+    use,
+    clusters: sampleClusters(used, keptRatio, importer, imported.service).map(
+      ({ exporter, ratio, endpoints }) => ({
+        cluster: exporter.cluster,
+        ratio,
+        endpoints: endpoints.map((each) => ({ host: each.endpoint.address, port: each.port })),
+      }),
+    ),
+  }));
 }
 
-/** The part of all traffic that each cluster should receive. Empty without a policy, or if no tier of the policy is in use. */
-function meantShares(
-  { failover }: ImportedService,
-  family: IpFamily,
-  { name }: Port,
-): ReadonlyMap<ClusterId, number> {
-  const route = failover?.routes.find((each) => each.family === family && each.ports.includes(name));
-  const clusters = route?.tiers.flatMap((tier) => tier.clusters) ?? [];
-  return new Map(clusters.flatMap(({ cluster, meantRatio }) => (meantRatio ? [[cluster, meantRatio]] : [])));
-}
-
-/** The size of a cluster within a priority for which the policy has calculated no shares. */
-function sizeOf({ type }: ImportedService, cluster: ImportedCluster, used: readonly UsedEndpoint[]): number {
-  if (type === "Headless") return used.length; // The weights have already selected the listed endpoints.
-  return (cluster.weight || DEFAULT_WEIGHT) * (cluster.backingPods?.ready || used.length);
-}
-
-function listUsed(
+/** The first priority of {@link prioritizeEndpoints}, for a client that has no others. */
+export function firstPriority(
   imported: ImportedService,
-  cluster: ImportedCluster,
-  family: IpFamily,
-  { name }: Port,
-  hasShare: boolean,
-): readonly UsedEndpoint[] {
-  const isHeadless = imported.type === "Headless";
-  if (!isHeadless && imported.failover !== undefined && cluster.policyTier === undefined) return [];
-  const split = portSplitter(imported, cluster, family);
-  return cluster.endpoints.flatMap((each) => {
-    if (each.endpoint.family !== family) return [];
-    return split(each).flatMap(({ ports, role }): UsedEndpoint | [] => {
-      const port = ports.find((known) => known.name === name)?.port;
-      const use = isHeadless ? (each.listed ? "chosen" : undefined) : useOf(each, role, hasShare);
-      if (port === undefined || use === undefined) return [];
-      return { cluster, use, address: each.endpoint.address, port, weight: 1 };
-    });
+  port: Port,
+  importer: ClusterId,
+  maxCount: number,
+): readonly ClusterSample[] {
+  const used = groupByUse(imported, port)[0]?.[1] ?? [];
+  return sampleClusters(used, maxCount / used.length, importer, imported.service);
+}
+
+function sampleClusters(
+  used: readonly UsedEndpoint[],
+  keptRatio: number,
+  importer: ClusterId,
+  service: ServiceName,
+): readonly ClusterSample[] {
+  const groups = [...Map.groupBy(used, ({ exporter }) => exporter)];
+  const sizes = groups.map(([, some]) => some[0]!.size || some.length);
+  const total = sizes.reduce((sum, size) => sum + size, 0);
+  return groups.map(([exporter, some], at) => {
+    const items = some.map(({ endpoint, port }) => ({
+      endpoint,
+      port,
+      address: endpoint.address,
+      weight: 1,
+    }));
+    const endpoints = pickSome(items, Math.ceil(some.length * keptRatio - EPSILON), importer, service);
+    return { exporter, ratio: sizes[at]! / total, endpoints };
   });
 }
 
-function useOf(each: ImportedEndpoint, role: PortPart["role"], hasShare: boolean): PriorityUse | undefined {
-  if (!each.endpoint.ready) return isDraining(each.endpoint) && role !== "idle" ? "last resort" : undefined;
-  if (receivesTraffic(each, role, hasShare)) return "chosen";
-  if (role === "reserve") return "reserve";
-  return role === "lastResort" ? "last resort" : undefined;
+/** Smaller fractions are rounding errors. */
+const EPSILON = 1e-9;
+
+/** A headless service has the endpoints to which its name resolves, in the first IP family that has any. */
+function listNamed({ clusters, ipFamilies }: ImportedService, port: Port): readonly UsedEndpoint[] {
+  const named = clusters.flatMap((exporter) =>
+    exporter.endpoints.flatMap((each) =>
+      each.listed ? toUsed(exporter, each, port, "chosen", undefined) : [],
+    ),
+  );
+  const inFamily = (family: IpFamily) => named.filter(({ endpoint }) => endpoint.family === family);
+  return ipFamilies.map(inFamily).find(({ length }) => length > 0) ?? [];
+}
+
+/** A client opens its own connections, so one IP family is enough: the first with working endpoints, else the first with any. */
+function listPlanned(imported: ImportedService, port: Port): readonly UsedEndpoint[] {
+  const all = plansOf(imported).filter(({ ports }) => ports.includes(port.name));
+  const plans = imported.ipFamilies.flatMap((family) => all.filter((plan) => plan.family === family));
+  const isUsed = (each: ClusterPlan) => each.hasTraffic && countReady(each) > 0;
+  const plan =
+    plans.find(({ clusters }) => clusters.some((each) => isUsed(each) && !hasFailedEndpoints(each))) ??
+    plans.find(({ clusters }) => clusters.some(isUsed));
+  const lists = (plan === undefined ? plans : [plan]).map((each) => listUsed(imported, each, port));
+  return lists.find(({ length }) => length > 0) ?? [];
+}
+
+const USES = { reserve: "reserve", lastResort: "last resort", idle: undefined, removed: undefined } as const;
+
+function listUsed(imported: ImportedService, plan: Plan, port: Port): readonly UsedEndpoint[] {
+  const { roles, hasStandby } = standbyRoles(plan, (each) => !each.hasTraffic && countReady(each) > 0, true);
+  return plan.clusters.flatMap(({ pool, hasTraffic, share, size }, at) => {
+    const use = hasTraffic ? "chosen" : USES[roles[at]!];
+    if (pool === undefined || use === undefined) return [];
+    const exporter = imported.clusters[at]!;
+    const draining = exporter.endpoints.filter(
+      ({ endpoint }) => endpoint.family === plan.family && isDraining(endpoint),
+    );
+    const lastResorts = [...(hasTraffic && !hasStandby ? pool.leftOut : []), ...draining];
+    return [
+      ...pool.ready.flatMap((each) => toUsed(exporter, each, port, use, hasTraffic ? share : size)),
+      ...lastResorts.flatMap((each) => toUsed(exporter, each, port, "last resort", size)),
+    ];
+  });
+}
+
+function toUsed(
+  exporter: ImportedCluster,
+  { endpoint, ports }: ImportedEndpoint,
+  { name }: Port,
+  use: PriorityUse,
+  size: number | undefined,
+): UsedEndpoint | [] {
+  const port = ports.find((each) => each.name === name)?.port;
+  return port === undefined ? [] : { exporter, use, endpoint, port, size };
 }
 
 /** An address and port that several endpoints have stays only in its best priority: gRPC rejects a list with duplicates. */
-function groupByUse(all: readonly UsedEndpoint[]): readonly (readonly [PriorityUse, UsedEndpoint[]])[] {
+function groupByUse(
+  imported: ImportedService,
+  port: Port,
+): readonly (readonly [PriorityUse, UsedEndpoint[]])[] {
+  const all = imported.type === "Headless" ? listNamed(imported, port) : listPlanned(imported, port);
   const seen = new Set<string>();
-  const isNew = ({ address, port }: UsedEndpoint) =>
-    seen.size < seen.add(formatHostPort({ host: address, port })).size;
+  const isNew = (each: UsedEndpoint) =>
+    seen.size < seen.add(formatHostPort({ host: each.endpoint.address, port: each.port })).size;
   const groups = PRIORITY_USES.map(
     (use) => [use, all.filter((each) => each.use === use && isNew(each))] as const,
   );

@@ -84,8 +84,7 @@ class RoleAssigner {
     const firstCount = this.#countChosen(nearest);
     for (const tier of later)
       this.#chooseSome(withTraffic(tier), Math.max(1, Math.round((firstCount * tier.share) / first!.share)));
-    // In panic mode, the endpoints that would take over may be dead.
-    if (!this.#context.dropsSmallShares || [first!, ...later].some(({ panic }) => panic)) return;
+    if (!this.#context.dropsSmallShares) return;
     // A later tier has one share for all its clusters, because it gets one sample of their endpoints.
     this.#dropSmallShares([...nearest.map((each) => [each]), ...later.map(withTraffic)]);
   }
@@ -146,6 +145,7 @@ class RoleAssigner {
       const { cluster, weight, share, because } = each;
       const { total, ready, leftOut, onDownNodes } = each.pool!;
       const chosen = this.#countChosen([each]);
+      const failedInUse = ready.filter(({ failure }) => failure !== undefined).length;
       return {
         cluster,
         because: this.#tooSmall.has(each) ? "shareTooSmall" : because,
@@ -153,10 +153,11 @@ class RoleAssigner {
         ready: ready.length,
         weight,
         chosen,
-        ...(share > 0 && loadRatio > 0 && { meantRatio: share }),
+        ...(share > 0 && { meantRatio: share }),
         reachedRatio: chosenCount === 0 ? 0 : chosen / chosenCount,
         leftOut: leftOut.length,
         ...(onDownNodes > 0 && { onDownNodes }),
+        ...(failedInUse > 0 && { failedInUse }),
         reserve: roles.get(each)!.unchosenRole === "reserve" ? ready.length - chosen : 0,
       };
     });

@@ -65,6 +65,8 @@ export interface SliceContext {
    * ignore the daemon's slices for the same endpoints.
    */
   readonly hasSelector?: boolean;
+  /** Whether the first cluster stands for the pods of an attached Service. They count for hints, and get no slices. */
+  readonly skipsFirst?: boolean;
 }
 
 /**
@@ -78,7 +80,7 @@ export function planSlices(packed: ImportedService, context: SliceContext): read
     const conditions = new EndpointConditions(imported, family);
     return { family, conditions, hints: createHints(imported, family, context) };
   });
-  return imported.clusters.flatMap((cluster) => {
+  return imported.clusters.slice(context.skipsFirst ? 1 : 0).flatMap((cluster) => {
     const plans = families.flatMap((family) => planFamily(imported, cluster, family, context));
     const family = families[0]?.family ?? cluster.record.ipFamilies[0] ?? "IPv4";
     const first = plans[0] ?? planRecordSlice(imported, cluster, family, context);

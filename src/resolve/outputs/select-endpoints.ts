@@ -2,7 +2,7 @@ import {
   DEFAULT_WEIGHT,
   type Failover,
   type FailoverRules,
-  type FailoverSource,
+  type TrafficRoute,
 } from "../../model/failover.ts";
 import type {
   Demotion,
@@ -23,7 +23,13 @@ import { selectHeadless } from "./select-headless.ts";
 interface SelectionContext extends EffectivePolicy, PlanContext, SampleContext {
   /** Families of the import's ClusterSet IPs. */
   readonly ipFamilies: readonly IpFamily[];
+  readonly type: ServiceType;
+  /** Whether the last ready pod in this cluster has failed, and none is ready yet. */
+  readonly haveOwnPodsFailed?: boolean;
 }
+
+/** The name of a service with a ClusterSet IP, as outside clients resolve it, has only the addresses that get traffic. */
+const ONLY_CHOSEN: FailoverRules["dns"] = { headless: "nearest", srv: "equal" };
 
 export interface Selection {
   /** In the order of the candidates. */
@@ -43,10 +49,12 @@ export function selectEndpoints(candidates: readonly Candidate[], context: Selec
   // Without a policy, every ready endpoint is used (KEP-1645). DNS has no reserve for a headless service.
   const sampling = { ...context, dropsSmallShares: source.kind !== "members" && type === "ClusterSetIP" };
   const groups = planTraffic(candidates, context).map((plan) => assignRoles(plan, sampling));
+  const dns = type === "Headless" ? rules.dns : ONLY_CHOSEN;
   const clusters = candidates.map((candidate, at) => {
     const { imported, eligibility, policyTier, weight } = candidate;
-    const selected =
-      type === "Headless" ? selectHeadless(imported, at, groups, rules.dns) : demote(imported, at, groups);
+    const selected = context.usesAddresses
+      ? selectHeadless(imported, at, groups, dns)
+      : demote(imported, at, groups);
     return {
       // With `internalTrafficPolicy: Local`, the local endpoints always stay in use: no other cluster can replace them.
       ...(context.isNodeLocal && imported.own ? imported : selected),
@@ -80,10 +88,8 @@ function demote(imported: ImportedCluster, at: number, groups: readonly RoleAssi
       const endpoints = pool.ready.filter((each) => !chosen.has(each));
       parts.push({ endpoints, demotions: forPorts(unchosenRole) });
     } else if (unchosenRole !== undefined && chosen === "none") {
-      // Demotions apply to ready endpoints. `lastResort` and `removed` also apply to terminating endpoints that still serve,
-      // so these two are needed even if no endpoint is ready.
-      const affectsTerminating = unchosenRole === "lastResort" || unchosenRole === "removed";
-      if (pool.ready.length > 0 || affectsTerminating) demotions.push(...forPorts(unchosenRole));
+      // Except for `reserve`, a role also applies to terminating endpoints that still serve.
+      if (pool.ready.length > 0 || unchosenRole !== "reserve") demotions.push(...forPorts(unchosenRole));
     }
     if (pool.leftOut.length > 0) parts.push({ endpoints: pool.leftOut, demotions: forPorts(leftOut) });
   }
@@ -116,22 +122,16 @@ function describeFailover(
   groups: readonly RoleAssignment[],
   context: SelectionContext,
 ): Failover {
-  const { source, rules, passedOver, type, ipFamilies } = context;
+  const { source, rules, passedOver, ipFamilies } = context;
   const ownAt = candidates.findIndex(({ imported }) => imported.own);
   const own = candidates[ownAt];
   const routes = groups
-    .filter(({ plan }) => type === "Headless" || ipFamilies.includes(plan.family))
+    .filter(({ plan }) => context.usesAddresses || ipFamilies.includes(plan.family))
     .map(({ plan, route }) => (context.isNodeLocal ? routeWithinNode(route, plan.clusters[ownAt]) : route));
-  const isOwnDropped = routes.some(({ tiers }) =>
-    tiers.some(({ clusters }) =>
-      clusters.some(({ cluster, because }) => because === "shareTooSmall" && cluster === context.importer),
-    ),
-  );
   const keepsOwn =
     own !== undefined &&
-    isEligible(own.eligibility) &&
-    !isOwnDropped &&
-    prefersOwn(candidates, type, context);
+    prefersOwn(own, candidates, context) &&
+    !routes.some((route) => avoidsOwn(route, own, context));
   return { source, rules, passedOver, routes, keepsOwn };
 }
 
@@ -139,14 +139,14 @@ function describeFailover(
  * Whether the policy sends traffic to all ready endpoints of this cluster, regardless of the state of other clusters. If so, the
  * Service that Causeway creates for the import can select the local pods directly.
  */
-export function prefersOwn(
-  candidates: readonly Pick<Candidate, "imported" | "policyTier" | "weight">[],
-  type: ServiceType,
-  { source, rules }: { readonly source: FailoverSource; readonly rules: FailoverRules },
+function prefersOwn(
+  own: Candidate,
+  candidates: readonly Candidate[],
+  { source, rules, usesAddresses }: SelectionContext,
 ): boolean {
-  if (type === "Headless" || source.kind === "members" || rules.minReady > 1) return false;
-  const own = candidates.find(({ imported }) => imported.own);
-  if (own?.policyTier === undefined || own.weight === 0) return false;
+  if (usesAddresses || source.kind === "members" || rules.minReady > 1) return false;
+  if (own.policyTier === undefined || own.weight === 0) return false;
+  if (!isEligible(own.eligibility) && own.eligibility.kind !== "recovering") return false;
   const first = own.policyTier.index;
   return candidates.every(
     ({ policyTier, weight }) =>
@@ -154,4 +154,17 @@ export function prefersOwn(
       policyTier.index > first ||
       (policyTier.index === first && weight <= own.weight),
   );
+}
+
+/**
+ * Whether own pods that are ready, or become ready next, must get no traffic. After a failure they have to wait for the hold, and
+ * a selector would put them into use at once.
+ */
+function avoidsOwn({ tiers, active }: TrafficRoute, own: Candidate, context: SelectionContext): boolean {
+  const part = tiers
+    .flatMap(({ clusters }) => clusters)
+    .find(({ cluster }) => cluster === own.imported.cluster);
+  if (part?.because === "shareTooSmall") return true;
+  const mustWait = context.haveOwnPodsFailed === true && context.rules.recoveryDelay.initialMs > 0;
+  return (mustWait || own.eligibility.kind === "recovering") && active.kind !== "none" && !part?.chosen;
 }

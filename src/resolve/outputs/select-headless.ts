@@ -29,12 +29,12 @@ export function selectHeadless(
   const selected = new Map<ImportedEndpoint, ImportedEndpoint>();
   for (const group of groups) {
     const { plan, roles } = group;
-    const { family, active } = plan;
+    const { family } = plan;
     const { pool, isUsable } = plan.clusters[at]!;
     if (pool === undefined) continue;
     const { chosen, unchosenRole } = roles[at]!;
     if (unchosenRole === "removed") demotions.push({ role: "idle", family });
-    const isAllListed = dns.headless === "all" && active.kind === "tier" && isUsable;
+    const isAllListed = dns.headless === "all" && isUsable;
     const hasPriority = dns.srv === "tiered" && pool.ready.length > 0 && (isUsable || chosen !== "none");
     const srv = hasPriority ? rankInSrv(plan.clusters[at]!, group) : undefined;
     for (const endpoint of pool.ready) {

@@ -24,6 +24,8 @@ export interface AttachmentReport {
   /** Clusters that take over without the daemon if no endpoint is ready. */
   readonly reserve: readonly ClusterId[];
   readonly problems: readonly AttachmentProblem[];
+  /** Matches of ports that may surprise. Absent if there are none. */
+  readonly notes?: readonly string[];
 }
 
 /** The object in problems. An import can have the same name as the Service. */

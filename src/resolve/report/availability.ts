@@ -1,11 +1,9 @@
-import type { TierCluster } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
 import { type Endpoint, isDraining } from "../../model/record.ts";
-import { hasFailed } from "../selection/cluster-eligibility.ts";
 import { isNodeLocal, NODE_LOCAL } from "../selection/node-local.ts";
 import { samplesOf } from "../table/compact-endpoints.ts";
-import { eligibilityText, emptyText, hasOnlyDownNodes, readyText, sourceText } from "./failover-text.ts";
-import { effectiveRoutes, reachOf, TERMINATING } from "./traffic-share.ts";
+import { eligibilityText, emptyText, readyText, sourceText } from "./failover-text.ts";
+import { reachOf } from "./traffic-share.ts";
 
 const MAX_NAMED = 5;
 
@@ -22,22 +20,6 @@ export function availabilityOf(imported: ImportedService): Availability {
 
 export function isServed(imported: ImportedService): boolean {
   return availabilityOf(imported) !== "nothing";
-}
-
-/** Whether all traffic of some port goes to clusters that are unreachable, or to endpoints or nodes that do not respond. */
-export function usesOnlyFailedEndpoints(imported: ImportedService): boolean {
-  const isFailed = (part: TierCluster): boolean => {
-    const eligibility = imported.clusters.find((each) => each.cluster === part.cluster)?.eligibility;
-    return (
-      part.ready === 0 || hasOnlyDownNodes(part) || (eligibility !== undefined && hasFailed(eligibility))
-    );
-  };
-  return effectiveRoutes(imported).some(({ active, tiers }) => {
-    const used = tiers.flatMap(({ clusters }) => clusters).filter(({ reachedRatio }) => reachedRatio > 0);
-    return (
-      active.kind === "lastResort" && active.title !== TERMINATING && used.length > 0 && used.every(isFailed)
-    );
-  });
 }
 
 /** Quick check for the usual case: no policy applies, no cluster is drained or failing, and all endpoints are ready. */

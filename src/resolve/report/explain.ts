@@ -1,3 +1,4 @@
+import type { TrafficRoute } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedEndpoint, ImportedService } from "../../model/imported-service.ts";
 import { type ClusterId, namespaceOf } from "../../model/names.ts";
 import type { OutsideName } from "../../model/outside.ts";
@@ -14,7 +15,15 @@ import { orderText } from "../selection/tier-order.ts";
 import { unpacked } from "../table/compact-endpoints.ts";
 import { type AttachmentReport, attachmentLine } from "./attachment-report.ts";
 import { hasFamily } from "./availability.ts";
-import { activeText, causeText, eligibilityText, percent, percentText, sourceText } from "./failover-text.ts";
+import {
+  activeText,
+  causeText,
+  eligibilityText,
+  partOf,
+  percent,
+  reasonText,
+  sourceText,
+} from "./failover-text.ts";
 import { shareWarning } from "./share-warning.ts";
 import { effectiveRoutes } from "./traffic-share.ts";
 import { targetText } from "./xds-text.ts";
@@ -57,6 +66,12 @@ interface ExplainedRoute {
     readonly meantPercent: number;
     readonly reachedPercent: number;
     readonly panic: boolean;
+  }[];
+  /** The same for each cluster with a share. Clients with weights get `meantPercent`, and kube-proxy `reachedPercent`. */
+  readonly shares: readonly {
+    readonly cluster: ClusterId;
+    readonly meantPercent: number;
+    readonly reachedPercent: number;
   }[];
 }
 
@@ -122,6 +137,7 @@ export function explain(
         reachedPercent: percent(reachedRatio),
         panic,
       })),
+      shares: explainShares(imported, route),
     })),
     ...(xds.length > 0 && { xds }),
     clusters: explainClusters(imported, pathTo),
@@ -141,6 +157,18 @@ export function explain(
     ...(warning !== undefined && { warnings: [warning] }),
     ...(attached.length > 0 && { attached }),
   };
+}
+
+function explainShares({ type }: ImportedService, { tiers }: TrafficRoute): ExplainedRoute["shares"] {
+  return tiers
+    .flatMap(({ clusters }) => clusters)
+    .flatMap(({ cluster, reachedRatio, meantRatio = reachedRatio }) => {
+      // All clients of a headless service get the addresses of its name.
+      const meant = type === "Headless" ? reachedRatio : meantRatio;
+      return meant === 0
+        ? []
+        : { cluster, meantPercent: percent(meant), reachedPercent: percent(reachedRatio) };
+    });
 }
 
 function listPassedOver(imported: ImportedService): readonly string[] {
@@ -261,14 +289,11 @@ function explainEndpoint(
   return { decision: "reserve", because: tooSmall === undefined ? because : `${tooSmall}; ${because}` };
 }
 
-function whyTooSmall({ failover }: ImportedService, name: ClusterId): string | undefined {
-  const tooSmall = failover?.routes
-    .flatMap(({ tiers }) => tiers.flatMap(({ clusters }) => clusters))
-    .find(({ cluster, because }) => because === "shareTooSmall" && cluster === name);
-  return (
-    tooSmall &&
-    `${name} should receive ${percentText(tooSmall.meantRatio ?? 0)} of the traffic, and would receive more than twice that`
-  );
+function whyTooSmall(imported: ImportedService, name: ClusterId): string | undefined {
+  const part = imported.failover?.routes
+    .map((route) => partOf([route], name))
+    .find((each) => each?.because === "shareTooSmall");
+  return part && reasonText(imported, part);
 }
 
 function whyChosen(
@@ -287,12 +312,12 @@ function whyChosen(
   return `it does not respond to probes, but at most ${maxPercent} % of the ready endpoints of ${cluster} are left out for that`;
 }
 
-function whyIdle(
-  { failover, type }: ImportedService,
-  { policyTier, cluster, weight }: ImportedCluster,
-): string {
+function whyIdle(imported: ImportedService, { policyTier, cluster, weight }: ImportedCluster): string {
+  const { failover, type } = imported;
   if (failover !== undefined && policyTier === undefined) return `the policy has no tier for ${cluster}`;
   if (weight === 0) return `${cluster} has weight 0`;
+  const part = partOf(failover?.routes ?? [], cluster);
+  if (part?.because === "belowMinReady") return reasonText(imported, part);
   if (type === "Headless") {
     const tier = failover?.routes
       .flatMap(({ tiers }) => tiers)
@@ -339,12 +364,12 @@ function outsideLines({ name, exists, clusters }: OutsideName): readonly string[
 }
 
 function attachedLines(report: AttachmentReport): readonly string[] {
-  const { attached, rule, problems } = report;
+  const { attached, rule, problems, notes = [] } = report;
   return [
     "",
     attachmentLine(report),
     ...(attached ? [`  it uses ${rule}`] : []),
-    ...problems.map(({ message }) => `  ${message}`),
+    ...[...problems.map(({ message }) => message), ...notes].map((line) => `  ${line}`),
   ];
 }
 

@@ -3,7 +3,6 @@ import type { Eligibility, ImportedCluster, ImportedService } from "../../model/
 import { byText, type ClusterId } from "../../model/names.ts";
 import { timeText } from "../../runtime/format-time.ts";
 import { listText } from "../../text/printable.ts";
-import { isEligible } from "../selection/cluster-eligibility.ts";
 import { ONE_TIER } from "../selection/effective-policy.ts";
 
 // These functions create the texts of Events, conditions and /explain.
@@ -80,8 +79,7 @@ export function listCauses(imported: ImportedService, route: TrafficRoute): read
   const causes = [...listEmptyClusters(imported, route)];
   for (const tier of route.tiers) {
     const isLastResort = route.active.kind === "lastResort";
-    if (!isLastResort && tier.reachedRatio > 1 - 1e-9)
-      return [...causes, ...explainIneligibleInUse(imported, tier)];
+    if (!isLastResort && tier.reachedRatio > 1 - 1e-9) return [...causes, ...explainPanic(imported, tier)];
     const isWhole = tier.clusters.every(({ total, chosen }) => chosen >= total);
     if (!isLastResort && tier.reachedRatio > 0 && isWhole) continue;
     causes.push(...tier.clusters.flatMap((cluster) => whyPartlyUsed(imported, tier, cluster)));
@@ -90,12 +88,11 @@ export function listCauses(imported: ImportedService, route: TrafficRoute): read
   return causes;
 }
 
-/** Explains why a cluster that should be avoided still receives traffic: the other clusters have too few ready endpoints. */
-function explainIneligibleInUse({ clusters }: ImportedService, tier: TierState): readonly string[] {
-  const used = new Set(tier.clusters.flatMap(({ cluster, chosen }) => (chosen > 0 ? cluster : [])));
-  return clusters.flatMap(({ cluster, eligibility }) =>
-    used.has(cluster) && eligibility !== undefined && !isEligible(eligibility)
-      ? `too few other endpoints are ready to do without ${cluster}, which ${eligibilityText(eligibility)}`
+/** Explains why a cluster receives traffic before its hold has ended. */
+function explainPanic(imported: ImportedService, { clusters }: TierState): readonly string[] {
+  return clusters.flatMap((part) =>
+    part.chosen > 0 && part.because === "notEligible"
+      ? `too few other endpoints are ready to do without ${part.cluster}, which ${stateOf(imported, part)}`
       : [],
   );
 }
@@ -125,33 +122,86 @@ export function emptyText({ refused, endpoints }: Pick<ImportedCluster, "refused
 }
 
 function whyPartlyUsed(
-  { clusters, failover }: ImportedService,
+  imported: ImportedService,
   { title }: TierState,
   part: TierCluster,
 ): readonly string[] {
-  const { cluster, total, ready, leftOut, weight } = part;
-  const exporter = clusters.find((each) => each.cluster === cluster);
-  const eligibilityNote = eligibilityText(exporter?.eligibility);
-  if (eligibilityNote !== "") return [`${cluster} ${eligibilityNote}`];
-  if (weight === 0) return [`${cluster} has weight 0`];
+  const { cluster, because, ready, total } = part;
   const name = withTier(cluster, title);
-  if (total === 0) return [`${name} ${emptyText(exporter ?? { endpoints: [] })}`];
-  if (hasOnlyDownNodes(part)) return [`all ready endpoints of ${name} are on nodes that do not respond`];
-  if (ready < total) {
-    const unresponsive = leftOut === 0 ? "" : `, of which ${leftOut} ${doNotRespond(part)}`;
-    return [`${name} has ${readyText(ready + leftOut, total)}${unresponsive}`];
+  if (
+    because !== "preferred" &&
+    because !== "othersPreferred" &&
+    (because !== "shareTooSmall" || ready === total)
+  )
+    return [reasonText(imported, part, name)];
+  const state = stateOf(imported, part);
+  if (state !== "") return [`${cluster} ${state}`];
+  return ready < total ? [`${name} has ${countText(part)}`] : [];
+}
+
+/**
+ * Puts the plan's reason for a cluster into words, for example `west has weight 0`.
+ * @param name how the text refers to the cluster where its pods are the cause
+ * @param subject how it refers to the cluster otherwise
+ */
+export function reasonText(
+  imported: ImportedService,
+  part: TierCluster,
+  name: string = part.cluster,
+  subject: string = part.cluster,
+): string {
+  const { because, ready, total, meantRatio = 0 } = part;
+  switch (because) {
+    case "preferred":
+      return "the policy's shares need none of its endpoints";
+    case "othersPreferred":
+      return "the policy prefers other clusters";
+    case "belowMinReady": {
+      const count =
+        ready < total ? countText(part) : `${ready} ${ready === 1 ? "endpoint" : "endpoints"} ready`;
+      return `${name} has ${count}, and minReady is ${imported.failover?.rules.minReady}`;
+    }
+    case "shareTooSmall":
+      return `${subject} should receive ${percentText(meantRatio)} of the traffic, and would receive more than twice that`;
+    case "noTier":
+      return `the policy has no tier for ${subject}`;
+    case "weightless":
+      return `${subject} has weight 0`;
+    case "notEligible":
+    case "clusterFailed":
+      return `${subject} ${stateOf(imported, part)}`;
+    case "nodesDown":
+      return `all ready endpoints of ${name} are on nodes that do not respond`;
+    case "noneReady":
+      return `${name} has ${countText(part)}`;
+    case "noEndpoints":
+      return `${name} ${emptyText(exporterOf(imported, part) ?? { endpoints: [] })}`;
   }
-  const minReady = failover?.rules.minReady ?? 1;
-  const count = `${ready} ${ready === 1 ? "endpoint" : "endpoints"}`;
-  return ready < minReady ? [`${name} has ${count} ready, and minReady is ${minReady}`] : [];
+}
+
+/** The last match, because the own pods of an attached Service come first, under the id of this cluster. */
+function exporterOf({ clusters }: ImportedService, { cluster }: TierCluster): ImportedCluster | undefined {
+  return clusters.findLast((each) => each.cluster === cluster);
+}
+
+function stateOf(imported: ImportedService, part: TierCluster): string {
+  return eligibilityText(exporterOf(imported, part)?.eligibility);
+}
+
+function countText(part: TierCluster): string {
+  const { ready, leftOut, total } = part;
+  return `${readyText(ready + leftOut, total)}${leftOut === 0 ? "" : `, of which ${leftOut} ${doNotRespond(part)}`}`;
+}
+
+/** Finds a cluster in the first of the routes that has it. */
+export function partOf(routes: readonly TrafficRoute[], cluster: ClusterId): TierCluster | undefined {
+  return routes
+    .flatMap(({ tiers }) => tiers.flatMap(({ clusters }) => clusters))
+    .find((each) => each.cluster === cluster);
 }
 
 export function readyText(ready: number, total: number): string {
   return `${ready} of ${total} endpoints ready`;
-}
-
-export function hasOnlyDownNodes({ ready, leftOut, onDownNodes }: TierCluster): boolean {
-  return onDownNodes === ready + leftOut;
 }
 
 function doNotRespond({ leftOut, onDownNodes = 0 }: TierCluster): string {

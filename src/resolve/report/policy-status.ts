@@ -13,8 +13,10 @@ import {
   warningsForOptions,
   warningsForProbe,
   warningsForShares,
+  warningsForStandbys,
   warningsForTiers,
 } from "./policy-warnings.ts";
+import { hasStandby } from "./standby.ts";
 import { effectiveRoutes } from "./traffic-share.ts";
 
 /** The status of a FailoverPolicy, except for times and generations. */
@@ -61,6 +63,7 @@ export function reportPolicy({ policy, problems, services, members, self }: Repo
     ...warningsForProbe(policy.rules.probe, effective),
     ...warningsForOptions(policy.rules, effective, members, self),
     ...warningsForShares(effective),
+    ...warningsForStandbys(effective, members),
   ];
   return {
     conditions: [
@@ -150,7 +153,16 @@ function inEffectCondition(
   }
   const [first] = warnings;
   if (effective.length > 0) {
-    const lines = [...(first ? [first.message] : []), ...listServices(effective, serviceText)];
+    const alone = first === undefined ? effective.filter((imported) => !hasStandby(imported)) : [];
+    const names = listText(
+      alone.map(({ service }) => nameOf(service)),
+      MAX_NAMED,
+    );
+    const lines = [
+      ...(first ? [first.message] : []),
+      ...listServices(effective, serviceText),
+      ...(alone.length === 0 ? [] : [`No other cluster can take over ${names}`]),
+    ];
     return condition("InEffect", "True", first?.reason ?? "InEffect", lines.join("\n"));
   }
   const isPassedOver = services.some(({ failover }) =>

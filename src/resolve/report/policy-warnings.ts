@@ -12,6 +12,7 @@ import { type Locality, nearnessOf } from "../selection/locality.ts";
 import { isNodeLocal, NODE_LOCAL } from "../selection/node-local.ts";
 import { findTier, isMatch, type TierCandidate, tierText } from "../selection/tier-order.ts";
 import { shareWarning } from "./share-warning.ts";
+import { standbyWarning } from "./standby.ts";
 
 /** A known cluster, with the properties that policies select by. */
 export interface PolicyMember extends Locality {
@@ -29,6 +30,7 @@ export interface PolicyWarning {
     | "NoPortToProbe"
     | "NodeLocalTraffic"
     | "SharesFarOff"
+    | "NoStandby"
     | "WithoutEffect";
   /** Describes the problem and how to fix it. */
   readonly message: string;
@@ -167,6 +169,17 @@ export function warningsForShares(services: readonly ImportedService[]): readonl
     return warning === undefined
       ? []
       : [{ reason: "SharesFarOff", message: `${nameOf(imported.service)}: ${warning}` }];
+  });
+}
+
+export function warningsForStandbys(
+  services: readonly ImportedService[],
+  members: readonly PolicyMember[],
+): readonly PolicyWarning[] {
+  const known = members.map(({ cluster }) => cluster);
+  return services.flatMap((imported): readonly PolicyWarning[] => {
+    const message = standbyWarning(imported, known);
+    return message === undefined ? [] : [{ reason: "NoStandby", message }];
   });
 }
 

@@ -1,6 +1,7 @@
 import type { TierCluster, TierState, TrafficRoute } from "../../model/failover.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import { listText } from "../../text/printable.ts";
+import { defaultRoutes } from "../outputs/default-routes.ts";
 import { isNodeLocal } from "../selection/node-local.ts";
 import { percentText } from "./failover-text.ts";
 
@@ -21,10 +22,15 @@ interface NamedShare {
 /** Describes the shares of the traffic that are far from those that weights and tiers ask for; undefined if there are none. */
 export function shareWarning(imported: ImportedService): string | undefined {
   const { failover, type } = imported;
-  if (failover === undefined || type === "Headless" || isNodeLocal(imported)) return undefined;
-  const hasPolicy = failover.source.kind !== "members";
-  for (const route of failover.routes) {
-    const farOff = listShares(route).filter((share) => (hasPolicy || share.isWeighted) && isFarOff(share));
+  if (type === "Headless" || isNodeLocal(imported)) return undefined;
+  const hasPolicy = failover !== undefined && failover.source.kind !== "members";
+  const isReported = (share: NamedShare) =>
+    hasPolicy || share.isWeighted ? isFarOff(share) : isOverloaded(share);
+  // Without a policy or weights, shares differ from those of the pods only behind external addresses.
+  const hasExternal =
+    imported.clusters.length > 1 && imported.clusters.some(({ backingPods }) => backingPods !== undefined);
+  for (const route of failover?.routes ?? (hasExternal ? defaultRoutes(imported) : [])) {
+    const farOff = listShares(route).filter(isReported);
     if (farOff.length === 0) continue;
     const texts = farOff.map(
       ({ name, meantRatio, reachedRatio }) =>
@@ -62,6 +68,10 @@ function isFarOff({ meantRatio, reachedRatio, isWeighted }: NamedShare): boolean
   return (
     Math.abs(reachedRatio - meantRatio) > MAX_DIFFERENCE_RATIO || (isWeighted && factor > MAX_WEIGHT_FACTOR)
   );
+}
+
+function isOverloaded({ meantRatio, reachedRatio }: NamedShare): boolean {
+  return reachedRatio > MAX_WEIGHT_FACTOR * meantRatio && reachedRatio - meantRatio > MAX_DIFFERENCE_RATIO;
 }
 
 function adviceFor({ clusters }: ImportedService): string {

@@ -1,11 +1,10 @@
-import { DEFAULT_WEIGHT, type TierCluster, type TierState, type TrafficRoute } from "../../model/failover.ts";
+import type { TierCluster, TierState, TrafficRoute } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
 import type { ClusterId } from "../../model/names.ts";
 import { type IpFamily, isDraining } from "../../model/record.ts";
 import { defaultRoutes, hasDefaultRoutes } from "../outputs/default-routes.ts";
 import { type PlannedEndpoint, planSlices, type SlicePlan } from "../outputs/plan-slices.ts";
 import { isNodeLocal } from "../selection/node-local.ts";
-import { hasOnlyDownNodes } from "./failover-text.ts";
 
 /** Title of {@link ActiveTier} while only terminating endpoints serve. */
 export const TERMINATING = "terminating endpoints";
@@ -73,15 +72,20 @@ export function effectiveRoutes(imported: ImportedService): readonly TrafficRout
 
 function usesOnlyDownNodes({ active, tiers }: TrafficRoute): boolean {
   const used = tiers.flatMap(({ clusters }) => clusters).filter(({ chosen }) => chosen > 0);
-  return active.kind === "tier" && used.length > 0 && used.every(hasOnlyDownNodes);
+  return active.kind === "tier" && used.length > 0 && used.every(({ because }) => because === "nodesDown");
 }
 
 function listRoutes(imported: ImportedService): readonly TrafficRoute[] {
   const { type, failover, clusters } = imported;
   const routes = hasDefaultRoutes(imported) ? defaultRoutes(imported) : failover!.routes;
   if (type !== "Headless") return withTerminating(routes, imported);
-  if (failover !== undefined && failover.rules.dns.headless !== "all") return routes;
-  return routes.map((route) => (route.active.kind === "tier" ? joinTiers(route, clusters) : route));
+  const listsAll = failover === undefined || failover.rules.dns.headless === "all";
+  const named = routes.map((route) =>
+    listsAll && route.active.kind !== "lastResort" ? joinTiers(route, clusters) : route,
+  );
+  // The name of a headless service needs addresses of only one IP family.
+  const used = named.filter(({ active }) => active.kind !== "none");
+  return used.length > 0 ? used : named;
 }
 
 function withTerminating(
@@ -106,28 +110,8 @@ function routeToTerminating(route: TrafficRoute, targets: readonly ClusterId[]):
     return { ...each, chosen, reachedRatio: chosen / targets.length };
   };
   const tiers = route.tiers.map((tier) => withClusters(tier, tier.clusters.map(addShare)));
-  const inTiers = new Set(tiers.flatMap(({ clusters }) => clusters.map(({ cluster }) => cluster)));
-  const others = [...new Set(targets)].filter((cluster) => !inTiers.has(cluster));
-  // kube-proxy also uses terminating endpoints of clusters for which the policy has no tier.
-  const clusters = others.map((cluster) => addShare({ ...NO_READY, cluster }));
-  return {
-    ...route,
-    active: { kind: "lastResort", title: TERMINATING },
-    tiers: others.length === 0 ? tiers : [...tiers, withClusters(NO_TIER, clusters)],
-  };
+  return { ...route, active: { kind: "lastResort", title: TERMINATING }, tiers };
 }
-
-const NO_READY = {
-  because: "noTier",
-  total: 0,
-  ready: 0,
-  leftOut: 0,
-  weight: DEFAULT_WEIGHT,
-  chosen: 0,
-  reachedRatio: 0,
-  reserve: 0,
-} as const;
-const NO_TIER = { index: Number.MAX_SAFE_INTEGER, title: "in no tier", loadRatio: 0, panic: false } as const;
 
 function withClusters(
   tier: Omit<TierState, "clusters" | "reachedRatio">,
@@ -147,7 +131,8 @@ function joinTiers(route: TrafficRoute, exporters: readonly ImportedCluster[]): 
     .flatMap((tier) => tier.clusters)
     .map((each) => ({ ...each, chosen: countListed(each.cluster), reserve: 0 }));
   const total = joined.reduce((sum, { chosen }) => sum + chosen, 0);
-  const clusters = joined.map((each) => ({ ...each, reachedRatio: each.chosen / Math.max(total, 1) }));
+  if (total === 0) return route;
+  const clusters = joined.map((each) => ({ ...each, reachedRatio: each.chosen / total }));
   const tier = { index: 0, title: route.tiers.length === 1 ? route.tiers[0]!.title : "all tiers" };
   return {
     ...route,

@@ -1,9 +1,9 @@
-import type { ActiveTier, TrafficRoute } from "../../model/failover.ts";
+import type { ActiveTier, Reason, TrafficRoute } from "../../model/failover.ts";
 import type { ImportedEndpoint, ImportedService } from "../../model/imported-service.ts";
 import type { ClusterId } from "../../model/names.ts";
 import { samplesOf } from "../table/compact-endpoints.ts";
 import { isServed, whyNotServed, whyUnused } from "./availability.ts";
-import { activeText, causeText, listCauses } from "./failover-text.ts";
+import { activeText, causeText, listCauses, partOf, percentText, reasonText } from "./failover-text.ts";
 import {
   findPolicyChanges,
   hasTierChanged,
@@ -180,7 +180,9 @@ function explainOtherTier(
   const added = usedBy(route).difference(new Set(before.imported.clusters.map(({ cluster }) => cluster)));
   if (added.size > 0) return { direction, cause: `${[...added].join(", ")} began to export it` };
   const cause =
-    direction === "back" ? recoveredText([...usedBy(route)]) : "nearer clusters have no ready endpoint";
+    direction === "back"
+      ? whyReturned(before, after, [...usedBy(route)])
+      : "nearer clusters have no ready endpoint";
   return { direction, cause };
 }
 
@@ -193,14 +195,33 @@ function findChangeInTier(
   const [was, is] = [receiversOf(before.routes, port), receiversOf(after.routes, port)];
   const lost = after.imported.clusters.filter(({ cluster }) => was.has(cluster) && !is.has(cluster));
   if (lost.length > 0) {
-    const causes = lost.map((exporter) => whyUnused(after.imported, exporter, port));
+    const causes = lost.map((exporter) => {
+      const part = partOf(
+        after.routes.filter((route) => hasPort(route, port)),
+        exporter.cluster,
+      );
+      const hasReason = part !== undefined && part.because !== "noEndpoints";
+      return hasReason ? reasonText(after.imported, part) : whyUnused(after.imported, exporter, port);
+    });
     return { direction: "away", cause: causes.join("; ") };
   }
   const returned = before.imported.clusters.flatMap(({ cluster }) =>
     is.has(cluster) && !was.has(cluster) ? cluster : [],
   );
-  return returned.length > 0 ? { direction: "back", cause: recoveredText(returned) } : undefined;
+  return returned.length > 0 ? { direction: "back", cause: whyReturned(before, after, returned) } : undefined;
 }
+
+/** A cluster has recovered only if it was the cause itself. One that worked all the time returns because of the others. */
+function whyReturned(before: Moment, after: Moment, clusters: readonly ClusterId[]): string {
+  const hadWorked = (cluster: ClusterId) => WORKING.has(partOf(before.routes, cluster)?.because);
+  const recovered = clusters.filter((cluster) => !hadWorked(cluster));
+  const [first] = clusters;
+  if (recovered.length > 0 || first === undefined) return recoveredText(recovered);
+  const share = percentText(partOf(after.routes, first)?.meantRatio ?? 0);
+  return `the ready pods have changed, so ${first} should now receive ${share} of the traffic`;
+}
+
+const WORKING: ReadonlySet<Reason | undefined> = new Set(["preferred", "othersPreferred", "shareTooSmall"]);
 
 function recoveredText(clusters: readonly ClusterId[]): string {
   if (clusters.length === 0) return RECOVERED;

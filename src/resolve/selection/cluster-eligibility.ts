@@ -58,11 +58,10 @@ function isExpired({ verdict, sinceMs }: ClusterFacts, rules: EligibilityRules):
 }
 
 function checkRecovery(cluster: ClusterId, rules: EligibilityRules): Eligibility | undefined {
-  const waits = rules.flapsOf(cluster).map((flaps) => {
-    return { untilMs: recoveryEndMs(flaps, rules.recoveryDelay), flapCount: flaps.count };
-  });
-  const [last] = waits.filter(({ untilMs }) => untilMs > rules.nowMs).sort((a, b) => b.untilMs - a.untilMs);
-  return last && { kind: "recovering", ...last };
+  const flaps = rules.flapsOf(cluster);
+  const untilMs = Math.max(...flaps.map((each) => recoveryEndMs(each, rules.recoveryDelay)));
+  if (untilMs <= rules.nowMs) return undefined;
+  return { kind: "recovering", untilMs, flapCount: Math.max(...flaps.map(({ count }) => count)) };
 }
 
 interface Treatment {

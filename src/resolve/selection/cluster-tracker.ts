@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { MemberPolicy, MemberView, PeerState, RestoredMember } from "../../model/member.ts";
 import { isReachable } from "../../model/member.ts";
-import type { ClusterId, ServiceName } from "../../model/names.ts";
+import type { ClusterId } from "../../model/names.ts";
 import type { PathEvidence } from "../../model/path.ts";
 import { SAME_OUTAGE_MS } from "./cluster-eligibility.ts";
 import { type ClusterFacts, effectivePeerState, seenFromOutside } from "./cluster-facts.ts";
@@ -97,28 +97,12 @@ export class ClusterTracker {
     return this.#isolation.isolatedMs(sinceMs, nowMs);
   }
 
-  /** Counts a failure each time a cluster loses its last ready endpoint of a service. */
-  recordReadiness(service: ServiceName, cluster: ClusterId, isReady: boolean, nowMs: number): void {
-    const key = flapKey(service, cluster);
-    if (isReady) this.#flaps.recordRecovery(key, nowMs);
-    else this.#flaps.recordFailure(key, nowMs);
-  }
-
-  /** To be called when the cluster no longer exports the service. */
-  forgetReadiness(service: ServiceName, cluster: ClusterId): void {
-    this.#flaps.forget(flapKey(service, cluster));
-  }
-
-  /** @param isOutside whether to count only the failures that clients outside the clusters have noticed */
-  flapsOf(
-    service: ServiceName,
-    cluster: ClusterId,
-    nowMs: number,
-    isOutside = false,
-  ): { readonly cluster?: Flaps; readonly service?: Flaps } {
-    const ofCluster = this.#flaps.flapsOf(isOutside ? outsideFlapKey(cluster) : cluster, nowMs);
-    const ofService = this.#flaps.flapsOf(flapKey(service, cluster), nowMs);
-    return { ...(ofCluster && { cluster: ofCluster }), ...(ofService && { service: ofService }) };
+  /**
+   * The recent outages from which the cluster has recovered.
+   * @param isOutside whether to count only those that clients outside the clusters have noticed
+   */
+  flapsOf(cluster: ClusterId, nowMs: number, sinceMs?: number, isOutside = false): Flaps | undefined {
+    return this.#flaps.flapsOf(isOutside ? outsideFlapKey(cluster) : cluster, nowMs, sinceMs);
   }
 
   #createFacts(
@@ -200,10 +184,6 @@ export class ClusterTracker {
     if (others.length === 0 || others.some(({ verdict }) => isReachable(verdict))) return undefined;
     return Math.max(...others.map(({ sinceMs }) => sinceMs));
   }
-}
-
-function flapKey(service: ServiceName, cluster: ClusterId): string {
-  return `${service} ${cluster}`;
 }
 
 function outsideFlapKey(cluster: ClusterId): string {

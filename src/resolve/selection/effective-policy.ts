@@ -13,6 +13,8 @@ export interface EffectivePolicy {
   readonly source: FailoverSource;
   readonly rules: FailoverRules;
   readonly passedOver: readonly PassedOver[];
+  /** Creation of the FailoverPolicy (wall clock, ms). Its hold does not apply to earlier failures. */
+  readonly createdAtMs?: number;
 }
 
 /** Without a policy, traffic goes to every ready endpoint of every reachable cluster (KEP-1645), without a recovery delay. */
@@ -49,7 +51,8 @@ export function findEffectivePolicy(input: PolicyInput): EffectivePolicy {
     const passedOver = others.map(({ name, target }): PassedOver => {
       return { name, because: target.kind === policy.target.kind ? "older" : "named" };
     });
-    return { source: { kind: "policy", name: policy.name }, rules: policy.rules, passedOver };
+    const { name, rules, createdAtMs } = policy;
+    return { source: { kind: "policy", name }, rules, passedOver, createdAtMs };
   }
   if (input.fallback === undefined || input.trafficDistribution !== undefined) return NO_POLICY;
   return { source: { kind: "default" }, rules: input.fallback, passedOver: [] };

@@ -48,13 +48,22 @@ export class FlapDamping {
     entry.lastFailureMs = nowMs;
   }
 
-  /** @returns undefined while the key is failing, and if it has no recent failure */
-  flapsOf(key: string, nowMs: number): Flaps | undefined {
+  isFailing(key: string): boolean {
+    return this.#entries.get(key)?.isFailing ?? false;
+  }
+
+  /**
+   * @param sinceMs failures that ended before this time do not count
+   * @returns undefined while the key is failing, and if it has no recent failure
+   */
+  flapsOf(key: string, nowMs: number, sinceMs = Number.NEGATIVE_INFINITY): Flaps | undefined {
     const entry = this.#entries.get(key);
     // Limit the time to now. If the clock was set back, the failure would be in the future, and the delay too long.
     if (entry !== undefined) entry.lastFailureMs = Math.min(entry.lastFailureMs, nowMs);
     if (entry === undefined || entry.isFailing || nowMs - entry.lastFailureMs >= WINDOW_MS) return undefined;
-    return { count: entry.failedAtMs.length, lastFailureMs: entry.lastFailureMs };
+    const { failedAtMs, lastFailureMs } = entry;
+    if (lastFailureMs < sinceMs) return undefined;
+    return { count: Math.max(1, failedAtMs.filter((atMs) => atMs >= sinceMs).length), lastFailureMs };
   }
 
   forget(key: string): void {

@@ -1,6 +1,6 @@
 import { type ActiveTier, DEFAULT_WEIGHT, type FailoverRules, type Reason } from "../../model/failover.ts";
 import type { EndpointRole } from "../../model/imported-service.ts";
-import type { PodCount, ServiceType } from "../../model/record.ts";
+import type { PodCount } from "../../model/record.ts";
 import { ELIGIBILITIES, hasFailed, isEligible } from "./cluster-eligibility.ts";
 import type { Candidate, ClusterPlan, Plan } from "./plan.ts";
 import { type EndpointPool, listPortGroups, type PortGroup } from "./port-groups.ts";
@@ -8,11 +8,13 @@ import { activePassiveLoads, spillLoads, type TierLoad } from "./tier-loads.ts";
 
 export interface PlanContext {
   readonly rules: FailoverRules;
-  readonly type: ServiceType;
   /** Whether the service has `internalTrafficPolicy: Local`. */
   readonly isNodeLocal: boolean;
-  /** Whether no other cluster is reachable. */
-  readonly isAlone: boolean;
+  /**
+   * Whether clients receive the addresses of endpoints from DNS. An address record has no port, and dual-stack clients use the
+   * records of both IP families. So all ports and families must get the same clusters.
+   */
+  readonly usesAddresses: boolean;
 }
 
 /** A candidate that has endpoints for the ports of the plan. */
@@ -20,6 +22,8 @@ interface Member extends Candidate {
   readonly pool: EndpointPool;
   /** Its endpoints. If these are external addresses, the pods behind them. */
   readonly pods: PodCount;
+  /** False if the decision for both IP families gives it no traffic. */
+  readonly mayServe: boolean;
 }
 
 /** Clusters with the same preference: a tier of the policy, or clusters that are used only after all tiers. */
@@ -39,26 +43,35 @@ const WEIGHTLESS = { rank: 1, title: "weight 0" } as const;
  * a tier has a ready endpoint, some cluster has traffic, even if it is unreachable or in maintenance.
  */
 export function planTraffic(candidates: readonly Candidate[], context: PlanContext): readonly Plan[] {
-  const { rules, type, isNodeLocal } = context;
+  const { rules, usesAddresses, isNodeLocal } = context;
   const endpoints = candidates.map(({ imported }) => imported.endpoints);
   const substitutes = isNodeLocal ? [] : candidates.map(mayTakeOver);
-  return listPortGroups(endpoints, type, rules.probe?.maxLeftOutRatio, substitutes).map((group) =>
-    planGroup(group, candidates, context),
-  );
+  const groups = listPortGroups(endpoints, usesAddresses, rules.probe?.maxLeftOutRatio, substitutes);
+  if (!usesAddresses || groups.length < 2) return groups.map((group) => planGroup(group, candidates, rules));
+  const pools = candidates.map((_, at) => largestPool(groups, at));
+  const joint = planGroup({ ...groups[0]!, pools }, candidates, rules);
+  return groups.map((group) => planGroup(group, candidates, rules, joint));
 }
 
+function largestPool(groups: readonly PortGroup[], at: number): EndpointPool | undefined {
+  return groups.flatMap(({ pools }) => pools[at] ?? []).sort((a, b) => b.ready.length - a.ready.length)[0];
+}
+
+/** @param joint the plan for both IP families, if they must get the same clusters */
 function planGroup(
   { family, ports, pools }: PortGroup,
   candidates: readonly Candidate[],
-  context: PlanContext,
+  rules: FailoverRules,
+  joint?: Plan,
 ): Plan {
-  const { rules } = context;
-  const all = candidates.map((candidate, at) => pools[at] && toMember(candidate, pools[at]));
+  const all = candidates.map(
+    (candidate, at) => pools[at] && toMember(candidate, pools[at], joint?.clusters[at]?.hasTraffic ?? true),
+  );
   const members = all.filter((each) => each !== undefined);
   const tiers = groupBy(members, ({ policyTier }) => policyTier && { rank: 0, ...policyTier });
   const fallbacks = groupBy(members, fallbackOf);
-  const { loads, minReady } = calculateLoads(tiers, rules);
-  const { active, shares } = shareAmongTiers(tiers, loads, context) ?? chooseLastResort(fallbacks, members);
+  const { loads, minReady } = calculateLoads(tiers, joint === undefined ? rules : { ...rules, minReady: 1 });
+  const { active, shares } = shareAmongTiers(tiers, loads) ?? chooseLastResort(fallbacks, members);
   const ranks = rankStandbys(tiers, fallbacks, rules);
   const belowMinReady = new Set(tiers.flatMap((tier) => (countUsable(tier) < minReady ? tier.members : [])));
   const clusters = candidates.map((candidate, at): ClusterPlan => {
@@ -70,7 +83,11 @@ function planGroup(
       hasTraffic: share !== undefined,
       share: share ?? 0,
       weight: candidate.weight,
-      because: reasonOf(candidate, member?.pool, share !== undefined, belowMinReady.has(member!)),
+      size: member === undefined ? 0 : sizeOf(member),
+      because:
+        member?.mayServe === false
+          ? joint!.clusters[at]!.because
+          : reasonOf(candidate, member?.pool, share !== undefined, belowMinReady.has(member!)),
       isUsable: isUsable(candidate) && candidate.policyTier !== undefined,
       standbyRole: standbyRoleOf(candidate, rules),
       standbyRank: member && ranks.get(member),
@@ -82,7 +99,8 @@ function planGroup(
     ports,
     active,
     tiers: tiers.map(({ index, title, members }, at) => {
-      const { loadRatio: share, panic } = loads[at]!;
+      const { loadRatio: share } = loads[at]!;
+      const panic = share > 0 && members.some((member) => shares.has(member) && !isUsable(member));
       return { index, title, share, panic, clusters: members.map((member) => plans.get(member)!) };
     }),
     clusters,
@@ -90,11 +108,11 @@ function planGroup(
   };
 }
 
-function toMember(candidate: Candidate, pool: EndpointPool): Member {
+function toMember(candidate: Candidate, pool: EndpointPool, mayServe: boolean): Member {
   const { backingPods } = candidate.imported;
   const ready = pool.ready.length;
   const pods = backingPods !== undefined && ready > 0 ? backingPods : { ready, total: pool.total };
-  return { ...candidate, pool, pods };
+  return { ...candidate, pool, pods, mayServe };
 }
 
 /** @returns the groups in order of preference */
@@ -126,7 +144,7 @@ function calculateLoads(
   const minReady = tiers.some((tier) => countUsable(tier) >= rules.minReady) ? rules.minReady : 0;
   const healths = tiers.map((tier) => ({
     total: sum(tier.members.filter(isExpected), ({ weight, pods }) => weight * pods.total),
-    ready: sum(tier.members.filter(isUsable), ({ weight, pods }) => weight * pods.ready),
+    ready: sum(tier.members.filter(isServing), ({ weight, pods }) => weight * pods.ready),
     isEnough: countUsable(tier) >= minReady,
   }));
   const loads = rules.mode === "spill" ? spillLoads(healths, rules) : activePassiveLoads(healths);
@@ -134,7 +152,7 @@ function calculateLoads(
 }
 
 function countUsable({ members }: Group): number {
-  return sum(members.filter(isUsable), ({ pods }) => pods.ready);
+  return sum(members.filter(isServing), ({ pods }) => pods.ready);
 }
 
 /** Where traffic goes. `shares` has the clusters with traffic. */
@@ -144,16 +162,9 @@ interface Choice {
 }
 
 /** @returns undefined if no tier has a usable ready endpoint */
-function shareAmongTiers(
-  tiers: readonly Group[],
-  loads: readonly TierLoad[],
-  { isAlone, rules }: PlanContext,
-): Choice | undefined {
+function shareAmongTiers(tiers: readonly Group[], loads: readonly TierLoad[]): Choice | undefined {
   const first = tiers.find((_, at) => loads[at]!.loadRatio > 0);
   if (first === undefined) return undefined;
-  const skipsUnreachable = isAlone && rules.onIsolation === "preferLocal";
-  const joinsPanic = (member: Member) =>
-    isExpected(member) && !(skipsUnreachable && member.eligibility.kind === "unreachable");
   const shares = tiers.flatMap(({ members }, at) => {
     const { loadRatio, panic } = loads[at]!;
     const used = members.filter((each) => hasReady(each) && (isUsable(each) || (panic && joinsPanic(each))));
@@ -162,10 +173,17 @@ function shareAmongTiers(
   return { active: { kind: "tier", index: first.index, title: first.title }, shares: new Map(shares) };
 }
 
+/** Panic ends the hold of a cluster that works again after a single failure. It never adds one that has failed, or flaps. */
+function joinsPanic({ eligibility, weight }: Member): boolean {
+  return eligibility.kind === "recovering" && eligibility.flapCount === 1 && weight > 0;
+}
+
 /** Without any ready endpoint, all clusters that the policy allows have traffic: their terminating endpoints may still serve. */
 function chooseLastResort(fallbacks: readonly Group[], members: readonly Member[]): Choice {
   const group = fallbacks.find((each) => each.members.some(hasReady));
-  const used = group?.members ?? members.filter(({ policyTier }) => policyTier !== undefined);
+  const used = (group?.members ?? members).filter(
+    ({ policyTier, mayServe }) => mayServe && policyTier !== undefined,
+  );
   const active: ActiveTier =
     group === undefined ? { kind: "none" } : { kind: "lastResort", title: group.title };
   return { active, shares: new Map(divide(1, used)) };
@@ -173,9 +191,12 @@ function chooseLastResort(fallbacks: readonly Group[], members: readonly Member[
 
 /** Divides a share among clusters, by weight and ready pods. */
 function divide(share: number, members: readonly Member[]): readonly (readonly [Member, number])[] {
-  const sizeOf = ({ weight, pods }: Member) => (weight || DEFAULT_WEIGHT) * pods.ready;
   const total = sum(members, sizeOf);
   return members.map((member) => [member, total === 0 ? 0 : (share * sizeOf(member)) / total]);
+}
+
+function sizeOf({ weight, pods }: Member): number {
+  return (weight || DEFAULT_WEIGHT) * pods.ready;
 }
 
 /** Orders the clusters that can take over without the daemon: first the tiers, then the last resorts. */
@@ -204,25 +225,30 @@ function standbyRoleOf(
   return policyTier === undefined || (role === "reserve" && !mayBeReserve) ? "idle" : role;
 }
 
-/** The first cause in this order is the one that an administrator has to remove first. */
+/** A failure comes before the other causes, so that a last resort which has failed is recognised. */
 function reasonOf(
   { eligibility, policyTier, weight }: Candidate,
   pool: EndpointPool | undefined,
   hasTraffic: boolean,
   isBelowMinReady: boolean,
 ): Reason {
+  const ready = pool === undefined ? 0 : pool.ready.length + pool.leftOut.length;
   if (policyTier === undefined) return "noTier";
-  if (!isEligible(eligibility)) return hasFailed(eligibility) ? "clusterFailed" : "notEligible";
+  if (hasFailed(eligibility)) return "clusterFailed";
+  if (ready > 0 && pool?.onDownNodes === ready) return "nodesDown";
+  if (!isEligible(eligibility)) return "notEligible";
   if (weight === 0) return "weightless";
-  if (pool === undefined || pool.total === 0) return "noEndpoints";
-  if (pool.ready.length + pool.leftOut.length === 0) return "noneReady";
-  if (pool.onDownNodes === pool.ready.length + pool.leftOut.length) return "nodesDown";
+  if (ready === 0) return pool === undefined || pool.total === 0 ? "noEndpoints" : "noneReady";
   if (hasTraffic) return "preferred";
   return isBelowMinReady ? "belowMinReady" : "othersPreferred";
 }
 
-function hasReady({ pool }: Member): boolean {
-  return pool.ready.length > 0;
+function hasReady({ pool, mayServe }: Member): boolean {
+  return mayServe && pool.ready.length > 0;
+}
+
+function isServing(member: Member): boolean {
+  return member.mayServe && isUsable(member);
 }
 
 function isUsable({ eligibility, weight }: Candidate): boolean {

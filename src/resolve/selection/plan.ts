@@ -46,6 +46,8 @@ export interface ClusterPlan {
   /** Intended part of all traffic, by weight and ready pods, 0 to 1. */
   readonly share: number;
   readonly weight: number;
+  /** Its weight times its ready pods. */
+  readonly size: number;
   readonly because: Reason;
   /** Whether the cluster may receive traffic in normal operation, now or when nearer clusters fail. */
   readonly isUsable: boolean;
@@ -65,19 +67,35 @@ export interface StandbyRoles {
 /**
  * Decides which endpoints take over when those with traffic fail.
  * @param hasSpare whether a cluster has ready endpoints without traffic. An output that uses only a sample has more of them.
+ * @param hasPriorities whether the client prefers a reserve to a last resort. kube-proxy cannot tell them apart.
  */
 export function standbyRoles(
   { clusters, reserveFrom }: Plan,
   hasSpare: (cluster: ClusterPlan) => boolean,
+  hasPriorities = false,
 ): StandbyRoles {
   const ranks = clusters.map((each) => (hasSpare(each) ? each.standbyRank : undefined));
   const next = Math.min(...ranks.filter((rank) => rank !== undefined));
-  const roles = clusters.map(({ standbyRole }, at) =>
-    standbyRole === "removed" || reserveFrom !== "nextTier" || ranks[at] === next ? standbyRole : "idle",
+  // Failed endpoints are not offered if the client would use them together with working ones.
+  const hasWorking = clusters.some(
+    (each, at) =>
+      ranks[at] !== undefined &&
+      !hasFailedEndpoints(each) &&
+      !(hasPriorities && each.standbyRole === "reserve"),
   );
+  const roles = clusters.map((each, at) => {
+    const isOffered =
+      reserveFrom === "nextTier" ? ranks[at] === next : !(hasWorking && hasFailedEndpoints(each));
+    return isOffered || each.standbyRole === "removed" ? each.standbyRole : "idle";
+  });
   return { roles, hasStandby: Number.isFinite(next) };
 }
 
 export function countReady({ pool }: ClusterPlan): number {
   return pool?.ready.length ?? 0;
+}
+
+/** Whether all ready endpoints of the cluster are known to have failed. */
+export function hasFailedEndpoints({ because }: Pick<ClusterPlan, "because">): boolean {
+  return because === "clusterFailed" || because === "nodesDown";
 }

@@ -1,5 +1,5 @@
 import type { ImportedEndpoint } from "../../model/imported-service.ts";
-import type { EndpointPort, IpFamily, ServiceType } from "../../model/record.ts";
+import type { EndpointPort, IpFamily } from "../../model/record.ts";
 
 /** The endpoints of one cluster in a port group. */
 export interface EndpointPool {
@@ -39,22 +39,27 @@ const NO_PORTS: readonly EndpointPort[] = [];
 
 /**
  * @param clusters endpoints of each cluster
+ * @param ignoresPorts whether each IP family has one group. An endpoint of one family can then replace those of the other.
  * @param maxLeftOutRatio maximum ratio of a cluster's ready endpoints that are left out because they do not respond to probes
  * @param mayTakeOver for each cluster, whether it may take over from a cluster whose ready endpoints are all on down nodes
  */
 export function listPortGroups(
   clusters: readonly (readonly ImportedEndpoint[])[],
-  type: ServiceType,
+  ignoresPorts: boolean,
   maxLeftOutRatio = 0,
   mayTakeOver: readonly boolean[] = [],
 ): readonly PortGroup[] {
-  return FAMILIES.flatMap((family) => {
-    const buckets = fillBuckets(clusters, family, type);
+  const families = FAMILIES.map((family) => ({
+    family,
+    buckets: fillBuckets(clusters, family, ignoresPorts),
+  }));
+  return families.flatMap(({ family, buckets }) => {
     if (buckets.length === 0) return [];
-    const groups = type === "Headless" ? [{ ports: [], buckets }] : groupByBuckets(buckets);
+    const groups = ignoresPorts ? [{ ports: [], buckets }] : groupByBuckets(buckets);
     return groups.map((group): PortGroup => {
       const byCluster = Map.groupBy(group.buckets, ({ cluster }) => cluster);
-      const hasSubstitute = group.buckets.some(
+      const others = ignoresPorts ? families.flatMap((each) => each.buckets) : group.buckets;
+      const hasSubstitute = others.some(
         ({ cluster, ready }) => mayTakeOver[cluster] && ready.some(({ failure }) => failure === undefined),
       );
       const pools = clusters.map((_, at) => {
@@ -69,7 +74,7 @@ export function listPortGroups(
 function fillBuckets(
   clusters: readonly (readonly ImportedEndpoint[])[],
   family: IpFamily,
-  type: ServiceType,
+  ignoresPorts: boolean,
 ): readonly Bucket[] {
   const buckets: Bucket[] = [];
   clusters.forEach((endpoints, cluster) => {
@@ -77,7 +82,7 @@ function fillBuckets(
     for (const imported of endpoints) {
       const { endpoint } = imported;
       if (endpoint.family !== family) continue;
-      const ports = type === "Headless" ? NO_PORTS : imported.ports;
+      const ports = ignoresPorts ? NO_PORTS : imported.ports;
       let bucket = byPorts.get(ports);
       if (bucket === undefined) {
         bucket = { cluster, id: buckets.length, ports, ready: [], total: 0 };

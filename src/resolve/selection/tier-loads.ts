@@ -16,8 +16,8 @@ export interface TierLoad {
   /** Part of all traffic, 0 to 1. The sum of all tiers is 1, or 0 if no tier has a ready endpoint. */
   readonly loadRatio: number;
   /**
-   * Envoy's panic mode: the tier also uses clusters that are unreachable, unresponsive or failed recently. A tier is in panic
-   * if all tiers together cannot carry the traffic, and its ratio of ready endpoints is below `panicThreshold`.
+   * Envoy's condition for panic: all tiers together cannot carry the traffic, and the tier's ratio of ready endpoints is below
+   * `panicThreshold`. Unlike Envoy, Causeway then adds only clusters that are known to work.
    */
   readonly panic: boolean;
 }

@@ -82,7 +82,7 @@ test("a FailoverPolicy reports which tier is active, and why", async () => {
   assert.deepEqual(endpoints(world), ["10.1.0.1 false", "10.2.0.1 true"]);
   assert.match(
     text(conditionOf(policy(world), "InEffect").message),
-    /^cart: west \(other clusters, distance not measured\), because east \(own cluster\) has 0 of 1 endpoints ready$/,
+    /^cart: west \(other clusters, distance not measured\), because east \(own cluster\) has 0 of 1 endpoints ready\nNo other cluster can take over cart$/,
   );
 });
 

@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { AttachedService } from "../../../src/model/attached-service.ts";
+import { parseServiceName } from "../../../src/model/names.ts";
 import type { Endpoint } from "../../../src/model/record.ts";
 import { attachImport } from "../../../src/resolve/attach/attach-import.ts";
 import { planAttachedSlices } from "../../../src/resolve/attach/attached-slices.ts";
 import { reportAttachment } from "../../../src/resolve/attach/report-attachment.ts";
 import { attachmentText } from "../../../src/resolve/report/attachment-report.ts";
+import { explain, explanationText } from "../../../src/resolve/report/explain.ts";
 import { resolveService } from "../../../src/resolve/resolve.ts";
 import { attachedConsequences } from "../../../src/resolve/what-if.ts";
 import {
@@ -62,7 +64,7 @@ test("attachImport leaves a drained cluster out of the reserve", () => {
 test("attachImport adds the reserve to own pods that are all on a dead node, and reports that these stay", () => {
   assert.match(
     describe(cart(), [east({ ...OWN, isNodeDown: true }), west]),
-    /^traffic goes to east 50 %, west 50 %\nOwnPodsStay: The node of the Service's own pod 10.1.0.1 does not respond/,
+    /^traffic goes to east 50 %, west 50 %\nFailedEndpointsInUse: The node of the Service's own pod 10.1.0.1 does not respond/,
   );
 });
 
@@ -121,4 +123,42 @@ test("attachedConsequences predicts the loss of own pods that are not exported, 
     { service: CART, import: CART, kind: "moved", before: EAST, after: WEST, losesOwnPods: true },
   ]);
   assert.deepEqual(without(WEST), []);
+});
+
+test("attachImport gives a Service with another name this cluster's export, except the pods that it has itself", () => {
+  const imported = resolveService(makeInput([east(OWN, makeEndpoint("10.1.0.2")), west]));
+  const request = { kind: "valid", import: CART, clusters: [EAST] } as const;
+  const added = (ownEndpoints: readonly Endpoint[]) => {
+    const attached = cart({ service: parseServiceName("shop/front"), request, ownEndpoints });
+    const { view, keepsOwn, problems } = attachImport(attached, imported, EAST);
+    assert.deepEqual(problems, []);
+    return planAttachedSlices(view!, keepsOwn, { region: "", nodeZones: [], existing: new Set() })
+      .flatMap(({ endpoints }) => endpoints)
+      .map(({ endpoint, ready }) => `${endpoint.address} ${ready ? "ready" : "reserve"}`);
+  };
+  assert.deepEqual(added([]), ["10.1.0.1 ready", "10.1.0.2 ready"]);
+  assert.deepEqual(added([OWN]), ["10.1.0.2 reserve"]);
+});
+
+test("attachImport reports a port whose number and name point to different ports of the import", () => {
+  const ports = [HTTP, { ...HTTP, name: "admin", port: 8080 }];
+  const attached = cart({ ports: [{ ...HTTP, port: 8080 }], ownEndpoints: undefined });
+  assert.match(
+    describe(attached, [makeState(WEST, { ports }, [makeEndpoint("10.2.0.1", { ports })])]),
+    /\nPartlyAttached: Port http 8080\/TCP goes to port admin 8080\/TCP of import cart, .* not to http 80\/TCP/,
+  );
+});
+
+test("explain names ports that are matched only because neither has a name", () => {
+  const ports = [{ ...HTTP, name: "", port: 5432 }];
+  const imported = resolveService(
+    makeInput([makeState(WEST, { ports }, [makeEndpoint("10.2.0.1", { ports })])]),
+  )!;
+  const attached = cart({ ports: [{ ...HTTP, name: "", port: 9187 }], ownEndpoints: undefined });
+  const report = reportAttachment(CART, attached.request, imported, attachImport(attached, imported, EAST));
+  assert.deepEqual([report.attached, report.problems], [true, []]);
+  assert.match(
+    explanationText(explain(imported, { attached: [report] })),
+    /Port 9187\/TCP goes to port 5432\/TCP of import cart, because neither has a name/,
+  );
 });

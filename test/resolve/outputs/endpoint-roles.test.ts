@@ -74,19 +74,19 @@ const CASES: readonly Case[] = [
     expect: "east 2+0, west 0+2, north 0+2",
   },
   {
-    title: "unreachable clusters in a panic while all are unreachable, with onIsolation: Freeze",
+    title: "no cluster that had failed before the isolation, with onIsolation: Freeze",
     ready: { ...ALL, west: [10, 10] },
     rules: { tiers: [{ kind: "regions", regions: ["eu", "us"] }], onIsolation: "freeze" },
     facts: { west: { ...SILENT, sinceMs: NOW_MS - 10 * MINUTE_MS }, north: SILENT },
     input: { allUnreachableSinceMs: SILENT.sinceMs },
-    expect: "east 2+0, west 10+0, north 2+0",
+    expect: "east 2+0, west 0+10, north 2+0",
   },
   {
-    title: "unreachable clusters in a panic while another cluster is reachable",
+    title: "no unreachable cluster in a panic while another cluster is reachable",
     ready: ALL,
     rules: { tiers: [{ kind: "regions", regions: ["eu", "us"] }] },
     facts: { west: SILENT, north: SILENT },
-    expect: "east 2+0, west 2+0, north 2+0",
+    expect: "east 2+0, west 0+2, north 0+2",
   },
   {
     title: "only one tier with mode: ActivePassive",
@@ -191,8 +191,7 @@ const CASES: readonly Case[] = [
     title: "another cluster until the recovery delay ends",
     ready: { east: [0, 0], west: [2, 2], north: [2, 2] },
     input: {
-      flapsOf: (cluster) =>
-        cluster === WEST ? { cluster: { count: 3, lastFailureMs: NOW_MS - 19_000 } } : {},
+      flapsOf: (cluster) => (cluster === WEST ? [{ count: 3, lastFailureMs: NOW_MS - 19_000 }] : []),
     },
     expect: "east 0+0, west 0+2, north 2+0",
   },
@@ -200,8 +199,7 @@ const CASES: readonly Case[] = [
     title: "a cluster again once its recovery delay has ended",
     ready: { east: [0, 0], west: [2, 2], north: [2, 2] },
     input: {
-      flapsOf: (cluster) =>
-        cluster === WEST ? { cluster: { count: 3, lastFailureMs: NOW_MS - 20_000 } } : {},
+      flapsOf: (cluster) => (cluster === WEST ? [{ count: 3, lastFailureMs: NOW_MS - 20_000 }] : []),
     },
     expect: "east 0+0, west 2+0, north 0+2",
   },

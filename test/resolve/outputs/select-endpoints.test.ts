@@ -153,13 +153,16 @@ const DEMOTIONS: readonly DemotionCase[] = [
     listed: ["10.2.0.1"],
   },
   {
-    title: "keeps an unreachable cluster for AAAA queries if only it has IPv6",
+    title: "removes an unreachable cluster from AAAA answers even if only it has IPv6",
     type: "Headless",
     east: [makeEndpoint("10.1.0.1")],
     west: [makeEndpoint("10.2.0.1"), makeEndpoint("fd00:2::1")],
     silentMinutes: 60,
-    demotions: [{ role: "idle", family: "IPv4" }],
-    listed: ["fd00:2::1"],
+    demotions: [
+      { role: "idle", family: "IPv4" },
+      { role: "idle", family: "IPv6" },
+    ],
+    listed: [],
   },
 ];
 
@@ -185,21 +188,15 @@ test("selectEndpoints demotes nothing if all clusters with endpoints are unreach
   for (const { demotions } of resolve(states, { facts }).clusters) assert.equal(demotions, undefined);
 });
 
-test("selectEndpoints lists an endpoint of each IP family that has a ready one", () => {
+test("selectEndpoints lists an endpoint if one is ready, and only ready ones", () => {
   fc.assert(
     fc.property(exportStates, clusterFacts, (states, facts) => {
-      const { clusters } = resolve(states, { facts });
-      for (const family of ["IPv4", "IPv6"] as const) {
-        const endpoints = clusters
-          .flatMap((cluster) => cluster.endpoints)
-          .filter(({ endpoint }) => endpoint.family === family);
-        const isReady = endpoints.some(({ endpoint }) => endpoint.ready);
-        assert.equal(
-          endpoints.some(({ listed }) => listed),
-          isReady,
-        );
-        assert.ok(endpoints.every(({ endpoint, listed }) => endpoint.ready || !listed));
-      }
+      const endpoints = resolve(states, { facts }).clusters.flatMap((cluster) => cluster.endpoints);
+      assert.equal(
+        endpoints.some(({ listed }) => listed),
+        endpoints.some(({ endpoint }) => endpoint.ready),
+      );
+      assert.ok(endpoints.every(({ endpoint, listed }) => endpoint.ready || !listed));
     }),
   );
 });

@@ -33,6 +33,7 @@ import {
   makeInput,
   makeState,
   NORTH,
+  NOW_MS,
   resolve,
   silentFor,
   WEST,
@@ -198,15 +199,18 @@ test("explain names minReady if a tier has fewer ready endpoints", () => {
   assert.equal(place?.because, "east (own cluster) has 1 endpoint ready, and minReady is 2");
 });
 
-test("explain reports why an unreachable cluster is used in a panic", () => {
-  const failover = wishes({ rules: { tiers: [{ kind: "regions", regions: ["eu"] }] } });
+test("explain reports why a cluster is used before its hold has ended", () => {
+  const failover = wishes({
+    rules: { tiers: [{ kind: "regions", regions: ["eu"] }] },
+    flapsOf: (cluster) => (cluster === WEST ? [{ count: 1, lastFailureMs: NOW_MS }] : []),
+  });
   const east = [1, 2, 3, 4].map((host) => makeEndpoint(`10.1.0.${host}`, { ready: host === 1 }));
   const states = [makeState(EAST, {}, east), makeState(WEST, {}, [makeEndpoint("10.2.0.1")])];
-  const facts = [FACTS[0]!, { ...silentFor(WEST, MINUTE_MS), region: "eu" }];
+  const facts = [FACTS[0]!, makeFacts(WEST, { region: "eu" })];
   const [place] = explain(resolve(states, { facts, failover })).places;
   assert.equal(place?.active, "east, west (region eu)");
   const because =
-    "too few other endpoints are ready to do without west, which has been unreachable since 2026-10-31T23:59:00Z";
+    "too few other endpoints are ready to do without west, which failed once recently and is only a last resort until 2026-11-01T00:00:05Z";
   assert.equal(place?.because, because);
 });
 

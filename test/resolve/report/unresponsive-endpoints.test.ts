@@ -46,7 +46,7 @@ test("listPortGroups leaves out only unresponsive endpoints, up to the maximum, 
     fc.property(exportStates, ratios, fc.integer({ min: 1, max: 3 }), (states, ratio, every) => {
       const { clusters, type } = resolveProbed(states, ratio, (at) => at % every === 0);
       const endpoints = clusters.map((cluster) => cluster.endpoints);
-      for (const { pools } of listPortGroups(endpoints, type, ratio)) {
+      for (const { pools } of listPortGroups(endpoints, type === "Headless", ratio)) {
         pools.forEach((pool, at) => {
           if (pool === undefined || pool.leftOut.length === 0) return;
           const count = pool.ready.length + pool.leftOut.length;

@@ -11,7 +11,7 @@ import type { ClusterId } from "../../../src/model/names.ts";
 import type { PathEvidence } from "../../../src/model/path.ts";
 import { eligibilityOf } from "../../../src/resolve/selection/cluster-eligibility.ts";
 import { ClusterTracker, type RestoredFacts } from "../../../src/resolve/selection/cluster-tracker.ts";
-import { CART, EAST, MINUTE_MS, NORTH, NOW_MS, WEST } from "../builders.ts";
+import { EAST, MINUTE_MS, NORTH, NOW_MS, WEST } from "../builders.ts";
 
 const NO_POLICY: MemberPolicy = { pinned: false, revoked: false };
 
@@ -64,15 +64,15 @@ test("ClusterTracker.flapsOf counts how often a cluster became unreachable", () 
       atMs,
     );
   says("connected", NOW_MS);
-  assert.equal(tracker.flapsOf(CART, WEST, NOW_MS).cluster, undefined);
+  assert.equal(tracker.flapsOf(WEST, NOW_MS), undefined);
   for (const [at, verdict] of (["unreachable", "connected", "unreachable", "connected"] as const).entries())
     says(verdict, NOW_MS + at * 1_000);
-  assert.deepEqual(tracker.flapsOf(CART, WEST, NOW_MS + 4_000).cluster, {
+  assert.deepEqual(tracker.flapsOf(WEST, NOW_MS + 4_000), {
     count: 2,
     lastFailureMs: NOW_MS + 3_000,
   });
   says("unreachable", NOW_MS + 5_000);
-  assert.equal(tracker.flapsOf(CART, WEST, NOW_MS + 5_000).cluster, undefined);
+  assert.equal(tracker.flapsOf(WEST, NOW_MS + 5_000), undefined);
 });
 
 test("ClusterTracker.allUnreachableSinceMs is the time when the last cluster became unreachable", () => {
@@ -207,7 +207,7 @@ function eligibilities(
       nowMs: NOW_MS,
       isolatedMsSince: () => 0,
       recoveryDelay: { initialMs: 5_000, maxMs: 5_000 },
-      flapsOf: (cluster) => Object.values(tracker.flapsOf(CART, cluster, NOW_MS)),
+      flapsOf: (cluster) => [tracker.flapsOf(cluster, NOW_MS) ?? []].flat(),
       probeResultOf: () => undefined,
       ...(isFrozen && { frozenSinceMs: NOW_MS }),
     }).kind;

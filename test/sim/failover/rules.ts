@@ -23,6 +23,15 @@ const TEMPORARY: ReadonlySet<string> = new Set(["recovering", "expired", "respon
 /** Whether a restarted daemon would immediately resolve the service to the same result. */
 export function survivesRestart(imported: ImportedService | undefined): boolean {
   return (imported?.clusters ?? []).every(({ own, verdict, eligibility, endpoints }) => {
+    // Own pods that have failed suspend the selector for the hold, which a restarted daemon has forgotten.
+    const pods = endpoints.filter(({ endpoint }) => endpoint.ready || !endpoint.terminating);
+    if (
+      own &&
+      imported?.failover !== undefined &&
+      pods.length > 0 &&
+      !pods.some(({ endpoint }) => endpoint.ready)
+    )
+      return false;
     // Any other eligibility of an unreachable cluster results from probes, which a restarted daemon must repeat.
     const isKnown =
       verdict !== "unreachable" || eligibility?.kind === "unreachable" || eligibility?.kind === "frozen";

@@ -1,0 +1,117 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { DEFAULT_RULES, type FailoverRules } from "../../src/model/failover.ts";
+import type { ClusterId } from "../../src/model/names.ts";
+import type { Endpoint } from "../../src/model/record.ts";
+import { reachOf } from "../../src/resolve/report/traffic-share.ts";
+import { CART, EAST, makeEndpoint, makeState, WEST, wishes } from "../resolve/builders.ts";
+import { Fixture } from "./resolver-fixture.ts";
+
+const HOLD_MS = 60_000;
+/** The pods of a cluster are written as letters. */
+const PODS: Readonly<Record<string, Partial<Endpoint>>> = {
+  r: {},
+  f: { ready: false, serving: false },
+  t: { ready: false, terminating: true },
+  n: { isNodeDown: true },
+};
+
+/** A service with an active and a passive cluster. Each method returns the clusters that get traffic afterwards. */
+class Service extends Fixture {
+  usePolicy(rules: Partial<FailoverRules>, order: readonly ClusterId[] = [EAST, WEST]): Promise<string> {
+    const tiers = order.map((cluster) => ({ kind: "clusters", clusters: [cluster] }) as const);
+    const recoveryDelay = { ...DEFAULT_RULES.recoveryDelay, initialMs: HOLD_MS };
+    const { policies } = wishes({ rules: { tiers, mode: "activePassive", recoveryDelay, ...rules } });
+    this.policies = policies.map((policy) => ({ ...policy, createdAtMs: this.clock.wall() }));
+    this.resolver.enqueue([CART]);
+    return this.wait(0);
+  }
+
+  setPods(east: string, west = "rr"): Promise<string> {
+    const toEndpoints = (letters: string, network: number) =>
+      letters.split("").map((letter, host) => makeEndpoint(`10.${network}.0.${host + 1}`, PODS[letter]));
+    this.states.set(CART, [
+      makeState(EAST, {}, toEndpoints(east, 1)),
+      makeState(WEST, {}, toEndpoints(west, 2)),
+    ]);
+    this.resolver.enqueue([CART]);
+    return this.wait(1_000);
+  }
+
+  async wait(ms: number): Promise<string> {
+    await this.resolver.settled();
+    await this.clock.advance(ms);
+    await this.resolver.settled();
+    return this.cart === undefined ? "" : [...reachOf(this.cart).keys()].join(" and ");
+  }
+}
+
+async function start(rules: Partial<FailoverRules>): Promise<Service> {
+  const service = new Service();
+  await service.members("connected", 0);
+  await service.usePolicy(rules);
+  assert.equal(await service.setPods("rr"), "east");
+  return service;
+}
+
+for (const [cause, minReady, pods] of [
+  ["a failed pod takes its tier below minReady", 2, "rf"],
+  ["a dead node takes its tier below minReady", 2, "rn"],
+  ["all own pods fail under a policy that prefers them", 1, "ff"],
+  ["all pods are on dead nodes", 1, "nn"],
+] as const) {
+  test(`traffic returns only after the hold if ${cause}`, async () => {
+    const service = await start({ minReady });
+    assert.equal(await service.setPods(pods), "west");
+    assert.equal(service.cart!.failover!.keepsOwn, false, "a selector would put the pods into use at once");
+    assert.equal(await service.setPods("rr"), "west");
+    assert.equal(await service.wait(HOLD_MS - 2_000), "west");
+    assert.equal(await service.wait(2_000), "east");
+    assert.equal(service.cart!.failover!.keepsOwn, minReady === 1);
+  });
+}
+
+test("a pod in a crash loop moves traffic once", async () => {
+  const service = await start({ minReady: 2 });
+  for (let crash = 0; crash < 4; crash += 1) {
+    assert.equal(await service.setPods("rf"), "west");
+    assert.equal(await service.setPods("rr"), "west");
+    assert.equal(await service.wait(HOLD_MS / 2), "west");
+  }
+});
+
+test("a hold never leaves a service without endpoints", async () => {
+  const service = await start({ minReady: 2 });
+  await service.setPods("rf");
+  await service.setPods("rr");
+  assert.equal(await service.setPods("rr", "ff"), "east");
+});
+
+test("deleted and starting pods cause no hold", async () => {
+  for (const minReady of [1, 2]) {
+    const service = await start({ minReady });
+    for (const pods of ["rt", "t", "", "ff", "rf"]) await service.setPods(pods);
+    assert.equal(await service.setPods("rr"), "east");
+  }
+});
+
+test("a failed pod causes no hold if it has moved no traffic", async () => {
+  const service = await start({ minReady: 2 });
+  assert.equal(await service.setPods("rr", "r"), "east");
+  assert.equal(await service.setPods("rf", "r"), "east");
+  assert.equal(await service.setPods("rr", "r"), "east");
+});
+
+test("a new policy does not hold a cluster back for earlier outages", async () => {
+  const service = new Service();
+  await service.setPods("rr");
+  const failOnce = async () => {
+    for (const state of ["unreachable", "connected"] as const)
+      await service.members(state, service.clock.wall());
+    return service.wait(1_000);
+  };
+  await failOnce();
+  assert.equal(await service.usePolicy({}, [WEST, EAST]), "west");
+  assert.equal(await failOnce(), "east");
+  assert.equal(await service.wait(HOLD_MS), "west", "the earlier outage does not double the hold");
+});

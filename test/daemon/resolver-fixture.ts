@@ -1,0 +1,86 @@
+import { Resolver } from "../../src/daemon/resolver.ts";
+import type { FailoverPolicy } from "../../src/model/failover.ts";
+import type { ImportedService } from "../../src/model/imported-service.ts";
+import type { MemberView, PeerState } from "../../src/model/member.ts";
+import type { ClusterId, ServiceName } from "../../src/model/names.ts";
+import type { PathEvidence } from "../../src/model/path.ts";
+import type { ServiceExportState } from "../../src/model/record.ts";
+import { resolveOutside } from "../../src/resolve/outside.ts";
+import { CART, EAST, makeEndpoint, makeState, WEST } from "../resolve/builders.ts";
+import { VirtualClock } from "../support/virtual-clock.ts";
+
+export const EXPIRE_AFTER_MS = 900_000;
+const OUTSIDE_RULES = { zone: "global.test", isNamespaceServed: () => true, whyRefused: () => undefined };
+
+export function memberOf(cluster: ClusterId, verdict: PeerState, sinceMs: number): MemberView {
+  return {
+    cluster,
+    self: cluster === EAST,
+    verdict,
+    sinceMs,
+    cause: "",
+    addresses: [],
+    lagMs: 0,
+    services: 0,
+    endpoints: 0,
+    records: 0,
+    refusals: new Map(),
+  };
+}
+
+/** A resolver in east with one service, shop/cart. */
+export class Fixture {
+  readonly clock = new VirtualClock();
+  readonly states = new Map<ServiceName, readonly ServiceExportState[]>();
+  readonly batches: ReadonlyMap<ServiceName, ImportedService | undefined>[] = [];
+  clusterIps: readonly string[] = ["10.96.0.7"];
+  hasNamespace = true;
+  probeResult: "responsive" | undefined;
+  pathEvidence: PathEvidence | undefined;
+  policies: readonly FailoverPolicy[] = [];
+  onResolved: () => void = () => {};
+  readonly resolver = new Resolver({
+    self: EAST,
+    restored: [],
+    clock: this.clock,
+    expireAfterMs: EXPIRE_AFTER_MS,
+    store: { services: () => this.states.keys(), statesOf: (service) => this.states.get(service) ?? [] },
+    kubernetes: {
+      policyOf: () => ({ pinned: false, revoked: false }),
+      failoverIn: () => this.policies,
+      labelsOf: () => ({}),
+      clusterIpsOf: () => this.clusterIps,
+      familiesInUse: () => [],
+      namespaceExists: () => this.hasNamespace,
+    },
+    prober: { probeResultOf: () => this.probeResult, unresponsiveEndpoints: () => new Set() },
+    outside: { resolve: (input, exported) => resolveOutside(input, exported, OUTSIDE_RULES) },
+    pathEvidenceOf: () => this.pathEvidence,
+    onResolved: (changes) => {
+      this.batches.push(changes);
+      this.onResolved();
+    },
+  });
+
+  async members(verdict: PeerState, sinceMs: number, isolated = false): Promise<void> {
+    const members = [memberOf(EAST, "connected", 0), memberOf(WEST, verdict, sinceMs)];
+    this.resolver.membersChanged(members, isolated);
+    await this.resolver.settled();
+  }
+
+  async exportCart(...clusters: readonly ClusterId[]): Promise<void> {
+    const states = clusters.map((cluster, at) => makeState(cluster, {}, [makeEndpoint(`10.${at + 1}.0.1`)]));
+    this.states.set(CART, states);
+    this.resolver.enqueue([CART]);
+    await this.resolver.settled();
+  }
+
+  get cart(): ImportedService | undefined {
+    return this.resolver.table.get(CART);
+  }
+
+  get westDemotions(): readonly string[] {
+    const west = this.cart?.clusters.find(({ cluster }) => cluster === WEST);
+    return (west?.demotions ?? []).map(({ role }) => role);
+  }
+}
