@@ -197,6 +197,29 @@ for (const release of RELEASES)
       );
       assert.deepEqual(uids(east.api.storage.list(SLICES)), stored);
     });
+
+    test("send no traffic to a dead cluster under a policy with panicPercent: 50", async () => {
+      const [east, west, north] = [clusters.of("east"), clusters.of("west"), clusters.of("north")];
+      const policy = releasedObjects(release, "north", POLICIES).find(
+        ({ metadata }) => metadata.name === "cart",
+      );
+      assert.partialDeepStrictEqual(policy, {
+        spec: { panicPercent: 50, tiers: [{ clusters: ["east", "west"] }] },
+      });
+      north.api.storage.patch(MEMBERS, { name: "west" }, { spec: { drain: null } });
+      north.api.storage.patch(MEMBERS, { name: "east" }, { spec: { weight: null } });
+      west.api.storage.patch(DEPLOYMENTS, CART, { spec: { replicas: 3 } });
+      const readyFrom = (source: string) =>
+        north.api.storage
+          .list(SLICES, {
+            labelSelector: `multicluster.kubernetes.io/service-name=cart,multicluster.kubernetes.io/source-cluster=${source}`,
+          })
+          .flatMap(({ endpoints }) => endpoints ?? [])
+          .filter(({ addresses, conditions }) => isIPv4(addresses[0]!) && conditions?.ready).length;
+      await eventually(async () => assert.deepEqual([readyFrom(east.id), readyFrom(west.id)], [2, 3]));
+      west.daemon.kill("SIGKILL");
+      await eventually(async () => assert.deepEqual([readyFrom(east.id), readyFrom(west.id)], [2, 0]));
+    });
   });
 
 for (const release of RELEASES)
