@@ -116,12 +116,12 @@ export class Resolver implements Disposable {
    * may have been refused because of an address that this cluster no longer uses.
    */
   enqueueWithAddress(addresses: Pick<ReadonlySet<string>, "has">): void {
-    for (const { service, clusters } of this.#table.values()) {
+    for (const { service, clusters, outside } of this.#table.values()) {
       const isConcerned = clusters.some(
         ({ endpoints, refused }) =>
           refused !== undefined || endpoints.some(({ endpoint }) => addresses.has(endpoint.address)),
       );
-      if (isConcerned) this.enqueue([service]);
+      if (isConcerned || outside !== undefined) this.enqueue([service]);
     }
   }
 

@@ -18,7 +18,7 @@ const NODES_DOWN = "the nodes of its ready pods are down";
 export interface OutsideRules {
   readonly zone: string;
   readonly isNamespaceServed: (namespace: string) => boolean;
-  /** Why another cluster may not direct traffic to an address; undefined if it may. */
+  /** Why a cluster may not direct traffic to an address; undefined if it may. */
   readonly whyRefused: (cluster: ClusterId, address: Address) => string | undefined;
 }
 
@@ -140,7 +140,8 @@ function offerOf(state: ServiceExportState, { self, factsOf }: ResolveInput, rul
   } else if (isOtherNetwork(self, factsOf(cluster)) || state.backingPods !== undefined) {
     return { state: nothing, refused: "its pods are in another network; use the value LoadBalancer" };
   }
-  if (cluster === self.cluster) return { state: offered };
+  // Tenants can write any address into an EndpointSlice, but not into the status of a load balancer, which may list the nodes.
+  if (cluster === self.cluster && target === "LoadBalancer") return { state: offered };
   let refused: string | undefined;
   const endpoints = offered.endpoints.filter((endpoint) => {
     const problem = rules.whyRefused(cluster, endpoint);

@@ -121,9 +121,11 @@ export class ImportGrants {
       for (const service of services) yield { cluster, service, reason: "TooManyServices" };
   }
 
-  /** Returns why a cluster may not direct traffic to an address; undefined if it may. */
+  /** Returns why a cluster may not direct traffic to an address; undefined if it may. This cluster may use its pods, without a grant. */
   whyRefused(cluster: ClusterId, address: Address): string | undefined {
-    return this.#addressProblem(address, this.#rulesOf(cluster));
+    if (cluster !== this.#options.self) return this.#addressProblem(address, this.#rulesOf(cluster));
+    const problem = this.#addressProblem(address, { ranges: undefined });
+    return problem === IN_POD_RANGE ? undefined : problem;
   }
 
   /** To be called when the grants of a ClusterSetMember change. */
@@ -179,7 +181,7 @@ export class ImportGrants {
     return `namespace ${namespace} is not granted`;
   }
 
-  #addressProblem(endpoint: Address, { ranges }: Rules): string | undefined {
+  #addressProblem(endpoint: Address, { ranges }: Pick<Rules, "ranges">): string | undefined {
     if (!isEndpointAddress(endpoint)) return "this kind of address cannot be an endpoint";
     const owner = this.#options.localOwnerOf(endpoint);
     if (owner === "pods") return IN_POD_RANGE;

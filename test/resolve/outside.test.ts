@@ -7,6 +7,7 @@ import type { Endpoint, ServiceExportState, ServiceRecord } from "../../src/mode
 import { OUTSIDE_ANNOTATION } from "../../src/model/well-known-labels.ts";
 import { type OutsideRules, resolveOutside } from "../../src/resolve/outside.ts";
 import { withReachableEndpoints } from "../../src/resolve/selection/cross-network.ts";
+import { ImportGrants } from "../../src/trust/import-grants.ts";
 import * as fc from "../support/fast-check.ts";
 import {
   clusterFacts,
@@ -266,6 +267,27 @@ test("resolveOutside refuses node ports, pods in another network and addresses t
     assert.match(clusterOf(name, WEST).refused ?? "", reason);
   }
   assert.deepEqual(addressesOf(outside(BOTH, { facts })), [EAST_LB, WEST_LB]);
+});
+
+test("resolveOutside publishes no node and no ClusterIP that a tenant of this cluster exports as a pod", () => {
+  const owners: Record<string, string> = { "10.1.0.1": "pods", "10.96.0.7": "Services", [EAST_LB]: "nodes" };
+  const grants = new ImportGrants({
+    self: EAST,
+    ownNamespace: "causeway-system",
+    configured: [{ clusters: ["*"], addresses: ["10.2.0.0/16"] }],
+    memberGrantsOf: () => undefined,
+    localOwnerOf: ({ address }) => owners[address],
+    refused: () => {},
+    defaultMaxServices: () => 10,
+    isImported: () => true,
+    namespaceExists: () => true,
+  });
+  const rules = { whyRefused: grants.whyRefused.bind(grants) };
+  const endpoints = Object.keys(owners).map((address) => makeEndpoint(address));
+  const name = outside([{ ...exported(EAST, "Pods"), endpoints }], {}, rules);
+  assert.deepEqual(addressesOf(name), ["10.1.0.1"]);
+  assert.match(clusterOf(name, EAST).refused ?? "", /10.96.0.7 is refused: .* own Services/);
+  assert.deepEqual(addressesOf(outside([exported(EAST, "LoadBalancer")], {}, rules)), [EAST_LB]);
 });
 
 test("resolveOutside lists no address in a namespace that is not served", () => {
