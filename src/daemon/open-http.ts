@@ -41,13 +41,14 @@ export async function openHttp(
       trace: (service) => started.pipeline?.changes.traceOf(service),
       known: () =>
         started.pipeline?.resolver.known() ?? { cluster: new Set(), region: new Set(), zone: new Set() },
-      whatIf: async (losses, client) =>
+      whatIf: async (losses, client, withUsage) =>
         started.pipeline === undefined
           ? forecastOf(new Map())
           : started.pipeline.resolver.forecast(
               losses,
               client,
               (service) => started.kubernetes?.controllers?.attached.services.of(service) ?? [],
+              withUsage,
             ),
       failed: (error, url) => log.error({ err: error, url }, "bug: HTTP request failed"),
     },

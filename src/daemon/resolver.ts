@@ -174,15 +174,16 @@ export class Resolver implements Disposable {
     losses: readonly Loss[],
     signal: AbortSignal,
     attachedTo: (service: ServiceName) => readonly AttachedService[] = () => [],
+    withUsage = false,
   ): Promise<Omit<Forecast, "without"> | undefined> {
     const consequences = new Map<ServiceName, Consequence>();
-    const attached: AttachedConsequence[] = [];
+    const attached: AttachedConsequence<Consequence>[] = [];
     let untilMs = performance.now() + SLICE_MS;
     for (const imported of this.#table.values()) {
       const { service } = imported;
       const input = this.#inputOf(service, this.#admittedStatesOf(service));
-      consequences.set(service, consequenceOf(imported, input, losses));
-      attached.push(...attachedConsequences(attachedTo(service), imported, input, losses));
+      consequences.set(service, consequenceOf(imported, input, losses, withUsage));
+      attached.push(...attachedConsequences(attachedTo(service), imported, input, losses, withUsage));
       if (performance.now() < untilMs) continue;
       await nextTurn();
       if (signal.aborted) return undefined;

@@ -43,7 +43,11 @@ export interface HttpSources extends ErrorLog {
   /** Clusters, regions and zones that `whatIf` accepts. */
   known(): KnownNames;
   /** Predicts how the given losses would affect every service. Undefined if the signal ended the calculation. */
-  whatIf(losses: readonly Loss[], signal: AbortSignal): Promise<Omit<Forecast, "without"> | undefined>;
+  whatIf(
+    losses: readonly Loss[],
+    signal: AbortSignal,
+    withUsage?: boolean,
+  ): Promise<Omit<Forecast, "without"> | undefined>;
 }
 
 export interface HttpOptions {
@@ -169,25 +173,32 @@ function addExplain(server: FastifyInstance, sources: HttpSources, queue: Reques
  */
 function addForecast(server: FastifyInstance, sources: HttpSources, queue: RequestQueue): void {
   let isBusy = false;
-  server.get<{ Querystring: { without?: string | string[] } }>("/whatif", async (request, reply) => {
-    const without = [request.query.without ?? []].flat();
-    const losses = without.flatMap((text) => readLoss(text) ?? []);
-    if (losses.length === 0 || losses.length < without.length || losses.length > MAX_LOSSES) {
-      const usage = `Use /whatif?without=CLUSTER, region:NAME or zone:NAME, up to ${MAX_LOSSES} times`;
-      return sendError(reply, 400, usage);
-    }
-    const unknown = await queue.runFor(request, () => unknownLoss(losses, sources.known()));
-    if (unknown !== undefined) return sendError(reply, 400, unknown);
-    if (isBusy) throw new BusyError("Another forecast is running");
-    isBusy = true;
-    try {
-      const forecast = await sources.whatIf(losses, createCloseSignal(reply));
-      if (forecast === undefined) return sendError(reply, 503, "The forecast was cancelled");
-      return render(request, reply, { without, ...forecast }, forecastText);
-    } finally {
-      isBusy = false;
-    }
-  });
+  server.get<{ Querystring: { without?: string | string[]; usage?: string } }>(
+    "/whatif",
+    async (request, reply) => {
+      const without = [request.query.without ?? []].flat();
+      const losses = without.flatMap((text) => readLoss(text) ?? []);
+      if (losses.length === 0 || losses.length < without.length || losses.length > MAX_LOSSES) {
+        const usage = `Use /whatif?without=CLUSTER, region:NAME or zone:NAME, up to ${MAX_LOSSES} times`;
+        return sendError(reply, 400, usage);
+      }
+      const unknown = await queue.runFor(request, () => unknownLoss(losses, sources.known()));
+      if (unknown !== undefined) return sendError(reply, 400, unknown);
+      if (isBusy) throw new BusyError("Another forecast is running");
+      isBusy = true;
+      try {
+        const forecast = await sources.whatIf(
+          losses,
+          createCloseSignal(reply),
+          request.query.usage === "true",
+        );
+        if (forecast === undefined) return sendError(reply, 503, "The forecast was cancelled");
+        return render(request, reply, { without, ...forecast }, forecastText);
+      } finally {
+        isBusy = false;
+      }
+    },
+  );
 }
 
 function addTrace(server: FastifyInstance, sources: HttpSources, queue: RequestQueue): void {

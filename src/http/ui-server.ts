@@ -27,7 +27,7 @@ export async function serveUi(
   addPageFiles(server);
   server.get("/page/views", PAGE_ROUTE, () => views.list());
   server.get("/views/:index/*", PAGE_ROUTE, (request, reply) =>
-    forward(upstreams, request as ViewRequest, reply).catch((error: unknown) =>
+    forward(upstreams, views, request as ViewRequest, reply).catch((error: unknown) =>
       sendError(reply, 502, messageOf(error)),
     ),
   );
@@ -38,6 +38,7 @@ export async function serveUi(
 /** Sends every response as text/plain, so that a compromised daemon cannot run a script that reads the data of other clusters. */
 async function forward(
   upstreams: readonly Upstream[],
+  views: Views,
   { params, url }: ViewRequest,
   reply: FastifyReply,
 ): Promise<FastifyReply> {
@@ -49,9 +50,8 @@ async function forward(
   if (path === "page/overview") return reply.send(await requestOverview(upstream, search));
   const isExplain = isServiceName(/^explain\/(.*)$/.exec(path)?.[1] ?? "");
   if (!isExplain && path !== "whatif") return sendError(reply, 404, "No such service or path");
-  const { status, body } = await upstream.get(
-    `/${path}${search}`,
-    isExplain ? "text/plain" : "application/json",
-  );
+  const { status, body } = await (isExplain
+    ? upstream.get(`/${path}${search}`, "text/plain")
+    : views.forecast(upstream, search));
   return reply.code(status).send(body);
 }

@@ -20,6 +20,7 @@ export type Effect =
   | "unreachable"
   | "podsUnreachable"
   | "mayFail"
+  | "divided"
   | "namesMayFail"
   | "outdatedHere"
   | "outdatedElsewhere"
@@ -235,6 +236,9 @@ export const PROBLEMS = {
 
   // FailoverPolicies and `failover.default`.
   Invalid: warning("services", "Invalid policy"),
+  PoliciesDisagree: warning("services", "The policies of several clusters choose different active clusters", {
+    effect: "divided",
+  }),
   UnknownCluster: warning("services", "A policy names an unknown cluster"),
   UnknownRegion: warning("services", "A policy names an unknown region"),
   NoMemberSelected: warning("services", "A policy's selector matches no cluster"),

@@ -4,6 +4,7 @@ import type { ImportedService } from "../model/imported-service.ts";
 import { byText, isClusterId, type ServiceName } from "../model/names.ts";
 import type { Endpoint, ServiceExportState } from "../model/record.ts";
 import { attachImport } from "./attach/attach-import.ts";
+import { type Load, listUses, loadOf, loadText, type Usage } from "./load.ts";
 import { attachedObject } from "./report/attachment-report.ts";
 import { eligibilityText, percent } from "./report/failover-text.ts";
 import { countReached, type Reach, reachOf } from "./report/traffic-share.ts";
@@ -32,8 +33,16 @@ export function unknownLoss(losses: readonly Loss[], known: KnownNames): string 
   return unknown && unknownNameText(unknown.kind, unknown.name, known[unknown.kind]);
 }
 
-/** Effect of a loss on one service. `before` and `after` say where the traffic goes. */
-export type Consequence =
+/** Effect of a loss on one service. */
+export type Consequence = Movement & {
+  /** Absent if nothing changes, and in the forecasts of daemons up to 0.2.0. */
+  readonly load?: Load;
+  /** Only on request. {@link forecastOf} moves it to a list of its own. */
+  readonly usage?: Usage;
+};
+
+/** `before` and `after` say where the traffic goes. */
+type Movement =
   | { readonly kind: "same" }
   | { readonly kind: "nothing"; readonly before: string }
   /** Each remaining cluster is not eligible for traffic (for example, it is drained), or has only terminating endpoints. */
@@ -55,26 +64,30 @@ export function consequenceOf(
   before: ImportedService,
   input: ResolveInput,
   losses: readonly Loss[],
+  withUsage = false,
 ): Consequence {
   const after = resolveWithout(before, input, losses);
-  return after === before ? { kind: "same" } : compare(before, after);
+  return after === before ? { kind: "same" } : compare(before, after, withUsage);
 }
 
+type Change = Exclude<Consequence, { readonly kind: "same" }>;
+
 /** The effect of a loss on an attached Service. Names of fields are a public interface. */
-export type AttachedConsequence = Exclude<Consequence, { readonly kind: "same" }> & {
+export type AttachedConsequence<Kind = Change> = Kind & {
   readonly service: ServiceName;
   readonly import: ServiceName;
   /** Whether the Service's own pods are lost. A drain of their cluster does not have this effect: they keep their traffic. */
   readonly losesOwnPods: boolean;
 };
 
-/** Like {@link consequenceOf}, for the Services that are attached to an import. Leaves out those that would not change. */
+/** Like {@link consequenceOf}, for the Services that are attached to an import. Without usage, it leaves out those that would not change. */
 export function attachedConsequences(
   services: readonly AttachedService[],
   before: ImportedService,
   input: ResolveInput,
   losses: readonly Loss[],
-): readonly AttachedConsequence[] {
+  withUsage = false,
+): readonly AttachedConsequence<Consequence>[] {
   if (services.length === 0) return [];
   const { self } = input;
   const after = resolveWithout(before, input, losses);
@@ -82,8 +95,12 @@ export function attachedConsequences(
     const { view } = attachImport(attached, before, self.cluster);
     if (view === undefined) return [];
     const ownEndpoints = attached.ownEndpoints && failLost(attached.ownEndpoints, self, losses);
-    const consequence = compare(view, attachImport({ ...attached, ownEndpoints }, after, self.cluster).view);
-    if (consequence.kind === "same") return [];
+    const consequence = compare(
+      view,
+      attachImport({ ...attached, ownEndpoints }, after, self.cluster).view,
+      withUsage,
+    );
+    if (consequence.kind === "same" && !withUsage) return [];
     const losesOwnPods = ownEndpoints !== attached.ownEndpoints;
     return { service: attached.service, import: before.service, ...consequence, losesOwnPods };
   });
@@ -104,13 +121,32 @@ function resolveWithout(
     : resolveService({ ...input, states });
 }
 
-function compare(before: ImportedService, after: ImportedService | undefined): Consequence {
-  const reach: Reach = after === undefined ? new Map() : reachOf(after);
-  const [was, is] = [reachText(reachOf(before)), reachText(reach)];
+/** Compares the traffic of a service before and after a change. */
+export function compare(
+  before: ImportedService,
+  after: ImportedService | undefined,
+  withUsage = false,
+): Consequence {
+  const reaches = { before: reachOf(before), after: after === undefined ? new Map() : reachOf(after) };
+  const usage = { before: listUses(before, reaches.before), after: listUses(after, reaches.after) };
+  const load = loadOf([usage]);
+  const movement = findMovement(before, after, reaches, load);
+  return { ...movement, ...(movement.kind !== "same" && { load }), ...(withUsage && { usage }) };
+}
+
+function findMovement(
+  before: ImportedService,
+  after: ImportedService | undefined,
+  { before: oldReach, after: reach }: { readonly before: Reach; readonly after: Reach },
+  { podsBefore, podsAfter }: Load,
+): Movement {
+  const [was, is] = [reachText(oldReach), reachText(reach)];
   if (was === is) {
     const [oldCount, newCount] = [countReached(before), after === undefined ? 0 : countReached(after)];
-    return newCount < oldCount
-      ? { kind: "reduced", clusters: was, before: oldCount, after: newCount }
+    if (newCount < oldCount) return { kind: "reduced", clusters: was, before: oldCount, after: newCount };
+    // Behind a load balancer, the endpoints stay although pods are lost.
+    return podsAfter < podsBefore
+      ? { kind: "reduced", clusters: was, before: podsBefore, after: podsAfter }
       : { kind: "same" };
   }
   if (after === undefined || reach.size === 0) return { kind: "nothing", before: was };
@@ -166,6 +202,8 @@ export interface Forecast {
   readonly reduced?: readonly ServiceConsequence<"reduced">[];
   /** Attached Services whose traffic would change. Absent if there are none. */
   readonly attached?: readonly AttachedConsequence[];
+  /** Only on request: for the sum of the loads from several clusters. It includes services whose traffic from here stays. */
+  readonly usage?: readonly (Usage & { readonly object: string })[];
 }
 
 type ServiceConsequence<Kind extends Consequence["kind"]> = { readonly service: ServiceName } & Extract<
@@ -175,10 +213,23 @@ type ServiceConsequence<Kind extends Consequence["kind"]> = { readonly service: 
 
 export function forecastOf(
   consequences: ReadonlyMap<ServiceName, Consequence>,
-  attached: readonly AttachedConsequence[] = [],
+  ofAttached: readonly AttachedConsequence<Consequence>[] = [],
 ): Omit<Forecast, "without"> {
   const sorted = [...consequences].sort(([a], [b]) => byText(a, b));
-  const all = sorted.map(([service, consequence]) => ({ service, ...consequence }));
+  const all = sorted.map(([service, consequence]) => {
+    const { usage: _, ...rest } = consequence;
+    return { service, ...rest };
+  });
+  const attached = ofAttached.flatMap((consequence) => {
+    const { usage: _, ...rest } = consequence;
+    return rest.kind === "same" ? [] : rest;
+  });
+  const usage = [
+    ...sorted.flatMap(([object, { usage }]) => (usage ? { object, ...usage } : [])),
+    ...ofAttached.flatMap(({ service, usage }) =>
+      usage ? { object: attachedObject(service), ...usage } : [],
+    ),
+  ];
   return {
     services: consequences.size,
     nothing: all.filter((each) => each.kind === "nothing"),
@@ -186,6 +237,7 @@ export function forecastOf(
     moved: all.filter((each) => each.kind === "moved"),
     reduced: all.filter((each) => each.kind === "reduced"),
     ...(attached.length > 0 && { attached: attached.toSorted((a, b) => byText(a.service, b.service)) }),
+    ...(usage.length > 0 && { usage }),
   };
 }
 
@@ -203,11 +255,7 @@ export function forecastText(forecast: Forecast): string {
     attached.length === 0
       ? ""
       : `; ${attached.length} attached ${attached.length === 1 ? "Service" : "Services"} would change`;
-  const all = [...nothing, ...lastResort, ...moved, ...reduced].map((each) => ({
-    ...each,
-    name: each.service,
-  }));
-  const named = [...all, ...attached.map((each) => ({ ...each, name: attachedObject(each.service) }))];
+  const named = listChanges(forecast);
   return [
     `Without ${without.join(" and ")}, of ${services} ${services === 1 ? "service" : "services"}: ${counts.join(", ")}${also}`,
     ...KINDS.flatMap((kind) =>
@@ -217,10 +265,24 @@ export function forecastText(forecast: Forecast): string {
   ].join("\n");
 }
 
+/** Lists the imports and attached Services whose traffic would change, the highest load first. */
+export function listChanges(forecast: Forecast): readonly (Change & { readonly name: string })[] {
+  const { nothing, lastResort, moved, reduced = [], attached = [] } = forecast;
+  return [
+    ...[...nothing, ...lastResort, ...moved, ...reduced].map((each) => ({ ...each, name: each.service })),
+    ...attached.map((each) => ({ ...each, name: attachedObject(each.service) })),
+  ].sort((a, b) => (b.load?.factor ?? 0) - (a.load?.factor ?? 0));
+}
+
 /** The worst first. */
 const KINDS = ["nothing", "lastResort", "moved", "reduced"] as const;
 
-function consequenceLine(name: string, consequence: Exclude<Consequence, { readonly kind: "same" }>): string {
+export function consequenceLine(name: string, consequence: Change): string {
+  const { load } = consequence;
+  return movementText(name, consequence) + (load === undefined ? "" : `; ${loadText(load)}`);
+}
+
+function movementText(name: string, consequence: Change): string {
   switch (consequence.kind) {
     case "nothing":
       return `NO ENDPOINTS  ${name}: now ${consequence.before}`;

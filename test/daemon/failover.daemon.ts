@@ -145,7 +145,10 @@ describe("failover", () => {
   });
 
   test("/whatif lists services that would move and those without endpoints", async () => {
-    assert.match(await ask(east, "/whatif?without=east"), /^moves {9}shop\/cart: east -> west$/m);
+    assert.match(
+      await ask(east, "/whatif?without=east"),
+      /^moves {9}shop\/cart: east -> west; \d+ pods? -> \d+, .* load on each pod$/m,
+    );
     assert.match(await ask(north, "/whatif?without=region:eu"), /^NO ENDPOINTS {2}shop\/cart: now /m);
   });
 });

@@ -27,6 +27,7 @@ const REQUESTS: readonly (readonly [route: string, path: string, status: number]
   ["/whatif", "/whatif?without=west", 200],
   ["/whatif", "/whatif?without=region:eu", 200],
   ["/whatif", "/whatif?without=zone:eu-a", 200],
+  ["/whatif", "/whatif?without=west&usage=true", 200],
   ["/whatif", "/whatif", 400],
   ["/trace/{namespace}/{service}", "/trace/shop/cart", 200],
   ["/trace/{namespace}/{service}", "/trace/shop/missing", 404],

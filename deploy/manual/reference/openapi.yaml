@@ -82,6 +82,7 @@ paths:
       summary: The effect of losing clusters, regions or zones
       parameters:
         - {name: without, in: query, required: true, description: "CLUSTER, region:NAME or zone:NAME", schema: {type: array, minItems: 1, maxItems: 16, items: {type: string}}}
+        - {name: usage, in: query, description: Adds what is needed to sum up the load from several clusters., schema: {type: boolean}}
       responses:
         "200":
           description: "JSON, or text for Accept: text/plain."
@@ -270,8 +271,9 @@ components:
         ipFamilies: {type: array, items: {type: string}}
         ports: {type: array, items: {type: object}}
         namespaceExists: {type: boolean}
-        failover: {type: object, description: "The rule that applies, and the active tier."}
+        failover: {type: object, description: "The rule that applies, the active tier, and in choice the order of the clusters that it names."}
         traffic: {type: object, description: Where the traffic goes.}
+        hasStandby: {type: boolean, description: "Whether another cluster could take over, whichever cluster fails."}
         clusters:
           type: array
           description: The exporting clusters.
@@ -583,6 +585,7 @@ components:
             properties:
               service: {type: string}
               kind: {type: string}
+              load: {$ref: "#/components/schemas/Load"}
               before: {type: string}
         lastResort:
           type: array
@@ -593,6 +596,7 @@ components:
             properties:
               service: {type: string}
               kind: {type: string}
+              load: {$ref: "#/components/schemas/Load"}
               before: {type: string}
               after: {type: string}
               because: {type: string}
@@ -605,6 +609,7 @@ components:
             properties:
               service: {type: string}
               kind: {type: string}
+              load: {$ref: "#/components/schemas/Load"}
               before: {type: string}
               after: {type: string}
         reduced:
@@ -616,6 +621,7 @@ components:
             properties:
               service: {type: string}
               kind: {type: string}
+              load: {$ref: "#/components/schemas/Load"}
               clusters: {type: string}
               before: {type: integer}
               after: {type: integer}
@@ -629,11 +635,29 @@ components:
               service: {type: string}
               import: {type: string}
               kind: {type: string, enum: [nothing, lastResort, moved, reduced]}
+              load: {$ref: "#/components/schemas/Load"}
               losesOwnPods: {type: boolean, description: "Whether its own pods are lost. In a drain, they keep their traffic."}
               before: {description: "A text, or a number for reduced."}
               after: {description: "A text, or a number for reduced."}
               because: {type: string}
               clusters: {type: string}
+        usage:
+          type: array
+          description: Only with usage=true. For each service that would lose endpoints, the clusters that receive traffic from here, with their pods and shares.
+          items:
+            type: object
+            required: [object, before, after]
+            properties:
+              object: {type: string}
+              before: {type: array, items: {type: object}}
+              after: {type: array, items: {type: object}}
+    Load:
+      type: object
+      required: [podsBefore, podsAfter]
+      properties:
+        podsBefore: {type: integer, description: Ready pods that serve now.}
+        podsAfter: {type: integer}
+        factor: {type: number, description: By how much the load on each pod grows. Absent if no pod is left.}
     Trace:
       type: object
       required: [service, cluster, leader, changes]

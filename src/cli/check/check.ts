@@ -1,6 +1,7 @@
 import { GROUPS, type Group } from "../../model/problems.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
+import { findDisagreements, policyViewOf } from "../operate/disagreements.ts";
 import { parseChoices, parsePort } from "../operate/flags.ts";
 import { type Health, worstOf } from "../operate/health.ts";
 import { type Answer, answerLines, describeUnhealthy, type Session } from "../operate/session.ts";
@@ -13,6 +14,7 @@ import { type Finding, findingLines, healthOfFindings } from "./finding.ts";
 import { checkFromPod } from "./in-cluster.ts";
 import { findKnownClusters, type KnownClusters } from "./known-clusters.ts";
 import { compareOutsideAnswers } from "./outside-answers.ts";
+import { problemFindings } from "./problem-remedies.ts";
 
 const HELP = `Checks an installation. Each finding ends with the command that repairs it, or else with the one that shows its cause.
 
@@ -89,12 +91,16 @@ async function checkAll(
     return { commands, status, findings };
   });
   const statuses = answers.flatMap((each) => (each.error === undefined ? (each.status ?? []) : []));
+  const views = statuses.map(policyViewOf);
   return answers.map((each) => {
     if (each.error !== undefined) return each;
     const { context, commands, status, findings } = each;
     const compared =
       status && groups.includes("dns") ? compareOutsideAnswers(status, statuses, commands) : [];
-    return { context, ...reportOf([...findings, ...compared]) };
+    const problems =
+      status && groups.includes("services") ? findDisagreements(policyViewOf(status), views) : [];
+    const disagreements = status ? problemFindings({ ...status, problems }, commands) : [];
+    return { context, ...reportOf([...findings, ...compared, ...disagreements]) };
   });
 }
 

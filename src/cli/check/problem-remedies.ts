@@ -46,6 +46,8 @@ function serviceRemedy(code: string, service: ServiceName, commands: CommandsToC
       return { repair: onObject("edit", "serviceexport") };
     case "ExportLimitExceeded":
       return { next: commands.kubectl("-n", namespaceOf(service), "get", "serviceexports") };
+    case "PoliciesDisagree":
+      return { next: commands.kubectl("-n", namespaceOf(service), "get", "failoverpolicies", "-o", "yaml") };
     case "ObjectDeleted":
       return { next: commands.logs };
     case "ImportRefused":

@@ -1,7 +1,7 @@
 import { unknownNameText } from "../../config/suggest.ts";
 import { parseClusterId } from "../../model/names.ts";
 import { usageError } from "../../setup/usage-error.ts";
-import { forDrain, forecastLines, readForecast } from "../inspect/forecast.ts";
+import { forDrain, forecastLines, readForecasts } from "../inspect/forecast.ts";
 import { daemonTimeMs } from "../inspect/status-report.ts";
 import { type Cluster, identifyClusters, membersWithoutContext } from "../operate/clusterset.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
@@ -9,17 +9,19 @@ import { encodeReason } from "../operate/drain-reason.ts";
 import { parseDurationMs } from "../operate/flags.ts";
 import { worstOf } from "../operate/health.ts";
 import { answerLines } from "../operate/session.ts";
+import { LOAD_HELP, LOAD_OPTIONS, parseMaxLoad, whyTooMuchLoad } from "./load-limit.ts";
 import { drainStateLine, readDrainStates, writeDrain } from "./member-drain.ts";
 
 const HELP = `Moves traffic away from a cluster. It first predicts the effect in each context, and changes nothing if a service
-has no other cluster to go to.
+has no other cluster to go to. It warns if the remaining pods would get much more load.
 
-Usage: causeway drain CLUSTER [--for TIME] [--reason TEXT] [--local] [--force] [--dry-run]
+Usage: causeway drain CLUSTER [--for TIME] [--reason TEXT] [OPTION …]
 
   --for TIME               end the drain by itself after this time, such as 2h (default: at causeway undrain)
   --reason TEXT            shown to other administrators
   --local                  move only the traffic from the given contexts; this needs no access to CLUSTER
   --force                  drain anyway: services without another cluster keep using CLUSTER as their last resort
+${LOAD_HELP}
   --dry-run                only predict`;
 
 const MAX_REASON_LENGTH = 256;
@@ -33,12 +35,14 @@ export const command: Command = defineCommand({
     reason: { type: "string" },
     local: { type: "boolean", default: false },
     force: { type: "boolean" },
+    ...LOAD_OPTIONS,
     "dry-run": { type: "boolean" },
   },
   async run(session, values, operand) {
     const { output } = session;
     const reason = encodeReason(values.reason ?? "");
     const cluster = parseClusterId(operand);
+    const maxLoad = parseMaxLoad(values["max-load"]);
     const forMs =
       values.for === undefined ? undefined : parseDurationMs("--for", values.for, MAX_DRAIN_SECONDS);
     if (reason.length > MAX_REASON_LENGTH)
@@ -48,23 +52,28 @@ export const command: Command = defineCommand({
     const all = await identifyClusters(session);
     const targets = chooseTargets(all, cluster, values.local);
 
-    const forecasts = await session.queryAll(async (daemon) =>
-      forDrain(await readForecast(session, daemon, [cluster])),
-    );
+    const forecasts = await readForecasts(session, [cluster], forDrain);
     const predicted = worstOf(forecasts.map(({ health }) => health));
     output.progress(
       ...answerLines(forecasts, (each) => forecastLines(each, output.isWide)),
       ...(values.local ? [] : uncheckedLines(all)),
       "",
     );
-    if (values["dry-run"] || (predicted !== "ok" && !values.force)) {
+    const isUncertain = predicted !== "ok" && !values.force;
+    const overload = await whyTooMuchLoad(session, forecasts, {
+      maxLoad,
+      asks: !(values.yes || values.force || values["dry-run"] || isUncertain),
+      question: `Drain ${cluster} anyway?`,
+    });
+    if (values["dry-run"] || isUncertain || overload !== undefined) {
       const why = values["dry-run"]
         ? "this is a dry run"
         : "it is not certain that all traffic can move. --force drains it anyway";
-      await output.result("drain", { health: predicted, cluster, changed: [], forecasts }, () => [
-        `${cluster} was not drained: ${why}.`,
+      const health = worstOf([predicted, overload === undefined ? "ok" : "warning"]);
+      await output.result("drain", { health, cluster, changed: [], forecasts }, () => [
+        `${cluster} was not drained: ${overload ?? why}.`,
       ]);
-      return predicted;
+      return health;
     }
 
     for (const { daemon, self } of targets) {

@@ -1,10 +1,12 @@
 import type { ServiceName } from "../../model/names.ts";
+import { combineLoads } from "../../resolve/combine-forecasts.ts";
+import { HIGH_LOAD_FACTOR } from "../../resolve/load.ts";
 import { attachedObject } from "../../resolve/report/attachment-report.ts";
-import { type Forecast, forecastText } from "../../resolve/what-if.ts";
+import { type Forecast, forecastText, listChanges } from "../../resolve/what-if.ts";
 import { escapeStrings } from "../../text/safe-text.ts";
 import { type DaemonClient, parseResponse } from "../operate/daemon-client.ts";
 import type { Health } from "../operate/health.ts";
-import type { Session } from "../operate/session.ts";
+import type { Answer, Session } from "../operate/session.ts";
 import { MARKS, shorten } from "../operate/text.ts";
 
 export interface ForecastReport {
@@ -19,14 +21,38 @@ export async function readForecast(
   session: Session,
   daemon: DaemonClient,
   without: readonly string[],
+  withUsage = false,
 ): Promise<ForecastReport> {
-  const path = `/whatif?${without.map((loss) => `without=${encodeURIComponent(loss)}`).join("&")}`;
+  const query = without.map((loss) => `without=${encodeURIComponent(loss)}`);
+  const path = `/whatif?${[...query, ...(withUsage ? ["usage=true"] : [])].join("&")}`;
   const response = await session.poll(
     () => daemon.get(path),
     ({ status }) => status !== 503,
   );
   const forecast = parseResponse(response) as Forecast;
   return { health: healthOfForecast(forecast), forecast };
+}
+
+/** Requests the forecast of each context. The loads count the clients of all of them. */
+export async function readForecasts(
+  session: Session,
+  without: readonly string[],
+  adapt: (report: ForecastReport) => ForecastReport = (report) => report,
+): Promise<readonly Answer<ForecastReport>[]> {
+  const withUsage = session.options.contexts.length > 1;
+  return countAllClients(
+    await session.queryAll(async (daemon) => adapt(await readForecast(session, daemon, without, withUsage))),
+  );
+}
+
+/** Replaces the load in each forecast by that from the clients of all contexts. */
+export function countAllClients<T extends { readonly forecast: Forecast }>(
+  answers: readonly Answer<T>[],
+): readonly Answer<T>[] {
+  const combine = combineLoads(answers.flatMap((each) => (each.error === undefined ? each.forecast : [])));
+  return answers.map((each) =>
+    each.error === undefined ? { ...each, forecast: combine(each.forecast) } : each,
+  );
 }
 
 export function healthOfForecast(forecast: Forecast): Health {
@@ -48,7 +74,14 @@ export function listEndangered({ nothing, lastResort, attached = [] }: Forecast)
 /** Leaves out the attached Services that would lose their own pods, for a change that lets these pods run. */
 export function withOwnPodsRunning({ attached = [], ...forecast }: Forecast): Forecast {
   const others = attached.filter(({ losesOwnPods }) => !losesOwnPods);
-  return others.length === 0 ? forecast : { ...forecast, attached: others };
+  const staying = new Set(
+    attached.flatMap(({ service, losesOwnPods }) => (losesOwnPods ? attachedObject(service) : [])),
+  );
+  return {
+    ...forecast,
+    ...(others.length > 0 && { attached: others }),
+    ...(forecast.usage && { usage: forecast.usage.filter(({ object }) => !staying.has(object)) }),
+  };
 }
 
 /** Adapts the forecast for the loss of a cluster to its drain, in which its pods keep running. */
@@ -70,5 +103,9 @@ export function forecastLines(
       `STAYS         ${attachedObject(service)}: its own pods keep their traffic until you stop them`,
   );
   const details = [...shorten(services, isWide), ...shorten(stays, isWide)];
-  return [`${MARKS[health]} ${context}: ${summary}`, ...details.map((line) => `  ${line}`)];
+  const isOverloaded = listChanges(forecast).some(({ load }) => (load?.factor ?? 0) > HIGH_LOAD_FACTOR);
+  return [
+    `${MARKS[health === "ok" && isOverloaded ? "warning" : health]} ${context}: ${summary}`,
+    ...details.map((line) => `  ${line}`),
+  ];
 }

@@ -1,9 +1,10 @@
 import type { Condition } from "../../kubernetes/objects/types.ts";
-import { namespaceOf, type ServiceName } from "../../model/names.ts";
+import { isServiceName, namespaceOf, type ServiceName } from "../../model/names.ts";
 import { isProblemCode, kindOf, PROBLEMS, type Severity } from "../../model/problems.ts";
 import type { Kubectl } from "../kubectl.ts";
 import { type Health, healthOf, worstOf } from "../operate/health.ts";
 import { fitTable } from "../operate/layout.ts";
+import { withServiceSuggestion } from "../operate/names.ts";
 import type { Session } from "../operate/session.ts";
 import { countText, MARKS, shorten } from "../operate/text.ts";
 import {
@@ -71,8 +72,9 @@ export async function reportService(kubectl: Kubectl, service: ServiceName): Pro
       ...reportOf(namespace, exported, [imported], [], attached),
       endpoints: await readEndpoints(kubectl, imported),
     };
-  const message =
-    "This cluster does not import the service. If another cluster exports it, the condition Imported of that ServiceExport has the cause";
+  const known = [...imports, ...allAttached].map(({ name }) => name).filter(isServiceName);
+  const missing = withServiceSuggestion("This cluster does not import the service", service, known);
+  const message = `${missing}${missing.endsWith("?") ? "" : "."} If another cluster exports it, the condition Imported of that ServiceExport has the cause`;
   return reportOf(
     namespace,
     exported,

@@ -205,13 +205,14 @@ function exportRows({ exports = [] }: StatusReport): readonly string[][] {
 
 function importRows({ imports = [] }: StatusReport): readonly string[][] {
   return [
-    ["IMPORT", "TYPE", "IP", "READY", "TRAFFIC"],
-    ...imports.map(({ service, type, ips, clusters, traffic }) => [
+    ["IMPORT", "TYPE", "IP", "READY", "TRAFFIC", "STANDBY"],
+    ...imports.map(({ service, type, ips, clusters, traffic, hasStandby }) => [
       service,
       type,
       ips.join(",") || "-",
       clusters.map(({ cluster, ready, endpoints }) => `${cluster} ${ready}/${endpoints}`).join(", "),
       traffic?.shares.map(({ cluster, percent }) => `${cluster} ${percent || "<1"} %`).join(", ") || "-",
+      hasStandby === undefined ? "-" : hasStandby ? "yes" : "none",
     ]),
   ];
 }

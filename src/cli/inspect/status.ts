@@ -1,14 +1,16 @@
+import { bySeverity } from "../../model/problems.ts";
 import { systemClock } from "../../runtime/clock.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.ts";
+import { findDisagreements, type PolicyView, policyViewOf } from "../operate/disagreements.ts";
 import { parseNamespace } from "../operate/flags.ts";
-import { type Health, worstOf } from "../operate/health.ts";
+import { type Health, healthOf, worstOf } from "../operate/health.ts";
 import { whyNoNamespace } from "../operate/names.ts";
 import { type Answer, answerLines, describeUnhealthy, type Session } from "../operate/session.ts";
 import { MARKS } from "../operate/text.ts";
 import { queryDaemonOrObjects } from "./daemon-or-objects.ts";
 import { type NamespaceReport, namespaceLines, reportNamespace } from "./namespace-report.ts";
-import { reportStatus, type StatusReport, statusLines } from "./status-report.ts";
+import { reportStatus, type StatusFilter, type StatusReport, statusLines } from "./status-report.ts";
 
 /** `notFound`: no context has the namespace of `-n`. */
 type Report = (StatusReport | NamespaceReport) & { readonly notFound?: string };
@@ -39,25 +41,41 @@ export const command: Command = defineCommand({
     if (values.wait && values.watch) throw usageError("--wait cannot be combined with --watch");
     const namespace = parseNamespace("--namespace", values.namespace);
     const filter = { namespace, listsServices: values.services || namespace !== undefined };
-    const query = () =>
-      queryDaemonOrObjects(
-        session,
-        async (daemon) =>
-          reportStatus(
-            await (filter.listsServices ? daemon.detailedStatus(namespace) : daemon.status()),
-            filter,
-          ),
-        (kubectl) => {
-          if (namespace !== undefined) return reportNamespace(kubectl, namespace);
-          throw new Error("You may not query the daemon: name your namespace with -n");
-        },
-      );
-    const read = async () =>
-      namespace === undefined ? query() : checkNamespace(session, namespace, await query());
+    const read = async () => {
+      const reports = await readReports(session, filter);
+      return namespace === undefined ? reports : checkNamespace(session, namespace, reports);
+    };
     if (values.watch) return watch(session, read);
     return print(session, await (values.wait ? session.waitFor(read, describeUnhealthy) : read()));
   },
 });
+
+/** Reads the status of each context, and adds the services on which their policies disagree. */
+async function readReports(session: Session, filter: StatusFilter): Promise<Reports> {
+  const { namespace, listsServices } = filter;
+  const views = new Map<string, PolicyView>();
+  const reports = await queryDaemonOrObjects(
+    session,
+    async (daemon) => {
+      const status = await (listsServices ? daemon.detailedStatus(namespace) : daemon.status());
+      views.set(daemon.context, policyViewOf(status));
+      return reportStatus(status, filter);
+    },
+    (kubectl) => {
+      if (namespace !== undefined) return reportNamespace(kubectl, namespace);
+      throw new Error("You may not query the daemon: name your namespace with -n");
+    },
+  );
+  const all = reports.flatMap(({ context }) => views.get(context) ?? []);
+  return reports.map((report) => {
+    if (report.error !== undefined || "source" in report) return report;
+    const added = findDisagreements(views.get(report.context)!, all).filter(
+      ({ object }) => namespace === undefined || object.startsWith(`${namespace}/`),
+    );
+    const problems = [...report.problems, ...added].sort(bySeverity);
+    return { ...report, problems, health: worstOf(problems.map(healthOf)) };
+  });
+}
 
 /** A namespace that no context has is not healthy, although it has no problems. */
 async function checkNamespace(session: Session, namespace: string, reports: Reports): Promise<Reports> {
@@ -134,7 +152,11 @@ function stablePart(report: Reports[number]): unknown {
       version,
       restriction,
     ]),
-    report.imports?.map(({ clusters }) => clusters.map(({ ready }) => ready)),
+    report.imports?.map(({ clusters, traffic, hasStandby }) => [
+      clusters.map(({ ready }) => ready),
+      traffic?.shares,
+      hasStandby,
+    ]),
     report.attached?.map(({ shares, reserve }) => [shares, reserve]),
   ];
 }

@@ -4,9 +4,10 @@ import { type Command, defineCommand } from "../operate/command.ts";
 import { worstOf } from "../operate/health.ts";
 import { answerLines } from "../operate/session.ts";
 import { parseList } from "../options.ts";
-import { forecastLines, readForecast } from "./forecast.ts";
+import { forecastLines, readForecasts } from "./forecast.ts";
 
-const HELP = `Predicts where traffic would go without some clusters, regions or zones. It changes nothing.
+const HELP = `Predicts where traffic would go without some clusters, regions or zones, and how the load on the remaining pods would grow.
+The load counts the clients of all given contexts. The command changes nothing.
 
 Usage: causeway whatif CLUSTER|region:NAME|zone:NAME …
 
@@ -24,7 +25,7 @@ export const command: Command = defineCommand({
     const invalid = without.find((loss) => readLoss(loss) === undefined);
     if (invalid !== undefined)
       throw usageError(`Expected CLUSTER, region:NAME or zone:NAME: got ${JSON.stringify(invalid)}`);
-    const clusters = await session.queryAll((daemon) => readForecast(session, daemon, without));
+    const clusters = await readForecasts(session, without);
     const health = worstOf(clusters.map((cluster) => cluster.health));
     await session.output.result("whatif", { health, clusters }, () =>
       answerLines(clusters, (report) => forecastLines(report, session.output.isWide)),

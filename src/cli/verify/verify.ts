@@ -5,6 +5,7 @@ import { usageError } from "../../setup/usage-error.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.ts";
 import { parseChoices, parseNamespace } from "../operate/flags.ts";
 import { fitTable } from "../operate/layout.ts";
+import { whyNoNamespace } from "../operate/names.ts";
 import type { Session } from "../operate/session.ts";
 import { MARKS } from "../operate/text.ts";
 import { type CaseResult, caseName, runTest, TESTS, type TestName } from "./cases.ts";
@@ -53,6 +54,10 @@ export const command: Command = defineCommand({
     // Empty the file now, so that a wrong path fails before the tests run, and no report of an earlier run remains.
     if (values.junit !== undefined) await writeFile(values.junit, "");
     const sites = await findSites(session, values.namespace);
+    for (const { kubectl } of values.namespace === undefined ? [] : sites) {
+      const missing = await whyNoNamespace(kubectl, namespace);
+      if (missing !== undefined) throw usageError(`${kubectl.context}: ${missing}`);
+    }
     const networks = new Set(sites.flatMap(({ network }) => network || []));
     const objects = chooseObjects(sites);
     const options = {

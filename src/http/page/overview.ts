@@ -1,6 +1,7 @@
 import type { ImportedService } from "../../model/imported-service.ts";
 import { byText } from "../../model/names.ts";
 import { type AttachmentReport, attachedObject } from "../../resolve/report/attachment-report.ts";
+import { hasStandby } from "../../resolve/report/standby.ts";
 import { samplesOf } from "../../resolve/table/compact-endpoints.ts";
 import { foldProblems } from "../status/causes.ts";
 import { mapInSlices } from "../status/map-in-slices.ts";
@@ -32,6 +33,8 @@ export interface ServiceRow {
   readonly state: string;
   readonly shares: Traffic["shares"];
   readonly because: string;
+  /** Whether the service fails with one cluster. */
+  readonly lacksStandby?: boolean;
 }
 
 export interface OverviewQuery {
@@ -173,6 +176,8 @@ function hasWords(entry: Entry, words: readonly string[]): boolean {
     serviceOf(entry),
     ...addresses,
     STATES[entry.state].state,
+    // This takes too long for every search.
+    words.includes("standby") && !("report" in entry) && lacksStandby(entry) ? "no standby" : "",
     ...clusters.map(({ cluster }) => cluster),
   ]
     .join(" ")
@@ -197,7 +202,14 @@ function toRow(entry: Entry): ServiceRow {
   return { service, address: attachedNote(report), ...STATES[state], shares, because: attachedCause(report) };
 }
 
-function importRow({ imported, state, problems }: Summary): ServiceRow {
+/** A service that has failed already is not marked. */
+function lacksStandby({ imported, state }: Summary): boolean {
+  const { level } = STATES[state];
+  return (level === "ok" || level === "info") && !hasStandby(imported);
+}
+
+function importRow(summary: Summary): ServiceRow {
+  const { imported, state, problems } = summary;
   const { service, type, ips } = imported;
   const isInUse = state !== "refused" && state !== "unused";
   const { shares, because } = isInUse
@@ -210,5 +222,6 @@ function importRow({ imported, state, problems }: Summary): ServiceRow {
     ...(problems[0]?.severity === "critical" && { level: "critical" }),
     shares,
     because,
+    lacksStandby: lacksStandby(summary),
   };
 }

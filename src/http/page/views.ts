@@ -1,5 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { messageOf } from "../../model/errors.ts";
+import { combineLoads } from "../../resolve/combine-forecasts.ts";
+import type { Forecast } from "../../resolve/what-if.ts";
 import { concludeFor } from "./conclusion.ts";
 import type { Headline } from "./headline.ts";
 import type { Overview } from "./overview.ts";
@@ -44,6 +46,23 @@ export class Views {
     await Promise.race([Promise.all(requests), sleep(this.#maxWaitMs)]);
     const views = [...this.#views.values()];
     return views.map((view) => ({ ...view, conclusion: concludeFor(view, views) }));
+  }
+
+  /** Requests the forecast of one daemon. Its loads also count the clients of the other members that answer. */
+  async forecast(upstream: Upstream, query: string): ReturnType<Upstream["get"]> {
+    const peers = this.#views.get(upstream)!.peers.map(({ cluster }): string => cluster);
+    const members = [...this.#views].filter(([, { cluster = "" }]) => peers.includes(cluster));
+    const others = [...new Map(members.map(([each, { cluster }]) => [cluster, each])).values()];
+    if (others.length === 0) return upstream.get(`/whatif${query}`, "application/json");
+    const request = (each: Upstream) => each.get(`/whatif${query}&usage=true`, "application/json");
+    const [own, settled] = await Promise.all([request(upstream), Promise.allSettled(others.map(request))]);
+    if (own.status !== 200) return own;
+    const answers = settled.flatMap((each) =>
+      each.status === "fulfilled" && each.value.status === 200 ? each.value : [],
+    );
+    const forecasts = [own, ...answers].map(({ body }) => JSON.parse(body) as Forecast);
+    const combined = { ...combineLoads(forecasts)(forecasts[0]!), clientClusters: forecasts.length };
+    return { status: 200, body: JSON.stringify(combined) };
   }
 
   async #refresh(upstream: Upstream): Promise<void> {

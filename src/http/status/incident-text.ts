@@ -13,6 +13,7 @@ const EFFECTS: Readonly<Record<Effect, (cluster: string, objects: string) => str
   mayFail: (cluster, objects) => `Requests from ${cluster} to ${objects} may fail`,
   podsUnreachable: (cluster, objects) => `Connections from ${cluster} to pods in ${objects} fail`,
   namesMayFail: (cluster) => `DNS queries for imported services may fail in ${cluster}`,
+  divided: (_cluster, objects) => `Clients may use different active clusters of ${objects}`,
   withdrawn: (cluster) => `Other clusters lose the services of ${cluster}`,
   outdatedHere: (cluster) => `Clients in ${cluster} keep their last endpoints, which may be outdated`,
   outdatedElsewhere: (cluster) => `Other clusters may use outdated endpoints of ${cluster}`,
@@ -83,6 +84,7 @@ const ADVICE: Partial<Record<string, string>> = {
   ImportWithdrawn: "export the service again, or move its clients",
   ImportRefused: "remove the cause of the refusal",
   WrongEndpoints: "stop the controller or webhook that changes these objects",
+  PoliciesDisagree: "apply the same FailoverPolicy in every cluster",
   ApiUnavailable: "repair the API server, and do not restart the daemon",
 } satisfies Partial<Record<ProblemCode, string>>;
 

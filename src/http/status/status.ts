@@ -9,8 +9,10 @@ import type { ProblemCode, ProblemCodes } from "../../model/problems.ts";
 import type { XdsFacts } from "../../model/xds.ts";
 import type { AttachmentReport } from "../../resolve/report/attachment-report.ts";
 import { eligibilityText } from "../../resolve/report/failover-text.ts";
+import { choiceOf } from "../../resolve/report/policy-choice.ts";
 import { serviceText } from "../../resolve/report/policy-status.ts";
 import type { PolicyWarning } from "../../resolve/report/policy-warnings.ts";
+import { hasStandby } from "../../resolve/report/standby.ts";
 import type { DnsOmissionFacts } from "./dns-problems.ts";
 import type { OutsideFacts } from "./outside.ts";
 import { addPods } from "./pod-counts.ts";
@@ -367,6 +369,7 @@ export function showImport(
     namespaceExists: imported.namespaceExists,
     failover: imported.failover && showFailover(imported, imported.failover),
     traffic: hasDetails && imported.namespaceExists ? trafficOf(imported) : undefined,
+    hasStandby: hasDetails && imported.namespaceExists ? hasStandby(imported) : undefined,
     clusters: hasDetails ? imported.clusters.map(showCluster) : [],
     outside: imported.outside,
     conflicts: imported.conflicts,
@@ -377,7 +380,7 @@ export function showImport(
 }
 
 function showFailover(imported: ImportedService, { source, keepsOwn }: Failover) {
-  return { ...source, active: serviceText(imported), keepsOwn };
+  return { ...source, active: serviceText(imported), keepsOwn, choice: choiceOf(imported) };
 }
 
 const TIER_NAMES = ["own cluster", "same zone", "same region", "rest"] as const;

@@ -15,6 +15,7 @@ import { orderText } from "../selection/tier-order.ts";
 import { unpacked } from "../table/compact-endpoints.ts";
 import { type AttachmentReport, attachmentLine } from "./attachment-report.ts";
 import { hasFamily } from "./availability.ts";
+import { joinEndpoints, joinRoutes } from "./dual-stack-text.ts";
 import {
   activeText,
   causeText,
@@ -337,7 +338,9 @@ export function explanationText(explained: Explanation): string {
   return [
     `${service} (${type}${ips.length > 0 ? ` ${ips.join(", ")}` : ""})`,
     ...problems.map((problem) => `PROBLEM: ${problem}`),
-    ...(ips.length === 0 && (type === "ClusterSetIP" || problems.length > 0) ? [] : places.map(routeText)),
+    ...(ips.length === 0 && (type === "ClusterSetIP" || problems.length > 0)
+      ? []
+      : joinRoutes(places).map(routeText)),
     ...(explained.xds ?? []).map(targetText),
     ...(explained.warnings ?? []).map((warning) => `warning: ${warning}`),
     `rule: ${rule}`,
@@ -389,6 +392,7 @@ function clusterLines({
   through,
   path,
 }: ExplainedCluster): readonly string[] {
+  const { listed, alike } = joinEndpoints(endpoints);
   const weightText = weight === undefined ? "" : `, weight ${weight}`;
   return [
     "",
@@ -397,10 +401,11 @@ function clusterLines({
       ? []
       : [`  path: ${PATH_TEXTS[path.state]}${path.state === "working" ? "" : `. ${path.message}`}`]),
     ...(through === undefined ? [] : [`  reached through the ${through}`]),
-    ...endpoints.map(({ address, ports, zone, decision, because }) => {
+    ...listed.map(({ address, ports, zone, decision, because }) => {
       const port = ports === undefined ? "" : ` port ${ports.join(", ")}`;
       return `  ${address}${port}${zone === undefined ? "" : ` (${zone})`}  ${decision}: ${because}`;
     }),
+    ...(alike.length === 0 ? [] : [`  the same over IPv6: ${alike.join(", ")}`]),
     ...(refused === undefined ? [] : [`  refused: ${refused}`]),
   ];
 }

@@ -22,7 +22,11 @@ test("status, peers, explain, whatif and check describe a healthy clusterset", a
   await expectCommand("peers --contexts east,south", 3, /^east +- +✓ .* ✓ /m, /^south +\? +\? +\?$/m);
   await expectCommand("explain cart -n shop", 0, /chosen: west reports it as ready/);
   await expectCommand("explain shop/kart", 2, /No cluster exports/);
-  await expectCommand("whatif --without west,zone:eu-a", 0, /shop\/cart: .* -> east$/m);
+  await expectCommand(
+    "whatif --without west,zone:eu-a",
+    0,
+    /shop\/cart: .* -> east; 4 pods -> 1, 4 times the load on each pod$/m,
+  );
   await expectCommand("whatif --without region:eu", 2, /NO ENDPOINTS +shop\/cart/);
   await expectCommand("check --wait", 0, /1 of 1 replica ready/);
 });
@@ -35,6 +39,7 @@ test("a misspelt name is never healthy, and gets a suggestion", async () => {
     ["trace cart", 3, "shop/cart"],
     ["export shop/crat", 2, "cart"],
     ["export --all -n shpo", 2, "shop"],
+    ["verify -n shpo", 3, "shop"],
     ["drain wset", 3, "west"],
     ["undrain wset", 3, "west"],
     ["game-day wset --all-contexts", 3, "west"],

@@ -91,3 +91,17 @@ test("buildOverview names a service without a namespace in a healthy headline", 
   const { headline } = await overviewOf({ imports });
   assert.deepEqual(headline.sentences, ["Not imported, because east lacks the namespace: pay/cards."]);
 });
+
+test("buildOverview marks the services without a standby, and finds them by a search", async () => {
+  const { clusters } = imported("shop/cart");
+  const twice = imported("shop/cart", {
+    clusters: [...clusters, { ...clusters[0]!, cluster: exporter("north").cluster }],
+  });
+  const imports = [{ imported: twice }, { imported: imported("shop/db") }];
+  const rowsFor = async (search: string) =>
+    (await overviewOf({ imports }, { search })).services.map(
+      ({ service, lacksStandby }) => `${service} ${lacksStandby}`,
+    );
+  assert.deepEqual(await rowsFor(""), ["shop/cart false", "shop/db true"]);
+  assert.deepEqual(await rowsFor("no standby"), ["shop/db true"]);
+});

@@ -120,7 +120,15 @@ test("attachedConsequences predicts the loss of own pods that are not exported, 
   const without = (name: string) =>
     attachedConsequences([cart()], resolveService(input)!, input, [{ kind: "cluster", name }]);
   assert.deepEqual(without(EAST), [
-    { service: CART, import: CART, kind: "moved", before: EAST, after: WEST, losesOwnPods: true },
+    {
+      service: CART,
+      import: CART,
+      kind: "moved",
+      before: EAST,
+      after: WEST,
+      losesOwnPods: true,
+      load: { podsBefore: 1, podsAfter: 1, factor: 1 },
+    },
   ]);
   assert.deepEqual(without(WEST), []);
 });

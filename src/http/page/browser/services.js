@@ -54,12 +54,12 @@ export function Services({ overview, choices: { search, offset }, choose }) {
  * @param {readonly string[]} clusters
  * @param {Choose} choose
  */
-function serviceRow({ service, address, level, state, shares, because }, clusters, choose) {
+function serviceRow({ service, address, level, state, shares, because, lacksStandby }, clusters, choose) {
   return h(
     "tr",
     { key: `${service} ${address}` },
     h("th", { scope: "row" }, service, note(address)),
-    h("td", null, badge(level, state)),
+    h("td", null, badge(level, state), lacksStandby && note("No standby")),
     h(
       "td",
       { class: "traffic" },

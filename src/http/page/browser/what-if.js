@@ -1,4 +1,5 @@
 /** @import { Forecast } from "../../../resolve/what-if.ts" */
+/** @import { Load } from "../../../resolve/load.ts" */
 /** @import { Level } from "../headline.ts" */
 /** @import { Overview } from "../overview.ts" */
 /** @import { Answer } from "./requests.js" */
@@ -9,6 +10,8 @@ import { badge, Card, note, numberText, shortenTimes, timeText } from "./element
 import { useRequest } from "./requests.js";
 
 const MAX_LISTED = 5;
+/** As in the commands. */
+const HIGH_LOAD_FACTOR = 2;
 
 /** @param {{ base: string, overview: Overview, without: readonly string[], choose: Choose }} props */
 export function WhatIf({ base, overview: { self, peers, zones }, without, choose }) {
@@ -76,10 +79,10 @@ function ForecastResult({ url }) {
 }
 
 /**
- * @param {Forecast} forecast
+ * @param {Forecast & { clientClusters?: number }} forecast `ui` counts the clients of several clusters
  * @param {Date} at
  */
-function consequences({ services, reduced: fewer = [], attached = [], ...forecast }, at) {
+function consequences({ services, reduced: fewer = [], attached = [], clientClusters = 1, ...forecast }, at) {
   const imports = [...forecast.nothing, ...forecast.lastResort, ...forecast.moved, ...fewer];
   const all = [...imports, ...attached.map((each) => ({ ...each, service: `Service ${each.service}` }))];
   const nothing = all.filter((each) => each.kind === "nothing");
@@ -99,12 +102,14 @@ function consequences({ services, reduced: fewer = [], attached = [], ...forecas
       reduced,
       ({ before, after }) => `${after} of ${before} left`,
     ),
-    note(`${same} would not change. Calculated at ${timeText(at)}.`),
+    note(
+      `${same} would not change. Calculated at ${timeText(at)} for the clients of ${clientClusters === 1 ? "this cluster" : `${clientClusters} clusters`}.`,
+    ),
   ];
 }
 
 /**
- * @template {{ service: string }} T
+ * @template {{ service: string, load?: Load }} T
  * @param {Level} level
  * @param {string} outcome
  * @param {readonly T[]} services
@@ -113,14 +118,38 @@ function consequences({ services, reduced: fewer = [], attached = [], ...forecas
 function serviceList(level, outcome, services, describe) {
   const { length } = services;
   if (length === 0) return null;
+  const worstFirst = services.toSorted((a, b) => factorOf(b) - factorOf(a));
+  const isOverloaded = level === "info" && services.some((each) => factorOf(each) > HIGH_LOAD_FACTOR);
   return h(
     "div",
     null,
-    h("h3", null, badge(level, `${numberText(length)} ${length === 1 ? "service" : "services"} ${outcome}`)),
-    services
+    h(
+      "h3",
+      null,
+      badge(
+        isOverloaded ? "warning" : level,
+        `${numberText(length)} ${length === 1 ? "service" : "services"} ${outcome}`,
+      ),
+    ),
+    worstFirst
       .slice(0, MAX_LISTED)
-      .map((each) => h("p", null, h("strong", null, each.service), " ", describe(each))),
+      .map((each) =>
+        h("p", null, h("strong", null, each.service), " ", describe(each), each.load && loadText(each.load)),
+      ),
     length > MAX_LISTED &&
       note(`and ${numberText(length - MAX_LISTED)} more, which kubectl causeway whatif lists`),
   );
+}
+
+/** @param {{ load?: Load }} consequence */
+function factorOf({ load }) {
+  return load?.factor ?? 0;
+}
+
+/** @param {Load} load */
+function loadText({ podsBefore, podsAfter, factor }) {
+  const pods = `; ${numberText(podsBefore)} ${podsBefore === 1 ? "pod" : "pods"} → ${numberText(podsAfter)}`;
+  if (factor === undefined) return pods;
+  const text = `${factor === 1 ? "the same" : `${factor} times the`} load on each pod`;
+  return [pods, ", ", factor > HIGH_LOAD_FACTOR ? h("strong", null, text) : text];
 }

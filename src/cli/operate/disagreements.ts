@@ -1,0 +1,77 @@
+/** Each cluster applies its own FailoverPolicies. Only a command with several contexts can see that they contradict each other. */
+import type { Problem } from "../../http/status/problems.ts";
+import type { StatusDocument } from "../../http/status/status-text.ts";
+import { PROBLEMS } from "../../model/problems.ts";
+import type { PolicyChoice } from "../../resolve/report/policy-choice.ts";
+import { listText } from "../../text/printable.ts";
+
+const MAX_NAMED = 5;
+
+/** The part of a status that is compared. */
+export interface PolicyView {
+  readonly cluster: string;
+  /** This cluster and its peers. */
+  readonly members: ReadonlySet<string>;
+  /** By service. Services whose policy prefers the nearest clusters are absent: they differ on purpose. */
+  readonly choices: ReadonlyMap<string, PolicyChoice | "none">;
+}
+
+export function policyViewOf({ self, peers, imports }: StatusDocument): PolicyView {
+  const choices = imports.flatMap(({ service, namespaceExists, failover }) => {
+    const choice = failover === undefined || failover.kind === "members" ? "none" : failover.choice;
+    return namespaceExists && choice !== undefined ? [[service, choice] as const] : [];
+  });
+  return {
+    cluster: self.cluster,
+    members: new Set([self, ...peers].map(({ cluster }) => cluster)),
+    choices: new Map(choices),
+  };
+}
+
+/** @returns a problem for each service of `own` on which the clusters disagree, if one of them has an ActivePassive policy */
+export function findDisagreements(own: PolicyView, all: readonly PolicyView[]): readonly Problem[] {
+  const views = all.filter(({ cluster, members }) => own.members.has(cluster) && members.has(own.cluster));
+  return [...own.choices.keys()].flatMap((service): readonly Problem[] => {
+    const found = views.flatMap(({ cluster, choices }) => {
+      const choice = choices.get(service);
+      return choice === undefined ? [] : { cluster, choice };
+    });
+    const policies = found.flatMap(({ choice }) => (choice === "none" ? [] : choice));
+    if (!policies.some(({ isActivePassive }) => isActivePassive)) return [];
+    const describe = policies.length < found.length || hasOtherOrders(policies) ? orderText : currentText;
+    if (describe === currentText && !hasOtherMinimums(policies)) return [];
+    const groups = Map.groupBy(found, ({ choice }) =>
+      choice === "none" ? "there is no policy" : describe(choice),
+    );
+    const parts = Array.from(
+      groups,
+      ([text, same]) =>
+        `in ${listText([...new Set(same.map(({ cluster }) => cluster))], MAX_NAMED)}, ${text}`,
+    );
+    const message = `The clusters disagree on its active cluster: ${parts.join("; ")}`;
+    return [
+      { severity: PROBLEMS.PoliciesDisagree.severity, code: "PoliciesDisagree", object: service, message },
+    ];
+  });
+}
+
+/** An order that ends earlier than another one does not contradict it. */
+function hasOtherOrders(policies: readonly PolicyChoice[]): boolean {
+  const longest = policies.reduce((a, b) => (b.order.length > a.order.length ? b : a));
+  return policies.some(({ order }) => order.some((tier, at) => tier.join() !== longest.order[at]!.join()));
+}
+
+/** Whether different values of `minReady` lead to different clusters now. */
+function hasOtherMinimums(policies: readonly PolicyChoice[]): boolean {
+  const differ = (values: readonly unknown[]) => new Set(values).size > 1;
+  const chosen = policies.flatMap(({ current }) => current.join() || []);
+  return differ(policies.map(({ minReady }) => minReady)) && differ(chosen);
+}
+
+function orderText({ order }: PolicyChoice): string {
+  return `the policy chooses ${order.map((tier) => listText(tier, MAX_NAMED)).join(" before ") || "no exporting cluster"}`;
+}
+
+function currentText({ current, minReady }: PolicyChoice): string {
+  return `the policy chooses ${listText(current, MAX_NAMED)} with minReady ${minReady}`;
+}

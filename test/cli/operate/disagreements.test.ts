@@ -1,0 +1,107 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { findDisagreements, policyViewOf } from "../../../src/cli/operate/disagreements.ts";
+import { buildStatus } from "../../../src/http/status/status.ts";
+import type { FailoverRules } from "../../../src/model/failover.ts";
+import type { ClusterId } from "../../../src/model/names.ts";
+import { facts, member } from "../../http/facts.ts";
+import {
+  EAST,
+  makeEndpoint,
+  makeState,
+  NORTH,
+  resolve,
+  silentFor,
+  WEST,
+  wishes,
+} from "../../resolve/builders.ts";
+
+type Rules = Partial<FailoverRules> | undefined;
+
+const CLUSTERS = [EAST, WEST, NORTH];
+const STATES = CLUSTERS.map((cluster, net) =>
+  makeState(
+    cluster,
+    {},
+    Array.from({ length: net + 1 }, (_, host) => makeEndpoint(`10.${net}.0.${host}`)),
+  ),
+);
+const OWN: Rules = {
+  mode: "activePassive",
+  tiers: [{ kind: "ownCluster" }, { kind: "clusters", clusters: [WEST] }],
+};
+
+function active(...clusters: readonly ClusterId[]): NonNullable<Rules> {
+  return {
+    mode: "activePassive",
+    tiers: clusters.map((cluster) => ({ kind: "clusters", clusters: [cluster] })),
+  };
+}
+
+function viewOf(
+  self: ClusterId,
+  rules: Rules,
+  { peers = CLUSTERS, silent = [] as readonly ClusterId[] } = {},
+) {
+  const imported = resolve(STATES, {
+    self,
+    failover: wishes(rules && { rules }),
+    facts: silent.map((each) => silentFor(each, 60_000)),
+  });
+  const members = peers.filter((each) => each !== self).map((each) => member(each));
+  return policyViewOf(
+    buildStatus(facts({ self: { ...facts().self, cluster: self }, members, imports: [{ imported }] })),
+  );
+}
+
+/** @param policies of east, west and north */
+function messageFor(...policies: readonly Rules[]): string {
+  const views = policies.map((rules, at) => viewOf(CLUSTERS[at]!, rules));
+  return views.flatMap((view) => findDisagreements(view, views))[0]?.message ?? "";
+}
+
+test("findDisagreements names what each cluster chooses, and the cluster without a policy", () => {
+  assert.equal(
+    messageFor(active(EAST, WEST), active(WEST, EAST), undefined),
+    "The clusters disagree on its active cluster: in east, the policy chooses east before west; " +
+      "in west, the policy chooses west before east; in north, there is no policy",
+  );
+});
+
+test("findDisagreements finds a missing policy, another standby, another mode's order and an effective minReady", () => {
+  assert.match(
+    messageFor(active(EAST), active(EAST), undefined),
+    /in east, west, .* east; in north, there is no policy/,
+  );
+  assert.match(messageFor(active(EAST, WEST), active(EAST, NORTH)), /east before north/);
+  assert.match(
+    messageFor(active(EAST), { ...active(WEST), mode: "spill" }),
+    /in west, the policy chooses west/,
+  );
+  assert.match(
+    messageFor(active(EAST, WEST), { ...active(EAST, WEST), minReady: 2 }),
+    /west with minReady 2/,
+  );
+});
+
+test("findDisagreements accepts equal choices, a preference for the own cluster, and policies that spill", () => {
+  const spill = (cluster: ClusterId): Rules => ({ ...active(cluster), mode: "spill" });
+  for (const policies of [
+    [active(EAST, WEST), active(EAST, WEST), active(EAST)],
+    [active(WEST, EAST), { ...active(WEST, EAST), minReady: 2 }],
+    [OWN, OWN, undefined],
+    [OWN, active(WEST), active(WEST)],
+    [spill(EAST), spill(WEST), undefined],
+    [undefined, undefined],
+  ])
+    assert.equal(messageFor(...policies), "", JSON.stringify(policies));
+});
+
+test("findDisagreements ignores a failover in one cluster, and contexts of other clustersets", () => {
+  const east = viewOf(EAST, active(EAST, WEST));
+  for (const other of [
+    viewOf(WEST, active(EAST, WEST), { silent: [EAST] }),
+    viewOf(WEST, undefined, { peers: [] }),
+  ])
+    assert.deepEqual(findDisagreements(east, [east, other]), []);
+});

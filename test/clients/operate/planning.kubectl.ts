@@ -1,0 +1,77 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
+import { ShellCommand } from "../../support/shell.ts";
+import { inspectPage, openPage, startBrowser, untilText } from "../monitoring/browser.ts";
+import { startUi } from "../monitoring/ui.ts";
+import { CONTEXTS, useDemo } from "./demo.ts";
+
+// With slow heartbeats and a long Lease, a busy machine causes no failure that the commands would report.
+const { demo, kubectl } = await useDemo({
+  settings: { gossip: { heartbeatMs: 10_000 }, replica: { leaseMs: 60_000, renewMs: 40_000 } },
+});
+
+async function applyPolicy(context: string, ...tiers: readonly object[]): Promise<void> {
+  const spec = { targetRef: { name: "cart" }, mode: "ActivePassive", tiers };
+  const metadata = { name: "cart", namespace: "shop" };
+  await kubectl.ok(`--context ${context} apply -f -`, [], {
+    input: JSON.stringify({ apiVersion: "causeway.dev/v1alpha1", kind: "FailoverPolicy", metadata, spec }),
+  });
+}
+
+test("status and check report clusters whose policies choose different active clusters, until they agree", async () => {
+  const [east, west] = ["east", "west"].map((cluster) => ({ type: "Clusters", clusters: [cluster] })) as [
+    object,
+    object,
+  ];
+  await Promise.all([applyPolicy("east", east, west), applyPolicy("west", west, east)]);
+  const named =
+    /PoliciesDisagree:? shop\/cart: .*east before west.*west before east.*in north, there is no policy/;
+  await awaitCommand(`status ${CONTEXTS}`, 1, named);
+  await expectCommand(`check --only services ${CONTEXTS}`, 1, named);
+  await Promise.all(["west", "north"].map((context) => applyPolicy(context, east, west)));
+  await awaitCommand(`status ${CONTEXTS}`, 0);
+});
+
+test("whatif and the page count the clients of all contexts", async () => {
+  await Promise.all(["east", "west", "north"].map((context) => applyPolicy(context, { type: "OwnCluster" })));
+  await kubectl.ok("--context east -n shop scale deployment cart --replicas=6");
+  await awaitCommand(
+    "whatif east --context east",
+    0,
+    /east -> west; 6 pods -> 2, 3 times the load on each pod/,
+  );
+  await awaitCommand(
+    "whatif east --contexts east,west",
+    0,
+    /east -> west; 8 pods -> 2, 4 times the load on each pod/,
+  );
+  await expectCommand("status --services --contexts east,west", 0, /shop\/cart .* east 100 % +yes$/m);
+  await using ui = await startUi(demo.kubeconfig, ["east", "west"]);
+  await using browser = await startBrowser();
+  const page = await openPage(browser, `${ui.url}?context=east`);
+  await untilText(page, "#connections tr", /^west.*\d ms/);
+  await page.getByRole("checkbox", { name: "east" }).press("Space");
+  await untilText(
+    page,
+    "#what-if",
+    /shop\/cart.*8 pods → 2, 4 times the load on each pod.*clients of 2 clusters/,
+  );
+  await inspectPage(page, "load");
+});
+
+test("above a factor of 2, drain asks on a terminal, and only warns a script", async () => {
+  using terminal = new ShellCommand("src/cli/causeway drain east --context east --request-timeout 100s", {
+    hasTerminal: true,
+  });
+  await terminal.answer(/Drain east anyway\?/, "n\n");
+  assert.equal(await terminal.ended(), 1);
+  assert.equal(await kubectl.ok("--context east get csm east -o jsonpath={.spec.drain}"), "");
+  await expectCommand(
+    "drain east --context east",
+    0,
+    /^! shop\/cart: 6 pods -> 2, 3 times/m,
+    /east is draining/,
+  );
+  await awaitCommand("status --services --context east", 0, /shop\/cart .* west 100 % +none$/m);
+});

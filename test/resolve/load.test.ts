@@ -1,0 +1,94 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { FailoverRules } from "../../src/model/failover.ts";
+import type { ClusterId } from "../../src/model/names.ts";
+import type { ServiceExportState } from "../../src/model/record.ts";
+import { combineLoads } from "../../src/resolve/combine-forecasts.ts";
+import {
+  consequenceOf,
+  type Forecast,
+  forecastOf,
+  forecastText,
+  readLoss,
+} from "../../src/resolve/what-if.ts";
+import { CART, EAST, makeEndpoint, makeInput, makeState, NORTH, resolve, WEST, wishes } from "./builders.ts";
+
+const OWN_THEN_WEST: Partial<FailoverRules> = {
+  mode: "activePassive",
+  tiers: [{ kind: "ownCluster" }, { kind: "clusters", clusters: [WEST] }],
+};
+
+function exportsWith(...counts: readonly number[]): readonly ServiceExportState[] {
+  return counts.map((length, at) =>
+    makeState(
+      [EAST, WEST, NORTH][at]!,
+      {},
+      Array.from({ length }, (_, host) => makeEndpoint(`10.${at}.0.${host}`)),
+    ),
+  );
+}
+
+/** The first forecast, with the clients of all `importers`. */
+function withoutEast(
+  states: readonly ServiceExportState[],
+  importers: readonly ClusterId[],
+  rules?: Partial<FailoverRules>,
+): Forecast {
+  const forecasts = importers.map((self) => {
+    const setting = { self, failover: wishes(rules && { rules }) };
+    const consequence = consequenceOf(
+      resolve(states, setting),
+      makeInput(states, setting),
+      [readLoss("east")!],
+      true,
+    );
+    return { without: ["east"], ...forecastOf(new Map([[CART, consequence]])) };
+  });
+  return combineLoads(forecasts)(forecasts[0]!);
+}
+
+test("a forecast gives the pods and the factor on the line of the service", () => {
+  const forecast = withoutEast(exportsWith(30, 1), [NORTH]);
+  assert.deepEqual(forecast.moved[0]?.load, { podsBefore: 31, podsAfter: 1, factor: 31 });
+  assert.match(
+    forecastText(forecast),
+    /^moves +shop\/cart: .* -> west; 31 pods -> 1, 31 times the load on each pod$/m,
+  );
+  assert.equal(forecast.usage, undefined);
+});
+
+test("the pods of a passive cluster do not count as serving before", () => {
+  assert.deepEqual(withoutEast(exportsWith(12, 1), [EAST], OWN_THEN_WEST).moved[0]?.load, {
+    podsBefore: 12,
+    podsAfter: 1,
+    factor: 12,
+  });
+});
+
+test("the clients of a cluster whose own traffic stays add to the load", () => {
+  const loadFor = (...importers: readonly ClusterId[]) =>
+    withoutEast(exportsWith(3, 3), importers, OWN_THEN_WEST).moved[0]?.load;
+  assert.deepEqual(loadFor(EAST), { podsBefore: 3, podsAfter: 3, factor: 1 });
+  assert.deepEqual(loadFor(EAST, WEST), { podsBefore: 6, podsAfter: 3, factor: 2 });
+});
+
+test("the factor is that of the busiest pod if the traffic moves to only some of the others", () => {
+  const { moved } = withoutEast(exportsWith(4, 4, 4), [EAST, WEST, NORTH], OWN_THEN_WEST);
+  assert.deepEqual(moved[0]?.load, { podsBefore: 12, podsAfter: 8, factor: 2 });
+});
+
+test("the load counts a pod with two addresses once, and no pod that is not ready", () => {
+  const ipFamilies = ["IPv4", "IPv6"] as const;
+  const states = exportsWith(3, 1).map(({ cluster, endpoints }, net) =>
+    makeState(cluster, { ipFamilies }, [
+      ...endpoints,
+      ...endpoints.map((_, host) => makeEndpoint(`fd00:${net + 1}::${host + 1}`)),
+      makeEndpoint(`10.${net}.9.9`, { ready: false, serving: false }),
+    ]),
+  );
+  assert.deepEqual(withoutEast(states, [NORTH]).moved[0]?.load, { podsBefore: 4, podsAfter: 1, factor: 4 });
+});
+
+test("a service without endpoints has no factor", () => {
+  assert.deepEqual(withoutEast(exportsWith(2), [WEST]).nothing[0]?.load, { podsBefore: 2, podsAfter: 0 });
+});
