@@ -8,6 +8,18 @@ import { renew } from "../resolve/table/compact-endpoints.ts";
 const MAX_SERVICES = 1_000;
 
 /**
+ * The services of a suspected cluster are resolved again only after this delay. A suspicion changes nothing but the state that
+ * reports show, and usually ends sooner. Resolving all services for it would delay the failover that follows.
+ */
+export const SUSPICION_DELAY_MS = 2_000;
+
+/** Whether a cluster was in contact and is suspected now, and nothing else has changed. */
+export function isOnlySuspected(before: ClusterFacts, after: ClusterFacts): boolean {
+  const wasInContact = before.verdict === "connected" || before.verdict === "relayed";
+  return wasInContact && isDeepStrictEqual(after, { ...before, verdict: "suspect", sinceMs: after.sinceMs });
+}
+
+/**
  * Makes a failover faster. While a cluster is suspected to be down, the imports of its services are computed ("resolved") in
  * advance, as if the cluster were unreachable. If the cluster is then declared unreachable, these results are used.
  */

@@ -31,7 +31,7 @@ import { Timers } from "../runtime/timers.ts";
 import type { Store } from "../store/store.ts";
 import type { ImportGrants } from "../trust/import-grants.ts";
 import type { OutsideResolver } from "./outside-zone.ts";
-import { PreparedDemotion } from "./prepared-demotion.ts";
+import { isOnlySuspected, PreparedDemotion, SUSPICION_DELAY_MS } from "./prepared-demotion.ts";
 import { ResolveRateLimiter } from "./resolve-rate-limiter.ts";
 
 /** Services whose result has changed. The value is undefined if no cluster exports the service any more. */
@@ -77,6 +77,8 @@ export class Resolver implements Disposable {
   readonly #clusterTimers: Timers<ClusterId>;
   /** Services to resolve again when the recovery delay of an exporting cluster ends. */
   readonly #serviceTimers: Timers<ServiceName>;
+  /** Suspected clusters whose services do not show that state yet: see {@link SUSPICION_DELAY_MS}. */
+  readonly #suspicionTimers: Timers<ClusterId>;
   #members: readonly MemberView[] = [];
   #isIsolated = false;
   #table = Table.empty;
@@ -93,6 +95,7 @@ export class Resolver implements Disposable {
     this.#limiter = new ResolveRateLimiter(clock, enqueue);
     this.#serviceTimers = new Timers(clock, enqueue);
     this.#clusterTimers = new Timers(clock, (due) => this.#onClustersDue(due));
+    this.#suspicionTimers = new Timers(clock, (due) => this.#add(this.#servicesOf(new Set(due))));
   }
 
   get table(): Table {
@@ -100,10 +103,9 @@ export class Resolver implements Disposable {
   }
 
   enqueue(services: Iterable<ServiceName>): void {
-    for (const service of services) {
-      this.#prepared?.discard(service);
-      this.#add(service);
-    }
+    const all = [...services];
+    for (const service of all) this.#prepared?.discard(service);
+    if (all.length > 0) this.#add(all);
   }
 
   enqueueAll(): void {
@@ -150,6 +152,7 @@ export class Resolver implements Disposable {
     this.#limiter[Symbol.dispose]();
     this.#clusterTimers[Symbol.dispose]();
     this.#serviceTimers[Symbol.dispose]();
+    this.#suspicionTimers[Symbol.dispose]();
     this.#queue.clear();
     this.#prepared = undefined;
   }
@@ -192,9 +195,9 @@ export class Resolver implements Disposable {
     return forecastOf(consequences, attached);
   }
 
-  #add(service: ServiceName): void {
+  #add(services: readonly ServiceName[]): void {
     if (this.#isClosed) return;
-    this.#queue.add(service);
+    for (const service of services) this.#queue.add(service);
     this.#run ??= this.#resolveQueue();
   }
 
@@ -315,25 +318,34 @@ export class Resolver implements Disposable {
   /** @returns clusters that changed */
   #updateClusters(): ReadonlySet<ClusterId> {
     const { clock, self } = this.#options;
+    const suspects = this.#members.filter(({ verdict }) => verdict === "suspect");
+    const before = suspects.map(({ cluster }) => this.#clusters.factsOf(cluster));
     const changed = this.#clusters.update(this.#members, this.#isIsolated, clock.wall());
     if (changed.has(self)) {
       this.#prepared = undefined;
       this.enqueueAll();
     } else if (changed.size > 0) {
-      this.#peersChanged(changed);
+      const suspected = before.filter((facts) =>
+        isOnlySuspected(facts, this.#clusters.factsOf(facts.cluster)),
+      );
+      this.#peersChanged(changed, new Set(suspected.map(({ cluster }) => cluster)));
     }
     return changed;
   }
 
-  #peersChanged(changed: ReadonlySet<ClusterId>): void {
+  /** @param suspected clusters whose only change is that they are suspected now */
+  #peersChanged(changed: ReadonlySet<ClusterId>, suspected: ReadonlySet<ClusterId>): void {
+    const showAtMs = this.#options.clock.wall() + SUSPICION_DELAY_MS;
+    for (const cluster of changed)
+      this.#suspicionTimers.set(cluster, suspected.has(cluster) ? showAtMs : undefined);
     const all = Array.from(changed, (cluster) => this.#clusters.factsOf(cluster));
-    const others = new Set(changed);
+    const others = changed.difference(suspected);
     const prepared = this.#prepared;
     if (prepared !== undefined && changed.has(prepared.assumed.cluster)) {
       const { cluster } = prepared.assumed;
       if (prepared.confirm(this.#clusters.factsOf(cluster))) {
         others.delete(cluster);
-        for (const service of this.#servicesOf(new Set([cluster]))) this.#add(service);
+        this.#add(this.#servicesOf(new Set([cluster])));
       } else this.#prepared = undefined;
     }
     // Services of a suspected cluster are resolved in advance (`#prepared`), before the queue. Stop that work if a cluster has
@@ -346,7 +358,9 @@ export class Resolver implements Disposable {
   #prepare(suspect: ClusterFacts | undefined): void {
     if (suspect === undefined) return;
     const services = this.#servicesOf(new Set([suspect.cluster]));
-    if (services.length > 0) this.#prepared = new PreparedDemotion(suspect, services);
+    if (services.length === 0) return;
+    this.#prepared = new PreparedDemotion(suspect, services);
+    this.#add([]); // Starts the run.
   }
 
   #servicesOf(clusters: ReadonlySet<ClusterId>): readonly ServiceName[] {

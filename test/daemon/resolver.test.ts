@@ -95,6 +95,28 @@ describe("Resolver during a suspicion timeout", () => {
     assert.deepEqual(prepared.cart, unprepared.cart);
   });
 
+  test("resolves each service of a failing cluster only once", async ({ mock }) => {
+    const fixture = await start("connected");
+    const reads = mock.method(fixture.states, "get");
+    fixture.resolver.enqueue([CART]);
+    await fixture.resolver.settled();
+    const readsOfOneRun = reads.mock.callCount();
+    for (const state of ["suspect", "unreachable"] as const) await setWest(fixture, state);
+    await fixture.clock.advance(10_000);
+    await fixture.resolver.settled();
+    assert.equal(reads.mock.callCount(), 2 * readsOfOneRun);
+  });
+
+  test("shows a suspicion that lasts, and keeps the prepared demotion", async ({ mock }) => {
+    const fixture = await start("suspect");
+    await fixture.clock.advance(2_000);
+    await fixture.resolver.settled();
+    assert.equal(fixture.cart?.clusters.find(({ cluster }) => cluster === WEST)?.verdict, "suspect");
+    const reads = mock.method(fixture.states, "get");
+    await setWest(fixture, "unreachable");
+    assert.equal(reads.mock.callCount(), 0);
+  });
+
   test("keeps the demotion while clusters change that do not export the service", async ({ mock }) => {
     const [prepared, unprepared] = [await start("connected"), await start("connected")];
     const others = (rttMs: number) =>

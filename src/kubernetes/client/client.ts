@@ -253,7 +253,8 @@ class HttpKubeClient implements KubeClient {
     using _slowWrite = method === "GET" ? null : this.#slowWrites.watch(description, abort);
     const pool = pools.get(purposeOf(request, credential), credential.tls);
     const response = new ResponseReader({
-      ...limits,
+      maxBodyBytes: limits.maxBodyBytes,
+      maxRetryAfterMs: limits.maxRetryAfterMs,
       ...(request.reader && { reader: request.reader }),
       textAllowed: isProbe,
     });
