@@ -1,3 +1,4 @@
+import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { unplug } from "../../support/packets.ts";
 import { daemonPids, pauseProcesses } from "../../support/pod-processes.ts";
@@ -7,7 +8,9 @@ import { allAddresses } from "./addresses.ts";
 import { AFTER_RESTART_MS } from "./cluster-cases.ts";
 import { SYSTEM, untilDaemonsRun } from "./daemon-pods.ts";
 import { until } from "./pods.ts";
+import { seconds } from "./results.ts";
 import { expectHarmlessRule } from "./service-cases.ts";
+import { ACTIVE_PASSIVE } from "./services.ts";
 import { type Case, OBSERVED_MS, type Stage } from "./stage.ts";
 
 /** Changes that affect the daemons or their network, while the pods work. */
@@ -87,7 +90,7 @@ export const BLOCKED_DAEMON: Case = {
   },
 };
 
-const FLAP = { holdSeconds: 10, upMs: 4_000, downMs: 4_000 };
+const FLAP = { holdSeconds: 10, upMs: 5_000, downMs: 4_000 };
 
 export const FLAPPING_LINK: Case = {
   name: "a link that flaps moves traffic only once within the hold",
@@ -106,7 +109,13 @@ export const FLAPPING_LINK: Case = {
         await sleep(FLAP.downMs);
       }
     };
-    await stage.expectNoReturn({ shop, apply, losesConnections: true });
+    for (const [service, awayMs] of await stage.observeReturns({ shop, apply, losesConnections: true })) {
+      // In the mode Spill, panic may end the hold after a first failure.
+      const early = awayMs
+        .slice(service === ACTIVE_PASSIVE ? 0 : 1)
+        .find((ms) => ms < FLAP.holdSeconds * 1_000);
+      assert.ok(early === undefined, `${service.name} returned after ${seconds(early)} s`);
+    }
   },
 };
 

@@ -12,6 +12,17 @@ export interface Pod {
   readonly node: NodeFacts;
 }
 
+/** The default pod, which waits 3 s more before it ends, as with a `preStop` hook. Process 1 of a pod is the node program. */
+export const SLOWLY_ENDING = {
+  containers: [
+    {
+      name: HELLO,
+      image: HELLO,
+      command: ["sh", "-c", "trap 'sleep 3; kill $server; wait' TERM; /proc/1/exe serve & server=$!; wait"],
+    },
+  ],
+};
+
 /** Waits until `check` no longer throws. The limit only ends a test that hangs. */
 export async function until(what: string, check: () => unknown, timeoutMs = 120_000): Promise<void> {
   const passes = async () => {

@@ -58,3 +58,10 @@ export class Routes implements Disposable {
     });
   }
 }
+
+/** The length of each period without an address in use, if it has ended. */
+export function timesAway(routes: readonly Route[]): readonly number[] {
+  const isUsed = ({ inUse }: Route) => inUse.length > 0;
+  const turns = routes.filter((route, at) => at === 0 || isUsed(route) !== isUsed(routes[at - 1]!));
+  return turns.slice(1).flatMap(({ atMs, inUse }, at) => (inUse.length > 0 ? atMs - turns[at]!.atMs : []));
+}

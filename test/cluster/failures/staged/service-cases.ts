@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeFacts } from "../../harness/facts.ts";
 import { resourcePath } from "../../support/test-cluster.ts";
 import { addRule } from "../../truth/faults.ts";
-import { createNamespace, deletePods, type Pod, startPods, until } from "./pods.ts";
+import { createNamespace, deletePods, type Pod, SLOWLY_ENDING, startPods, until } from "./pods.ts";
 import { ACTIVE_PASSIVE, NO_POLICY } from "./services.ts";
 import { APP, listUnusedAddresses, PORT, type Shop, type ShopOptions } from "./shop.ts";
 import { type Case, type Group, OBSERVED_MS, type Stage } from "./stage.ts";
@@ -102,15 +102,14 @@ export const SERVICE_CHANGES: Group = {
     {
       name: "a rollout and scaling of a service",
       async run(stage) {
-        const shop = await stage.openShop("rolling");
-        const replace = async (pods: readonly Pod[]) => {
-          await shop.addPods(pods.map(({ node }) => node));
-          await shop.removePods(pods);
-        };
+        const shop = await stage.openShop("rolling", { podSpec: SLOWLY_ENDING });
         const apply = async () => {
-          const old = shop.pods;
-          await replace(old.slice(0, 3));
-          await replace(old.slice(3));
+          const removals: Promise<void>[] = [];
+          for (const pod of shop.pods) {
+            await shop.addPods([pod.node]);
+            removals.push(shop.removePods([pod]));
+          }
+          await Promise.all(removals);
           await shop.removePods(shop.pods.slice(2));
           await shop.addPods();
           await shop.untilHealthy();

@@ -28,6 +28,8 @@ export interface ShopOptions {
   readonly nodes?: readonly NodeFacts[];
   /** Replaces fields in the spec of the Services. */
   readonly serviceSpec?: { readonly type?: "LoadBalancer" | "NodePort"; readonly ports?: readonly object[] };
+  /** Replaces fields in the spec of the server's pods. */
+  readonly podSpec?: object;
   /** The policies' `hold`, which does not grow. Default: 1. */
   readonly holdSeconds?: number;
   /** Runs when the pods are ready, before any daemon knows them. */
@@ -89,7 +91,7 @@ export class Shop implements AsyncDisposable {
 
   /** Starts pods in the server's cluster. Default: as many as at first, on the same nodes. */
   async addPods(nodes = this.#options.nodes ?? spreadOver(this.server)): Promise<readonly Pod[]> {
-    const added = await startPods(this.server, this.namespace, APP, nodes);
+    const added = await startPods(this.server, this.namespace, APP, nodes, this.#options.podSpec);
     this.pods = [...this.pods, ...added];
     return added;
   }

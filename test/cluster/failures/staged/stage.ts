@@ -4,6 +4,7 @@ import type { TestCluster } from "../../support/test-cluster.ts";
 import type { Clusterset } from "./clusterset.ts";
 import { until } from "./pods.ts";
 import { causedByCauseway, lastLostMs, type Result, seconds } from "./results.ts";
+import { timesAway } from "./routes.ts";
 import { NO_POLICY, NO_STANDBY, type ServiceKind } from "./services.ts";
 import { CLIENT_TIMEOUT_MS, CONTROL, type Loss, type Shop, type ShopOptions } from "./shop.ts";
 
@@ -177,19 +178,17 @@ export class Stage {
 
   /** Applies a change during which traffic leaves the server, or has left it. It must not return. */
   async expectNoReturn(change: Change): Promise<void> {
+    for (const [{ name }, awayMs] of await this.observeReturns(change))
+      assert.ok(awayMs.length === 0, `${name} returned after ${seconds(awayMs[0])} s`);
+  }
+
+  /** Applies a change. @returns for each service, how long it had been away from the server each time that it returned */
+  async observeReturns(change: Change): Promise<ReadonlyMap<ServiceKind, readonly number[]>> {
     const { shop = this.shop } = change;
-    const result = await this.#observe(
-      change,
-      shop.services.filter((service) => service !== NO_STANDBY),
-    );
+    const services = shop.services.filter((service) => service !== NO_STANDBY);
+    const { sinceMs } = await this.#observe(change, services);
     this.#failedShops.add(shop);
-    for (const service of shop.services) {
-      const routes = shop.routesOf(service, result.sinceMs);
-      const back = routes.find(
-        ({ inUse }, at) => at > 0 && inUse.length > 0 && routes[at - 1]!.inUse.length === 0,
-      );
-      assert.ok(!back, `${service.name} returned after ${seconds(back && back.atMs - result.sinceMs)} s`);
-    }
+    return new Map(services.map((service) => [service, timesAway(shop.routesOf(service, sinceMs))]));
   }
 
   async #observe(change: Change, judged: readonly ServiceKind[]): Promise<Result> {
