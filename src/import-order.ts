@@ -8,7 +8,7 @@ const FOLDERS = [
   ["setup", "demo"],
   ["main.ts", "embedded-kubernetes", "certificates"],
   ["daemon"],
-  ["kubernetes", "dns", "grpc", "http", "probe", "checks", "health", "xds"],
+  ["kubernetes", "dns", "grpc", "http", "health", "xds"],
   ["gossip", "resolve", "tracing"],
   ["store"],
   ["trust"],
@@ -50,7 +50,7 @@ const MUTUAL_TYPE_IMPORTS = /^gossip\/(?!context$)/;
 
 /** Libraries that only some folders of the daemon may import. */
 const LIBRARY_OWNERS = {
-  "@bufbuild/protobuf": ["wire", "xds"],
+  "@bufbuild/protobuf": ["wire", "xds", "health"],
   "@grpc/grpc-js": ["grpc", "xds"],
   "@kubernetes/client-node": ["kubernetes"],
   "@opentelemetry": ["tracing"],

@@ -1,9 +1,9 @@
 import { randomBytes } from "node:crypto";
 import type { Authority } from "../../src/certificates/authority.ts";
-import { PathServer } from "../../src/checks/path-protocol.ts";
 import { GOSSIP_LIMITS, type GossipLimits } from "../../src/gossip/context/limits.ts";
 import type { DialTarget, Link, LinkListener } from "../../src/gossip/context/transport.ts";
 import { Gossip } from "../../src/gossip/driver.ts";
+import { PathServer } from "../../src/health/path-protocol.ts";
 import type { MemberPolicy } from "../../src/model/member.ts";
 import type { ClusterId } from "../../src/model/names.ts";
 import { parseClusterId } from "../../src/model/names.ts";

@@ -5,11 +5,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
 import { LRUCache } from "lru-cache";
 import { createAuthority } from "../../src/certificates/authority.ts";
-import { PathClient } from "../../src/checks/path-protocol.ts";
 import type { Demo } from "../../src/demo/demo.ts";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
 import { GOSSIP_LIMITS, heartbeatMs } from "../../src/gossip/context/limits.ts";
 import type { Channel, Link, LinkListener, LinkPeer } from "../../src/gossip/context/transport.ts";
+import { PathClient } from "../../src/health/path-protocol.ts";
 import { parseHostPort } from "../../src/model/network/host-port.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
 import type { VerifiedHead } from "../../src/wire/heads.ts";
@@ -107,7 +107,7 @@ async function run({ count, checksPaths, caFiles, daemons }: Options): Promise<v
 /** Checks each daemon once per second. It receives as many checks if each cluster spreads one check per second over all peers. */
 function checkDaemons({ gossip, peer }: GossipNode, daemons: Options["daemons"]): void {
   const verifier = () => peer.credentials.current.verifier;
-  const client = new PathClient({ clock: systemClock, verifier, whyForbidden: () => undefined });
+  const client = new PathClient({ clock: systemClock, verifier });
   setInterval(() => {
     for (const { cluster, record } of gossip.view.members().filter((member) => member.cluster in daemons))
       for (const address of record?.checkAddresses ?? [])

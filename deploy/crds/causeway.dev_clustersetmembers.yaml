@@ -504,6 +504,80 @@ spec:
                     them in spec.trustBundle of its ClusterSetMember.
                   type: string
                   maxLength: 65536
+                health:
+                  description: >-
+                    What the health check of this cluster has concluded about the member. The replicas of the daemon follow it,
+                    and a restarted daemon continues from it.
+                  type: object
+                  properties:
+                    hasWorked:
+                      description: The member's daemons have responded at their pod addresses.
+                      type: boolean
+                    hasControl:
+                      description: Pods of this cluster have responded, so their silence shows a fault on this side.
+                      type: boolean
+                    evidence:
+                      description: "Present while the path is broken: `unresponsive`, or `silent` if gossip receives nothing either."
+                      type: string
+                      maxLength: 32
+                    findings:
+                      description: The nodes, ports and endpoints that have failed.
+                      type: array
+                      maxItems: 500
+                      x-kubernetes-list-type: atomic
+                      items:
+                        description: It applies to each endpoint that matches all fields that are present.
+                        type: object
+                        properties:
+                          cause:
+                            description: "`noRoute`, `refuses`, or `silent` for a single pod that may be overloaded."
+                            type: string
+                            maxLength: 32
+                          isRecovering:
+                            description: The endpoints respond again, and wait for the end of their hold.
+                            type: boolean
+                          node:
+                            description: The node of the endpoints.
+                            type: string
+                            maxLength: 253
+                          namespace:
+                            description: The namespace of the endpoints.
+                            type: string
+                            maxLength: 63
+                          pods:
+                            description: Addresses of pods on the node, for the time after a restart.
+                            type: array
+                            maxItems: 128
+                            x-kubernetes-list-type: atomic
+                            items:
+                              description: An IP address.
+                              type: string
+                              maxLength: 45
+                          except:
+                            description: Services on a recovering node whose hold has ended.
+                            type: array
+                            maxItems: 128
+                            x-kubernetes-list-type: atomic
+                            items:
+                              description: Namespace and name of a service.
+                              type: string
+                              maxLength: 127
+                          service:
+                            description: Namespace and name of the service.
+                            type: string
+                            maxLength: 127
+                          port:
+                            description: The name of its port.
+                            type: string
+                            maxLength: 63
+                          family:
+                            description: The IP family of the endpoints.
+                            type: string
+                            maxLength: 4
+                          address:
+                            description: IP address and port of one endpoint.
+                            type: string
+                            maxLength: 64
                 sequencer:
                   description: >-
                     Only for this cluster: name of the replica of the daemon that is the leader. It publishes the

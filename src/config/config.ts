@@ -207,7 +207,7 @@ const SETTINGS = {
   },
   checks: {
     path: oneOf({
-      help: "Whether the daemon checks that pods of this cluster reach the pods of other clusters, and responds to their checks. Outside a pod, it needs checks.advertise.",
+      help: "Whether the daemon checks the endpoints of other clusters by TCP handshakes, and lets those clusters check its own. Outside a pod, it needs checks.advertise.",
       values: ["on", "off"],
       fallback: "on",
     }),

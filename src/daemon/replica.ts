@@ -34,6 +34,11 @@ export class Replica {
     return this.#elector?.isLeader ?? false;
   }
 
+  /** Whether another replica is the leader, and has renewed its Lease lately. */
+  get hasLiveLeader(): boolean {
+    return this.#elector?.hasLiveLeader ?? false;
+  }
+
   /** Undefined before {@link join}. */
   get status(): LeaderStatus | undefined {
     return this.#elector?.status;

@@ -1,3 +1,5 @@
+import type { HealthCheck } from "../health/health-check.ts";
+import type { Prober } from "../health/probes/prober.ts";
 import type { Kubernetes } from "../kubernetes/kubernetes.ts";
 import type { AttachedService } from "../model/attached-service.ts";
 import type { FailoverRules } from "../model/failover.ts";
@@ -6,7 +8,6 @@ import { isReachable, type MemberView } from "../model/member.ts";
 import { type ClusterId, namespaceOf, type ServiceName } from "../model/names.ts";
 import type { PathEvidence } from "../model/path.ts";
 import type { ServiceExportState } from "../model/record.ts";
-import type { Prober } from "../probe/prober.ts";
 import { type FailoverInput, type ResolveInput, resolveService } from "../resolve/resolve.ts";
 import type { ClusterFacts } from "../resolve/selection/cluster-facts.ts";
 import { ClusterTracker, type RestoredFacts } from "../resolve/selection/cluster-tracker.ts";
@@ -53,6 +54,8 @@ interface ResolverOptions {
     "policyOf" | "failoverIn" | "labelsOf" | "clusterIpsOf" | "familiesInUse" | "namespaceExists"
   >;
   readonly prober: Pick<Prober, "probeResultOf" | "unresponsiveEndpoints">;
+  /** Returns undefined while the check is off, or has not started. */
+  readonly health?: () => Pick<HealthCheck, "findingsOf" | "isIndependent"> | undefined;
   /** Absent if this daemon serves no zone for outside clients. */
   readonly outside?: OutsideResolver;
   /** The conclusion of the path check. Call {@link Resolver.membersChanged} after it has changed. */
@@ -298,6 +301,7 @@ export class Resolver implements Disposable {
    */
   #failoverInput(service: ServiceName, nowMs: number, failing: ClusterId | undefined): FailoverInput {
     const { kubernetes, prober, defaultRules } = this.#options;
+    const health = this.#options.health?.();
     return {
       policies: kubernetes.failoverIn(namespaceOf(service)),
       labels: kubernetes.labelsOf(service),
@@ -311,6 +315,10 @@ export class Resolver implements Disposable {
       haveOwnPodsFailed: this.#podFailures.isFailing(service, this.#options.self),
       probeResultOf: (cluster) => prober.probeResultOf(service, cluster),
       unresponsiveEndpoints: (cluster) => prober.unresponsiveEndpoints(service, cluster),
+      ...(health && {
+        findingsIn: (cluster) => health.findingsOf(cluster).forService(service),
+        isIndependent: (cluster) => health.isIndependent(service, cluster),
+      }),
       allUnreachableSinceMs: this.#clusters.allUnreachableSinceMs,
     };
   }

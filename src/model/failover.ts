@@ -1,3 +1,4 @@
+import type { EndpointFailure } from "./imported-service.ts";
 import type { ClusterId, ServiceName } from "./names.ts";
 import type { IpFamily } from "./record.ts";
 import type { LabelSelector } from "./selector.ts";
@@ -129,6 +130,7 @@ export interface PassedOver {
  * - `shareTooSmall`: it has a share, but its endpoints would receive far more. Only for clients without weights.
  * - `clusterFailed`, `notEligible`: see its eligibility. With the second, its endpoints work.
  * - `nodesDown`: all its ready endpoints are on nodes that are down.
+ * - `endpointsFailed`, `endpointsHeld`: all its ready endpoints fail the health check, or wait for their hold.
  */
 export type Reason =
   | "preferred"
@@ -140,8 +142,13 @@ export type Reason =
   | "notEligible"
   | "clusterFailed"
   | "nodesDown"
+  | "endpointsFailed"
+  | "endpointsHeld"
   | "noneReady"
   | "noEndpoints";
+
+/** Number of ready endpoints with each failure, whether they are used or left out. */
+export type FailureCounts = Readonly<Partial<Record<EndpointFailure, number>>>;
 
 /** Numbers of endpoints of one cluster. */
 export interface TierCluster {
@@ -151,10 +158,10 @@ export interface TierCluster {
   readonly total: number;
   /** Ready endpoints except those in `leftOut`. */
   readonly ready: number;
-  /** Ready endpoints that are not used because they do not respond to probes, or their nodes are down. */
+  /** Ready endpoints that are not used because they have failed, or wait for their hold. */
   readonly leftOut: number;
-  /** Ready endpoints whose nodes are down, whether they are used or left out. Absent: none. */
-  readonly onDownNodes?: number;
+  /** Absent if no ready endpoint has a failure. */
+  readonly failures?: FailureCounts;
   /** Endpoints in `ready` that have failed, because no more may be left out. Absent: none. */
   readonly failedInUse?: number;
   readonly weight: number;

@@ -1,4 +1,5 @@
 import type { Failover } from "./failover.ts";
+import type { Cause } from "./health.ts";
 import type { PeerState, TrafficRestriction } from "./member.ts";
 import type { ClusterId, ServiceName } from "./names.ts";
 import type { OutsideName } from "./outside.ts";
@@ -46,8 +47,10 @@ export interface PolicyTier {
  * Why a single endpoint counts as failed.
  * - `nodeDown`: its cluster reports that its node does not respond.
  * - `probeFailed`: it does not respond to probes, while other endpoints of its cluster do.
+ * - A {@link Cause}: the health check of this cluster has found it.
+ * - `recovering`: it responds to the health check again, and waits for the end of its hold.
  */
-export type EndpointFailure = "nodeDown" | "probeFailed";
+export type EndpointFailure = "nodeDown" | "probeFailed" | Cause | "recovering";
 
 export interface ImportedEndpoint {
   /** As the exporting cluster reports it. */
@@ -56,8 +59,12 @@ export interface ImportedEndpoint {
   readonly ports: readonly EndpointPort[];
   /** Whether the name of a headless service resolves to this endpoint. */
   readonly listed: boolean;
-  /** Present if the endpoint is ready, but known to have failed. */
+  /** Present if the endpoint is ready, but known to have failed at all its ports. */
   readonly failure?: EndpointFailure;
+  /** Present if the ports differ. It then replaces `failure` for clients that use one port. */
+  readonly failedPorts?: readonly (Pick<EndpointPort, "port" | "protocol"> & {
+    readonly failure: EndpointFailure;
+  })[];
   /** The {@link Demotion}s of this endpoint. If absent, those of its cluster apply. */
   readonly demotions?: readonly Demotion[];
   /** Priority and weight of the SRV record. If present, the endpoint has an SRV record even if it is not `listed`. */

@@ -1,3 +1,4 @@
+import type { StoredHealth } from "./health.ts";
 import type { ClusterId } from "./names.ts";
 import type { PathView } from "./path.ts";
 import { PROBLEMS, type ProblemCode } from "./problems.ts";
@@ -179,6 +180,8 @@ export interface MemberView {
   readonly dialProblem?: DialProblem;
   /** Only for other clusters: whether pods of this cluster reach its pods. */
   readonly path?: PathView;
+  /** The conclusions of the health check, as they are to be stored. Absent: the stored ones stay. Null: the check is off. */
+  readonly health?: StoredHealth | null;
   /** Only for this cluster: name of the leader replica. "Sequencer" is another word for the leader. */
   readonly sequencer?: string;
   /** Only for this cluster: the CAs that issue its certificates, as PEM. */

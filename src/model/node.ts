@@ -1,3 +1,16 @@
+import type { HostPort } from "./network/host-port.ts";
+
+/** A pod of this cluster, at one of its TCP ports. */
+export interface OwnPod extends HostPort {
+  readonly node: string;
+}
+
+export interface PodOnNode extends OwnPod {
+  readonly namespace: string;
+  /** A pod of the same service on another node. */
+  readonly sibling: OwnPod | undefined;
+}
+
 /** A node of this cluster that the node check can connect to. */
 export interface CheckedNode {
   readonly name: string;
@@ -10,9 +23,9 @@ export interface CheckedNode {
 
 /**
  * What the node check knows about a node with exported endpoints.
- * - `down`: it responded before, and has stopped or has not responded for long enough since.
+ * - `down`: neither it nor its pods respond, or it has not responded for long enough since.
  * - `inconclusive`: it does not respond, and neither do most other nodes.
- * - `blocked`: it has never responded, or Kubernetes still reports it as ready long after its last response.
+ * - `blocked`: it does not respond, but one of its pods does, nothing shows that it should, or Kubernetes goes on reporting it as ready.
  */
 export const NODE_STATES = ["responding", "down", "inconclusive", "blocked"] as const;
 export type NodeState = (typeof NODE_STATES)[number];

@@ -1,3 +1,4 @@
+import type { Finding } from "./health.ts";
 import type { PeerState } from "./member.ts";
 import type { ServiceName } from "./names.ts";
 import type { ProblemCode } from "./problems.ts";
@@ -15,12 +16,10 @@ export type PathState = "working" | "broken" | "notVerified" | "checking" | "not
 /**
  * What the endpoints of a peer prove, whatever gossip concludes about its daemon.
  * - `responsive`: gossip has no contact with the peer, but its endpoints respond. It keeps its traffic.
- * - `unresponsive`: the endpoints that used to respond no longer do. The peer is demoted.
+ * - `unresponsive`: neither its daemons nor its pods respond, although gossip shows that it runs. The peer is demoted.
+ * - `silent`: the same, while gossip receives nothing either. The peer is demoted unless `onIsolation: Freeze` applies.
  */
-export type PathEvidence = "responsive" | "unresponsive";
-
-/** The conclusion in a ClusterSetMember. `worked`: the path works, or has worked and is broken without {@link PathEvidence}. */
-export type StoredPath = "unknown" | "worked" | "unresponsive";
+export type PathEvidence = "responsive" | "unresponsive" | "silent";
 
 /** The last attempt to connect to one address. */
 export interface PathAttempt {
@@ -34,10 +33,25 @@ export interface PathAttempt {
   readonly atMs: number;
 }
 
+/** A port at which all endpoints of a cluster fail the check, and keep their traffic. */
+export interface UnexplainedPort {
+  readonly service: ServiceName;
+  readonly port: string;
+  /** `silent`: they responded before, and the cause may be a NetworkPolicy. `unused`: nothing has ever listened there. */
+  readonly kind: "silent" | "unused";
+}
+
 export interface PathView {
   readonly state: PathState;
   readonly message: string;
-  readonly evidence?: PathEvidence;
+  readonly evidence?: Exclude<PathEvidence, "silent">;
+  /** The first of the endpoints, ports and nodes that have failed. */
+  readonly findings?: readonly Finding[];
+  readonly unexplained?: readonly UnexplainedPort[];
+  /** The results move no traffic. */
+  readonly isReportOnly?: true;
+  /** The check is blocked on this side, by an egress policy or the daemon's node. */
+  readonly isBlockedHere?: true;
   /** Number of services whose traffic from this cluster goes to the peer, entirely or in part. Absent if it is not checked. */
   readonly servicesInUse?: number;
   readonly tried: readonly PathAttempt[];
@@ -57,12 +71,12 @@ export function notChecked(message: string): PathView {
 
 /** A failure that affects no client is not reported while the peer is silent: `PeerSilent` reports that. */
 export function pathProblemCode(
-  { state, servicesInUse = 0 }: Pick<PathView, "state" | "servicesInUse">,
+  { state, servicesInUse = 0, isBlockedHere }: Pick<PathView, "state" | "servicesInUse" | "isBlockedHere">,
   peerState: PeerState,
 ): ProblemCode | undefined {
   if (state === "broken" && servicesInUse > 0) return "PathBroken";
   if (state === "broken" && peerState === "restarting") return "UnusedPathBroken";
   if (peerState !== "connected" && peerState !== "relayed") return undefined;
   if (state === "broken") return "UnusedPathBroken";
-  return state === "notVerified" ? "PathNotVerified" : undefined;
+  return state === "notVerified" || isBlockedHere ? "PathNotVerified" : undefined;
 }

@@ -183,6 +183,17 @@ export const PROBLEMS = {
   UnusedPathBroken: warning("peers", "Pods no longer reach a cluster that receives no traffic", {
     runbook: "problems/PathNotVerified",
   }),
+  EndpointsUnreachable: warning("peers", "Ready endpoints of another cluster have failed", {
+    runbook: "problems/EndpointsUnreachable",
+  }),
+  EndpointsSilent: warning("services", "Endpoints no longer respond to the health check", {
+    effect: "mayFail",
+    runbook: "problems/EndpointsUnreachable",
+  }),
+  NodeProxyDown: warning("cluster", "kube-proxy no longer listens on some nodes", {
+    effect: "mayFail",
+    runbook: "problems/NodeDown",
+  }),
   NodeDown: warning("cluster", "Nodes with exported endpoints do not respond", {
     runbook: "problems/NodeDown",
   }),
@@ -305,6 +316,7 @@ export const PROBLEMS = {
   NodeLocalElsewhere: info("services", "A node-local service runs only in other clusters"),
   NamespaceMissing: info("services", "Namespace missing"),
   DnsRecordsOmitted: info("dns", "DNS records omitted"),
+  PortUnused: { ...info("services", "Nothing listens at a port"), runbook: "problems/EndpointsUnreachable" },
   NodeCheckBlocked: { ...info("cluster", "Nodes cannot be checked"), runbook: "problems/NodeDown" },
   OptionalKindAbsent: info("cluster", "Optional API not installed"),
 

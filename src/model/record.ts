@@ -76,6 +76,10 @@ export interface ServiceRecord {
   readonly annotations: readonly (readonly [string, string])[];
   /** Absent: only clients in the same network can reach the service. */
   readonly externalAddresses?: ExternalAddresses;
+  /** Some endpoints are VMs, managed databases or pods with `hostNetwork`. They are no evidence about the pod network. */
+  readonly isOutsidePodNetwork?: true;
+  /** The Service has `publishNotReadyAddresses`, so no check may leave out its endpoints. */
+  readonly publishesNotReady?: true;
   /** The term annotation of the ServiceExport. */
   readonly claim?: TermClaim;
   /** The promotion that the exporting cluster follows. If it names another primary, this export is superseded. */

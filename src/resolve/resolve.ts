@@ -21,6 +21,7 @@ import {
   NO_POLICY,
   ONE_TIER,
 } from "./selection/effective-policy.ts";
+import { type FindingOf, failuresOf } from "./selection/endpoint-failures.ts";
 import type { Flaps } from "./selection/flap-damping.ts";
 import { nearnessOf } from "./selection/locality.ts";
 import { isNodeLocal } from "./selection/node-local.ts";
@@ -45,6 +46,10 @@ export interface FailoverInput {
   readonly probeResultOf: (cluster: ClusterId) => ProbeResult | undefined;
   /** Endpoints that do not respond to probes while others of the cluster do: see {@link isUnresponsive}. */
   readonly unresponsiveEndpoints: (cluster: ClusterId) => ReadonlySet<string>;
+  /** What the health check has concluded about single endpoints; undefined if it has found nothing. */
+  readonly findingsIn?: (cluster: ClusterId) => FindingOf | undefined;
+  /** Whether the endpoints are outside the pod network of their cluster, and respond while that cluster does not. */
+  readonly isIndependent?: (cluster: ClusterId) => boolean;
   /** Since when no other cluster is reachable (wall clock, ms). Undefined if another cluster is reachable, or if none exists. */
   readonly allUnreachableSinceMs: number | undefined;
 }
@@ -71,6 +76,11 @@ export interface ResolveInput {
   readonly failover?: FailoverInput;
   /** Whether the endpoints are selected for clients outside the clusters. */
   readonly isOutside?: boolean;
+}
+
+interface EndpointEvidence {
+  readonly unresponsive: ReadonlySet<string>;
+  readonly findingOf: FindingOf | undefined;
 }
 
 const NO_ENDPOINTS: ReadonlySet<string> = new Set();
@@ -158,7 +168,9 @@ function selectFrom(
     const isOwn = state.cluster === self.cluster;
     const unresponsive =
       (isProbed && !isOwn && failover?.unresponsiveEndpoints(state.cluster)) || NO_ENDPOINTS;
-    const imported = importCluster(state, facts, self, ports, unresponsive);
+    // Outside clients take other routes than the health check.
+    const findingOf = isOwn || isOutside ? undefined : failover?.findingsIn?.(state.cluster);
+    const imported = importCluster(state, facts, self, ports, { unresponsive, findingOf });
     return { facts, imported, ...findTierAndWeight(imported, facts, policy) };
   });
   // A time in the future comes from a wrong clock, and must not switch the hold off.
@@ -174,6 +186,8 @@ function selectFrom(
     recoveryDelay: policy.rules.recoveryDelay,
     flapsOf: (cluster: ClusterId) => failover?.flapsOf(cluster, policySinceMs, isOutside) ?? [],
     probeResultOf: (cluster: ClusterId) => (isProbed ? failover?.probeResultOf(cluster) : undefined),
+    isIndependent: (cluster: ClusterId) => !isOutside && failover?.isIndependent?.(cluster) === true,
+    freezes: policy.rules.onIsolation === "freeze",
     ...(isFrozen && { frozenSinceMs: aloneSinceMs }),
   };
   const candidates = ordered.map(({ facts, ...rest }): Candidate => {
@@ -219,9 +233,9 @@ function importCluster(
   facts: ClusterFacts,
   self: ClusterFacts,
   ports: readonly Port[],
-  unresponsive: ReadonlySet<string>,
+  evidence: EndpointEvidence,
 ): ImportedCluster {
-  const { endpoints, refused } = importEndpoints(state, ports, unresponsive);
+  const { endpoints, refused } = importEndpoints(state, ports, evidence);
   const { cluster, record, version, countsFromMs, backingPods } = state;
   return {
     cluster,
@@ -244,7 +258,7 @@ function importCluster(
 function importEndpoints(
   state: ServiceExportState,
   merged: readonly Port[],
-  unresponsive: ReadonlySet<string>,
+  { unresponsive, findingOf }: EndpointEvidence,
 ): { readonly endpoints: readonly ImportedEndpoint[]; readonly refused: RefusedEndpoints | undefined } {
   const mapPorts = portMapper(state.record, merged);
   const lists = new Set<readonly EndpointPort[]>();
@@ -264,8 +278,11 @@ function importEndpoints(
     lists.add(ports);
     const imported = { endpoint, ports, listed: endpoint.ready };
     const hasProbeFailed = isUnresponsive(unresponsive, endpoint.address, ports);
-    const failure = endpoint.isNodeDown ? "nodeDown" : hasProbeFailed ? "probeFailed" : undefined;
-    endpoints.push(endpoint.ready && failure !== undefined ? { ...imported, failure } : imported);
+    const mayFail = endpoint.isNodeDown || hasProbeFailed || findingOf !== undefined;
+    const isChecked = findingOf !== undefined && !state.record.publishesNotReady;
+    const failures =
+      endpoint.ready && mayFail && failuresOf(imported, hasProbeFailed, isChecked ? findingOf : undefined);
+    endpoints.push(failures ? { ...imported, ...failures } : imported);
   }
   // Copy the array to save memory: V8 reserves extra space in an array that grew by `push`.
   return { endpoints: endpoints.slice(), refused };

@@ -29,7 +29,7 @@ export function gatherCounters(started: Started): CounterFacts {
     shifts: pipeline?.shifts ?? new Map(),
     propagation: pipeline?.changes.propagation.durations() ?? [],
     probeRounds: pipeline?.prober.rounds ?? { answered: 0, silent: 0 },
-    pathChecks: pipeline?.pathChecks?.check?.counts ?? {},
+    pathChecks: pipeline?.health?.check?.counts ?? {},
     apiWrites: [...(api?.writes ?? []), ...(replica?.writes ?? [])].map(([key, value]) => {
       const [verb = "", kind = "", code = ""] = key.split(" ");
       return { verb, kind, code, value };

@@ -78,7 +78,10 @@ function gatherExceptImports(started: Started): Omit<StatusFacts, "imports" | "o
     strangers: gatherUnverifiedClusters(started),
     exports: gatherExports(started),
     withdrawnImports: pipeline?.withdrawnImports.inUse(pipeline?.gossip?.view.missedElsewhere) ?? [],
-    ...(pipeline?.nodeCheck && { nodes: pipeline.nodeCheck.states }),
+    ...(pipeline?.nodeCheck && {
+      nodes: pipeline.nodeCheck.states,
+      refusingNodes: pipeline.nodeCheck.refusing,
+    }),
     clusterWarnings: findClusterWarnings(started),
     defaultPolicyWarnings: findDefaultPolicyWarnings(started),
     policies: kubernetes ? countPolicies(kubernetes.informers.policies) : { inEffect: 0, idle: 0 },
@@ -127,6 +130,11 @@ export function explainService(started: Started, service: ServiceName): Explanat
     notGranted: explainMissingGrants(started, service),
     xds: pipeline.xds?.explain(imported) ?? [],
     pathTo: (cluster) => pipeline.pathTo(cluster),
+    coverageOf: (cluster) =>
+      pipeline.health?.check?.coverageOf(service, cluster) ?? {
+        isChecked: false,
+        message: pipeline.pathTo(cluster).message,
+      },
     brokenZones: (started.dns?.forwardingChecks ?? []).flatMap(({ result }) =>
       result.state === "broken" ? [result.zone] : [],
     ),

@@ -1,7 +1,7 @@
 import type { Logger } from "pino";
-import { NODE_TIMEOUT_MS, NodeCheck } from "../../checks/node-check.ts";
-import { connectToNode } from "../../checks/node-connection.ts";
 import type { Config } from "../../config/config.ts";
+import { completeHandshake, type Handshakes } from "../../health/handshake/handshakes.ts";
+import { NodeCheck } from "../../health/own-nodes.ts";
 import type { NodeObject } from "../../kubernetes/objects/types.ts";
 import type { ExportNodes } from "../../kubernetes/service-export/export-nodes.ts";
 import { isEndpointAddress, parseAddress } from "../../model/network/address.ts";
@@ -11,7 +11,7 @@ import { systemClock } from "../../runtime/clock.ts";
 import { listText } from "../../text/printable.ts";
 import type { ClusterContext } from "../context.ts";
 import { isInCluster } from "../in-cluster.ts";
-import { podFamilies } from "./path-checks.ts";
+import { pickControlPods, podFamilies } from "./control-pods.ts";
 
 const MAX_LOGGED = 10;
 
@@ -29,8 +29,9 @@ export function isNodeCheckOn(config: Config, environment: NodeJS.ProcessEnv = p
 
 /** Starts to check the nodes of this cluster's exports. Returns undefined if the check is off. */
 export function openNodeCheck(
-  { config, log, client, kubernetes }: ClusterContext,
+  { config, log, client, kubernetes, replica }: ClusterContext,
   exportNodes: ExportNodes,
+  handshakes: Handshakes | undefined,
 ): NodeCheck | undefined {
   if (!isNodeCheckOn(config)) return undefined;
   const informer = kubernetes.informers.nodes;
@@ -45,7 +46,10 @@ export function openNodeCheck(
     nodes: () => (nodes ??= listCheckedNodes(informer.values(), families)),
     namesInUse: () => exportNodes.names,
     isApiAvailable: () => !client.health.isDown,
-    connect: (address) => connectToNode(address, config.checks.portOnNodes, NODE_TIMEOUT_MS),
+    handshake: handshakes?.attempt ?? completeHandshake,
+    port: config.checks.portOnNodes,
+    podsOn: (node) => (handshakes ? exportNodes.podsOn(node) : []),
+    controlPods: () => (handshakes ? pickControlPods(kubernetes.informers, replica.namespace, families) : []),
     onChanged: (down) => {
       exportNodes.setDown(down);
       logChanges(log, before, down);

@@ -1,15 +1,15 @@
-import type { NodeCheck } from "../../checks/node-check.ts";
 import type { DnsServer } from "../../dns/server.ts";
 import type { Gossip } from "../../gossip/driver.ts";
 import type { GrpcServer } from "../../grpc/server.ts";
+import type { NodeCheck } from "../../health/own-nodes.ts";
+import { probeEndpoint } from "../../health/probes/probe-endpoint.ts";
+import { Prober } from "../../health/probes/prober.ts";
 import { type ClusterChange, watchClusterChanges } from "../../kubernetes/cluster-changes.ts";
 import { readConnections } from "../../kubernetes/clusterset-member/member-connections.ts";
 import type { ControllerManager } from "../../kubernetes/controller-manager.ts";
 import { type MemberView, withoutPast } from "../../model/member.ts";
 import { type ClusterId, namespaceOf, type ServiceName } from "../../model/names.ts";
 import { notChecked, type PathView } from "../../model/path.ts";
-import { probeEndpoint } from "../../probe/probe-endpoint.ts";
-import { Prober } from "../../probe/prober.ts";
 import type { Shift } from "../../resolve/report/traffic-shift.ts";
 import { servicesWithLostEndpoints } from "../../resolve/table/lost-endpoints.ts";
 import type { Table } from "../../resolve/table/table.ts";
@@ -31,6 +31,7 @@ import type { OutsideZone } from "../outside-zone.ts";
 import { type ResolvedChanges, Resolver } from "../resolver.ts";
 import { ClusterIdClaim } from "./cluster-id-claim.ts";
 import { createGrants, withGrants } from "./grants.ts";
+import { type HealthChecks, openHealthChecks } from "./health-checks.ts";
 import { createStore, watchHeap } from "./heap-watch.ts";
 import { ImportReporter } from "./import-reporter.ts";
 import { openNodeCheck } from "./node-checks.ts";
@@ -42,7 +43,6 @@ import {
   replicaAddresses,
 } from "./open-gossip.ts";
 import { openXds } from "./open-xds.ts";
-import { openPathChecks, type PathChecks } from "./path-checks.ts";
 import { guardProbes } from "./probe-guard.ts";
 import { RestoredClusters } from "./restored-clusters.ts";
 import { SyncedClusters } from "./synced-clusters.ts";
@@ -84,7 +84,7 @@ export class Pipeline {
   readonly #restored: RestoredClusters;
   readonly #importReporter: ImportReporter;
   // `start` opens these parts in this order. Events can arrive before it has finished.
-  pathChecks: PathChecks | undefined;
+  health: HealthChecks | undefined;
   /** Stays undefined if xDS is off. */
   xds: XdsServer | undefined;
   gossip: Gossip | undefined;
@@ -105,6 +105,7 @@ export class Pipeline {
       self,
       clock: systemClock,
       random: systemRandom,
+      isPathBroken: (cluster) => (this.health?.check?.evidenceOf(cluster) ?? "responsive") !== "responsive",
       probe: guardProbes(probeEndpoint, options.client, log),
       onChanged: (service) => this.resolver.enqueue([service]),
     });
@@ -150,17 +151,19 @@ export class Pipeline {
     stack.use(this.#resolutionLog);
     stack.use(this.resolver);
     stack.use(this.#importReporter);
-    // The path check starts first. Peers check this pod as soon as it is ready, and the resolver needs the stored results.
-    const pathChecks = await openPathChecks(
+    // The health check starts first. Peers check this pod as soon as it is ready, and the resolver needs the stored results.
+    const health = await openHealthChecks(
       {
         ...this.#options,
         grants: this.grants,
         resolver: this.resolver,
-        onChanged: () => this.#onMembersChanged(),
+        lastHeardMs: (cluster) =>
+          this.gossip?.view.members().find((each) => each.cluster === cluster)?.lastHeardMs,
+        onPeerChanged: () => this.#onMembersChanged(),
       },
       stack,
     );
-    this.pathChecks = pathChecks;
+    this.health = health;
     dns.onServed((service) => this.changes.step(service, "dns"));
     this.#store.onChanged(() => this.#onRecordsChanged());
     this.#store.onBacklog(() => void this.#indexBacklog());
@@ -175,7 +178,7 @@ export class Pipeline {
     );
     // Load the CAs of the ClusterSetMembers first: gossip needs them to verify restored signatures and the first peers.
     await this.#applyMemberConnections();
-    await this.#openGossip(pathChecks, stack);
+    await this.#openGossip(health, stack);
     void this.#applyMemberConnections();
     this.#onMembersChanged();
     await this.resolver.settled(); // The leader must write imports that reflect the current peer states.
@@ -194,7 +197,7 @@ export class Pipeline {
         onExportsComplete: () => this.#onExportsComplete(),
       }),
     );
-    this.nodeCheck = stack.use(openNodeCheck(this.#options, controllers.exports.nodes));
+    this.nodeCheck = stack.use(openNodeCheck(this.#options, controllers.exports.nodes, health.handshakes));
     this.#updateMemberObjects();
   }
 
@@ -212,13 +215,19 @@ export class Pipeline {
     return (this.gossip?.view.members() ?? []).map((member) =>
       withoutPast({
         ...withGrants(member, this.grants),
-        ...(!member.self && { path: this.pathTo(member.cluster) }),
+        ...(!member.self && { path: this.pathTo(member.cluster), ...this.#healthToStore(member.cluster) }),
       }),
     );
   }
 
+  #healthToStore(cluster: ClusterId): Pick<MemberView, "health"> {
+    const check = this.health?.check;
+    const health = check === undefined ? null : check.toStore(cluster);
+    return health === undefined ? {} : { health };
+  }
+
   pathTo(cluster: ClusterId): PathView {
-    return this.pathChecks?.pathTo(cluster) ?? notChecked("The daemon is starting");
+    return this.health?.pathTo(cluster) ?? notChecked("The daemon is starting");
   }
 
   /** Releases the Lease after the last write, so that the next leader does not write at the same time. */
@@ -234,6 +243,7 @@ export class Pipeline {
         this.resolver.enqueue([change.service]);
         break;
       case "importLabels":
+      case "term":
         this.resolver.enqueue([change.service]);
         break;
       case "failover":
@@ -323,7 +333,7 @@ export class Pipeline {
     this.gossip?.handle({
       kind: "ownAddresses",
       addresses,
-      checkAddresses: this.pathChecks?.addresses() ?? [],
+      checkAddresses: this.health?.addresses() ?? [],
     });
   }
 
@@ -339,7 +349,8 @@ export class Pipeline {
     const gossip = this.gossip;
     if (gossip === undefined || this.#isStopping) return; // While the daemon stops, disconnected peers have not failed.
     const members = gossip.view.members();
-    this.pathChecks?.check?.membersChanged(members); // First, because the resolver reads its evidence.
+    this.health?.check?.membersChanged(members); // First, because the resolver reads its evidence.
+    this.prober.membersChanged(members);
     this.resolver.membersChanged(members, gossip.view.isIsolated);
     this.resolver.enqueue(this.grants.takeFreed());
     this.#importReporter.membersChanged(members);
@@ -375,18 +386,19 @@ export class Pipeline {
       grants: this.grants,
       kubernetes,
       prober: this.prober,
+      health: () => this.health?.check,
       ...(outside && { outside: outside.resolverFor(replica.namespace, this.grants) }),
-      pathEvidenceOf: (cluster) => this.pathChecks?.check?.evidenceOf(cluster),
+      pathEvidenceOf: (cluster) => this.health?.check?.evidenceOf(cluster),
       onResolved: (changes, before) => this.#onResolved(changes, before),
     });
   }
 
-  async #openGossip(pathChecks: PathChecks, stack: AsyncDisposableStack): Promise<void> {
+  async #openGossip(health: HealthChecks, stack: AsyncDisposableStack): Promise<void> {
     const parts = {
       store: this.#store,
       restoredMembers: this.#restored.members,
       clusterIdClaim: this.clusterIdClaim,
-      checkAddresses: pathChecks.addresses(),
+      checkAddresses: health.addresses(),
     };
     const gossip = openGossip({ ...this.#options, ...parts }, stack);
     this.gossip = gossip; // Changes of members and policies must reach gossip while the server starts.

@@ -1,8 +1,8 @@
 import type { Logger } from "pino";
+import type { probeEndpoint } from "../../health/probes/probe-endpoint.ts";
 import type { KubeClient } from "../../kubernetes/client/client.ts";
 import { DaemonError } from "../../model/errors.ts";
 import { EMBEDDED_VERSION_SUFFIX } from "../../model/names.ts";
-import type { probeEndpoint } from "../../probe/probe-endpoint.ts";
 import { fields, text } from "../../text/json.ts";
 
 /**

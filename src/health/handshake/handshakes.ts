@@ -24,6 +24,7 @@ interface Pending {
 /** Handshakes that the other side's program never sees: see {@link HalfOpenSockets}. A thread of their own performs them. */
 export class Handshakes implements AsyncDisposable {
   readonly #thread: Worker;
+  readonly #ownPorts: readonly number[];
   readonly #exited: Promise<unknown>;
   readonly #pending = new Map<number, Pending>();
   /** For each address and port, the handshakes that a pause of the whole process may have completed. */
@@ -32,21 +33,25 @@ export class Handshakes implements AsyncDisposable {
   #nextId = 0;
   #isClosed = false;
 
-  private constructor(thread: Worker) {
+  private constructor(thread: Worker, ownPorts: readonly number[]) {
+    this.#ownPorts = ownPorts;
     this.#thread = thread;
     this.#exited = new Promise((resolve) => thread.once("exit", resolve));
     thread.on("message", (results: readonly ThreadResult[]) => this.#finish(results));
   }
 
-  /** @returns undefined if this system completes every handshake, or has no `node:ffi` */
-  static async start(): Promise<Handshakes | undefined> {
+  /**
+   * @param ownPorts ports of daemons and nodes, where a completed handshake does no harm
+   * @returns undefined if this system completes every handshake, or has no `node:ffi`
+   */
+  static async start(ownPorts: readonly number[] = []): Promise<Handshakes | undefined> {
     const thread = new Worker(new URL(`./worker${MODULE_EXTENSION}`, import.meta.url), {
       name: "handshakes",
       execArgv: ["--disable-warning=ExperimentalWarning"],
       resourceLimits: { maxYoungGenerationSizeMb: 2 },
     });
     const [isSupported] = await once(thread, "message");
-    return isSupported === true ? new Handshakes(thread) : undefined;
+    return isSupported === true ? new Handshakes(thread, ownPorts) : undefined;
   }
 
   /** The address must be an IP address. */
@@ -80,7 +85,7 @@ export class Handshakes implements AsyncDisposable {
     for (const [id, result, isLate] of results) {
       const { address, resolve } = this.#pending.get(id)!;
       this.#pending.delete(id);
-      if (isLate) {
+      if (isLate && !this.#ownPorts.includes(address.port)) {
         const key = formatHostPort(address);
         this.#lateCloses.set(key, (this.#lateCloses.get(key) ?? 0) + 1);
       }

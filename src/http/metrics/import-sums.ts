@@ -4,7 +4,7 @@ import type { ServiceName } from "../../model/names.ts";
 import { defaultRoutes } from "../../resolve/outputs/default-routes.ts";
 import { availabilityOf, isElsewhere } from "../../resolve/report/availability.ts";
 import { sharesOf } from "../../resolve/report/failover-text.ts";
-import { isOnDownNode } from "../../resolve/selection/port-groups.ts";
+import { hasFailure } from "../../resolve/selection/endpoint-failures.ts";
 import { samplesOf } from "../../resolve/table/compact-endpoints.ts";
 import type { Shard, Table } from "../../resolve/table/table.ts";
 import { importProblems } from "../status/problems.ts";
@@ -61,10 +61,10 @@ export function sumFacts(facts: readonly ImportFacts[]): ImportSums {
   return { problems, states, traffic, leftOut };
 }
 
-/** Without a policy, the routes are not stored, and only a node that is down can make them leave out endpoints. */
+/** Without a policy, the routes are not stored, and they leave out only endpoints with a failure. */
 function routesWithLeftOut(imported: ImportedService): readonly TrafficRoute[] {
   if (imported.failover !== undefined) return imported.failover.routes;
-  return imported.clusters.flatMap(samplesOf).some(isOnDownNode) ? defaultRoutes(imported) : [];
+  return imported.clusters.flatMap(samplesOf).some(hasFailure) ? defaultRoutes(imported) : [];
 }
 
 function noSums(): ImportSums {

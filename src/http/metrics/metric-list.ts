@@ -301,7 +301,7 @@ export const COUNTERS: readonly MetricSpec[] = [
   },
   {
     name: "causeway_path_checks_total",
-    help: "Connections of the path check, to a daemon or to an endpoint of a service.",
+    help: "Handshakes of the health check, to a daemon or to an endpoint of a service.",
     labels: ["target", "result"],
     read: (_facts, { pathChecks }) =>
       Object.entries(pathChecks).flatMap(([target, results]) =>

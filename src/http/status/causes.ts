@@ -40,7 +40,11 @@ const RULES: readonly Rule[] = [
     consequences: [...PATHS, ...LOST_SERVICES],
     scope: "sameSubject",
   },
-  { causes: [...PATHS, "NodeDown"], consequences: LOST_SERVICES, scope: "sameSubject" },
+  {
+    causes: [...PATHS, "NodeDown", "EndpointsUnreachable"],
+    consequences: [...LOST_SERVICES, "FailedEndpointsInUse"],
+    scope: "sameSubject",
+  },
   { causes: ["Revoked", "NamespaceNotGranted"], consequences: ["ImportWithdrawn"], scope: "sameSubject" },
   {
     causes: [...LOST_SERVICES, "ImportWithdrawn"],

@@ -76,6 +76,7 @@ const ADVICE: Partial<Record<string, string>> = {
     "find out whether that cluster and its daemon are running, and whether the network reaches them",
   PathBroken: CHECK_PATH,
   UnusedPathBroken: CHECK_PATH,
+  EndpointsUnreachable: "check these pods, their targetPort, and the routes to their nodes",
   PodRangesOverlap: "give the clusters different pod ranges, or different networks",
   AddressNotGranted: CHECK_GRANTS,
   NamespaceNotGranted: CHECK_GRANTS,

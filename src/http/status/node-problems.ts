@@ -21,11 +21,19 @@ const REPORTS = [
     code: "NodeCheckBlocked",
     text: "cannot be reached by this daemon, so only Kubernetes detects a failure there. Allow connections to the port in checks.portOnNodes",
   },
+  {
+    state: "refusing",
+    code: "NodeProxyDown",
+    text: "stopped accepting connections at the health port of kube-proxy. If kube-proxy is down, the clients there keep outdated endpoints",
+  },
 ] as const;
 
-export function nodeProblems(nodes: NodesByState | undefined): readonly Problem[] {
+export function nodeProblems(
+  nodes: NodesByState | undefined,
+  refusing: readonly string[] = [],
+): readonly Problem[] {
   return REPORTS.flatMap(({ state, code, text }) => {
-    const names = nodes?.[state].toSorted() ?? [];
+    const names = (state === "refusing" ? refusing : nodes?.[state])?.toSorted() ?? [];
     if (names.length === 0) return [];
     const message = `${names.length === 1 ? "Node" : "Nodes"} ${listText(names, MAX_NAMED)} ${text}`;
     return { severity: PROBLEMS[code].severity, code, object: "nodes", message };

@@ -1,23 +1,73 @@
+import type { Finding } from "../../model/health.ts";
 import type { MemberView } from "../../model/member.ts";
-import { type PathView, pathProblemCode } from "../../model/path.ts";
+import type { ClusterId } from "../../model/names.ts";
+import { type PathView, pathProblemCode, type UnexplainedPort } from "../../model/path.ts";
 import { kindOf, type ProblemCode } from "../../model/problems.ts";
 import { CLI_COMMAND } from "../../runtime/command-names.ts";
+import { listText } from "../../text/printable.ts";
 import type { Problem } from "./problems.ts";
 
+const MAX_NAMED = 5;
+const VERIFY = `\`${CLI_COMMAND} verify\` tests with ordinary pods`;
+
+/** What the health check reports about a peer. A service whose clients fail has a critical problem of its own. */
 export function pathProblems({ cluster, verdict, path }: MemberView): readonly Problem[] {
-  const code = path && pathProblemCode(path, verdict);
-  if (path === undefined || code === undefined) return [];
-  const message = `${path.message}. ${adviceFor(code, path)}`;
-  return [{ severity: kindOf(code).severity, code, object: cluster, message }];
+  if (path === undefined) return [];
+  const code = pathProblemCode(path, verdict);
+  const failed = (path.findings ?? []).filter(({ isRecovering }) => !isRecovering);
+  return [
+    ...(code === undefined ? [] : [problem(code, cluster, pathText(code, path))]),
+    ...(failed.length === 0 || path.state === "broken"
+      ? []
+      : [problem("EndpointsUnreachable", cluster, findingsText(cluster, failed, path))]),
+    ...(path.unexplained ?? []).map((each) => unexplainedProblem(cluster, each)),
+  ];
 }
 
-function adviceFor(code: ProblemCode, { servicesInUse: count = 0, evidence }: PathView): string {
+function problem(code: ProblemCode, object: string, message: string): Problem {
+  return { severity: kindOf(code).severity, code, object, message };
+}
+
+function pathText(code: ProblemCode, { message, servicesInUse: count = 0, evidence }: PathView): string {
   if (code === "PathNotVerified")
-    return `The cause may be a NetworkPolicy that affects only the daemon: \`${CLI_COMMAND} verify\` tests with ordinary pods`;
-  const traffic = `It receives the traffic of ${count} ${count === 1 ? "service" : "services"}`;
-  const effect =
-    evidence === "unresponsive"
-      ? `${traffic}, and is only a last resort until its endpoints respond`
-      : traffic;
-  return `${effect}. Check routes, firewalls and security groups between the pods`;
+    return `${message}. The cause may be a NetworkPolicy that affects only the daemon: ${VERIFY}`;
+  const [summary, ...tried] = message.split(". Tried: ");
+  return [
+    `${summary}, which receives the traffic of ${count} ${count === 1 ? "service" : "services"}`,
+    ...(evidence === "unresponsive" ? ["It is only a last resort until its endpoints respond"] : []),
+    "Check routes, firewalls and security groups between the pods",
+    ...tried.map((results) => `Tried: ${results}`),
+  ].join(". ");
+}
+
+function findingsText(cluster: ClusterId, findings: readonly Finding[], { isReportOnly }: PathView): string {
+  const effect = isReportOnly
+    ? "keep their traffic, because the check only reports"
+    : "get traffic only if no others can take over";
+  return `Ready endpoints of ${cluster} have failed, and ${effect}: ${listText(findings.map(findingText), MAX_NAMED)}`;
+}
+
+function findingText({ cause, node, service, port, address }: Finding): string {
+  if (node !== undefined) return `no pod on node ${node} responds`;
+  const what =
+    address === undefined ? `every endpoint of ${service}${portText(port)}` : `${address} of ${service}`;
+  return `${what} ${cause === "refuses" ? "refuses connections" : "does not respond"}`;
+}
+
+function portText(port: string | undefined): string {
+  return port ? ` at port ${port}` : "";
+}
+
+function unexplainedProblem(cluster: ClusterId, { service, port, kind }: UnexplainedPort): Problem {
+  return kind === "unused"
+    ? problem(
+        "PortUnused",
+        service,
+        `The endpoints in ${cluster} refuse connections${portText(port)}, and no cluster has accepted one. If clients use this port, check targetPort`,
+      )
+    : problem(
+        "EndpointsSilent",
+        service,
+        `The endpoints in ${cluster} no longer respond to this daemon${portText(port)}, and keep their traffic. The cause may be a NetworkPolicy that admits the clients: ${VERIFY}`,
+      );
 }

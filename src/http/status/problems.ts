@@ -11,6 +11,7 @@ import { endpointsCondition } from "../../resolve/report/endpoints-condition.ts"
 import { findFailedInUse, usesOnlyFailedEndpoints } from "../../resolve/report/failed-in-use.ts";
 import { shareWarning } from "../../resolve/report/share-warning.ts";
 import { hasFailed } from "../../resolve/selection/cluster-eligibility.ts";
+import { hasFailure } from "../../resolve/selection/endpoint-failures.ts";
 import { samplesOf } from "../../resolve/table/compact-endpoints.ts";
 import { listText } from "../../text/printable.ts";
 import { dnsProblems, forwardingProblems } from "./dns-problems.ts";
@@ -63,7 +64,7 @@ export function findProblems(
     ...findOwnProblems(facts),
     ...facts.members.filter(({ self }) => !self).flatMap((member) => memberProblems(member, facts)),
     ...facts.members.flatMap(pathProblems),
-    ...nodeProblems(facts.nodes),
+    ...nodeProblems(facts.nodes, facts.refusingNodes),
     ...facts.seeds.flatMap((seed) => seedProblems(seed, facts.members)),
     ...(facts.clusterWarnings ?? []).map(({ reason, object, message }) => problemOf(reason, object, message)),
     ...facts.defaultPolicyWarnings.map(({ reason, message }) =>
@@ -293,7 +294,7 @@ function listCausingClusters({ clusters }: ImportFacts["imported"]): readonly st
   const causing = clusters.filter((exporter) => {
     const { eligibility, refused } = exporter;
     if (refused !== undefined || (eligibility !== undefined && hasFailed(eligibility))) return true;
-    return samplesOf(exporter).some(({ failure }) => failure !== undefined);
+    return samplesOf(exporter).some(hasFailure);
   });
   return causing.map(({ cluster }) => cluster);
 }

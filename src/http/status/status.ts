@@ -46,6 +46,8 @@ export interface StatusFacts {
   readonly podRanges?: readonly string[];
   /** Results of the node check. Absent if it is off. */
   readonly nodes?: NodesByState;
+  /** Nodes whose health port accepted connections, and now refuses them. */
+  readonly refusingNodes?: readonly string[];
   readonly policies: PolicyFacts;
   /** Settings of the default failover policy that have no effect. */
   readonly defaultPolicyWarnings: readonly PolicyWarning[];

@@ -21,8 +21,8 @@ import type { ClusterSetMemberObject, Condition } from "../objects/types.ts";
 import type { WritableObject } from "../reconcile/object-writer.ts";
 import { acceptedCondition, JOINED, memberConditions, notJoinedCondition } from "./member-conditions.ts";
 import { readPolicy } from "./member-policy.ts";
-import { pathConditions } from "./path-condition.ts";
 import { headJson, readHead } from "./stored-head.ts";
+import { healthJson, pathConditions } from "./stored-health.ts";
 
 /** Limits of the CRD's schema. Longer values are truncated, because the API server would reject the whole status. */
 const MAX_TEXT = 4096;
@@ -50,6 +50,7 @@ export function memberStatus(
       ...(hasSession ? [] : SESSION_FIELDS),
       ...(isRevocationOver(observed, object) || isRefusalOver(observed, view) ? ["lastRefusal"] : []),
       ...(view.leavingSinceMs === undefined ? ["leavingSince"] : []),
+      ...(view.health === null ? ["health"] : []),
     ]),
     ...verdictFields(view, observed, nowMs),
     ...conditionFields(view, observed, nowMs, object),
@@ -75,6 +76,7 @@ export function memberStatus(
         at: timestamp(lastRefusal.atMs),
       },
       trustBundle: view.trustBundle,
+      health: view.health ? healthJson(view.health) : undefined,
       sequencer: view.sequencer?.slice(0, MAX_NAME),
       leavingSince: view.leavingSinceMs === undefined ? undefined : timestamp(roundUp(view.leavingSinceMs)),
       certificateNotAfter:
@@ -111,6 +113,7 @@ export const URGENT_FIELDS = [
   "network",
   "sequencer",
   "trustBundle",
+  "health",
   "terms",
 ] as const;
 

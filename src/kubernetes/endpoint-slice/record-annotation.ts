@@ -158,6 +158,8 @@ function readFields(values: JsonObject, service: ServiceName): ServiceRecord | s
     labels: sortedEntries(values.labels),
     annotations: sortedEntries(values.annotations),
     ...(externalAddresses === undefined ? {} : { externalAddresses }),
+    ...(values.isOutsidePodNetwork === true && { isOutsidePodNetwork: true }),
+    ...(values.publishesNotReady === true && { publishesNotReady: true }),
   };
 }
 

@@ -127,6 +127,13 @@ export class LeaderElector implements AsyncDisposable {
     return this.#options.clock.now() < this.#expiry.untilMs;
   }
 
+  /** Whether another process holds the Lease, and has renewed it within half of its duration. */
+  get hasLiveLeader(): boolean {
+    const { lease, atMs, durationMs } = this.#observed;
+    const holder = holderOf(lease);
+    return holder !== "" && holder !== this.#identity && this.#options.clock.now() - atMs < durationMs / 2;
+  }
+
   get status(): LeaderStatus {
     return this.#status;
   }

@@ -1,19 +1,30 @@
-import type { ServiceName } from "../../model/names.ts";
+import { namespaceOf, type ServiceName } from "../../model/names.ts";
+import { isEndpointAddress } from "../../model/network/address.ts";
+import type { OwnPod, PodOnNode } from "../../model/node.ts";
 import type { Endpoint, ExternalAddresses, ServiceExportState } from "../../model/record.ts";
 import type { Informers } from "../informer/informers.ts";
+import { isOfSelectedPods } from "../informer/slice-owner.ts";
+import type { EndpointSliceObject } from "../objects/types.ts";
+
+const MAX_PODS_PER_NODE = 3;
 
 /** Knows the nodes to which each export sends traffic, and marks what is on nodes that the node check has found to be down. */
 export class ExportNodes {
-  readonly #informers: Pick<Informers, "nodes" | "services">;
+  readonly #informers: Pick<Informers, "nodes" | "services" | "sliceIndex">;
   readonly #enqueue: (service: ServiceName) => void;
   /** The exports without marks. */
   readonly #states = new Map<ServiceName, ServiceExportState>();
   #down: ReadonlySet<string> = new Set();
   #names: ReadonlySet<string> = new Set();
   #areNamesOutdated = false;
+  /** Undefined after a change, until the next use. */
+  #pods: ReadonlyMap<string, readonly PodOnNode[]> | undefined;
 
   /** @param enqueue called for an export whose marks have to change */
-  constructor(informers: Pick<Informers, "nodes" | "services">, enqueue: (service: ServiceName) => void) {
+  constructor(
+    informers: Pick<Informers, "nodes" | "services" | "sliceIndex">,
+    enqueue: (service: ServiceName) => void,
+  ) {
     this.#informers = informers;
     this.#enqueue = enqueue;
   }
@@ -34,6 +45,12 @@ export class ExportNodes {
     return this.#names;
   }
 
+  /** A few exported pods on a node, of different namespaces. */
+  podsOn(node: string): readonly PodOnNode[] {
+    this.#pods ??= indexPods(this.#states.values());
+    return this.#pods.get(node) ?? [];
+  }
+
   setDown(down: ReadonlySet<string>): void {
     const changed = down.symmetricDifference(this.#down);
     this.#down = down;
@@ -44,12 +61,16 @@ export class ExportNodes {
   }
 
   /** Records the nodes of an export. @returns the export to publish */
-  mark(state: ServiceExportState): ServiceExportState {
+  mark(exported: ServiceExportState): ServiceExportState {
+    const state = this.#isOutsidePodNetwork(exported)
+      ? { ...exported, record: { ...exported.record, isOutsidePodNetwork: true as const } }
+      : exported;
     const { record, endpoints } = state;
+    this.#pods = undefined;
     // With `publishNotReadyAddresses`, the owner wants the endpoints of dead nodes, too: Kubernetes never withdraws them.
     if (this.#informers.services.get(record.service)?.target?.publishNotReadyAddresses) {
       this.forget(record.service);
-      return state;
+      return { ...state, record: { ...record, publishesNotReady: true } };
     }
     this.#states.set(record.service, state);
     this.#areNamesOutdated = true;
@@ -66,6 +87,20 @@ export class ExportNodes {
 
   forget(service: ServiceName): void {
     if (this.#states.delete(service)) this.#areNamesOutdated = true;
+    this.#pods = undefined;
+  }
+
+  /** Whether endpoints that name a node are not in its pod network. Importers recognise those without a node themselves. */
+  #isOutsidePodNetwork({ record, endpoints }: ServiceExportState): boolean {
+    const { nodes, sliceIndex } = this.#informers;
+    const isOwnWritten = (slice: EndpointSliceObject) =>
+      !isOfSelectedPods(slice) && slice.endpoints.some(({ node }) => node !== undefined);
+    return (
+      sliceIndex.ofService(record.service).some(isOwnWritten) ||
+      endpoints.some(
+        ({ node, address }) => node !== undefined && nodes.get(node)?.addresses.includes(address),
+      )
+    );
   }
 
   /** Leaves out the addresses of nodes that are down, but never all addresses of an IP family. */
@@ -81,6 +116,26 @@ export class ExportNodes {
     );
     return { ...nodePorts, addresses };
   }
+}
+
+function indexPods(states: Iterable<ServiceExportState>): ReadonlyMap<string, readonly PodOnNode[]> {
+  const byNode = new Map<string, PodOnNode[]>();
+  for (const { record, endpoints } of states) {
+    if (record.isOutsidePodNetwork) continue;
+    const namespace = namespaceOf(record.service);
+    const pods = endpoints.flatMap((endpoint): OwnPod[] => {
+      const { address: host, node, ready, ports } = endpoint;
+      const port = ports.find(({ protocol }) => protocol === "TCP")?.port;
+      return ready && node && port && isEndpointAddress(endpoint) ? [{ host, port, node }] : [];
+    });
+    const second = pods.find(({ node }) => node !== pods[0]!.node);
+    for (const pod of pods) {
+      const known = byNode.getOrInsert(pod.node, []);
+      if (known.length < MAX_PODS_PER_NODE && known.every((each) => each.namespace !== namespace))
+        known.push({ ...pod, namespace, sibling: pod.node === pods[0]!.node ? second : pods[0] });
+    }
+  }
+  return byNode;
 }
 
 function nodePortsOf({ record: { externalAddresses } }: ServiceExportState): ExternalAddresses | undefined {

@@ -143,9 +143,8 @@ class RoleAssigner {
     const chosenCount = this.#countChosen(this.#plan.clusters);
     const clusters = tier.clusters.map((each): TierCluster => {
       const { cluster, weight, share, because } = each;
-      const { total, ready, leftOut, onDownNodes } = each.pool!;
+      const { total, ready, leftOut, failures, failedInUse } = each.pool!;
       const chosen = this.#countChosen([each]);
-      const failedInUse = ready.filter(({ failure }) => failure !== undefined).length;
       return {
         cluster,
         because: this.#tooSmall.has(each) ? "shareTooSmall" : because,
@@ -156,7 +155,7 @@ class RoleAssigner {
         ...(share > 0 && { meantRatio: share }),
         reachedRatio: chosenCount === 0 ? 0 : chosen / chosenCount,
         leftOut: leftOut.length,
-        ...(onDownNodes > 0 && { onDownNodes }),
+        ...((leftOut.length > 0 || failedInUse > 0) && { failures }),
         ...(failedInUse > 0 && { failedInUse }),
         reserve: roles.get(each)!.unchosenRole === "reserve" ? ready.length - chosen : 0,
       };

@@ -13,10 +13,10 @@ import type {
 import type { IpFamily, ServiceType } from "../../model/record.ts";
 import { isEligible } from "../selection/cluster-eligibility.ts";
 import type { EffectivePolicy } from "../selection/effective-policy.ts";
+import { hasFailure } from "../selection/endpoint-failures.ts";
 import { routeWithinNode } from "../selection/node-local.ts";
 import type { Candidate } from "../selection/plan.ts";
 import { type PlanContext, planTraffic } from "../selection/plan-traffic.ts";
-import { isOnDownNode } from "../selection/port-groups.ts";
 import { assignRoles, type RoleAssignment, type SampleContext } from "./endpoint-roles.ts";
 import { selectHeadless } from "./select-headless.ts";
 
@@ -44,7 +44,7 @@ export function selectEndpoints(candidates: readonly Candidate[], context: Selec
   const isPlain = source.kind === "members" && candidates.every(isPlainCandidate);
   const endpoints = candidates.map(({ imported }) => imported.endpoints);
   const isServing = candidates.every(({ eligibility }) => eligibility.kind === "serving");
-  if (isPlain && isServing && !endpoints.some((each) => each.some(isOnDownNode)))
+  if (isPlain && isServing && !endpoints.some((each) => each.some(hasFailure)))
     return { clusters: candidates.map(({ imported }) => imported) };
   // Without a policy, every ready endpoint is used (KEP-1645). DNS has no reserve for a headless service.
   const sampling = { ...context, dropsSmallShares: source.kind !== "members" && type === "ClusterSetIP" };

@@ -1,5 +1,6 @@
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
 import { type Endpoint, isDraining } from "../../model/record.ts";
+import { hasFailure } from "../selection/endpoint-failures.ts";
 import { isNodeLocal, NODE_LOCAL } from "../selection/node-local.ts";
 import { samplesOf } from "../table/compact-endpoints.ts";
 import { eligibilityText, emptyText, readyText, sourceText } from "./failover-text.ts";
@@ -29,7 +30,7 @@ export function isUndisturbed(imported: ImportedService): boolean {
   if (clusters.some(({ eligibility }) => eligibility !== undefined)) return false;
   const samples = clusters.flatMap(samplesOf);
   const areAllReady = samples.every(
-    (each) => each.endpoint.ready && each.failure === undefined && each.ports.length === ports.length,
+    (each) => each.endpoint.ready && !hasFailure(each) && each.ports.length === ports.length,
   );
   return areAllReady && samples.some(({ endpoint }) => hasFamily(imported, endpoint));
 }

@@ -1,5 +1,11 @@
 import type { TrafficRoute } from "../../model/failover.ts";
-import type { ImportedCluster, ImportedEndpoint, ImportedService } from "../../model/imported-service.ts";
+import type { Coverage } from "../../model/health.ts";
+import type {
+  EndpointFailure,
+  ImportedCluster,
+  ImportedEndpoint,
+  ImportedService,
+} from "../../model/imported-service.ts";
 import { type ClusterId, namespaceOf } from "../../model/names.ts";
 import type { OutsideName } from "../../model/outside.ts";
 import { PATH_TEXTS, type PathView } from "../../model/path.ts";
@@ -11,6 +17,7 @@ import { hasZoneNames } from "../outputs/select-headless.ts";
 import { isEligible } from "../selection/cluster-eligibility.ts";
 import { ONE_TIER } from "../selection/effective-policy.ts";
 import { isNodeLocal, NODE_LOCAL, OWN_NODE } from "../selection/node-local.ts";
+import { MAX_LEFT_OUT_RATIO } from "../selection/port-groups.ts";
 import { orderText } from "../selection/tier-order.ts";
 import { unpacked } from "../table/compact-endpoints.ts";
 import { type AttachmentReport, attachmentLine } from "./attachment-report.ts";
@@ -20,6 +27,7 @@ import {
   activeText,
   causeText,
   eligibilityText,
+  FAILURE_TEXTS,
   partOf,
   percent,
   reasonText,
@@ -49,6 +57,8 @@ interface ExplainedCluster {
   readonly through?: string;
   /** Whether pods of this cluster reach its pods. Absent for this cluster. */
   readonly path?: Pick<PathView, "state" | "message">;
+  /** Whether a failure of its endpoints would be noticed here. Absent for this cluster. */
+  readonly checked?: Coverage;
   readonly record: { readonly epoch: string; readonly seq: string } | undefined;
   readonly endpoints: readonly ExplainedEndpoint[];
   /** Number of endpoints that cannot be used here, with an example. */
@@ -108,6 +118,7 @@ export function explain(
     brokenZones = [],
     xds = [],
     pathTo,
+    coverageOf,
   }: {
     readonly attached?: readonly AttachmentReport[];
     /** Errors of the Kubernetes API for this service. */
@@ -117,6 +128,7 @@ export function explain(
     readonly brokenZones?: readonly string[];
     readonly xds?: readonly ExplainedTarget[];
     readonly pathTo?: (cluster: ClusterId) => PathView;
+    readonly coverageOf?: (cluster: ClusterId) => Coverage;
   } = {},
 ): Explanation {
   const { service, type, ips, conflicts, problem, namespaceExists } = imported;
@@ -141,7 +153,7 @@ export function explain(
       shares: explainShares(imported, route),
     })),
     ...(xds.length > 0 && { xds }),
-    clusters: explainClusters(imported, pathTo),
+    clusters: explainClusters(imported, pathTo, coverageOf),
     ...(imported.outside && { outside: imported.outside }),
     notGranted,
     conflicts: conflicts.map(({ message }) => message),
@@ -196,6 +208,7 @@ function ruleText(imported: ImportedService): string {
 function explainClusters(
   packed: ImportedService,
   pathTo?: (cluster: ClusterId) => PathView,
+  coverageOf?: (cluster: ClusterId) => Coverage,
 ): readonly ExplainedCluster[] {
   const imported = unpacked(packed);
   const plans = planSlices(imported, { region: "", nodeZones: [], existing: new Set() });
@@ -215,6 +228,7 @@ function explainClusters(
       ...(weight !== undefined && { weight }),
       ...(backingPods !== undefined && { through: throughText(record.externalAddresses, backingPods) }),
       ...(path && { path: { state: path.state, message: path.message } }),
+      ...(coverageOf && !cluster.own && { checked: coverageOf(cluster.cluster) }),
       record: version && { epoch: String(version.epoch), seq: String(version.seq) },
       endpoints: endpoints.map((each, at) => ({
         address: each.endpoint.address,
@@ -245,7 +259,7 @@ function tierText({ own, policyTier }: ImportedCluster, imported: ImportedServic
 function explainEndpoint(
   imported: ImportedService,
   cluster: ImportedCluster,
-  { endpoint, listed, ports, failure }: ImportedEndpoint,
+  { endpoint, listed, ports, failure, failedPorts }: ImportedEndpoint,
   planned: readonly PlannedEndpoint[],
 ): Pick<ExplainedEndpoint, "decision" | "because"> {
   const { type, failover } = imported;
@@ -274,10 +288,20 @@ function explainEndpoint(
       ? { decision: "chosen", because: `no other endpoint can take over, although ${because}` }
       : demoted(because);
   }
+  if (failure !== undefined && failure !== "probeFailed" && !(isChosen && failure === "silent")) {
+    const because = `it ${FAILURE_TEXTS[failure][0]}`;
+    return isChosen
+      ? { decision: "chosen", because: `no other endpoint can take over, although ${because}` }
+      : demoted(because);
+  }
+  if (isChosen && failedPorts !== undefined) {
+    const texts = failedPorts.map((each) => `at port ${each.port} it ${FAILURE_TEXTS[each.failure][0]}`);
+    return { decision: "chosen", because: `${name} reports it as ready, but ${texts.join(", and ")}` };
+  }
   if (isChosen)
     return {
       decision: "chosen",
-      because: whyChosen(imported, cluster, eligibilityNote, failure !== undefined),
+      because: whyChosen(imported, cluster, eligibilityNote, failure),
     };
   if (eligibilityNote !== undefined) return demoted(eligibilityNote);
   if (failure !== undefined)
@@ -301,16 +325,16 @@ function whyChosen(
   imported: ImportedService,
   { cluster, eligibility }: ImportedCluster,
   eligibilityNote: string | undefined,
-  isUnresponsive: boolean,
+  failure: EndpointFailure | undefined,
 ): string {
   if (eligibilityNote !== undefined) {
     if (eligibility === undefined || isEligible(eligibility)) return eligibilityNote;
     const others = isNodeLocal(imported) ? "no other cluster can take over" : "too few others are ready";
     return `${others}, although ${eligibilityNote}`;
   }
-  if (!isUnresponsive) return `${cluster} reports it as ready`;
-  const maxPercent = percent(imported.failover?.rules.probe?.maxLeftOutRatio ?? 0);
-  return `it does not respond to probes, but at most ${maxPercent} % of the ready endpoints of ${cluster} are left out for that`;
+  if (failure === undefined) return `${cluster} reports it as ready`;
+  const maxPercent = percent(imported.failover?.rules.probe?.maxLeftOutRatio ?? MAX_LEFT_OUT_RATIO);
+  return `it ${FAILURE_TEXTS[failure][0]}, but at most ${maxPercent} % of the ready endpoints of ${cluster} are left out for that`;
 }
 
 function whyIdle(imported: ImportedService, { policyTier, cluster, weight }: ImportedCluster): string {
@@ -391,6 +415,7 @@ function clusterLines({
   refused,
   through,
   path,
+  checked,
 }: ExplainedCluster): readonly string[] {
   const { listed, alike } = joinEndpoints(endpoints);
   const weightText = weight === undefined ? "" : `, weight ${weight}`;
@@ -400,6 +425,9 @@ function clusterLines({
     ...(path === undefined
       ? []
       : [`  path: ${PATH_TEXTS[path.state]}${path.state === "working" ? "" : `. ${path.message}`}`]),
+    ...(checked === undefined || (!checked.isChecked && checked.message === path?.message)
+      ? []
+      : [`  endpoints: ${checked.isChecked ? "checked" : "not checked"}. ${checked.message}`]),
     ...(through === undefined ? [] : [`  reached through the ${through}`]),
     ...listed.map(({ address, ports, zone, decision, because }) => {
       const port = ports === undefined ? "" : ` port ${ports.join(", ")}`;

@@ -1,5 +1,10 @@
 import type { FailoverSource, TierCluster, TierState, TrafficRoute } from "../../model/failover.ts";
-import type { Eligibility, ImportedCluster, ImportedService } from "../../model/imported-service.ts";
+import type {
+  Eligibility,
+  EndpointFailure,
+  ImportedCluster,
+  ImportedService,
+} from "../../model/imported-service.ts";
 import { byText, type ClusterId } from "../../model/names.ts";
 import { timeText } from "../../runtime/format-time.ts";
 import { listText } from "../../text/printable.ts";
@@ -172,6 +177,10 @@ export function reasonText(
       return `${subject} ${stateOf(imported, part)}`;
     case "nodesDown":
       return `all ready endpoints of ${name} are on nodes that do not respond`;
+    case "endpointsFailed":
+      return `all ready endpoints of ${name} ${failuresText(part, false)}`;
+    case "endpointsHeld":
+      return `the endpoints of ${name} respond again, and wait for the end of the hold`;
     case "noneReady":
       return `${name} has ${countText(part)}`;
     case "noEndpoints":
@@ -190,7 +199,7 @@ function stateOf(imported: ImportedService, part: TierCluster): string {
 
 function countText(part: TierCluster): string {
   const { ready, leftOut, total } = part;
-  return `${readyText(ready + leftOut, total)}${leftOut === 0 ? "" : `, of which ${leftOut} ${doNotRespond(part)}`}`;
+  return `${readyText(ready + leftOut, total)}${leftOut === 0 ? "" : `, of which ${leftOut} ${failuresText(part, leftOut === 1)}`}`;
 }
 
 /** Finds a cluster in the first of the routes that has it. */
@@ -204,10 +213,19 @@ export function readyText(ready: number, total: number): string {
   return `${ready} of ${total} endpoints ready`;
 }
 
-function doNotRespond({ leftOut, onDownNodes = 0 }: TierCluster): string {
-  if (onDownNodes === leftOut)
-    return leftOut === 1 ? "is on a node that does not respond" : "are on nodes that do not respond";
-  return `${leftOut === 1 ? "does" : "do"} not respond${onDownNodes === 0 ? " to probes" : ""}`;
+/** What one endpoint does, and what several do. */
+export const FAILURE_TEXTS: Readonly<Record<EndpointFailure, readonly [string, string]>> = {
+  nodeDown: ["is on a node that does not respond", "are on nodes that do not respond"],
+  probeFailed: ["does not respond to probes", "do not respond to probes"],
+  noRoute: ["cannot be reached from this cluster", "cannot be reached from this cluster"],
+  refuses: ["refuses connections", "refuse connections"],
+  silent: ["does not respond to this cluster", "do not respond to this cluster"],
+  recovering: ["has failed recently, and waits for the hold", "have failed recently, and wait for the hold"],
+};
+
+function failuresText({ failures = {} }: TierCluster, isOne: boolean): string {
+  const found = Object.entries(FAILURE_TEXTS).filter(([failure]) => failure in failures);
+  return found.map(([, texts]) => texts[isOne ? 0 : 1]).join(" or ");
 }
 
 /** For example `1 of 2 ready endpoints of west is not used, because it does not respond to probes`. */
@@ -218,7 +236,7 @@ export function leftOutText({ tiers }: Pick<TrafficRoute, "tiers">): string {
     .map((part) => {
       const { cluster, ready, leftOut } = part;
       const because = leftOut === 1 ? "is not used, because it" : "are not used, because they";
-      return `${leftOut} of ${ready + leftOut} ready endpoints of ${cluster} ${because} ${doNotRespond(part)}`;
+      return `${leftOut} of ${ready + leftOut} ready endpoints of ${cluster} ${because} ${failuresText(part, leftOut === 1)}`;
     })
     .join("; ");
 }

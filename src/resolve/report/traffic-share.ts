@@ -5,6 +5,7 @@ import { type IpFamily, isDraining } from "../../model/record.ts";
 import { defaultRoutes, hasDefaultRoutes } from "../outputs/default-routes.ts";
 import { type PlannedEndpoint, planSlices, type SlicePlan } from "../outputs/plan-slices.ts";
 import { isNodeLocal } from "../selection/node-local.ts";
+import { hasFailedEndpoints } from "../selection/plan.ts";
 
 /** Title of {@link ActiveTier} while only terminating endpoints serve. */
 export const TERMINATING = "terminating endpoints";
@@ -63,16 +64,19 @@ function findTargets(plans: readonly SlicePlan[], family: IpFamily, name: string
 
 /** Returns the routes that the traffic of a service really takes. Also works for a service without a failover policy. */
 export function effectiveRoutes(imported: ImportedService): readonly TrafficRoute[] {
-  return listRoutes(imported).map((route) =>
-    usesOnlyDownNodes(route)
-      ? { ...route, active: { kind: "lastResort", title: "nodes do not respond" } }
-      : route,
-  );
+  return listRoutes(imported).map((route) => {
+    const title = failedTitle(route);
+    return title === undefined ? route : { ...route, active: { kind: "lastResort", title } };
+  });
 }
 
-function usesOnlyDownNodes({ active, tiers }: TrafficRoute): boolean {
+/** @returns undefined unless all endpoints with traffic in a tier have failed */
+function failedTitle({ active, tiers }: TrafficRoute): string | undefined {
   const used = tiers.flatMap(({ clusters }) => clusters).filter(({ chosen }) => chosen > 0);
-  return active.kind === "tier" && used.length > 0 && used.every(({ because }) => because === "nodesDown");
+  if (active.kind !== "tier" || used.length === 0 || !used.every(hasFailedEndpoints)) return undefined;
+  return used.every(({ because }) => because === "nodesDown")
+    ? "nodes do not respond"
+    : "endpoints have failed";
 }
 
 function listRoutes(imported: ImportedService): readonly TrafficRoute[] {

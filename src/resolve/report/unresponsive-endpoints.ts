@@ -1,6 +1,7 @@
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
 import type { ClusterId } from "../../model/names.ts";
 import type { EndpointPort } from "../../model/record.ts";
+import { hasFailure } from "../selection/endpoint-failures.ts";
 import { addressesOf } from "../table/compact-endpoints.ts";
 
 /** Ready endpoints of one cluster that stopped responding, or respond again. */
@@ -43,5 +44,5 @@ export function findResponsivenessChanges(
 }
 
 function listUnresponsive(cluster: ImportedCluster | undefined): ReadonlySet<string> {
-  return new Set(cluster && addressesOf(cluster, ({ failure }) => failure !== undefined));
+  return new Set(cluster && addressesOf(cluster, hasFailure));
 }

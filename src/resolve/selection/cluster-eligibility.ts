@@ -19,6 +19,10 @@ interface EligibilityRules {
   readonly flapsOf: (cluster: ClusterId) => readonly Flaps[];
   /** Result of probing the cluster's endpoints; undefined if they are not probed. */
   readonly probeResultOf: (cluster: ClusterId) => ProbeResult | undefined;
+  /** Whether its endpoints are outside its pod network, and respond. Evidence about the cluster then does not apply to them. */
+  readonly isIndependent?: (cluster: ClusterId) => boolean;
+  /** Whether the policy has `onIsolation: Freeze`. */
+  readonly freezes?: boolean;
   /** When this cluster lost its last reachable peer. Present only with `onIsolation: Freeze`, which leaves traffic unchanged. */
   readonly frozenSinceMs?: number;
 }
@@ -33,14 +37,17 @@ export function eligibilityOf(facts: ClusterFacts, rules: EligibilityRules): Eli
 }
 
 function checkReachability(facts: ClusterFacts, rules: EligibilityRules): Eligibility {
-  const { cluster, sinceMs, pathEvidence } = facts;
+  const { cluster, sinceMs } = facts;
   const isSelf = cluster === rules.self;
+  const pathEvidence = !isSelf && rules.isIndependent?.(cluster) ? "responsive" : facts.pathEvidence;
+  // If gossip is silent too, it is about to decide whether this cluster is isolated.
+  const isPathBroken = pathEvidence === "unresponsive" || (pathEvidence === "silent" && !rules.freezes);
   const probed = isSelf ? undefined : rules.probeResultOf(cluster);
   if (isSelf || isReachable(effectivePeerState(facts)))
     return {
-      kind: probed === "unresponsive" || pathEvidence === "unresponsive" ? "unresponsive" : "serving",
+      kind: probed === "unresponsive" || isPathBroken ? "unresponsive" : "serving",
     };
-  // Probes concern this service, and the path check only some endpoints of the cluster.
+  // Probes concern this service, and the path check the whole cluster.
   if ((probed ?? pathEvidence) === "responsive") return { kind: "responsive", sinceMs };
   const { frozenSinceMs = Number.POSITIVE_INFINITY } = rules;
   const wasInUse = pathEvidence !== "unresponsive";

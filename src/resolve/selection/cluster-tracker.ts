@@ -145,7 +145,8 @@ export class ClusterTracker {
   /** Leaves out evidence that only agrees with the peer state, so that it causes no services to be resolved again. */
   #pathEvidenceOf(cluster: ClusterId, state: PeerState): PathEvidence | undefined {
     const evidence = this.#options.pathEvidenceOf?.(cluster);
-    if (isReachable(state)) return evidence === "unresponsive" ? evidence : undefined;
+    if (isReachable(state)) return evidence === "responsive" ? undefined : evidence;
+    if (evidence === "silent") return undefined;
     const before = this.#facts.get(cluster);
     const wasKnown =
       before === undefined ? this.#hadPathBrokenFirst(cluster) : evidence === before.pathEvidence;
@@ -171,7 +172,7 @@ export class ClusterTracker {
   }
 
   #countFlap(key: string, { verdict, pathEvidence }: ClusterFacts, nowMs: number): void {
-    if (pathEvidence === "unresponsive" || (verdict === "unreachable" && pathEvidence === undefined))
+    if (pathEvidence === undefined ? verdict === "unreachable" : pathEvidence !== "responsive")
       this.#flaps.recordFailure(key, nowMs);
     else if (pathEvidence === "responsive" || isReachable(verdict)) this.#flaps.recordRecovery(key, nowMs);
   }

@@ -151,8 +151,11 @@ function calculateLoads(
   return { loads, minReady };
 }
 
+/** What only this cluster's health check has left out still counts: one lost route must not send its clients alone to a standby. */
 function countUsable({ members }: Group): number {
-  return sum(members.filter(isServing), ({ pods }) => pods.ready);
+  return sum(members.filter(isServing), ({ pods, pool, imported }) =>
+    pods.ready > 0 && imported.backingPods === undefined ? pods.ready + pool.leftOutHere : pods.ready,
+  );
 }
 
 /** Where traffic goes. `shares` has the clusters with traffic. */
@@ -235,7 +238,10 @@ function reasonOf(
   const ready = pool === undefined ? 0 : pool.ready.length + pool.leftOut.length;
   if (policyTier === undefined) return "noTier";
   if (hasFailed(eligibility)) return "clusterFailed";
-  if (ready > 0 && pool?.onDownNodes === ready) return "nodesDown";
+  const { nodeDown = 0, noRoute = 0, refuses = 0, recovering = 0 } = pool?.failures ?? {};
+  if (ready > 0 && nodeDown === ready) return "nodesDown";
+  if (ready > 0 && nodeDown + noRoute + refuses === ready) return "endpointsFailed";
+  if (recovering > 0 && pool?.ready.length === 0) return "endpointsHeld";
   if (!isEligible(eligibility)) return "notEligible";
   if (weight === 0) return "weightless";
   if (ready === 0) return pool === undefined || pool.total === 0 ? "noEndpoints" : "noneReady";
@@ -259,7 +265,7 @@ function isExpected({ eligibility, weight }: Candidate): boolean {
   return ELIGIBILITIES[eligibility.kind].isExpected && weight > 0;
 }
 
-/** Whether the cluster is a better choice than endpoints whose nodes are down: it may be used, and is not known to have failed. */
+/** Whether the cluster is a better choice than failed endpoints: it may be used, and is not known to have failed. */
 function mayTakeOver({ eligibility, policyTier }: Candidate): boolean {
   return policyTier !== undefined && !hasFailed(eligibility);
 }

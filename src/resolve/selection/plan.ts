@@ -97,5 +97,5 @@ export function countReady({ pool }: ClusterPlan): number {
 
 /** Whether all ready endpoints of the cluster are known to have failed. */
 export function hasFailedEndpoints({ because }: Pick<ClusterPlan, "because">): boolean {
-  return because === "clusterFailed" || because === "nodesDown";
+  return because === "clusterFailed" || because === "nodesDown" || because === "endpointsFailed";
 }

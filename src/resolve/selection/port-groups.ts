@@ -1,14 +1,20 @@
-import type { ImportedEndpoint } from "../../model/imported-service.ts";
+import type { FailureCounts } from "../../model/failover.ts";
+import type { EndpointFailure, ImportedEndpoint } from "../../model/imported-service.ts";
 import type { EndpointPort, IpFamily } from "../../model/record.ts";
+import { failureAt, hasFailure } from "./endpoint-failures.ts";
 
 /** The endpoints of one cluster in a port group. */
 export interface EndpointPool {
   /** Ready endpoints except those in `leftOut`. */
   readonly ready: readonly ImportedEndpoint[];
-  /** Ready endpoints that are not used because they do not respond to probes, or their nodes are down. */
+  /** Ready endpoints that are not used because they have failed, or wait for their hold. */
   readonly leftOut: readonly ImportedEndpoint[];
-  /** Number of ready endpoints whose nodes are down. They are in `leftOut`, unless no other endpoint can take their traffic. */
-  readonly onDownNodes: number;
+  /** Number of ready endpoints with each failure, whether they are used or left out. */
+  readonly failures: FailureCounts;
+  /** Number of endpoints in `ready` that have failed. */
+  readonly failedInUse: number;
+  /** Number of endpoints that only the health check of this cluster has left out. */
+  readonly leftOutHere: number;
   /** Number of endpoints, without terminating ones. Otherwise a rollout would count both a pod and its replacement. */
   readonly total: number;
 }
@@ -35,18 +41,22 @@ interface Bucket {
 }
 
 const FAMILIES: readonly IpFamily[] = ["IPv4", "IPv6"];
+const NONE: readonly ImportedEndpoint[] = [];
+const NO_FAILURES: FailureCounts = {};
+/** The default of `probe.maxLeftOutPercent`, which also applies without a probe. */
+export const MAX_LEFT_OUT_RATIO = 0.5;
 const NO_PORTS: readonly EndpointPort[] = [];
 
 /**
  * @param clusters endpoints of each cluster
  * @param ignoresPorts whether each IP family has one group. An endpoint of one family can then replace those of the other.
- * @param maxLeftOutRatio maximum ratio of a cluster's ready endpoints that are left out because they do not respond to probes
- * @param mayTakeOver for each cluster, whether it may take over from a cluster whose ready endpoints are all on down nodes
+ * @param maxLeftOutRatio maximum ratio of a cluster's ready endpoints that are left out because they are silent or fail probes
+ * @param mayTakeOver for each cluster, whether it may take over from a cluster whose ready endpoints have all failed
  */
 export function listPortGroups(
   clusters: readonly (readonly ImportedEndpoint[])[],
   ignoresPorts: boolean,
-  maxLeftOutRatio = 0,
+  maxLeftOutRatio = MAX_LEFT_OUT_RATIO,
   mayTakeOver: readonly boolean[] = [],
 ): readonly PortGroup[] {
   const families = FAMILIES.map((family) => ({
@@ -58,13 +68,17 @@ export function listPortGroups(
     const groups = ignoresPorts ? [{ ports: [], buckets }] : groupByBuckets(buckets);
     return groups.map((group): PortGroup => {
       const byCluster = Map.groupBy(group.buckets, ({ cluster }) => cluster);
+      const [port] = group.ports;
       const others = ignoresPorts ? families.flatMap((each) => each.buckets) : group.buckets;
-      const hasSubstitute = others.some(
-        ({ cluster, ready }) => mayTakeOver[cluster] && ready.some(({ failure }) => failure === undefined),
-      );
+      let substitute: Substitute | undefined;
+      const findSubstitute = () =>
+        (substitute ??= substituteAmong(
+          others.flatMap(({ cluster, ready }) => (mayTakeOver[cluster] ? ready : [])),
+          port,
+        ));
       const pools = clusters.map((_, at) => {
         const own = byCluster.get(at);
-        return own && createPool(own, maxLeftOutRatio, hasSubstitute);
+        return own && createPool(own, port, maxLeftOutRatio, findSubstitute);
       });
       return { family, ports: group.ports, pools };
     });
@@ -101,46 +115,70 @@ interface BucketGroup {
   readonly buckets: readonly Bucket[];
 }
 
-/** Groups the ports that are in the same buckets. */
+/** Groups the ports that are in the same buckets. If single ports of an endpoint have failed, each port is a group of its own. */
 function groupByBuckets(buckets: readonly Bucket[]): readonly BucketGroup[] {
   const byPort = new Map<string, Bucket[]>();
   for (const bucket of buckets) {
     for (const { name } of bucket.ports) byPort.getOrInsert(name, []).push(bucket);
   }
   const groups = new Map<string, BucketGroup>();
+  const areApart =
+    byPort.size > 1 && buckets.some(({ ready }) => ready.some(({ failedPorts }) => failedPorts));
   for (const [port, having] of byPort) {
-    const key = having.map(({ id }) => id).join();
+    const key = areApart ? port : having.map(({ id }) => id).join();
     groups.getOrInsert(key, { ports: [], buckets: having }).ports.push(port);
   }
   return [...groups.values()];
 }
 
+/** The best state of an endpoint in the clusters that may take over. */
+type Substitute = "working" | "recovering" | "none";
+
+function substituteAmong(endpoints: readonly ImportedEndpoint[], port: string | undefined): Substitute {
+  if (endpoints.some((each) => failureAt(each, port) === undefined)) return "working";
+  return endpoints.some((each) => failureAt(each, port) === "recovering") ? "recovering" : "none";
+}
+
 /**
- * Leaves out failed endpoints:
- * - Those on nodes that are down, if any other endpoint can take their traffic.
- * - Those that do not respond to probes. The probes may fail because of a fault in this cluster, so at most `maxLeftOutRatio` of
- *   the remaining endpoints are left out, and never all.
- * @param hasSubstitute whether a cluster that may take over has an endpoint that responds
+ * Leaves out endpoints:
+ * - Those that have failed, if any other endpoint can take their traffic.
+ * - Those that wait for their hold, if one that works can.
+ * - Those that are silent or fail probes. They may only be overloaded, so at most `maxLeftOutRatio` of the remaining endpoints are
+ *   left out, and never all.
  * @see envoyproxy/envoy api/envoy/config/cluster/v3/outlier_detection.proto, max_ejection_percent
  */
 function createPool(
   buckets: readonly Bucket[],
+  port: string | undefined,
   maxLeftOutRatio: number,
-  hasSubstitute: boolean,
+  findSubstitute: () => Substitute,
 ): EndpointPool {
   const ready = buckets.length === 1 ? buckets[0]!.ready : buckets.flatMap((bucket) => bucket.ready);
   const total = buckets.reduce((sum, bucket) => sum + bucket.total, 0);
-  const down = ready.filter(isOnDownNode);
-  const isDownUsed = down.length === ready.length && !hasSubstitute;
-  const maxCount = Math.min(
-    Math.ceil((ready.length - down.length) * maxLeftOutRatio),
-    ready.length - down.length - 1,
-  );
-  const failing = maxCount <= 0 ? [] : ready.filter(({ failure }) => failure === "probeFailed");
-  const leftOut = isDownUsed ? [] : [...down, ...failing.slice(0, maxCount)];
-  if (leftOut.length === 0) return { ready, leftOut, total, onDownNodes: down.length };
+  if (!ready.some(hasFailure))
+    return { ready, leftOut: NONE, total, failures: NO_FAILURES, failedInUse: 0, leftOutHere: 0 };
+  const byFailure = Map.groupBy(ready, (each) => failureAt(each, port));
+  const having = (...failures: readonly EndpointFailure[]) =>
+    failures.flatMap((each) => byFailure.get(each) ?? []);
+  const [failed, held] = [having("nodeDown", "noRoute", "refuses"), having("recovering")];
+  const isFailedUsed = failed.length === ready.length && findSubstitute() === "none";
+  const isHeldUsed = !byFailure.has(undefined) && findSubstitute() !== "working";
+  const uncapped = [...(isFailedUsed ? [] : failed), ...(isHeldUsed ? [] : held)];
+  const rest = ready.length - uncapped.length;
+  const maxCount = Math.max(0, Math.min(Math.ceil(rest * maxLeftOutRatio), rest - 1));
+  const leftOut = [...uncapped, ...having("probeFailed", "silent").slice(0, maxCount)];
   const excluded = new Set(leftOut);
-  return { ready: ready.filter((each) => !excluded.has(each)), leftOut, total, onDownNodes: down.length };
+  const isInUse = (each: ImportedEndpoint) => !excluded.has(each);
+  return {
+    ready: ready.filter(isInUse),
+    leftOut,
+    total,
+    failures: Object.fromEntries(
+      Array.from(byFailure).flatMap(([key, { length }]) => (key ? [[key, length]] : [])),
+    ),
+    failedInUse: [...failed, ...having("probeFailed", "silent")].filter(isInUse).length,
+    leftOutHere: having("noRoute", "refuses", "silent", "recovering").filter((each) => !isInUse(each)).length,
+  };
 }
 
 /** Whether an endpoint is ready, but its cluster reports that its node is down. */

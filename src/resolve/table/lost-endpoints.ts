@@ -34,8 +34,8 @@ function hasClusterLosses(before: ImportedCluster, after: ImportedCluster | unde
   return haveSameEndpoints(before, after) !== true && isSomeLost(before, after, isUsable);
 }
 
-function isUsable({ endpoint, failure }: ImportedEndpoint): boolean {
-  return endpoint.ready && failure === undefined;
+function isUsable({ endpoint, failure, failedPorts }: ImportedEndpoint): boolean {
+  return endpoint.ready && (failure ?? failedPorts) === undefined;
 }
 
 function demotionKey({ role, family, port }: Demotion): string {

@@ -1700,6 +1700,20 @@ export declare type ServicePayload = Message<"causeway.gossip.v1.ServicePayload"
    * @generated from field: causeway.gossip.v1.Promotion followed = 13;
    */
   followed?: Promotion | undefined;
+
+  /**
+   * Some endpoints are not in the pod network of the origin: VMs, managed databases, or pods in the network of their node.
+   *
+   * @generated from field: bool outside_pod_network = 14;
+   */
+  outsidePodNetwork: boolean;
+
+  /**
+   * spec.publishNotReadyAddresses.
+   *
+   * @generated from field: bool publishes_not_ready = 15;
+   */
+  publishesNotReady: boolean;
 };
 
 /**

@@ -53,6 +53,8 @@ export function encodeService(record: ServiceRecord): Uint8Array {
       ipFamilies: record.ipFamilies.map((family) =>
         family === "IPv4" ? WireIpFamily.IPV4 : WireIpFamily.IPV6,
       ),
+      outsidePodNetwork: record.isOutsidePodNetwork === true,
+      publishesNotReady: record.publishesNotReady === true,
       labels: pairsToWire(record.labels),
       annotations: pairsToWire(record.annotations),
       ...(record.externalAddresses !== undefined && {
@@ -112,6 +114,8 @@ function fromWire(
   return Object.assign(record, {
     ...(wire.affinityTimeoutSeconds !== 0 && { sessionAffinityTimeoutSeconds: wire.affinityTimeoutSeconds }),
     ...(wire.trafficDistribution !== "" && { trafficDistribution: wire.trafficDistribution }),
+    ...(wire.outsidePodNetwork && { isOutsidePodNetwork: true as const }),
+    ...(wire.publishesNotReady && { publishesNotReady: true as const }),
     ...(wire.entrances !== undefined && {
       externalAddresses: externalAddressesFromWire(invalid, wire.entrances),
     }),

@@ -42,7 +42,7 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: "a security group of the other cluster rejects new connections",
-    cause: /^PathBroken east: .*connection refused/,
+    cause: /^PathBroken east: .*rejected by a firewall/,
     apply: ({ server, client, undo }) =>
       addRule(server.facts.nodes, `FORWARD -s ${client.facts.podCidrs[0]} -p tcp --syn -j REJECT`, undo),
   },
@@ -52,9 +52,16 @@ export const FAULTS: readonly Fault[] = [
     apply: (scene) => loseRoute(scene, scene.server.facts.podCidrs[0]!),
   },
   {
-    name: "the route to the pods of one node is lost",
-    cause: /^PathBroken east: .*no longer reach some pods/,
-    apply: (scene) => loseRoute(scene, scene.server.facts.podCidrs[0]!.replace("0.0/16", "2.0/24")),
+    name: "the targetPort is wrong",
+    cause: /^NoReachableEndpoint shop\/orders: .*refuse connections/,
+    async apply({ server, undo }) {
+      const path = resourcePath("services", "shop", "orders");
+      const ports: readonly object[] = JSON.parse(
+        await server.kubectl.ok("-n shop get service orders -o jsonpath={.spec.ports}"),
+      );
+      const wrong = ports.map((port) => ({ ...port, targetPort: 81 }));
+      await patch(server, path, { spec: { ports: wrong } }, { spec: { ports } }, undo);
+    },
   },
   {
     name: "the other cluster is cut off",

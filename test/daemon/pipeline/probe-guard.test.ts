@@ -6,8 +6,8 @@ import { test } from "node:test";
 import { createAuthority } from "../../../src/certificates/authority.ts";
 import { guardProbes } from "../../../src/daemon/pipeline/probe-guard.ts";
 import { startApiServer } from "../../../src/embedded-kubernetes/api/server.ts";
+import type { Probe } from "../../../src/health/probes/probe-endpoint.ts";
 import { connectKubernetes, type KubeClient } from "../../../src/kubernetes/client/client.ts";
-import type { Probe } from "../../../src/probe/probe-endpoint.ts";
 import { systemClock } from "../../../src/runtime/clock.ts";
 import { silentLog } from "../../support/silent-log.ts";
 

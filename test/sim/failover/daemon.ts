@@ -1,9 +1,8 @@
-import { PathCheck } from "../../../src/checks/path-check.ts";
-import type { PathClient } from "../../../src/checks/path-protocol.ts";
 import { Resolver } from "../../../src/daemon/resolver.ts";
+import { HealthCheck, type HealthCheckOptions } from "../../../src/health/health-check.ts";
 import type { KubeClient } from "../../../src/kubernetes/client/client.ts";
 import { type ClusterChange, watchClusterChanges } from "../../../src/kubernetes/cluster-changes.ts";
-import { readStoredPath } from "../../../src/kubernetes/clusterset-member/path-condition.ts";
+import { readStoredHealth } from "../../../src/kubernetes/clusterset-member/stored-health.ts";
 import type { ClusterWarning } from "../../../src/kubernetes/informer/other-controllers.ts";
 import { Kubernetes } from "../../../src/kubernetes/kubernetes.ts";
 import type { FailoverPolicy } from "../../../src/model/failover.ts";
@@ -55,11 +54,8 @@ export interface FailoverDaemonOptions {
   readonly userPolicies: UserPolicies;
   /** Whether the daemon writes ServiceEntries. */
   readonly hasIstio?: boolean;
-  /** If present, the daemon runs the path check. */
-  readonly paths?: {
-    readonly client: Pick<PathClient, "checkDaemon" | "connect">;
-    readonly movesTraffic: boolean;
-  };
+  /** If present, the daemon runs the health check on this network. */
+  readonly network?: Pick<HealthCheckOptions, "handshake" | "prove" | "whyForbidden">;
 }
 
 /**
@@ -74,7 +70,7 @@ export class FailoverDaemon implements AsyncDisposable {
   readonly #synced = new Set<ClusterId>();
   readonly #probeResults = new Map<ClusterId, ProbeResults>();
   #resolver: Resolver | undefined;
-  #pathCheck: PathCheck | undefined;
+  #health: HealthCheck | undefined;
   #isIsolated = false;
   #members: readonly MemberView[] = [];
   /** Number of changes of the table. */
@@ -103,7 +99,7 @@ export class FailoverDaemon implements AsyncDisposable {
     await this.#kubernetes.synced();
     for (const states of this.#kubernetes.takeRestoredRecords().states.values())
       for (const state of states) this.#store(state);
-    this.#pathCheck = this.#newPathCheck();
+    this.#health = this.#newHealthCheck();
     this.#resolver = this.#newResolver();
     this.#resolver.enqueueAll();
     await this.#resolver.settled();
@@ -146,18 +142,19 @@ export class FailoverDaemon implements AsyncDisposable {
   setMembers(members: readonly MemberView[], isolated: boolean): void {
     this.#members = members;
     this.#isIsolated = isolated;
-    this.#pathCheck?.membersChanged(members);
+    this.#health?.membersChanged(members);
     this.#resolver?.membersChanged(members, isolated);
     this.#kubernetes.controllers?.membersChanged(
       members.map((member) => {
         const path = member.self ? undefined : this.pathTo(member.cluster);
-        return path === undefined ? member : { ...member, path };
+        const health = this.#health?.toStore(member.cluster);
+        return path === undefined ? member : { ...member, path, ...(health && { health }) };
       }),
     );
   }
 
   pathTo(cluster: ClusterId): PathView | undefined {
-    return this.#pathCheck?.viewOf(cluster);
+    return this.#health?.viewOf(cluster);
   }
 
   /** Whether the test has set evidence of the path check, which the next daemon will not have. */
@@ -202,23 +199,28 @@ export class FailoverDaemon implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#pathCheck?.[Symbol.dispose]();
+    this.#health?.[Symbol.dispose]();
     this.#resolver?.[Symbol.dispose]();
     await this.#kubernetes.controllers?.[Symbol.asyncDispose]();
     await this.#kubernetes[Symbol.asyncDispose]();
   }
 
-  #newPathCheck(): PathCheck | undefined {
-    const { paths, clock, place } = this.#options;
-    if (paths === undefined) return undefined;
-    return new PathCheck({
-      ...paths,
+  #newHealthCheck(): HealthCheck | undefined {
+    const { network, clock, place } = this.#options;
+    if (network === undefined) return undefined;
+    return new HealthCheck({
+      ...network,
       clock,
       network: place.network,
       families: ["IPv4"],
+      movesTraffic: true,
       table: () => this.table ?? Table.empty,
-      storedPathTo: (cluster) => readStoredPath(this.#kubernetes.informers.members.get(cluster)),
-      onChanged: () => this.setMembers(this.#members, this.#isIsolated),
+      controlPods: () => [{ host: "10.1.9.9", port: 9153 }],
+      lastHeardMs: () => clock.wall(),
+      storedOf: (cluster) => readStoredHealth(this.#kubernetes.informers.members.get(cluster)),
+      isFollowing: () => false,
+      onPeerChanged: () => this.setMembers(this.#members, this.#isIsolated),
+      onServicesChanged: (services) => this.#resolver?.enqueue(services),
     });
   }
 
@@ -246,8 +248,8 @@ export class FailoverDaemon implements AsyncDisposable {
           (this.#probeResults.get(cluster) ?? NOT_PROBED).unresponsive,
       },
       outside: { resolve: (input, exported) => resolveOutside(input, exported, OUTSIDE_RULES) },
-      pathEvidenceOf: (cluster) =>
-        this.#pathCheck?.evidenceOf(cluster) ?? this.#probeResults.get(cluster)?.path,
+      health: () => this.#health,
+      pathEvidenceOf: (cluster) => this.#health?.evidenceOf(cluster) ?? this.#probeResults.get(cluster)?.path,
       onResolved: (changes, before) => {
         this.batches += 1;
         const withLostEndpoints = [...changes].filter(([service, after]) => {

@@ -1,40 +1,49 @@
 import assert from "node:assert/strict";
-import { type Outcome, TIMEOUT_MS } from "../../../src/checks/path-protocol.ts";
-import { importProblems } from "../../../src/http/status/problems.ts";
+import type { Result } from "../../../src/health/handshake/result.ts";
 import { DEFAULT_RULES, type FailoverPolicy } from "../../../src/model/failover.ts";
 import type { PeerState } from "../../../src/model/member.ts";
-import type { HostPort } from "../../../src/model/network/host-port.ts";
-import { pathProblemCode } from "../../../src/model/path.ts";
-import { kindOf } from "../../../src/model/problems.ts";
+import { namespaceOf, type ServiceName } from "../../../src/model/names.ts";
+import type { Endpoint } from "../../../src/model/record.ts";
 import type { Random } from "../../../src/runtime/random.ts";
+import { CHECK_PORT, Network } from "../../health/network.ts";
+import { NODES, nodeOf, PATH_SERVICES, PathNetwork, type Trouble } from "../../health/path-network.ts";
 import { memberView } from "../../kubernetes/world.ts";
 import { CART, EAST, HTTP, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 import { between, pick, seededRandom } from "../world/random.ts";
 import { FailoverCluster } from "./cluster.ts";
 import { FailoverDaemon } from "./daemon.ts";
+import { judge } from "./judge/judge.ts";
+import type { FaultKind, Truth } from "./judge/truth.ts";
+import { JudgeError } from "./judge-scene.ts";
+import { OutputReader } from "./outputs.ts";
 
 const STEP_MS = 500;
-/** The limits that clients see, less one second for kube-proxy. */
-const BROKEN_PATH_MS = 9_000;
-const STOPPED_PODS_MS = 5_000;
-/** Enough for the check to notice a repair, and for the hold after two failures. */
-const RETURN_MS = 25_000;
-const RESTART_MS = 60_000;
+/** The times of the manual, less half a second for kube-proxy. */
+const NODE_OR_PATH_MS = 5_500;
+const ENDPOINT_MS = 9_500;
+/** A daemon that has just returned may not have published its address yet, so its silence alone counts only after 20 s. */
+const SETTLED_MS = 25_000;
+/** Enough for the longest hold, and for the next attempt at endpoints that a NetworkPolicy had blocked. */
+const RETURN_MS = 80_000;
 const PLACE = { region: "eu", zone: "eu-a", network: "near" };
-const CHECK_PORT = 7301;
-/** It prefers west, and has the usual hold. */
+/** It prefers west. */
 const POLICY: FailoverPolicy = {
   namespace: "shop",
   name: "cart",
   createdAtMs: 0,
   target: { kind: "import", service: CART },
-  rules: { ...DEFAULT_RULES, mode: "activePassive", tiers: [{ kind: "clusters", clusters: [WEST] }] },
+  rules: {
+    ...DEFAULT_RULES,
+    mode: "activePassive",
+    tiers: [{ kind: "clusters", clusters: [WEST] }],
+    recoveryDelay: { initialMs: 5_000, maxMs: 20_000 },
+  },
 };
 
 /**
- * Simulates outages of cluster west, and of the path to it. The real path check, resolver and controllers of east run on a model
- * of the network. The rules are checked on the endpoints that a model of kube-proxy uses.
+ * Applies one or two failures or harmless changes at a time to cluster west. The real health check, resolver and controllers of
+ * east run on a model of the network. The rules are checked on what clients really reach, by the times of the manual.
  */
 export class PathWorld implements AsyncDisposable {
   /** Description of each step, for error messages. */
@@ -42,60 +51,63 @@ export class PathWorld implements AsyncDisposable {
   readonly #random: Random;
   readonly #clock = new VirtualClock();
   readonly #cluster = new FailoverCluster(this.#clock, [{ ...HTTP, targetPort: 8080 }]);
-  readonly #movesTraffic: boolean;
-  /** Whether a NetworkPolicy of the service refuses the daemon, and admits the clients. */
-  readonly #isDaemonRefused: boolean;
-  readonly #hasOwnPods: boolean;
+  readonly #outputs = new OutputReader(EAST, this.#cluster.api);
+  readonly #west: PathNetwork;
+  readonly #network: Network;
   readonly #hasPolicy: boolean;
-  readonly #rttMs: number;
-  /** The addresses in west that respond. */
-  readonly #running = new Set<string>();
-  /** The addresses that west has published last. */
-  #published: Record<"daemons" | "pods", readonly string[]> = { daemons: [], pods: [] };
-  #addressCount = 0;
-  #west: { readonly verdict: PeerState; readonly sinceMs: number } = { verdict: "connected", sinceMs: 0 };
-  #isPathBroken = false;
-  /** Whether failed connections are refused. Otherwise they time out. */
-  #isRefusing = false;
+  /** The NetworkPolicies that are older than the daemon. */
+  readonly #oldPolicies: readonly Trouble[];
+  #peer: { readonly verdict: PeerState; readonly sinceMs: number } = { verdict: "connected", sinceMs: 0 };
+  /** Whether the check may by now take working pods for failed ones: see {@link PathWorld.#isAmbiguous}. */
+  #mayAvoidWorking = false;
   #daemon: FailoverDaemon | undefined;
 
   constructor(seed: string) {
     const random = seededRandom(seed);
     this.#random = random;
-    this.#movesTraffic = random() < 0.9;
-    this.#isDaemonRefused = random() < 0.15;
-    this.#hasOwnPods = random() < 0.8;
+    this.#west = new PathNetwork(random);
+    this.#network = new Network(this.#clock, random);
+    this.#network.faults.add((address) => this.#west.seenByDaemon(address));
+    this.#network.rttMs = pick(random, [0, 0, 40, 200]);
     this.#hasPolicy = random() < 0.4;
-    this.#rttMs = pick(random, [0, 0, 40, 300]);
+    this.#oldPolicies = PATH_SERVICES.flatMap((service) => (random() < 0.2 ? this.#policyFor(service) : []));
   }
 
   async begin(): Promise<void> {
-    const settings = { movesTraffic: this.#movesTraffic, isDaemonRefused: this.#isDaemonRefused };
-    this.steps.push(
-      JSON.stringify({ ...settings, hasOwnPods: this.#hasOwnPods, hasPolicy: this.#hasPolicy }),
-    );
-    this.#cluster.serve(CART, false);
-    this.#cluster.setPods(CART, this.#hasOwnPods ? [makeEndpoint("10.1.0.1")] : []);
-    this.#replace("daemons");
-    this.#replace("pods");
+    for (const [at, service] of PATH_SERVICES.entries()) {
+      if (at > 0) this.#cluster.api.put("namespaces", { metadata: { name: namespaceOf(service) } });
+      this.#cluster.serve(service, false);
+      this.#cluster.setPods(service, this.#random() < 0.8 ? [makeEndpoint(`10.1.0.${at + 1}`)] : []);
+    }
+    this.#west.troubles = this.#oldPolicies;
+    this.steps.push(...this.#oldPolicies.map(({ title }) => title), `policy: ${this.#hasPolicy}`);
     await this.#restartOwnDaemon();
-    await this.#clock.advance(6_000);
+    await this.#run(SETTLED_MS);
   }
 
-  /** Applies an outage or a harmless change, repairs it, and checks that the traffic returns. */
+  /** Applies the changes, checks where traffic goes, repairs them, and checks that it returns. */
   async step(): Promise<void> {
     const random = this.#random;
-    await this.#rollOutPods();
-    await this.#keepsTraffic(between(random, 1_000, 5_000));
-    this.#isRefusing = random() < 0.3;
-    await pick(random, [
-      () => this.#breakPath(),
-      () => this.#breakPath(),
-      () => this.#shutDown(),
-      () => this.#shutDown(),
-      () => this.#loseDaemon(),
-      () => this.#pauseDaemon(),
-    ])();
+    if (random() < 0.5) await this.#rollOut(pick(random, PATH_SERVICES));
+    await this.#run(between(random, 5_000, 8_000));
+    this.steps.push(
+      JSON.stringify([this.#west.daemons, ...PATH_SERVICES.map((each) => this.#addressesOf(each))]),
+    );
+    this.#network.lossRatio = random() < 0.2 ? 0.05 : 0;
+    await this.#change();
+    const isSingle = random() < 0.5;
+    if (!isSingle) {
+      await this.#run(between(random, 0, 6_000));
+      await this.#change();
+    }
+    const isQuick =
+      isSingle && this.#network.lossRatio === 0 && !this.#west.has("pod") && !this.#west.has("port");
+    await this.#run(isQuick ? NODE_OR_PATH_MS : ENDPOINT_MS);
+    await this.#run(4_000, () => this.#checkFailedAreLeft());
+    if (random() < 0.3) await this.#restartOwnDaemon();
+    await this.#run(15_000, () => this.#checkFailedAreLeft());
+    await this.#judge();
+    await this.#repair();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -103,92 +115,110 @@ export class PathWorld implements AsyncDisposable {
     this.#cluster.close();
   }
 
-  async #breakPath(): Promise<void> {
-    this.steps.push("the path breaks");
-    this.#isPathBroken = true;
-    await this.#failsOver(BROKEN_PATH_MS, 4_000);
-    if (this.#random() < 0.4) await this.#rollOutPods();
-    if (this.#random() < 0.6) await this.#restartOwnDaemon();
-    await this.#failsOver(0, 10_000);
-    this.steps.push("the path is repaired");
-    this.#isPathBroken = false;
-    if (this.#hasPolicy && this.#mayFailOver)
-      await this.#observe(5_000, () => assert.ok(!this.#usesWest, "the hold applies"));
-    await this.#returns();
+  async #change(): Promise<void> {
+    const random = this.#random;
+    const service = pick(random, PATH_SERVICES);
+    const node = pick(random, NODES);
+    const { address } = pick(random, this.#west.pods.get(service)!);
+    const dropped = (): Result => pick(random, ["silent", "silent", "rejected"]);
+    const add = (kind: Trouble["kind"], what: string, result: Result, affects: Trouble["affects"]) =>
+      this.#add({ kind, title: `${what}: ${result}`, result, affects });
+    const inWest = (host: string) => host.startsWith("10.2.");
+    const breakPath = () => add("path", "the path", dropped(), ({ host }) => inWest(host));
+    const breakNode = (at: number) =>
+      add("node", `node ${at}`, dropped(), ({ host }) => inWest(host) && nodeOf(host) === at);
+    const stopDaemons = () => add("daemon", "the daemons", "silent", ({ port }) => port === CHECK_PORT);
+    await pick<() => unknown>(random, [
+      breakPath,
+      () => breakNode(node),
+      () => breakNode(node),
+      () => add("port", `the port of ${service}`, "refused", (_, of) => of === service),
+      () =>
+        add(
+          "pod",
+          `pod ${address}`,
+          pick(random, ["refused", "silent", "rejected"]),
+          ({ host }) => host === address,
+        ),
+      async () => {
+        breakPath();
+        await this.#run(2_000);
+        await this.#rollOut(service);
+      },
+      async () => {
+        breakNode(nodeOf(this.#west.daemons[0]!));
+        stopDaemons();
+        await this.#loseContact();
+      },
+      async () => {
+        stopDaemons();
+        await this.#loseContact();
+      },
+      () => {
+        stopDaemons();
+        if (this.#peer.verdict === "connected") this.#setPeer("restarting");
+      },
+      () => this.#add(this.#policyFor(service)),
+      () => add("egress", "an egress policy", dropped(), () => true),
+      () => add("checkPort", "port 7301", dropped(), ({ port }) => port === CHECK_PORT),
+      () => this.#restartOwnDaemon(),
+    ])();
   }
 
-  async #shutDown(): Promise<void> {
-    this.#stopDaemon("restarting");
-    await this.#keepsTraffic(between(this.#random, 0, 30_000));
-    this.steps.push("the pods of west stop");
-    this.#stop("pods");
-    await this.#failsOver(STOPPED_PODS_MS, 5_000);
-    this.#replace("pods");
-    this.#startDaemon();
-    await this.#returns();
+  #policyFor(service: ServiceName): Trouble {
+    const result = pick<Result>(this.#random, ["silent", "rejected"]);
+    return {
+      kind: "policy",
+      title: `a NetworkPolicy of ${service}: ${result}`,
+      result,
+      affects: (_, of) => of === service,
+    };
   }
 
-  /** The daemon of west is down, and its pods work. Without evidence, gossip demotes west, and no rule of the check applies. */
-  async #loseDaemon(): Promise<void> {
-    const isAnnounced = !this.#hasEvidence || this.#random() < 0.5;
-    this.#stopDaemon(isAnnounced ? "restarting" : "suspect");
-    await this.#keepsTraffic(isAnnounced ? between(this.#random, 1_000, RESTART_MS) : 1_000);
-    if (this.#hasEvidence && this.#random() < 0.7) {
-      this.#setWest("unreachable");
-      await this.#keepsTraffic(15_000);
-    }
-    this.#startDaemon();
-    await this.#keepsTraffic(8_000);
+  #add(trouble: Trouble): void {
+    this.steps.push(trouble.title);
+    this.#west.troubles = [...this.#west.troubles, trouble];
   }
 
-  async #pauseDaemon(): Promise<void> {
-    this.steps.push("the daemon of west pauses");
-    this.#stop("daemons");
-    await this.#keepsTraffic(3_000);
-    for (const address of this.#published.daemons) this.#running.add(address);
-    await this.#keepsTraffic(8_000);
+  async #loseContact(): Promise<void> {
+    if (this.#peer.verdict === "unreachable") return;
+    await this.#run(1_000);
+    this.#setPeer("suspect");
+    await this.#run(1_500);
+    this.#setPeer("unreachable");
+  }
+
+  async #repair(): Promise<void> {
+    this.steps.push("everything is repaired");
+    if (this.#west.has("daemon")) this.#west.replaceDaemons();
+    this.#west.troubles = this.#oldPolicies;
+    this.#network.lossRatio = 0;
+    this.#mayAvoidWorking = true;
+    this.#setPeer("connected");
+    await this.#run(RETURN_MS);
+    this.#mayAvoidWorking = false;
+    await this.#run(STEP_MS);
+    await this.#judge();
   }
 
   /** The old pods stop before this cluster has received the addresses of the new ones. */
-  async #rollOutPods(): Promise<void> {
-    this.steps.push("west replaces its pods");
-    const usedWest = this.#usesWest;
-    this.#stop("pods");
+  async #rollOut(service: ServiceName): Promise<void> {
+    this.steps.push(`west replaces the pods of ${service}`);
+    this.#west.replacePods(service);
     await this.#clock.advance(STEP_MS);
-    this.#replace("pods");
-    await this.#observe(2_000, () => assert.equal(this.#usesWest, usedWest, "a rollout moves no traffic"));
-  }
-
-  #stopDaemon(verdict: PeerState): void {
-    this.#stop("daemons");
-    this.#setWest(verdict);
-  }
-
-  #startDaemon(): void {
-    this.#replace("daemons");
-    this.#setWest("connected");
-  }
-
-  #setWest(verdict: PeerState): void {
-    this.steps.push(`west is ${verdict}`);
-    this.#west = { verdict, sinceMs: this.#clock.wall() };
     this.#publish();
+    await this.#clock.advance(2 * STEP_MS);
   }
 
-  #stop(kind: "daemons" | "pods"): void {
-    for (const address of this.#published[kind]) this.#running.delete(address);
-  }
-
-  #replace(kind: "daemons" | "pods"): void {
-    const length = between(this.#random, 1, kind === "pods" ? 5 : 2);
-    this.#published[kind] = Array.from({ length }, (_, at) => `10.2.0.${this.#addressCount + at + 1}`);
-    this.#addressCount += length;
-    for (const address of this.#published[kind]) this.#running.add(address);
+  #setPeer(verdict: PeerState): void {
+    if (verdict !== this.#peer.verdict) {
+      this.steps.push(`west is ${verdict}`);
+      this.#peer = { verdict, sinceMs: this.#clock.wall() };
+    }
     this.#publish();
   }
 
   #publish(): void {
-    const { daemons, pods } = this.#published;
     const common = {
       instanceUid: "",
       addresses: [],
@@ -197,23 +227,20 @@ export class PathWorld implements AsyncDisposable {
       drainSeconds: 0,
       ...PLACE,
     } as const;
-    const checkAddresses = daemons.map((host) => `${host}:${CHECK_PORT}`);
-    const west = memberView(WEST, { ...this.#west, record: { ...common, cluster: WEST, checkAddresses } });
+    const checkAddresses = this.#west.daemons.map((host) => `${host}:${CHECK_PORT}`);
+    const record = { ...common, cluster: WEST, checkAddresses };
+    const west = memberView(WEST, { ...this.#peer, record, rttMs: this.#network.rttMs });
     const east = memberView(EAST, { record: { ...common, cluster: EAST } });
-    this.#daemon?.setMembers([east, west], this.#west.verdict === "unreachable");
-    this.#daemon?.setExports(WEST, [
-      makeState(
-        WEST,
-        { ports: [HTTP] },
-        pods.map((address) => makeEndpoint(address)),
-      ),
-    ]);
+    this.#daemon?.setMembers([east, west], this.#peer.verdict === "unreachable");
+    const states = Array.from(this.#west.pods, ([service, pods]) =>
+      makeState(WEST, { service, ports: [HTTP] }, pods),
+    );
+    this.#daemon?.setExports(WEST, states);
   }
 
   async #restartOwnDaemon(): Promise<void> {
     this.steps.push("the daemon of east starts");
     await this.#finish(this.#daemon?.[Symbol.asyncDispose]());
-    const connect = (_cluster: unknown, address: HostPort) => this.#connect(address);
     this.#daemon = new FailoverDaemon({
       self: EAST,
       client: this.#cluster.client,
@@ -225,7 +252,7 @@ export class PathWorld implements AsyncDisposable {
         policies: () => (this.#hasPolicy ? [POLICY] : []),
         memberPolicyOf: () => ({ pinned: false, revoked: false }),
       },
-      paths: { client: { connect, checkDaemon: connect }, movesTraffic: this.#movesTraffic },
+      network: this.#network.options,
     });
     await this.#finish(this.#daemon.begin());
     this.#publish();
@@ -236,76 +263,104 @@ export class PathWorld implements AsyncDisposable {
     while (!(await Promise.race([finished, this.#clock.advance(100).then(() => false)])));
   }
 
-  async #connect({ host, port }: HostPort): Promise<Outcome> {
-    const isRefused = this.#isDaemonRefused && port !== CHECK_PORT;
-    const isOk = this.#running.has(host) && !this.#isPathBroken && !isRefused;
-    await this.#clock.sleep(isOk || this.#isRefusing ? this.#rttMs : TIMEOUT_MS);
-    return isOk ? { kind: "responded" } : { kind: "failed", error: "no response" };
-  }
-
   // The following methods check the rules.
 
-  get #hasEvidence(): boolean {
-    return this.#movesTraffic && !this.#isDaemonRefused;
-  }
-
-  get #mayFailOver(): boolean {
-    return this.#hasEvidence && this.#hasOwnPods;
-  }
-
-  get #usesWest(): boolean {
-    return this.#cluster.reached(CART, HTTP.name).some((address) => address.startsWith("10.2."));
-  }
-
-  /** Whether `status` has a critical problem about the service or the path. */
-  get #isCritical(): boolean {
-    const daemon = this.#daemon!;
-    const code = pathProblemCode(daemon.pathTo(WEST)!, this.#west.verdict);
-    const problems = importProblems({ imported: daemon.table!.get(CART)! });
-    return [...problems, ...(code === undefined ? [] : [kindOf(code)])].some(
-      ({ severity }) => severity === "critical",
-    );
-  }
-
-  async #observe(forMs: number, check: () => void = () => {}): Promise<void> {
+  async #run(forMs: number, check: () => void = () => {}): Promise<void> {
     for (let leftMs = forMs; leftMs > 0; leftMs -= STEP_MS) {
+      this.#mayAvoidWorking ||= this.#isAmbiguous;
       await this.#clock.advance(Math.min(leftMs, STEP_MS));
-      assert.notEqual(
-        this.#cluster.reached(CART, HTTP.name).length,
-        0,
-        "the service keeps its last endpoints",
-      );
+      for (const service of PATH_SERVICES) {
+        const reached = this.#cluster.reached(service, HTTP.name);
+        assert.notEqual(reached.length, 0, `${service} keeps its last endpoints`);
+        const working = this.#west.pods.get(service)!.filter((pod) => this.#works(service, pod));
+        const avoided = working
+          .filter(({ address }) => !reached.includes(address))
+          .map(({ address }) => address);
+        if (!this.#mayAvoidWorking)
+          assert.deepEqual(avoided, [], `working pods of ${service} keep their traffic`);
+      }
       check();
     }
   }
 
-  #keepsTraffic(forMs: number): Promise<void> {
-    return this.#observe(forMs, () => {
-      assert.ok(this.#usesWest, "west keeps its traffic while its pods work");
-      assert.ok(!this.#isCritical, "no problem is critical while the pods work");
-    });
+  #checkFailedAreLeft(): void {
+    for (const service of PATH_SERVICES) {
+      const pods = this.#west.pods.get(service)!;
+      const hasOwn = this.#cluster.podsOf(service).length > 0;
+      const hasWorking = !this.#mayAvoidWorking && pods.some((pod) => this.#works(service, pod));
+      if (!hasOwn && !hasWorking) continue;
+      const reached = this.#cluster.reached(service, HTTP.name);
+      const failed = pods.filter((pod) => (this.#faultOf(service, pod) ?? "unnoticed") !== "unnoticed");
+      const used = failed.map(({ address }) => address).filter((address) => reached.includes(address));
+      assert.deepEqual(used, [], `failed pods of ${service} are left in time`);
+    }
   }
 
-  async #failsOver(withinMs: number, forMs: number): Promise<void> {
-    await this.#observe(withinMs);
-    await this.#observe(forMs, () =>
-      assert.equal(
-        this.#usesWest,
-        !this.#mayFailOver,
-        "traffic leaves west if and only if there is evidence and an alternative",
-      ),
+  async #judge(): Promise<void> {
+    const outputs = await this.#outputs.read(this.#daemon!);
+    const violations = PATH_SERVICES.flatMap((service) => judge(this.#truthOf(service), outputs));
+    if (violations.length > 0) throw new JudgeError(violations);
+  }
+
+  #truthOf(service: ServiceName): Truth {
+    const toPod = ({ address, ports }: Endpoint, kind?: FaultKind) =>
+      ({ address, ports, state: "ready", faults: kind === undefined ? [] : [{ kind }] }) as const;
+    const doubt = this.#mayAvoidWorking ? "unnoticed" : undefined;
+    const west = this.#west.pods.get(service)!.map((pod) => toPod(pod, this.#faultOf(service, pod) ?? doubt));
+    return {
+      service,
+      isHeadless: false,
+      self: { cluster: EAST, ...PLACE },
+      rules: this.#hasPolicy && service === CART ? POLICY.rules : undefined,
+      isAlone: this.#peer.verdict === "unreachable",
+      exports: [
+        {
+          cluster: EAST,
+          ...PLACE,
+          ports: [HTTP],
+          pods: this.#cluster.podsOf(service).map((pod) => toPod(pod)),
+        },
+        { cluster: WEST, ...PLACE, ports: [HTTP], pods: west },
+      ],
+    };
+  }
+
+  #addressesOf(service: ServiceName): readonly string[] {
+    return this.#west.pods.get(service)!.map(({ address }) => address);
+  }
+
+  #works(service: ServiceName, pod: Endpoint): boolean {
+    return this.#west.troublesOf(service, pod).length === 0;
+  }
+
+  /** What the manual promises about a pod: undefined if it works, and `unnoticed` if its failure is a blind spot. */
+  #faultOf(service: ServiceName, pod: Endpoint): FaultKind | undefined {
+    const west = this.#west;
+    if (this.#works(service, pod)) return undefined;
+    if (west.has("egress")) return "unnoticed";
+    if (west.has("path")) return this.#peer.verdict === "restarting" ? "unnoticed" : "pathBroken";
+    const hasSibling = west.pods.get(service)!.some((each) => west.resultAt(each) === "accepted");
+    const isPortUsed = hasSibling || this.#cluster.podsOf(service).length > 0;
+    if (west.resultAt(pod) === "refused") return isPortUsed ? "serviceFailed" : "unnoticed";
+    if (!hasSibling) return "unnoticed";
+    const silent = west.pods.get(service)!.filter((each) => west.resultAt(each) === "silent");
+    const isOnFailedNode = west.troublesOf(service, pod).some(({ kind }) => kind === "node");
+    return isOnFailedNode || silent.length <= 1 ? "nodeDown" : "unnoticed";
+  }
+
+  /**
+   * Whether the daemon sees what a failure would look like:
+   * - No daemon of west responds, and no pod either, or the pods of a service have just fallen silent.
+   * - Two namespaces fall silent on a node that has no other pod which responds.
+   */
+  get #isAmbiguous(): boolean {
+    const west = this.#west;
+    const fresh = west.troubles.filter((each) => !this.#oldPolicies.includes(each));
+    const silenced = fresh.filter(
+      ({ kind, result }) => kind === "policy" || (kind === "pod" && result !== "refused"),
     );
-    if (this.#hasEvidence)
-      assert.equal(this.#isCritical, this.#usesWest, "a problem is critical if and only if clients fail");
-  }
-
-  async #returns(): Promise<void> {
-    const endMs = this.#clock.now() + RETURN_MS;
-    await this.#observe(3_000); // Until the next check, the reports may still describe the outage.
-    const isBack = () =>
-      this.#usesWest && !this.#isCritical && this.#daemon?.pathTo(WEST)?.state !== "broken";
-    while (!isBack() && this.#clock.now() < endMs) await this.#observe(STEP_MS);
-    assert.ok(isBack(), "traffic returns after the repair");
-    await this.#keepsTraffic(3_000);
+    if (west.has("egress") && this.#peer.verdict === "connected") return fresh.length > 1;
+    if (!west.isAnyDaemonSeen && (!west.isAnyPodSeen || silenced.length > 0)) return true;
+    return silenced.length > 1;
   }
 }

@@ -6,10 +6,11 @@ import { test } from "node:test";
 import {
   MAX_CONNECTIONS,
   MAX_PROOFS_PER_SECOND,
+  MAX_PROOFS_PER_SOURCE,
   PathClient,
   PathServer,
   TIMEOUT_MS,
-} from "../../src/checks/path-protocol.ts";
+} from "../../src/health/path-protocol.ts";
 import type { ClusterId } from "../../src/model/names.ts";
 import type { HostPort } from "../../src/model/network/host-port.ts";
 import { EAST, WEST } from "../resolve/builders.ts";
@@ -26,8 +27,8 @@ function startServer(cluster: ClusterId, port = 0): Promise<PathServer> {
   return PathServer.start({ listen, identity: () => identity, clock: new VirtualClock(), log: silentLog });
 }
 
-function createClient(clock = new VirtualClock(), forbidden?: string): PathClient {
-  return new PathClient({ clock, verifier: () => testVerifier, whyForbidden: () => forbidden });
+function createClient(clock = new VirtualClock()): PathClient {
+  return new PathClient({ clock, verifier: () => testVerifier });
 }
 
 async function startProgram(onConnection: (socket: Socket) => void): Promise<HostPort & Disposable> {
@@ -82,25 +83,6 @@ test("checkDaemon fails after the timeout if a program accepts the connection an
   assert.deepEqual(await outcome, failed("connected, but no response"));
 });
 
-test("PathClient sends no data to an endpoint, and does not connect to a forbidden address", async () => {
-  const received: Promise<Buffer>[] = [];
-  const accepted = Promise.withResolvers<void>();
-  using program = await startProgram((socket) => {
-    received.push(buffer(socket));
-    accepted.resolve();
-  });
-  using forbidding = createClient(undefined, "it is not granted");
-  assert.deepEqual(await forbidding.connect(WEST, program), failed("not tried, because it is not granted"));
-  assert.deepEqual(
-    await forbidding.checkDaemon(WEST, program),
-    failed("not tried, because it is not granted"),
-  );
-  using client = createClient();
-  assert.deepEqual(await client.connect(WEST, program), RESPONDED);
-  await accepted.promise;
-  assert.deepEqual(await Promise.all(received), [Buffer.alloc(0)]);
-});
-
 test("PathServer responds while another client holds the maximum number of connections", async () => {
   using server = await startServer(WEST);
   const idle: Socket[] = [];
@@ -114,11 +96,17 @@ test("PathServer responds while another client holds the maximum number of conne
   await evicted;
 });
 
-test("PathServer limits the number of signatures per second", async () => {
+test("PathServer limits the signatures per second, for each client and for all together", async () => {
   using server = await startServer(WEST);
-  const request = () => buffer(connect(server.address).end(Buffer.alloc(16)));
-  for (let count = 0; count < MAX_PROOFS_PER_SECOND; count += 1) assert.ok((await request()).length > 0);
-  assert.equal((await request()).length, 0);
+  const isServed = async (client: number) =>
+    (await buffer(connect({ ...server.address, localAddress: `127.0.0.${client}` }).end(Buffer.alloc(16))))
+      .length > 0;
+  const clientCount = MAX_PROOFS_PER_SECOND / MAX_PROOFS_PER_SOURCE;
+  for (let client = 1; client <= clientCount; client += 1) {
+    for (let count = 0; count < MAX_PROOFS_PER_SOURCE; count += 1) assert.ok(await isServed(client));
+    assert.equal(await isServed(client), false);
+  }
+  assert.equal(await isServed(clientCount + 1), false);
 });
 
 test("PathServer.start names the setting if the port is in use", async () => {

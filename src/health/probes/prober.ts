@@ -1,12 +1,13 @@
-import type { ProbeRules } from "../model/failover.ts";
-import type { ImportedCluster, ImportedService } from "../model/imported-service.ts";
-import { type ClusterId, nameOf, namespaceOf, type ServiceName } from "../model/names.ts";
-import { pickSome } from "../resolve/outputs/weighted-sample.ts";
-import { socketKey } from "../resolve/report/unresponsive-endpoints.ts";
-import type { ProbeResult } from "../resolve/selection/cluster-eligibility.ts";
-import type { Clock } from "../runtime/clock.ts";
-import type { Random } from "../runtime/random.ts";
-import { Timers } from "../runtime/timers.ts";
+import type { ProbeRules } from "../../model/failover.ts";
+import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
+import type { MemberView } from "../../model/member.ts";
+import { type ClusterId, nameOf, namespaceOf, type ServiceName } from "../../model/names.ts";
+import { pickSome } from "../../resolve/outputs/weighted-sample.ts";
+import { socketKey } from "../../resolve/report/unresponsive-endpoints.ts";
+import type { ProbeResult } from "../../resolve/selection/cluster-eligibility.ts";
+import type { Clock } from "../../runtime/clock.ts";
+import type { Random } from "../../runtime/random.ts";
+import { Timers } from "../../runtime/timers.ts";
 import type { probeEndpoint } from "./probe-endpoint.ts";
 import { MAX_EXTRA, type ProbedEndpoint, ProbeSchedule, type ScheduleRules } from "./probe-schedule.ts";
 import { RecentlyFailedNodes } from "./recently-failed-nodes.ts";
@@ -16,6 +17,8 @@ interface ProberOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly probe: typeof probeEndpoint;
+  /** Whether the health check has found the whole cluster to be unreachable. */
+  readonly isPathBroken?: (cluster: ClusterId) => boolean;
   /** Called when `probeResultOf` or `unresponsiveEndpoints` changes for a Service. */
   readonly onChanged: (service: ServiceName) => void;
 }
@@ -37,6 +40,8 @@ interface ProbedCluster {
   readonly cluster: ClusterId;
   /** Monotonic time of the last successful probe, or of the end of a pause of this process. */
   lastSuccessMs: number;
+  /** Gossip has lost contact with the cluster at this time, and no probe that started later has succeeded. */
+  doubtedMs: number | undefined;
   targetCount: number;
   readonly failedNodes: RecentlyFailedNodes;
 }
@@ -72,6 +77,7 @@ export class Prober implements Disposable {
   readonly #expiries: Timers<Target>;
   readonly #closed = new AbortController();
   #openCount = 0;
+  #lost: ReadonlySet<ClusterId> = new Set();
   readonly rounds = { answered: 0, silent: 0 };
 
   constructor(options: ProberOptions) {
@@ -83,7 +89,27 @@ export class Prober implements Disposable {
 
   /** Whether a cluster answers probes for a Service. Undefined if there are too few results, or no probes. */
   probeResultOf(service: ServiceName, cluster: ClusterId): ProbeResult | undefined {
-    return this.#targets.get(keyOf(service, cluster))?.result;
+    const { result, probed } = this.#targets.get(keyOf(service, cluster)) ?? {};
+    if (result !== "responsive") return result;
+    // Probes are slower than gossip and the health check, and must not keep traffic in a cluster that these have given up.
+    return probed!.doubtedMs === undefined && !this.#options.isPathBroken?.(cluster) ? result : undefined;
+  }
+
+  /** When gossip loses contact with a cluster, its endpoints are probed at once. Only these probes can vouch for it. */
+  membersChanged(members: readonly Pick<MemberView, "cluster" | "verdict">[]): void {
+    const lost = members.filter(({ verdict }) => verdict === "suspect" || verdict === "unreachable");
+    const before = this.#lost;
+    this.#lost = new Set(lost.map(({ cluster }) => cluster));
+    for (const cluster of this.#lost.difference(before)) {
+      const probed = this.#clusters.get(cluster);
+      if (probed === undefined) continue;
+      probed.doubtedMs = this.#options.clock.now();
+      for (const target of this.#targetsIn(probed)) this.#nextRounds.set(target, probed.doubtedMs);
+    }
+  }
+
+  #targetsIn(probed: ProbedCluster): Iterable<Target> {
+    return this.#targets.values().filter((target) => target.probed === probed);
   }
 
   /** Keys of endpoints that fail while others of the cluster succeed: see {@link ProbedEndpoint.key}. */
@@ -161,6 +187,7 @@ export class Prober implements Disposable {
     const probed = this.#clusters.getOrInsertComputed(cluster, () => ({
       cluster,
       lastSuccessMs: 0,
+      doubtedMs: undefined,
       targetCount: 0,
       failedNodes: new RecentlyFailedNodes(),
     }));
@@ -223,7 +250,7 @@ export class Prober implements Disposable {
     // Only the sample of a periodic round can show that the whole cluster has failed.
     if (!hasSuccess && (sampleCount === 0 || results.includes(undefined))) return;
     if (this.#targets.get(keyOf(service, probed.cluster)) !== target) return;
-    if (hasSuccess) probed.lastSuccessMs = clock.now();
+    if (hasSuccess) this.#recordSuccess(probed, startedMs);
     this.rounds[hasSuccess ? "answered" : "silent"] += 1;
     target.streak = hasSuccess ? Math.max(target.streak, 0) + 1 : Math.min(target.streak, 0) - 1;
     this.#recordRound(target, new Map(endpoints.map(({ key }, index) => [key, results[index]])));
@@ -231,6 +258,13 @@ export class Prober implements Disposable {
     // A refused connection fails at once. The delay keeps a short restart from using up all attempts.
     if (hasSuccess && schedule.hasUnconfirmedFailure)
       this.#repeats.set(target, startedMs + rules.probe.timeoutMs);
+  }
+
+  #recordSuccess(probed: ProbedCluster, startedMs: number): void {
+    probed.lastSuccessMs = this.#options.clock.now();
+    if (probed.doubtedMs === undefined || startedMs < probed.doubtedMs) return;
+    probed.doubtedMs = undefined;
+    for (const { service } of this.#targetsIn(probed)) this.#options.onChanged(service);
   }
 
   #recordRound(target: Target, results: ReadonlyMap<string, boolean | undefined>): void {

@@ -1,6 +1,8 @@
-import type { CheckedNode, NodeState, NodesByState } from "../model/node.ts";
+import { formatHostPort, type HostPort } from "../model/network/host-port.ts";
+import type { CheckedNode, NodeState, NodesByState, OwnPod, PodOnNode } from "../model/node.ts";
 import { hashText } from "../resolve/selection/hash.ts";
 import type { Clock } from "../runtime/clock.ts";
+import type { Handshake, Result } from "./handshake/result.ts";
 
 const INTERVAL_MS = 1_000;
 /** Time limit of a connection. While a node is silent, it is also the interval of the rounds. */
@@ -18,10 +20,16 @@ const RECOVERY_MS = 15_000;
  * after this time, a firewall blocks the check.
  */
 const CONTRADICTED_MS = 120_000;
-/** Maximum number of witnesses: nodes that are checked only to see whether this daemon's own network works. */
-const MAX_WITNESSES = 15;
-/** Interval for witnesses and blocked nodes, while no other node is silent. */
+/** Maximum number of references: nodes that are checked only to see whether this daemon's own network works. */
+const MAX_REFERENCES = 15;
+/** Interval for references and blocked nodes, while no other node is silent. */
 const SLOW_INTERVAL_MS = 30_000;
+/** Maximum number of silent nodes per round whose pods are tried. */
+const MAX_ASKED = 50;
+/** Among more nodes, an egress policy silences most of them, so no control pods are needed. */
+const MAX_SMALL_CLUSTER = 2;
+/** A restart of kube-proxy closes its health port for less than this. */
+const PROXY_RESTART_MS = 10_000;
 
 export interface NodeCheckOptions {
   readonly clock: Clock;
@@ -31,8 +39,13 @@ export interface NodeCheckOptions {
   readonly namesInUse: () => ReadonlySet<string>;
   /** Whether {@link CheckedNode.isReady} is up to date. */
   readonly isApiAvailable: () => boolean;
-  /** See `connectToNode`. */
-  readonly connect: (address: string) => Promise<boolean | undefined>;
+  readonly handshake: Handshake;
+  /** The port on the nodes. */
+  readonly port: number;
+  /** A few pods on a node. Empty if their servers would see the handshakes. */
+  readonly podsOn: (node: string) => readonly PodOnNode[];
+  /** A few pods of this cluster. If those on responding nodes fall silent, an egress policy blocks this daemon. */
+  readonly controlPods: () => readonly OwnPod[];
   /** Called with the names of all nodes that are down, whenever they change. */
   readonly onChanged: (down: ReadonlySet<string>) => void;
 }
@@ -40,8 +53,17 @@ export interface NodeCheckOptions {
 /** All times are monotonic. */
 interface Tracked {
   node: CheckedNode;
-  /** Only the silence of a node that has responded is evidence. */
+  /** Whether its silence is evidence: it has responded, or its pods fail while their services respond on other nodes. */
   hasResponded: boolean;
+  /** Whether one of its pods has responded during this silence. */
+  hasLivePod: boolean;
+  /** Whether Kubernetes has gone on reporting it as ready during this silence. */
+  isContradicted: boolean;
+  /** When its pods were last tried. */
+  askedMs: number;
+  /** When its port last accepted a handshake, and when it last refused one. */
+  acceptedMs: number;
+  refusedMs: number;
   isDown: boolean;
   /** Whether the last connection had no response. */
   isSilent: boolean;
@@ -54,7 +76,7 @@ interface Tracked {
 }
 
 /**
- * Finds dead nodes of this cluster long before Kubernetes does, by TCP connections to the nodes that have exported endpoints. Each
+ * Finds dead nodes of this cluster long before Kubernetes does, by handshakes with the nodes that have exported endpoints. Each
  * replica runs its own check, so a new leader has the results already.
  */
 export class NodeCheck implements Disposable {
@@ -64,11 +86,13 @@ export class NodeCheck implements Disposable {
   #namesInUse: ReadonlySet<string> = new Set();
   /** Sorted by the hash of their names, so that each part of the list has nodes of all zones. */
   #inUse: readonly Tracked[] = [];
-  #witnesses: readonly Tracked[] = [];
+  #references: readonly Tracked[] = [];
   /** Index in `#inUse` at which the next round begins. */
   #position = 0;
   #down: ReadonlySet<string> = new Set();
   #isInconclusive = false;
+  /** The control pods that have responded. */
+  #controls: ReadonlySet<string> = new Set();
 
   constructor(options: NodeCheckOptions) {
     this.#options = options;
@@ -83,6 +107,13 @@ export class NodeCheck implements Disposable {
       if (state !== undefined) states[state].push(tracked.node.name);
     }
     return states;
+  }
+
+  /** The nodes with exported endpoints whose port accepted handshakes, and now refuses them. */
+  get refusing(): readonly string[] {
+    const refuses = ({ acceptedMs, refusedMs, isSilent }: Tracked) =>
+      !isSilent && Number.isFinite(acceptedMs) && refusedMs - acceptedMs >= PROXY_RESTART_MS;
+    return this.#inUse.filter(refuses).map(({ node }) => node.name);
   }
 
   [Symbol.dispose](): void {
@@ -122,7 +153,7 @@ export class NodeCheck implements Disposable {
     if (nodes === this.#nodes && namesInUse === this.#namesInUse) return;
     this.#nodes = nodes;
     this.#namesInUse = namesInUse;
-    const known = new Map([...this.#inUse, ...this.#witnesses].map((each) => [each.node.name, each]));
+    const known = new Map([...this.#inUse, ...this.#references].map((each) => [each.node.name, each]));
     const track = (node: CheckedNode): Tracked => {
       const before = known.get(node.name);
       return before?.node.address === node.address ? Object.assign(before, { node }) : newTracked(node);
@@ -134,8 +165,8 @@ export class NodeCheck implements Disposable {
     };
     this.#inUse = byHash([...namesInUse].flatMap((name) => nodes.get(name) ?? deleted(name))).map(track);
     const inUse = new Map(this.#inUse.map((each) => [each.node.name, each]));
-    const witnesses = inUse.size === 0 ? [] : pickWitnesses(nodes.values());
-    this.#witnesses = witnesses.map((node) => inUse.get(node.name) ?? track(node));
+    const references = inUse.size === 0 ? [] : pickReferences(nodes.values());
+    this.#references = references.map((node) => inUse.get(node.name) ?? track(node));
   }
 
   async #runRound(startedMs: number): Promise<void> {
@@ -144,20 +175,75 @@ export class NodeCheck implements Disposable {
       (each) => each.hasResponded && each.isSilent && !each.isDown && !sample.has(each),
     );
     const all = [...sample, ...repeats.slice(0, MAX_REPEATS)];
-    const results = await Promise.all(all.map(({ node }) => this.#options.connect(node.address)));
+    const asked = all
+      .filter(({ isSilent }) => isSilent)
+      .sort((a, b) => Number(a.isDown) - Number(b.isDown) || Math.sign(a.askedMs - b.askedMs) || 0)
+      .slice(0, MAX_ASKED);
+    const areAllSampled = this.#references.length > 0 && this.#references.every((each) => sample.has(each));
+    const [results, pods, silentControls] = await Promise.all([
+      Promise.all(all.map(({ node }) => this.#try({ host: node.address, port: this.#options.port }))),
+      Promise.all(asked.map((tracked) => this.#tryPods(tracked, startedMs))),
+      areAllSampled && all.length <= MAX_SMALL_CLUSTER ? this.#tryControls() : [],
+    ]);
     const checked = all.filter((tracked, at) => {
-      tracked.isSilent = results[at] === undefined ? tracked.isSilent : !results[at];
-      return results[at] !== undefined;
+      const result = results[at];
+      if (result === "unknown") return false;
+      // An ICMP rejection can come from any router or firewall on the way.
+      tracked.isSilent = result !== "accepted" && result !== "refused";
+      if (result === "accepted") tracked.acceptedMs = startedMs;
+      if (result === "refused") tracked.refusedMs = startedMs;
+      return true;
     });
     // Repeats are no random sample, so they have no vote.
-    const isOwnFault = isMostlySilent(
-      checked.filter((each) => sample.has(each) && (each.hasResponded || !each.isSilent)),
-    );
-    this.#isInconclusive = isOwnFault && this.#witnesses.every((each) => sample.has(each));
+    const voters = checked.filter((each) => sample.has(each) && (each.hasResponded || !each.isSilent));
+    const responding = voters.filter(({ isSilent }) => !isSilent).map(({ node }) => node.name);
+    // The daemon's own node responds despite any egress policy. A second node and the API server show that its network works.
+    const isOwnFault =
+      responding.length > 1
+        ? isMostlySilent(voters) && !this.#options.isApiAvailable()
+        : isMostlySilent(voters) || silentControls.some(({ node }) => responding.includes(node));
+    this.#isInconclusive = isOwnFault && areAllSampled;
+    for (const [at, tracked] of asked.entries()) {
+      tracked.hasLivePod = pods[at] === "respond" || (tracked.hasLivePod && tracked.hasResponded);
+      if (
+        pods[at] !== "failAlone" ||
+        tracked.hasResponded ||
+        tracked.isContradicted ||
+        responding.length === 0
+      )
+        continue;
+      Object.assign(tracked, { hasResponded: true, misses: 0, plausibleMs: startedMs });
+    }
     for (const tracked of checked) this.#record(tracked, startedMs, isOwnFault);
   }
 
-  /** Returns the next nodes in turn, and the witnesses if they are due. */
+  #try(address: HostPort): Promise<Result> {
+    return this.#options.handshake(address, NODE_TIMEOUT_MS);
+  }
+
+  /** `failAlone`: the pods are silent, and the same services respond on other nodes. */
+  async #tryPods(tracked: Tracked, nowMs: number): Promise<"respond" | "failAlone" | "fail"> {
+    const pods = this.#options.podsOn(tracked.node.name);
+    const siblings = tracked.hasResponded ? [] : pods.flatMap(({ sibling }) => sibling ?? []);
+    tracked.askedMs = nowMs;
+    const results = await Promise.all([...pods, ...siblings].map((pod) => this.#try(pod)));
+    const [own, others] = [results.slice(0, pods.length), results.slice(pods.length)];
+    if (own.includes("accepted") || own.includes("refused")) return "respond";
+    return others.includes("accepted") && !own.includes("unknown") ? "failAlone" : "fail";
+  }
+
+  /** @returns the control pods that have fallen silent; none if any control pod responds */
+  async #tryControls(): Promise<readonly OwnPod[]> {
+    const pods = this.#options.controlPods();
+    const results = await Promise.all(pods.map((pod) => this.#try(pod)));
+    const known = pods.filter(
+      (pod, at) => results[at] === "accepted" || this.#controls.has(formatHostPort(pod)),
+    );
+    this.#controls = new Set(known.map(formatHostPort));
+    return results.includes("accepted") ? [] : known;
+  }
+
+  /** Returns the next nodes in turn, and the references if they are due. */
   #nextSample(nowMs: number): ReadonlySet<Tracked> {
     const count = Math.min(this.#inUse.length, (MAX_PER_SECOND * this.#intervalMs) / 1_000);
     const next = Array.from(
@@ -169,7 +255,7 @@ export class NodeCheck implements Disposable {
     const isAlert = this.#isAlert;
     return new Set([
       ...next.filter((each) => this.#stateOf(each) !== "blocked" || isOverdue(each)),
-      ...this.#witnesses.filter((each) => isAlert || isOverdue(each)),
+      ...this.#references.filter((each) => isAlert || isOverdue(each)),
     ]);
   }
 
@@ -177,8 +263,7 @@ export class NodeCheck implements Disposable {
   #record(tracked: Tracked, nowMs: number, isOwnFault: boolean): void {
     tracked.checkedMs = nowMs;
     if (!tracked.isSilent) {
-      tracked.hasResponded = true;
-      tracked.misses = 0;
+      Object.assign(tracked, { hasResponded: true, hasLivePod: false, isContradicted: false, misses: 0 });
       tracked.plausibleMs = nowMs;
       tracked.isDown &&= nowMs - tracked.missedMs < RECOVERY_MS;
       return;
@@ -188,8 +273,11 @@ export class NodeCheck implements Disposable {
     if (!tracked.node.isReady || !this.#options.isApiAvailable()) tracked.plausibleMs = nowMs;
     if (tracked.hasResponded && nowMs - tracked.plausibleMs >= CONTRADICTED_MS) {
       tracked.hasResponded = false;
+      tracked.isContradicted = true;
       tracked.misses = MISSES;
     }
+    // Only a firewall before the port is left as the cause.
+    if (tracked.hasLivePod && tracked.misses >= MISSES) tracked.hasResponded = false;
     tracked.isDown = tracked.hasResponded && (tracked.isDown || tracked.misses >= MISSES);
   }
 
@@ -203,8 +291,15 @@ export class NodeCheck implements Disposable {
 
 function newTracked(node: CheckedNode): Tracked {
   const never = Number.NEGATIVE_INFINITY;
-  const times = { checkedMs: never, missedMs: never, plausibleMs: never };
-  return { node, hasResponded: false, isDown: false, isSilent: false, misses: 0, ...times };
+  const times = { checkedMs: never, missedMs: never, plausibleMs: never, askedMs: never };
+  const flags = {
+    hasResponded: false,
+    hasLivePod: false,
+    isContradicted: false,
+    isDown: false,
+    isSilent: false,
+  };
+  return { node, misses: 0, acceptedMs: never, refusedMs: never, ...flags, ...times };
 }
 
 /**
@@ -218,12 +313,12 @@ function isMostlySilent(nodes: readonly Tracked[]): boolean {
 }
 
 /** Picks ready nodes from all zones in turn, whether they have exported endpoints or not. */
-function pickWitnesses(nodes: Iterable<CheckedNode>): readonly CheckedNode[] {
+function pickReferences(nodes: Iterable<CheckedNode>): readonly CheckedNode[] {
   const zones = Map.groupBy(byHash([...nodes].filter(({ isReady }) => isReady)), ({ zone }) => zone);
   const ranked = [...zones.values()].flatMap((zone) => zone.map((node, rank) => ({ node, rank })));
   return ranked
     .sort((a, b) => a.rank - b.rank)
-    .slice(0, MAX_WITNESSES)
+    .slice(0, MAX_REFERENCES)
     .map(({ node }) => node);
 }
 

@@ -5,8 +5,8 @@ import { createServer as createHttp2Server, type ServerHttp2Stream } from "node:
 import { type AddressInfo, createServer as createTcpServer, type Server as TcpServer } from "node:net";
 import { test } from "node:test";
 import { promisify } from "node:util";
-import type { ProbeRules } from "../../src/model/failover.ts";
-import { type ProbeOutcome, probeEndpoint } from "../../src/probe/probe-endpoint.ts";
+import { type ProbeOutcome, probeEndpoint } from "../../../src/health/probes/probe-endpoint.ts";
+import type { ProbeRules } from "../../../src/model/failover.ts";
 
 const NEVER = new AbortController().signal;
 
@@ -76,20 +76,22 @@ test("probeEndpoint fails for status 101 and closes the connection", async () =>
 
 test("probeEndpoint sends a gRPC health check for the named service", async () => {
   const received: Buffer[] = [];
-  let status = 1;
+  let message = [8, 1];
   await using server = await listening(
     createHttp2Server().on("stream", (stream: ServerHttp2Stream, headers) => {
       assert.equal(headers[":path"], "/grpc.health.v1.Health/Check");
       stream.on("data", (bytes: Buffer) => received.push(bytes));
       stream.respond({ ":status": 200, "content-type": "application/grpc" }, { waitForTrailers: true });
       stream.on("wantTrailers", () => stream.sendTrailers({ "grpc-status": "0" }));
-      stream.end(Buffer.from([0, 0, 0, 0, 2, 8, status]));
+      stream.end(Buffer.from([0, 0, 0, 0, message.length, ...message]));
     }),
   );
   assert.equal(await probe(server.port, { kind: "GRPC", service: "cart" }), true);
   assert.deepEqual(Buffer.concat(received), Buffer.from("\0\0\0\0\x06\x0a\x04cart", "latin1"));
-  status = 2;
-  assert.equal(await probe(server.port, { kind: "GRPC" }), false);
+  message = [0x12, 2, 8, 2, 8, 1];
+  assert.equal(await probe(server.port, { kind: "GRPC" }), true, "an unknown field is ignored");
+  for (message of [[8, 2], [], [0x12, 9, 8, 1]])
+    assert.equal(await probe(server.port, { kind: "GRPC" }), false);
 });
 
 test("probeEndpoint fails after its time limit", async () => {
@@ -102,7 +104,7 @@ test("probeEndpoint fails after its time limit", async () => {
 test("probeEndpoint returns undefined if no file descriptor is left", async () => {
   const program = `
     import { openSync } from "node:fs";
-    import { probeEndpoint } from ${JSON.stringify(new URL("../../src/probe/probe-endpoint.ts", import.meta.url).href)};
+    import { probeEndpoint } from ${JSON.stringify(new URL("../../../src/health/probes/probe-endpoint.ts", import.meta.url).href)};
     const probe = (kind) => probeEndpoint(
       { address: "127.0.0.1", port: 1, authority: "cart", rules: { kind, path: "/", service: "", timeoutMs: 2_000 } },
       new AbortController().signal,

@@ -1,7 +1,9 @@
 import { connect as connectHttp2, constants } from "node:http2";
 import { connect } from "node:net";
-import type { ProbeRules } from "../model/failover.ts";
-import { formatHostPort } from "../model/network/host-port.ts";
+import { BinaryReader, BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
+import type { ProbeRules } from "../../model/failover.ts";
+import { formatHostPort } from "../../model/network/host-port.ts";
+import { isOwnError } from "../handshake/result.ts";
 
 // Avoid `import` for node:http: it would also load Node's WebSocket client, which costs memory and time at every start.
 const { request } = process.getBuiltinModule("node:http");
@@ -14,7 +16,7 @@ export interface Probe {
   readonly rules: Pick<ProbeRules, "kind" | "path" | "service" | "timeoutMs">;
 }
 
-/** Whether the probe succeeded; undefined: it could not be sent, because this process has no file descriptor left. */
+/** Whether the probe succeeded; undefined: it could not be sent, for a reason in this process. */
 export type ProbeOutcome = boolean | undefined;
 
 /**
@@ -34,10 +36,10 @@ export function probeEndpoint(probe: Probe, signal: AbortSignal): Promise<ProbeO
   }
 }
 
-/** Returns undefined if this process has no file descriptor left, and false for any other error. */
+/** Returns undefined for an error of this process, and false for any other error. */
 function resultOf(error: Error): false | undefined {
   const { code } = (error.cause ?? error) as NodeJS.ErrnoException; // HTTP/2 reports the error of the socket as `cause`.
-  return code === "EMFILE" || code === "ENFILE" ? undefined : false;
+  return isOwnError(code) ? undefined : false;
 }
 
 function probeTcp({ address, port }: Probe, signal: AbortSignal): Promise<ProbeOutcome> {
@@ -72,8 +74,8 @@ function probeHttp({ address, port, authority, rules }: Probe, signal: AbortSign
 }
 
 const { HTTP2_HEADER_METHOD, HTTP2_HEADER_PATH, HTTP2_HEADER_AUTHORITY } = constants;
-/** Maximum size of a gRPC health response. A valid one has 7 bytes. */
-const MAX_RESPONSE_BYTES = 64;
+/** Maximum size of a gRPC health response. A usual one has 7 bytes. */
+const MAX_RESPONSE_BYTES = 4_096;
 
 function probeGrpc({ address, port, authority, rules }: Probe, signal: AbortSignal): Promise<ProbeOutcome> {
   return new Promise((resolve) => {
@@ -102,21 +104,35 @@ function probeGrpc({ address, port, authority, rules }: Probe, signal: AbortSign
   });
 }
 
+/** A gRPC message starts with a flag for compression, and its length. */
+const PREFIX_BYTES = 5;
+const SERVING = 1;
+
 /** `HealthCheckRequest` as a gRPC message: the name of the service is field 1. */
 function healthCheckRequest(service: string): Buffer {
-  const name = Buffer.from(service);
-  const message =
-    name.length === 0 ? name : Buffer.concat([Buffer.from([0x0a, ...varint(name.length)]), name]);
-  const prefix = Buffer.alloc(5);
+  const writer = new BinaryWriter();
+  const message = (
+    service === "" ? writer : writer.tag(1, WireType.LengthDelimited).string(service)
+  ).finish();
+  const prefix = Buffer.alloc(PREFIX_BYTES);
   prefix.writeUInt32BE(message.length, 1);
   return Buffer.concat([prefix, message]);
 }
 
-function varint(value: number): readonly number[] {
-  return value < 0x80 ? [value] : [(value & 0x7f) | 0x80, value >> 7];
-}
-
-/** An uncompressed `HealthCheckResponse` with status SERVING. */
+/** Whether the bytes are an uncompressed `HealthCheckResponse` whose field 1 is SERVING. Other fields are ignored. */
 function isServing(received: Buffer): boolean {
-  return received.equals(Buffer.from([0, 0, 0, 0, 2, 0x08, 1]));
+  const length = received.length - PREFIX_BYTES;
+  if (length < 0 || received[0] !== 0 || received.readUInt32BE(1) !== length) return false;
+  const reader = new BinaryReader(received.subarray(PREFIX_BYTES));
+  let status = 0;
+  try {
+    while (reader.pos < reader.len) {
+      const [field, type] = reader.tag();
+      if (field === 1 && type === WireType.Varint) status = reader.int32();
+      else reader.skip(type, field);
+    }
+  } catch {
+    return false; // The message is malformed.
+  }
+  return status === SERVING;
 }

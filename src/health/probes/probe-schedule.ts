@@ -1,5 +1,5 @@
-import type { ProbeRules, RecoveryDelay } from "../model/failover.ts";
-import { FlapDamping, recoveryEndMs } from "../resolve/selection/flap-damping.ts";
+import type { ProbeRules, RecoveryDelay } from "../../model/failover.ts";
+import { FlapDamping, recoveryEndMs } from "../../resolve/selection/flap-damping.ts";
 import type { Location } from "./recently-failed-nodes.ts";
 
 /** Maximum number of extra probes per round, for endpoints that failed before or whose node failed recently. */

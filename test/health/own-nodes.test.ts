@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
-import { once } from "node:events";
-import { type AddressInfo, createServer } from "node:net";
 import { test } from "node:test";
-import { NODE_TIMEOUT_MS, NodeCheck } from "../../src/checks/node-check.ts";
-import { connectToNode } from "../../src/checks/node-connection.ts";
+import type { Result } from "../../src/health/handshake/result.ts";
+import { NODE_TIMEOUT_MS, NodeCheck } from "../../src/health/own-nodes.ts";
 import type { CheckedNode } from "../../src/model/node.ts";
 import { VirtualClock } from "../support/virtual-clock.ts";
+
+function podOn(node: string) {
+  return { host: `pod on ${node}`, port: 8080, node };
+}
 
 /** Nodes with names such as `a-0`, which also are their addresses. The letter is the zone. */
 class Cluster implements Disposable {
@@ -20,6 +22,8 @@ class Cluster implements Disposable {
   down: readonly string[] = [];
   isApiAvailable = true;
   hasDescriptors = true;
+  hasPods = false;
+  readonly results = new Map<string, Result>();
 
   /** @param sizes number of nodes by zone */
   constructor(
@@ -43,7 +47,13 @@ class Cluster implements Disposable {
       nodes: () => this.nodes,
       namesInUse: () => this.inUse,
       isApiAvailable: () => this.isApiAvailable,
-      connect: (address) => this.#connect(address),
+      handshake: ({ host }) => this.#connect(host),
+      port: 10256,
+      podsOn: (node) =>
+        this.hasPods
+          ? [{ ...podOn(node), namespace: "shop", sibling: podOn(node === "a-0" ? "a-1" : "a-0") }]
+          : [],
+      controlPods: () => (this.hasPods ? [podOn("a-0"), podOn("a-1")] : []),
       onChanged: (down) => {
         this.down = [...down].sort();
         for (const name of down) this.everDown.add(name);
@@ -65,15 +75,15 @@ class Cluster implements Disposable {
 
   #timeout: { readonly atMs: number; readonly ended: Promise<void> } | undefined;
 
-  async #connect(address: string): Promise<boolean | undefined> {
+  async #connect(address: string): Promise<Result> {
     this.dialed.push(address);
-    if (!this.hasDescriptors) return undefined;
-    if (!this.silent.has(address)) return true;
+    if (!this.hasDescriptors) return "unknown";
+    if (!this.silent.has(address)) return this.results.get(address) ?? "accepted";
     // The connections of a round share one timer, because each timer of the virtual clock is slow.
     const atMs = this.clock.now();
     if (this.#timeout?.atMs !== atMs) this.#timeout = { atMs, ended: this.clock.sleep(NODE_TIMEOUT_MS) };
     await this.#timeout.ended;
-    return false;
+    return "silent";
   }
 }
 
@@ -86,6 +96,7 @@ async function started(...args: ConstructorParameters<typeof Cluster>): Promise<
 for (const [what, sizes, inUse, failed, withinMs] of [
   ["one of two nodes", { a: 2 }, undefined, "a-1", 3_000],
   ["the only node with exported endpoints", { a: 5 }, ["a-3"], "a-3", 3_500],
+  ["the larger of two zones", { a: 2, b: 3 }, undefined, "b", 3_000],
   ["one of three zones", { a: 3, b: 3, c: 3 }, undefined, "c", 3_000],
   ["one of three zones that has most nodes", { a: 1, b: 1, c: 20 }, undefined, "c", 3_000],
   ["a zone that has all exported endpoints", { a: 30, b: 30, c: 3 }, ["c-0", "c-1", "c-2"], "c", 3_500],
@@ -193,20 +204,52 @@ test("NodeCheck limits its connections, also while most of 5,000 nodes are silen
   assert.ok((await countPerSecond()) <= 630);
 });
 
-test("connectToNode counts an accepted and a refused connection as a response, and sends no data", async () => {
-  await using server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address() as AddressInfo;
-  const received = new Promise((resolve) =>
-    server.once("connection", (socket) =>
-      socket
-        .on("error", () => {})
-        .resume()
-        .once("close", () => resolve(socket.bytesRead)),
-    ),
-  );
-  assert.equal(await connectToNode("127.0.0.1", port, 60_000), true);
-  assert.equal(await received, 0);
-  // The port is in use for 127.0.0.1, so no other test listens on it for all addresses.
-  assert.equal(await connectToNode("127.0.0.2", port, 60_000), true);
+test("NodeCheck leaves a node in use whose port is blocked while one of its pods responds", async () => {
+  using cluster = await started({ a: 3 });
+  cluster.hasPods = true;
+  cluster.fail(["a-1"]);
+  await cluster.clock.advance(100_000);
+  assert.deepEqual([[...cluster.everDown], cluster.check.states.blocked], [[], ["a-1"]]);
+  cluster.fail(["pod on a-1"]);
+  await cluster.clock.advance(35_000);
+  assert.deepEqual(cluster.down, ["a-1"], "its pods fail while the service responds on another node");
+});
+
+test("NodeCheck finds a node that had died before this process started", async () => {
+  using cluster = new Cluster({ a: 3 }, undefined, ["a-1", "pod on a-1"]);
+  cluster.hasPods = true;
+  await cluster.clock.advance(6_000);
+  assert.deepEqual(cluster.down, ["a-1"]);
+});
+
+test("NodeCheck takes an ICMP rejection for no response", async () => {
+  using cluster = await started({ a: 3 });
+  cluster.results.set("a-1", "rejected");
+  await cluster.clock.advance(4_000);
+  assert.deepEqual(cluster.down, ["a-1"]);
+});
+
+test("NodeCheck marks one of two nodes only if no egress policy has silenced the pods on the other one", async () => {
+  using cluster = new Cluster({ a: 2 });
+  cluster.hasPods = true;
+  await cluster.clock.advance(10_000);
+  cluster.fail(["a-1", "pod on a-1", "pod on a-0"]);
+  await cluster.clock.advance(30_000);
+  assert.deepEqual([[...cluster.everDown], cluster.check.states.inconclusive], [[], ["a-1"]]);
+  cluster.silent.delete("pod on a-0");
+  await cluster.clock.advance(4_000);
+  assert.deepEqual(cluster.down, ["a-1"]);
+});
+
+test("NodeCheck reports a node whose port accepted before and now refuses, and keeps it in use", async () => {
+  using cluster = new Cluster({ a: 3 }, undefined, ["a-2"]);
+  cluster.silent.clear();
+  cluster.results.set("a-2", "refused");
+  await cluster.clock.advance(10_000);
+  cluster.results.set("a-1", "refused");
+  await cluster.clock.advance(12_000);
+  assert.deepEqual([cluster.check.refusing, cluster.down], [["a-1"], []]);
+  cluster.results.delete("a-1");
+  await cluster.clock.advance(2_000);
+  assert.deepEqual(cluster.check.refusing, []);
 });

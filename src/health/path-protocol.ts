@@ -1,6 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
+import { LRUCache } from "lru-cache";
 import type { Logger } from "pino";
 import { DaemonError } from "../model/errors.ts";
 import type { ClusterId } from "../model/names.ts";
@@ -10,6 +11,7 @@ import { OpenConnections } from "../runtime/open-connections.ts";
 import { TokenBucket } from "../runtime/token-bucket.ts";
 import { type OwnIdentity, type Verifier, verifySignature } from "../trust/identity.ts";
 import { decodePathProof, encodePathProof, PATH_PROOF_MAX_BYTES } from "../wire/path-proof.ts";
+import { RESULT_TEXTS, resultOfError } from "./handshake/result.ts";
 
 // Both sides of a path check: see "Path checks" in proto/README.md.
 
@@ -22,6 +24,8 @@ const MAX_TIMER_DELAY_MS = 1_000;
 export const MAX_CONNECTIONS = 256;
 /** Real use is about 2 per second, or a few hundred at once when this cluster publishes a new address to a large clusterset. */
 export const MAX_PROOFS_PER_SECOND = 500;
+/** The part of these that one client address gets. Behind NAT, it can be that of many clusters. */
+export const MAX_PROOFS_PER_SOURCE = 100;
 
 /** `unknown`: the attempt failed for a reason in this process, and is no evidence about the path. */
 export type Outcome =
@@ -31,15 +35,6 @@ export type Outcome =
 const RESPONDED: Outcome = { kind: "responded" };
 const UNKNOWN: Outcome = { kind: "unknown" };
 
-const SOCKET_ERRORS: Readonly<Record<string, Outcome>> = {
-  ECONNREFUSED: failed("connection refused"),
-  ECONNRESET: failed("connection reset"),
-  EHOSTUNREACH: failed("no route to host"),
-  ENETUNREACH: failed("network is unreachable"),
-  EMFILE: UNKNOWN,
-  ENFILE: UNKNOWN,
-};
-
 function failed(error: string): Outcome {
   return { kind: "failed", error };
 }
@@ -47,8 +42,6 @@ function failed(error: string): Outcome {
 interface PathClientOptions {
   readonly clock: Clock;
   readonly verifier: () => Verifier;
-  /** Returns why no packet may be sent to an address that a cluster has published; undefined if the address is allowed. */
-  readonly whyForbidden: (cluster: ClusterId, host: string) => string | undefined;
 }
 
 /** Opens a new connection for each attempt, because firewalls keep established connections when their rules change. */
@@ -63,7 +56,7 @@ export class PathClient implements Disposable {
   /** Checks that a daemon of `cluster` responds at the address. Never rejects. */
   checkDaemon(cluster: ClusterId, address: HostPort): Promise<Outcome> {
     const nonce = randomBytes(NONCE_BYTES);
-    return this.#attempt(cluster, address, (socket, finish) => {
+    return this.#attempt(address, (socket, finish) => {
       let received = Buffer.alloc(0);
       socket.write(nonce);
       socket.on("data", (bytes: Buffer) => {
@@ -74,23 +67,15 @@ export class PathClient implements Disposable {
     });
   }
 
-  /** Connects to an address, and closes the connection without sending data. Never rejects. */
-  connect(cluster: ClusterId, address: HostPort): Promise<Outcome> {
-    return this.#attempt(cluster, address, (_socket, finish) => finish(RESPONDED));
-  }
-
   [Symbol.dispose](): void {
     for (const socket of this.#sockets) socket.destroy();
   }
 
   #attempt(
-    cluster: ClusterId,
     address: HostPort,
     onConnected: (socket: Socket, finish: (outcome: Outcome) => void) => void,
   ): Promise<Outcome> {
-    const { clock, whyForbidden } = this.#options;
-    const forbidden = whyForbidden(cluster, address.host);
-    if (forbidden !== undefined) return Promise.resolve(failed(`not tried, because ${forbidden}`));
+    const { clock } = this.#options;
     return new Promise((resolve) => {
       const socket = connect(address);
       const finish = (outcome: Outcome): void => {
@@ -106,9 +91,10 @@ export class PathClient implements Disposable {
       });
       this.#sockets.add(socket);
       socket.on("connect", () => onConnected(socket, finish));
-      socket.on("error", ({ code = "", message }: NodeJS.ErrnoException) =>
-        finish(SOCKET_ERRORS[code] ?? failed(code || message)),
-      );
+      socket.on("error", ({ code }: NodeJS.ErrnoException) => {
+        const result = resultOfError(code);
+        finish(result === "unknown" ? UNKNOWN : failed(RESULT_TEXTS[result]));
+      });
       socket.on("close", () => finish(UNKNOWN));
     });
   }
@@ -155,6 +141,7 @@ export class PathServer implements Disposable {
   readonly #server: Server = createServer((socket) => this.#accept(socket));
   readonly #connections = new OpenConnections<Connection>();
   readonly #proofs: TokenBucket;
+  readonly #proofsBySource = new LRUCache<string, TokenBucket>({ max: MAX_CONNECTIONS });
 
   private constructor(options: PathServerOptions) {
     this.#options = options;
@@ -201,9 +188,18 @@ export class PathServer implements Disposable {
     socket.on("data", (bytes: Buffer) => {
       request = Buffer.concat([request, bytes]);
       if (request.length < NONCE_BYTES) return;
-      if (request.length > NONCE_BYTES || !this.#proofs.take(clock.now())) socket.destroy();
+      if (request.length > NONCE_BYTES || !this.#mayProve(connection.source)) socket.destroy();
       else socket.end(this.#prove(request));
     });
+  }
+
+  #mayProve(source: string): boolean {
+    const nowMs = this.#options.clock.now();
+    const own =
+      this.#proofsBySource.get(source) ??
+      new TokenBucket(MAX_PROOFS_PER_SOURCE, MAX_PROOFS_PER_SOURCE, nowMs);
+    this.#proofsBySource.set(source, own);
+    return own.take(nowMs) && this.#proofs.take(nowMs);
   }
 
   /** Closes the oldest connection of the client that has the most, so that one client cannot lock out the others. */

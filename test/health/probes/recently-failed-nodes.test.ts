@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RecentlyFailedNodes } from "../../src/probe/recently-failed-nodes.ts";
+import { RecentlyFailedNodes } from "../../../src/health/probes/recently-failed-nodes.ts";
 
 const on = (node: string | undefined) => ({ node, zone: node?.slice(0, 1) });
 

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ProbeRules } from "../../src/model/failover.ts";
-import type { ImportedService } from "../../src/model/imported-service.ts";
-import type { ServiceName } from "../../src/model/names.ts";
-import type { Probe, ProbeOutcome } from "../../src/probe/probe-endpoint.ts";
-import { Prober } from "../../src/probe/prober.ts";
-import { CART, EAST, makeEndpoint, makeState, resolve, WEST, wishes } from "../resolve/builders.ts";
-import { seededRandom } from "../sim/world/random.ts";
-import { VirtualClock } from "../support/virtual-clock.ts";
+import type { Probe, ProbeOutcome } from "../../../src/health/probes/probe-endpoint.ts";
+import { Prober } from "../../../src/health/probes/prober.ts";
+import type { ProbeRules } from "../../../src/model/failover.ts";
+import type { ImportedService } from "../../../src/model/imported-service.ts";
+import type { ServiceName } from "../../../src/model/names.ts";
+import { CART, EAST, makeEndpoint, makeState, resolve, WEST, wishes } from "../../resolve/builders.ts";
+import { seededRandom } from "../../sim/world/random.ts";
+import { VirtualClock } from "../../support/virtual-clock.ts";
 
 const PROBE: ProbeRules = {
   kind: "TCP",
@@ -241,4 +241,17 @@ test("Prober.probeResultOf does not expire during a pause of the process", async
   stoppedMs = 60_000;
   await clock.advance(10_000);
   assert.deepEqual([prober.probeResultOf(CART, WEST), changeCount], ["responsive", 1]);
+});
+
+test("Prober vouches for a cluster that gossip has lost only after a new probe has succeeded", async () => {
+  for (const doPodsWork of [false, true]) {
+    using bench = new Bench();
+    bench.prober.update(CART, undefined, cart(PROBE));
+    await bench.clock.advance(10_000);
+    bench.result = () => doPodsWork;
+    bench.prober.membersChanged([{ cluster: WEST, verdict: "suspect" }]);
+    assert.equal(bench.prober.probeResultOf(CART, WEST), undefined);
+    await bench.clock.advance(1);
+    assert.equal(bench.prober.probeResultOf(CART, WEST), doPodsWork ? "responsive" : undefined);
+  }
 });

@@ -1,7 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type ProbedEndpoint, ProbeSchedule, type ScheduleRules } from "../../src/probe/probe-schedule.ts";
-import * as fc from "../support/fast-check.ts";
+import {
+  type ProbedEndpoint,
+  ProbeSchedule,
+  type ScheduleRules,
+} from "../../../src/health/probes/probe-schedule.ts";
+import * as fc from "../../support/fast-check.ts";
 
 const RULES: ScheduleRules = {
   probe: { sampleCount: 3, failures: 3, successes: 1 },

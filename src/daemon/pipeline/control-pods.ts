@@ -1,0 +1,55 @@
+import { networkInterfaces } from "node:os";
+import type { Informers } from "../../kubernetes/informer/informers.ts";
+import { isOfSelectedPods } from "../../kubernetes/informer/slice-owner.ts";
+import { isPlatformNamespace } from "../../model/names.ts";
+import { isEndpointAddress } from "../../model/network/address.ts";
+import type { OwnPod } from "../../model/node.ts";
+import type { IpFamily } from "../../model/record.ts";
+
+const MAX_PODS = 8;
+/** Maximum number of slices that are read. Those of the platform are the oldest, and so among the first. */
+const MAX_SLICES = 200;
+/** Egress policies nearly always allow DNS. */
+const DNS_PORT = 53;
+
+/**
+ * Picks a few pods of this cluster, from different namespaces and nodes. An egress policy around the daemon silences them
+ * together with all other clusters.
+ * @param ownNamespace is left out, because such a policy may allow the daemon's replicas
+ */
+export function pickControlPods(
+  { slices, nodes }: Pick<Informers, "slices" | "nodes">,
+  ownNamespace: string,
+  families: readonly IpFamily[],
+): readonly OwnPod[] {
+  const selected = Iterator.from(slices.values())
+    .filter((slice) => isOfSelectedPods(slice) && slice.meta.namespace !== ownNamespace)
+    .take(MAX_SLICES);
+  const byPlace = new Map<string, OwnPod & { readonly rank: number }>();
+  const counts = new Map<string, number>();
+  for (const { meta, ports, endpoints } of selected) {
+    const port = ports.find((each) => each.protocol === "TCP" && each.port !== DNS_PORT)?.port;
+    if (port === undefined) continue;
+    for (const endpoint of endpoints.slice(0, MAX_PODS)) {
+      const { address: host, node, ready, family } = endpoint;
+      const place = `${meta.namespace} ${node}`;
+      if (!ready || node === undefined || byPlace.has(place) || !families.includes(family)) continue;
+      if (!isEndpointAddress(endpoint) || nodes.get(node)?.addresses.includes(host)) continue;
+      const count = counts.get(meta.namespace) ?? 0;
+      counts.set(meta.namespace, count + 1);
+      byPlace.set(place, {
+        host,
+        port,
+        node,
+        rank: 2 * count + Number(!isPlatformNamespace(meta.namespace)),
+      });
+    }
+  }
+  return [...byPlace.values()].sort((a, b) => a.rank - b.rank).slice(0, MAX_PODS);
+}
+
+export function podFamilies(): readonly IpFamily[] {
+  const all = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
+  // Link-local IPv6 addresses, which every interface has, have a scope id.
+  return all.filter(({ internal, scopeid }) => !internal && !scopeid).map(({ family }) => family);
+}

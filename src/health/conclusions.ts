@@ -1,0 +1,209 @@
+import type { Finding } from "../model/health.ts";
+import { formatHostPort } from "../model/network/host-port.ts";
+import type { PathEvidence } from "../model/path.ts";
+import { Group, Node, type Peer, type Pool, type Scope, type Streak, Target } from "./scopes.ts";
+
+// The table of conclusions in deploy/manual/checks.md: blame the smallest thing that explains the results. Silence alone may be a
+// NetworkPolicy that admits the clients, so each conclusion also needs a response that such a policy would have prevented.
+
+/** A failure is confirmed when all attempts of this time have missed, and at least {@link MIN_MISSES}. */
+export const CONFIRM_MS = 2_400;
+/** Each handshake with a load balancer reaches another backend, so it takes more of them to show that all have failed. */
+const CONFIRM_EXTERNAL_MS = 5_000;
+const MIN_MISSES = 9;
+/** A lossy path needs so many misses that chance explains them once in 10^8 times, up to this number. */
+const MAX_MISSES = 30;
+/** A new NetworkPolicy reaches the nodes one by one, and may leave a new pod open at first. Responses count after this time. */
+export const SETTLE_MS = 2_000;
+/** Failures that begin within this time of each other are taken to have one cause. */
+const SAME_TIME_MS = 10_000;
+/** A daemon that has returned at a new address may have to wait for the Lease before it can publish that address. */
+export const NEW_ADDRESS_MS = 20_000;
+/** A response this long before gossip lost contact shows that the pods have outlived their daemon, until one of them misses. */
+const RECENT_MS = 1_200;
+/** After this time without contact, the endpoints that a peer has published are too old to be used. */
+export const MAX_OUTAGE_MS = 900_000;
+
+/** A few pods of this cluster. If they fall silent together with a peer, the cause is on this side. */
+export interface Control {
+  readonly pool: Pool;
+  /** Whether they have responded to this process or to an earlier one. */
+  readonly hasResponded: boolean;
+}
+
+export function isConfirmed(scope: Scope, { lossRatio }: Peer): boolean {
+  const { streak } = scope;
+  if (streak === undefined) return false;
+  const needed = Math.min(Math.max(MIN_MISSES, -8 / Math.log10(lossRatio)), MAX_MISSES);
+  const group = scope instanceof Target ? scope.group : scope;
+  const isExternal = group instanceof Group && group.kind === "external";
+  return streak.misses >= needed && spanOf(streak) >= (isExternal ? CONFIRM_EXTERNAL_MS : CONFIRM_MS);
+}
+
+export function spanOf({ firstMs, lastMs }: Streak): number {
+  return lastMs - firstMs;
+}
+
+export function isRefusing({ streak }: Scope): boolean {
+  return streak !== undefined && 2 * streak.refusals > streak.misses;
+}
+
+/**
+ * Explains the confirmed failure of an endpoint, a group or a node.
+ * @param before its current finding. It stays until the results contradict it, so it outlasts the pods that gave the evidence
+ * @returns undefined if traffic stays
+ */
+export function explainFailure(
+  scope: Scope,
+  peer: Peer,
+  control: Control,
+  before: Finding | undefined,
+): Finding | undefined {
+  if (scope instanceof Node) return explainNode(scope, peer, before);
+  if (scope instanceof Target) return explainEndpoint(scope, scope.group!, before);
+  return scope instanceof Group ? explainGroup(scope, control, before) : undefined;
+}
+
+function explainEndpoint(target: Target, group: Group, before: Finding | undefined): Finding | undefined {
+  const endpoint = { ...selectorOf(group), address: formatHostPort(target) };
+  if (isRefusing(target)) return group.isPortUsed ? { cause: "refuses", ...endpoint } : undefined;
+  const isSingledOut = before ? !isSilentBeside(group, target) : respondsDespite(group, target.streak!);
+  if (!isSingledOut) return undefined;
+  // Only overload is a reason to keep some silent pods in use, and a cluster without a daemon cannot withdraw its dead ones.
+  const mayBeOverloaded =
+    before?.cause !== "noRoute" && group.kind !== "external" && group.peer.contactLostMs === undefined;
+  return { cause: mayBeOverloaded && target.streak!.result === "silent" ? "silent" : "noRoute", ...endpoint };
+}
+
+function explainGroup(group: Group, control: Control, before: Finding | undefined): Finding | undefined {
+  if (isRefusing(group)) return group.isPortUsed ? { cause: "refuses", ...selectorOf(group) } : undefined;
+  const finding = { cause: "noRoute", ...selectorOf(group) } as const;
+  const { peer, streak, hasResponded } = group;
+  if (!hasResponded || !isOwnNetworkWorking(control, streak!)) return undefined;
+  // No NetworkPolicy can tell this daemon from its clients behind a load balancer or a node port.
+  if (group.kind === "external") return finding;
+  // The group has failed together with the peer's daemons, or after their end, while pods of other services respond.
+  const daemons = peer.daemons.streak;
+  const isWithDaemons =
+    peer.state === "unreachable"
+      ? streak!.firstMs >= peer.contactLostMs! - SAME_TIME_MS
+      : peer.contactLostMs === undefined &&
+        peer.hasWorked &&
+        isConfirmed(peer.daemons, peer) &&
+        Math.abs(streak!.firstMs - daemons!.firstMs) <= SAME_TIME_MS;
+  const isStill = before?.cause === "noRoute" && (daemons !== undefined || peer.contactLostMs !== undefined);
+  return isStill || (isWithDaemons && respondsSince(peer.pods, streak!)) ? finding : undefined;
+}
+
+/** The pods of one namespace are evidence only about that namespace, so that no tenant can move the traffic of another one. */
+function explainNode(node: Node, peer: Peer, before: Finding | undefined): Finding | undefined {
+  const streak = node.streak!;
+  const missed = node.sample().filter((each) => each.streak !== undefined && !isRefusing(each));
+  // These services respond on other nodes.
+  const compared = missed.filter(({ group }) => respondsDespite(group!, streak));
+  // These have no pod on a node that responds, and have fallen silent together.
+  const alone = missed.filter(
+    (each) =>
+      each.hasResponded &&
+      each.streak!.firstMs >= streak.firstMs &&
+      each.group!.sample().every((other) => other.node?.streak !== undefined) &&
+      respondsSince(peer.pods, streak),
+  );
+  const namespaces = new Set([...compared, ...alone].map(({ group }) => group!.namespace));
+  const finding = { cause: "noRoute", node: node.name } as const;
+  if (namespaces.size > 1) return finding;
+  const isContradicted = missed.length > 0 && missed.every(({ group }) => isSilentBeside(group!, node));
+  if (before !== undefined && !isContradicted)
+    return { ...finding, ...(before.namespace !== undefined && { namespace: before.namespace }) };
+  return compared.length > 0 ? { ...finding, namespace: compared[0]!.group!.namespace } : undefined;
+}
+
+/** The scopes whose responses {@link explainFailure} still lacks. */
+export function missingEvidence(scope: Scope, peer: Peer): readonly Scope[] {
+  const { streak } = scope;
+  if (streak === undefined) return [];
+  const members = scope instanceof Node ? scope.sample() : scope instanceof Target ? [scope] : [];
+  const groups = new Set(members.flatMap((each) => (each.streak && !isRefusing(each) ? each.group! : [])));
+  const wanted = [...groups].filter((group) => group.streak === undefined && !respondsDespite(group, streak));
+  const byNamespace = new Map(wanted.map((group) => [group.namespace, group]));
+  const lacksPods = !(scope instanceof Target) && !respondsSince(peer.pods, streak);
+  return [...byNamespace.values().take(2), ...(lacksPods ? [peer.pods] : [])];
+}
+
+/** Whether other members of a group have gone on responding during a streak, which shows that no policy refuses the check. */
+function respondsDespite(group: Group, { firstMs }: Streak): boolean {
+  return (
+    group.streak === undefined &&
+    group.steadyMs >= Math.max(firstMs + SETTLE_MS, group.blockedMs + SAME_TIME_MS)
+  );
+}
+
+/** Whether a group has fallen silent also where nothing else explains it. The results then no longer single out `blamed`. */
+function isSilentBeside(group: Group, blamed: Scope): boolean {
+  const { findings } = group.peer;
+  const isExplained = (each: Target) =>
+    [each, each.node].some((scope) => scope !== undefined && (scope === blamed || findings.has(scope)));
+  return isConfirmed(group, group.peer) && !isRefusing(group) && !group.sample().every(isExplained);
+}
+
+function respondsSince({ okMs }: Scope, { firstMs }: Streak): boolean {
+  return okMs >= firstMs + SETTLE_MS;
+}
+
+export function selectorOf({
+  service,
+  portName,
+  family,
+}: Group): Pick<Finding, "service" | "port" | "family"> {
+  return { service: service.name, port: portName, family };
+}
+
+/** False while the control pods may have failed together with a streak. */
+export function isOwnNetworkWorking({ pool, hasResponded }: Control, streak: Streak): boolean {
+  if (!hasResponded || pool.targets.length === 0 || respondsSince(pool, streak)) return true;
+  return pool.streak !== undefined && pool.streak.firstMs < streak.firstMs - SAME_TIME_MS;
+}
+
+/**
+ * What the daemons and pods of a peer prove about the path to it.
+ * @param isHeardSince whether gossip has received something from the peer since a time
+ */
+export function explainPath(
+  peer: Peer,
+  control: Control,
+  isHeardSince: (atMs: number) => boolean,
+  nowMs: number,
+): PathEvidence | undefined {
+  const { daemons, pods, contactLostMs, state } = peer;
+  if (!isPathBroken(peer, control, nowMs))
+    return contactLostMs !== undefined && outlivesDaemon(pods, peer, nowMs) ? "responsive" : undefined;
+  if (peer.evidence === "unresponsive" || state === "restarting" || state === "relayed")
+    return "unresponsive";
+  const sinceMs = daemons.streak?.firstMs ?? nowMs;
+  return state === "connected" && isHeardSince(sinceMs + SETTLE_MS / 2) ? "unresponsive" : "silent";
+}
+
+/** Whether a scope responds although gossip has lost contact with the peer. */
+export function outlivesDaemon(scope: Scope, peer: Peer, nowMs: number): boolean {
+  const { contactLostMs = nowMs } = peer;
+  if (nowMs - contactLostMs >= MAX_OUTAGE_MS || isConfirmed(scope, peer)) return false;
+  return scope.okMs >= contactLostMs - (scope.streak === undefined ? RECENT_MS : 0);
+}
+
+function isPathBroken(peer: Peer, control: Control, nowMs: number): boolean {
+  const { daemons, pods, contactLostMs, state } = peer;
+  const responds = (scope: Scope) => scope.hasResponded && scope.streak === undefined;
+  const hasPods = pods.nodes.size > 0;
+  // A daemon that is shutting down responds for some seconds, but no longer withdraws endpoints.
+  if ((hasPods && responds(pods)) || (state !== "restarting" && responds(daemons))) return false;
+  const streak = contactLostMs === undefined ? daemons.streak : pods.streak;
+  const isOwnFault = streak !== undefined && !isOwnNetworkWorking(control, streak);
+  if (peer.isPathBroken) return !(isOwnFault && isConfirmed(control.pool, peer));
+  if (streak === undefined || isOwnFault || (hasPods && !isConfirmed(pods, peer))) return false;
+  const havePodsFailed =
+    hasPods && pods.hasResponded && pods.streak!.firstMs >= (contactLostMs ?? streak.firstMs) - SAME_TIME_MS;
+  if (contactLostMs !== undefined) return havePodsFailed;
+  if (!peer.hasWorked || !isConfirmed(daemons, peer)) return false;
+  // Without pods that admit the check, the daemons alone decide. Gossip shows that they run.
+  return havePodsFailed || (!isRefusing(daemons) && nowMs - peer.returnedMs >= NEW_ADDRESS_MS);
+}

@@ -1,0 +1,86 @@
+import type { Finding } from "../model/health.ts";
+import { type ClusterId, namespaceOf, type ServiceName } from "../model/names.ts";
+import { formatHostPort } from "../model/network/host-port.ts";
+import type { FindingOf } from "../resolve/selection/endpoint-failures.ts";
+import { samplesOf } from "../resolve/table/compact-endpoints.ts";
+import type { Table } from "../resolve/table/table.ts";
+import { MAX_SCANNED, type Peer } from "./scopes.ts";
+
+const MAX_STORED_PODS = 5_000;
+
+/** The findings about one peer, for looking up its endpoints. */
+export class Findings {
+  static readonly none = new Findings([]);
+  static readonly #built = new WeakMap<readonly Finding[], Findings>();
+
+  readonly list: readonly Finding[];
+  readonly #byKey: ReadonlyMap<string, Finding>;
+  readonly #byPod: ReadonlyMap<string, Finding>;
+  readonly #services: ReadonlySet<ServiceName | undefined>;
+
+  private constructor(list: readonly Finding[]) {
+    this.list = list;
+    this.#byKey = new Map(list.map((finding) => [keyOf(finding), finding]));
+    this.#byPod = new Map(
+      list.flatMap((finding) => finding.pods?.map((pod) => [pod, finding] as const) ?? []),
+    );
+    this.#services = new Set(list.map(({ service }) => service));
+  }
+
+  static of(list: readonly Finding[] | undefined): Findings {
+    if (list === undefined || list.length === 0) return Findings.none;
+    return Findings.#built.getOrInsertComputed(list, () => new Findings(list));
+  }
+
+  /** @returns undefined if no finding can apply to the service */
+  forService(service: ServiceName): FindingOf | undefined {
+    if (!this.#services.has(service) && !this.#services.has(undefined)) return undefined;
+    const namespace = namespaceOf(service);
+    return ({ node, family, address: host }, port) => {
+      const ofNode = node === undefined ? this.#byPod.get(host) : this.#byKey.get(keyOf({ node }));
+      const isOnNode = (ofNode?.namespace ?? namespace) === namespace && !ofNode?.except?.includes(service);
+      const found = isOnNode && ofNode ? [ofNode] : [];
+      if (port !== undefined && this.#services.has(service)) {
+        const group = { service, port: port.name, family };
+        for (const selector of [group, { ...group, address: formatHostPort({ host, port: port.port }) }])
+          found.push(...[this.#byKey.get(keyOf(selector)) ?? []].flat());
+      }
+      return found.find(({ isRecovering }) => !isRecovering) ?? found[0];
+    };
+  }
+
+  /** The services of a cluster to which other findings apply than before. */
+  changedFrom(before: Findings, cluster: ClusterId, table: Table): readonly ServiceName[] {
+    const differing = (one: Findings, other: Findings) =>
+      one.list.filter((each) => JSON.stringify(each) !== JSON.stringify(other.#byKey.get(keyOf(each))));
+    const changed = [...differing(this, before), ...differing(before, this)];
+    const services = changed.flatMap(({ service }) => service ?? []);
+    const nodes = new Set<string | undefined>(changed.flatMap(({ node }) => node ?? []));
+    if (nodes.size === 0) return services;
+    if (changed.some(({ pods }) => pods !== undefined)) nodes.add(undefined);
+    for (const { service, clusters } of table.values()) {
+      const exporter = clusters.find((each) => each.cluster === cluster);
+      if (exporter && samplesOf(exporter).some(({ endpoint }) => nodes.has(endpoint.node)))
+        services.push(service);
+    }
+    return services;
+  }
+}
+
+/** Identifies what a finding is about. */
+export function keyOf({ node, service, port, family, address }: Omit<Finding, "cause">): string {
+  return node ?? `${service} ${port} ${family} ${address ?? ""}`;
+}
+
+/** Adds the addresses of their pods to the first findings about nodes. */
+export function withPods(findings: readonly Finding[], { pods }: Peer): readonly Finding[] {
+  let left = MAX_STORED_PODS;
+  return findings.map((finding) => {
+    const node = finding.node === undefined ? undefined : pods.byName.get(finding.node);
+    const hosts = (node?.targets ?? [])
+      .slice(0, MAX_SCANNED)
+      .flatMap(({ host, isGone }) => (isGone ? [] : host));
+    left -= hosts.length;
+    return hosts.length > 0 && left >= 0 ? { ...finding, pods: [...new Set(hosts)].sort() } : finding;
+  });
+}

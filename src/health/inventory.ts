@@ -1,0 +1,227 @@
+import type { ImportedCluster, ImportedService } from "../model/imported-service.ts";
+import type { ClusterId, ServiceName } from "../model/names.ts";
+import type { IpFamily } from "../model/record.ts";
+import { hasFamily, isUndisturbed } from "../resolve/report/availability.ts";
+import { effectiveRoutes } from "../resolve/report/traffic-share.ts";
+import { haveSameEndpoints, samplesOf } from "../resolve/table/compact-endpoints.ts";
+import { type Shard, Table } from "../resolve/table/table.ts";
+import { Ring } from "./ring.ts";
+import { Group, type GroupKind, NEVER, Node, Peer, Target, type WatchedService } from "./scopes.ts";
+
+/** An update pauses after about this many endpoints, so that it does not delay the event loop. */
+const MAX_ENDPOINTS_PER_UPDATE = 5_000;
+
+interface Wanted {
+  readonly host: string;
+  readonly port: number;
+  readonly portName: string;
+  readonly family: IpFamily;
+  readonly node: string | undefined;
+}
+
+/** Keeps the scopes of the health check in step with the imported services. It spends time only on services that have changed. */
+export class Inventory {
+  readonly peers = new Map<ClusterId, Peer>();
+  readonly services = new Map<ServiceName, WatchedService>();
+  /** The groups of each namespace. */
+  readonly namespaces = new Ring<Ring<Group>>();
+  targetCount = 0;
+  readonly #families: readonly IpFamily[];
+  readonly #byNamespace = new Map<string, Ring<Group>>();
+  readonly #inUse = new Map<ClusterId, number>();
+  readonly #shards = [...Table.empty.shards];
+  #shardAt = 0;
+  #work = 0;
+
+  /** @param families the IP families that this pod can dial */
+  constructor(families: readonly IpFamily[]) {
+    this.#families = families;
+  }
+
+  peerOf(cluster: ClusterId): Peer {
+    return this.peers.getOrInsertComputed(cluster, () => new Peer(cluster));
+  }
+
+  /** Number of services whose traffic goes to the pods of a peer. */
+  countInUse(cluster: ClusterId): number {
+    return this.#inUse.get(cluster) ?? 0;
+  }
+
+  /** @returns false if work is left for the next call */
+  update({ shards }: Table): boolean {
+    this.#work = 0;
+    for (let left = shards.length; left > 0; left -= 1) {
+      if (this.#work >= MAX_ENDPOINTS_PER_UPDATE) return false;
+      this.#shardAt = (this.#shardAt + 1) % shards.length;
+      const [before, after] = [this.#shards[this.#shardAt]!, shards[this.#shardAt]!];
+      if (before !== after) this.#updateShard(before, after);
+      this.#shards[this.#shardAt] = after;
+    }
+    return true;
+  }
+
+  #updateShard(before: Shard, after: Shard): void {
+    for (const [name, was] of before) if (!after.has(name)) this.#updateService(name, was, undefined);
+    for (const [name, is] of after)
+      if (before.get(name) !== is) this.#updateService(name, before.get(name), is);
+  }
+
+  #updateService(name: ServiceName, before?: ImportedService, after?: ImportedService): void {
+    this.#countInUse(before, -1);
+    this.#countInUse(after, 1);
+    const service = this.services.get(name) ?? { name, groups: [], usedPorts: [] };
+    const groups = exportersOf(after).flatMap((exporter) => {
+      const known = service.groups.filter(({ peer }) => peer.cluster === exporter.cluster);
+      const was = exportersOf(before).find(({ cluster }) => cluster === exporter.cluster);
+      const isSame =
+        was?.record === exporter.record &&
+        before!.ipFamilies.join() === after!.ipFamilies.join() &&
+        haveSameEndpoints(was, exporter) === true;
+      this.#work += 1;
+      return isSame ? known : this.#groupsOf(service, after!, exporter, known);
+    });
+    for (const group of service.groups) if (!groups.includes(group)) this.#removeGroup(group);
+    // Pods of this cluster may have appeared that listen on a port which was thought to be unused.
+    for (const group of groups) if (group.streak?.refusals) group.peer.suspects.set(group, NEVER);
+    service.groups = groups.slice(); // V8 reserves extra space in an array that has grown.
+    // A service without endpoints keeps its entry, which knows the ports that have responded.
+    if (exportersOf(after).length > 0) this.services.set(name, service);
+    else this.services.delete(name);
+  }
+
+  #groupsOf(
+    service: WatchedService,
+    imported: ImportedService,
+    exporter: ImportedCluster,
+    known: readonly Group[],
+  ): readonly Group[] {
+    const { endpoints } = exporter;
+    const kind = kindOf(exporter);
+    this.#work += endpoints.length;
+    const wanted = endpoints.flatMap(({ endpoint, ports }): Wanted[] => {
+      const { address: host, family, ready, isNodeDown } = endpoint;
+      if (!ready || isNodeDown || !hasFamily(imported, endpoint) || !this.#families.includes(family))
+        return [];
+      const node = kind === "pods" ? endpoint.node : undefined;
+      return ports.flatMap(({ name: portName, protocol, port }) =>
+        protocol === "TCP" ? { host, port, portName, family, node } : [],
+      );
+    });
+    return Array.from(
+      Map.groupBy(wanted, (each) => `${each.portName} ${each.family}`).values(),
+      (members) => {
+        const { portName, family } = members[0]!;
+        const group =
+          known.find((each) => each.portName === portName && each.family === family) ??
+          this.#addGroup(new Group(this.peerOf(exporter.cluster), service, portName, family));
+        group.kind = kind;
+        group.peer.others[kind === "other" ? "add" : "delete"](group);
+        this.#setTargets(group, members);
+        return group;
+      },
+    );
+  }
+
+  /** New addresses have the next turns. */
+  #setTargets(group: Group, wanted: readonly Wanted[]): void {
+    const missing = new Map(wanted.map((each) => [`${each.host} ${each.port}`, each]));
+    const inTurn = [...group.targets.slice(group.turnAt), ...group.targets.slice(0, group.turnAt)];
+    const kept = inTurn.filter((target) => {
+      const key = `${target.host} ${target.port}`;
+      const same = missing.get(key);
+      if (same === undefined || (target.node !== undefined && target.node.name !== same.node)) {
+        this.#removeTarget(target, group.peer);
+        return false;
+      }
+      if (target.node === undefined) addToNode(target, same.node, group.peer);
+      return missing.delete(key);
+    });
+    const added = Array.from(missing.values(), (each) => this.#addTarget(each, group));
+    group.targets = added.concat(kept);
+    group.turnAt = 0;
+    if (added.length > 0) group.dueMs = NEVER;
+    // The members that responded are gone, so the group itself has to be tried.
+    if (group.streak === undefined && kept.length > 0 && group.targets.every(({ streak }) => streak))
+      group.peer.suspects.set(group, NEVER);
+  }
+
+  #addTarget(wanted: Wanted, group: Group): Target {
+    const target = new Target(wanted, group);
+    this.targetCount += 1;
+    addToNode(target, wanted.node, group.peer);
+    return target;
+  }
+
+  #removeTarget(target: Target, { pods, findings }: Peer): void {
+    const { node } = target;
+    target.isGone = true;
+    this.targetCount -= 1;
+    if (node === undefined) return;
+    node.size -= 1;
+    if (node.targets.length > 2 * node.size) node.targets = node.targets.filter(({ isGone }) => !isGone);
+    if (node.size > 0) return;
+    pods.nodes.delete(node);
+    // A failed node is remembered for a while, because the next pods on it fail, too.
+    if (!findings.has(node)) pods.byName.delete(node.name);
+  }
+
+  #addGroup(group: Group): Group {
+    const ring = this.#byNamespace.getOrInsertComputed(group.namespace, () => new Ring());
+    this.namespaces.add(ring.add(group));
+    group.peer.groups.add(group);
+    return group;
+  }
+
+  #removeGroup(group: Group): void {
+    this.#setTargets(group, []);
+    for (const set of [group.peer.groups, group.peer.others, group.peer.unexplained]) set.delete(group);
+    const ring = this.#byNamespace.get(group.namespace)!;
+    ring.delete(group);
+    if (ring.size > 0) return;
+    this.namespaces.delete(ring);
+    this.#byNamespace.delete(group.namespace);
+  }
+
+  #countInUse(imported: ImportedService | undefined, sign: 1 | -1): void {
+    if (!imported?.namespaceExists) return;
+    const isInUse = receivesTraffic(imported);
+    for (const exporter of imported.clusters) {
+      if (kindOf(exporter) !== "pods" || !isInUse(exporter)) continue;
+      const count = this.countInUse(exporter.cluster) + sign;
+      if (count > 0) this.#inUse.set(exporter.cluster, count);
+      else this.#inUse.delete(exporter.cluster);
+    }
+  }
+}
+
+function addToNode(target: Target, name: string | undefined, { pods }: Peer): void {
+  if (name === undefined) return;
+  const node = pods.byName.getOrInsertComputed(name, () => new Node(name));
+  target.node = node;
+  node.targets.push(target);
+  node.size += 1;
+  pods.nodes.add(node);
+}
+
+/** With `publishNotReadyAddresses`, endpoints count as ready before they listen, and their owner wants them used anyway. */
+function exportersOf(imported: ImportedService | undefined): readonly ImportedCluster[] {
+  if (!imported?.namespaceExists) return [];
+  return imported.clusters.filter(({ own, record }) => !own && !record.publishesNotReady);
+}
+
+/** Older versions do not mark their exports. Their VMs are recognised by the lack of a node. */
+function kindOf(exporter: ImportedCluster): GroupKind {
+  if (exporter.backingPods !== undefined) return "external";
+  const isOther =
+    exporter.record.isOutsidePodNetwork || samplesOf(exporter).some(({ endpoint }) => !endpoint.node);
+  return isOther ? "other" : "pods";
+}
+
+/** Returns a function that tests whether an exporter receives traffic of the service. */
+function receivesTraffic(imported: ImportedService): (exporter: ImportedCluster) => boolean {
+  if (isUndisturbed(imported))
+    return (exporter) => samplesOf(exporter).some(({ endpoint }) => hasFamily(imported, endpoint));
+  const shares = effectiveRoutes(imported).flatMap(({ tiers }) => tiers.flatMap(({ clusters }) => clusters));
+  const reached = new Set(shares.flatMap(({ cluster, reachedRatio }) => (reachedRatio > 0 ? cluster : [])));
+  return ({ cluster }) => reached.has(cluster);
+}

@@ -1,0 +1,60 @@
+import type { MemberView } from "../model/member.ts";
+import { familyOf } from "../model/network/address.ts";
+import { parseHostPort } from "../model/network/host-port.ts";
+import type { IpFamily } from "../model/record.ts";
+import { isOtherNetwork } from "../resolve/selection/cross-network.ts";
+import { type Peer, UNKNOWN_ADDRESSES } from "./scopes.ts";
+
+/** A handshake is not repeated by TCP within its timeout: a further attempt follows instead. */
+const MIN_TIMEOUT_MS = 500;
+const MAX_TIMEOUT_MS = 2_000;
+/** Assumed for a peer without a direct session. */
+const UNKNOWN_RTT_MS = 300;
+/** In a set with more clusters than this, all replicas together try a pod at most 10 times per second. */
+const SMALL_SET = 8;
+const POD_GAP_MS = 100;
+
+interface Own {
+  readonly network: string;
+  readonly families: readonly IpFamily[];
+}
+
+/** Applies what gossip knows about a peer. */
+export function updatePeer(peer: Peer, member: MemberView, own: Own, nowMs: number): void {
+  const { verdict, record, rttMs = UNKNOWN_RTT_MS } = member;
+  const isInContact = verdict === "connected" || verdict === "relayed";
+  if (isInContact && peer.contactLostMs !== undefined && peer.state !== "unknown") peer.returnedMs = nowMs;
+  peer.contactLostMs = isInContact ? undefined : (peer.contactLostMs ?? nowMs);
+  peer.state = verdict;
+  peer.timeoutMs = Math.round(Math.min(Math.max(MIN_TIMEOUT_MS, 400 + 1.5 * rttMs), MAX_TIMEOUT_MS));
+  const daemons = (record?.checkAddresses ?? [])
+    .flatMap((address) => parseHostPort(address) ?? [])
+    .filter(({ host }) => own.families.includes(familyOf(host)));
+  peer.whyUnchecked = whyUnchecked(peer, member);
+  peer.whyNoPath = whyNoPath(member, own, daemons.length);
+  peer.daemons.setAddresses((peer.whyUnchecked ?? peer.whyNoPath) === undefined ? daemons : []);
+  if (peer.whyUnchecked === undefined || peer.whyUnchecked === UNKNOWN_ADDRESSES) return;
+  peer.evidence = undefined;
+  for (const known of [peer.findings, peer.suspects, peer.unexplained]) known.clear();
+}
+
+function whyUnchecked({ hasWorked }: Peer, { verdict, record }: MemberView): string | undefined {
+  if (verdict === "left" || verdict === "revoked") return "The cluster is no longer a member";
+  // If the peer was checked before this daemon restarted, its restored endpoints can be checked without its daemons.
+  if (record === undefined) return hasWorked ? undefined : UNKNOWN_ADDRESSES;
+  return record.checkAddresses === undefined
+    ? "The cluster does not respond to path checks: its version is older, or its check is off"
+    : undefined;
+}
+
+function whyNoPath({ record }: MemberView, own: Own, daemonCount: number): string | undefined {
+  if (record === undefined) return undefined;
+  if (isOtherNetwork(own, record)) return `The cluster is in another network (${record.network})`;
+  return daemonCount > 0 ? undefined : "The daemons of the two clusters have no IP family in common";
+}
+
+/** Minimum time between two routine handshakes of this replica with one pod. */
+export function podGapMs(members: readonly MemberView[]): number {
+  if (members.length <= SMALL_SET) return 0;
+  return members.reduce((sum, { record }) => sum + (record?.checkAddresses?.length || 1) * POD_GAP_MS, 0);
+}

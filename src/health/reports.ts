@@ -1,0 +1,207 @@
+import type { Coverage, Finding } from "../model/health.ts";
+import type { ImportedCluster } from "../model/imported-service.ts";
+import { formatHostPort, type HostPort } from "../model/network/host-port.ts";
+import {
+  notChecked,
+  type PathAttempt,
+  type PathEvidence,
+  type PathState,
+  type PathView,
+  type UnexplainedPort,
+} from "../model/path.ts";
+import {
+  type Control,
+  isConfirmed,
+  isOwnNetworkWorking,
+  isRefusing,
+  NEW_ADDRESS_MS,
+  spanOf,
+} from "./conclusions.ts";
+import type { DaemonProofs } from "./daemon-proofs.ts";
+import { RESULT_TEXTS } from "./handshake/result.ts";
+import { type Group, type Peer, type Target, UNKNOWN_ADDRESSES } from "./scopes.ts";
+
+/** How long daemons must be silent before a working path is reported as not verified. A rollout is shorter. */
+const BRIEF_SILENCE_MS = 4_000;
+const UNPROVEN_SILENCE_MS = 8_000;
+const MAX_TRIED_ENDPOINTS = 3;
+const MAX_LISTED = 100;
+const OWN_FAULT =
+  "Pods of this cluster do not respond to this daemon either, so an egress NetworkPolicy or its own node blocks the check";
+
+export interface ReportFacts {
+  /** Undefined until gossip lists the cluster. */
+  readonly peer: Peer | undefined;
+  /** The last result of {@link pathStateOf}. */
+  readonly state: PathState;
+  readonly evidence: PathEvidence | undefined;
+  readonly findings: readonly Finding[];
+  readonly movesTraffic: boolean;
+  readonly servicesInUse: number;
+  readonly control: Control;
+  readonly proofs: DaemonProofs;
+  readonly whyForbidden: (address: HostPort) => string | undefined;
+  readonly whyNoEndpoints: string | undefined;
+  readonly nowMs: number;
+  readonly wallMs: number;
+}
+
+/** While results are missing, the previous state stays. */
+export function pathStateOf(facts: ReportFacts): PathState {
+  const { peer, state, evidence, movesTraffic, proofs, whyForbidden } = facts;
+  if (peer === undefined || whyNotChecked(facts) !== undefined) return "notChecked";
+  const concluded = movesTraffic ? evidence : peer.evidence;
+  if (concluded !== undefined) return concluded === "responsive" ? "working" : "broken";
+  const { daemons, pods } = peer;
+  const unchanged = state === "working" || state === "notVerified" ? state : "checking";
+  if (daemons.targets.every((each) => proofs.problemOf(each) ?? whyForbidden(each))) return "notVerified";
+  if (isBrokenUnproven(peer, facts)) return "broken";
+  if (daemons.streak !== undefined)
+    return isConfirmed(daemons, peer) && spanOf(daemons.streak) >= BRIEF_SILENCE_MS
+      ? "notVerified"
+      : unchanged;
+  if (!daemons.hasResponded || !peer.hasWorked) return unchanged;
+  if (pods.nodes.size === 0 || isRefusing(pods)) return "working";
+  if (isConfirmed(pods, peer) || (!pods.hasResponded && someEndpoints(peer).every(whyForbidden)))
+    return "notVerified";
+  return pods.hasResponded && pods.streak === undefined ? "working" : unchanged;
+}
+
+/** The daemons of a connected peer have failed for long and no pod responds, but the results are too few to move traffic. */
+function isBrokenUnproven(peer: Peer, { control, nowMs }: ReportFacts): boolean {
+  const { daemons, pods, hasWorked, contactLostMs, returnedMs } = peer;
+  if (!hasWorked || contactLostMs !== undefined || nowMs - returnedMs < NEW_ADDRESS_MS) return false;
+  if (daemons.streak === undefined || spanOf(daemons.streak) < UNPROVEN_SILENCE_MS) return false;
+  return (!pods.hasResponded || isConfirmed(pods, peer)) && isOwnNetworkWorking(control, daemons.streak);
+}
+
+function whyNotChecked({ peer, control }: ReportFacts): string | undefined {
+  if (peer === undefined) return UNKNOWN_ADDRESSES;
+  const why = peer.whyUnchecked ?? peer.whyNoPath;
+  if (why !== undefined) return why;
+  if (peer.daemons.targets.length === 0) return UNKNOWN_ADDRESSES;
+  return isOwnFault(peer, control) ? OWN_FAULT : undefined;
+}
+
+function isOwnFault(peer: Peer, control: Control): boolean {
+  const { streak } = peer.daemons;
+  return streak !== undefined && isConfirmed(control.pool, peer) && !isOwnNetworkWorking(control, streak);
+}
+
+export function viewOf(facts: ReportFacts): PathView {
+  const { peer, state, findings, servicesInUse, movesTraffic, whyNoEndpoints } = facts;
+  // The difference matters only to the selection.
+  const evidence = facts.evidence === "silent" ? "unresponsive" : facts.evidence;
+  const why = whyNotChecked(facts);
+  const unexplained = peer && !peer.isPathBroken && why !== OWN_FAULT ? listUnexplained(peer) : [];
+  const details = {
+    ...(evidence && { evidence }),
+    ...(findings.length > 0 && { findings: findings.slice(0, MAX_LISTED) }),
+    ...(unexplained.length > 0 && { unexplained }),
+    ...(!movesTraffic && { isReportOnly: true as const }),
+  };
+  if (peer === undefined || why !== undefined)
+    return { ...notChecked(why!), ...details, ...(why === OWN_FAULT && { isBlockedHere: true }) };
+  const daemons = peer.daemons.targets.flatMap((each) => attemptOf(each, facts) ?? []);
+  const endpoints = someEndpoints(peer).flatMap((each) => attemptOf(each, facts) ?? []);
+  // The message is stored, so that of a working path does not change with the pods.
+  const named = state === "working" ? daemons : [...daemons, ...endpoints];
+  const limit = whyNoEndpoints === undefined ? "" : `. ${whyNoEndpoints}`;
+  const message = `${describe(peer, state, named)}${limit}`;
+  const shown = state === "notChecked" ? "checking" : state;
+  return { state: shown, message, ...details, servicesInUse, tried: [...daemons, ...endpoints] };
+}
+
+function someEndpoints({ pods }: Peer): readonly Target[] {
+  const nodes = pods.nodes.values().take(MAX_TRIED_ENDPOINTS).toArray();
+  const members = nodes.map(({ targets }) => targets.slice(0, MAX_TRIED_ENDPOINTS).filter((t) => !t.isGone));
+  const ranked = members.flatMap((each) => each.map((target, rank) => ({ target, rank })));
+  return ranked
+    .sort((a, b) => a.rank - b.rank)
+    .slice(0, MAX_TRIED_ENDPOINTS)
+    .map(({ target }) => target);
+}
+
+function attemptOf(
+  target: Target,
+  { proofs, whyForbidden, nowMs, wallMs }: ReportFacts,
+): PathAttempt | undefined {
+  const { streak, group, okMs, hasResponded } = target;
+  const forbidden = whyForbidden(target);
+  if (streak === undefined && !hasResponded && forbidden === undefined) return undefined;
+  const error = forbidden
+    ? `not tried, because ${forbidden}`
+    : streak
+      ? RESULT_TEXTS[streak.result]
+      : proofs.problemOf(target);
+  return {
+    address: formatHostPort(target),
+    ...(group && { service: group.service.name }),
+    ...(error !== undefined && { error }),
+    atMs: Math.round(wallMs - (forbidden ? 0 : nowMs - (streak?.lastMs ?? okMs))),
+  };
+}
+
+function describe({ cluster }: Peer, state: PathState, attempts: readonly PathAttempt[]): string {
+  const summaries: Partial<Record<PathState, string>> = {
+    working: `Pods of this cluster reach the pods of ${cluster}`,
+    broken: `Pods of this cluster no longer reach the pods of ${cluster}`,
+    notVerified: `It is not verified that pods of this cluster reach the pods of ${cluster}`,
+  };
+  const summary = summaries[state];
+  if (summary === undefined) return `The checks of ${cluster} are not complete`;
+  const results = attempts.map(
+    ({ address, service, error = "responded" }) =>
+      `${service === undefined ? "daemon" : `endpoint of ${service}`} at ${address}: ${error}`,
+  );
+  return results.length === 0 ? summary : `${summary}. Tried: ${results.join("; ")}`;
+}
+
+function listUnexplained({ unexplained }: Peer): readonly UnexplainedPort[] {
+  // A service that has never admitted the check is no problem: `explain` reports it.
+  const reported = unexplained.values().filter((group) => isRefusing(group) || group.hasResponded);
+  return Array.from(reported.take(MAX_LISTED), (group) => ({
+    service: group.service.name,
+    port: group.portName,
+    kind: isRefusing(group) ? "unused" : "silent",
+  }));
+}
+
+/** @param groups those of one service in the peer */
+export function coverageOf(
+  facts: ReportFacts,
+  groups: readonly Group[],
+  exporter: ImportedCluster | undefined,
+): Coverage {
+  const why = whyNotCovered(facts, groups, exporter);
+  if (why !== undefined) return { isChecked: false, message: why };
+  const blocked = groups.filter((group) => group.peer.unexplained.has(group));
+  const ports = [...new Set(blocked.map(({ portName }) => portName))].join(", ");
+  const message = facts.movesTraffic
+    ? "Traffic leaves endpoints that stop responding to this daemon"
+    : "Failures are only reported (gossip.failureDetection: conservative)";
+  return { isChecked: true, message: blocked.length === 0 ? message : `${message}, except at port ${ports}` };
+}
+
+function whyNotCovered(
+  { peer, whyNoEndpoints, whyForbidden, control }: ReportFacts,
+  groups: readonly Group[],
+  exporter: ImportedCluster | undefined,
+): string | undefined {
+  if (peer === undefined) return UNKNOWN_ADDRESSES;
+  const why = peer.whyUnchecked ?? whyNoEndpoints ?? (isOwnFault(peer, control) ? OWN_FAULT : undefined);
+  if (why !== undefined) return why;
+  if (exporter?.record.publishesNotReady) return "The Service has publishNotReadyAddresses";
+  if (groups.length === 0) return "The cluster has no ready TCP endpoint in an IP family of this daemon";
+  const forbidden = groups.flatMap((group) => group.sample()).map(whyForbidden);
+  if (forbidden.every((each) => each !== undefined))
+    return `The endpoints are not tried, because ${forbidden[0]}`;
+  if (peer.isPathBroken) return undefined;
+  if (!groups.every((group) => peer.unexplained.has(group)))
+    return groups.some((each) => each.hasResponded || peer.findings.has(each))
+      ? undefined
+      : "There is no result yet";
+  return groups.every(isRefusing)
+    ? "Nothing has ever listened at the ports of the service"
+    : "No endpoint responds to this daemon. If clients reach them, a NetworkPolicy or a firewall refuses the daemon";
+}

@@ -1,0 +1,221 @@
+import type { ClusterId } from "../model/names.ts";
+import type { HostPort } from "../model/network/host-port.ts";
+import type { Result } from "./handshake/result.ts";
+import type { Inventory } from "./inventory.ts";
+import type { Ring } from "./ring.ts";
+import { type Group, NEVER, type Peer, type Scope, type Target } from "./scopes.ts";
+
+export const TICK_MS = 200;
+/** Handshakes per tick: 200 per second at rest, and 400 more after misses. */
+const ROUTINE_PER_TICK = 40;
+const REPEATS_PER_TICK = 80;
+/** Peers and nodes come first, but leave these repeats to the services. Tenants can invent nodes. */
+const SERVICE_REPEATS = 10;
+/** Shortest interval of a peer or a node. Among many, each one adds `PEER_MS` or `NODE_MS`. */
+const MIN_TURN_MS = 1_000;
+const PEER_MS = 100;
+const NODE_MS = 20;
+/** Time in which all endpoints have a turn, as far as the budget allows. */
+const MIN_ROUND_MS = 3_000;
+const MAX_ROUND_MS = 6_600;
+/** Interval for an endpoint whose misses lead to no conclusion. */
+const SLOW_MS = 60_000;
+
+/** @returns undefined if the address may not be dialed */
+export type Dial = (peer: Peer | undefined, address: HostPort) => Promise<Result> | undefined;
+
+/** A handshake that has been started for a target. */
+export interface Attempt {
+  readonly peer: Peer | undefined;
+  readonly target: Target;
+  /** The scope whose turn it was. */
+  readonly scope: Scope;
+  readonly startedMs: number;
+  /** Whether the handshake was started for another service. */
+  readonly isShared: boolean;
+}
+
+/** A scope that is to be tried because of a miss. */
+export interface Repeat {
+  /** Undefined for the control pods. */
+  readonly peer: Peer | undefined;
+  readonly scope: Scope;
+}
+
+export interface Repeats {
+  readonly peers: Repeat[];
+  readonly nodes: Repeat[];
+  readonly byNamespace: Map<string, Repeat[]>;
+}
+
+interface SamplerOptions {
+  readonly inventory: Inventory;
+  readonly control: Scope;
+  readonly dial: Dial;
+  readonly onResult: (attempt: Attempt, result: Result) => void;
+}
+
+interface Recent {
+  readonly cluster: ClusterId | undefined;
+  readonly startedMs: number;
+  readonly result: Promise<Result>;
+}
+
+/** Decides what is tried next, within one budget. Peers come first, then nodes, and then the namespaces share the rest equally. */
+export class Sampler {
+  /** Minimum time between two routine handshakes with one pod. */
+  podGapMs = 0;
+  readonly #options: SamplerOptions;
+  /** The last handshake with each address and port, oldest first. Services that have the same pods share it. */
+  readonly #recent = new Map<string, Recent>();
+  /** Start of the last routine handshake with each pod, oldest first. */
+  readonly #recentPods = new Map<string, number>();
+  #nowMs = 0;
+  #budget = 0;
+
+  constructor(options: SamplerOptions) {
+    this.#options = options;
+  }
+
+  /** @param startedCount handshakes of this tick that others have started */
+  tick(peers: readonly Peer[], repeats: Repeats, startedCount: number, nowMs: number): void {
+    this.#nowMs = nowMs;
+    forgetBefore(this.#recent, ({ startedMs }) => startedMs, nowMs - MAX_ROUND_MS);
+    forgetBefore(this.#recentPods, (startedMs) => startedMs, nowMs - this.podGapMs);
+    this.#budget = REPEATS_PER_TICK - SERVICE_REPEATS;
+    this.#repeat([...longestWaiting(repeats.peers), ...longestWaiting(repeats.nodes)]);
+    this.#budget += SERVICE_REPEATS;
+    const lanes = Array.from(repeats.byNamespace.values(), longestWaiting);
+    lanes.sort((a, b) => a[0]!.scope.triedMs - b[0]!.scope.triedMs);
+    this.#repeat(interleave(lanes.map((lane) => lane.values())));
+    this.#budget = ROUTINE_PER_TICK - startedCount;
+    this.#giveTurns(peers);
+    const turns = interleave(this.#options.inventory.namespaces.round().map((each) => this.#turnsIn(each)));
+    while (this.#budget > 0 && !turns.next().done);
+  }
+
+  #repeat(repeats: Iterable<Repeat>): void {
+    for (const { peer, scope } of repeats) {
+      if (this.#budget <= 0) return;
+      const target = scope.triedMs < this.#nowMs ? scope.pick() : undefined;
+      if (target !== undefined) this.#attempt(peer, target, scope, TICK_MS / 2);
+    }
+  }
+
+  /** Tries the peers and nodes for which nothing else has been tried lately. */
+  #giveTurns(peers: readonly Peer[]): void {
+    const nodeCount = peers.reduce((sum, { pods }) => sum + pods.nodes.size, 0);
+    const due: Repeat[] = [];
+    const addIfDue = (peer: Peer | undefined, scope: Scope, intervalMs: number): void => {
+      const waitedMs = this.#nowMs - scope.triedMs + TICK_MS / 2;
+      if (waitedMs >= Math.max(MIN_TURN_MS, intervalMs)) due.push({ peer, scope });
+    };
+    if (peers.length > 0) addIfDue(undefined, this.#options.control, 0);
+    for (const peer of peers) {
+      const { daemons, pods } = peer;
+      addIfDue(peer, daemons, peers.length * PEER_MS);
+      if (pods.streak === undefined || peer.isPathBroken) addIfDue(peer, pods, peers.length * PEER_MS);
+      // While their cluster fails, VMs keep their traffic only as long as they are seen to respond.
+      if (peer.contactLostMs !== undefined || daemons.streak !== undefined)
+        for (const group of peer.others) if (!group.streak) addIfDue(peer, group, peer.others.size * NODE_MS);
+      for (const node of pods.nodes) if (node.streak === undefined) addIfDue(peer, node, nodeCount * NODE_MS);
+    }
+    for (const { peer, scope } of longestWaiting(due)) {
+      if (this.#budget <= 0) return;
+      const target = scope.triedMs < this.#nowMs ? scope.pick() : undefined;
+      if (target !== undefined) this.#routineAttempt(peer, target, scope, TICK_MS / 2);
+    }
+  }
+
+  /** Yields after each handshake with an endpoint of one namespace. Its services take turns. */
+  *#turnsIn(groups: Ring<Group>): Generator<void> {
+    const nowMs = this.#nowMs;
+    const share = this.#options.inventory.targetCount / 1_000;
+    const roundMs = Math.min(Math.max(MIN_ROUND_MS, share * MAX_ROUND_MS), MAX_ROUND_MS);
+    for (const group of groups.round()) {
+      const { peer, targets } = group;
+      if (peer.whyUnchecked !== undefined) continue;
+      // A group can catch up with a second of missed turns. A new one starts with as many.
+      let dueMs = Math.max(group.dueMs, nowMs - MIN_TURN_MS);
+      while (dueMs <= nowMs) {
+        const target = targets[group.turnAt]!;
+        const budget = this.#budget;
+        const waitMs = target.streak === undefined ? TICK_MS : SLOW_MS;
+        if (nowMs - target.triedMs >= waitMs && !this.#routineAttempt(peer, target, target, roundMs)) break;
+        group.turnAt = (group.turnAt + 1) % targets.length;
+        dueMs += roundMs / targets.length;
+        group.dueMs = Math.round(dueMs);
+        if (this.#budget < budget) yield;
+      }
+    }
+  }
+
+  /** @returns false if the pod has been tried too recently */
+  #routineAttempt(peer: Peer | undefined, target: Target, scope: Scope, maxAgeMs: number): boolean {
+    if (this.podGapMs > 0 && this.#sharedWith(peer, target, maxAgeMs) === undefined) {
+      if (this.#recentPods.has(target.host)) return false;
+      this.#recentPods.set(target.host, this.#nowMs);
+    }
+    this.#attempt(peer, target, scope, maxAgeMs);
+    return true;
+  }
+
+  /** @param maxAgeMs a handshake for another service that is not older than this replaces a new one */
+  #attempt(peer: Peer | undefined, target: Target, scope: Scope, maxAgeMs: number): void {
+    const shared = this.#sharedWith(peer, target, maxAgeMs);
+    const recent = shared ?? (target.triedMs < this.#nowMs ? this.#start(peer, target) : undefined);
+    const startedMs = recent?.startedMs ?? this.#nowMs;
+    // A miss of an address that has missed before does not count as a turn of its node or its peer.
+    const wider = target.streak === undefined ? [target.pool, target.node, target.node && peer?.pods] : [];
+    for (const each of [scope, target, ...wider]) if (each) each.triedMs = Math.max(each.triedMs, startedMs);
+    const attempt = { peer, target, scope, startedMs, isShared: shared !== undefined };
+    void recent?.result.then((result) => this.#options.onResult(attempt, result));
+  }
+
+  #start(peer: Peer | undefined, target: Target): Recent | undefined {
+    this.#budget -= 1;
+    const result = this.#options.dial(peer, target);
+    if (result === undefined) return undefined;
+    const recent = { cluster: peer?.cluster, startedMs: this.#nowMs, result };
+    this.#recent.delete(keyOf(target));
+    this.#recent.set(keyOf(target), recent);
+    return recent;
+  }
+
+  #sharedWith(peer: Peer | undefined, target: Target, maxAgeMs: number): Recent | undefined {
+    const recent = this.#recent.get(keyOf(target));
+    if (recent === undefined || recent.cluster !== peer?.cluster) return undefined;
+    // A new endpoint may have the address of a pod that is gone.
+    const afterMs = Math.max(target.triedMs, this.#nowMs - (target.triedMs === NEVER ? TICK_MS : maxAgeMs));
+    return recent.startedMs > afterMs ? recent : undefined;
+  }
+}
+
+function keyOf({ host, port }: HostPort): string {
+  return `${host} ${port}`;
+}
+
+function longestWaiting(repeats: Repeat[]): readonly Repeat[] {
+  return repeats.sort((a, b) => a.scope.triedMs - b.scope.triedMs);
+}
+
+/** Deletes the first entries of a map that is sorted by time. */
+function forgetBefore<T>(map: Map<string, T>, timeOf: (value: T) => number, beforeMs: number): void {
+  for (const [key, value] of map) {
+    if (timeOf(value) > beforeMs) return;
+    map.delete(key);
+  }
+}
+
+/** Yields the first item of each lane, then the second item of each, and so on. */
+function* interleave<T>(lanes: Iterable<Iterator<T>>): Generator<T> {
+  for (let open = lanes, left: Iterator<T>[] = []; ; open = left, left = []) {
+    for (const lane of open) {
+      const next = lane.next();
+      if (next.done) continue;
+      left.push(lane);
+      yield next.value;
+    }
+    if (left.length === 0) return;
+  }
+}

@@ -1,0 +1,243 @@
+import type { Finding } from "../model/health.ts";
+import type { PeerState } from "../model/member.ts";
+import { type ClusterId, namespaceOf, type ServiceName } from "../model/names.ts";
+import type { HostPort } from "../model/network/host-port.ts";
+import type { PathEvidence } from "../model/path.ts";
+import type { IpFamily } from "../model/record.ts";
+import type { Result } from "./handshake/result.ts";
+import { Ring } from "./ring.ts";
+
+// What the health check knows. All times are monotonic and whole numbers, which V8 stores without an allocation.
+
+export const NEVER = -1_000_000_000;
+/** Maximum number of members that one decision looks at, so that its cost does not depend on what tenants export. */
+export const MAX_SCANNED = 128;
+
+/** The misses of a scope since its last response. */
+export interface Streak {
+  /** When the first attempt started, and when the last one ended. */
+  readonly firstMs: number;
+  lastMs: number;
+  misses: number;
+  /** The misses that were refusals by RST. */
+  refusals: number;
+  result: Result;
+}
+
+/** Something that can fail as a whole: an address, a service, a node, or all pods or daemons of a peer. One response clears it. */
+export abstract class Scope {
+  /** When the last attempt started. */
+  triedMs = NEVER;
+  /** When the last successful attempt started. */
+  okMs = NEVER;
+  streak: Streak | undefined = undefined;
+
+  get hasResponded(): boolean {
+    return this.okMs !== NEVER;
+  }
+
+  /** The address whose result would say most about this scope. */
+  abstract pick(): Target | undefined;
+
+  recordResponse(startedMs: number): void {
+    this.okMs = Math.max(this.okMs, startedMs);
+    if (this.streak !== undefined && startedMs >= this.streak.firstMs) this.streak = undefined;
+  }
+
+  recordMiss(result: Result, startedMs: number, nowMs: number): void {
+    if (startedMs <= this.okMs) return; // Attempts overlap, and a later one has succeeded.
+    this.streak ??= { firstMs: startedMs, lastMs: nowMs, misses: 0, refusals: 0, result };
+    this.streak.lastMs = nowMs;
+    this.streak.misses += 1;
+    this.streak.refusals += Number(result === "refused");
+    this.streak.result = result;
+  }
+}
+
+/** One address and port. */
+export class Target extends Scope implements HostPort {
+  readonly host: string;
+  readonly port: number;
+  readonly pool: Pool;
+  /** Present only for a pod in the pod network. After a restart, it is not known until the peer has sent its records. */
+  node: Node | undefined = undefined;
+  /** When its current run of responses began. */
+  okSinceMs = NEVER;
+  isGone = false;
+
+  constructor({ host, port }: HostPort, pool: Pool) {
+    super();
+    this.host = host;
+    this.port = port;
+    this.pool = pool;
+  }
+
+  get group(): Group | undefined {
+    return this.pool instanceof Group ? this.pool : undefined;
+  }
+
+  pick(): Target {
+    return this;
+  }
+}
+
+/** Several addresses that take turns. */
+export class Pool extends Scope {
+  targets: Target[] = [];
+  #scanAt = 0;
+
+  /** Prefers members that can end a streak, and among them the one that has waited longest. */
+  pick(): Target | undefined {
+    const members = this.sample();
+    this.#scanAt += MAX_SCANNED;
+    const rankOf = this.rankFor(members);
+    let best: Target | undefined;
+    for (const each of members)
+      if (best === undefined || (rankOf(each) - rankOf(best) || each.triedMs - best.triedMs) < 0) best = each;
+    return best;
+  }
+
+  /** Up to {@link MAX_SCANNED} members. */
+  sample(): readonly Target[] {
+    const { targets } = this;
+    if (this.#scanAt >= targets.length) this.#scanAt = 0;
+    const from = Math.max(0, Math.min(this.#scanAt, targets.length - MAX_SCANNED));
+    return targets.slice(from, from + MAX_SCANNED).filter(({ isGone }) => !isGone);
+  }
+
+  /** Replaces the members. An address that stays keeps its results. */
+  setAddresses(addresses: readonly HostPort[]): void {
+    this.targets = addresses.map(
+      (address) =>
+        this.targets.find(({ host, port }) => host === address.host && port === address.port) ??
+        new Target(address, this),
+    );
+  }
+
+  protected rankFor(_members: readonly Target[]): (target: Target) => number {
+    return (target) => missRankOf(target) + Number(target.node?.streak !== undefined);
+  }
+}
+
+function missRankOf({ streak, hasResponded }: Target): number {
+  if (streak === undefined) return 0;
+  return hasResponded ? 2 : 4;
+}
+
+/** An imported service. */
+export interface WatchedService {
+  readonly name: ServiceName;
+  groups: readonly Group[];
+  /** Names of the ports that have accepted a handshake in any cluster. */
+  usedPorts: readonly string[];
+}
+
+/** `other`: VMs, managed databases or pods with `hostNetwork`. `external`: a load balancer or node ports in another network. */
+export type GroupKind = "pods" | "other" | "external";
+
+/** The ready endpoints that one peer has for one TCP port and IP family of a service. */
+export class Group extends Pool {
+  readonly peer: Peer;
+  readonly service: WatchedService;
+  readonly portName: string;
+  readonly family: IpFamily;
+  kind: GroupKind = "pods";
+  /** The member that has the next routine turn, and when that turn is due. */
+  turnAt = 0;
+  dueMs = NEVER;
+  /** When a member last responded that had been responding for some time. */
+  steadyMs = NEVER;
+  /** When a NetworkPolicy last seemed to refuse the check. */
+  blockedMs = NEVER;
+
+  constructor(peer: Peer, service: WatchedService, portName: string, family: IpFamily) {
+    super();
+    this.peer = peer;
+    this.service = service;
+    this.portName = portName;
+    this.family = family;
+  }
+
+  get namespace(): string {
+    return namespaceOf(this.service.name);
+  }
+
+  get isPortUsed(): boolean {
+    return this.service.usedPorts.includes(this.portName);
+  }
+}
+
+/** The pods on one node of a peer. */
+export class Node extends Pool {
+  readonly name: string;
+  /** Members that have not gone. The others are removed from `targets` in batches. */
+  size = 0;
+
+  constructor(name: string) {
+    super();
+    this.name = name;
+  }
+
+  /** Asks other namespaces first, so that one tenant's pods do not speak for the node. */
+  protected override rankFor(members: readonly Target[]): (target: Target) => number {
+    if (this.streak === undefined) return missRankOf;
+    const missed = new Set(members.flatMap(({ streak, group }) => (streak ? group!.namespace : [])));
+    return (target) => missRankOf(target) + Number(missed.has(target.group!.namespace));
+  }
+}
+
+/** All pods of a peer. Its nodes take turns. */
+export class Pods extends Scope {
+  readonly byName = new Map<string, Node>();
+  /** The nodes that have members. */
+  readonly nodes = new Ring<Node>();
+
+  pick(): Target | undefined {
+    let node: Node | undefined;
+    for (let left = Math.min(this.nodes.size, MAX_SCANNED); left > 0; left -= 1) {
+      node = this.nodes.next();
+      if (node?.streak === undefined) return node?.pick();
+    }
+    return this.nodes.next()?.pick();
+  }
+}
+
+export class Peer {
+  readonly cluster: ClusterId;
+  /** Its daemons, at the port of the path check. Empty while their addresses are not known. */
+  readonly daemons = new Pool();
+  readonly pods = new Pods();
+  readonly groups = new Set<Group>();
+  /** The groups of kind `other`. */
+  readonly others = new Set<Group>();
+  /** Endpoints, groups and nodes that have missed attempts or have a finding, with the time at which each is due. */
+  readonly suspects = new Map<Scope, number>();
+  readonly findings = new Map<Scope, Finding>();
+  /** Groups that fail as a whole without a finding. */
+  readonly unexplained = new Set<Group>();
+  /** Why its endpoints are not tried; undefined if they are. */
+  whyUnchecked: string | undefined = UNKNOWN_ADDRESSES;
+  /** Why its daemons are not tried, although its endpoints may be. */
+  whyNoPath: string | undefined;
+  state: PeerState = "unknown";
+  /** Since when gossip has no contact with it. Undefined while it has. */
+  contactLostMs: number | undefined;
+  /** When gossip last regained contact after an outage or a restart of the peer. */
+  returnedMs = NEVER;
+  timeoutMs = 1_000;
+  /** Recent share of the handshakes that were lost although their target works. */
+  lossRatio = 0;
+  hasWorked = false;
+  evidence: PathEvidence | undefined;
+
+  constructor(cluster: ClusterId) {
+    this.cluster = cluster;
+  }
+
+  get isPathBroken(): boolean {
+    return this.evidence === "unresponsive" || this.evidence === "silent";
+  }
+}
+
+export const UNKNOWN_ADDRESSES =
+  "The addresses of the cluster's daemons have not been received since this daemon started";

@@ -1,0 +1,282 @@
+import { isDeepStrictEqual } from "node:util";
+import type { RecoveryDelay } from "../model/failover.ts";
+import type { Finding } from "../model/health.ts";
+import type { ServiceName } from "../model/names.ts";
+import { formatHostPort } from "../model/network/host-port.ts";
+import { FlapDamping, recoveryEndMs } from "../resolve/selection/flap-damping.ts";
+import {
+  CONFIRM_MS,
+  type Control,
+  explainFailure,
+  isConfirmed,
+  isRefusing,
+  missingEvidence,
+  SETTLE_MS,
+  selectorOf,
+} from "./conclusions.ts";
+import { Findings, keyOf } from "./findings.ts";
+import type { Result } from "./handshake/result.ts";
+import { type Attempt, type Repeats, TICK_MS } from "./sampler.ts";
+import { Group, NEVER, Node, type Peer, type Scope, Target } from "./scopes.ts";
+
+/** Interval for a scope whose failure is confirmed. */
+const RETRY_MS = 1_000;
+/** If a confirmed failure has no conclusion this long after it began, only the routine turns are left. */
+const GIVE_UP_MS = 12_000;
+/** How long the finding of a node outlasts its last pod. */
+const EMPTY_NODE_MS = 60_000;
+/** `okMs` of a scope that has responded only to an earlier process. */
+const RESTORED = NEVER + 1;
+/** Weight of one handshake in `Peer.lossRatio`. */
+const LOSS_WEIGHT = 1 / 32;
+
+interface SuspectsOptions {
+  readonly control: Control;
+  /** How long traffic stays away after a repair. Without a service, the default. */
+  readonly holdOf: (service: ServiceName | undefined) => RecoveryDelay;
+  /** Called for a group that refuses on a port which has not responded in any other cluster. */
+  readonly tryOwnEndpoints: (group: Group) => void;
+}
+
+/** Records results, asks around after a miss, and keeps the findings of each peer up to date. */
+export class Suspects {
+  readonly #options: SuspectsOptions;
+  readonly #flaps = new FlapDamping();
+
+  constructor(options: SuspectsOptions) {
+    this.#options = options;
+  }
+
+  record({ peer, target, scope, startedMs }: Attempt, result: Result, nowMs: number): void {
+    if (result === "unknown" || target.isGone) return;
+    const { pool, node, streak } = target;
+    const wider = node === undefined ? [pool] : [pool, node, peer!.pods];
+    if (peer !== undefined) countLoss(peer, target, result, startedMs);
+    if (result === "accepted") {
+      if (streak !== undefined || target.okSinceMs === NEVER) target.okSinceMs = startedMs;
+      for (const each of [target, ...wider]) this.#recordResponse(peer, each, startedMs);
+      if (pool instanceof Group) this.#groupResponded(pool, target, startedMs);
+      return;
+    }
+    // An address that has missed before says nothing new about the wider scopes, unless they are in doubt or had the turn.
+    const affected = wider.filter((each) => streak === undefined || each.streak || each === scope);
+    for (const each of [target, ...affected]) {
+      // A refusal shows that packets reach the node.
+      if (each === node && result === "refused") this.#recordResponse(peer, each, startedMs);
+      else each.recordMiss(result, startedMs, nowMs);
+    }
+    if (!(pool instanceof Group)) return;
+    const samePod = streak === undefined ? (node?.sample() ?? []) : [];
+    const others = samePod.filter((each) => each.host === target.host && each.triedMs < startedMs);
+    for (const each of [target, pool, node]) if (each?.streak && !peer!.suspects.has(each)) wake(peer!, each);
+    for (const each of others) if (each.streak === undefined) wake(peer!, each);
+  }
+
+  /** Notes that a port has accepted a handshake, so that refusals in all clusters count from now on. */
+  markPortUsed({ service, portName }: Group): void {
+    if (service.usedPorts.includes(portName)) return;
+    service.usedPorts = service.usedPorts.concat(portName);
+    for (const group of service.groups) if (group.streak !== undefined) wake(group.peer, group);
+  }
+
+  /** Continues with the findings from before a restart, as if this process had seen their evidence. */
+  restore(peer: Peer, findings: readonly Finding[]): void {
+    if (findings.length === 0) return;
+    const stored = Findings.of(findings);
+    const continueWith = (scope: Scope, withPods: Finding): void => {
+      const { pods: _, ...finding } = withPods;
+      scope.okMs = Math.max(scope.okMs, RESTORED);
+      peer.findings.set(scope, finding);
+      this.#flaps.recordFailure(flapKey(peer, finding), 0);
+      wake(peer, scope);
+    };
+    for (const group of peer.groups) {
+      const findingOf = stored.forService(group.service.name);
+      if (findingOf === undefined) continue;
+      for (const target of group.targets) {
+        const { host: address, port, node } = target;
+        const finding = findingOf(
+          { address, family: group.family, ...(node && { node: node.name }) },
+          { name: group.portName, port },
+        );
+        if (finding === undefined) continue;
+        if (finding.cause === "refuses") this.markPortUsed(group);
+        if (finding.node === undefined) continueWith(finding.address === undefined ? group : target, finding);
+        else if (node !== undefined) continueWith(node, finding);
+        else
+          continueWith(target, { cause: "noRoute", ...selectorOf(group), address: formatHostPort(target) });
+      }
+    }
+  }
+
+  /**
+   * Concludes what can be concluded about the suspects of a peer, and adds to `repeats` what has to be tried.
+   * @returns whether its findings have changed
+   */
+  review(peer: Peer, repeats: Repeats, nowMs: number): boolean {
+    let hasChanged = false;
+    for (const [scope, dueMs] of peer.suspects) {
+      if (dueMs > nowMs && !isGone(scope, nowMs)) continue;
+      const before = peer.findings.get(scope);
+      const finding = isGone(scope, nowMs) ? undefined : this.#conclude(scope, peer, before, nowMs);
+      if (!isDeepStrictEqual(finding, before)) {
+        hasChanged = true;
+        this.#setFinding(peer, scope, finding, nowMs);
+      }
+      const isWoken = dueMs === NEVER && scope.streak === undefined && !isGone(scope, nowMs);
+      const intervalMs = isGone(scope, nowMs) ? undefined : intervalOf(scope, peer, nowMs);
+      if (intervalMs === undefined) peer.suspects.delete(scope);
+      else peer.suspects.set(scope, nowMs + intervalMs - TICK_MS / 2);
+      if (intervalMs === undefined && !isWoken) continue;
+      const lane =
+        scope instanceof Node ? repeats.nodes : repeats.byNamespace.getOrInsert(namespaceOf(scope), []);
+      lane.push({ peer, scope });
+      if (finding === undefined && nowMs - (scope.streak?.firstMs ?? nowMs) >= SETTLE_MS)
+        for (const other of missingEvidence(scope, peer)) lane.push({ peer, scope: other });
+    }
+    return hasChanged;
+  }
+
+  /** Forgets failures that are too old to lengthen a hold. */
+  sweep(nowMs: number): void {
+    this.#flaps.sweep(nowMs);
+  }
+
+  #conclude(scope: Scope, peer: Peer, before: Finding | undefined, nowMs: number): Finding | undefined {
+    if (scope.streak === undefined) return before && this.#hold(scope, peer, before, nowMs);
+    // Behind a broken path, silence neither proves nor disproves anything.
+    if (!isConfirmed(scope, peer) || peer.isPathBroken) return before;
+    const finding = explainFailure(scope, peer, this.#options.control, before);
+    if (finding !== undefined) this.#flaps.recordFailure(flapKey(peer, finding), nowMs);
+    if (scope instanceof Group) this.#noteUnexplained(scope, finding === undefined, nowMs);
+    return finding;
+  }
+
+  /** Keeps the finding of a scope that responds again until its hold has ended. The hold doubles with each recent failure. */
+  #hold(scope: Scope, peer: Peer, finding: Finding, nowMs: number): Finding | undefined {
+    if (scope.okMs === RESTORED) return finding;
+    const key = flapKey(peer, finding);
+    this.#flaps.recordRecovery(key, nowMs);
+    const flaps = this.#flaps.flapsOf(key, nowMs);
+    const isHeld = (service?: ServiceName) =>
+      flaps !== undefined && recoveryEndMs(flaps, this.#options.holdOf(service)) > nowMs;
+    if (!(scope instanceof Node))
+      return isHeld(finding.service) ? { ...finding, isRecovering: true } : undefined;
+    const services = [...new Set(scope.sample().map(({ group }) => group!.service.name))].sort();
+    const except = services.filter((service) => !isHeld(service));
+    return isHeld() || except.length < services.length
+      ? { ...finding, isRecovering: true, except }
+      : undefined;
+  }
+
+  #setFinding(peer: Peer, scope: Scope, finding: Finding | undefined, nowMs: number): void {
+    if (finding !== undefined) {
+      peer.findings.set(scope, finding);
+      return;
+    }
+    this.#flaps.recordRecovery(flapKey(peer, peer.findings.get(scope)!), nowMs);
+    peer.findings.delete(scope);
+    if (scope instanceof Node && scope.size === 0) peer.pods.byName.delete(scope.name);
+  }
+
+  #noteUnexplained(group: Group, isUnexplained: boolean, nowMs: number): void {
+    const { peer } = group;
+    if (!isUnexplained) {
+      peer.unexplained.delete(group);
+      return;
+    }
+    if (!isRefusing(group)) group.blockedMs = nowMs;
+    else this.#options.tryOwnEndpoints(group);
+    peer.unexplained.add(group);
+  }
+
+  #recordResponse(peer: Peer | undefined, scope: Scope, startedMs: number): void {
+    const hadFailed = peer !== undefined && isConfirmed(scope, peer);
+    scope.recordResponse(startedMs);
+    if (!hadFailed || scope.streak !== undefined) return;
+    if (peer.findings.has(scope)) wake(peer, scope);
+    if (scope === peer.pods) retryAll(peer);
+    else if (scope instanceof Node || scope instanceof Group) retry(peer, scope.targets);
+  }
+
+  #groupResponded(group: Group, target: Target, startedMs: number): void {
+    if (startedMs - target.okSinceMs >= SETTLE_MS) group.steadyMs = Math.max(group.steadyMs, startedMs);
+    const wasUnexplained = group.streak === undefined && group.peer.unexplained.delete(group);
+    if (wasUnexplained && group.blockedMs !== NEVER) group.blockedMs = startedMs;
+    this.markPortUsed(group);
+  }
+}
+
+function wake(peer: Peer, scope: Scope): void {
+  peer.suspects.set(scope, NEVER);
+}
+
+/** Forgets the misses from an outage of the whole peer, so that they are not blamed on its parts. */
+export function retryAll(peer: Peer): void {
+  retry(peer, peer.pods.nodes);
+  retry(peer, peer.groups);
+  for (const group of peer.groups) retry(peer, group.targets);
+}
+
+function retry({ findings, unexplained }: Peer, scopes: Iterable<Scope>): void {
+  for (const scope of scopes) {
+    if (findings.has(scope)) continue;
+    scope.streak = undefined;
+    if (scope instanceof Group && unexplained.delete(scope)) scope.dueMs = NEVER;
+  }
+}
+
+/** @returns the time until a suspect is tried again; undefined if its routine turns are enough */
+function intervalOf(scope: Scope, peer: Peer, nowMs: number): number | undefined {
+  const { streak } = scope;
+  const finding = peer.findings.get(scope);
+  const isOpen = streak !== undefined && !isConfirmed(scope, peer);
+  if (finding !== undefined) {
+    if (isOpen) return TICK_MS;
+    return scope instanceof Target && !finding.isRecovering ? 2 * RETRY_MS : RETRY_MS;
+  }
+  if (streak === undefined || peer.isPathBroken) return undefined;
+  const ageMs = nowMs - streak.firstMs;
+  if (scope instanceof Target) {
+    const { pool, node } = scope;
+    if (isConfirmed(pool, peer) || (node !== undefined && coversTarget(peer.findings.get(node), scope)))
+      return undefined;
+    // The attempts for the group or the node reach this endpoint, too.
+    if (pool.streak !== undefined || (node?.streak !== undefined && !isConfirmed(node, peer)))
+      return ageMs < CONFIRM_MS ? 2 * TICK_MS : RETRY_MS;
+  }
+  if (isOpen || ageMs < CONFIRM_MS + RETRY_MS) return TICK_MS;
+  return ageMs < GIVE_UP_MS && (scope.hasResponded || !(scope instanceof Group)) ? RETRY_MS : undefined;
+}
+
+function coversTarget(finding: Finding | undefined, { group }: Target): boolean {
+  if (finding === undefined || finding.isRecovering) return false;
+  return finding.namespace === undefined || finding.namespace === group?.namespace;
+}
+
+function isGone(scope: Scope, nowMs: number): boolean {
+  if (scope instanceof Target) return scope.isGone;
+  if (scope instanceof Node) return scope.size === 0 && nowMs - scope.triedMs >= EMPTY_NODE_MS;
+  return scope instanceof Group && scope.targets.length === 0;
+}
+
+function namespaceOf(scope: Scope): string {
+  return (scope instanceof Target ? scope.group! : (scope as Group)).namespace;
+}
+
+function flapKey({ cluster }: Peer, finding: Finding): string {
+  return `${cluster} ${keyOf(finding)}`;
+}
+
+/** A handshake was lost if its target responded before the failure was confirmed. */
+function countLoss(peer: Peer, target: Target, result: Result, startedMs: number): void {
+  const add = (isLost: boolean) => {
+    peer.lossRatio += (Number(isLost) - peer.lossRatio) * LOSS_WEIGHT;
+  };
+  if (result === "silent" && startedMs <= target.okMs) add(true);
+  if (result !== "accepted") return;
+  const { streak, hasResponded } = target;
+  if (hasResponded && streak?.result === "silent" && streak.lastMs - streak.firstMs < SETTLE_MS)
+    for (let left = streak.misses; left > 0; left -= 1) add(true);
+  add(false);
+}

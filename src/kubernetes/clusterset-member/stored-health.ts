@@ -1,0 +1,78 @@
+import { CAUSES, type Finding, MAX_STORED_FINDINGS, type StoredHealth } from "../../model/health.ts";
+import type { MemberView } from "../../model/member.ts";
+import { isServiceName } from "../../model/names.ts";
+import type { PathState } from "../../model/path.ts";
+import { defined, fields, items, type JsonObject, text, textOrNone, timeMs } from "../../text/json.ts";
+import { type DesiredCondition, readConditions } from "../objects/conditions.ts";
+import { isIpFamily } from "../objects/decode-endpoints.ts";
+import type { ClusterSetMemberObject } from "../objects/types.ts";
+
+const TYPE = "PodsReachable";
+/** Replaces the reason `Broken` if the endpoints prove the failure, and the cluster is demoted. */
+const UNRESPONSIVE = "Unresponsive";
+
+const BY_STATE = {
+  working: { status: "True", reason: "Working" },
+  broken: { status: "False", reason: "Broken" },
+  notVerified: { status: "Unknown", reason: "NotVerified" },
+  notChecked: { status: "Unknown", reason: "NotChecked" },
+} as const satisfies Record<Exclude<PathState, "checking">, Pick<DesiredCondition, "status" | "reason">>;
+
+/** The result of the path check as a condition. Empty until there is a result, so that the one from before a restart stays. */
+export function pathConditions({ path, record }: MemberView): readonly DesiredCondition[] {
+  if (path === undefined || path.state === "checking" || record === undefined) return [];
+  const proven = path.evidence === "unresponsive" && { reason: UNRESPONSIVE };
+  return [{ type: TYPE, ...BY_STATE[path.state], ...proven, message: path.message }];
+}
+
+const read = new WeakMap<ClusterSetMemberObject, StoredHealth>();
+const NOTHING: StoredHealth = { hasWorked: false, hasControl: false };
+
+/** Reads `status.health`. It returns the same object until the ClusterSetMember changes. */
+export function readStoredHealth(member: ClusterSetMemberObject | undefined): StoredHealth {
+  return member === undefined ? NOTHING : read.getOrInsertComputed(member, readHealth);
+}
+
+function readHealth(member: ClusterSetMemberObject): StoredHealth {
+  const { hasWorked, hasControl, evidence, findings } = fields(member.status.health);
+  const condition = readConditions(member).find(({ type }) => type === TYPE);
+  // Older versions write only the condition, and leave a `health` that they find unchanged.
+  const isBroken =
+    condition?.reason === UNRESPONSIVE || (condition?.status !== "True" && evidence !== undefined);
+  return {
+    hasWorked:
+      hasWorked === true || (hasWorked === undefined && (condition?.status ?? "Unknown") !== "Unknown"),
+    hasControl: hasControl === true,
+    ...(isBroken && { evidence: evidence === "silent" ? "silent" : "unresponsive" }),
+    ...(Array.isArray(findings) && { findings: findings.slice(0, MAX_STORED_FINDINGS).flatMap(readFinding) }),
+  };
+}
+
+function readFinding(value: unknown): Finding | readonly never[] {
+  const { cause, isRecovering, except, pods, family, ...texts } = fields(value);
+  const known = CAUSES.find((each) => each === cause);
+  const service = text(texts.service);
+  if (known === undefined || !(isServiceName(service) || text(texts.node))) return [];
+  return {
+    cause: known,
+    ...defined({
+      isRecovering: isRecovering === true || undefined,
+      node: textOrNone(texts.node),
+      namespace: textOrNone(texts.namespace),
+      except: except === undefined ? undefined : items(except).map(text).filter(isServiceName),
+      pods: pods === undefined ? undefined : items(pods).map(text),
+      address: textOrNone(texts.address),
+    }),
+    ...(isServiceName(service) && isIpFamily(family) && { service, port: text(texts.port), family }),
+  };
+}
+
+export function healthJson({ findings = [], ...rest }: StoredHealth): JsonObject {
+  return { ...rest, findings: findings.map((finding) => ({ ...finding })) };
+}
+
+/** @returns undefined unless the condition reports a broken path */
+export function readPathBrokenSinceMs(member: ClusterSetMemberObject): number | undefined {
+  const condition = readConditions(member).find(({ type }) => type === TYPE);
+  return condition?.status === "False" ? timeMs(condition.lastTransitionTime) : undefined;
+}

@@ -1,0 +1,52 @@
+import type { ServiceName } from "./names.ts";
+import type { IpFamily } from "./record.ts";
+
+/**
+ * Why the health check of this cluster leaves out ready endpoints of another one.
+ * - `noRoute`: packets do not reach them.
+ * - `refuses`: nothing listens at their port.
+ * - `silent`: a single pod does not respond. An overloaded pod looks the same, so only some such pods are left out.
+ */
+export const CAUSES = ["noRoute", "refuses", "silent"] as const;
+export type Cause = (typeof CAUSES)[number];
+
+/** A conclusion about some endpoints of one peer. It applies to each endpoint that matches all fields that are present. */
+export interface Finding {
+  readonly cause: Cause;
+  /** The endpoints respond again, and wait for the end of their hold. */
+  readonly isRecovering?: true;
+  /** A finding has either `node` or `service`. */
+  readonly node?: string;
+  readonly namespace?: string;
+  /** Stored with `node`: addresses of pods there. Endpoints that are restored after a restart do not name their node. */
+  readonly pods?: readonly string[];
+  /** The services on a recovering node whose hold has ended. */
+  readonly except?: readonly ServiceName[];
+  readonly service?: ServiceName;
+  /** Name of a port of the imported service. */
+  readonly port?: string;
+  readonly family?: IpFamily;
+  /** `IP:port`. */
+  readonly address?: string;
+}
+
+/** Whether the health check would notice a failure of the endpoints that one cluster has for one service. */
+export interface Coverage {
+  readonly isChecked: boolean;
+  readonly message: string;
+}
+
+/** The maximum number of findings in a ClusterSetMember. */
+export const MAX_STORED_FINDINGS = 500;
+
+/** What the leader stores about a peer, for its replicas and for the time after a restart. */
+export interface StoredHealth {
+  /** Whether the peer's daemons have ever responded at their pod addresses. */
+  readonly hasWorked: boolean;
+  /** Whether pods of this cluster have responded, so that their silence shows a fault on this side. */
+  readonly hasControl: boolean;
+  /** Present while the path is broken. */
+  readonly evidence?: "unresponsive" | "silent";
+  /** Absent if an older version has written the object. */
+  readonly findings?: readonly Finding[];
+}

@@ -1,0 +1,67 @@
+import type { Result } from "../../src/health/handshake/result.ts";
+import type { HealthCheckOptions } from "../../src/health/health-check.ts";
+import type { HostPort } from "../../src/model/network/host-port.ts";
+import type { Clock } from "../../src/runtime/clock.ts";
+import type { Random } from "../../src/runtime/random.ts";
+
+export const CHECK_PORT = 7301;
+
+/** Returns the result of a handshake that the fault affects, and undefined for any other. */
+export type Fault = (address: HostPort) => Result | undefined;
+
+/** A model of the network as the daemon's pod sees it. No packet is sent. An address accepts unless a fault affects it. */
+export class Network {
+  /** The first fault that affects a handshake decides. */
+  readonly faults = new Set<Fault>();
+  readonly attempts: (HostPort & { readonly atMs: number })[] = [];
+  /** The share of the packets that is lost in each direction. */
+  lossRatio = 0;
+  rttMs = 0;
+  readonly #clock: Clock;
+  readonly #random: Random;
+  /** Handshakes that end at the same time share one timer, because each timer of the virtual clock is slow. */
+  readonly #timers = new Map<number, Promise<void>>();
+
+  constructor(clock: Clock, random: Random) {
+    this.#clock = clock;
+    this.#random = random;
+  }
+
+  /** @returns a function that repairs the fault */
+  fail(isAffected: (address: HostPort) => boolean, result: Result = "silent"): () => void {
+    const fault: Fault = (address) => (isAffected(address) ? result : undefined);
+    this.faults.add(fault);
+    return () => this.faults.delete(fault);
+  }
+
+  get options(): Pick<HealthCheckOptions, "handshake" | "prove" | "whyForbidden"> {
+    return {
+      handshake: (address, timeoutMs) => this.#handshake(address, timeoutMs),
+      prove: async (_cluster, address) => {
+        const result = this.#resultAt(address);
+        if (result === "accepted") return { kind: "responded" };
+        return result === "unknown" ? { kind: result } : { kind: "failed", error: result };
+      },
+      whyForbidden: () => undefined,
+    };
+  }
+
+  async #handshake(address: HostPort, timeoutMs: number): Promise<Result> {
+    this.attempts.push({ ...address, atMs: this.#clock.now() });
+    const isLost = this.lossRatio > 0 && this.#random() > (1 - this.lossRatio) ** 2;
+    const result = isLost ? "silent" : this.#resultAt(address);
+    const waitMs = result === "silent" ? timeoutMs : this.rttMs;
+    const atMs = this.#clock.now() + waitMs;
+    if (waitMs > 0) await this.#timers.getOrInsertComputed(atMs, () => this.#clock.sleep(waitMs));
+    this.#timers.delete(atMs);
+    return result;
+  }
+
+  #resultAt(address: HostPort): Result {
+    for (const fault of this.faults) {
+      const result = fault(address);
+      if (result !== undefined) return result;
+    }
+    return "accepted";
+  }
+}

@@ -1,0 +1,100 @@
+import type { Result } from "../../src/health/handshake/result.ts";
+import { parseServiceName, type ServiceName } from "../../src/model/names.ts";
+import type { HostPort } from "../../src/model/network/host-port.ts";
+import type { Endpoint } from "../../src/model/record.ts";
+import type { Random } from "../../src/runtime/random.ts";
+import { CART, makeEndpoint } from "../resolve/builders.ts";
+import { between, pick } from "../sim/world/random.ts";
+import { CHECK_PORT } from "./network.ts";
+
+/** Each belongs to another tenant. */
+export const PATH_SERVICES = [CART, parseServiceName("bank/db"), parseServiceName("blog/web")];
+export const NODES = [0, 1, 2, 3];
+
+/** Something that is wrong in west or on the way to it. */
+export interface Trouble {
+  readonly kind: "path" | "node" | "port" | "pod" | "policy" | "egress" | "checkPort" | "daemon";
+  readonly title: string;
+  /** `service` is undefined for a daemon. */
+  readonly affects: (address: HostPort, service: ServiceName | undefined) => boolean;
+  readonly result: Result;
+}
+
+const HITS_CLIENTS: ReadonlySet<Trouble["kind"]> = new Set(["path", "node", "port", "pod"]);
+
+/** The pods and daemons of west, and what really reaches them. Addresses are `10.2.NODE.NUMBER`. It knows nothing of the check. */
+export class PathNetwork {
+  troubles: readonly Trouble[] = [];
+  daemons: readonly string[] = [];
+  readonly pods = new Map<ServiceName, readonly Endpoint[]>();
+  readonly #random: Random;
+  /** The addresses that exist. */
+  readonly #running = new Map<string, ServiceName | undefined>();
+
+  constructor(random: Random) {
+    this.#random = random;
+    this.replaceDaemons();
+    for (const service of PATH_SERVICES) this.replacePods(service);
+  }
+
+  replaceDaemons(): void {
+    for (const address of this.daemons) this.#running.delete(address);
+    this.daemons = Array.from({ length: between(this.#random, 1, 2) }, () => this.#start(undefined));
+  }
+
+  /** A new pod may get the address of one that has gone. */
+  replacePods(service: ServiceName, length = between(this.#random, 1, 6)): void {
+    for (const { address } of this.pods.get(service) ?? []) this.#running.delete(address);
+    const pods = Array.from({ length }, () => {
+      const address = this.#start(service);
+      return makeEndpoint(address, { node: `node-${nodeOf(address)}` });
+    });
+    this.pods.set(service, pods);
+  }
+
+  /** The result of a handshake from the daemon of east. A rule that drops packets comes before the pod that would refuse them. */
+  seenByDaemon(address: HostPort): Result {
+    const service = this.#running.get(address.host);
+    const found = this.troubles.filter(({ affects }) => affects(address, service));
+    const exists = !address.host.startsWith("10.2.") || this.#running.has(address.host);
+    return (
+      (found.find(({ result }) => result !== "refused") ?? found[0])?.result ??
+      (exists ? "accepted" : "silent")
+    );
+  }
+
+  /** What keeps clients from a pod. */
+  troublesOf(service: ServiceName, { address }: Endpoint): readonly Trouble[] {
+    const at = { host: address, port: 8080 };
+    return this.troubles.filter(({ kind, affects }) => HITS_CLIENTS.has(kind) && affects(at, service));
+  }
+
+  resultAt({ address }: Endpoint): Result {
+    return this.seenByDaemon({ host: address, port: 8080 });
+  }
+
+  get isAnyDaemonSeen(): boolean {
+    return this.daemons.some((host) => this.seenByDaemon({ host, port: CHECK_PORT }) === "accepted");
+  }
+
+  get isAnyPodSeen(): boolean {
+    return [...this.pods.values()].flat().some((pod) => this.resultAt(pod) === "accepted");
+  }
+
+  has(kind: Trouble["kind"]): boolean {
+    return this.troubles.some((each) => each.kind === kind);
+  }
+
+  #start(service: ServiceName | undefined): string {
+    for (;;) {
+      const address = `10.2.${pick(this.#random, NODES)}.${between(this.#random, 1, 20)}`;
+      if (this.#running.has(address)) continue;
+      this.#running.set(address, service);
+      return address;
+    }
+  }
+}
+
+export function nodeOf(address: string): number {
+  return Number(address.split(".")[2]);
+}
