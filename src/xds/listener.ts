@@ -5,7 +5,7 @@ import { type AddressInfo, createServer, type Socket } from "node:net";
 import { Server, ServerCredentials, type ServerDuplexStream, status } from "@grpc/grpc-js";
 import type { HostPort } from "../model/network/host-port.ts";
 import { AddressRanges } from "../model/network/ranges.ts";
-import type { XdsRefusalReason } from "../model/xds.ts";
+import type { XdsRefusalReason } from "../model/network/xds.ts";
 import { asBuffer } from "../wire/binary.ts";
 import { ADS_METHOD } from "./messages.ts";
 import type { Streams } from "./streams.ts";

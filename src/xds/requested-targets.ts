@@ -1,6 +1,6 @@
 import type { ImportedService } from "../model/imported-service.ts";
 import type { ClusterId, ServiceName } from "../model/names.ts";
-import type { ExplainedTarget, XdsFacts } from "../model/xds.ts";
+import type { ExplainedTarget, XdsFacts } from "../model/network/xds.ts";
 import type { Priority } from "../resolve/outputs/endpoint-priorities.ts";
 import type { Table } from "../resolve/table/table.ts";
 import type { Clock } from "../runtime/clock.ts";

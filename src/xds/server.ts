@@ -4,7 +4,7 @@ import { DaemonError, messageOf } from "../model/errors.ts";
 import type { ImportedService } from "../model/imported-service.ts";
 import type { ServiceName } from "../model/names.ts";
 import { formatHostPort, type HostPort } from "../model/network/host-port.ts";
-import type { ExplainedTarget, XdsFacts, XdsReport } from "../model/xds.ts";
+import type { ExplainedTarget, XdsFacts, XdsReport } from "../model/network/xds.ts";
 import { MODULE_EXTENSION } from "../runtime/command-names.ts";
 import { RequestedTargets, type TargetOptions } from "./requested-targets.ts";
 import type { FromThread, ThreadSettings, ToThread } from "./worker-messages.ts";

@@ -1,4 +1,4 @@
-import type { XdsClient } from "../model/xds.ts";
+import type { XdsClient } from "../model/network/xds.ts";
 import type { TokenBucket } from "../runtime/token-bucket.ts";
 import { toPrintable } from "../text/printable.ts";
 import type { DiscoveryRequest } from "../wire/gen/xds/xds_pb.js";

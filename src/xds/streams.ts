@@ -1,5 +1,5 @@
 import { LRUCache } from "lru-cache";
-import type { XdsRefusalReason, XdsReport } from "../model/xds.ts";
+import type { XdsRefusalReason, XdsReport } from "../model/network/xds.ts";
 import type { Clock } from "../runtime/clock.ts";
 import { TokenBucket } from "../runtime/token-bucket.ts";
 import type { DiscoveryRequest } from "../wire/gen/xds/xds_pb.js";

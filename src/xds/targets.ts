@@ -1,7 +1,7 @@
 import type { ImportedService } from "../model/imported-service.ts";
 import { type ClusterId, isServiceName, nameOf, namespaceOf, type ServiceName } from "../model/names.ts";
+import type { ExplainedTarget } from "../model/network/xds.ts";
 import type { Port } from "../model/record.ts";
-import type { ExplainedTarget } from "../model/xds.ts";
 import { type Priority, prioritizeEndpoints } from "../resolve/outputs/endpoint-priorities.ts";
 import { isNodeLocal, NODE_LOCAL } from "../resolve/selection/node-local.ts";
 import { samplesOf } from "../resolve/table/compact-endpoints.ts";

@@ -1,5 +1,5 @@
 import type { HostPort } from "../model/network/host-port.ts";
-import type { XdsReport } from "../model/xds.ts";
+import type { XdsReport } from "../model/network/xds.ts";
 import type { Priority } from "../resolve/outputs/endpoint-priorities.ts";
 import type { XdsLimits } from "./xds-limits.ts";
 

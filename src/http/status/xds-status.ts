@@ -1,6 +1,6 @@
 import { isRecent } from "../../model/member.ts";
+import type { XdsFacts } from "../../model/network/xds.ts";
 import { PROBLEMS, type ProblemCode } from "../../model/problems.ts";
-import type { XdsFacts } from "../../model/xds.ts";
 import type { Problem } from "./problems.ts";
 import { showTime } from "./time.ts";
 

@@ -1,8 +1,8 @@
 import type { ImportedCluster, ImportedEndpoint, ImportedService } from "../../model/imported-service.ts";
 import type { ClusterId, ServiceName } from "../../model/names.ts";
 import { formatHostPort, type HostPort } from "../../model/network/host-port.ts";
+import { PRIORITY_USES, type PriorityUse } from "../../model/network/xds.ts";
 import { type Endpoint, type IpFamily, isDraining, type Port } from "../../model/record.ts";
-import { PRIORITY_USES, type PriorityUse } from "../../model/xds.ts";
 import {
   type ClusterPlan,
   countReady,

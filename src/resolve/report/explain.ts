@@ -7,10 +7,10 @@ import type {
   ImportedService,
 } from "../../model/imported-service.ts";
 import { type ClusterId, namespaceOf } from "../../model/names.ts";
+import type { ExplainedTarget } from "../../model/network/xds.ts";
 import type { OutsideName } from "../../model/outside.ts";
 import { PATH_TEXTS, type PathView } from "../../model/path.ts";
 import { type ExternalAddresses, isDraining, type PodCount } from "../../model/record.ts";
-import type { ExplainedTarget } from "../../model/xds.ts";
 import { listText } from "../../text/printable.ts";
 import { type PlannedEndpoint, planSlices } from "../outputs/plan-slices.ts";
 import { hasZoneNames } from "../outputs/select-headless.ts";

@@ -1,4 +1,4 @@
-import type { ExplainedTarget } from "../../model/xds.ts";
+import type { ExplainedTarget } from "../../model/network/xds.ts";
 
 /** For example `gRPC calls to xds:///… go to east 95 %, west 5 %; reserve: north`. */
 export function targetText({ target, priorities, because }: ExplainedTarget): string {
