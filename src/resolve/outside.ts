@@ -1,9 +1,9 @@
-import type { TierCluster, TrafficRoute } from "../model/failover.ts";
-import type { ImportedCluster, ImportedService } from "../model/imported-service.ts";
+import type { TierCluster } from "../model/failover.ts";
+import type { ImportedCluster, ImportedEndpoint, ImportedService } from "../model/imported-service.ts";
 import { type ClusterId, nameOf, namespaceOf } from "../model/names.ts";
 import type { Address } from "../model/network/address.ts";
 import { type OutsideCluster, type OutsideName, outsideTargetOf } from "../model/outside.ts";
-import type { Endpoint, IpFamily, ServiceExportState } from "../model/record.ts";
+import type { IpFamily, ServiceExportState } from "../model/record.ts";
 import { OUTSIDE_ANNOTATION } from "../model/well-known-labels.ts";
 import { isoTime } from "../runtime/format-time.ts";
 import { defaultRoutes } from "./outputs/default-routes.ts";
@@ -14,6 +14,7 @@ import { isOtherNetwork, withExternalEndpoints } from "./selection/cross-network
 import { hasFailedEndpoints } from "./selection/plan.ts";
 
 const NODES_DOWN = "the nodes of its ready pods are down";
+const LACKS_PORT = "it lacks a port that another cluster in use has, and an address record has no port";
 
 export interface OutsideRules {
   readonly zone: string;
@@ -57,23 +58,23 @@ export function resolveOutside(
   const states = Array.from(offers.values(), ({ state }): ServiceExportState => {
     return { ...state, record: { ...state.record, internalTrafficPolicy: "Cluster" } };
   });
-  const resolved = resolveAddresses(input, states);
-  const complete = withAllPorts(resolved, states);
-  // An address record has no port, so addresses that lack a port are used only if they are a better choice than all others.
-  const preferred = complete && resolveAddresses(input, complete);
-  const result = preferred !== undefined && rankOf(preferred) <= rankOf(resolved) ? preferred : resolved;
-  const routes = routesOf(result);
-  const families = new Set(result.clusters.flatMap(listedIn).map(({ family }) => family));
-  const clusters = result.clusters.map((exporter, at): OutsideCluster => {
+  // A broken path from this cluster to another one says nothing about what outside clients can reach.
+  const factsOf = (cluster: ClusterId) => seenFromOutside(input.factsOf(cluster));
+  const resolved = resolveService({ ...input, states, factsOf, isOutside: true })!;
+  const routes = resolved.failover?.routes ?? defaultRoutes({ ...resolved, type: "Headless" });
+  const chosen = resolved.clusters.filter((exporter) => listedIn(exporter).length > 0);
+  const used = withAllPorts(chosen);
+  const families = new Set(used.flatMap(listedIn).map(({ endpoint }) => endpoint.family));
+  const clusters = resolved.clusters.map((exporter): OutsideCluster => {
     const { cluster, eligibility } = exporter;
     const { refused } = offers.get(cluster)!;
-    const addresses = [...new Set(listedIn(exporter).map(({ address }) => address))];
+    const listed = used.includes(exporter) ? listedIn(exporter) : [];
+    const addresses = [...new Set(listed.map(({ endpoint }) => endpoint.address))];
     const part = partOf(routes, cluster);
+    const whyLeftOut = () =>
+      chosen.includes(exporter) ? LACKS_PORT : whyNotChosen(resolved, exporter, part, refused);
     const because =
-      addresses.length > 0
-        ? whyChosen(exporter, part)
-        : (whyNothingOffered(exporter, resolved.clusters[at]!, refused) ??
-          whyNotChosen(result, exporter, part) + missingFamilyNote(exporter, families));
+      addresses.length > 0 ? whyChosen(exporter, part) : whyLeftOut() + missingFamilyNote(exporter, families);
     return {
       cluster,
       addresses,
@@ -82,47 +83,24 @@ export function resolveOutside(
       ...(eligibility?.kind === "recovering" && { heldUntil: isoTime(Math.ceil(eligibility.untilMs)) }),
     };
   });
-  return { name, exists: true, stale: families.size > 0 && rankOf(result) === RANKS.failed, clusters };
+  const stale = used.length > 0 && used.every(({ cluster }) => hasFailedEndpoints(partOf(routes, cluster)!));
+  return { name, exists: true, stale, clusters };
 }
 
-/** A broken path from this cluster to another one says nothing about what outside clients can reach. */
-function resolveAddresses(input: ResolveInput, states: readonly ServiceExportState[]): ImportedService {
-  const factsOf = (cluster: ClusterId) => seenFromOutside(input.factsOf(cluster));
-  return resolveService({ ...input, states, factsOf, isOutside: true })!;
+/**
+ * An address record has no port, so a cluster that lacks a port of another chosen one is left out, if any has all ports. Clusters
+ * without traffic do not count: a port must not override the policy.
+ */
+function withAllPorts(chosen: readonly ImportedCluster[]): readonly ImportedCluster[] {
+  const countPorts = (clusters: readonly ImportedCluster[]) =>
+    new Set(clusters.flatMap(listedIn).flatMap(({ ports }) => ports.map(({ name }) => name))).size;
+  const total = countPorts(chosen);
+  const complete = chosen.filter((each) => countPorts([each]) === total);
+  return complete.length > 0 ? complete : chosen;
 }
 
-/** @returns the states without the endpoints that lack a port of another one; undefined if no endpoint does */
-function withAllPorts(
-  { clusters }: ImportedService,
-  states: readonly ServiceExportState[],
-): readonly ServiceExportState[] | undefined {
-  const all = clusters.flatMap(({ endpoints }) => endpoints);
-  const portCount = new Set(all.flatMap(({ ports }) => ports.map(({ name }) => name))).size;
-  const lacking = new Set(all.flatMap(({ endpoint, ports }) => (ports.length < portCount ? endpoint : [])));
-  if (lacking.size === 0) return undefined;
-  return states.map((state) => ({
-    ...state,
-    endpoints: state.endpoints.filter((each) => !lacking.has(each)),
-  }));
-}
-
-function routesOf(resolved: ImportedService): readonly TrafficRoute[] {
-  return resolved.failover?.routes ?? defaultRoutes({ ...resolved, type: "Headless" });
-}
-
-/** What the name resolves to; lower is better. */
-const RANKS = { tier: 0, lastResort: 1, failed: 2, none: 3 } as const;
-
-function rankOf(resolved: ImportedService): number {
-  const ranks = routesOf(resolved).map(({ active, tiers }) => {
-    const used = tiers.flatMap(({ clusters }) => clusters).filter(({ chosen }) => chosen > 0);
-    return used.length > 0 && used.every(hasFailedEndpoints) ? RANKS.failed : RANKS[active.kind];
-  });
-  return Math.min(RANKS.none, ...ranks);
-}
-
-function listedIn({ endpoints }: ImportedCluster): readonly Endpoint[] {
-  return endpoints.flatMap(({ endpoint, listed }) => (listed ? endpoint : []));
+function listedIn({ endpoints }: ImportedCluster): readonly ImportedEndpoint[] {
+  return endpoints.filter(({ listed }) => listed);
 }
 
 function offerOf(state: ServiceExportState, { self, factsOf }: ResolveInput, rules: OutsideRules): Offer {
@@ -158,24 +136,14 @@ function whyChosen({ record, eligibility }: ImportedCluster, part: TierCluster |
   return note === "" ? what : `${what}, although it ${note}`;
 }
 
-/** @param offered the same cluster with its endpoints that lack a port */
-function whyNothingOffered(
-  { record, endpoints }: ImportedCluster,
-  offered: ImportedCluster,
-  refused: string | undefined,
-): string | undefined {
-  if (outsideTargetOf(record) === undefined) return `its export lacks the annotation ${OUTSIDE_ANNOTATION}`;
-  if (offered.endpoints.length === 0) return refused ?? "it has no endpoints";
-  return endpoints.length === 0
-    ? "it lacks a port that another cluster has, and an address record has no port"
-    : undefined;
-}
-
 function whyNotChosen(
   resolved: ImportedService,
-  { backingPods }: ImportedCluster,
+  { record, endpoints, backingPods }: ImportedCluster,
   part: TierCluster | undefined,
+  refused: string | undefined,
 ): string {
+  if (outsideTargetOf(record) === undefined) return `its export lacks the annotation ${OUTSIDE_ANNOTATION}`;
+  if (endpoints.length === 0) return refused ?? "it has no endpoints";
   if (part === undefined) return "the policy has no tier for it";
   if (part.because === "nodesDown") return NODES_DOWN;
   return reasonText(resolved, { ...part, ...backingPods }, "it", "it");

@@ -90,7 +90,7 @@ test("a hold never leaves a service without endpoints", async () => {
 test("deleted and starting pods cause no hold", async () => {
   for (const minReady of [1, 2]) {
     const service = await start({ minReady });
-    for (const pods of ["rt", "t", "", "ff", "rf"]) await service.setPods(pods);
+    for (const pods of ["rt", "ttf", "t", "", "ff", "rf"]) await service.setPods(pods);
     assert.equal(await service.setPods("rr"), "east");
   }
 });
@@ -100,6 +100,28 @@ test("a failed pod causes no hold if it has moved no traffic", async () => {
   assert.equal(await service.setPods("rr", "r"), "east");
   assert.equal(await service.setPods("rf", "r"), "east");
   assert.equal(await service.setPods("rr", "r"), "east");
+});
+
+test("traffic returns only after the hold if the other tier reached minReady after the failure", async () => {
+  const service = await start({ minReady: 2 });
+  await service.setPods("rr", "r");
+  await service.setPods("rf", "r");
+  assert.equal(await service.setPods("rf", "rr"), "west");
+  assert.equal(await service.setPods("rr", "rr"), "west");
+});
+
+test("a pod of the passive cluster that fails during the hold does not end it", async () => {
+  const service = await start({ minReady: 2 });
+  await service.setPods("rf");
+  for (const west of ["rr", "rf", "rr"]) assert.equal(await service.setPods("rr", west), "west");
+});
+
+test("the hold begins when failed pods are deleted, and not when new ones are ready", async () => {
+  const service = await start({});
+  await service.setPods("ff");
+  await service.setPods("");
+  await service.wait(HOLD_MS);
+  assert.equal(await service.setPods("rr"), "east");
 });
 
 test("a new policy does not hold a cluster back for earlier outages", async () => {

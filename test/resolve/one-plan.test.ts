@@ -163,6 +163,20 @@ test("no client uses the terminating pods of a cluster that the policy excludes"
   assert.deepEqual([clustersWith(imported, "serving"), clustersInUse(imported)], [[], []]);
 });
 
+test("terminating pods of a failed cluster get traffic only if no others serve, and that is critical", () => {
+  for (const failover of [wishes(), wishes({ rules: ONE_TIER })]) {
+    const setting = { failover, facts: [silentFor(WEST, MINUTE_MS)] };
+    const both = resolve([pods(EAST, 0, 1, DRAINING), pods(WEST, 0, 3, DRAINING)], setting);
+    assert.deepEqual([clustersWith(both, "serving"), clustersInUse(both)], [["east"], ["east"]]);
+    assert.deepEqual(problemsOf(both), ["warning OnlyTerminating"]);
+    const failed = resolve([pods(EAST, 0, 1), pods(WEST, 0, 3, DRAINING)], setting);
+    assert.deepEqual(
+      [clustersInUse(failed), problemsOf(failed)],
+      [["west"], ["critical NoReachableEndpoint"]],
+    );
+  }
+});
+
 test("Istio and xDS use the second IP family if the first has only failed endpoints", () => {
   const record = { ipFamilies: ["IPv4", "IPv6"] } as const;
   const states = [
@@ -201,9 +215,10 @@ test("Istio, xDS and explain have the same intended shares", () => {
     { tiers: [{ kind: "ownCluster" }] },
   );
   fc.assert(
-    fc.property(fc.tuple(cluster, cluster, cluster), policy, (drawn, rules) => {
+    fc.property(fc.tuple(cluster, cluster, cluster), policy, fc.boolean(), (drawn, rules, hasHints) => {
       const states = drawn.map(({ ready, failed, addresses }, at) => {
-        const state = pods(CLUSTERS[at]!, ready, ready + failed);
+        const { cluster: id, endpoints } = pods(CLUSTERS[at]!, ready, ready + failed);
+        const state = makeState(id, hasHints ? { trafficDistribution: "PreferClose" } : {}, endpoints);
         return at > 0 && addresses > 0 ? behind(state, addresses) : state;
       });
       const facts = drawn.map(({ weight, state }, at) =>
@@ -274,7 +289,10 @@ test("node ports that give one pod many times its share are reported without a p
   assert.deepEqual(problemsOf(resolve([behind(pods(WEST, 20), 2), behind(pods(NORTH, 1), 1)])), [
     "warning SharesFarOff",
   ]);
-  assert.deepEqual(problemsOf(resolve([pods(EAST, 3), behind(pods(WEST, 3), 1)])), []);
+  assert.deepEqual(
+    problemsOf(resolve([pods(EAST, 5), behind(pods(WEST, 5), 1), behind(pods(NORTH, 5), 1)])),
+    [],
+  );
 });
 
 test("a policy reports a standby that could not take over", () => {
@@ -321,4 +339,10 @@ test("a log line gives the plan's reason for a cluster whose share became too sm
     findShift(small!, large!)!.cause,
     "the ready pods have changed, so east should now receive 50 % of the traffic",
   );
+});
+
+test("a log line does not say that a cluster has recovered when another one has failed", () => {
+  const rules = { ...IN_ORDER, mode: "activePassive", minReady: 2 } as const;
+  const [before, after] = [2, 0].map((ready) => withPolicy([pods(EAST, 1, 2), pods(WEST, ready, 2)], rules));
+  assert.equal(findShift(before!, after!)!.cause, "west has 0 of 2 endpoints ready");
 });

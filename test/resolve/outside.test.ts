@@ -203,7 +203,18 @@ test("resolveOutside leaves out a cluster that lacks a port while one with all p
     exported(EAST, "LoadBalancer"),
     exported(WEST, "LoadBalancer", { ports, externalAddresses }, { ports }),
   ];
-  for (const failover of [wishes(), wishes({ rules: EAST_FIRST })]) {
+  const passive = outside(states, { failover: wishes({ rules: EAST_FIRST }) });
+  assert.deepEqual(
+    addressesOf(passive),
+    [EAST_LB],
+    "a port of the passive cluster does not override the policy",
+  );
+  const more = [...ports, { ...HTTP, name: "metrics", port: 9090 }];
+  states.push(exported(NORTH, "Pods", { ports: more }, { ports: more, ready: false }));
+  for (const failover of [
+    wishes(),
+    wishes({ rules: { tiers: [{ kind: "clusters", clusters: [EAST, WEST] }] } }),
+  ]) {
     const name = outside(states, { failover });
     assert.deepEqual(addressesOf(name), [WEST_LB]);
     assert.match(clusterOf(name, EAST).because, /^it lacks a port/);

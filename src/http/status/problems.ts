@@ -283,7 +283,7 @@ function inClusterProblems({ imported, refusal }: ImportFacts): readonly Problem
   const { problem } = imported;
   if (problem !== undefined) return [problemOf(problem.reason, object, problem.message)];
   const { reason, message } = endpointsCondition(imported);
-  if (reason === "LastResort" && usesOnlyFailedEndpoints(imported))
+  if ((reason === "LastResort" || reason === "OnlyTerminating") && usesOnlyFailedEndpoints(imported))
     return [problemOf("NoReachableEndpoint", object, message, listCausingClusters(imported))];
   const found = findFailedInUse(imported) ?? (reason === "EndpointsReady" ? undefined : { reason, message });
   if (found === undefined) return shareProblems(imported);

@@ -40,10 +40,15 @@ export function reportAttachment(
 
 function describeOutage(view: ImportedService, isServed: boolean): AttachmentProblem | undefined {
   const reason = "AttachedServiceDown";
-  if (!isServed)
-    return { reason, message: `No endpoint can be used: ${whyNotServed(view) || "no cluster is left"}` };
+  // The Service's own pods and this cluster's export have the same cluster id.
+  const hasBoth = view.clusters.filter(({ own }) => own).length > 1;
+  const causes = () =>
+    hasBoth
+      ? `no own pod of the Service works; ${whyNotServed({ ...view, clusters: view.clusters.slice(1) })}`
+      : whyNotServed(view);
+  if (!isServed) return { reason, message: `No endpoint can be used: ${causes() || "no cluster is left"}` };
   if (!usesOnlyFailedEndpoints(view)) return findFailedInUse(view);
-  return { reason, message: `No endpoint is known to answer: ${whyNotServed(view)}` };
+  return { reason, message: `No endpoint is known to answer: ${causes()}` };
 }
 
 /** The healthy clusters whose endpoints kube-proxy uses when no endpoint is ready. */

@@ -17,6 +17,7 @@ import { hasZoneNames } from "../outputs/select-headless.ts";
 import { isEligible } from "../selection/cluster-eligibility.ts";
 import { ONE_TIER } from "../selection/effective-policy.ts";
 import { isNodeLocal, NODE_LOCAL, OWN_NODE } from "../selection/node-local.ts";
+import { plansOf } from "../selection/plans-of.ts";
 import { MAX_LEFT_OUT_RATIO } from "../selection/port-groups.ts";
 import { orderText } from "../selection/tier-order.ts";
 import { unpacked } from "../table/compact-endpoints.ts";
@@ -172,12 +173,21 @@ export function explain(
   };
 }
 
-function explainShares({ type }: ImportedService, { tiers }: TrafficRoute): ExplainedRoute["shares"] {
+function explainShares(
+  imported: ImportedService,
+  { family, ports, tiers, active }: TrafficRoute,
+): ExplainedRoute["shares"] {
+  // Weights apply neither to the addresses of a headless name nor to terminating endpoints. Hints change only `reachedRatio`.
+  const hasWeights = imported.type !== "Headless" && !isNodeLocal(imported) && active.kind !== "none";
+  const plan = hasWeights
+    ? plansOf(imported).find(
+        (each) => each.family === family && each.ports[0] === ports[0] && each.active.kind !== "none",
+      )
+    : undefined;
   return tiers
     .flatMap(({ clusters }) => clusters)
-    .flatMap(({ cluster, reachedRatio, meantRatio = reachedRatio }) => {
-      // All clients of a headless service get the addresses of its name.
-      const meant = type === "Headless" ? reachedRatio : meantRatio;
+    .flatMap(({ cluster, reachedRatio }) => {
+      const meant = plan?.clusters.find((each) => each.cluster === cluster)?.share ?? reachedRatio;
       return meant === 0
         ? []
         : { cluster, meantPercent: percent(meant), reachedPercent: percent(reachedRatio) };

@@ -15,7 +15,7 @@ export interface FailedInUse {
 /** Whether all traffic of some port goes to clusters that are unreachable, or to endpoints or nodes that do not respond. */
 export function usesOnlyFailedEndpoints(imported: ImportedService): boolean {
   return effectiveRoutes(imported).some((route) => {
-    const used = usedIn(route).filter(({ ready }) => ready > 0);
+    const used = usedIn(route);
     return used.length > 0 && used.every(hasFailedEndpoints);
   });
 }

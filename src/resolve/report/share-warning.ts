@@ -24,12 +24,16 @@ export function shareWarning(imported: ImportedService): string | undefined {
   const { failover, type } = imported;
   if (type === "Headless" || isNodeLocal(imported)) return undefined;
   const hasPolicy = failover !== undefined && failover.source.kind !== "members";
+  // Without a policy or weights, only clusters behind external addresses are reported. That each cluster's own pods get more
+  // of its own traffic evens out among the clusters.
+  const external = new Set<string>(
+    imported.clusters.flatMap(({ cluster, backingPods }) => (backingPods ? cluster : [])),
+  );
   const isReported = (share: NamedShare) =>
-    hasPolicy || share.isWeighted ? isFarOff(share) : isOverloaded(share);
-  // Without a policy or weights, shares differ from those of the pods only behind external addresses.
-  const hasExternal =
-    imported.clusters.length > 1 && imported.clusters.some(({ backingPods }) => backingPods !== undefined);
-  for (const route of failover?.routes ?? (hasExternal ? defaultRoutes(imported) : [])) {
+    hasPolicy || share.isWeighted ? isFarOff(share) : isOverloaded(share) && external.has(share.name);
+  const routes =
+    failover?.routes ?? (external.size > 0 && imported.clusters.length > 1 ? defaultRoutes(imported) : []);
+  for (const route of routes) {
     const farOff = listShares(route).filter(isReported);
     if (farOff.length === 0) continue;
     const texts = farOff.map(

@@ -39,8 +39,12 @@ export function standbyWarning(imported: ImportedService, members: readonly Clus
   if (imported.type === "Headless" && !plans.every(dependsOnOneCluster)) return undefined;
   for (const plan of plans.filter(dependsOnOneCluster)) {
     const causes = [...listUnusable(imported, plan), ...absent];
+    const ports =
+      plan.ports.length > 0 && plan.ports.length < imported.ports.length
+        ? `Port ${listText(plan.ports, MAX_NAMED)} of `
+        : "";
     if (causes.length > 0)
-      return `${nameOf(service)} has no standby, so it fails with ${plan.clusters.find(canTakeOver)!.cluster}: ${listText(causes, MAX_NAMED)}`;
+      return `${ports}${nameOf(service)} has no standby, so it fails with ${plan.clusters.find(canTakeOver)!.cluster}: ${listText(causes, MAX_NAMED)}`;
   }
   return undefined;
 }

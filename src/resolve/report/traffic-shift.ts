@@ -213,10 +213,15 @@ function findChangeInTier(
 
 /** A cluster has recovered only if it was the cause itself. One that worked all the time returns because of the others. */
 function whyReturned(before: Moment, after: Moment, clusters: readonly ClusterId[]): string {
-  const hadWorked = (cluster: ClusterId) => WORKING.has(partOf(before.routes, cluster)?.because);
-  const recovered = clusters.filter((cluster) => !hadWorked(cluster));
+  const recovered = clusters.filter((cluster) => {
+    const [was, is] = [partOf(before.routes, cluster), partOf(after.routes, cluster)];
+    return was?.because === "belowMinReady" ? (is?.ready ?? 0) > was.ready : !WORKING.has(was?.because);
+  });
   const [first] = clusters;
   if (recovered.length > 0 || first === undefined) return recoveredText(recovered);
+  const [lost] = usedClusters(before.routes).difference(usedClusters(after.routes));
+  const part = lost && partOf(after.routes, lost);
+  if (part && !WORKING.has(part.because)) return reasonText(after.imported, part);
   const share = percentText(partOf(after.routes, first)?.meantRatio ?? 0);
   return `the ready pods have changed, so ${first} should now receive ${share} of the traffic`;
 }

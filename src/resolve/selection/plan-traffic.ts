@@ -1,6 +1,6 @@
 import { type ActiveTier, DEFAULT_WEIGHT, type FailoverRules, type Reason } from "../../model/failover.ts";
 import type { EndpointRole } from "../../model/imported-service.ts";
-import type { PodCount } from "../../model/record.ts";
+import { isDraining, type PodCount } from "../../model/record.ts";
 import { ELIGIBILITIES, hasFailed, isEligible } from "./cluster-eligibility.ts";
 import type { Candidate, ClusterPlan, Plan } from "./plan.ts";
 import { type EndpointPool, listPortGroups, type PortGroup } from "./port-groups.ts";
@@ -71,7 +71,10 @@ function planGroup(
   const tiers = groupBy(members, ({ policyTier }) => policyTier && { rank: 0, ...policyTier });
   const fallbacks = groupBy(members, fallbackOf);
   const { loads, minReady } = calculateLoads(tiers, joint === undefined ? rules : { ...rules, minReady: 1 });
-  const { active, shares } = shareAmongTiers(tiers, loads) ?? chooseLastResort(fallbacks, members);
+  const { active, shares } =
+    shareAmongTiers(tiers, loads) ??
+    chooseLastResort(fallbacks) ??
+    chooseTerminating(members, { family, ports });
   const ranks = rankStandbys(tiers, fallbacks, rules);
   const belowMinReady = new Set(tiers.flatMap((tier) => (countUsable(tier) < minReady ? tier.members : [])));
   const clusters = candidates.map((candidate, at): ClusterPlan => {
@@ -181,15 +184,31 @@ function joinsPanic({ eligibility, weight }: Member): boolean {
   return eligibility.kind === "recovering" && eligibility.flapCount === 1 && weight > 0;
 }
 
-/** Without any ready endpoint, all clusters that the policy allows have traffic: their terminating endpoints may still serve. */
-function chooseLastResort(fallbacks: readonly Group[], members: readonly Member[]): Choice {
-  const group = fallbacks.find((each) => each.members.some(hasReady));
-  const used = (group?.members ?? members).filter(
-    ({ policyTier, mayServe }) => mayServe && policyTier !== undefined,
+function chooseLastResort(fallbacks: readonly Group[]): Choice | undefined {
+  const group = fallbacks.find(({ members }) => members.some(hasReady));
+  if (group === undefined) return undefined;
+  const shares = new Map(
+    divide(
+      1,
+      group.members.filter(({ mayServe }) => mayServe),
+    ),
   );
-  const active: ActiveTier =
-    group === undefined ? { kind: "none" } : { kind: "lastResort", title: group.title };
-  return { active, shares: new Map(divide(1, used)) };
+  return { active: { kind: "lastResort", title: group.title }, shares };
+}
+
+/** Without any ready endpoint, terminating ones that still serve get the traffic; those of failed clusters only if no others do. */
+function chooseTerminating(members: readonly Member[], { family, ports }: Omit<PortGroup, "pools">): Choice {
+  const allowed = members.filter(({ policyTier, mayServe }) => mayServe && policyTier !== undefined);
+  const working = allowed.filter(({ eligibility }) => !hasFailed(eligibility));
+  const isServed = working.some(({ imported }) =>
+    imported.endpoints.some(
+      (each) =>
+        each.endpoint.family === family &&
+        isDraining(each.endpoint) &&
+        each.ports.some(({ name }) => name === ports[0]),
+    ),
+  );
+  return { active: { kind: "none" }, shares: new Map(divide(1, isServed ? working : allowed)) };
 }
 
 /** Divides a share among clusters, by weight and ready pods. */

@@ -85,7 +85,9 @@ export function standbyRoles(
   );
   const roles = clusters.map((each, at) => {
     const isOffered =
-      reserveFrom === "nextTier" ? ranks[at] === next : !(hasWorking && hasFailedEndpoints(each));
+      reserveFrom === "nextTier"
+        ? ranks[at] === next
+        : !hasFailedEndpoints(each) || (!hasWorking && ranks[at] !== undefined);
     return isOffered || each.standbyRole === "removed" ? each.standbyRole : "idle";
   });
   return { roles, hasStandby: Number.isFinite(next) };

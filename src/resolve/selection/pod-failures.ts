@@ -9,7 +9,9 @@ interface PodChange {
   readonly exporter: ImportedCluster;
   readonly readyBefore: number;
   readonly ready: number;
-  /** Whether ready pods have failed. Terminating and deleted pods have not: a Deployment may have been scaled down. */
+  /** Whether a pod is present, but does not work. */
+  readonly hasUnready: boolean;
+  /** Whether pods that were ready have failed. Terminating and deleted pods have not: a Deployment may have been scaled down. */
   readonly hasFailed: boolean;
 }
 
@@ -38,8 +40,8 @@ export class PodFailures {
       if (state === undefined) for (const key of keysOf(exporter.cluster)) flaps.forget(key);
       return state === undefined ? [] : changeOf(exporter, state);
     });
-    for (const { exporter, ready, hasFailed } of changes) {
-      if (ready > 0) flaps.recordRecovery(exporter.cluster, nowMs);
+    for (const { exporter, ready, hasUnready, hasFailed } of changes) {
+      if (ready > 0 || !hasUnready) flaps.recordRecovery(exporter.cluster, nowMs);
       else if (hasFailed) flaps.recordFailure(exporter.cluster, nowMs);
     }
     recordMinReady(flaps, changes, before.failover.rules.minReady, nowMs);
@@ -73,21 +75,31 @@ function recordMinReady(
   ];
   const isEnough = (tier: readonly PodChange[], field: "ready" | "readyBefore") =>
     tier.reduce((sum, change) => sum + change[field], 0) >= minReady;
-  // If no tier reaches minReady, it is ignored, so no traffic has moved.
-  const applies = tiers.some((tier) => isEnough(tier, "ready"));
   for (const tier of tiers) {
-    for (const { exporter, hasFailed } of tier) {
+    // Traffic is elsewhere only if another tier reaches minReady, and does not wait for its own hold.
+    const hasMoved = tiers.some(
+      (other) =>
+        other !== tier &&
+        isEnough(
+          other.filter(({ exporter }) => exporter.eligibility?.kind !== "recovering"),
+          "readyBefore",
+        ),
+    );
+    for (const { exporter, hasUnready, hasFailed } of tier) {
       const key = minReadyKey(exporter.cluster);
-      if (isEnough(tier, "ready")) flaps.recordRecovery(key, nowMs);
-      else if (hasFailed && applies && isEnough(tier, "readyBefore")) flaps.recordFailure(key, nowMs);
+      if (hasFailed && isEnough(tier, "readyBefore") && !isEnough(tier, "ready"))
+        flaps.recordFailure(key, nowMs);
+      if (!flaps.isFailing(key) || (hasUnready && !isEnough(tier, "ready"))) continue;
+      if (hasMoved) flaps.recordRecovery(key, nowMs);
+      else flaps.forget(key);
     }
   }
 }
 
 /** A cluster that waits for its hold counts, so that a further failure extends the hold. */
 function countsForMinReady({ exporter: { policyTier, weight, eligibility } }: PodChange): boolean {
-  const works = eligibility === undefined || isEligible(eligibility) || eligibility.kind === "recovering";
-  return works && policyTier !== undefined && weight !== 0;
+  const isWorking = eligibility === undefined || isEligible(eligibility) || eligibility.kind === "recovering";
+  return isWorking && policyTier !== undefined && weight !== 0;
 }
 
 function changeOf(exporter: ImportedCluster, state: ServiceExportState): PodChange {
@@ -96,17 +108,30 @@ function changeOf(exporter: ImportedCluster, state: ServiceExportState): PodChan
     countPods(endpoints, exporter.backingPods),
     countPods(state.endpoints, state.backingPods),
   ];
-  const hasFailed = is.ready < was.ready && is.total - is.ready > was.total - was.ready;
-  return { exporter, readyBefore: was.ready, ready: is.ready, hasFailed };
+  const readyBefore = new Set(endpoints.filter(works).map(({ address }) => address));
+  // The addresses of pods in another network are not known, only their numbers.
+  const hasFailed =
+    state.backingPods === undefined
+      ? state.endpoints.some((each) => isPresent(each) && !works(each) && readyBefore.has(each.address))
+      : is.ready < was.ready && is.total - is.ready > was.total - was.ready;
+  return { exporter, readyBefore: was.ready, ready: is.ready, hasUnready: is.ready < is.total, hasFailed };
+}
+
+function works({ ready, isNodeDown }: Endpoint): boolean {
+  return ready && !isNodeDown;
+}
+
+function isPresent({ ready, terminating }: Endpoint): boolean {
+  return ready || !terminating;
 }
 
 /** Counts in the IP family with the most pods, so that a pod with two addresses counts once. A pod on a down node is not ready. */
 function countPods(endpoints: readonly Endpoint[], backingPods: PodCount | undefined): PodCount {
-  const present = endpoints.filter(({ ready, terminating }) => ready || !terminating);
+  const present = endpoints.filter(isPresent);
   const [pods = []] = [...Map.groupBy(present, ({ family }) => family).values()].sort(
     (a, b) => b.length - a.length,
   );
-  const ready = pods.filter((pod) => pod.ready && !pod.isNodeDown).length;
+  const ready = pods.filter(works).length;
   if (backingPods === undefined) return { ready, total: pods.length };
   return { ready: ready === 0 ? 0 : backingPods.ready, total: backingPods.total };
 }

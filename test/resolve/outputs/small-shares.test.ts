@@ -109,7 +109,7 @@ test("a cluster that may not be a reserve keeps an endpoint in use, and the poli
   }
 });
 
-test("without a policy nothing is held in reserve, and shares that are far off cause a warning", () => {
+test("without a policy nothing is held in reserve, and weights cause a warning", () => {
   const facts = [makeFacts(EAST, { weight: 95 }), makeFacts(WEST, { weight: 5 })];
   const imported = resolve([pods(EAST, 2), pods(WEST, 2)], { facts });
   assert.deepEqual(percentsOf(imported), [67, 33]);
@@ -118,7 +118,7 @@ test("without a policy nothing is held in reserve, and shares that are far off c
   assert.deepEqual(codes, ["SharesFarOff"], "there is no policy that could report it");
   const plain = resolve([pods(EAST, 1), BEHIND_LOAD_BALANCER]);
   assert.deepEqual(percentsOf(plain), [50, 50]);
-  assert.match(shareWarning(plain) ?? "", /east receives 50 % of the traffic instead of 3 %/);
+  assert.equal(shareWarning(plain), undefined);
 });
 
 test("a weighted share is within ten points of its weight, or else the policy warns", () => {

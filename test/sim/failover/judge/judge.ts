@@ -11,7 +11,7 @@ export const RULES = {
   term: "no client has an endpoint or a reserve in another cluster than the primary",
   podNames: "each ready pod of a headless service keeps its own name",
   preferred: "no client is sent to a passive or drained cluster while a preferred one can serve",
-  ports: "no outside client is sent to a cluster that lacks its port while one with all ports serves",
+  ports: "no outside client is sent to a cluster that lacks its port while one with all ports gets traffic",
   reported: "a failed endpoint that gets traffic is reported as critical",
   outage: "a service without any endpoint is reported as critical",
   quiet: "no problem is critical while all clients work",
@@ -185,7 +185,7 @@ function hasAllPorts({ exports }: Truth, of: Export): boolean {
 
 function findWithoutPort(each: Case): readonly Target[] {
   const { truth, used } = each;
-  const complete = listServing(each).filter((of) => hasAllPorts(truth, of));
+  const complete = used.filter(({ of }) => hasAllPorts(truth, of));
   return complete.length > 0 ? used.filter(({ port }) => port === undefined) : [];
 }
 
