@@ -20,6 +20,12 @@ const BENCHES: readonly {
     name: "scale",
     about: "memory with 10,000 imports and 150,000 endpoints, and time until half are imported",
   },
+  { name: "health", about: "handshakes and CPU time of the health check with 150,000 endpoints" },
+  {
+    name: "health-memory",
+    about: "memory with the health check on, compared with another checkout: --beside DIR",
+    isLong: true,
+  },
   {
     name: "overhead",
     about: "start time and memory, compared with another checkout: --beside DIR",

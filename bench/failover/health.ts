@@ -1,0 +1,53 @@
+import { pod, World } from "../../test/health/world.ts";
+import { WEST } from "../../test/resolve/builders.ts";
+import { printFigure } from "../support/goal.ts";
+
+// Measures the work of the health check on a model of the network, under a virtual clock: no packet is sent.
+
+const NODES = 1_000;
+const ENDPOINTS = 150_000;
+const MEASURED_MS = 60_000;
+
+function addressOf(at: number): string {
+  return `10.${100 + (at >> 16)}.${(at >> 8) & 255}.${at & 255}`;
+}
+
+function nodeOf(address: string): number {
+  const [, a = 0, b = 0, c = 0] = address.split(".").map(Number);
+  return a < 100 ? -1 : (((a - 100) << 16) + (b << 8) + c) % NODES;
+}
+
+/** @returns the CPU time for one result at rest, in µs */
+async function measure(serviceCount: number): Promise<number> {
+  using world = new World();
+  const size = ENDPOINTS / serviceCount;
+  for (let service = 0; service < serviceCount; service += 1) {
+    const addresses = Array.from({ length: size }, (_, at) => addressOf(service * size + at));
+    const pods = addresses.map((address) => pod(address, { node: `node-${nodeOf(address)}` }));
+    world.export(`team-${service % 100}/service-${service}`, pods);
+  }
+  await world.run(MEASURED_MS);
+  world.network.attempts.length = 0;
+  const before = process.cpuUsage();
+  await world.clock.advance(MEASURED_MS);
+  const { user, system } = process.cpuUsage(before);
+  const perResult = (user + system) / world.network.attempts.length;
+  console.log(`${serviceCount} services with ${ENDPOINTS} endpoints on ${NODES} nodes`);
+  printFigure("most handshakes in one second at rest", world.peakPerSecond(0), "", { atMost: 200 });
+  console.log(`  CPU time for one result, with the model: ${perResult.toFixed(0)} µs`);
+
+  const failedMs = world.clock.now();
+  world.network.fail(({ host }) => nodeOf(host) % 3 === 1);
+  const countLeft = () => world.check.findingsOf(WEST).list.filter(({ node }) => node !== undefined).length;
+  while (countLeft() < (NODES - 1) / 3 && world.clock.now() - failedMs < 300_000)
+    await world.clock.advance(200);
+  console.log(
+    `  a third of the nodes fail: ${countLeft()} are left after ${(world.clock.now() - failedMs) / 1_000} s`,
+  );
+  printFigure("most handshakes in one second during that", world.peakPerSecond(0), "", { atMost: 600 });
+  return perResult;
+}
+
+const few = await measure(1_000);
+const many = await measure(10_000);
+printFigure("one result among 10,000 services, beside 1,000", many / few, " times", { atMost: 1.5 });
