@@ -517,7 +517,7 @@ spec:
                       description: Pods of this cluster have responded, so their silence shows a fault on this side.
                       type: boolean
                     evidence:
-                      description: "Present while the path is broken: `unresponsive`, or `silent` if gossip receives nothing either."
+                      description: "`responsive`: its pods outlive its daemon. `unresponsive`: the path is broken. `silent`: gossip receives nothing either."
                       type: string
                       maxLength: 32
                     findings:

@@ -175,8 +175,13 @@ export function explainPath(
   nowMs: number,
 ): PathEvidence | undefined {
   const { daemons, pods, contactLostMs, state } = peer;
-  if (!isPathBroken(peer, control, nowMs))
-    return contactLostMs !== undefined && outlivesDaemon(pods, peer, nowMs) ? "responsive" : undefined;
+  if (!isPathBroken(peer, control, nowMs)) {
+    if (contactLostMs === undefined) return undefined;
+    // After a restart, the stored evidence lasts until the first results are in.
+    const isRestored =
+      peer.evidence === "responsive" && !pods.hasResponded && nowMs - contactLostMs < CONFIRM_MS;
+    return isRestored || outlivesDaemon(pods, peer, nowMs) ? "responsive" : undefined;
+  }
   if (peer.evidence === "unresponsive" || state === "restarting" || state === "relayed")
     return "unresponsive";
   const sinceMs = daemons.streak?.firstMs ?? nowMs;

@@ -151,7 +151,7 @@ export class HealthCheck implements Disposable {
       // After a restart, a fault on this side could no longer be told from a broken path.
       hasWorked: peer.hasWorked && this.#published.get(cluster)!.state !== "notChecked",
       hasControl: this.#control.hasResponded,
-      ...(evidence !== undefined && evidence !== "responsive" && { evidence }),
+      ...(evidence !== undefined && { evidence }),
       findings: withPods(this.findingsOf(cluster).list.slice(0, MAX_STORED_FINDINGS), peer),
     };
   }

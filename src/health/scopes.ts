@@ -162,6 +162,12 @@ export class Group extends Pool {
     return namespaceOf(this.service.name);
   }
 
+  /** Prefers members that have responded before, because only a repeated response counts as steady. */
+  protected override rankFor(members: readonly Target[]): (target: Target) => number {
+    const rankOf = super.rankFor(members);
+    return (target) => rankOf(target) + (target.hasResponded ? 0 : 0.5);
+  }
+
   get isPortUsed(): boolean {
     return this.service.usedPorts.includes(this.portName);
   }

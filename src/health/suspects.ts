@@ -23,6 +23,8 @@ import { Group, NEVER, Node, type Peer, type Scope, Target } from "./scopes.ts";
 const RETRY_MS = 1_000;
 /** If a confirmed failure has no conclusion this long after it began, only the routine turns are left. */
 const GIVE_UP_MS = 12_000;
+/** A node also gets this many attempts first, because the budget may be short while many nodes fail. */
+const GIVE_UP_MISSES = 20;
 /** How long the finding of a node outlasts its last pod. */
 const EMPTY_NODE_MS = 60_000;
 /** `okMs` of a scope that has responded only to an earlier process. */
@@ -246,7 +248,8 @@ function intervalOf(scope: Scope, peer: Peer, nowMs: number): number | undefined
       return ageMs < CONFIRM_MS ? 2 * TICK_MS : RETRY_MS;
   }
   if (isOpen || ageMs < CONFIRM_MS + RETRY_MS) return TICK_MS;
-  return ageMs < GIVE_UP_MS && (scope.hasResponded || !(scope instanceof Group)) ? RETRY_MS : undefined;
+  const isYoung = ageMs < GIVE_UP_MS || (scope instanceof Node && streak.misses < GIVE_UP_MISSES);
+  return isYoung && (scope.hasResponded || !(scope instanceof Group)) ? RETRY_MS : undefined;
 }
 
 function coversTarget(finding: Finding | undefined, { group }: Target): boolean {

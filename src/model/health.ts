@@ -1,4 +1,5 @@
 import type { ServiceName } from "./names.ts";
+import type { PathEvidence } from "./path.ts";
 import type { IpFamily } from "./record.ts";
 
 /**
@@ -45,8 +46,7 @@ export interface StoredHealth {
   readonly hasWorked: boolean;
   /** Whether pods of this cluster have responded, so that their silence shows a fault on this side. */
   readonly hasControl: boolean;
-  /** Present while the path is broken. */
-  readonly evidence?: "unresponsive" | "silent";
+  readonly evidence?: PathEvidence;
   /** Absent if an older version has written the object. */
   readonly findings?: readonly Finding[];
 }

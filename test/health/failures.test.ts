@@ -203,6 +203,16 @@ test("HealthCheck vouches for a cluster without a daemon for 15 minutes", async 
   assert.equal(world.west.evidence, undefined);
 });
 
+test("HealthCheck vouches for a cluster without a daemon also across its own restart", async () => {
+  using world = await startWorld();
+  world.network.fail(isDaemon);
+  world.setPeer(WEST, "unreachable");
+  await world.run(5_000);
+  world.restart();
+  assert.equal(world.check.evidenceOf(WEST), "responsive");
+  await world.run(10_000, () => assert.equal(world.check.evidenceOf(WEST), "responsive"));
+});
+
 test("HealthCheck leaves a restarting cluster when its pods stop", async () => {
   using world = await startWorld();
   world.setPeer(WEST, "restarting");

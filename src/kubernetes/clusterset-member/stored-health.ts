@@ -38,11 +38,13 @@ function readHealth(member: ClusterSetMemberObject): StoredHealth {
   const condition = readConditions(member).find(({ type }) => type === TYPE);
   // Older versions write only the condition, and leave a `health` that they find unchanged.
   const isBroken =
-    condition?.reason === UNRESPONSIVE || (condition?.status !== "True" && evidence !== undefined);
+    condition?.reason === UNRESPONSIVE ||
+    (condition?.status !== "True" && (evidence === "unresponsive" || evidence === "silent"));
   return {
     hasWorked:
       hasWorked === true || (hasWorked === undefined && (condition?.status ?? "Unknown") !== "Unknown"),
     hasControl: hasControl === true,
+    ...(evidence === "responsive" && { evidence }),
     ...(isBroken && { evidence: evidence === "silent" ? "silent" : "unresponsive" }),
     ...(Array.isArray(findings) && { findings: findings.slice(0, MAX_STORED_FINDINGS).flatMap(readFinding) }),
   };
