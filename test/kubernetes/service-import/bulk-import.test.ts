@@ -2,19 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseServiceName } from "../../../src/model/names.ts";
 import { fields, items, text } from "../../../src/text/json.ts";
-import { CART, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
+import { CART, makeEndpoint, makeState, NORTH, WEST } from "../../resolve/builders.ts";
 import { type MemoryRequest, status } from "../memory-api.ts";
-import {
-  addressesOf,
-  annotationsOf,
-  CRDS,
-  conditionOf,
-  crd,
-  IMPORTS,
-  POLICIES,
-  SLICES,
-  World,
-} from "../world.ts";
+import { addressesOf, annotationsOf, CRDS, crd, IMPORTS, POLICIES, SLICES, World } from "../world.ts";
 
 const SERVICES = 200;
 /** Duration of each request. One namespace has four at once, so all imports take 10 s. */
@@ -90,17 +80,14 @@ test("the slices of a large failover are written before the status of the import
     api.put(POLICIES, { metadata: { namespace: "shop", name: "all", generation: 1 }, spec });
   });
   const services = Array.from({ length: SERVICES }, (_, at) => parseServiceName(`shop/many-${at}`));
-  const setReady = (ready: boolean) => {
-    for (const [at, service] of services.entries())
-      world.setExport(
-        makeState(WEST, { service }, [makeEndpoint(`10.2.0.${1 + at}`, { ready, serving: ready })]),
-      );
-  };
-  setReady(true);
+  for (const [at, service] of services.entries()) {
+    exportFromWest(world, service, `10.2.0.${1 + at}`);
+    world.setExport(makeState(NORTH, { service }, [makeEndpoint(`10.3.0.${1 + at}`)]));
+  }
   await world.settle(ALL_MS);
   world.api.writes.length = 0;
   world.api.fault = () => world.clock.sleep(4 * REQUEST_MS).then(() => undefined);
-  setReady(false);
+  for (const service of services) world.removeExport(WEST, service);
   world.controllers.servicesResolved(services, new Map(services.map((service) => [service, "urgent"])));
   await world.settle(4 * ALL_MS);
   const written = world.api.writes.map(({ resource }) => resource);
@@ -110,5 +97,5 @@ test("the slices of a large failover are written before the status of the import
   assert.ok(written.includes(POLICIES));
   assert.ok(early.filter((resource) => resource === IMPORTS).length <= SERVICES / 16);
   for (const service of services)
-    assert.equal(conditionOf(world.api.get(IMPORTS, service), "EndpointsAvailable").status, "False");
+    assert.deepEqual(fields(world.api.get(IMPORTS, service)?.status).clusters, [{ cluster: NORTH }]);
 });
