@@ -19,6 +19,7 @@ interface World extends AsyncDisposable {
 export async function playFailover(seed: number): Promise<void> {
   using _ = replaceRealTime(seed);
   await play(seed, new FailoverWorld(`failover ${seed}`), STEPS);
+  await playClients(seed);
   await playPaths(seed);
   await playTwoNetworks(seed);
 }

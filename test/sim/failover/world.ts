@@ -3,6 +3,7 @@ import { HTTP } from "../../resolve/builders.ts";
 import { pick, seededRandom } from "../world/random.ts";
 import { AttachedServices } from "./attached.ts";
 import { RandomChanges } from "./changes.ts";
+import { checkClients } from "./judge-scene.ts";
 import { RuleChecker } from "./rule-checker.ts";
 import { DNS_PORT, PORTS, Scene, SECOND_MS } from "./scene.ts";
 
@@ -51,6 +52,7 @@ export class FailoverWorld implements AsyncDisposable {
       scene.disturbedMs = scene.clock.now();
     }
     const isSettled = await this.#checker.check();
+    if (isSettled) await checkClients(scene);
     if (isSettled && random() < 0.2) await this.#checker.checkRestart();
   }
 

@@ -1,5 +1,5 @@
 import { type Client, familyOf, listClients, lookUpPod, type Outputs } from "./clients.ts";
-import { isTakenOut, maxLeftOut, tierOf } from "./policy.ts";
+import { isFrozen, isTakenOut, maxLeftOut, tierOf } from "./policy.ts";
 import { hasFailed, listPods, listTargets, type Target } from "./targets.ts";
 import type { Export, Truth } from "./truth.ts";
 
@@ -12,7 +12,7 @@ export const RULES = {
   podNames: "each ready pod of a headless service keeps its own name",
   preferred: "no client is sent to a passive or drained cluster while a preferred one can serve",
   ports: "no outside client is sent to a cluster that lacks its port while one with all ports gets traffic",
-  reported: "a failed endpoint that gets traffic is reported as critical",
+  reported: "a failed endpoint that gets traffic is reported, as critical unless the user has asked for it",
   outage: "a service without any endpoint is reported as critical",
   quiet: "no problem is critical while all clients work",
   shares: "Istio and xDS give each cluster the same share",
@@ -73,6 +73,7 @@ export function judge(truth: Truth, outputs: Outputs): readonly Violation[] {
     );
     if (client.kind === "outside") add("ports", who, findWithoutPort(each).map(describe));
     if (!isReported(each, outputs)) add("reported", who, used.filter(hasFailed).map(describe));
+    add("reported", who, findSilentlyFrozen(each, outputs).map(describe));
   }
   add("podNames", truth.service, findNamelessPods(truth, outputs));
   if (isUnreportedOutage(cases, outputs)) add("outage", truth.service, ["no client has an endpoint"]);
@@ -189,13 +190,22 @@ function findWithoutPort(each: Case): readonly Target[] {
   return complete.length > 0 ? used.filter(({ port }) => port === undefined) : [];
 }
 
-/** Under `Freeze` no outcome counts as failed, so each failed target in use needs a critical problem. */
+/** Whether a critical problem concerns the client. */
 function isReported({ truth, client }: Case, { problems }: Outputs): boolean {
   return problems.some(
     ({ severity, code, object }) =>
       severity === "critical" &&
       (object === truth.service || object === client.attached?.object) &&
       code.startsWith("Outside") === (client.kind === "outside"),
+  );
+}
+
+/** The user has asked for the traffic to a frozen cluster, so a problem of any severity is enough. */
+function findSilentlyFrozen({ truth, client, used }: Case, { problems }: Outputs): readonly Target[] {
+  if (problems.some(({ object }) => object === truth.service || object === client.attached?.object))
+    return [];
+  return used.filter(
+    ({ of }) => isFrozen(truth, of) && of.faults?.some(({ kind }) => kind === "clusterDown"),
   );
 }
 
