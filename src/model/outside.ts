@@ -27,6 +27,8 @@ export interface OutsideCluster {
   readonly refused?: string;
   /** The cluster failed recently, and is only a last resort until this time (ISO 8601). */
   readonly heldUntil?: string;
+  /** The cluster is unreachable, and the name has its addresses because the policy has `onIsolation: Freeze`. */
+  readonly frozen?: true;
 }
 
 export function isOutsideTarget(value: string | undefined): value is OutsideTarget {

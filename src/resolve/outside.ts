@@ -81,6 +81,7 @@ export function resolveOutside(
       because,
       ...(refused !== undefined && { refused }),
       ...(eligibility?.kind === "recovering" && { heldUntil: isoTime(Math.ceil(eligibility.untilMs)) }),
+      ...(eligibility?.kind === "frozen" && addresses.length > 0 && { frozen: true }),
     };
   });
   const stale = used.length > 0 && used.every(({ cluster }) => hasFailedEndpoints(partOf(routes, cluster)!));

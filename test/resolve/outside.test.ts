@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { importProblems } from "../../src/http/status/problems.ts";
 import type { FailoverRules } from "../../src/model/failover.ts";
 import type { ClusterId } from "../../src/model/names.ts";
 import type { OutsideName } from "../../src/model/outside.ts";
 import type { Endpoint, ServiceExportState, ServiceRecord } from "../../src/model/record.ts";
 import { OUTSIDE_ANNOTATION } from "../../src/model/well-known-labels.ts";
 import { type OutsideRules, resolveOutside } from "../../src/resolve/outside.ts";
+import { resolveService } from "../../src/resolve/resolve.ts";
 import { withReachableEndpoints } from "../../src/resolve/selection/cross-network.ts";
 import { ImportGrants } from "../../src/trust/import-grants.ts";
 import * as fc from "../support/fast-check.ts";
@@ -156,6 +158,29 @@ test("resolveOutside keeps the only load balancer of a long silent cluster, alth
   assert.deepEqual(addressesOf(name), [WEST_LB]);
   assert.equal(name?.stale, true);
 });
+
+for (const [mode, clients] of [
+  ["activePassive", "only outside clients"],
+  ["spill", "all clients"],
+] as const) {
+  test(`importProblems has one LastResort if Freeze keeps ${clients} on a silent cluster`, () => {
+    const states = [exported(EAST, undefined), exported(WEST, "LoadBalancer")];
+    const west = silentFor(WEST, MINUTE_MS);
+    const tiers = [{ kind: "clusters", clusters: mode === "spill" ? [EAST, WEST] : [EAST] }] as const;
+    const failover = wishes({
+      rules: { mode, tiers, onIsolation: "freeze" },
+      allUnreachableSinceMs: west.sinceMs,
+    });
+    const setting = { facts: [west], failover };
+    const imported = { ...resolveService(makeInput(states, setting))!, outside: outside(states, setting)! };
+    const problems = importProblems({ imported });
+    assert.deepEqual(
+      problems.map(({ code }) => code),
+      ["LastResort"],
+    );
+    assert.match(problems[0]!.message, /onIsolation: Freeze: west/);
+  });
+}
 
 test("resolveOutside leaves out a drained cluster that alone has one of the ports", () => {
   const ports = [HTTP, { name: "admin", protocol: "TCP", port: 81 } as const];

@@ -388,6 +388,7 @@ components:
               because: {type: string}
               refused: {type: string, description: Why addresses that it offers cannot be published.}
               heldUntil: {type: string, format: date-time, description: "It failed recently, and is only a last resort until then."}
+              frozen: {type: boolean, description: "It is unreachable, and has addresses because of onIsolation: Freeze."}
     Xds:
       type: object
       description: The gRPC clients of this replica. Absent without xds.listen, and before the first sync.

@@ -41,17 +41,22 @@ export function outsideNameProblems({ service, outside }: ImportedService): read
     const message = `${name} has no address${stale ? " that is known to answer" : ""}: ${listText(causes, MAX_NAMED)}`;
     return [problemOf("OutsideNoAddress", service, message)];
   }
+  const problems: Problem[] = [];
+  const frozen = clusters.flatMap(({ cluster, because, frozen }) =>
+    frozen ? `${cluster} (${because})` : [],
+  );
+  if (frozen.length > 0) {
+    const message = `Connections to ${name} may fail, because the policy has onIsolation: Freeze: ${listText(frozen, MAX_NAMED)}`;
+    problems.push(problemOf("LastResort", service, message));
+  }
   const refusals = clusters.flatMap(({ cluster, refused }) =>
     refused === undefined ? [] : `${cluster} (${refused})`,
   );
-  if (refusals.length === 0) return [];
-  return [
-    problemOf(
-      "OutsideNotPublished",
-      service,
-      `${name} cannot have addresses of ${listText(refusals, MAX_NAMED)}`,
-    ),
-  ];
+  if (refusals.length > 0) {
+    const message = `${name} cannot have addresses of ${listText(refusals, MAX_NAMED)}`;
+    problems.push(problemOf("OutsideNotPublished", service, message));
+  }
+  return problems;
 }
 
 function problemOf(code: ProblemCode, object: string, message: string): Problem {

@@ -269,7 +269,9 @@ function endOfRetention(endsAtMs: number | undefined): string {
 }
 
 export function importProblems(facts: ImportFacts): readonly Problem[] {
-  return [...inClusterProblems(facts), ...outsideNameProblems(facts.imported)];
+  const inCluster = inClusterProblems(facts);
+  const isNew = ({ code }: Problem) => !inCluster.some((each) => each.code === code);
+  return [...inCluster, ...outsideNameProblems(facts.imported).filter(isNew)];
 }
 
 function inClusterProblems({ imported, refusal }: ImportFacts): readonly Problem[] {
