@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
-import { playFailover, playPaths } from "./play.ts";
+import { playClients, playFailover, playPaths } from "./play.ts";
 
 const SEEDS = 8;
 const GROUPS = 4;
@@ -15,6 +15,13 @@ const REGRESSIONS = {
   6141: "the last own endpoint is on a node that is down while the slices that take over are refused",
   8119: "an endpoint moves to one slice for each port while the slices that take over are refused",
 };
+/** The same for the world with all kinds of clients. `judge/released.test.ts` shows that version 0.2.0 fails with 2, 11 and 28. */
+const CLIENT_REGRESSIONS = {
+  2: "a dead cluster has most pods of its tier",
+  10: "Freeze keeps only outside clients on a silent cluster",
+  11: "only the passive cluster has an IPv6 address for outside clients",
+  28: "a cluster lacks a port of the outside name",
+};
 
 for (let group = 0; group < GROUPS; group += 1) {
   test(`failover keeps its rules under random changes (seeds ${group}, ${group + GROUPS}, …)`, async () => {
@@ -24,6 +31,10 @@ for (let group = 0; group < GROUPS; group += 1) {
 
 for (const [seed, situation] of Object.entries(REGRESSIONS)) {
   test(`failover keeps its rules if ${situation}`, () => playFailover(Number(seed)));
+}
+
+for (const [seed, situation] of Object.entries(CLIENT_REGRESSIONS)) {
+  test(`the judge finds no fault if ${situation}`, () => playClients(Number(seed)));
 }
 
 test("the path check moves traffic in time, and only with evidence", async () => {

@@ -186,7 +186,8 @@ function hasAllPorts({ exports }: Truth, of: Export): boolean {
 
 function findWithoutPort(each: Case): readonly Target[] {
   const { truth, used } = each;
-  const complete = used.filter(({ of }) => hasAllPorts(truth, of));
+  // The port may exist only in clusters that are not published.
+  const complete = used.filter(({ of, port }) => port !== undefined && hasAllPorts(truth, of));
   return complete.length > 0 ? used.filter(({ port }) => port === undefined) : [];
 }
 
