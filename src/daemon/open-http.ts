@@ -50,6 +50,12 @@ export async function openHttp(
               (service) => started.kubernetes?.controllers?.attached.services.of(service) ?? [],
               withUsage,
             ),
+      whatIfPromoted: (service, to) =>
+        started.pipeline?.resolver.forecastPromotion(
+          service,
+          to,
+          started.kubernetes?.controllers?.attached.services.of(service) ?? [],
+        ),
       failed: (error, url) => log.error({ err: error, url }, "bug: HTTP request failed"),
     },
   });

@@ -1,5 +1,6 @@
 import type { HealthCheck } from "../health/health-check.ts";
 import type { Prober } from "../health/probes/prober.ts";
+import type { FollowedTerms } from "../kubernetes/clusterset-member/followed-terms.ts";
 import type { Kubernetes } from "../kubernetes/kubernetes.ts";
 import type { AttachedService } from "../model/attached-service.ts";
 import type { FailoverRules } from "../model/failover.ts";
@@ -26,6 +27,7 @@ import {
   type KnownNames,
   type Loss,
 } from "../resolve/what-if.ts";
+import { forecastPromotion, type PromotionForecast } from "../resolve/what-if-promoted.ts";
 import type { Clock } from "../runtime/clock.ts";
 import { inSlices, nextTurn, SLICE_MS } from "../runtime/event-loop.ts";
 import { Timers } from "../runtime/timers.ts";
@@ -53,6 +55,8 @@ interface ResolverOptions {
     Kubernetes,
     "policyOf" | "failoverIn" | "labelsOf" | "clusterIpsOf" | "familiesInUse" | "namespaceExists"
   >;
+  /** If absent, terms are ignored. */
+  readonly terms?: Pick<FollowedTerms, "inputOf" | "follow">;
   readonly prober: Pick<Prober, "probeResultOf" | "unresponsiveEndpoints">;
   /** Returns undefined while the check is off, or has not started. */
   readonly health?: () => Pick<HealthCheck, "findingsOf" | "isIndependent"> | undefined;
@@ -198,6 +202,17 @@ export class Resolver implements Disposable {
     return forecastOf(consequences, attached);
   }
 
+  /** See {@link forecastPromotion}. @returns undefined if the service is not imported */
+  forecastPromotion(
+    service: ServiceName,
+    to: ClusterId | undefined,
+    attached: readonly AttachedService[],
+  ): PromotionForecast | undefined {
+    const imported = this.#table.get(service);
+    const input = this.#inputOf(service, this.#admittedStatesOf(service));
+    return imported && forecastPromotion(imported, input, attached, to);
+  }
+
   #add(services: readonly ServiceName[]): void {
     if (this.#isClosed) return;
     for (const service of services) this.#queue.add(service);
@@ -258,6 +273,7 @@ export class Resolver implements Disposable {
     );
     const resolved = resolveService(input);
     if (resolved === undefined) return undefined;
+    this.#options.terms?.follow(service, resolved.terms?.followed);
     const outside = this.#options.outside?.resolve(input, this.#options.store.statesOf(service));
     return this.#packer.pack(outside ? { ...resolved, outside } : resolved, this.#table.get(service));
   }
@@ -282,6 +298,7 @@ export class Resolver implements Disposable {
       nowMs,
       expireAfterMs,
       isolatedMsSince: (sinceMs) => this.#clusters.isolatedMs(sinceMs, nowMs),
+      terms: this.#options.terms?.inputOf(service),
       failover: this.#failoverInput(service, nowMs, assumed?.cluster),
     };
   }

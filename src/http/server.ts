@@ -1,5 +1,5 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
-import { isServiceName, type ServiceName } from "../model/names.ts";
+import { type ClusterId, isClusterId, isServiceName, type ServiceName } from "../model/names.ts";
 import { type Explanation, explanationText } from "../resolve/report/explain.ts";
 import {
   type Forecast,
@@ -9,6 +9,7 @@ import {
   readLoss,
   unknownLoss,
 } from "../resolve/what-if.ts";
+import { type PromotionForecast, promotionForecastText } from "../resolve/what-if-promoted.ts";
 import { escapeStrings, toJson } from "../text/safe-text.ts";
 import { type ServiceTrace, traceText } from "../tracing/service-trace.ts";
 import { chooseType } from "./accept.ts";
@@ -48,6 +49,8 @@ export interface HttpSources extends ErrorLog {
     signal: AbortSignal,
     withUsage?: boolean,
   ): Promise<Omit<Forecast, "without"> | undefined>;
+  /** Predicts the promotion of a cluster, or without `to` the end of a promotion. Undefined for a service that is not imported. */
+  whatIfPromoted(service: ServiceName, to: ClusterId | undefined): PromotionForecast | undefined;
 }
 
 export interface HttpOptions {
@@ -173,32 +176,51 @@ function addExplain(server: FastifyInstance, sources: HttpSources, queue: Reques
  */
 function addForecast(server: FastifyInstance, sources: HttpSources, queue: RequestQueue): void {
   let isBusy = false;
-  server.get<{ Querystring: { without?: string | string[]; usage?: string } }>(
-    "/whatif",
-    async (request, reply) => {
-      const without = [request.query.without ?? []].flat();
-      const losses = without.flatMap((text) => readLoss(text) ?? []);
-      if (losses.length === 0 || losses.length < without.length || losses.length > MAX_LOSSES) {
-        const usage = `Use /whatif?without=CLUSTER, region:NAME or zone:NAME, up to ${MAX_LOSSES} times`;
-        return sendError(reply, 400, usage);
-      }
-      const unknown = await queue.runFor(request, () => unknownLoss(losses, sources.known()));
-      if (unknown !== undefined) return sendError(reply, 400, unknown);
-      if (isBusy) throw new BusyError("Another forecast is running");
-      isBusy = true;
-      try {
-        const forecast = await sources.whatIf(
-          losses,
-          createCloseSignal(reply),
-          request.query.usage === "true",
-        );
-        if (forecast === undefined) return sendError(reply, 503, "The forecast was cancelled");
-        return render(request, reply, { without, ...forecast }, forecastText);
-      } finally {
-        isBusy = false;
-      }
-    },
-  );
+  server.get<{ Querystring: ForecastQuery }>("/whatif", async (request, reply) => {
+    if (request.query.promote !== undefined) return answerPromotion(request, reply, sources, queue);
+    const without = [request.query.without ?? []].flat();
+    const losses = without.flatMap((text) => readLoss(text) ?? []);
+    if (losses.length === 0 || losses.length < without.length || losses.length > MAX_LOSSES) {
+      const usage = `Use /whatif?without=CLUSTER, region:NAME or zone:NAME, up to ${MAX_LOSSES} times`;
+      return sendError(reply, 400, usage);
+    }
+    const unknown = await queue.runFor(request, () => unknownLoss(losses, sources.known()));
+    if (unknown !== undefined) return sendError(reply, 400, unknown);
+    if (isBusy) throw new BusyError("Another forecast is running");
+    isBusy = true;
+    try {
+      const forecast = await sources.whatIf(losses, createCloseSignal(reply), request.query.usage === "true");
+      if (forecast === undefined) return sendError(reply, 503, "The forecast was cancelled");
+      return render(request, reply, { without, ...forecast }, forecastText);
+    } finally {
+      isBusy = false;
+    }
+  });
+}
+
+type ForecastQuery = Partial<Record<"without" | "usage" | "promote" | "to", string | string[]>>;
+
+/** Answers `/whatif?promote=shop/db&to=west`, which resolves only one service again. */
+async function answerPromotion(
+  request: FastifyRequest<{ Querystring: ForecastQuery }>,
+  reply: FastifyReply,
+  sources: HttpSources,
+  queue: RequestQueue,
+): Promise<unknown> {
+  const { promote: service, to, without } = request.query;
+  const isService = typeof service === "string" && isServiceName(service);
+  const isCluster = to === undefined || (typeof to === "string" && isClusterId(to));
+  if (!isService || !isCluster || without !== undefined)
+    return sendError(
+      reply,
+      400,
+      "Use /whatif?promote=NAMESPACE/NAME&to=CLUSTER, or omit to for a cleared term",
+    );
+  const body = await queue.runFor(request, () => {
+    const forecast = sources.whatIfPromoted(service, to);
+    return forecast && render(request, reply, forecast, promotionForecastText);
+  });
+  return body ?? sendError(reply, 404, await queue.runFor(request, () => sources.whyNotImported(service)));
 }
 
 function addTrace(server: FastifyInstance, sources: HttpSources, queue: RequestQueue): void {

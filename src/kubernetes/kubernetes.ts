@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
 import type { Logger } from "pino";
 import type { FailoverPolicy } from "../model/failover.ts";
+import type { ImportedService } from "../model/imported-service.ts";
 import type { MemberPolicy, RestoredMember } from "../model/member.ts";
 import type { ClusterId, ServiceName } from "../model/names.ts";
 import { formatHostPort } from "../model/network/host-port.ts";
 import type { IpFamily, ServiceExportState } from "../model/record.ts";
 import type { Labels } from "../model/selector.ts";
+import type { TermProgress } from "../resolve/report/term-report.ts";
 import type { Clock } from "../runtime/clock.ts";
 import type { Random } from "../runtime/random.ts";
 import type { KubeClient } from "./client/client.ts";
@@ -256,6 +258,15 @@ export class Kubernetes implements AsyncDisposable {
       ...(derived?.isManaged && { derivedService: derived.meta.name }),
       slices: sliceIndex.ofImport(service).map(({ meta }) => meta.name),
       conditions: imports.get(service)?.status.conditions ?? [],
+    };
+  }
+
+  termProgress(imported: ImportedService): TermProgress {
+    const { service, terms } = imported;
+    const { imports, attached } = this.controllers ?? {};
+    return {
+      stored: terms?.followed !== undefined && this.terms.isStored(service, terms.followed),
+      applied: imports?.sliceCheck.isApplied(imported) === true && attached?.isApplied(service) === true,
     };
   }
 

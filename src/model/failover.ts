@@ -138,6 +138,7 @@ export type Reason =
   | "belowMinReady"
   | "shareTooSmall"
   | "noTier"
+  | "notPrimary"
   | "weightless"
   | "notEligible"
   | "clusterFailed"

@@ -14,6 +14,7 @@ import type {
   ServiceType,
   Version,
 } from "./record.ts";
+import type { Terms } from "./term.ts";
 
 /** Distance of a cluster: 0 this cluster, 1 same zone, 2 same region, 3 elsewhere. */
 export type Nearness = 0 | 1 | 2 | 3;
@@ -109,6 +110,8 @@ export type Eligibility =
   | { readonly kind: "recovering"; readonly untilMs: number; readonly flapCount: number }
   /** The cluster is not unreachable, but its endpoints do not respond to probes or to the path check. */
   | { readonly kind: "unresponsive" }
+  /** Another cluster was promoted. The endpoints are not even a last resort. */
+  | { readonly kind: "notPrimary"; readonly primary: ClusterId; readonly term: number }
   | LocalRestriction;
 
 /** The part of an imported service that comes from one cluster. */
@@ -163,6 +166,8 @@ export interface ImportedService {
   readonly conflicts: readonly Conflict[];
   /** Absent if no policy applies, and no cluster has a weight, a restriction or recent failures. */
   readonly failover?: Failover;
+  /** Absent unless an export has a term, or this cluster has stored one. */
+  readonly terms?: Terms;
   /** Why the import is not ready. Errors of the Kubernetes API are reported separately. */
   readonly problem?: { readonly reason: "Pending" | "IPFamilyNotSupported"; readonly message: string };
   /** Without the namespace, there is no ServiceImport and no DNS name. */

@@ -9,6 +9,7 @@ import { isoTime } from "../runtime/format-time.ts";
 import { defaultRoutes } from "./outputs/default-routes.ts";
 import { eligibilityText, partOf, reasonText } from "./report/failover-text.ts";
 import { type ResolveInput, resolveService } from "./resolve.ts";
+import { isExcluded } from "./selection/cluster-eligibility.ts";
 import { seenFromOutside } from "./selection/cluster-facts.ts";
 import { isOtherNetwork, withExternalEndpoints } from "./selection/cross-network.ts";
 import { hasFailedEndpoints } from "./selection/plan.ts";
@@ -139,10 +140,11 @@ function whyChosen({ record, eligibility }: ImportedCluster, part: TierCluster |
 
 function whyNotChosen(
   resolved: ImportedService,
-  { record, endpoints, backingPods }: ImportedCluster,
+  { record, endpoints, backingPods, eligibility }: ImportedCluster,
   part: TierCluster | undefined,
   refused: string | undefined,
 ): string {
+  if (isExcluded(eligibility)) return `it ${eligibilityText(eligibility)}`;
   if (outsideTargetOf(record) === undefined) return `its export lacks the annotation ${OUTSIDE_ANNOTATION}`;
   if (endpoints.length === 0) return refused ?? "it has no endpoints";
   if (part === undefined) return "the policy has no tier for it";

@@ -5,11 +5,13 @@ import type { ClusterId, ServiceName } from "../model/names.ts";
 import { isEndpointAddress } from "../model/network/address.ts";
 import type { EndpointPort, IpFamily, Port, RefusedEndpoints, ServiceExportState } from "../model/record.ts";
 import type { Labels } from "../model/selector.ts";
+import type { Promotion } from "../model/term.ts";
 import { findConflicts } from "./merge/conflicts.ts";
 import { isApplicableKey } from "./merge/exportable-metadata.ts";
 import { mergeFamilies } from "./merge/ip-families.ts";
 import { mergePorts, portMapper } from "./merge/merge-ports.ts";
 import { byPrecedence, type Exporter, toExporter } from "./merge/precedence.ts";
+import { decideTerms, type TermInput } from "./merge/terms.ts";
 import { type Selection, selectEndpoints } from "./outputs/select-endpoints.ts";
 import { isUnresponsive } from "./report/unresponsive-endpoints.ts";
 import { eligibilityOf, type ProbeResult } from "./selection/cluster-eligibility.ts";
@@ -74,6 +76,8 @@ export interface ResolveInput {
   /** How long this cluster was isolated since `sinceMs`: see {@link IsolationLog}. */
   readonly isolatedMsSince: (sinceMs: number) => number;
   readonly failover?: FailoverInput;
+  /** If absent, the terms of the exports are ignored. */
+  readonly terms?: TermInput | undefined;
   /** Whether the endpoints are selected for clients outside the clusters. */
   readonly isOutside?: boolean;
 }
@@ -102,7 +106,13 @@ export function resolveService(input: ResolveInput): ImportedService | undefined
     input.familiesInUse,
   );
   const labels = winner.labels.filter(([key]) => isApplicableKey(key));
-  const { clusters, failover } = selectFrom(input, exporters, { ports, labels, ipFamilies });
+  const terms =
+    input.terms &&
+    decideTerms(
+      exporters.map(({ state }) => state),
+      input.terms,
+    );
+  const { clusters, failover } = selectFrom(input, exporters, { ports, labels, ipFamilies }, terms?.followed);
   const obstacle = input.namespaceExists ? (problem ?? networkProblem(input, clusters)) : undefined;
   const { sessionAffinityTimeoutSeconds, trafficDistribution } = winner;
   return {
@@ -120,6 +130,7 @@ export function resolveService(input: ResolveInput): ImportedService | undefined
     clusters,
     conflicts: findConflicts(exporters, dropped, conflict),
     ...(failover && { failover }),
+    ...(terms && { terms }),
     ...(obstacle && { problem: obstacle }),
     namespaceExists: input.namespaceExists,
   };
@@ -158,6 +169,7 @@ function selectFrom(
   input: ResolveInput,
   exporters: readonly Exporter[],
   { ports, labels, ipFamilies }: Pick<ImportedService, "ports" | "labels" | "ipFamilies">,
+  promotion: Promotion | undefined,
 ): Selection {
   const { service, self, failover, nowMs, isOutside = false } = input;
   const winner = exporters[0]!.state.record;
@@ -180,6 +192,7 @@ function selectFrom(
   const isFrozen = policy.rules.onIsolation === "freeze" && aloneSinceMs !== undefined;
   const rules = {
     self: self.cluster,
+    promotion,
     nowMs,
     expireAfterMs: input.expireAfterMs,
     isolatedMsSince: input.isolatedMsSince,

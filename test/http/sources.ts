@@ -24,6 +24,7 @@ export function sources(overrides: Partial<HttpSources> = {}): HttpSources {
       lastResort: [],
       moved: [],
     }),
+    whatIfPromoted: () => undefined,
     failed: () => {},
     ...overrides,
   };

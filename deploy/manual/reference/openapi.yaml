@@ -79,10 +79,12 @@ paths:
         "503": {$ref: "#/components/responses/Busy"}
   /whatif:
     get:
-      summary: The effect of losing clusters, regions or zones
+      summary: The effect of losing clusters, regions or zones, or of a promotion
       parameters:
-        - {name: without, in: query, required: true, description: "CLUSTER, region:NAME or zone:NAME", schema: {type: array, minItems: 1, maxItems: 16, items: {type: string}}}
+        - {name: without, in: query, description: "CLUSTER, region:NAME or zone:NAME. Required unless promote is given.", schema: {type: array, minItems: 1, maxItems: 16, items: {type: string}}}
         - {name: usage, in: query, description: Adds what is needed to sum up the load from several clusters., schema: {type: boolean}}
+        - {name: promote, in: query, description: NAMESPACE/NAME of a service whose promotion is predicted., schema: {type: string}}
+        - {name: to, in: query, description: "The new primary. Without it, the term is assumed to be cleared.", schema: {type: string}}
       responses:
         "200":
           description: "JSON, or text for Accept: text/plain."
@@ -97,6 +99,7 @@ paths:
             text/plain:
               schema: {type: string}
         "403": {$ref: "#/components/responses/HostNotServed"}
+        "404": {$ref: "#/components/responses/NotImported"}
         "503": {$ref: "#/components/responses/Busy"}
   /trace/{namespace}/{service}:
     get:
@@ -187,6 +190,7 @@ components:
         zone: {type: string}
         network: {type: string}
         version: {type: string}
+        followsTerms: {type: boolean, description: Whether its version follows promotions.}
         sequencer: {type: boolean, description: Whether this replica is the leader.}
         replica:
           type: object
@@ -228,6 +232,7 @@ components:
         zone: {type: string}
         network: {type: string}
         version: {type: string}
+        followsTerms: {type: boolean, description: Whether its version follows promotions.}
         protocol: {type: integer}
         lastError: {$ref: "#/components/schemas/DialError"}
         path: {type: object, description: Whether pods of this cluster reach its pods.}
@@ -271,6 +276,7 @@ components:
         ipFamilies: {type: array, items: {type: string}}
         ports: {type: array, items: {type: object}}
         namespaceExists: {type: boolean}
+        primary: {type: string, description: "The promoted cluster, which alone receives traffic."}
         failover: {type: object, description: "The rule that applies, the active tier, and in choice the order of the clusters that it names."}
         traffic: {type: object, description: Where the traffic goes.}
         hasStandby: {type: boolean, description: "Whether another cluster could take over, whichever cluster fails."}
@@ -507,6 +513,25 @@ components:
         type: {type: string}
         ips: {type: array, items: {type: string}}
         rule: {type: string, description: The policy or default that applies.}
+        terms:
+          type: object
+          description: Absent unless an export has a term, or this cluster has stored one.
+          required: [term, stored, applied, claims]
+          properties:
+            term: {type: integer, description: The term that this cluster follows; 0 before the first promotion.}
+            primary: {type: string}
+            stored: {type: boolean, description: Whether the term survives a restart.}
+            applied: {type: boolean, description: Whether the EndpointSlices lead only to the planned endpoints.}
+            claims:
+              type: array
+              description: The annotations of the exports.
+              items:
+                type: object
+                properties:
+                  cluster: {type: string}
+                  term: {type: integer}
+                  cleared: {type: boolean}
+                  state: {type: string, enum: [consent, current, superseded, lowered, tied, noConsent, tooHigh]}
         attached: {type: array, description: The Services that are attached to the import or have its name., items: {$ref: "#/components/schemas/AttachedService"}}
         passedOver: {type: array, description: Rules with a lower precedence., items: {type: string}}
         places:
@@ -576,6 +601,10 @@ components:
       required: [without, services, nothing, lastResort, moved]
       properties:
         without: {type: array, items: {type: string}}
+        promote: {type: string, description: "This field and the next three exist only for a promotion."}
+        to: {type: string}
+        hasReadyEndpoint: {type: boolean, description: Whether clients in this cluster could use a ready endpoint afterwards.}
+        keepingOwnPods: {type: array, description: Attached Services whose own pods would keep their traffic., items: {type: string}}
         services: {type: integer}
         nothing:
           type: array

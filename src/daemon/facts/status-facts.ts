@@ -126,6 +126,7 @@ export function explainService(started: Started, service: ServiceName): Explanat
   const refusal = started.kubernetes?.controllers?.imports.errors.messageOf(service);
   return explain(imported, {
     attached: attached?.reportsAbout(service) ?? [],
+    termProgress: imported.terms && started.kubernetes?.termProgress(imported),
     apiErrors: refusal === undefined ? [] : [refusal],
     notGranted: explainMissingGrants(started, service),
     xds: pipeline.xds?.explain(imported) ?? [],

@@ -385,6 +385,7 @@ export class Pipeline {
       store: this.#store,
       grants: this.grants,
       kubernetes,
+      terms: kubernetes.terms,
       prober: this.prober,
       health: () => this.health?.check,
       ...(outside && { outside: outside.resolverFor(replica.namespace, this.grants) }),

@@ -10,6 +10,7 @@ import {
 import { endpointsCondition } from "../../resolve/report/endpoints-condition.ts";
 import { findFailedInUse, usesOnlyFailedEndpoints } from "../../resolve/report/failed-in-use.ts";
 import { shareWarning } from "../../resolve/report/share-warning.ts";
+import { termProblems } from "../../resolve/report/term-report.ts";
 import { hasFailed } from "../../resolve/selection/cluster-eligibility.ts";
 import { hasFailure } from "../../resolve/selection/endpoint-failures.ts";
 import { samplesOf } from "../../resolve/table/compact-endpoints.ts";
@@ -269,9 +270,14 @@ function endOfRetention(endsAtMs: number | undefined): string {
 }
 
 export function importProblems(facts: ImportFacts): readonly Problem[] {
+  const { imported } = facts;
   const inCluster = inClusterProblems(facts);
   const isNew = ({ code }: Problem) => !inCluster.some((each) => each.code === code);
-  return [...inCluster, ...outsideNameProblems(facts.imported).filter(isNew)];
+  return [
+    ...inCluster,
+    ...termProblems(imported).map(({ code, message }) => problemOf(code, imported.service, message)),
+    ...outsideNameProblems(imported).filter(isNew),
+  ];
 }
 
 function inClusterProblems({ imported, refusal }: ImportFacts): readonly Problem[] {

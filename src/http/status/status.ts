@@ -7,6 +7,7 @@ import type { ZoneForwarding } from "../../model/network/zone-forwarding.ts";
 import type { NodesByState } from "../../model/node.ts";
 import type { PathView } from "../../model/path.ts";
 import type { ProblemCode, ProblemCodes } from "../../model/problems.ts";
+import { primaryOf } from "../../model/term.ts";
 import type { AttachmentReport } from "../../resolve/report/attachment-report.ts";
 import { eligibilityText } from "../../resolve/report/failover-text.ts";
 import { choiceOf } from "../../resolve/report/policy-choice.ts";
@@ -281,6 +282,7 @@ export function showSelf(facts: MemberFacts) {
   const head = members.find((member) => member.self)?.head;
   return {
     ...rest,
+    followsTerms: true,
     replica: { ...otherFields, sequencer: holder, since: showTime(sinceMs) },
     startedAt: showTime(startedAtMs),
     uptimeSeconds: Math.round((nowMs - startedAtMs) / 1_000),
@@ -321,6 +323,7 @@ function showMember(member: MemberView) {
     zone: member.record?.zone ?? "",
     network: member.record?.network ?? "",
     version: member.record?.softwareVersion ?? "",
+    followsTerms: member.record && member.record.followsTerms === true,
     protocol: member.protocol,
     lastError: showDialProblem(member.dialProblem),
     path: member.path && showPath(member.path),
@@ -369,6 +372,7 @@ export function showImport(
     ipFamilies: imported.ipFamilies,
     ports: imported.ports,
     namespaceExists: imported.namespaceExists,
+    primary: primaryOf(imported.terms?.followed),
     failover: imported.failover && showFailover(imported, imported.failover),
     traffic: hasDetails && imported.namespaceExists ? trafficOf(imported) : undefined,
     hasStandby: hasDetails && imported.namespaceExists ? hasStandby(imported) : undefined,

@@ -13,7 +13,7 @@ import {
 } from "../../resolve/report/failover-text.ts";
 import { effectiveRoutes } from "../../resolve/report/traffic-share.ts";
 import { isSharedAt } from "../../resolve/report/traffic-shift.ts";
-import { isEligible } from "../../resolve/selection/cluster-eligibility.ts";
+import { isEligible, isExcluded } from "../../resolve/selection/cluster-eligibility.ts";
 
 /** Destinations of a service's traffic, the worst first. The help text of `causeway_import_traffic` defines them. */
 const DESTINATIONS = ["nothing", "last_resort", "further", "shared", "nearest"] as const;
@@ -69,7 +69,9 @@ function toPercents(shares: readonly Share[]): Traffic["shares"] {
 /** Describes each exporting cluster that is only a last resort, for example `west is draining`. */
 export function listIneligible({ clusters }: ImportedService): readonly string[] {
   return clusters.flatMap(({ cluster, eligibility }) =>
-    eligibility === undefined || isEligible(eligibility) ? [] : `${cluster} ${eligibilityText(eligibility)}`,
+    eligibility === undefined || isEligible(eligibility) || isExcluded(eligibility)
+      ? []
+      : `${cluster} ${eligibilityText(eligibility)}`,
   );
 }
 

@@ -1,3 +1,4 @@
+import type { ImportedService } from "../../model/imported-service.ts";
 import { type ClusterId, isServiceName, parseServiceName, type ServiceName } from "../../model/names.ts";
 import type { PathView } from "../../model/path.ts";
 import type { Attachment } from "../../resolve/attach/attach-import.ts";
@@ -23,7 +24,7 @@ import { NameWaiters } from "../reconcile/name-waiters.ts";
 import { DONE, ReconcileOutcome, type ReconcileResult } from "../reconcile/reconcile-result.ts";
 import { WorkQueue } from "../reconcile/workqueue.ts";
 import { LastingDifferences } from "../service-import/lasting-differences.ts";
-import { findDifferences } from "../service-import/slice-differences.ts";
+import { type Difference, findDifferences } from "../service-import/slice-differences.ts";
 import { AttachedServices } from "./attached-services.ts";
 import { AttachmentEvents } from "./attachment-events.ts";
 
@@ -109,6 +110,23 @@ export class AttachedServiceController {
       type: "ClusterIP",
       rule: report.rule,
     };
+  }
+
+  /** Whether the Services that follow an import send no traffic to a wrong place now. */
+  isApplied(imported: ServiceName): boolean {
+    return this.services.keysOf(imported).every((key) => {
+      const [service, view] = [
+        this.#context.informers.services.get(key),
+        this.services.attachmentOf(key)?.view,
+      ];
+      return (
+        !service ||
+        !view ||
+        !this.#compare(key, service, view)
+          .values()
+          .some(({ isHarmful }) => isHarmful)
+      );
+    });
   }
 
   warnings(): readonly ClusterWarning[] {
@@ -232,14 +250,15 @@ export class AttachedServiceController {
     service: ServiceObject | undefined,
     attachment: Attachment | undefined,
   ): void {
-    const { informers, isLeader } = this.#context;
-    const { sliceIndex } = informers;
+    const { isLeader } = this.#context;
     const view = attachment?.view;
     if (service === undefined || view === undefined || !isLeader()) this.sliceCheck.forget(key);
-    else
-      this.sliceCheck.schedule(key, () =>
-        findDifferences(view, service, [...sliceIndex.of("attached", key), ...sliceIndex.ofService(key)]),
-      );
+    else this.sliceCheck.schedule(key, () => this.#compare(key, service, view));
+  }
+
+  #compare(key: ServiceName, service: ServiceObject, view: ImportedService): ReadonlyMap<string, Difference> {
+    const { sliceIndex } = this.#context.informers;
+    return findDifferences(view, service, [...sliceIndex.of("attached", key), ...sliceIndex.ofService(key)]);
   }
 }
 

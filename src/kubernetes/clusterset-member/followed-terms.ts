@@ -1,6 +1,7 @@
 import type { MemberView } from "../../model/member.ts";
 import type { ClusterId, ServiceName } from "../../model/names.ts";
 import { comparePromotions, isVoid, type Promotion } from "../../model/term.ts";
+import type { TermInput } from "../../resolve/merge/terms.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import { isSameJson, type JsonObject } from "../../text/json.ts";
 import type { RetainedObjects } from "../crd-removal/retained-objects.ts";
@@ -36,6 +37,8 @@ export class FollowedTerms {
   #stored: PromotionsByService = new Map();
   #synced: ReadonlySet<ClusterId> = new Set();
   #isAwaitingExports = true;
+  readonly #isRevoked = (cluster: ClusterId) => this.#members.get(cluster)?.spec.revoked === true;
+  readonly #hasSynced = (cluster: ClusterId) => this.#synced.has(cluster);
 
   constructor(self: ClusterId, members: RetainedObjects<ClusterSetMemberObject>, clock: Clock) {
     this.#members = members;
@@ -55,12 +58,8 @@ export class FollowedTerms {
     return this.#followed.get(service);
   }
 
-  isRevoked(cluster: ClusterId): boolean {
-    return this.#members.get(cluster)?.spec.revoked === true;
-  }
-
-  hasSynced(cluster: ClusterId): boolean {
-    return this.#synced.has(cluster);
+  inputOf(service: ServiceName): TermInput {
+    return { known: this.get(service), isRevoked: this.#isRevoked, hasSynced: this.#hasSynced };
   }
 
   /** Whether the API server has the promotion, so that it survives a restart. */
@@ -130,7 +129,7 @@ export class FollowedTerms {
     this.#stored = stored;
     for (const [service, promotion] of stored) {
       const known = this.#followed.get(service);
-      const isValid = !isVoid(promotion, (cluster) => this.isRevoked(cluster));
+      const isValid = !isVoid(promotion, this.#isRevoked);
       if (known !== undefined && !(isValid && comparePromotions(promotion, known) > 0)) continue;
       this.#followed.set(service, promotion);
       this.#notify(service);

@@ -43,6 +43,13 @@ export class SliceCheck implements Disposable {
     else this.#differences.schedule(service, () => this.#compare(imported));
   }
 
+  /** Whether the objects of an import send no traffic to a wrong place now. */
+  isApplied(imported: ImportedService): boolean {
+    return !this.#compare(imported)
+      .values()
+      .some(({ isHarmful }) => isHarmful);
+  }
+
   warnings(): readonly ClusterWarning[] {
     return this.#differences.warnings();
   }

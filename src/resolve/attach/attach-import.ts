@@ -8,6 +8,7 @@ import type {
 } from "../../model/imported-service.ts";
 import { type ClusterId, nameOf } from "../../model/names.ts";
 import type { Endpoint } from "../../model/record.ts";
+import { primaryOf } from "../../model/term.ts";
 import { ATTACH_CLUSTERS_ANNOTATION } from "../../model/well-known-labels.ts";
 import { listText } from "../../text/printable.ts";
 import { memoizeByPorts } from "../merge/merge-ports.ts";
@@ -101,7 +102,9 @@ export function attachImport(
     ...(trafficDistribution !== undefined && { trafficDistribution }),
   };
   const down = isOwnDemoted ? own.imported.endpoints.find(isOnDownNode) : undefined;
-  const stay = down === undefined ? whyOwnStays(imported, exported, isOwnDemoted) : undefined;
+  const primary = primaryOf(imported.terms?.followed) ?? self;
+  const rival = primary !== self && ownEndpoints?.some(({ ready }) => ready) ? primary : undefined;
+  const stay = down === undefined ? whyOwnStays(imported, exported, isOwnDemoted, rival) : undefined;
   const gaps = [...listGaps(attached, imported, view), ...listAmbiguousPorts(matches, imported)];
   const notes = listUnnamedMatches(matches, imported);
   return {
@@ -253,14 +256,17 @@ function whyTakenOut({ eligibility, weight }: ImportedCluster): string | undefin
   return weight === 0 ? "this cluster has weight 0" : undefined;
 }
 
+/** @param primary another cluster that was promoted, if own pods are ready */
 function whyOwnStays(
   imported: ImportedService,
   exported: ImportedCluster | undefined,
   isOwnDemoted: boolean,
+  primary: ClusterId | undefined,
 ): string | undefined {
   const hasReady = exported?.endpoints.some(({ endpoint }) => endpoint.ready) === true;
   const byPolicy = isOwnDemoted ? `${policyText(imported)} prefers other endpoints` : undefined;
-  const although = (hasReady ? whyTakenOut(exported) : undefined) ?? byPolicy;
+  const although =
+    (primary && `${primary} is the primary`) ?? (hasReady ? whyTakenOut(exported) : undefined) ?? byPolicy;
   return (
     although &&
     `The Service's own pods still receive traffic although ${although}, because Kubernetes lists every ready pod: scale them down to move it`

@@ -11,7 +11,7 @@ import type {
   ImportedEndpoint,
 } from "../../model/imported-service.ts";
 import type { IpFamily, ServiceType } from "../../model/record.ts";
-import { isEligible } from "../selection/cluster-eligibility.ts";
+import { isEligible, isExcluded } from "../selection/cluster-eligibility.ts";
 import type { EffectivePolicy } from "../selection/effective-policy.ts";
 import { hasFailure } from "../selection/endpoint-failures.ts";
 import { routeWithinNode } from "../selection/node-local.ts";
@@ -57,7 +57,7 @@ export function selectEndpoints(candidates: readonly Candidate[], context: Selec
       : demote(imported, at, groups);
     return {
       // With `internalTrafficPolicy: Local`, the local endpoints always stay in use: no other cluster can replace them.
-      ...(context.isNodeLocal && imported.own ? imported : selected),
+      ...(context.isNodeLocal && imported.own && !isExcluded(eligibility) ? imported : selected),
       ...(eligibility.kind !== "serving" && { eligibility }),
       ...(!isPlain && { policyTier, weight }),
     };

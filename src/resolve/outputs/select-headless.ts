@@ -16,7 +16,8 @@ const SHARED_WEIGHT = 10_000;
 
 /**
  * Selects the endpoints of one cluster that DNS returns. In the EndpointSlices, they keep the reported conditions until their
- * cluster has been unreachable for too long. Then they become unready, but stay: a daemon that restarts needs their names.
+ * cluster has been unreachable for too long, or another cluster is promoted. Then they become unready, but stay: a daemon that
+ * restarts needs their names.
  * @param at index of the cluster in the plans
  */
 export function selectHeadless(
@@ -30,10 +31,10 @@ export function selectHeadless(
   for (const group of groups) {
     const { plan, roles } = group;
     const { family } = plan;
-    const { pool, isUsable } = plan.clusters[at]!;
+    const { pool, isUsable, because } = plan.clusters[at]!;
     if (pool === undefined) continue;
     const { chosen, unchosenRole } = roles[at]!;
-    if (unchosenRole === "removed") demotions.push({ role: "idle", family });
+    if (unchosenRole === "removed" || because === "notPrimary") demotions.push({ role: "idle", family });
     const isAllListed = dns.headless === "all" && isUsable;
     const hasPriority = dns.srv === "tiered" && pool.ready.length > 0 && (isUsable || chosen !== "none");
     const srv = hasPriority ? rankInSrv(plan.clusters[at]!, group) : undefined;

@@ -1,5 +1,6 @@
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
 import { type Endpoint, isDraining } from "../../model/record.ts";
+import { primaryOf } from "../../model/term.ts";
 import { hasFailure } from "../selection/endpoint-failures.ts";
 import { isNodeLocal, NODE_LOCAL } from "../selection/node-local.ts";
 import { samplesOf } from "../table/compact-endpoints.ts";
@@ -58,7 +59,13 @@ export function hasFamily({ type, ipFamilies }: ImportedService, { family }: End
 
 /** Explains for each exporter why it is not used, for example `west has 0 of 2 endpoints ready`. */
 export function whyNotServed(imported: ImportedService): string {
-  const { clusters } = imported;
+  const { clusters, terms } = imported;
+  const primary = primaryOf(terms?.followed);
+  if (primary !== undefined) {
+    const exporter = clusters.find(({ cluster }) => cluster === primary);
+    const cause = exporter === undefined ? `${primary} has no export here` : whyUnused(imported, exporter);
+    return `${cause}; only ${primary} may be used, because it is the primary`;
+  }
   const causes = clusters.slice(0, MAX_NAMED).map((cluster) => whyUnused(imported, cluster));
   const rest = clusters.length - causes.length;
   return [...causes, ...(rest > 0 ? [`and ${rest} more clusters`] : [])].join("; ");

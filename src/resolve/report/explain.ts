@@ -11,6 +11,7 @@ import type { ExplainedTarget } from "../../model/network/xds.ts";
 import type { OutsideName } from "../../model/outside.ts";
 import { PATH_TEXTS, type PathView } from "../../model/path.ts";
 import { type ExternalAddresses, isDraining, type PodCount } from "../../model/record.ts";
+import { primaryOf } from "../../model/term.ts";
 import { listText } from "../../text/printable.ts";
 import { type PlannedEndpoint, planSlices } from "../outputs/plan-slices.ts";
 import { hasZoneNames } from "../outputs/select-headless.ts";
@@ -35,6 +36,7 @@ import {
   sourceText,
 } from "./failover-text.ts";
 import { shareWarning } from "./share-warning.ts";
+import { type ExplainedTerms, explainTerms, type TermProgress, termLines } from "./term-report.ts";
 import { effectiveRoutes } from "./traffic-share.ts";
 import { targetText } from "./xds-text.ts";
 
@@ -93,6 +95,8 @@ export interface Explanation {
   readonly type: string;
   readonly ips: readonly string[];
   readonly rule: string;
+  /** Absent unless an export has a term, or this cluster has stored one. */
+  readonly terms?: ExplainedTerms;
   readonly passedOver: readonly string[];
   readonly places: readonly ExplainedRoute[];
   /** One item for each TCP port. Absent if xDS is off. */
@@ -120,6 +124,7 @@ export function explain(
     xds = [],
     pathTo,
     coverageOf,
+    termProgress,
   }: {
     readonly attached?: readonly AttachmentReport[];
     /** Errors of the Kubernetes API for this service. */
@@ -130,15 +135,18 @@ export function explain(
     readonly xds?: readonly ExplainedTarget[];
     readonly pathTo?: (cluster: ClusterId) => PathView;
     readonly coverageOf?: (cluster: ClusterId) => Coverage;
+    readonly termProgress?: TermProgress | undefined;
   } = {},
 ): Explanation {
   const { service, type, ips, conflicts, problem, namespaceExists } = imported;
   const warning = shareWarning(imported);
+  const terms = termProgress && explainTerms(imported, termProgress);
   return {
     service,
     type,
     ips,
     rule: ruleText(imported),
+    ...(terms && { terms }),
     passedOver: listPassedOver(imported),
     places: effectiveRoutes(imported).map((route) => ({
       family: route.family,
@@ -212,7 +220,8 @@ function ruleText(imported: ImportedService): string {
     trafficDistribution === undefined || imported.type === "Headless"
       ? zones
       : `, with topology hints for trafficDistribution: ${trafficDistribution}`;
-  return `every ready endpoint of every reachable cluster (KEP-1645)${hints}`;
+  const hasPrimary = primaryOf(imported.terms?.followed) !== undefined;
+  return `every ready endpoint of ${hasPrimary ? "the primary" : "every reachable cluster (KEP-1645)"}${hints}`;
 }
 
 function explainClusters(
@@ -378,6 +387,7 @@ export function explanationText(explained: Explanation): string {
     ...(explained.xds ?? []).map(targetText),
     ...(explained.warnings ?? []).map((warning) => `warning: ${warning}`),
     `rule: ${rule}`,
+    ...(explained.terms ? termLines(explained.terms) : []),
     ...passedOver.map((other) => `not applied: ${other}`),
     ...(explained.attached ?? []).flatMap(attachedLines),
     ...clusters.flatMap(clusterLines),

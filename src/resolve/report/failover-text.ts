@@ -8,6 +8,7 @@ import type {
 import { byText, type ClusterId } from "../../model/names.ts";
 import { timeText } from "../../runtime/format-time.ts";
 import { listText } from "../../text/printable.ts";
+import { isExcluded } from "../selection/cluster-eligibility.ts";
 import { ONE_TIER } from "../selection/effective-policy.ts";
 
 // These functions create the texts of Events, conditions and /explain.
@@ -32,6 +33,8 @@ export function eligibilityText(eligibility: Eligibility | undefined): string {
       return `has been unreachable since ${timeText(eligibility.sinceMs)}, so its endpoints are kept only while no others are ready`;
     case "recovering":
       return `failed ${eligibility.flapCount === 1 ? "once" : `${eligibility.flapCount} times`} recently and is only a last resort until ${timeText(eligibility.untilMs)}`;
+    case "notPrimary":
+      return `is not the primary: ${eligibility.primary} has term ${eligibility.term}`;
     case "unresponsive":
       return "has endpoints that do not respond to this cluster";
     case "draining":
@@ -111,6 +114,7 @@ function listEmptyClusters(
   const present = new Set(tiers.flatMap((tier) => tier.clusters.map(({ cluster }) => cluster)));
   return clusters.flatMap((exporter) => {
     const { cluster, policyTier = failover === undefined ? ONE_TIER : undefined } = exporter;
+    if (isExcluded(exporter.eligibility)) return [];
     return policyTier !== undefined && policyTier.index < limit && !present.has(cluster)
       ? `${withTier(cluster, policyTier.title)} ${emptyText(exporter)}`
       : [];
@@ -172,6 +176,7 @@ export function reasonText(
       return `the policy has no tier for ${subject}`;
     case "weightless":
       return `${subject} has weight 0`;
+    case "notPrimary":
     case "notEligible":
     case "clusterFailed":
       return `${subject} ${stateOf(imported, part)}`;

@@ -1,9 +1,10 @@
 import { isDeepStrictEqual } from "node:util";
 import { DEFAULT_WEIGHT, type Failover } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
+import { primaryOf } from "../../model/term.ts";
 import { eligibilityText, sourceText } from "./failover-text.ts";
 
-/** An administrator's change of a policy, a drain or a weight, which can move traffic. */
+/** An administrator's change of a policy, a primary, a drain or a weight, which can move traffic. */
 export interface PolicyChange {
   readonly text: string;
   /** Whether traffic leaves the cluster or returns to it. `order`: the change concerns all clusters. */
@@ -11,7 +12,7 @@ export interface PolicyChange {
 }
 
 export function findPolicyChanges(before: ImportedService, after: ImportedService): readonly PolicyChange[] {
-  const ofRules = findRulesChange(before.failover, after.failover);
+  const ofRules = findTermChange(before, after) ?? findRulesChange(before.failover, after.failover);
   const ofClusters = pairClusters(before, after).flatMap(findClusterChange);
   return ofRules === undefined ? ofClusters : [{ text: ofRules, effect: "order" }, ...ofClusters];
 }
@@ -40,6 +41,14 @@ function pairClusters(before: ImportedService, after: ImportedService): readonly
     const was = before.clusters.find(({ cluster }) => cluster === now.cluster);
     return was === undefined ? [] : [{ was, now }];
   });
+}
+
+function findTermChange(before: ImportedService, after: ImportedService): string | undefined {
+  const [was, is] = [before, after].map(({ terms }) => primaryOf(terms?.followed));
+  if (was === is) return undefined;
+  return is === undefined
+    ? `${was} is no longer the primary`
+    : `${is} is the primary, with term ${after.terms?.followed?.term}`;
 }
 
 function findRulesChange(before: Failover | undefined, after: Failover | undefined): string | undefined {

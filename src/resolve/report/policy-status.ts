@@ -186,8 +186,10 @@ function adviceFor(unserved: readonly ImportedService[], warnings: readonly Poli
   const isExcluded = unserved
     .flatMap(({ clusters }) => clusters)
     .some(
-      ({ policyTier, endpoints }) =>
-        policyTier === undefined && endpoints.some((each) => each.endpoint.ready),
+      ({ policyTier, eligibility, endpoints }) =>
+        policyTier === undefined &&
+        eligibility?.kind !== "notPrimary" &&
+        endpoints.some((each) => each.endpoint.ready),
     );
   if (!isExcluded) return "";
   return warnings.find(({ reason }) => EMPTY_TIERS.has(reason))?.message ?? "Add a tier, or set after: Rest";

@@ -2,6 +2,7 @@ import type { RecoveryDelay } from "../../model/failover.ts";
 import type { Eligibility, EndpointRole } from "../../model/imported-service.ts";
 import { isReachable } from "../../model/member.ts";
 import type { ClusterId } from "../../model/names.ts";
+import { type Promotion, primaryOf } from "../../model/term.ts";
 import { type ClusterFacts, effectivePeerState } from "./cluster-facts.ts";
 import { type Flaps, recoveryEndMs } from "./flap-damping.ts";
 
@@ -11,6 +12,8 @@ export type ProbeResult = Extract<Eligibility["kind"], "responsive" | "unrespons
 /** All times are wall clock, ms. */
 interface EligibilityRules {
   readonly self: ClusterId;
+  /** The promotion of the service that this cluster follows. */
+  readonly promotion?: Promotion | undefined;
   readonly nowMs: number;
   readonly expireAfterMs: number;
   /** How long this cluster could reach no other cluster since `sinceMs`: see {@link IsolationLog}. */
@@ -31,6 +34,9 @@ interface EligibilityRules {
 export const SAME_OUTAGE_MS = 60_000;
 
 export function eligibilityOf(facts: ClusterFacts, rules: EligibilityRules): Eligibility {
+  const primary = primaryOf(rules.promotion);
+  if (primary !== undefined && primary !== facts.cluster)
+    return { kind: "notPrimary", primary, term: rules.promotion!.term };
   const eligibility = checkReachability(facts, rules);
   if (!isEligible(eligibility)) return eligibility;
   return facts.restriction ?? checkRecovery(facts.cluster, rules) ?? eligibility;
@@ -74,6 +80,8 @@ function checkRecovery(cluster: ClusterId, rules: EligibilityRules): Eligibility
 interface Treatment {
   /** Absent if the cluster is used normally. Otherwise it gets traffic only if no tier, and no lower rank, has a ready endpoint. */
   readonly lastResort?: { readonly rank: number; readonly title: string };
+  /** The cluster gets no traffic at all, as if the policy had no tier for it. */
+  readonly isExcluded?: true;
   /** The role of its endpoints while they have no traffic. */
   readonly role: EndpointRole;
   /** Whether its endpoints count in the total of its tier. A cluster that is out of use on purpose must not make the tier spill. */
@@ -116,11 +124,16 @@ export const ELIGIBILITIES: Readonly<Record<Eligibility["kind"], Treatment>> = {
     isExpected: true,
     hasFailed: true,
   },
+  notPrimary: { isExcluded: true, role: "idle", isExpected: false, hasFailed: false },
 };
 
 /** Whether the ready endpoints of the cluster are used in the normal order, and not only as a last resort. */
 export function isEligible({ kind }: Eligibility): boolean {
-  return ELIGIBILITIES[kind].lastResort === undefined;
+  return ELIGIBILITIES[kind].lastResort === undefined && !ELIGIBILITIES[kind].isExcluded;
+}
+
+export function isExcluded(eligibility: Eligibility | undefined): boolean {
+  return eligibility !== undefined && ELIGIBILITIES[eligibility.kind].isExcluded === true;
 }
 
 export function hasFailed({ kind }: Eligibility): boolean {

@@ -18,7 +18,7 @@ export function isNodeLocal({
 /** Changes a route so that all traffic goes to this cluster. A node-local service ignores the tiers of its failover policy. */
 export function routeWithinNode(route: TrafficRoute, own: ClusterPlan | undefined): TrafficRoute {
   const pool = own?.pool;
-  if (own === undefined || pool === undefined || pool.ready.length === 0)
+  if (own === undefined || own.because === "notPrimary" || pool === undefined || pool.ready.length === 0)
     return { ...route, tiers: route.tiers.map(withoutTraffic), active: { kind: "none" } };
   const tier = { index: 0, title: OWN_NODE };
   const ready = pool.ready.length;

@@ -1,7 +1,7 @@
 import { type ActiveTier, DEFAULT_WEIGHT, type FailoverRules, type Reason } from "../../model/failover.ts";
 import type { EndpointRole } from "../../model/imported-service.ts";
 import { isDraining, type PodCount } from "../../model/record.ts";
-import { ELIGIBILITIES, hasFailed, isEligible } from "./cluster-eligibility.ts";
+import { ELIGIBILITIES, hasFailed, isEligible, isExcluded } from "./cluster-eligibility.ts";
 import type { Candidate, ClusterPlan, Plan } from "./plan.ts";
 import { type EndpointPool, listPortGroups, type PortGroup } from "./port-groups.ts";
 import { activePassiveLoads, spillLoads, type TierLoad } from "./tier-loads.ts";
@@ -42,7 +42,10 @@ const WEIGHTLESS = { rank: 1, title: "weight 0" } as const;
  * Decides which clusters receive the traffic of a service, with one plan for each IP family and group of ports. If any cluster in
  * a tier has a ready endpoint, some cluster has traffic, even if it is unreachable or in maintenance.
  */
-export function planTraffic(candidates: readonly Candidate[], context: PlanContext): readonly Plan[] {
+export function planTraffic(all: readonly Candidate[], context: PlanContext): readonly Plan[] {
+  const candidates = all.map((each) =>
+    isExcluded(each.eligibility) ? { ...each, policyTier: undefined } : each,
+  );
   const { rules, usesAddresses, isNodeLocal } = context;
   const endpoints = candidates.map(({ imported }) => imported.endpoints);
   const substitutes = isNodeLocal ? [] : candidates.map(mayTakeOver);
@@ -255,7 +258,7 @@ function reasonOf(
   isBelowMinReady: boolean,
 ): Reason {
   const ready = pool === undefined ? 0 : pool.ready.length + pool.leftOut.length;
-  if (policyTier === undefined) return "noTier";
+  if (policyTier === undefined) return isExcluded(eligibility) ? "notPrimary" : "noTier";
   if (hasFailed(eligibility)) return "clusterFailed";
   const { nodeDown = 0, noRoute = 0, refuses = 0, recovering = 0 } = pool?.failures ?? {};
   if (ready > 0 && nodeDown === ready) return "nodesDown";

@@ -242,6 +242,7 @@ export class FailoverDaemon implements AsyncDisposable {
         familiesInUse: (service) => this.#kubernetes.familiesInUse(service),
         namespaceExists: (namespace) => this.#kubernetes.namespaceExists(namespace),
       },
+      terms: this.#kubernetes.terms,
       prober: {
         probeResultOf: (_service, cluster) => this.#probeResults.get(cluster)?.result,
         unresponsiveEndpoints: (_service, cluster) =>
@@ -265,7 +266,7 @@ export class FailoverDaemon implements AsyncDisposable {
   }
 
   #clusterChanged(change: ClusterChange): void {
-    if (change.kind === "clusterIps" || change.kind === "importLabels")
+    if (change.kind === "clusterIps" || change.kind === "importLabels" || change.kind === "term")
       this.#resolver?.enqueue([change.service]);
     if (change.kind === "namespace") this.#resolver?.enqueueAll();
   }

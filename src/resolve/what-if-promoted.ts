@@ -1,0 +1,71 @@
+import type { AttachedService } from "../model/attached-service.ts";
+import type { ImportedService } from "../model/imported-service.ts";
+import type { ClusterId, ServiceName } from "../model/names.ts";
+import { MAX_TERM, type Promotion } from "../model/term.ts";
+import { attachImport } from "./attach/attach-import.ts";
+import { attachedObject } from "./report/attachment-report.ts";
+import { availabilityOf } from "./report/availability.ts";
+import { type ResolveInput, resolveService } from "./resolve.ts";
+import { compare, consequenceLine, type Forecast, forecastOf, listChanges } from "./what-if.ts";
+
+/** The response of `/whatif?promote=`: a forecast for one service, with its usage. Names of fields are a public interface. */
+export interface PromotionForecast extends Forecast {
+  readonly promote: ServiceName;
+  /** Absent if the term would be cleared. */
+  readonly to?: ClusterId;
+  /** Whether clients in this cluster could use a ready endpoint afterwards. */
+  readonly hasReadyEndpoint: boolean;
+  /** Attached Services whose own pods would keep their traffic, although they are not in the primary. */
+  readonly keepingOwnPods: readonly ServiceName[];
+}
+
+/**
+ * Resolves a service again, as if a cluster had been promoted.
+ * @param input the input from which `before` was resolved
+ * @param to undefined: as if the term had been cleared
+ */
+export function forecastPromotion(
+  before: ImportedService,
+  input: ResolveInput,
+  services: readonly AttachedService[],
+  to: ClusterId | undefined,
+): PromotionForecast {
+  const { service } = before;
+  const self = input.self.cluster;
+  const known: Promotion = { term: MAX_TERM, ...(to ? { cluster: to } : { cluster: self, isCleared: true }) };
+  const after = resolveService({
+    ...input,
+    terms: { known, isRevoked: () => false, hasSynced: () => false },
+  });
+  const keeping = services.filter(
+    ({ ownEndpoints = [] }) => to !== undefined && to !== self && ownEndpoints.length > 0,
+  );
+  const attached = services.flatMap((each) => {
+    const { view } = attachImport(each, before, self);
+    if (view === undefined || keeping.includes(each)) return [];
+    const consequence = compare(view, attachImport(each, after, self).view, true);
+    return { service: each.service, import: service, ...consequence, losesOwnPods: false };
+  });
+  return {
+    promote: service,
+    ...(to !== undefined && { to }),
+    without: [],
+    ...forecastOf(new Map([[service, compare(before, after, true)]]), attached),
+    hasReadyEndpoint: after !== undefined && availabilityOf(after) === "ready",
+    keepingOwnPods: keeping.map((each) => each.service),
+  };
+}
+
+export function promotionForecastText(forecast: PromotionForecast): string {
+  const { promote, to, keepingOwnPods } = forecast;
+  const changes = listChanges(forecast);
+  const primary = to === undefined ? "no primary" : `${to} as the primary`;
+  return [
+    `With ${primary}, the traffic of ${promote} would ${changes.length === 0 ? "not " : ""}change`,
+    ...changes.map((change) => consequenceLine(change.name, change)),
+    ...keepingOwnPods.map(
+      (each) => `STAYS         ${attachedObject(each)}: its own pods keep their traffic until you stop them`,
+    ),
+    "",
+  ].join("\n");
+}
