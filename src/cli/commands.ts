@@ -40,6 +40,10 @@ const COMMANDS: Readonly<Record<string, Entry>> = {
   gather: { summary: "save the data for a bug report", load: () => import("./inspect/gather.ts") },
   drain: { summary: "move traffic away from a cluster", load: () => import("./drills/drain.ts") },
   undrain: { summary: "end a drain", load: () => import("./drills/undrain.ts") },
+  promote: {
+    summary: "make one cluster the primary of a service",
+    load: () => import("./drills/promote.ts"),
+  },
   "game-day": {
     summary: "rehearse five failures, and compare them with the forecast",
     load: () => import("./drills/game-day.ts"),
@@ -89,7 +93,7 @@ const TASKS: Readonly<Record<string, readonly string[]>> = {
   "Get started": ["demo", "install", "join", "export"],
   "See what is happening": ["status", "explain", "peers", "ui"],
   "Find and repair a fault": ["check", "verify", "trace", "docs", "gather"],
-  "Plan and move traffic": ["whatif", "drain", "undrain", "game-day"],
+  "Plan and move traffic": ["whatif", "drain", "undrain", "promote", "game-day"],
   "Maintain an installation": ["certificate", "rotate-ca", "identity", "manifests", "uninstall"],
   Other: ["xds-bootstrap", "joiner", "daemon", "completion", "version"],
 };

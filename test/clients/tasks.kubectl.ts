@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { after, before, test } from "node:test";
 import ipaddr from "ipaddr.js";
 import { parse } from "yaml";
+import { PROJECT } from "../../deploy/release/project.ts";
 import type { Demo } from "../../src/demo/demo.ts";
 import { untilReady } from "../../src/demo/ready.ts";
 import { startDemoOnFreePorts } from "../support/start-demo.ts";
@@ -34,7 +35,8 @@ function firstYamlOf(page: string): string {
 }
 
 function run(commands: string): Promise<string> {
-  return runInShell(folder, kubectl, `export KUBECONFIG=.causeway/kubeconfig\n${commands}`);
+  const setup = `export KUBECONFIG=.causeway/kubeconfig PATH="${PROJECT}src/cli:$PATH"`;
+  return runInShell(folder, kubectl, `${setup}\n${commands}`);
 }
 
 // Each of these pages checks its own result with `kubectl wait`, and ends by undoing its changes.

@@ -24,15 +24,21 @@ export async function identifyClusters(session: Session): Promise<readonly Clust
   for (const answer of answers) {
     if (answer.error !== undefined)
       throw new DaemonError("API_UNAVAILABLE", `${answer.context}: ${answer.error}`);
-    for (const { id, self, daemon } of clusters) {
-      const both = `Contexts ${daemon.context} and ${answer.context}`;
-      if (id === answer.id) throw usageError(`${both} have the same cluster id, ${id}`);
-      if (self.clusterset !== answer.self.clusterset)
-        throw usageError(`${both} are in different clustersets`);
-    }
     clusters.push(answer);
   }
+  checkOneClusterset(clusters);
   return clusters;
+}
+
+/** @throws DaemonError unless the clusters are different members of one clusterset */
+export function checkOneClusterset(clusters: readonly Cluster[]): void {
+  for (const [at, later] of clusters.entries()) {
+    for (const { id, self, daemon } of clusters.slice(0, at)) {
+      const both = `Contexts ${daemon.context} and ${later.daemon.context}`;
+      if (id === later.id) throw usageError(`${both} have the same cluster id, ${id}`);
+      if (self.clusterset !== later.self.clusterset) throw usageError(`${both} are in different clustersets`);
+    }
+  }
 }
 
 export function isMember({ verdict }: { readonly verdict: string }): boolean {

@@ -17,7 +17,9 @@ export interface PolicyView {
 }
 
 export function policyViewOf({ self, peers, imports }: StatusDocument): PolicyView {
-  const choices = imports.flatMap(({ service, namespaceExists, failover }) => {
+  const choices = imports.flatMap(({ service, namespaceExists, failover, primary }) => {
+    // A promotion decides for all clusters, whatever their policies prefer.
+    if (primary !== undefined) return [];
     const choice = failover === undefined || failover.kind === "members" ? "none" : failover.choice;
     return namespaceExists && choice !== undefined ? [[service, choice] as const] : [];
   });

@@ -4,6 +4,7 @@ import { findDisagreements, policyViewOf } from "../../../src/cli/operate/disagr
 import { buildStatus } from "../../../src/http/status/status.ts";
 import type { FailoverRules } from "../../../src/model/failover.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
+import type { Promotion } from "../../../src/model/term.ts";
 import { facts, member } from "../../http/facts.ts";
 import {
   EAST,
@@ -41,11 +42,16 @@ function active(...clusters: readonly ClusterId[]): NonNullable<Rules> {
 function viewOf(
   self: ClusterId,
   rules: Rules,
-  { peers = CLUSTERS, silent = [] as readonly ClusterId[] } = {},
+  {
+    peers = CLUSTERS,
+    silent = [] as readonly ClusterId[],
+    promotion = undefined as Promotion | undefined,
+  } = {},
 ) {
   const imported = resolve(STATES, {
     self,
     failover: wishes(rules && { rules }),
+    terms: { known: promotion, isRevoked: () => false, hasSynced: () => false },
     facts: silent.map((each) => silentFor(each, 60_000)),
   });
   const members = peers.filter((each) => each !== self).map((each) => member(each));
@@ -104,4 +110,13 @@ test("findDisagreements ignores a failover in one cluster, and contexts of other
     viewOf(WEST, undefined, { peers: [] }),
   ])
     assert.deepEqual(findDisagreements(east, [east, other]), []);
+});
+
+test("findDisagreements ignores the policies of a promoted service, until the term is cleared", () => {
+  const countFor = (promotion: Promotion) => {
+    const views = [viewOf(EAST, active(EAST), { promotion }), viewOf(WEST, undefined, { promotion })];
+    return findDisagreements(views[0]!, views).length;
+  };
+  assert.equal(countFor({ term: 1, cluster: WEST }), 0);
+  assert.equal(countFor({ term: 2, cluster: WEST, isCleared: true }), 1);
 });

@@ -1,0 +1,225 @@
+import { DaemonError } from "../../model/errors.ts";
+import { nameOf, namespaceOf, parseClusterId, type ServiceName } from "../../model/names.ts";
+import { TERM_ANNOTATION } from "../../model/well-known-labels.ts";
+import type { Explanation } from "../../resolve/report/explain.ts";
+import { type PromotionForecast, promotionForecastText } from "../../resolve/what-if-promoted.ts";
+import { usageError } from "../../setup/usage-error.ts";
+import { escapeStrings } from "../../text/safe-text.ts";
+import { countAllClients } from "../inspect/forecast.ts";
+import { type Cluster, checkOneClusterset, membersWithoutContext } from "../operate/clusterset.ts";
+import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.ts";
+import { type DaemonClient, parseResponse } from "../operate/daemon-client.ts";
+import { type Health, worstOf } from "../operate/health.ts";
+import { resolveService } from "../operate/names.ts";
+import { type Answer, answerLines, oneLine, type Session } from "../operate/session.ts";
+import { MARKS } from "../operate/text.ts";
+import { LOAD_HELP, LOAD_OPTIONS, parseMaxLoad, whyTooMuchLoad } from "./load-limit.ts";
+import { highestTerm, type PromotionPlan, planPromotion, type Site } from "./promotion-plan.ts";
+
+const HELP = `Makes one cluster the primary of a service: clients in all clusters use only its endpoints, until the next promotion.
+It predicts the effect in each context, raises the term of the primary's export, and confirms that each context follows.
+The first promotion also needs the context of the oldest export. Open connections stay, so a database needs its own fencing.
+
+Usage: causeway promote NAMESPACE/NAME --to CLUSTER [OPTION …]
+       causeway promote NAMESPACE/NAME --clear [OPTION …]
+
+  --to CLUSTER             the new primary; its context must be given
+  --clear                  end the promotion: clients use all exports again
+  --force                  promote although the new primary has no ready endpoint, a cluster's version ignores terms, or an
+                           attached Service in another cluster has pods of its own
+${LOAD_HELP}
+  --dry-run                only predict`;
+
+type ReachedSite = Site & Cluster;
+
+interface ForecastReport {
+  readonly forecast: PromotionForecast;
+}
+
+interface Confirmation {
+  readonly context: string;
+  readonly health: Health;
+  readonly message: string;
+  /** Whether the cluster can still confirm the term by itself. */
+  readonly isPending: boolean;
+}
+
+export const command: Command = defineCommand({
+  help: HELP,
+  operand: { name: "service", completion: "services" },
+  options: {
+    namespace: COMMON_OPTIONS.namespace,
+    to: { type: "string", completion: "contexts" },
+    clear: { type: "boolean", default: false },
+    force: { type: "boolean" },
+    ...LOAD_OPTIONS,
+    "dry-run": { type: "boolean" },
+  },
+  interrupted: "Interrupted. The term may have been set: explain shows it, and promote can be repeated",
+  async run(session, values, operand) {
+    const { output } = session;
+    if (values.clear === (values.to !== undefined))
+      throw usageError("Expected either --to CLUSTER or --clear");
+    const to = values.to === undefined ? undefined : parseClusterId(values.to);
+    const service = await resolveService(session, operand, values.namespace);
+    const maxLoad = parseMaxLoad(values["max-load"]);
+    const answers = await session.queryAll((daemon) => readSite(daemon, service, to));
+    const sites = answers.filter((answer) => answer.error === undefined);
+    checkOneClusterset(sites);
+    const forecasts = listForecasts(answers);
+    if (forecasts.length > 0) output.progress(...answerLines(forecasts, forecastLines), "");
+    if (sites.length === 0)
+      throw new DaemonError("API_UNAVAILABLE", "No daemon answers, so nothing was changed");
+
+    const report = async (health: Health, more: object, lines: readonly string[]) => {
+      await output.result("promote", { health, service, to, changed: [], forecasts, ...more }, () => lines);
+      return health;
+    };
+    const plan = planPromotion(service, to, sites);
+    const { term, obstacles } = plan;
+    if (to === undefined && highestTerm(sites) === 0)
+      return report("ok", {}, [`${service} has no term in these contexts, so there is nothing to clear.`]);
+    const isRefused = obstacles.length > 0 && !values.force;
+    const overload = await whyTooMuchLoad(session, forecasts, {
+      maxLoad,
+      asks: !(values.yes || values.force || values["dry-run"] || isRefused),
+      question: to === undefined ? "Clear the term anyway?" : `Promote ${to} anyway?`,
+    });
+    if (isRefused || overload !== undefined || values["dry-run"]) {
+      const why = overload ?? (isRefused ? "--force promotes it anyway" : "this is a dry run");
+      const isUncertain = overload !== undefined || sites.length < answers.length;
+      return report(obstacles.length > 0 ? "critical" : isUncertain ? "warning" : "ok", { obstacles }, [
+        ...obstacles.map((obstacle) => `${MARKS.critical} ${obstacle}`),
+        `${to === undefined ? "The term was not cleared" : `${to} was not promoted`}: ${why}.`,
+      ]);
+    }
+
+    const changed = await writeTerm(session, service, plan);
+    const clusters = await session.waitFor(
+      () => Promise.all(answers.map((answer) => confirm(answer, service, plan, to))),
+      (all) => {
+        const pending = all.flatMap(({ context, isPending }) => (isPending ? context : []));
+        return pending.length === 0 ? undefined : `${pending.join(", ")} to follow term ${term}`;
+      },
+    );
+    const unconfirmed = membersWithoutContext(sites);
+    const health = worstOf([...clusters.map((each) => each.health), obstacles.length > 0 ? "warning" : "ok"]);
+    const confirmations = clusters.map(({ isPending: _, ...confirmation }) => confirmation);
+    return report(health, { term, changed, obstacles, clusters: confirmations, unconfirmed }, [
+      ...clusters.map((each) => `${MARKS[each.health]} ${each.context}: ${each.message}`),
+      ...obstacles.map((obstacle) => `${MARKS.warning} ${obstacle}`),
+      ...(unconfirmed.length === 0
+        ? []
+        : [
+            `Not confirmed in ${unconfirmed.join(", ")}: a cluster follows once its daemon receives the term.`,
+          ]),
+    ]);
+  },
+});
+
+async function readSite(
+  daemon: DaemonClient,
+  service: ServiceName,
+  to: string | undefined,
+): Promise<ReachedSite> {
+  const { self, peers } = await daemon.status();
+  const explanation = await readExplanation(daemon, service);
+  const { cluster: id, version, followsTerms = false } = self;
+  const path = `/whatif?promote=${service}${to === undefined ? "" : `&to=${to}`}`;
+  const forecast =
+    explanation && followsTerms ? (parseResponse(await daemon.get(path)) as PromotionForecast) : undefined;
+  return { context: daemon.context, id, version, followsTerms, daemon, self, peers, explanation, forecast };
+}
+
+/** @returns undefined if the cluster does not import the service */
+async function readExplanation(daemon: DaemonClient, service: ServiceName): Promise<Explanation | undefined> {
+  const response = await daemon.get(`/explain/${service}`);
+  const explanation = response.status === 404 ? undefined : (parseResponse(response) as Explanation);
+  // An attached Service of this name has the type ClusterIP.
+  return explanation?.type === "ClusterIP" ? undefined : explanation;
+}
+
+/** The forecasts of the daemons that have one, and the errors of those that do not answer. The loads count all their clients. */
+function listForecasts(answers: readonly Answer<Site>[]): readonly Answer<ForecastReport>[] {
+  return countAllClients<ForecastReport>(
+    answers.flatMap((answer): Answer<ForecastReport> | [] => {
+      if (answer.error !== undefined) return answer;
+      return answer.forecast === undefined ? [] : { context: answer.context, forecast: answer.forecast };
+    }),
+  );
+}
+
+function forecastLines({
+  context,
+  forecast,
+}: ForecastReport & { readonly context: string }): readonly string[] {
+  const [summary, ...details] = promotionForecastText(escapeStrings(forecast)).trimEnd().split("\n");
+  const isSafe = forecast.lastResort.length === 0 && forecast.keepingOwnPods.length === 0;
+  const health = forecast.hasReadyEndpoint ? (isSafe ? "ok" : "warning") : "critical";
+  return [`${MARKS[health]} ${context}: ${summary}`, ...details.map((line) => `  ${line}`)];
+}
+
+/** @returns the contexts that were changed */
+async function writeTerm(
+  session: Session,
+  service: ServiceName,
+  { holder, annotation, consenting, term }: PromotionPlan<ReachedSite>,
+): Promise<readonly string[]> {
+  const annotate = async ({ context, daemon }: ReachedSite, value: string) => {
+    const object = [
+      "serviceexports.multicluster.x-k8s.io",
+      nameOf(service),
+      `--namespace=${namespaceOf(service)}`,
+    ];
+    await daemon.kubectl.run(["annotate", "--overwrite", ...object, `${TERM_ANNOTATION}=${value}`]);
+    session.output.progress(`Set ${TERM_ANNOTATION}=${value} on the ServiceExport in ${context}.`);
+  };
+  await annotate(holder, annotation);
+  if (consenting === undefined) return [holder.context];
+  // The consent makes all claims count. Until the new one has arrived, that of another cluster could win.
+  await session.waitFor(
+    () => readExplanation(consenting.daemon, service),
+    (explanation) =>
+      explanation?.terms?.claims.some((claim) => claim.cluster === holder.id && claim.term === term)
+        ? undefined
+        : `${consenting.context} to receive term ${term}`,
+  );
+  await annotate(consenting, "0");
+  return [holder.context, consenting.context];
+}
+
+async function confirm(
+  site: Answer<ReachedSite>,
+  service: ServiceName,
+  { term, holder }: PromotionPlan<ReachedSite>,
+  to: string | undefined,
+): Promise<Confirmation> {
+  const { context } = site;
+  const final = (health: Health, message: string) => ({ context, health, message, isPending: false });
+  const pending = (message: string) => ({
+    ...final("warning", `not confirmed: ${message}`),
+    isPending: true,
+  });
+  if (site.error !== undefined) return final("warning", `not reached: ${site.error}`);
+  if (!site.followsTerms) return final("warning", "does not follow: its version ignores terms");
+  if (site.explanation === undefined) return final("ok", `does not import ${service}`);
+  try {
+    const explanation = await readExplanation(site.daemon, service);
+    const terms = explanation?.terms;
+    if (terms === undefined || terms.term < term) {
+      const peer = explanation?.clusters.find(({ cluster }) => cluster === holder.id);
+      if (peer?.verdict === "unreachable")
+        return final("warning", `not confirmed: it has no contact with ${holder.id}`);
+      return pending(`it follows term ${terms?.term ?? 0}`);
+    }
+    const effect =
+      terms.primary === undefined ? "clients use all exports" : `clients use only ${terms.primary}`;
+    if (terms.primary !== to || terms.claims.some(({ state }) => state === "tied"))
+      return final("critical", `another promotion has set term ${terms.term}: ${effect}`);
+    if (!terms.stored) return pending(`term ${terms.term} is not stored in its ClusterSetMember`);
+    if (!terms.applied) return pending("its EndpointSlices still lead to other endpoints");
+    return final("ok", `follows term ${terms.term}: ${effect}`);
+  } catch (error) {
+    return pending(oneLine(error));
+  }
+}

@@ -1,0 +1,211 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { after, test } from "node:test";
+import type { RunningCluster } from "../../../src/demo/demo.ts";
+import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
+import { dig, exportService, ready, unexportService, verdictOf } from "../../daemon/demo-clusters.ts";
+import { MEMBERS, SLICES } from "../../daemon/kinds.ts";
+import { extractRelease, whyNoRelease } from "../../released/source.ts";
+import { eventually } from "../../support/eventually.ts";
+import { CONTEXTS, useDemo } from "./demo.ts";
+
+/** The program of north, if it is not this version. */
+let northProgram: string | undefined;
+// With slow heartbeats and a long Lease, a busy machine causes no failure that the commands would report.
+const { demo, folder, kubectl } = await useDemo({
+  hasLinks: true,
+  programOf: (cluster) => (cluster === "north" ? northProgram : undefined),
+  settings: { gossip: { heartbeatMs: 10_000 }, replica: { leaseMs: 60_000, renewMs: 40_000 } },
+});
+const [east, west, north] = demo.clusters as [RunningCluster, RunningCluster, RunningCluster];
+const DB = "db.shop.svc.clusterset.local";
+
+function annotate({ id }: RunningCluster, service: string, term: string | undefined): Promise<unknown> {
+  const change = term === undefined ? "causeway.dev/term-" : `causeway.dev/term=${term}`;
+  return kubectl.ok(`--context ${id} -n shop annotate --overwrite serviceexport ${service} ${change}`);
+}
+
+/** The clusters whose endpoints of `cart` kube-proxy could use, also as a reserve. */
+function usedBy({ api }: RunningCluster): string {
+  const slices = api.storage.list(SLICES, { labelSelector: "multicluster.kubernetes.io/service-name=cart" });
+  const used = slices
+    .filter(({ endpoints }) => endpoints?.some(({ conditions }) => conditions?.ready || conditions?.serving))
+    .map(({ metadata }) => metadata.labels?.["multicluster.kubernetes.io/source-cluster"] ?? "");
+  return [...new Set(used)].sort().join();
+}
+
+async function expectUsed(clusters: string): Promise<void> {
+  for (const each of demo.clusters)
+    await eventually(`${each.id} uses "${clusters}"`, () => usedBy(each) === clusters);
+}
+
+async function restart(cluster: RunningCluster): Promise<void> {
+  const before = cluster.daemon.pid;
+  cluster.daemon.kill("SIGTERM");
+  await eventually(
+    `${cluster.id} runs again`,
+    () => cluster.daemon.isRunning && cluster.daemon.pid !== before,
+  );
+  await ready(cluster);
+}
+
+test("promote refuses wrong use, and changes nothing in a dry run", async () => {
+  await expectCommand(`promote shop/cart ${CONTEXTS}`, 3, /either --to CLUSTER or --clear/);
+  await expectCommand(`promote shop/cart --to north ${CONTEXTS}`, 3, /north does not export shop\/cart/);
+  await expectCommand("promote shop/cart --to west --context east", 3, /To promote west, give its context/);
+  await expectCommand(`promote shop/cart --clear ${CONTEXTS}`, 0, /nothing to clear/);
+  await expectCommand(
+    `promote shop/cart --to west --dry-run ${CONTEXTS}`,
+    0,
+    /moves +shop\/cart: east 50 %, west 50 % -> west; .*2 times the load/,
+    /this is a dry run/,
+  );
+  await expectCommand(`promote shop/cart --to west --max-load 1.5 ${CONTEXTS}`, 1, /exceed --max-load 1.5/);
+  await expectUsed("east,west");
+});
+
+test("the first term needs the oldest export, and promote gets its consent", async () => {
+  await annotate(west, "cart", "5");
+  await awaitCommand(
+    "explain shop/cart --context north",
+    1,
+    /TermIgnored: .*the oldest export, in east, has none/,
+  );
+  await expectUsed("east,west");
+  await expectCommand(
+    "promote shop/cart --to west --contexts west,north",
+    3,
+    /needs east, which has the oldest/,
+  );
+  await expectCommand(
+    `promote shop/cart --to west ${CONTEXTS}`,
+    0,
+    /term=0 on the ServiceExport in east/,
+    /✓ north: follows term 6: clients use only west/,
+  );
+  // A confirmation means that the objects are written.
+  for (const cluster of demo.clusters) {
+    assert.equal(usedBy(cluster), "west");
+    const { status } = cluster.api.storage.get(MEMBERS, { name: cluster.id })!;
+    assert.deepEqual((status as { terms: unknown }).terms, [
+      { service: "shop/cart", term: 6, cluster: "west" },
+    ]);
+  }
+  await awaitCommand(`status ${CONTEXTS}`, 0);
+});
+
+test("a later promotion needs only the new primary, and names the other clusters", async () => {
+  await expectCommand(
+    "promote shop/cart --to east --context east",
+    0,
+    /follows term 7/,
+    /Not confirmed in \w+, \w+:/,
+  );
+  await expectUsed("east");
+});
+
+test("a lowered annotation changes nothing, also after restarts, and is reported", async () => {
+  await annotate(east, "cart", undefined);
+  for (const cluster of demo.clusters) await restart(cluster);
+  await awaitCommand(
+    "explain shop/cart --context north",
+    1,
+    /TermLowered: The export in east has lost term 7/,
+  );
+  await expectUsed("east");
+});
+
+test("a copy of the highest term is critical, a jump is ignored, and a promotion ends both", async () => {
+  await annotate(west, "cart", "7");
+  await awaitCommand("explain shop/cart --context north", 2, /TermTied: west and east both claim term 7/);
+  await annotate(west, "cart", "999999999999999");
+  await awaitCommand("explain shop/cart --context north", 1, /TermIgnored: .* more than 1000 above term 7/);
+  await expectUsed("east");
+  await expectCommand(`promote shop/cart --to west ${CONTEXTS}`, 0, /north: follows term 8/);
+  await awaitCommand(`status ${CONTEXTS}`, 0);
+});
+
+test("promote needs --force for a primary without a ready endpoint, and for own pods of an attached Service", async () => {
+  await kubectl.ok("--context east -n shop scale deployment cart --replicas=0");
+  await kubectl.ok("--context west -n shop annotate service cart causeway.dev/attach=cart");
+  await awaitCommand(
+    `promote shop/cart --to east --dry-run ${CONTEXTS}`,
+    2,
+    /✗ east has no ready endpoint/,
+    /✗ the attached Service shop\/cart in west keeps its own pods/,
+  );
+  await expectCommand(`promote shop/cart --to east ${CONTEXTS}`, 2, /east was not promoted: --force/);
+  await expectCommand(`promote shop/cart --to east --force ${CONTEXTS}`, 1, /north: follows term 9/);
+  await expectUsed("");
+  await awaitCommand("explain shop/cart --context north", 2, /NothingReady/);
+  await kubectl.ok("--context west -n shop annotate service cart causeway.dev/attach-");
+  await kubectl.ok("--context east -n shop scale deployment cart --replicas=2");
+  await expectUsed("east");
+});
+
+test("revoking the primary voids its term in that cluster, and --clear uses all exports again", async () => {
+  const revoke = (revoked: boolean) =>
+    north.api.storage.patch(MEMBERS, { name: "east" }, { spec: { revoked } });
+  revoke(true);
+  await eventually("north uses west, which has the next term", () => usedBy(north) === "west");
+  revoke(false);
+  await expectUsed("east");
+  await expectCommand(
+    `promote shop/cart --clear ${CONTEXTS}`,
+    0,
+    /north: follows term 10: clients use all exports/,
+  );
+  await expectUsed("east,west");
+});
+
+test("the name of a headless service has only the primary, its pods keep their names, and the term outlives its export", async () => {
+  exportService(east, "db");
+  exportService(west, "db");
+  for (const each of demo.clusters)
+    await eventually(`${each.id} has four pods`, async () => (await dig(each, DB)).split(" ").length === 4);
+  const podsOf = async (id: string) =>
+    [await dig(north, `db-0.${id}.${DB}`), await dig(north, `db-1.${id}.${DB}`)].sort().join(" ");
+  const [inEast, inWest] = [await podsOf("east"), await podsOf("west")];
+  await expectCommand(`promote shop/db --to west ${CONTEXTS}`, 0);
+  assert.deepEqual([await dig(north, DB), await podsOf("east")], [inWest, inEast]);
+  unexportService(west, "db");
+  await eventually("the name has no address", async () => (await dig(north, DB)).startsWith("rcode"));
+  await restart(north);
+  assert.match(await dig(north, DB), /^rcode/);
+  assert.equal(await podsOf("east"), inEast);
+  await expectCommand(`promote shop/db --to east ${CONTEXTS}`, 0, /north: follows term 2/);
+  assert.equal(await dig(north, DB), inEast);
+});
+
+for (const release of ["7b06c0b", "6881e6db", "fda27c6c"] as const)
+  test(`version ${release} needs --force, uses all exports, and relays terms`, {
+    skip: whyNoRelease(),
+  }, async () => {
+    const source = mkdtempSync(`${tmpdir()}/causeway-released-`);
+    after(() => rmSync(source, { recursive: true }));
+    writeFileSync(`${folder}/links/east-west`, "");
+    northProgram = extractRelease(source, release);
+    await restart(north);
+    const both = "--contexts east,west";
+    await awaitCommand(
+      `promote shop/cart --to west --dry-run ${both}`,
+      2,
+      /north runs version 0\.[12]\.0, which ignores/,
+    );
+    rmSync(`${folder}/links/east-west`);
+    await restart(east);
+    await eventually(
+      "east reaches west through north",
+      async () => (await verdictOf(east, "west")) === "relayed",
+    );
+    for (const primary of ["east", "west"]) {
+      await expectCommand(
+        `promote shop/cart --to ${primary} --force ${both}`,
+        1,
+        /✓ east: follows/,
+        /✓ west: follows/,
+      );
+      assert.deepEqual(demo.clusters.map(usedBy), [primary, primary, "east,west"]);
+    }
+  });
