@@ -104,7 +104,7 @@ export const command: Command = defineCommand({
     );
     const unconfirmed = membersWithoutContext(sites);
     const health = worstOf([...clusters.map((each) => each.health), obstacles.length > 0 ? "warning" : "ok"]);
-    const confirmations = clusters.map(({ isPending: _, ...confirmation }) => confirmation);
+    const confirmations = clusters.map(({ context, health, message }) => ({ context, health, message }));
     return report(health, { term, changed, obstacles, clusters: confirmations, unconfirmed }, [
       ...clusters.map((each) => `${MARKS[each.health]} ${each.context}: ${each.message}`),
       ...obstacles.map((obstacle) => `${MARKS.warning} ${obstacle}`),
@@ -124,7 +124,8 @@ async function readSite(
 ): Promise<ReachedSite> {
   const { self, peers } = await daemon.status();
   const explanation = await readExplanation(daemon, service);
-  const { cluster: id, version, followsTerms = false } = self;
+  const { cluster: id, version } = self;
+  const followsTerms = "followsTerms" in self;
   const path = `/whatif?promote=${service}${to === undefined ? "" : `&to=${to}`}`;
   const forecast =
     explanation && followsTerms ? (parseResponse(await daemon.get(path)) as PromotionForecast) : undefined;
