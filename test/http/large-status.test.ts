@@ -43,7 +43,9 @@ test("/status?detailsFor lists clusters and traffic only for the given namespace
   const complete = await read("");
   const [bank, shop] = complete.imports;
   const withoutDetails = (entry: unknown): unknown =>
-    JSON.parse(JSON.stringify({ ...(entry as object), clusters: [], traffic: undefined }));
+    JSON.parse(
+      JSON.stringify({ ...(entry as object), clusters: [], traffic: undefined, hasStandby: undefined }),
+    );
   assert.ok(bank?.traffic && shop?.clusters.length);
   assert.deepEqual(await read("?detailsFor=shop"), { ...complete, imports: [withoutDetails(bank), shop] });
   assert.deepEqual(await read("?detailsFor="), { ...complete, imports: [bank, shop].map(withoutDetails) });

@@ -51,7 +51,11 @@ test("withoutPast removes refused connections once there is a session", () => {
     "Revoked",
   ];
   assert.deepEqual(reasonsOf({ verdict: "connected", sinceMs: NOW_MS + 9 }, ...reasons), [undefined]);
-  assert.equal(reasonsOf({ verdict: "connected", sinceMs: NOW_MS - 9 }, ...reasons).length, 7);
+  assert.deepEqual(
+    reasonsOf({ verdict: "connected", sinceMs: NOW_MS - 9 }, ...reasons),
+    ["Revoked", ...reasons.filter((reason) => !reason.startsWith("Handshake"))],
+    "an interrupted handshake is no problem while an older session works",
+  );
   assert.equal(reasonsOf({ verdict: "unreachable", sinceMs: NOW_MS + 9 }, ...reasons).length, 7);
   const forged = reasonsOf({ verdict: "connected", sinceMs: NOW_MS + 9 }, "WrongCluster");
   assert.deepEqual(forged, ["WrongCluster", "WrongCluster"], "this reason also applies within a session");

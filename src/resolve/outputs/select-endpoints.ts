@@ -10,7 +10,7 @@ import type {
   ImportedCluster,
   ImportedEndpoint,
 } from "../../model/imported-service.ts";
-import type { IpFamily, ServiceType } from "../../model/record.ts";
+import { type IpFamily, isDraining, type ServiceType } from "../../model/record.ts";
 import { isEligible, isExcluded } from "../selection/cluster-eligibility.ts";
 import type { EffectivePolicy } from "../selection/effective-policy.ts";
 import { hasFailure } from "../selection/endpoint-failures.ts";
@@ -89,7 +89,9 @@ function demote(imported: ImportedCluster, at: number, groups: readonly RoleAssi
       parts.push({ endpoints, demotions: forPorts(unchosenRole) });
     } else if (unchosenRole !== undefined && chosen === "none") {
       // Except for `reserve`, a role also applies to terminating endpoints that still serve.
-      if (pool.ready.length > 0 || unchosenRole !== "reserve") demotions.push(...forPorts(unchosenRole));
+      const hasDraining = imported.endpoints.some(({ endpoint }) => isDraining(endpoint));
+      const hasEffect = unchosenRole === "idle" ? hasDraining : unchosenRole !== "reserve";
+      if (pool.ready.length > 0 || hasEffect) demotions.push(...forPorts(unchosenRole));
     }
     if (pool.leftOut.length > 0) parts.push({ endpoints: pool.leftOut, demotions: forPorts(leftOut) });
   }
