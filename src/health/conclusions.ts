@@ -25,11 +25,7 @@ const RECENT_MS = 1_200;
 export const MAX_OUTAGE_MS = 900_000;
 
 /** A few pods of this cluster. If they fall silent together with a peer, the cause is on this side. */
-export interface Control {
-  readonly pool: Pool;
-  /** Whether they have responded to this process or to an earlier one. */
-  readonly hasResponded: boolean;
-}
+export type Control = Pool;
 
 export function isConfirmed(scope: Scope, { lossRatio }: Peer): boolean {
   const { streak } = scope;
@@ -79,7 +75,7 @@ function explainGroup(group: Group, control: Control, before: Finding | undefine
   if (isRefusing(group)) return group.isPortUsed ? { cause: "refuses", ...selectorOf(group) } : undefined;
   const finding = { cause: "noRoute", ...selectorOf(group) } as const;
   const { peer, streak, hasResponded } = group;
-  if (!hasResponded || !isOwnNetworkWorking(control, streak!)) return undefined;
+  if (!hasResponded || !isOwnNetworkWorking(control, peer, streak!)) return undefined;
   // No NetworkPolicy can tell this daemon from its clients behind a load balancer or a node port.
   if (group.kind === "external") return finding;
   // The group has failed together with the peer's daemons, or after their end, while pods of other services respond.
@@ -159,9 +155,36 @@ export function selectorOf({
 }
 
 /** False while the control pods may have failed together with a streak. */
-export function isOwnNetworkWorking({ pool, hasResponded }: Control, streak: Streak): boolean {
-  if (!hasResponded || pool.targets.length === 0 || respondsSince(pool, streak)) return true;
-  return pool.streak !== undefined && pool.streak.firstMs < streak.firstMs - SAME_TIME_MS;
+export function isOwnNetworkWorking(control: Control, peer: Peer, streak: Streak): boolean {
+  if (!control.hasResponded && !peer.hadControl) return true;
+  if (control.targets.length === 0 || respondsSince(control, streak)) return true;
+  return control.streak !== undefined && control.streak.firstMs < streak.firstMs - SAME_TIME_MS;
+}
+
+/**
+ * Whether the next process may blame this side if it finds both the control pods and the peer silent. It cannot see which was
+ * silent first, so it must not if the path is known to be broken, or has worked without the control pods.
+ */
+export function hasControl(control: Control, peer: Peer): boolean {
+  if (peer.isPathBroken || (!control.hasResponded && !peer.hadControl)) return false;
+  const okMs = Math.max(peer.daemons.okMs, peer.pods.okMs);
+  return control.streak === undefined || okMs < control.streak.firstMs + SAME_TIME_MS;
+}
+
+/** The misses since which nothing of a peer responds; undefined while its daemons do. */
+export function lastStreakOf({ daemons, pods }: Peer): Streak | undefined {
+  const { streak } = daemons;
+  return streak && pods.hasResponded && pods.streak && pods.streak.firstMs > streak.firstMs
+    ? pods.streak
+    : streak;
+}
+
+/** Whether some pods go on refusing by RST, which shows that packets reach them. */
+export function arePodsReached({ pods: { streak } }: Peer): boolean {
+  return (
+    streak !== undefined &&
+    streak.refusedMs >= Math.max(streak.firstMs + SETTLE_MS / 2, streak.lastMs - SAME_TIME_MS)
+  );
 }
 
 /**
@@ -198,17 +221,17 @@ export function outlivesDaemon(scope: Scope, peer: Peer, nowMs: number): boolean
 function isPathBroken(peer: Peer, control: Control, nowMs: number): boolean {
   const { daemons, pods, contactLostMs, state } = peer;
   const responds = (scope: Scope) => scope.hasResponded && scope.streak === undefined;
-  const hasPods = pods.nodes.size > 0;
+  const hasPods = pods.nodes.size > 0 && !pods.areUsedUp;
   // A daemon that is shutting down responds for some seconds, but no longer withdraws endpoints.
   if ((hasPods && responds(pods)) || (state !== "restarting" && responds(daemons))) return false;
-  const streak = contactLostMs === undefined ? daemons.streak : pods.streak;
-  const isOwnFault = streak !== undefined && !isOwnNetworkWorking(control, streak);
-  if (peer.isPathBroken) return !(isOwnFault && isConfirmed(control.pool, peer));
+  const streak = contactLostMs === undefined ? lastStreakOf(peer) : pods.streak;
+  const isOwnFault = streak !== undefined && !isOwnNetworkWorking(control, peer, streak);
+  if (peer.isPathBroken) return !(isOwnFault && isConfirmed(control, peer));
   if (streak === undefined || isOwnFault || (hasPods && !isConfirmed(pods, peer))) return false;
-  const havePodsFailed =
-    hasPods && pods.hasResponded && pods.streak!.firstMs >= (contactLostMs ?? streak.firstMs) - SAME_TIME_MS;
+  const sinceMs = contactLostMs ?? daemons.streak!.firstMs;
+  const havePodsFailed = hasPods && pods.hasResponded && pods.streak!.firstMs >= sinceMs - SAME_TIME_MS;
   if (contactLostMs !== undefined) return havePodsFailed;
-  if (!peer.hasWorked || !isConfirmed(daemons, peer)) return false;
+  if (!peer.hasWorked || !isConfirmed(daemons, peer) || arePodsReached(peer)) return false;
   // Without pods that admit the check, the daemons alone decide. Gossip shows that they run.
   return havePodsFailed || (!isRefusing(daemons) && nowMs - peer.returnedMs >= NEW_ADDRESS_MS);
 }

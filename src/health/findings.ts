@@ -4,6 +4,7 @@ import { formatHostPort } from "../model/network/host-port.ts";
 import type { FindingOf } from "../resolve/selection/endpoint-failures.ts";
 import { samplesOf } from "../resolve/table/compact-endpoints.ts";
 import type { Table } from "../resolve/table/table.ts";
+import { interleave } from "./ring.ts";
 import { MAX_SCANNED, type Peer } from "./scopes.ts";
 
 const MAX_STORED_PODS = 5_000;
@@ -70,6 +71,16 @@ export class Findings {
 /** Identifies what a finding is about. */
 export function keyOf({ node, service, port, family, address }: Omit<Finding, "cause">): string {
   return node ?? `${service} ${port} ${family} ${address ?? ""}`;
+}
+
+/** Only the first findings are stored and shown. So the namespaces take turns, and each begins with its nodes and whole ports. */
+export function inFairOrder(findings: Iterable<Finding>): readonly Finding[] {
+  const rankOf = ({ node, address }: Finding) => Number(node === undefined) + Number(address !== undefined);
+  const widestFirst = [...findings].sort((a, b) => rankOf(a) - rankOf(b));
+  const lanes = Map.groupBy(widestFirst, ({ service, namespace }) =>
+    service ? namespaceOf(service) : namespace,
+  );
+  return [...interleave(lanes.values().map((lane) => lane.values()))];
 }
 
 /** Adds the addresses of their pods to the first findings about nodes. */

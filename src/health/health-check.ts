@@ -8,15 +8,15 @@ import type { PathEvidence, PathState, PathView } from "../model/path.ts";
 import type { IpFamily } from "../model/record.ts";
 import type { Table } from "../resolve/table/table.ts";
 import type { Clock } from "../runtime/clock.ts";
-import { explainPath, isConfirmed, outlivesDaemon } from "./conclusions.ts";
+import { explainPath, hasControl, isConfirmed, outlivesDaemon } from "./conclusions.ts";
 import { DaemonProofs, type Prove } from "./daemon-proofs.ts";
-import { Findings, withPods } from "./findings.ts";
+import { Findings, inFairOrder, withPods } from "./findings.ts";
 import type { Handshake, Result } from "./handshake/result.ts";
 import { Inventory } from "./inventory.ts";
 import { podGapMs, updatePeer } from "./peers.ts";
 import { coverageOf, pathStateOf, type ReportFacts, viewOf } from "./reports.ts";
 import { type Attempt, type Repeats, Sampler, TICK_MS } from "./sampler.ts";
-import { type Group, type Peer, Pool, UNKNOWN_ADDRESSES } from "./scopes.ts";
+import { type Group, MAX_SCANNED, type Peer, Pool, UNKNOWN_ADDRESSES } from "./scopes.ts";
 import { retryAll, Suspects } from "./suspects.ts";
 
 /** The hold of a service without a FailoverPolicy. */
@@ -71,7 +71,7 @@ export class HealthCheck implements Disposable {
   readonly counts = { daemon: { responded: 0, failed: 0 }, endpoint: { responded: 0, failed: 0 } };
   readonly #options: HealthCheckOptions;
   readonly #inventory: Inventory;
-  readonly #control = { pool: new Pool(), hasResponded: false };
+  readonly #control = new Pool();
   readonly #sampler: Sampler;
   readonly #suspects: Suspects;
   readonly #proofs: DaemonProofs;
@@ -90,7 +90,7 @@ export class HealthCheck implements Disposable {
     this.#proofs = new DaemonProofs(options.prove);
     this.#sampler = new Sampler({
       inventory: this.#inventory,
-      control: this.#control.pool,
+      control: this.#control,
       dial: (peer, address) => this.#dial(peer, address),
       onResult: (attempt, result) => this.#record(attempt, result),
     });
@@ -150,7 +150,7 @@ export class HealthCheck implements Disposable {
     return {
       // After a restart, a fault on this side could no longer be told from a broken path.
       hasWorked: peer.hasWorked && this.#published.get(cluster)!.state !== "notChecked",
-      hasControl: this.#control.hasResponded,
+      hasControl: hasControl(this.#control, peer),
       ...(evidence !== undefined && { evidence }),
       findings: withPods(this.findingsOf(cluster).list.slice(0, MAX_STORED_FINDINGS), peer),
     };
@@ -201,10 +201,11 @@ export class HealthCheck implements Disposable {
   }
 
   #restore(peer: Peer): void {
-    const { hasWorked, hasControl, evidence, findings = [] } = this.#options.storedOf(peer.cluster);
-    peer.hasWorked = hasWorked;
+    const stored = this.#options.storedOf(peer.cluster);
+    const { evidence, findings = [] } = stored;
+    peer.hasWorked = stored.hasWorked;
+    peer.hadControl = stored.hasControl;
     peer.evidence = evidence;
-    this.#control.hasResponded ||= hasControl;
     this.#suspects.restore(peer, findings);
     const published = { evidence, findings: Findings.of(findings), stored: findings };
     this.#published.set(peer.cluster, { ...published, state: "checking", independent: new Set() });
@@ -224,7 +225,8 @@ export class HealthCheck implements Disposable {
     if (nowMs - this.#slowTurnMs >= SLOW_TURN_MS) {
       this.#slowTurnMs = nowMs;
       this.#suspects.sweep(nowMs);
-      if (whyNoEndpoints === undefined) this.#control.pool.setAddresses(controlPods());
+      if (whyNoEndpoints === undefined) this.#control.setAddresses(controlPods());
+      for (const peer of this.#inventory.peers.values()) peer.pods.areUsedUp = this.#areUsedUp(peer);
     }
     const listed = Array.from(this.#published.keys(), (cluster) => this.#inventory.peerOf(cluster));
     const peers = listed.filter(({ whyUnchecked }) => whyUnchecked === undefined);
@@ -238,6 +240,14 @@ export class HealthCheck implements Disposable {
     const startedCount = Number(this.#proofs.tick(peers, nowMs)) + Number(this.#tryOwnEndpoint());
     this.#sampler.tick(peers, repeats, startedCount, nowMs);
     for (const peer of listed) this.#publish(peer, changed.has(peer));
+  }
+
+  #areUsedUp({ cluster, pods }: Peer): boolean {
+    const isForbidden = (target: HostPort) => this.#options.whyForbidden(cluster, target) !== undefined;
+    const nodes = pods.nodes.values().take(MAX_SCANNED);
+    return (
+      pods.hasResponded && pods.nodes.size > 0 && nodes.every((node) => node.sample().every(isForbidden))
+    );
   }
 
   #concludePath(peer: Peer, nowMs: number): void {
@@ -265,7 +275,7 @@ export class HealthCheck implements Disposable {
     for (const scope of daemons.targets)
       if (scope.streak && nowMs - scope.triedMs >= SLOW_TURN_MS && !daemons.streak)
         repeats.push({ peer, scope });
-    const control = this.#control.pool;
+    const control = this.#control;
     const isControlOpen = control.streak !== undefined && !isConfirmed(control, peer);
     if (control.streak === undefined ? isInDoubt : isControlOpen)
       repeats.push({ peer: undefined, scope: control });
@@ -280,7 +290,6 @@ export class HealthCheck implements Disposable {
   #record(attempt: Attempt, result: Result): void {
     const { peer, target } = attempt;
     this.#suspects.record(attempt, result, this.#nowMs);
-    this.#control.hasResponded ||= this.#control.pool.hasResponded;
     if (peer === undefined || result === "unknown" || attempt.isShared) return;
     this.counts[target.group ? "endpoint" : "daemon"][result === "accepted" ? "responded" : "failed"] += 1;
   }
@@ -332,7 +341,9 @@ export class HealthCheck implements Disposable {
     const isOutdated =
       stored !== before.stored ||
       (stored === undefined && (hasOwnChanged || peer.findings.size !== before.findings.list.length));
-    const findings = isOutdated ? Findings.of(stored ?? [...peer.findings.values()]) : before.findings;
+    const findings = isOutdated
+      ? Findings.of(stored ?? inFairOrder(peer.findings.values()))
+      : before.findings;
     const state = pathStateOf(this.#reportFacts(cluster));
     const [evidence, independent] = [this.evidenceOf(cluster), this.#independentOf(peer)];
     this.#published.set(cluster, { state, evidence, findings, independent, ...(stored && { stored }) });

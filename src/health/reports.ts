@@ -10,10 +10,12 @@ import {
   type UnexplainedPort,
 } from "../model/path.ts";
 import {
+  arePodsReached,
   type Control,
   isConfirmed,
   isOwnNetworkWorking,
   isRefusing,
+  lastStreakOf,
   NEW_ADDRESS_MS,
   spanOf,
 } from "./conclusions.ts";
@@ -72,7 +74,8 @@ function isBrokenUnproven(peer: Peer, { control, nowMs }: ReportFacts): boolean 
   const { daemons, pods, hasWorked, contactLostMs, returnedMs } = peer;
   if (!hasWorked || contactLostMs !== undefined || nowMs - returnedMs < NEW_ADDRESS_MS) return false;
   if (daemons.streak === undefined || spanOf(daemons.streak) < UNPROVEN_SILENCE_MS) return false;
-  return (!pods.hasResponded || isConfirmed(pods, peer)) && isOwnNetworkWorking(control, daemons.streak);
+  if (arePodsReached(peer) || (pods.hasResponded && !isConfirmed(pods, peer))) return false;
+  return isOwnNetworkWorking(control, peer, lastStreakOf(peer)!);
 }
 
 function whyNotChecked({ peer, control }: ReportFacts): string | undefined {
@@ -84,8 +87,8 @@ function whyNotChecked({ peer, control }: ReportFacts): string | undefined {
 }
 
 function isOwnFault(peer: Peer, control: Control): boolean {
-  const { streak } = peer.daemons;
-  return streak !== undefined && isConfirmed(control.pool, peer) && !isOwnNetworkWorking(control, streak);
+  const streak = lastStreakOf(peer);
+  return streak !== undefined && isConfirmed(control, peer) && !isOwnNetworkWorking(control, peer, streak);
 }
 
 export function viewOf(facts: ReportFacts): PathView {

@@ -16,3 +16,16 @@ export class Ring<T> extends Set<T> {
     this.next();
   }
 }
+
+/** Yields the first item of each lane, then the second item of each, and so on. */
+export function* interleave<T>(lanes: Iterable<Iterator<T>>): Generator<T> {
+  for (let open = lanes, left: Iterator<T>[] = []; ; open = left, left = []) {
+    for (const lane of open) {
+      const next = lane.next();
+      if (next.done) continue;
+      left.push(lane);
+      yield next.value;
+    }
+    if (left.length === 0) return;
+  }
+}

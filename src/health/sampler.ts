@@ -2,7 +2,7 @@ import type { ClusterId } from "../model/names.ts";
 import type { HostPort } from "../model/network/host-port.ts";
 import type { Result } from "./handshake/result.ts";
 import type { Inventory } from "./inventory.ts";
-import type { Ring } from "./ring.ts";
+import { interleave, type Ring } from "./ring.ts";
 import { type Group, NEVER, type Peer, type Scope, type Target } from "./scopes.ts";
 
 export const TICK_MS = 200;
@@ -204,18 +204,5 @@ function forgetBefore<T>(map: Map<string, T>, timeOf: (value: T) => number, befo
   for (const [key, value] of map) {
     if (timeOf(value) > beforeMs) return;
     map.delete(key);
-  }
-}
-
-/** Yields the first item of each lane, then the second item of each, and so on. */
-function* interleave<T>(lanes: Iterable<Iterator<T>>): Generator<T> {
-  for (let open = lanes, left: Iterator<T>[] = []; ; open = left, left = []) {
-    for (const lane of open) {
-      const next = lane.next();
-      if (next.done) continue;
-      left.push(lane);
-      yield next.value;
-    }
-    if (left.length === 0) return;
   }
 }

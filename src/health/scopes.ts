@@ -21,6 +21,8 @@ export interface Streak {
   misses: number;
   /** The misses that were refusals by RST. */
   refusals: number;
+  /** When the last of these ended. */
+  refusedMs: number;
   result: Result;
 }
 
@@ -46,11 +48,13 @@ export abstract class Scope {
 
   recordMiss(result: Result, startedMs: number, nowMs: number): void {
     if (startedMs <= this.okMs) return; // Attempts overlap, and a later one has succeeded.
-    this.streak ??= { firstMs: startedMs, lastMs: nowMs, misses: 0, refusals: 0, result };
+    this.streak ??= { firstMs: startedMs, lastMs: nowMs, misses: 0, refusals: 0, refusedMs: NEVER, result };
     this.streak.lastMs = nowMs;
     this.streak.misses += 1;
-    this.streak.refusals += Number(result === "refused");
     this.streak.result = result;
+    if (result !== "refused") return;
+    this.streak.refusals += 1;
+    this.streak.refusedMs = nowMs;
   }
 }
 
@@ -178,6 +182,8 @@ export class Node extends Pool {
   readonly name: string;
   /** Members that have not gone. The others are removed from `targets` in batches. */
   size = 0;
+  /** While it fails: when it last had a pod of a service that has admitted the check, and so could show the repair. */
+  checkableMs: number | undefined = undefined;
 
   constructor(name: string) {
     super();
@@ -197,6 +203,8 @@ export class Pods extends Scope {
   readonly byName = new Map<string, Node>();
   /** The nodes that have members. */
   readonly nodes = new Ring<Node>();
+  /** Whether pods have responded, and none may be tried any more. */
+  areUsedUp = false;
 
   pick(): Target | undefined {
     let node: Node | undefined;
@@ -234,6 +242,8 @@ export class Peer {
   /** Recent share of the handshakes that were lost although their target works. */
   lossRatio = 0;
   hasWorked = false;
+  /** `StoredHealth.hasControl`, as an earlier process has stored it. */
+  hadControl = false;
   evidence: PathEvidence | undefined;
 
   constructor(cluster: ClusterId) {

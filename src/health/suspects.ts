@@ -25,7 +25,7 @@ const RETRY_MS = 1_000;
 const GIVE_UP_MS = 12_000;
 /** A node also gets this many attempts first, because the budget may be short while many nodes fail. */
 const GIVE_UP_MISSES = 20;
-/** How long the finding of a node outlasts its last pod. */
+/** How long the finding of a node outlasts its last pod that can be checked. */
 const EMPTY_NODE_MS = 60_000;
 /** `okMs` of a scope that has responded only to an earlier process. */
 const RESTORED = NEVER + 1;
@@ -148,6 +148,11 @@ export class Suspects {
     if (scope.streak === undefined) return before && this.#hold(scope, peer, before, nowMs);
     // Behind a broken path, silence neither proves nor disproves anything.
     if (!isConfirmed(scope, peer) || peer.isPathBroken) return before;
+    if (scope instanceof Node && before !== undefined) {
+      if (scope.sample().some(({ group }) => group!.hasResponded)) scope.checkableMs = nowMs;
+      // The pods that are left have always refused the check, so they would never show the repair.
+      if (nowMs - (scope.checkableMs ?? nowMs) >= EMPTY_NODE_MS) return undefined;
+    }
     const finding = explainFailure(scope, peer, this.#options.control, before);
     if (finding !== undefined) this.#flaps.recordFailure(flapKey(peer, finding), nowMs);
     if (scope instanceof Group) this.#noteUnexplained(scope, finding === undefined, nowMs);

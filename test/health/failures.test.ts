@@ -1,11 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DEFAULT_RULES } from "../../src/model/failover.ts";
+import { MAX_STORED_FINDINGS } from "../../src/model/health.ts";
+import type { HostPort } from "../../src/model/network/host-port.ts";
 import { CART, EAST, HTTP, makeEndpoint, WEST, wishes } from "../resolve/builders.ts";
 import {
   addressesOf,
   among,
   CART_PODS,
+  CONTROL,
   inWest,
   isDaemon,
   onNode,
@@ -128,6 +131,74 @@ for (const [what, isAffected, result, expected] of [
     await world.run(12_000);
     assert.deepEqual(world.avoided(), []);
   });
+
+for (const order of ["before", "after"] as const)
+  test(`HealthCheck avoids a broken path across a restart, if the control pods fell silent long ${order} it broke`, async () => {
+    using world = await startWorld();
+    const faults = [({ host }: HostPort) => host === CONTROL.host, inWest];
+    for (const isAffected of order === "before" ? faults : faults.toReversed()) {
+      world.network.fail(isAffected);
+      await world.run(30_000);
+    }
+    world.restart();
+    await world.run(30_000, () => assert.deepEqual(world.avoided(), ALL));
+  });
+
+test("HealthCheck leaves a path that breaks during a restart, if the control pods fell silent long before", async () => {
+  using world = await startWorld();
+  world.network.fail(({ host }) => host === CONTROL.host);
+  await world.run(30_000);
+  world.network.fail(inWest);
+  world.restart();
+  await world.run(NODE_MS);
+  assert.deepEqual(world.avoided(), ALL);
+});
+
+test("HealthCheck returns to a failed node a minute after the last pod has left that it can check", async () => {
+  const hidden = podsOn([3], 1, 50);
+  const exportOn = (world: World, nodes: readonly number[]) => {
+    world.export("a/web", podsOn(nodes, 1, 11));
+    world.export("b/web", podsOn(nodes, 1, 12));
+  };
+  using world = await startWorld((world) => {
+    exportOn(world, [1, 3]);
+    world.export("bank/db", hidden);
+    world.network.fail(among(hidden));
+  });
+  const repair = world.network.fail(onNode(3));
+  await world.run(90_000);
+  exportOn(world, [1, 2]);
+  await world.run(55_000, () => assert.deepEqual(world.avoided("bank/db"), addressesOf(hidden)));
+  repair();
+  await world.run(10_000);
+  await world.run(70_000, () => assert.deepEqual(world.avoided("bank/db"), []));
+});
+
+test("HealthCheck leaves a broken path by the daemons alone if no pod may be tried any more", async () => {
+  let isUsedUp = false;
+  using world = await startWorld(() => {}, {
+    whyForbidden: (_cluster, address) =>
+      isUsedUp && among(CART_PODS)(address) ? "it is used up" : undefined,
+  });
+  isUsedUp = true;
+  await world.run(10_000, () => assert.deepEqual(world.avoided(), []));
+  world.network.fail(inWest);
+  await world.run(NODE_MS);
+  assert.deepEqual(world.avoided(), ALL);
+});
+
+test("HealthCheck shows and stores a failed node beside more failed pods of another tenant than it can store", async () => {
+  const many = podsOn([5, 6, 7], 200);
+  using world = await startWorld((world) => world.export("big/web", many));
+  world.network.fail(among(many.filter((_, at) => at % 20 > 0)), "refused");
+  await world.run(60_000);
+  world.network.fail(onNode(1));
+  await world.run(ENDPOINT_MS);
+  assert.equal(world.stored.get(WEST)!.findings!.length, MAX_STORED_FINDINGS);
+  assert.ok(world.west.findings!.some(({ node }) => node === "node-1"));
+  world.restart();
+  await world.run(5_000, () => assert.deepEqual(world.avoided(), ON_NODE_1));
+});
 
 test("HealthCheck avoids a failed node after a restart, while the restored endpoints do not name their nodes", async () => {
   using world = await startWorld();

@@ -51,6 +51,38 @@ test("HealthCheck moves nothing for an egress policy that arrives with a restart
   await staysFor(world, 40_000);
 });
 
+test("HealthCheck moves nothing for an egress policy that arrives while the port of the daemons is blocked", async () => {
+  using world = await startWorld();
+  world.network.fail(isDaemon);
+  await staysFor(world, 30_000);
+  world.network.fail(() => true);
+  await staysFor(world, 30_000);
+  assert.deepEqual([world.west.state, world.west.isBlockedHere], ["notChecked", true]);
+  world.restart();
+  await staysFor(world, 30_000);
+});
+
+test("HealthCheck keeps a cluster whose only checked tenant stops listening while the port of the daemons is blocked", async () => {
+  const hidden = podsOn([2, 3, 4], 20, 50);
+  using world = await startWorld((world) => {
+    world.export("bank/db", hidden);
+    world.network.fail(among(hidden));
+  });
+  world.network.fail(isDaemon);
+  await world.run(30_000);
+  world.network.fail(among(CART_PODS), "refused");
+  await world.run(130_000, () => {
+    assert.deepEqual(world.avoided("bank/db"), []);
+    assert.notEqual(world.west.state, "broken");
+  });
+  assert.equal(world.avoided().length, CART_PODS.length);
+  // The refusals end when the path really breaks.
+  world.network.faults.clear();
+  world.network.fail(inWest);
+  await world.run(15_000);
+  assert.equal(world.avoided("bank/db").length, hidden.length);
+});
+
 test("HealthCheck returns to a node when a slow NetworkPolicy has reached the other nodes", async () => {
   using world = await startWorld();
   world.network.fail(onNode(1));
