@@ -139,7 +139,7 @@ export class Stage {
 
     if (isFailed !== undefined) {
       shop.assertInUse(isFailed);
-      assert.ok(shop.reachesServer(NO_POLICY, Date.now() - STEADY_MS), "the working pods get no traffic");
+      await untilServerResponds(shop);
     }
     if (!isTimedFromEnd) {
       assert.ok(lastLostMs(result, NO_POLICY.name) !== undefined, "the failure had no effect");
@@ -173,7 +173,7 @@ export class Stage {
       }
     }
     await until("all pods to be in use", () => shop.assertInUse(), OVERTIME_MS.timed);
-    assert.ok(shop.reachesServer(NO_POLICY, Date.now() - STEADY_MS), "the server's pods get no traffic");
+    await untilServerResponds(shop);
   }
 
   /** Applies a change during which traffic leaves the server, or has left it. It must not return. */
@@ -230,6 +230,13 @@ export class Stage {
   #nameOf({ name }: { readonly name?: string }): string {
     return name === undefined ? this.#name : `${this.#name}: ${name}`;
   }
+}
+
+/** Waits for a new connection that reaches the server. On a busy machine, the client's results arrive seconds late. */
+function untilServerResponds(shop: Shop): Promise<void> {
+  const sinceMs = Date.now();
+  const responds = () => assert.ok(shop.reachesServer(NO_POLICY, sinceMs));
+  return until("the server's working pods to get traffic", responds, OVERTIME_MS.timed);
 }
 
 function assertKeepsEndpoints(shop: Shop, sinceMs: number): void {
