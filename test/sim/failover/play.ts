@@ -1,12 +1,14 @@
 import { SLICE_MS } from "../../../src/runtime/event-loop.ts";
 import { CLIENT_STEPS, ClientWorld } from "./client-world.ts";
 import { PathWorld } from "./path-world.ts";
+import { TermWorld } from "./terms/term-world.ts";
 import { playTwoNetworks } from "./two-networks.ts";
 import { FailoverWorld } from "./world.ts";
 
 const STEPS = 60;
 /** Each step of a {@link PathWorld} is a whole outage. */
 const PATH_STEPS = 2;
+const TERM_STEPS = 12;
 const REPORTED_STEPS = 20;
 
 interface World extends AsyncDisposable {
@@ -21,6 +23,7 @@ export async function playFailover(seed: number): Promise<void> {
   await play(seed, new FailoverWorld(`failover ${seed}`), STEPS);
   await playClients(seed);
   await playPaths(seed);
+  await playTerms(seed);
   await playTwoNetworks(seed);
 }
 
@@ -32,6 +35,11 @@ export async function playClients(seed: number): Promise<void> {
 export async function playPaths(seed: number): Promise<void> {
   using _ = replaceRealTime(seed);
   await play(seed, new PathWorld(`paths ${seed}`), PATH_STEPS);
+}
+
+export async function playTerms(seed: number): Promise<void> {
+  using _ = replaceRealTime(seed);
+  await play(seed, new TermWorld(`terms ${seed}`), TERM_STEPS);
 }
 
 /**

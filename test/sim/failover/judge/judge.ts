@@ -87,6 +87,7 @@ function caseOf(truth: Truth, client: Client): Case {
   const used: Target[] = [];
   const unknown: string[] = [];
   for (const { address, port } of client.destinations) {
+    if (client.attached?.hasOwnPods && truth.unexportedPods?.includes(address)) continue;
     const target = targets.find((each) => each.address === address);
     if (target !== undefined && (port === undefined || port === target.port || target.of.isOutdated))
       used.push(target);

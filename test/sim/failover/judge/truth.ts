@@ -75,6 +75,8 @@ export interface Truth {
   /** Whether all other members are silent. */
   readonly isAlone?: boolean;
   readonly exports: readonly Export[];
+  /** Addresses of this cluster's pods, if it does not export them. Its attached Service still has them. */
+  readonly unexportedPods?: readonly string[];
   /**
    * The primary of the highest term that has reached this cluster. While later terms are on their way, also their primaries.
    * Absent if the service has no primary.

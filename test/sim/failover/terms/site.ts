@@ -191,6 +191,7 @@ export class Site {
       self,
       rules: this.#rules,
       exports,
+      unexportedPods: this.isExported ? [] : this.cluster.podsOf(this.#service).map(({ address }) => address),
       primaries,
     };
   }
