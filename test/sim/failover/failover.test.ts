@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
-import { playClients, playFailover, playPaths } from "./play.ts";
+import { playClients, playFailover, playPaths, playTerms } from "./play.ts";
 
 const SEEDS = 8;
 const GROUPS = 4;
@@ -36,6 +36,8 @@ for (const [seed, situation] of Object.entries(REGRESSIONS)) {
 for (const [seed, situation] of Object.entries(CLIENT_REGRESSIONS)) {
   test(`the judge finds no fault if ${situation}`, () => playClients(Number(seed)));
 }
+
+test("a late member follows no term while its own export is the oldest and has none", () => playTerms(24));
 
 test("the path check moves traffic in time, and only with evidence", async () => {
   for (let seed = SEEDS; seed < 2 * SEEDS; seed += 1) await playPaths(seed);

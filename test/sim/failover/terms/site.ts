@@ -35,7 +35,14 @@ export interface Backup {
   readonly memberStatus: JsonValue;
 }
 
-export function highest(terms: readonly (Term | undefined)[]): Term | undefined {
+/** What an export says about terms. */
+interface Published {
+  readonly exportedAtMs: number;
+  readonly known?: Term | undefined;
+  readonly annotation?: Term | undefined;
+}
+
+function highest(terms: readonly (Term | undefined)[]): Term | undefined {
   return terms.reduce((best, each) => ((each?.number ?? 0) > (best?.number ?? 0) ? each : best), undefined);
 }
 
@@ -58,6 +65,9 @@ export class Site {
   readonly #outputs: OutputReader;
   /** The exports of the other clusters, as they were at the last contact. */
   readonly #received = new Map<ClusterId, Export | undefined>();
+  /** What these exports, and the own one, said about terms. */
+  readonly #published = new Map<ClusterId, Published>();
+  #exportedAtMs = 0;
   readonly #silentSinceMs = new Map<ClusterId, number>();
 
   constructor(
@@ -95,6 +105,7 @@ export class Site {
   setExported(isExported: boolean): void {
     this.isExported = isExported;
     this.annotation = undefined;
+    this.#exportedAtMs = this.#clock.wall();
     if (isExported) this.cluster.serve(this.#service, this.#service === DB, { [OUTSIDE_ANNOTATION]: "Pods" });
     else this.cluster.api.remove(EXPORTS, this.#service);
   }
@@ -147,6 +158,8 @@ export class Site {
   async stop(): Promise<void> {
     const { daemon } = this;
     this.daemon = undefined;
+    // The next daemon restores the exports of the others without their terms.
+    for (const [cluster, { exportedAtMs }] of this.#published) this.#published.set(cluster, { exportedAtMs });
     if (daemon !== undefined) await this.#finish(daemon[Symbol.asyncDispose]());
   }
 
@@ -169,6 +182,25 @@ export class Site {
     }
     const views = members.map(({ id }) => this.#viewOf(id));
     this.daemon.setMembers(views, (members.length - this.#silentSinceMs.size) * 2 <= members.length);
+  }
+
+  /** A term travels with the exports. The first one counts only if the oldest export has a term. */
+  learnFrom(members: readonly Site[]): void {
+    for (const other of members.filter((each) => this.isConnectedTo(each))) {
+      const { id, isExported, known, annotation } = other;
+      if (isExported) this.#published.set(id, { exportedAtMs: other.#exportedAtMs, known, annotation });
+      else this.#published.delete(id);
+    }
+    const terms = [...this.#published.values()]
+      .sort((a, b) => a.exportedAtMs - b.exportedAtMs)
+      .map(({ known, annotation }) => highest([known, annotation]));
+    if (this.known !== undefined || terms[0] !== undefined) this.known = highest([this.known, ...terms]);
+  }
+
+  /** The clusters that clients may use; undefined for all. Without consent, these are the ones that are not superseded. */
+  get primaries(): readonly ClusterId[] | undefined {
+    if (this.known !== undefined) return this.known.primary && [this.known.primary];
+    return [...this.#published].flatMap(([id, { known }]) => ((known?.primary ?? id) === id ? id : []));
   }
 
   readOutputs(): Promise<Outputs> {

@@ -7,7 +7,7 @@ import { between, pick, seededRandom } from "../../world/random.ts";
 import { judge, type Violation } from "../judge/judge.ts";
 import { JudgeError } from "../judge-scene.ts";
 import { CART, DB, SECOND_MS, WRITTEN_MS } from "../scene.ts";
-import { type Backup, highest, Site, type Term } from "./site.ts";
+import { type Backup, Site, type Term } from "./site.ts";
 
 const IDS = ["east", "west", "north", "late"].map(parseClusterId);
 
@@ -148,17 +148,12 @@ export class TermWorld implements AsyncDisposable {
       for (const site of running) site.receiveFrom(this.#sites);
     }
     await this.#clock.advance(WRITTEN_MS);
-    // A term travels with the exports.
-    const published = (site: Site) => (site.isExported ? highest([site.known, site.annotation]) : undefined);
-    const learned = running.map((site) =>
-      highest([site.known, ...running.filter((other) => site.isConnectedTo(other)).map(published)]),
-    );
-    for (const [at, site] of running.entries()) site.known = learned[at];
+    // A site may consent only after it has learned a term, and then publishes that it is superseded.
+    for (let round = 0; round < 3; round += 1) for (const site of running) site.learnFrom(this.#sites);
     for (const site of this.#sites) this.#backups.getOrInsert(site, []).push(site.backUp());
     for (const site of running) {
       if (site.cluster.failure !== undefined) throw site.cluster.failure;
-      const primary = site.known?.primary;
-      const violations = await this.#judge(site, primary && [primary]);
+      const violations = await this.#judge(site, site.primaries);
       if (violations.length > 0) throw new JudgeError(violations);
     }
   }
