@@ -4,15 +4,17 @@ import { DEFAULT_RULES, type FailoverPolicy } from "../../../src/model/failover.
 import type { PeerState } from "../../../src/model/member.ts";
 import { namespaceOf, type ServiceName } from "../../../src/model/names.ts";
 import type { Endpoint } from "../../../src/model/record.ts";
+import { ATTACH_ANNOTATION } from "../../../src/model/well-known-labels.ts";
 import type { Random } from "../../../src/runtime/random.ts";
 import { CHECK_PORT, Network } from "../../health/network.ts";
 import { NODES, nodeOf, PATH_SERVICES, PathNetwork, type Trouble } from "../../health/path-network.ts";
-import { memberView } from "../../kubernetes/world.ts";
+import { CRDS, memberView } from "../../kubernetes/world.ts";
 import { CART, EAST, HTTP, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 import { between, pick, seededRandom } from "../world/random.ts";
 import { FailoverCluster } from "./cluster.ts";
 import { FailoverDaemon } from "./daemon.ts";
+import { SERVICE_ENTRIES } from "./judge/clients.ts";
 import { judge } from "./judge/judge.ts";
 import type { FaultKind, Truth } from "./judge/truth.ts";
 import { JudgeError } from "./judge-scene.ts";
@@ -79,6 +81,8 @@ export class PathWorld implements AsyncDisposable {
       this.#cluster.serve(service, false);
       this.#cluster.setPods(service, this.#random() < 0.8 ? [makeEndpoint(`10.1.0.${at + 1}`)] : []);
     }
+    this.#cluster.api.put(CRDS, { metadata: { name: SERVICE_ENTRIES } });
+    this.#cluster.annotate("basket", { [ATTACH_ANNOTATION]: "cart" });
     this.#west.troubles = this.#oldPolicies;
     this.steps.push(...this.#oldPolicies.map(({ title }) => title), `policy: ${this.#hasPolicy}`);
     await this.#restartOwnDaemon();
@@ -248,6 +252,7 @@ export class PathWorld implements AsyncDisposable {
       random: this.#random,
       expireAfterMs: 900_000,
       place: PLACE,
+      hasIstio: true,
       userPolicies: {
         policies: () => (this.#hasPolicy ? [POLICY] : []),
         memberPolicyOf: () => ({ pinned: false, revoked: false }),
