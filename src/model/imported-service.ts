@@ -105,11 +105,12 @@ export type Eligibility =
    * leaves traffic unchanged.
    */
   | { readonly kind: "responsive" | "frozen"; readonly sinceMs: number }
-  | { readonly kind: "unreachable" | "expired"; readonly sinceMs: number }
+  /** `isRestricted`: the cluster is also drained or in maintenance. */
+  | { readonly kind: "unreachable" | "expired"; readonly sinceMs: number; readonly isRestricted?: true }
   /** The cluster failed recently, and is only a last resort until `untilMs`. */
   | { readonly kind: "recovering"; readonly untilMs: number; readonly flapCount: number }
   /** The cluster is not unreachable, but its endpoints do not respond to probes or to the path check. */
-  | { readonly kind: "unresponsive" }
+  | { readonly kind: "unresponsive"; readonly isRestricted?: true }
   /** Another cluster was promoted. The endpoints are not even a last resort. */
   | { readonly kind: "notPrimary"; readonly primary: ClusterId; readonly term: number }
   | LocalRestriction;

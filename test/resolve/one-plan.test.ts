@@ -346,3 +346,18 @@ test("a log line does not say that a cluster has recovered when another one has 
   const [before, after] = [2, 0].map((ready) => withPolicy([pods(EAST, 1, 2), pods(WEST, ready, 2)], rules));
   assert.equal(findShift(before!, after!)!.cause, "west has 0 of 2 endpoints ready");
 });
+
+for (const [failure, facts] of [
+  ["is unreachable", silentFor(WEST, MINUTE_MS)],
+  ["has a broken path", makeFacts(WEST, { pathEvidence: "unresponsive" })],
+] as const) {
+  test(`a drained cluster that ${failure} does not make its tier spill`, () => {
+    const tiers = [{ kind: "clusters", clusters: [EAST, WEST] }] as const;
+    const usedWith = (west: ClusterFacts) =>
+      withPolicy([pods(EAST, 2), pods(WEST, 2), pods(NORTH, 2)], { tiers }, [
+        west,
+      ]).failover?.routes[0]?.tiers.filter(({ reachedRatio }) => reachedRatio > 0).length;
+    assert.equal(usedWith(facts), 2);
+    assert.equal(usedWith({ ...facts, restriction: { kind: "draining", reason: "", by: "itself" } }), 1);
+  });
+}

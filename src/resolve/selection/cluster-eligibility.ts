@@ -49,16 +49,17 @@ function checkReachability(facts: ClusterFacts, rules: EligibilityRules): Eligib
   // If gossip is silent too, it is about to decide whether this cluster is isolated.
   const isPathBroken = pathEvidence === "unresponsive" || (pathEvidence === "silent" && !rules.freezes);
   const probed = isSelf ? undefined : rules.probeResultOf(cluster);
+  const restricted = facts.restriction && ({ isRestricted: true } as const);
   if (isSelf || isReachable(effectivePeerState(facts)))
-    return {
-      kind: probed === "unresponsive" || isPathBroken ? "unresponsive" : "serving",
-    };
+    return probed === "unresponsive" || isPathBroken
+      ? { kind: "unresponsive", ...restricted }
+      : { kind: "serving" };
   // Probes concern this service, and the path check the whole cluster.
   if ((probed ?? pathEvidence) === "responsive") return { kind: "responsive", sinceMs };
   const { frozenSinceMs = Number.POSITIVE_INFINITY } = rules;
   const wasInUse = pathEvidence !== "unresponsive";
   if (wasInUse && sinceMs >= frozenSinceMs - SAME_OUTAGE_MS) return { kind: "frozen", sinceMs };
-  return { kind: isExpired(facts, rules) ? "expired" : "unreachable", sinceMs };
+  return { kind: isExpired(facts, rules) ? "expired" : "unreachable", sinceMs, ...restricted };
 }
 
 /**
@@ -134,6 +135,11 @@ export function isEligible({ kind }: Eligibility): boolean {
 
 export function isExcluded(eligibility: Eligibility | undefined): boolean {
   return eligibility !== undefined && ELIGIBILITIES[eligibility.kind].isExcluded === true;
+}
+
+/** Whether the endpoints count in the total of their tier. A drained cluster is often switched off next, which must move nothing. */
+export function isExpected(eligibility: Eligibility): boolean {
+  return ELIGIBILITIES[eligibility.kind].isExpected && !("isRestricted" in eligibility);
 }
 
 export function hasFailed({ kind }: Eligibility): boolean {

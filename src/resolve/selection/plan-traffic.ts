@@ -1,7 +1,7 @@
 import { type ActiveTier, DEFAULT_WEIGHT, type FailoverRules, type Reason } from "../../model/failover.ts";
 import type { EndpointRole } from "../../model/imported-service.ts";
 import { isDraining, type PodCount } from "../../model/record.ts";
-import { ELIGIBILITIES, hasFailed, isEligible, isExcluded } from "./cluster-eligibility.ts";
+import { ELIGIBILITIES, hasFailed, isEligible, isExcluded, isExpected } from "./cluster-eligibility.ts";
 import type { Candidate, ClusterPlan, Plan } from "./plan.ts";
 import { type EndpointPool, listPortGroups, type PortGroup } from "./port-groups.ts";
 import { activePassiveLoads, spillLoads, type TierLoad } from "./tier-loads.ts";
@@ -149,7 +149,7 @@ function calculateLoads(
   // If no tier reaches minReady, ignore minReady: some traffic is better than none.
   const minReady = tiers.some((tier) => countUsable(tier) >= rules.minReady) ? rules.minReady : 0;
   const healths = tiers.map((tier) => ({
-    total: sum(tier.members.filter(isExpected), ({ weight, pods }) => weight * pods.total),
+    total: sum(tier.members.filter(countsInTotal), ({ weight, pods }) => weight * pods.total),
     ready: sum(tier.members.filter(isServing), ({ weight, pods }) => weight * pods.ready),
     isEnough: countUsable(tier) >= minReady,
   }));
@@ -283,8 +283,8 @@ function isUsable({ eligibility, weight }: Candidate): boolean {
   return isEligible(eligibility) && weight > 0;
 }
 
-function isExpected({ eligibility, weight }: Candidate): boolean {
-  return ELIGIBILITIES[eligibility.kind].isExpected && weight > 0;
+function countsInTotal({ eligibility, weight }: Candidate): boolean {
+  return isExpected(eligibility) && weight > 0;
 }
 
 /** Whether the cluster is a better choice than failed endpoints: it may be used, and is not known to have failed. */

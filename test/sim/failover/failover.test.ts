@@ -21,6 +21,7 @@ const CLIENT_REGRESSIONS = {
   10: "Freeze keeps only outside clients on a silent cluster",
   11: "only the passive cluster has an IPv6 address for outside clients",
   28: "a cluster lacks a port of the outside name",
+  146: "a cluster in maintenance becomes unreachable",
 };
 
 for (let group = 0; group < GROUPS; group += 1) {
