@@ -11,7 +11,7 @@ import { isApplicableKey } from "./merge/exportable-metadata.ts";
 import { mergeFamilies } from "./merge/ip-families.ts";
 import { mergePorts, portMapper } from "./merge/merge-ports.ts";
 import { byPrecedence, type Exporter, toExporter } from "./merge/precedence.ts";
-import { decideTerms, type TermInput } from "./merge/terms.ts";
+import { decideTerms, promotionFor, type TermInput } from "./merge/terms.ts";
 import { type Selection, selectEndpoints } from "./outputs/select-endpoints.ts";
 import { isUnresponsive } from "./report/unresponsive-endpoints.ts";
 import { eligibilityOf, type ProbeResult } from "./selection/cluster-eligibility.ts";
@@ -169,7 +169,7 @@ function selectFrom(
   input: ResolveInput,
   exporters: readonly Exporter[],
   { ports, labels, ipFamilies }: Pick<ImportedService, "ports" | "labels" | "ipFamilies">,
-  promotion: Promotion | undefined,
+  followed: Promotion | undefined,
 ): Selection {
   const { service, self, failover, nowMs, isOutside = false } = input;
   const winner = exporters[0]!.state.record;
@@ -183,7 +183,8 @@ function selectFrom(
     // Outside clients take other routes than the health check.
     const findingOf = isOwn || isOutside ? undefined : failover?.findingsIn?.(state.cluster);
     const imported = importCluster(state, facts, self, ports, { unresponsive, findingOf });
-    return { facts, imported, ...findTierAndWeight(imported, facts, policy) };
+    const promotion = input.terms && promotionFor(state, followed, input.terms);
+    return { facts, promotion, imported, ...findTierAndWeight(imported, facts, policy) };
   });
   // A time in the future comes from a wrong clock, and must not switch the hold off.
   const { createdAtMs = 0 } = policy;
@@ -192,7 +193,6 @@ function selectFrom(
   const isFrozen = policy.rules.onIsolation === "freeze" && aloneSinceMs !== undefined;
   const rules = {
     self: self.cluster,
-    promotion,
     nowMs,
     expireAfterMs: input.expireAfterMs,
     isolatedMsSince: input.isolatedMsSince,
@@ -203,8 +203,8 @@ function selectFrom(
     freezes: policy.rules.onIsolation === "freeze",
     ...(isFrozen && { frozenSinceMs: aloneSinceMs }),
   };
-  const candidates = ordered.map(({ facts, ...rest }): Candidate => {
-    return { ...rest, eligibility: eligibilityOf(facts, rules) };
+  const candidates = ordered.map(({ facts, promotion, ...rest }): Candidate => {
+    return { ...rest, eligibility: eligibilityOf(facts, rules, promotion) };
   });
   return selectEndpoints(candidates, {
     ...policy,

@@ -7,6 +7,7 @@ import {
   MAX_TERM_JUMP,
   MAX_WITNESSES,
   type Promotion,
+  primaryOf,
   type Terms,
 } from "../../model/term.ts";
 
@@ -44,6 +45,21 @@ export function decideTerms(exports: readonly ServiceExportState[], input: TermI
   }
   const claims = exports.flatMap((state) => judge(state, followed, hasConsent, input));
   return { ...(followed && { followed }), claims };
+}
+
+/**
+ * The promotion that decides whether an export is used. An export that publishes itself as superseded is believed even if this
+ * cluster cannot follow that term, for lack of consent or because of the jump: a cluster may always give up its own traffic.
+ */
+export function promotionFor(
+  { cluster, record }: ServiceExportState,
+  followed: Promotion | undefined,
+  { isRevoked }: TermInput,
+): Promotion | undefined {
+  const published = record.followed;
+  if (published === undefined || published.term <= (followed?.term ?? 0)) return followed;
+  const isSuperseded = (primaryOf(published) ?? cluster) !== cluster && !isVoid(published, isRevoked);
+  return isSuperseded ? published : followed;
 }
 
 function hasTerm({ record }: ServiceExportState): boolean {

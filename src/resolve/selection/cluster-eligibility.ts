@@ -12,8 +12,6 @@ export type ProbeResult = Extract<Eligibility["kind"], "responsive" | "unrespons
 /** All times are wall clock, ms. */
 interface EligibilityRules {
   readonly self: ClusterId;
-  /** The promotion of the service that this cluster follows. */
-  readonly promotion?: Promotion | undefined;
   readonly nowMs: number;
   readonly expireAfterMs: number;
   /** How long this cluster could reach no other cluster since `sinceMs`: see {@link IsolationLog}. */
@@ -33,10 +31,14 @@ interface EligibilityRules {
 /** Clusters that became unreachable at most this long before `frozenSinceMs` belong to the same outage, and are frozen too. */
 export const SAME_OUTAGE_MS = 60_000;
 
-export function eligibilityOf(facts: ClusterFacts, rules: EligibilityRules): Eligibility {
-  const primary = primaryOf(rules.promotion);
+export function eligibilityOf(
+  facts: ClusterFacts,
+  rules: EligibilityRules,
+  promotion?: Promotion,
+): Eligibility {
+  const primary = primaryOf(promotion);
   if (primary !== undefined && primary !== facts.cluster)
-    return { kind: "notPrimary", primary, term: rules.promotion!.term };
+    return { kind: "notPrimary", primary, term: promotion!.term };
   const eligibility = checkReachability(facts, rules);
   if (!isEligible(eligibility)) return eligibility;
   return facts.restriction ?? checkRecovery(facts.cluster, rules) ?? eligibility;

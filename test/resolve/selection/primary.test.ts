@@ -158,6 +158,19 @@ test("a cleared term uses all exports like an ordinary service", () => {
   );
 });
 
+test("a new member uses no superseded export, even if it cannot follow the term", () => {
+  const terms = { known: undefined, isRevoked: () => false, hasSynced: () => true };
+  const far = { ...WEST_IS_PRIMARY, term: 5_000 };
+  const withoutConsent = [exportOf(EAST), exportOf(NORTH, { followed: WEST_IS_PRIMARY })];
+  const outOfReach = [exportOf(EAST, { claim: { term: 0 } }), exportOf(NORTH, { followed: far })];
+  for (const states of [withoutConsent, outOfReach]) {
+    assert.equal(resolve(states, { terms }).terms?.followed, undefined);
+    assert.deepEqual(new Set(Object.values(reachable(states, { terms })).flat()), new Set(["10.1.0.1"]));
+    const voided = { terms: { ...terms, isRevoked: (cluster: ClusterId) => cluster === WEST } };
+    assert.deepEqual(reachable(states, voided).slices!.toSorted(), ["10.1.0.1", "10.3.0.1"]);
+  }
+});
+
 test("an attached Service reports that its own pods stay although another cluster is the primary", () => {
   const imported = resolve([exportOf(EAST), exportOf(WEST)], following(WEST_IS_PRIMARY));
   const ownEndpoints = [makeEndpoint("10.1.0.1")];
