@@ -5,7 +5,7 @@ import type { Explanation } from "../../resolve/report/explain.ts";
 import { type PromotionForecast, promotionForecastText } from "../../resolve/what-if-promoted.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { escapeStrings } from "../../text/safe-text.ts";
-import { countAllClients } from "../inspect/forecast.ts";
+import { countAllClients, isOverloaded } from "../inspect/forecast.ts";
 import { type Cluster, checkOneClusterset, membersWithoutContext } from "../operate/clusterset.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.ts";
 import { type DaemonClient, parseResponse } from "../operate/daemon-client.ts";
@@ -155,7 +155,7 @@ function forecastLines({
   forecast,
 }: ForecastReport & { readonly context: string }): readonly string[] {
   const [summary, ...details] = promotionForecastText(escapeStrings(forecast)).trimEnd().split("\n");
-  const isSafe = forecast.lastResort.length === 0 && forecast.keepingOwnPods.length === 0;
+  const isSafe = forecast.lastResort.length + forecast.keepingOwnPods.length === 0 && !isOverloaded(forecast);
   const health = forecast.hasReadyEndpoint ? (isSafe ? "ok" : "warning") : "critical";
   return [`${MARKS[health]} ${context}: ${summary}`, ...details.map((line) => `  ${line}`)];
 }
@@ -178,13 +178,17 @@ async function writeTerm(
   await annotate(holder, annotation);
   if (consenting === undefined) return [holder.context];
   // The consent makes all claims count. Until the new one has arrived, that of another cluster could win.
-  await session.waitFor(
-    () => readExplanation(consenting.daemon, service),
-    (explanation) =>
-      explanation?.terms?.claims.some((claim) => claim.cluster === holder.id && claim.term === term)
-        ? undefined
-        : `${consenting.context} to receive term ${term}`,
-  );
+  const hasArrived = async () => {
+    const claims = (await readExplanation(consenting.daemon, service))?.terms?.claims ?? [];
+    return claims.some((claim) => claim.cluster === holder.id && claim.term === term);
+  };
+  const missing = `${consenting.context} to receive term ${term}`;
+  if (!(await session.waitFor(hasArrived, (isThere) => (isThere ? undefined : missing)))) {
+    session.output.progress(
+      `${consenting.context} has not received term ${term}, so its export does not consent yet. Repeat promote once it has contact with ${holder.id}.`,
+    );
+    return [holder.context];
+  }
   await annotate(consenting, "0");
   return [holder.context, consenting.context];
 }

@@ -101,16 +101,26 @@ function nextTerm(holder: Site, sites: readonly Site[]): number {
   return next;
 }
 
+/** The first promotion requires the consent. Later, only a member that has joined with the oldest export can lack it. */
 function findConsenting<S extends Site>(service: ServiceName, holder: S, sites: readonly S[]): S | undefined {
-  const { clusters, terms } = holder.explanation!;
-  const oldest = clusters[0]!.cluster;
-  const hasConsent = highestTerm(sites) > 0 || terms?.claims.some(({ cluster }) => cluster === oldest);
-  if (hasConsent || oldest === holder.id) return undefined;
+  const isFirst = highestTerm(sites) === 0;
+  const [oldest] = (isFirst ? [holder] : sites).flatMap((site) => awaitedConsent(site, holder) ?? []);
+  if (oldest === undefined) return undefined;
   const site = sites.find(({ id }) => id === oldest);
+  if (!isFirst) return site && awaitedConsent(site, holder) === oldest ? site : undefined;
   const needs = `The first promotion of ${service} needs ${oldest}, which has the oldest export`;
   if (site === undefined) throw usageError(`${needs}: give its context, and its daemon must answer`);
   if (!site.followsTerms) throw usageError(`${needs}: upgrade it from version ${site.version}`);
   return site;
+}
+
+/** @returns the cluster of the oldest export, if a site would ignore the holder's term because that export has none */
+function awaitedConsent({ followsTerms, explanation }: Site, holder: Site): string | undefined {
+  if (!followsTerms || explanation === undefined) return undefined;
+  const { clusters, terms: { term = 0, claims = [] } = {} } = explanation;
+  const oldest = clusters[0]!.cluster;
+  const hasConsent = term > 0 || oldest === holder.id || claims.some(({ cluster }) => cluster === oldest);
+  return hasConsent ? undefined : oldest;
 }
 
 function listObstacles(primary: Site, sites: readonly Site[]): readonly string[] {

@@ -61,6 +61,10 @@ export function healthOfForecast(forecast: Forecast): Health {
   return listEndangered(forecast).length > 0 ? "warning" : "ok";
 }
 
+export function isOverloaded(forecast: Forecast): boolean {
+  return listChanges(forecast).some(({ load }) => (load?.factor ?? 0) > HIGH_LOAD_FACTOR);
+}
+
 /** Names the imports and attached Services that would have no healthy endpoints. */
 export function listEndangered({ nothing, lastResort, attached = [] }: Forecast): readonly string[] {
   return [
@@ -103,9 +107,8 @@ export function forecastLines(
       `STAYS         ${attachedObject(service)}: its own pods keep their traffic until you stop them`,
   );
   const details = [...shorten(services, isWide), ...shorten(stays, isWide)];
-  const isOverloaded = listChanges(forecast).some(({ load }) => (load?.factor ?? 0) > HIGH_LOAD_FACTOR);
   return [
-    `${MARKS[health === "ok" && isOverloaded ? "warning" : health]} ${context}: ${summary}`,
+    `${MARKS[health === "ok" && isOverloaded(forecast) ? "warning" : health]} ${context}: ${summary}`,
     ...details.map((line) => `  ${line}`),
   ];
 }

@@ -37,6 +37,12 @@ test("planPromotion exceeds the claims that the consent would bring into effect"
   assert.deepEqual([annotation, consenting?.id], ["901", EAST]);
 });
 
+test("planPromotion gets the consent that a new member lacks, if the context of the oldest export is given", () => {
+  const west = siteOf(WEST, { west: 3 }, { term: 3, cluster: WEST });
+  assert.equal(planPromotion(CART, WEST, [west, siteOf(EAST, { west: 3 })]).consenting?.id, EAST);
+  assert.equal(planPromotion(CART, WEST, [west, siteOf(NORTH, { west: 3 })]).consenting, undefined);
+});
+
 test("planPromotion ignores a jump, and refuses a term that would bring it into reach", () => {
   assert.equal(planPromotion(CART, WEST, [siteOf(WEST, { east: 1, north: 1_003 })]).annotation, "2");
   assert.throws(

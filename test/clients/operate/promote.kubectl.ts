@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { after, test } from "node:test";
 import type { RunningCluster } from "../../../src/demo/demo.ts";
@@ -63,6 +65,27 @@ test("promote refuses wrong use, and changes nothing in a dry run", async () => 
   );
   await expectCommand(`promote shop/cart --to west --max-load 1.5 ${CONTEXTS}`, 1, /exceed --max-load 1.5/);
   await expectUsed("east,west");
+});
+
+test("promote gives no consent while the oldest export's cluster has not received the term", async () => {
+  const links = ["east-west", "east-north"].map((name) => `${folder}/links/${name}`);
+  for (const link of links) rmSync(link);
+  try {
+    await expectCommand(
+      `promote shop/cart --to west --timeout 10s ${CONTEXTS}`,
+      1,
+      /east has not received term 1, so its export does not consent yet/,
+      /! north: not confirmed/,
+    );
+    assert.doesNotMatch(
+      await kubectl.ok("--context east -n shop get serviceexport cart -o yaml"),
+      /dev\/term/,
+    );
+  } finally {
+    await annotate(west, "cart", undefined);
+    for (const link of links) writeFileSync(link, "");
+  }
+  await awaitCommand(`status ${CONTEXTS}`, 0);
 });
 
 test("the first term needs the oldest export, and promote gets its consent", async () => {
@@ -176,6 +199,21 @@ test("the name of a headless service has only the primary, its pods keep their n
   assert.equal(await podsOf("east"), inEast);
   await expectCommand(`promote shop/db --to east ${CONTEXTS}`, 0, /north: follows term 2/);
   assert.equal(await dig(north, DB), inEast);
+});
+
+test("promote changes the primary although a context does not answer, and names that context", async () => {
+  await using server = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  await kubectl.ok(
+    `config set-cluster lost --server=http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+  );
+  await kubectl.ok("config set-context lost --cluster=lost");
+  await expectCommand(
+    "promote shop/cart --to east --contexts east,lost",
+    1,
+    /✓ east: follows term \d+: clients use only east/,
+    /! lost: not reached/,
+  );
 });
 
 for (const release of ["7b06c0b", "6881e6db", "fda27c6c"] as const)
