@@ -136,19 +136,21 @@ export function resolveService(input: ResolveInput): ImportedService | undefined
   };
 }
 
-/** Returns a problem if all endpoints of the service are in networks that this cluster cannot reach. */
+/**
+ * Returns a problem if all exporters are in networks that this cluster cannot reach. If one within reach has lost its endpoints, that
+ * is an outage, and is reported as one.
+ */
 function networkProblem(
   { self, factsOf }: ResolveInput,
   clusters: readonly ImportedCluster[],
 ): ImportedService["problem"] {
-  const hasEndpoints = clusters.some(({ endpoints }) => endpoints.length > 0);
-  const remote = clusters.filter(
-    ({ cluster, refused, record }) =>
-      refused !== undefined &&
-      record.externalAddresses === undefined &&
-      isOtherNetwork(self, factsOf(cluster)),
-  );
-  if (hasEndpoints || remote.length === 0) return undefined;
+  const isOutOfReach = ({ cluster, record, endpoints }: ImportedCluster) =>
+    endpoints.length === 0 &&
+    record.externalAddresses === undefined &&
+    isOtherNetwork(self, factsOf(cluster));
+  if (!clusters.every(isOutOfReach)) return undefined;
+  const remote = clusters.filter(({ refused }) => refused !== undefined);
+  if (remote.length === 0) return undefined;
   const names = remote.map(({ cluster }) => cluster).join(", ");
   const where = `this cluster is in network "${self.network}", and ${names} in another`;
   const wanted = clusters.some(({ record }) => record.type === "ClusterSetIP")

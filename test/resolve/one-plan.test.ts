@@ -361,3 +361,10 @@ for (const [failure, facts] of [
     assert.equal(usedWith({ ...facts, restriction: { kind: "draining", reason: "", by: "itself" } }), 1);
   });
 }
+
+test("a service that has lost its pods is critical, although it has others in a network that cannot be reached", () => {
+  const facts = [makeFacts(EAST, { network: "here" }), makeFacts(WEST, { network: "there" })];
+  const far = withReachableEndpoints(pods(WEST, 2), facts[0]!, facts[1]!);
+  assert.deepEqual(problemsOf(resolve([pods(EAST, 0), far], { facts })), ["critical NothingReady"]);
+  assert.deepEqual(problemsOf(resolve([far], { facts })), ["warning Pending"]);
+});

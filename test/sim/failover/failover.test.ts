@@ -22,6 +22,7 @@ const CLIENT_REGRESSIONS = {
   11: "only the passive cluster has an IPv6 address for outside clients",
   28: "a cluster lacks a port of the outside name",
   146: "a cluster in maintenance becomes unreachable",
+  225: "the last pods of a service are in a network that cannot be reached",
 };
 
 for (let group = 0; group < GROUPS; group += 1) {
