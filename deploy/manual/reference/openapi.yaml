@@ -577,6 +577,7 @@ components:
                 properties:
                   state: {type: string}
                   message: {type: string}
+              checked: {type: object, description: Whether the health check covers its endpoints of this service.}
               record: {$ref: "#/components/schemas/Version"}
               endpoints:
                 type: array
