@@ -1,7 +1,7 @@
 import { parseArgs } from "node:util";
 import { HarnessError } from "./errors.ts";
 import type { ClustersOptions } from "./harness/clusters.ts";
-import { MAX_CLUSTERS, MAX_CLUSTERS_FOR_FAILURES, type TopologyOptions } from "./harness/topology.ts";
+import { MAX_CLUSTERS, type TopologyOptions } from "./harness/topology.ts";
 import type { ProgramOptions } from "./programs/programs.ts";
 
 /** A combination of clusters to start, and the tests to run on them if no files are given. */
@@ -72,15 +72,14 @@ Usage: npm run test:cluster -- [options] [test files]   runs the tests against t
   --programs DIR   search for programs in this folder first, then in PATH, then in the cache
   --kubernetes V   version of Kubernetes, 1.25 or newer, such as 1.34, or 1.37.3 to build one that conda-forge lacks
   --keep           after a failure, leave the clusters running until Ctrl-C
-  --clusters N     number of clusters, 1 to ${MAX_CLUSTERS} (default 2); with --failures 2, 3, 5 or ${MAX_CLUSTERS_FOR_FAILURES} (default)
+  --clusters N     number of clusters, 1 to ${MAX_CLUSTERS} (default 2); with --failures 2 or 3 (default)
   --families F     ipv4, dual (IPv4 and IPv6), or mixed (the first cluster is dual, the others are ipv4) (default ipv4)
   --reverse        reverse the order of the clusters; tests export from the first one
   --conformance    run only the tests that cover the public conformance suite
   --quick          run only the tests that can run in parallel, and no tests of kubectl; takes a few minutes
   --replicas       start a replica of the daemon on every node, and run the tests of replicas
   --situations     test what status, page, alerts and logs show during outages, with three clusters; needs chromium and prometheus
-  --failures       apply each kind of failure under client load, and print lost connections and times; with fewer
-                   clusters, fewer cases run at the same time
+  --failures       apply each kind of failure under client load, and print lost connections and times
   --untimed        with --failures, check only where traffic ends, and not when; for busy machines
   --api            start only one API server, and run the tests of the embedded API server and of the Kubernetes
                    controllers against it
@@ -139,9 +138,8 @@ export function readOptions(argv: readonly string[]): Options | undefined {
 function readClusterCount({ clusters, situations, failures }: ReturnType<typeof parse>["values"]): number {
   if (situations) return 3;
   if (!failures) return readCount("--clusters", clusters ?? "2", MAX_CLUSTERS);
-  if (clusters === undefined) return MAX_CLUSTERS_FOR_FAILURES;
-  if (["2", "3", "5", "7"].includes(clusters)) return Number(clusters);
-  throw wrong("with --failures, --clusters must be 2, 3, 5 or 7", clusters);
+  if (clusters === undefined || clusters === "2" || clusters === "3") return Number(clusters ?? 3);
+  throw wrong("with --failures, --clusters must be 2 or 3", clusters);
 }
 
 function readCount(name: string, text: string, max: number): number {

@@ -15,33 +15,42 @@ import { formatTable, type Result, staleEntryLines, summaryOf } from "./staged/r
 import {
   NETWORK_POLICIES,
   REUSED_SOURCE_PORTS,
+  ROLLOUT,
   SERVICE_CHANGES,
   SERVICE_FAILURES,
 } from "./staged/service-cases.ts";
 import { type Case, type Group, Stage } from "./staged/stage.ts";
 
-/** Each list takes about the same time, and gets its own clusterset if there are enough clusters. */
-const LISTS: readonly (readonly (Case | Group)[])[] = [
-  [...CLUSTER_CASES, MARIADB, REUSED_SOURCE_PORTS],
-  [...NODE_CASES, DAEMON_OUTAGE],
-  [SERVICE_FAILURES, NETWORK_POLICIES, SERVICE_CHANGES, ...DAEMON_CASES, BLOCKED_DAEMON, FLAPPING_LINK],
+/** They run one after the other, because cases that share two cores change each other's times. */
+const STEPS: readonly (Case | Group)[] = [
+  ...CLUSTER_CASES,
+  MARIADB,
+  REUSED_SOURCE_PORTS,
+  ...NODE_CASES,
+  DAEMON_OUTAGE,
+  ...SERVICE_FAILURES,
+  NETWORK_POLICIES,
+  SERVICE_CHANGES,
+  ROLLOUT,
+  ...DAEMON_CASES,
+  BLOCKED_DAEMON,
+  ...THIRD_CLUSTER_CASES,
+  // This case is last, because gossip waits longer for the peer after it.
+  FLAPPING_LINK,
 ];
 const MAX_PRINTED_ENTRIES = 5;
 
 const isTimed = process.env[UNTIMED_VARIABLE] === undefined;
-const { clusters } = openClusters();
-const sets = [clusters.slice(0, 3), clusters.slice(3, 5), clusters.slice(5)]
-  .filter((members) => members.length > 0)
-  .map((members) => new Clusterset(members));
-/** The results of each case, in the order of the lists. */
+const set = new Clusterset(openClusters().clusters);
+/** The results of each case, in the order of the steps. */
 const results = new Map<Case, readonly Result[]>();
 
 after(async () => {
-  for (const set of sets) await set[Symbol.asyncDispose]();
+  await set[Symbol.asyncDispose]();
   console.log(`\n${formatTable([...results.values()].flat())}\n`);
 });
 
-async function runCase(t: TestContext, set: Clusterset, each: Case): Promise<void> {
+async function runCase(t: TestContext, each: Case): Promise<void> {
   const stage = new Stage(set, each.name, isTimed);
   try {
     await stage.play(each);
@@ -53,30 +62,22 @@ async function runCase(t: TestContext, set: Clusterset, each: Case): Promise<voi
     throw error;
   } finally {
     results.set(each, stage.results);
-    // The test runner reports the cases of a clusterset only when those of the previous one have ended.
     for (const result of stage.results) log(`${result.hasFailed ? "FAILED" : "ok"} ${summaryOf(result)}`);
     const entries = stage.results.flatMap((result) => staleEntryLines(result).slice(0, MAX_PRINTED_ENTRIES));
     for (const line of [...stage.notes, ...entries]) t.diagnostic(line);
   }
 }
 
-function addTests(set: Clusterset, step: Case | Group): void {
+function addTests(step: Case | Group): void {
   if ("cases" in step) {
     describe(step.name, { concurrency: true }, () => {
-      for (const each of step.cases) addTests(set, each);
+      for (const each of step.cases) addTests(each);
     });
     return;
   }
   results.set(step, []);
   const skip = step.needsThird && set.third === undefined && "needs three clusters";
-  test(step.name, { skip: skip ?? false }, (t) => runCase(t, set, step));
+  test(step.name, { skip: skip ?? false }, (t) => runCase(t, step));
 }
 
-describe("every case", { concurrency: true }, () => {
-  for (const [at, set] of sets.entries()) {
-    describe(`in ${set.server.id}`, { concurrency: 1 }, () => {
-      const steps = LISTS.filter((_, list) => list % sets.length === at).flat();
-      for (const step of [...steps, ...(at === 0 ? THIRD_CLUSTER_CASES : [])]) addTests(set, step);
-    });
-  }
-});
+for (const step of STEPS) addTests(step);

@@ -52,13 +52,12 @@ const PLACES: readonly Place[] = [
 ];
 export const MAX_CLUSTERS = PLACES.length;
 
-/** Three clustersets, in which failures are applied at the same time. The first has three members. */
-const PLACES_FOR_FAILURES: readonly Place[] = ["", "2", "3"].flatMap((suffix) => [
-  { id: `east${suffix}`, region: "eu", zones: ["eu-a", "eu-b", "eu-d", "eu-d"] },
-  { id: `west${suffix}`, region: "eu", zones: ["eu-c"] },
-  ...(suffix === "" ? [{ id: "north.us", region: "us", zones: ["us-a", "us-b"] }] : []),
-]);
-export const MAX_CLUSTERS_FOR_FAILURES = PLACES_FOR_FAILURES.length;
+/** The same clusters with more nodes, so that some of them can fail. */
+const PLACES_FOR_FAILURES: readonly Place[] = [
+  { id: "east", region: "eu", zones: ["eu-a", "eu-b", "eu-d", "eu-d"] },
+  { id: "west", region: "eu", zones: ["eu-c"] },
+  { id: "north.us", region: "us", zones: ["us-a", "us-b"] },
+];
 
 /** Prefix lengths of the network that connects all nodes of all clusters. */
 export const NODE_PREFIX = { IPv4: 16, IPv6: 64 } as const;

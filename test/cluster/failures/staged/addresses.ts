@@ -1,12 +1,12 @@
 import type { NodeFacts } from "../../harness/facts.ts";
-import { MAX_CLUSTERS_FOR_FAILURES, planClusters } from "../../harness/topology.ts";
+import { MAX_CLUSTERS, planClusters } from "../../harness/topology.ts";
 import { isInSubnet } from "../../support/addresses.ts";
 import type { TestCluster } from "../../support/test-cluster.ts";
 
 // The IPv4 addresses of clusters and nodes, as iptables reads them.
 
 const PLANS = planClusters({
-  clusterCount: MAX_CLUSTERS_FOR_FAILURES,
+  clusterCount: MAX_CLUSTERS,
   families: ["IPv4"],
   reverse: false,
   isForFailures: true,

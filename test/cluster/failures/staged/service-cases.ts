@@ -13,33 +13,27 @@ const RESET = "REJECT --reject-with tcp-reset";
 export const FIRST_CHECKS_MS = 3_000;
 const HEALTH_PORT = 10256;
 
-export const SERVICE_FAILURES: Group = {
-  name: "failures of single services",
-  cases: [
-    {
-      name: "all pods of a service refuse, because of a wrong targetPort",
-      async run(stage) {
-        const shop = await stage.openShop("wrong-port");
-        const setTargetPort = async (targetPort: number) => {
-          const patch = { spec: { ports: [{ ...PORT, targetPort }] } };
-          for (const { name } of shop.services)
-            await shop.server.api.merge(resourcePath("services", shop.namespace, name), patch);
-        };
-        stage.undo.defer(() => setTargetPort(PORT.port));
-        const apply = () => setTargetPort(PORT.port + 1);
-        await stage.expectFailover({ shop, limitSeconds: 10, apply, cause: /refus/ });
-      },
+export const SERVICE_FAILURES: readonly Case[] = [
+  {
+    name: "all pods of a service refuse, because of a wrong targetPort",
+    async run(stage) {
+      const { server, shop, undo } = stage;
+      const setTargetPort = async (targetPort: number) => {
+        const patch = { spec: { ports: [{ ...PORT, targetPort }] } };
+        const paths = shop.services.map(({ name }) => resourcePath("services", shop.namespace, name));
+        await Promise.all(paths.map((path) => server.api.merge(path, patch)));
+      };
+      undo.defer(() => setTargetPort(PORT.port));
+      const apply = () => setTargetPort(PORT.port + 1);
+      await stage.expectFailover({ limitSeconds: 10, apply, cause: /refus/ });
     },
-    {
-      name: "one ready pod refuses",
-      run: async (stage) => expectPodToBeLeft(stage, await stage.openShop("refusing"), RESET),
-    },
-    {
-      name: "one ready pod cannot be reached",
-      run: async (stage) => expectPodToBeLeft(stage, await stage.openShop("silent"), "DROP"),
-    },
-  ],
-};
+  },
+  { name: "one ready pod refuses", run: (stage) => expectPodToBeLeft(stage, stage.shop.pods[0]!, RESET) },
+  {
+    name: "one ready pod cannot be reached",
+    run: (stage) => expectPodToBeLeft(stage, stage.shop.pods.at(-1)!, "DROP"),
+  },
+];
 
 /** A client with few source ports soon reuses that of a lost connection. */
 export const REUSED_SOURCE_PORTS: Case = {
@@ -48,7 +42,7 @@ export const REUSED_SOURCE_PORTS: Case = {
     const shop = await openSmallShop(stage, "few-ports");
     const { namespace, client, clientPod } = shop;
     await client.exec(namespace, clientPod.name, "sysctl -w net.ipv4.ip_local_port_range='40000 40199'");
-    await expectPodToBeLeft(stage, shop, "DROP");
+    await expectPodToBeLeft(stage, shop.pods.at(-1)!, "DROP", shop);
     const result = stage.results.at(-1)!;
     await until("a connection that connection tracking has lost", async () => {
       result.losses = await shop.lossesSince(result.sinceMs);
@@ -96,27 +90,29 @@ export const NETWORK_POLICIES: Group = {
   ],
 };
 
+/** It runs alone, because its pods end 5 s after their deletion, however busy the machine is. */
+export const ROLLOUT: Case = {
+  name: "a rollout and scaling of a service",
+  async run(stage) {
+    const shop = await stage.openShop("rolling", { podSpec: SLOWLY_ENDING });
+    const apply = async () => {
+      const removals: Promise<void>[] = [];
+      for (const pod of shop.pods) {
+        await shop.addPods([pod.node]);
+        removals.push(shop.removePods([pod]));
+      }
+      await Promise.all(removals);
+      await shop.removePods(shop.pods.slice(2));
+      await shop.addPods();
+      await shop.untilHealthy();
+    };
+    await stage.expectNoMove({ shop, apply });
+  },
+};
+
 export const SERVICE_CHANGES: Group = {
   name: "changes of single services and nodes",
   cases: [
-    {
-      name: "a rollout and scaling of a service",
-      async run(stage) {
-        const shop = await stage.openShop("rolling", { podSpec: SLOWLY_ENDING });
-        const apply = async () => {
-          const removals: Promise<void>[] = [];
-          for (const pod of shop.pods) {
-            await shop.addPods([pod.node]);
-            removals.push(shop.removePods([pod]));
-          }
-          await Promise.all(removals);
-          await shop.removePods(shop.pods.slice(2));
-          await shop.addPods();
-          await shop.untilHealthy();
-        };
-        await stage.expectNoMove({ shop, apply });
-      },
-    },
     {
       name: "a service declares a port that nothing uses",
       async run(stage) {
@@ -170,17 +166,11 @@ export const SERVICE_CHANGES: Group = {
   ],
 };
 
-export async function expectPodToBeLeft(
-  stage: Stage,
-  shop: Shop,
-  action: string,
-  undo = stage.undo,
-): Promise<void> {
-  const pod = shop.pods.at(-1)!;
-  await stage.expectFailover({
+function expectPodToBeLeft(stage: Stage, pod: Pod, action: string, shop = stage.shop): Promise<void> {
+  return stage.expectFailover({
     shop,
     limitSeconds: 10,
-    apply: () => addRule([pod.node], `FORWARD -d ${pod.address} -p tcp -j ${action}`, undo),
+    apply: () => addRule([pod.node], `FORWARD -d ${pod.address} -p tcp -j ${action}`, stage.undo),
     isFailed: (address) => address === pod.address,
   });
 }
