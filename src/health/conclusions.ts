@@ -7,7 +7,7 @@ import { Group, Node, type Peer, type Pool, type Scope, type Streak, Target } fr
 // NetworkPolicy that admits the clients, so each conclusion also needs a response that such a policy would have prevented.
 
 /** A failure is confirmed when all attempts of this time have missed, and at least {@link MIN_MISSES}. */
-export const CONFIRM_MS = 2_400;
+export const CONFIRM_MS = 2_000;
 /** Each handshake with a load balancer reaches another backend, so it takes more of them to show that all have failed. */
 const CONFIRM_EXTERNAL_MS = 5_000;
 const MIN_MISSES = 9;

@@ -106,15 +106,22 @@ export class Sampler {
   #giveTurns(peers: readonly Peer[]): void {
     const nodeCount = peers.reduce((sum, { pods }) => sum + pods.nodes.size, 0);
     const due: Repeat[] = [];
-    const addIfDue = (peer: Peer | undefined, scope: Scope, intervalMs: number): void => {
+    const addIfDue = (
+      peer: Peer | undefined,
+      scope: Scope,
+      intervalMs: number,
+      minMs = MIN_TURN_MS,
+    ): void => {
       const waitedMs = this.#nowMs - scope.triedMs + TICK_MS / 2;
-      if (waitedMs >= Math.max(MIN_TURN_MS, intervalMs)) due.push({ peer, scope });
+      if (waitedMs >= Math.max(minMs, intervalMs)) due.push({ peer, scope });
     };
     if (peers.length > 0) addIfDue(undefined, this.#options.control, 0);
     for (const peer of peers) {
       const { daemons, pods } = peer;
       addIfDue(peer, daemons, peers.length * PEER_MS);
-      if (pods.streak === undefined || peer.isPathBroken) addIfDue(peer, pods, peers.length * PEER_MS);
+      // A dead cluster has the shortest time limit, and kube-proxy needs more than a second of it.
+      if (pods.streak === undefined) addIfDue(peer, pods, peers.length * PEER_MS, TICK_MS);
+      else if (peer.isPathBroken) addIfDue(peer, pods, peers.length * PEER_MS);
       // While their cluster fails, VMs keep their traffic only as long as they are seen to respond.
       if (peer.contactLostMs !== undefined || daemons.streak !== undefined)
         for (const group of peer.others) if (!group.streak) addIfDue(peer, group, peer.others.size * NODE_MS);

@@ -284,14 +284,19 @@ test("HealthCheck vouches for a cluster without a daemon also across its own res
   await world.run(10_000, () => assert.equal(world.check.evidenceOf(WEST), "responsive"));
 });
 
-test("HealthCheck leaves a restarting cluster when its pods stop", async () => {
-  using world = await startWorld();
-  world.setPeer(WEST, "restarting");
-  await world.run(2_000);
-  world.network.fail(among(CART_PODS));
-  await world.run(4_000);
-  assert.deepEqual(world.avoided(), ALL);
-});
+for (const verdict of ["suspect", "restarting"] as const)
+  test(`HealthCheck leaves a ${verdict} cluster within 2.5 s, at whatever moment its pods stop`, async () => {
+    for (let offsetMs = 0; offsetMs < 1_000; offsetMs += 200) {
+      using world = await startWorld();
+      if (verdict === "restarting") world.setPeer(WEST, verdict);
+      await world.run(2_000 + offsetMs);
+      world.network.fail(inWest);
+      await world.run(1_700);
+      world.setPeer(WEST, verdict);
+      await world.run(800);
+      assert.deepEqual(world.avoided(), ALL);
+    }
+  });
 
 for (const [what, machines, record] of [
   ["VMs", ["10.9.0.1", "10.9.0.2", "10.9.0.3"].map((each) => makeEndpoint(each)), {}],

@@ -83,6 +83,16 @@ test("HealthCheck keeps a cluster whose only checked tenant stops listening whil
   assert.equal(world.avoided("bank/db").length, hidden.length);
 });
 
+test("HealthCheck moves nothing for outages of 1.8 s", async () => {
+  using world = await startWorld();
+  for (let outage = 0; outage < 10; outage += 1) {
+    const repair = world.network.fail(outage % 2 === 0 ? inWest : onNode(1));
+    await staysFor(world, 1_800);
+    repair();
+    await staysFor(world, 20_130);
+  }
+});
+
 test("HealthCheck returns to a node when a slow NetworkPolicy has reached the other nodes", async () => {
   using world = await startWorld();
   world.network.fail(onNode(1));
