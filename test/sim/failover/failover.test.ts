@@ -50,6 +50,8 @@ test("packet loss moves no traffic from a node whose other pods have a NetworkPo
 
 test("traffic leaves a path that breaks while the only checked pods refuse", () => playPaths(410140));
 
+test("failover keeps its rules if a drain ends just after a restart", () => playFailover(420063));
+
 test("a late member follows no term while its own export is the oldest and has none", () => playTerms(24));
 
 test("the path check moves traffic in time, and only with evidence", async () => {

@@ -108,6 +108,7 @@ export class RuleChecker {
     if (this.#scene.cluster.sinceLastWriteMs < SETTLE_MS / 2) await this.#scene.clock.advance(SETTLE_MS);
     if (!isComparable()) return; // A cluster may have expired during the wait.
     const before = listAnswers(daemon);
+    const drains = this.#countDrains();
     const { writes } = this.#scene.cluster;
     const isSuspended = this.#scene.cluster.isSelectorSuspended(CART);
     this.#scene.steps.push("restart without other changes");
@@ -116,7 +117,13 @@ export class RuleChecker {
       assert.deepEqual(listAnswers(next), before, "a restart changes no DNS answer"),
     );
     await this.#scene.clock.advance(SETTLE_MS);
-    if (!isSuspended) assert.equal(this.#scene.cluster.writes, writes, "a restart writes nothing");
+    const hasDrainEnded = this.#countDrains() < drains;
+    if (isSuspended || hasDrainEnded) return;
+    assert.equal(this.#scene.cluster.writes, writes, "a restart writes nothing");
+  }
+
+  #countDrains(): number {
+    return [EAST, ...OTHERS].filter((cluster) => this.#scene.memberPolicyOf(cluster).duty).length;
   }
 
   /**
