@@ -75,6 +75,8 @@ export function findDifferences(
 /** Returns a message for each service or peer that has not returned to its state before the drill. */
 export function findLeftovers({ before, forecast, peer }: Prediction, now: Snapshot): readonly string[] {
   const leftovers = compareTraffic(before, now);
+  // A service's only cluster has the same share while it waits for its hold.
+  if (leftovers.length === 0) leftovers.push(...findHarm({ before }, now));
   for (const { service } of forecast?.reduced ?? []) {
     const [was = 0, is = 0] = [before, now].map(({ services }) => services.get(service)?.readyEndpoints);
     if (is < was) leftovers.push(`${service} has ${is} of its ${was} ready endpoints`);

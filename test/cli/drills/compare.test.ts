@@ -67,3 +67,9 @@ test("findLeftovers is empty only when traffic and links are as before", () => {
     ["west is relayed"],
   );
 });
+
+test("findLeftovers reports a service whose only cluster is still a last resort", () => {
+  const held = snapshot("connected", { west: 100 }, "last_resort");
+  assert.match(findLeftovers(prediction, held).join(), /shop\/cart has only a last resort/);
+  assert.deepEqual(findLeftovers({ before: held }, held), []);
+});
