@@ -20,6 +20,7 @@ export type Effect =
   | "unreachable"
   | "podsUnreachable"
   | "mayFail"
+  | "lastResort"
   | "divided"
   | "namesMayFail"
   | "outdatedHere"
@@ -162,7 +163,7 @@ export const PROBLEMS = {
   }),
   Starting: warning("daemon", "The daemon is starting", { effect: "namesMayFail" }),
   LastResort: warning("services", "Only a last resort is left", {
-    effect: "mayFail",
+    effect: "lastResort",
     runbook: "services/CausewayOnLastResort",
   }),
   OnlyTerminating: warning("services", "Only terminating endpoints", {

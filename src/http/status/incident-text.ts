@@ -12,6 +12,7 @@ const MAX_NAMED = 3;
 const EFFECTS: Readonly<Record<Effect, (cluster: string, objects: string) => string>> = {
   unreachable: (cluster, objects) => `Clients in ${cluster} cannot reach ${objects}`,
   mayFail: (cluster, objects) => `Requests from ${cluster} to ${objects} may fail`,
+  lastResort: (cluster, objects) => `Requests from ${cluster} to ${objects} go to a last resort`,
   podsUnreachable: (cluster, objects) => `Connections from ${cluster} to pods in ${objects} fail`,
   namesMayFail: (cluster) => `DNS queries for imported services may fail in ${cluster}`,
   divided: (_cluster, objects) => `Clients may use different active clusters of ${objects}`,

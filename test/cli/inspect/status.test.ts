@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { explain } from "../../../src/resolve/report/explain.ts";
 import { exporter, facts, imported, member } from "../../http/facts.ts";
 import { largeClusterset } from "../../http/page/large-clusterset.ts";
-import { CART, EAST, makeEndpoint, makeState, resolve } from "../../resolve/builders.ts";
+import { CART, EAST, makeEndpoint, makeFacts, makeState, resolve } from "../../resolve/builders.ts";
 import { expectCommand } from "../operate/expect-command.ts";
 import { fakeCluster } from "../operate/fake-cluster.ts";
 
@@ -132,4 +132,12 @@ test("status begins with the effect of a dead cluster, its cause and the next st
     /10\.7\.0\.1/,
     /As a result: PathBroken site-07: No longer reached/,
   );
+});
+
+test("status does not say that requests may fail if the last resort is a drained cluster that works", async () => {
+  const drained = makeFacts(EAST, { restriction: { kind: "draining", by: "itself", reason: "" } });
+  const state = makeState(EAST, {}, [makeEndpoint("10.1.0.1")]);
+  const imports = [{ imported: resolve([state], { facts: [drained] }) }];
+  await using _ = await fakeCluster({ leader: { status: () => facts({ imports }) } });
+  await expectCommand("status", 1, /^! east: Requests from east to shop\/cart go to a last resort\n/);
 });
