@@ -13,8 +13,9 @@ import { mergePorts, portMapper } from "./merge/merge-ports.ts";
 import { byPrecedence, type Exporter, toExporter } from "./merge/precedence.ts";
 import { decideTerms, promotionFor, type TermInput } from "./merge/terms.ts";
 import { type Selection, selectEndpoints } from "./outputs/select-endpoints.ts";
+import { hasFamily } from "./report/availability.ts";
 import { isUnresponsive } from "./report/unresponsive-endpoints.ts";
-import { eligibilityOf, isEligible, type ProbeResult } from "./selection/cluster-eligibility.ts";
+import { eligibilityOf, type ProbeResult } from "./selection/cluster-eligibility.ts";
 import type { ClusterFacts } from "./selection/cluster-facts.ts";
 import { isOtherNetwork } from "./selection/cross-network.ts";
 import {
@@ -23,11 +24,12 @@ import {
   NO_POLICY,
   ONE_TIER,
 } from "./selection/effective-policy.ts";
-import { type FindingOf, failuresOf } from "./selection/endpoint-failures.ts";
+import { type FindingOf, failuresOf, hasFailure } from "./selection/endpoint-failures.ts";
 import type { Flaps } from "./selection/flap-damping.ts";
 import { nearnessOf } from "./selection/locality.ts";
 import { isNodeLocal } from "./selection/node-local.ts";
 import type { Candidate } from "./selection/plan.ts";
+import { isUsable } from "./selection/plan-traffic.ts";
 import { UNKNOWN_BAND } from "./selection/rtt-bands.ts";
 import { findTier } from "./selection/tier-order.ts";
 
@@ -193,25 +195,30 @@ function selectFrom(
   const policySinceMs = createdAtMs > nowMs ? 0 : createdAtMs;
   const aloneSinceMs = failover?.allUnreachableSinceMs;
   const isFrozen = policy.rules.onIsolation === "freeze" && aloneSinceMs !== undefined;
-  // Without a policy, only a cluster that flaps is held back.
-  const isHeld = ({ count }: Flaps) => count > 1 || policy !== NO_POLICY;
   const rules = {
     self: self.cluster,
     nowMs,
     expireAfterMs: input.expireAfterMs,
     isolatedMsSince: input.isolatedMsSince,
     recoveryDelay: policy.rules.recoveryDelay,
-    flapsOf: (cluster: ClusterId) =>
-      failover?.flapsOf(cluster, policySinceMs, isOutside).filter(isHeld) ?? [],
     probeResultOf: (cluster: ClusterId) => (isProbed ? failover?.probeResultOf(cluster) : undefined),
     isIndependent: (cluster: ClusterId) => !isOutside && failover?.isIndependent?.(cluster) === true,
     freezes: policy.rules.onIsolation === "freeze",
     ...(isFrozen && { frozenSinceMs: aloneSinceMs }),
   };
-  const candidates = ordered.map(({ facts, promotion, ...rest }): Candidate => {
-    return { ...rest, eligibility: eligibilityOf(facts, rules, promotion) };
-  });
-  return selectEndpoints(policy === NO_POLICY ? withoutUselessHolds(candidates) : candidates, {
+  const listCandidates = (causesHold: (flaps: Flaps) => boolean): readonly Candidate[] => {
+    const flapsOf = (cluster: ClusterId) =>
+      failover?.flapsOf(cluster, policySinceMs, isOutside).filter(causesHold) ?? [];
+    const withHolds = { ...rules, flapsOf };
+    return ordered.map(({ facts, promotion, imported, policyTier, weight }) => {
+      return { imported, policyTier, weight, eligibility: eligibilityOf(facts, withHolds, promotion) };
+    });
+  };
+  const candidates =
+    policy === NO_POLICY
+      ? withDefaultHolds(listCandidates, { type: winner.type, ipFamilies })
+      : listCandidates(() => true);
+  return selectEndpoints(candidates, {
     ...policy,
     service,
     type: winner.type,
@@ -223,15 +230,17 @@ function selectFrom(
   });
 }
 
-/** If no other cluster can take the traffic, a hold would only report a working service as a last resort. */
-function withoutUselessHolds(candidates: readonly Candidate[]): readonly Candidate[] {
-  const canServe = ({ eligibility, imported }: Candidate) =>
-    isEligible(eligibility) && imported.endpoints.some(({ endpoint }) => endpoint.ready);
+/** Without a policy, a cluster is held only after repeated failures, and only while another cluster works normally. */
+function withDefaultHolds(
+  listCandidates: (causesHold: (flaps: Flaps) => boolean) => readonly Candidate[],
+  service: Pick<ImportedService, "type" | "ipFamilies">,
+): readonly Candidate[] {
+  const works = (each: ImportedEndpoint) =>
+    each.endpoint.ready && !hasFailure(each) && hasFamily(service, each.endpoint);
+  const canServe = (each: Candidate) => isUsable(each) && each.imported.endpoints.some(works);
+  const candidates = listCandidates(({ count }) => count > 1);
   const hasHold = candidates.some(({ eligibility }) => eligibility.kind === "recovering");
-  if (!hasHold || candidates.some(canServe)) return candidates;
-  return candidates.map((each) =>
-    each.eligibility.kind === "recovering" ? { ...each, eligibility: { kind: "serving" } } : each,
-  );
+  return hasHold && !candidates.some(canServe) ? listCandidates(() => false) : candidates;
 }
 
 function findPolicy(

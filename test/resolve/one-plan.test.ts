@@ -398,3 +398,20 @@ test("a service that has lost its pods is critical, although it has others in a 
   assert.deepEqual(problemsOf(resolve([pods(EAST, 0), far], { facts })), ["critical NothingReady"]);
   assert.deepEqual(problemsOf(resolve([far], { facts })), ["warning Pending"]);
 });
+
+test("Freeze moves no traffic from a drained last resort to a cluster in maintenance", () => {
+  const facts = [
+    { ...silentFor(WEST, 5_000), restriction: { kind: "maintenance", by: "us", reason: "" } },
+    { ...silentFor(NORTH, 5_000), restriction: { kind: "draining", by: "us", reason: "" } },
+  ] as const;
+  for (const tiers of [ONE_TIER, IN_ORDER]) {
+    const failover = wishes({
+      rules: { ...tiers, onIsolation: "freeze" },
+      allUnreachableSinceMs: NOW_MS - 5_000,
+    });
+    assert.deepEqual(
+      [...reachOf(resolve([pods(WEST, 2), pods(NORTH, 2)], { facts, failover })).keys()],
+      [NORTH],
+    );
+  }
+});

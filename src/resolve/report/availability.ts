@@ -53,7 +53,10 @@ export function isElsewhere(imported: ImportedService): boolean {
   return isNodeLocal(imported) && !imported.clusters.some(({ own }) => own);
 }
 
-export function hasFamily({ type, ipFamilies }: ImportedService, { family }: Endpoint): boolean {
+export function hasFamily(
+  { type, ipFamilies }: Pick<ImportedService, "type" | "ipFamilies">,
+  { family }: Endpoint,
+): boolean {
   return type === "Headless" || ipFamilies.includes(family);
 }
 

@@ -221,7 +221,9 @@ function ruleText(imported: ImportedService): string {
       ? zones
       : `, with topology hints for trafficDistribution: ${trafficDistribution}`;
   const hasPrimary = primaryOf(imported.terms?.followed) !== undefined;
-  return `every ready endpoint of ${hasPrimary ? "the primary" : "every reachable cluster (KEP-1645)"}${hints}`;
+  const hasHold = imported.clusters.some(({ eligibility }) => eligibility?.kind === "recovering");
+  const held = hasHold ? ", except clusters that have just failed repeatedly" : "";
+  return `every ready endpoint of ${hasPrimary ? "the primary" : "every reachable cluster (KEP-1645)"}${held}${hints}`;
 }
 
 function explainClusters(

@@ -97,8 +97,11 @@ interface Treatment {
 
 const NORMAL: Treatment = { role: "reserve", isExpected: true, hasFailed: false };
 /** A frozen cluster that is also drained may have been switched off, so it follows all clusters that are known to work. */
-export const FROZEN_LAST_RESORT = { rank: 5, title: "drained and unreachable" };
-const UNREACHABLE = { rank: 6, title: "unreachable" };
+export const FROZEN_LAST_RESORTS = {
+  draining: { rank: 5, title: "drained and unreachable" },
+  maintenance: { rank: 6, title: "in maintenance and unreachable" },
+} as const;
+const UNREACHABLE = { rank: 7, title: "unreachable" };
 
 /** What each eligibility means for the traffic. Rank 1 is that of eligible clusters with weight 0. */
 export const ELIGIBILITIES: Readonly<Record<Eligibility["kind"], Treatment>> = {
@@ -126,7 +129,7 @@ export const ELIGIBILITIES: Readonly<Record<Eligibility["kind"], Treatment>> = {
   unreachable: { lastResort: UNREACHABLE, role: "lastResort", isExpected: true, hasFailed: true },
   expired: { lastResort: UNREACHABLE, role: "removed", isExpected: false, hasFailed: true },
   unresponsive: {
-    lastResort: { rank: 7, title: "endpoints do not respond" },
+    lastResort: { rank: 8, title: "endpoints do not respond" },
     role: "lastResort",
     isExpected: true,
     hasFailed: true,

@@ -3,7 +3,7 @@ import type { EndpointRole } from "../../model/imported-service.ts";
 import { isDraining, type PodCount } from "../../model/record.ts";
 import {
   ELIGIBILITIES,
-  FROZEN_LAST_RESORT,
+  FROZEN_LAST_RESORTS,
   hasFailed,
   isEligible,
   isExcluded,
@@ -144,7 +144,7 @@ function groupBy(
 function fallbackOf({ eligibility, policyTier, weight }: Candidate): Omit<Group, "members"> | undefined {
   const lastResort = ELIGIBILITIES[eligibility.kind].lastResort ?? (weight === 0 ? WEIGHTLESS : undefined);
   if (lastResort === undefined || policyTier === undefined) return undefined;
-  if ("isFrozen" in eligibility) return { ...FROZEN_LAST_RESORT, index: policyTier.index };
+  if ("isFrozen" in eligibility) return { ...FROZEN_LAST_RESORTS[eligibility.kind], index: policyTier.index };
   // The tiers of failed clusters are ignored: it is not known which of these clusters still work.
   return { ...lastResort, index: hasFailed(eligibility) ? 0 : policyTier.index };
 }
@@ -286,7 +286,7 @@ function isServing(member: Member): boolean {
   return member.mayServe && isUsable(member);
 }
 
-function isUsable({ eligibility, weight }: Candidate): boolean {
+export function isUsable({ eligibility, weight }: Candidate): boolean {
   return isEligible(eligibility) && weight > 0;
 }
 

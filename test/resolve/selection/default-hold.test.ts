@@ -1,0 +1,55 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { importProblems } from "../../../src/http/status/problems.ts";
+import { explain } from "../../../src/resolve/report/explain.ts";
+import { reachOf } from "../../../src/resolve/report/traffic-share.ts";
+import {
+  makeEndpoint,
+  makeFacts,
+  makeState,
+  NORTH,
+  NOW_MS,
+  resolve,
+  silentFor,
+  WEST,
+  wishes,
+} from "../builders.ts";
+
+const west = makeState(WEST, {}, [makeEndpoint("10.2.0.1")]);
+const north = makeState(NORTH, {}, [makeEndpoint("10.3.0.1")]);
+const failover = wishes({
+  flapsOf: (cluster) => (cluster === WEST ? [{ count: 3, lastFailureMs: NOW_MS - 1_000 }] : []),
+});
+
+test("without a policy, a cluster that flaps is held, and the rule in explain says so", () => {
+  const imported = resolve([west, north], { failover });
+  assert.deepEqual([...reachOf(imported).keys()], [NORTH]);
+  assert.match(explain(imported).rule, /except clusters that have just failed repeatedly/);
+});
+
+for (const [situation, other, facts] of [
+  ["has weight 0", north, [makeFacts(NORTH, { weight: 0 })]],
+  ["has its pods on dead nodes", makeState(NORTH, {}, [makeEndpoint("10.3.0.1", { isNodeDown: true })]), []],
+  [
+    "has its pods in another IP family",
+    makeState(NORTH, {}, [makeEndpoint("fd00::1", { family: "IPv6" })]),
+    [],
+  ],
+] as const) {
+  test(`a cluster that flaps is used normally if the other one ${situation}`, () => {
+    const imported = resolve([west, other], { failover, facts });
+    assert.deepEqual([...reachOf(imported).keys()], [WEST]);
+    assert.deepEqual(importProblems({ imported }), []);
+  });
+}
+
+test("a cluster that flaps is not held in favour of silent pods", () => {
+  const findingsIn = (cluster: string) =>
+    cluster === NORTH ? () => ({ cause: "silent" }) as const : undefined;
+  assert.ok(reachOf(resolve([west, north], { failover: { ...failover, findingsIn } })).has(WEST));
+});
+
+test("a cluster that is not held is still reported as unreachable with responding pods", () => {
+  const facts = [{ ...silentFor(WEST, 5_000), pathEvidence: "responsive" }] as const;
+  assert.equal(resolve([west], { failover, facts }).clusters[0]!.eligibility?.kind, "responsive");
+});
