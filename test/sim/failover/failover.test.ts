@@ -52,6 +52,9 @@ test("traffic leaves a path that breaks while the only checked pods refuse", () 
 
 test("failover keeps its rules if a drain ends just after a restart", () => playFailover(420063));
 
+test("the judge expects no SRV record for a port that the last working cluster does not export", () =>
+  playFailover(430713));
+
 test("a late member follows no term while its own export is the oldest and has none", () => playTerms(24));
 
 test("the path check moves traffic in time, and only with evidence", async () => {

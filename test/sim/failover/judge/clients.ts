@@ -80,9 +80,9 @@ interface Request {
 /** The addresses of a headless name are chosen without regard to ports, so only the ports that all its pods have are judged. */
 function portsOf({ exports, isHeadless }: Truth): readonly Port[] {
   const all = new Map(exports.flatMap(({ ports }) => ports).map((port) => [port.name, port]));
-  const pods = exports.flatMap((each) => each.pods);
-  const isEverywhere = ({ name }: Port) =>
-    pods.every(({ ports }) => ports.some((each) => each.name === name));
+  // A pod has a port only while its cluster exports that port.
+  const lists = exports.flatMap(({ pods, ports }) => pods.flatMap((pod) => [pod.ports, ports]));
+  const isEverywhere = ({ name }: Port) => lists.every((ports) => ports.some((each) => each.name === name));
   return [...all.values()].filter((port) => !isHeadless || isEverywhere(port));
 }
 
