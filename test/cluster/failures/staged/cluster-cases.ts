@@ -5,7 +5,7 @@ import type { TestCluster } from "../../support/test-cluster.ts";
 import { addRule, rollOut } from "../../truth/faults.ts";
 import { allAddresses, loadBalancerRange, nodeAddress } from "./addresses.ts";
 import { daemonPods, SYSTEM, stopDaemons } from "./daemon-pods.ts";
-import { createNamespace, isReady, until } from "./pods.ts";
+import { createNamespace, DRAIN_MS, isReady, until } from "./pods.ts";
 import { exportPods, FIRST_CHECKS_MS } from "./service-cases.ts";
 import { NO_STANDBY } from "./services.ts";
 import type { Case, Group, Stage } from "./stage.ts";
@@ -26,7 +26,11 @@ export const CLUSTER_CASES: readonly Case[] = [
     async run(stage) {
       await stopDaemons(stage.server, stage.undo);
       stage.undo.defer(async () => void (await stage.shop.addPods()));
-      await stage.expectFailover({ limitSeconds: 6, apply: () => stage.shop.removePods() });
+      await stage.expectFailover({
+        limitSeconds: 6,
+        delayMs: DRAIN_MS,
+        apply: () => stage.shop.removePods(),
+      });
     },
   },
   {

@@ -67,7 +67,10 @@ export async function startPods(
   return Promise.all(nodes.map(start));
 }
 
-/** Deletes pods, and waits until they are gone. They answer for two more seconds. */
+/** How long the default pod still answers after its deletion: `drainTime` in node/serve.go. */
+export const DRAIN_MS = 2_000;
+
+/** Deletes pods, and waits until they are gone. */
 export async function deletePods(
   cluster: TestCluster,
   namespace: string,

@@ -38,6 +38,8 @@ export interface Failure {
   readonly limitSeconds: number;
   /** Causes the failure. The time starts with the call. */
   readonly apply: () => Promise<unknown>;
+  /** How long everything still works after that call. The time starts that much later. */
+  readonly delayMs?: number;
   /** Whether the time starts only when `apply` has ended. Traffic may have left by then. */
   readonly isTimedFromEnd?: true;
   /** Which of the server's addresses fail, if not all do. The others must keep their traffic. */
@@ -108,7 +110,7 @@ export class Stage {
     const { shop = this.shop, limitSeconds, isFailed, isTimedFromEnd, cause } = failure;
     const appliedMs = Date.now();
     await failure.apply();
-    const sinceMs = isTimedFromEnd ? Date.now() : appliedMs;
+    const sinceMs = isTimedFromEnd ? Date.now() : appliedMs + (failure.delayMs ?? 0);
     const moving = shop.services.filter((service) => isFailed !== undefined || service !== NO_STANDBY);
     const services = moving.map(({ name }) => name);
     const result: Result = { name: this.#nameOf(failure), limitSeconds, sinceMs, services, losses: [] };
