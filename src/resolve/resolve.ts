@@ -24,7 +24,7 @@ import {
   NO_POLICY,
   ONE_TIER,
 } from "./selection/effective-policy.ts";
-import { type FindingOf, failuresOf, hasFailure } from "./selection/endpoint-failures.ts";
+import { type FindingOf, failuresOf } from "./selection/endpoint-failures.ts";
 import type { Flaps } from "./selection/flap-damping.ts";
 import { nearnessOf } from "./selection/locality.ts";
 import { isNodeLocal } from "./selection/node-local.ts";
@@ -236,7 +236,7 @@ function withDefaultHolds(
   service: Pick<ImportedService, "type" | "ipFamilies">,
 ): readonly Candidate[] {
   const works = (each: ImportedEndpoint) =>
-    each.endpoint.ready && !hasFailure(each) && hasFamily(service, each.endpoint);
+    each.endpoint.ready && each.failure === undefined && hasFamily(service, each.endpoint);
   const canServe = (each: Candidate) => isUsable(each) && each.imported.endpoints.some(works);
   const candidates = listCandidates(({ count }) => count > 1);
   const hasHold = candidates.some(({ eligibility }) => eligibility.kind === "recovering");

@@ -3,7 +3,9 @@ import { test } from "node:test";
 import { importProblems } from "../../../src/http/status/problems.ts";
 import { explain } from "../../../src/resolve/report/explain.ts";
 import { reachOf } from "../../../src/resolve/report/traffic-share.ts";
+import type { FindingOf } from "../../../src/resolve/selection/endpoint-failures.ts";
 import {
+  HTTP,
   makeEndpoint,
   makeFacts,
   makeState,
@@ -52,4 +54,14 @@ test("a cluster that flaps is not held in favour of silent pods", () => {
 test("a cluster that is not held is still reported as unreachable with responding pods", () => {
   const facts = [{ ...silentFor(WEST, 5_000), pathEvidence: "responsive" }] as const;
   assert.equal(resolve([west], { failover, facts }).clusters[0]!.eligibility?.kind, "responsive");
+});
+
+test("a cluster that flaps is held although one port refuses in all clusters", () => {
+  const ports = [HTTP, { ...HTTP, name: "metrics", port: 9090 }];
+  const states = [WEST, NORTH].map((cluster, at) =>
+    makeState(cluster, { ports }, [makeEndpoint(`10.${at + 2}.0.1`, { ports })]),
+  );
+  const findingOf: FindingOf = (_, port) => (port?.name === "metrics" ? { cause: "refuses" } : undefined);
+  const imported = resolve(states, { failover: { ...failover, findingsIn: () => findingOf } });
+  assert.deepEqual([...reachOf(imported).keys()], [NORTH]);
 });
