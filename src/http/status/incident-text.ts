@@ -3,6 +3,7 @@ import { byText } from "../../model/names.ts";
 import { NO_DNS_POD } from "../../model/network/zone-forwarding.ts";
 import { type Effect, kindOf, type ProblemCode, SEVERITIES } from "../../model/problems.ts";
 import { serviceOfObject } from "../../resolve/report/attachment-report.ts";
+import { BECAUSE_FROZEN } from "../../resolve/report/failed-in-use.ts";
 import type { Incident } from "./causes.ts";
 import type { Problem } from "./problems.ts";
 
@@ -24,23 +25,30 @@ const EFFECTS: Readonly<Record<Effect, (cluster: string, objects: string) => str
 
 /** Describes what clients notice, the worst first. A critical problem without such an effect is described by its title. */
 export function listEffects({ causes, consequences }: Incident, cluster: string): readonly string[] {
-  const rankOf = ({ severity, code }: Problem) => {
+  const rankOf = (problem: Problem) => {
     const order = Object.keys(EFFECTS);
-    return SEVERITIES.indexOf(severity) * (order.length + 1) + order.indexOf(kindOf(code).effect ?? "late");
+    return (
+      SEVERITIES.indexOf(problem.severity) * (order.length + 1) + order.indexOf(effectOf(problem) ?? "late")
+    );
   };
   const relevant = [...causes, ...consequences].filter(
     ({ severity, code }) => severity === "critical" || kindOf(code).effect,
   );
   const groups = Map.groupBy(
     relevant.sort((a, b) => rankOf(a) - rankOf(b)),
-    ({ code }) => kindOf(code).effect ?? code,
+    (problem) => effectOf(problem) ?? problem.code,
   );
   return Array.from(groups.values(), (same) => {
-    const { effect, title } = kindOf(same[0]!.code);
+    const effect = effectOf(same[0]!);
     return effect === undefined
-      ? `${title}: ${objectsText(same)}`
+      ? `${kindOf(same[0]!.code).title}: ${objectsText(same)}`
       : EFFECTS[effect](cluster, objectsText(same));
   });
+}
+
+/** `LastResort` is also the code for traffic that `Freeze` keeps on an unreachable cluster. */
+function effectOf({ code, message }: Problem): Effect | undefined {
+  return code === "LastResort" && message.includes(BECAUSE_FROZEN) ? "mayFail" : kindOf(code).effect;
 }
 
 /** For example `east, north, south and 2 more`. */

@@ -1,6 +1,7 @@
 import type { ImportedService } from "../../model/imported-service.ts";
 import { namespaceOf } from "../../model/names.ts";
 import { PROBLEMS, type ProblemCode } from "../../model/problems.ts";
+import { BECAUSE_FROZEN } from "../../resolve/report/failed-in-use.ts";
 import { listText } from "../../text/printable.ts";
 import type { Problem } from "./problems.ts";
 
@@ -46,7 +47,7 @@ export function outsideNameProblems({ service, outside }: ImportedService): read
     frozen ? `${cluster} (${because})` : [],
   );
   if (frozen.length > 0) {
-    const message = `Connections to ${name} may fail, because the policy has onIsolation: Freeze: ${listText(frozen, MAX_NAMED)}`;
+    const message = `Connections to ${name} may fail, ${BECAUSE_FROZEN}: ${listText(frozen, MAX_NAMED)}`;
     problems.push(problemOf("LastResort", service, message));
   }
   const refusals = clusters.flatMap(({ cluster, refused }) =>

@@ -7,6 +7,8 @@ import { isUndisturbed } from "./availability.ts";
 import { eligibilityText, MAX_NAMED } from "./failover-text.ts";
 import { effectiveRoutes } from "./traffic-share.ts";
 
+export const BECAUSE_FROZEN = "because the policy has onIsolation: Freeze";
+
 /** A problem of a service whose clients are sent to endpoints that are known to have failed. */
 export interface FailedInUse {
   readonly reason: "FailedEndpointsInUse" | "LastResort";
@@ -41,7 +43,7 @@ export function findFailedInUse(imported: ImportedService): FailedInUse | undefi
       : [],
   );
   if (frozen.length === 0) return undefined;
-  const message = `Connections may fail, because the policy has onIsolation: Freeze: ${listText(frozen, MAX_NAMED)}`;
+  const message = `Connections may fail, ${BECAUSE_FROZEN}: ${listText(frozen, MAX_NAMED)}`;
   return { reason: "LastResort", message };
 }
 

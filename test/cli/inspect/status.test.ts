@@ -3,7 +3,18 @@ import { test } from "node:test";
 import { explain } from "../../../src/resolve/report/explain.ts";
 import { exporter, facts, imported, member } from "../../http/facts.ts";
 import { largeClusterset } from "../../http/page/large-clusterset.ts";
-import { CART, EAST, makeEndpoint, makeFacts, makeState, resolve } from "../../resolve/builders.ts";
+import {
+  CART,
+  EAST,
+  makeEndpoint,
+  makeFacts,
+  makeState,
+  NOW_MS,
+  resolve,
+  silentFor,
+  WEST,
+  wishes,
+} from "../../resolve/builders.ts";
 import { expectCommand } from "../operate/expect-command.ts";
 import { fakeCluster } from "../operate/fake-cluster.ts";
 
@@ -140,4 +151,12 @@ test("status does not say that requests may fail if the last resort is a drained
   const imports = [{ imported: resolve([state], { facts: [drained] }) }];
   await using _ = await fakeCluster({ leader: { status: () => facts({ imports }) } });
   await expectCommand("status", 1, /^! east: Requests from east to shop\/cart go to a last resort\n/);
+});
+
+test("status says that requests may fail if Freeze keeps them on an unreachable cluster", async () => {
+  const failover = wishes({ rules: { onIsolation: "freeze" }, allUnreachableSinceMs: NOW_MS - 5_000 });
+  const state = makeState(WEST, {}, [makeEndpoint("10.2.0.1")]);
+  const imports = [{ imported: resolve([state], { facts: [silentFor(WEST, 5_000)], failover }) }];
+  await using _ = await fakeCluster({ leader: { status: () => facts({ imports }) } });
+  await expectCommand("status", 1, /^! east: Requests from east to shop\/cart may fail\n/);
 });
