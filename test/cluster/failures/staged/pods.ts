@@ -12,16 +12,21 @@ export interface Pod {
   readonly node: NodeFacts;
 }
 
-/** The default pod, which waits 3 s more before it ends, as with a `preStop` hook. Process 1 of a pod is the node program. */
-export const SLOWLY_ENDING = {
-  containers: [
-    {
-      name: HELLO,
-      image: HELLO,
-      command: ["sh", "-c", "trap 'sleep 3; kill $server; wait' TERM; /proc/1/exe serve & server=$!; wait"],
-    },
-  ],
-};
+/** The pod behind the Services of a shop. Process 1 of a pod is the node program. */
+export const SHOP_POD = withoutTimeWait("exec /proc/1/exe serve");
+/** The same pod, which waits 3 s more before it ends, as with a `preStop` hook. */
+export const SLOWLY_ENDING = withoutTimeWait(
+  "trap 'sleep 3; kill $server; wait' TERM; /proc/1/exe serve & server=$!; wait",
+);
+
+/**
+ * The client reaches one pod through several ClusterIPs, and uses the same source ports for all. A new connection can then meet a
+ * socket of the pod in TIME_WAIT and be lost, also without Causeway. The setting applies only to the pod's network namespace.
+ */
+function withoutTimeWait(script: string): object {
+  const command = ["sh", "-c", `sysctl -qw net.ipv4.tcp_max_tw_buckets=0 || exit; ${script}`];
+  return { containers: [{ name: HELLO, image: HELLO, command }] };
+}
 
 /** Waits until `check` no longer throws. The limit only ends a test that hangs. */
 export async function until(what: string, check: () => unknown, timeoutMs = 120_000): Promise<void> {

@@ -3,7 +3,7 @@ import type { NodeFacts } from "../../harness/facts.ts";
 import { resourcePath, type TestCluster } from "../../support/test-cluster.ts";
 import { isOf, type Request, Traffic } from "../../support/traffic.ts";
 import { readConntrack, type TrackedConnection } from "./conntrack.ts";
-import { createNamespace, deletePods, type Pod, startPods, until } from "./pods.ts";
+import { createNamespace, deletePods, type Pod, SHOP_POD, startPods, until } from "./pods.ts";
 import { PORT_NAME, type Route, type Routes } from "./routes.ts";
 import { ALL_SERVICES, NO_STANDBY, type ServiceKind } from "./services.ts";
 
@@ -91,7 +91,7 @@ export class Shop implements AsyncDisposable {
 
   /** Starts pods in the server's cluster. Default: as many as at first, on the same nodes. */
   async addPods(nodes = this.#options.nodes ?? spreadOver(this.server)): Promise<readonly Pod[]> {
-    const added = await startPods(this.server, this.namespace, APP, nodes, this.#options.podSpec);
+    const added = await startPods(this.server, this.namespace, APP, nodes, this.#options.podSpec ?? SHOP_POD);
     this.pods = [...this.pods, ...added];
     return added;
   }
@@ -185,7 +185,7 @@ export class Shop implements AsyncDisposable {
     const node = client.facts.nodes[0]!;
     const started = await Promise.all([
       startPods(client, namespace, "client", [node]),
-      startPods(client, namespace, APP, [node, node]),
+      startPods(client, namespace, APP, [node, node], SHOP_POD),
     ]);
     this.clientPod = started[0][0]!;
     this.#parts.defer(() => deletePods(client, namespace, started.flat()));
