@@ -38,7 +38,8 @@ export async function runTests(
       signal,
     );
     const result = `${status === 0 ? "passed" : "FAILED"} after ${seconds(startedMs)}`;
-    log(`Run ${run} of ${times} with ${describeRound(round)}: ${result}.`);
+    const name = times === 1 ? "Run" : `Run ${run} of ${times}`;
+    log(`${name} with ${describeRound(round)}: ${result}.`);
     worst = Math.max(worst, status);
   }
   return worst;
