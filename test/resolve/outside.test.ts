@@ -182,6 +182,17 @@ for (const [mode, clients] of [
   });
 }
 
+test("importProblems reports Freeze for outside clients although pods use another last resort", () => {
+  const states = [exported(EAST, undefined), exported(WEST, "LoadBalancer")];
+  const west = { ...silentFor(WEST, MINUTE_MS), restriction: DRAINED };
+  const failover = wishes({ rules: { onIsolation: "freeze" }, allUnreachableSinceMs: west.sinceMs });
+  const setting = { facts: [west, makeFacts(EAST, { restriction: DRAINED })], failover };
+  const imported = { ...resolveService(makeInput(states, setting))!, outside: outside(states, setting)! };
+  const problems = importProblems({ imported });
+  assert.equal(problems.length, 1);
+  assert.match(problems[0]!.message, /east.*\. Connections to \S+ may fail.*Freeze: west/);
+});
+
 test("resolveOutside leaves out a drained cluster that alone has one of the ports", () => {
   const ports = [HTTP, { name: "admin", protocol: "TCP", port: 81 } as const];
   const states = [exported(EAST, "Pods"), exported(WEST, "Pods", { ports }, { ports })];

@@ -10,9 +10,10 @@ import type { Problem } from "./problems.ts";
 const MAX_NAMED = 3;
 
 /** The most specific first: a reader wants to know which services fail. */
-const EFFECTS: Readonly<Record<Effect, (cluster: string, objects: string) => string>> = {
+const EFFECTS: Readonly<Record<Effect | "frozen", (cluster: string, objects: string) => string>> = {
   unreachable: (cluster, objects) => `Clients in ${cluster} cannot reach ${objects}`,
   mayFail: (cluster, objects) => `Requests from ${cluster} to ${objects} may fail`,
+  frozen: (_cluster, objects) => `Requests to ${objects} may fail because of Freeze`,
   lastResort: (cluster, objects) => `Requests from ${cluster} to ${objects} go to a last resort`,
   podsUnreachable: (cluster, objects) => `Connections from ${cluster} to pods in ${objects} fail`,
   namesMayFail: (cluster) => `DNS queries for imported services may fail in ${cluster}`,
@@ -46,9 +47,9 @@ export function listEffects({ causes, consequences }: Incident, cluster: string)
   });
 }
 
-/** `LastResort` is also the code for traffic that `Freeze` keeps on an unreachable cluster. */
-function effectOf({ code, message }: Problem): Effect | undefined {
-  return code === "LastResort" && message.includes(BECAUSE_FROZEN) ? "mayFail" : kindOf(code).effect;
+/** `LastResort` is also the code for traffic of pods or outside clients that `Freeze` keeps on an unreachable cluster. */
+function effectOf({ code, message }: Problem): keyof typeof EFFECTS | undefined {
+  return code === "LastResort" && message.includes(BECAUSE_FROZEN) ? "frozen" : kindOf(code).effect;
 }
 
 /** For example `east, north, south and 2 more`. */

@@ -272,12 +272,16 @@ function endOfRetention(endsAtMs: number | undefined): string {
 
 export function importProblems(facts: ImportFacts): readonly Problem[] {
   const { imported } = facts;
-  const inCluster = inClusterProblems(facts);
-  const isNew = ({ code }: Problem) => !inCluster.some((each) => each.code === code);
+  // If pods and outside clients have the same problem, it is listed once, with both messages.
+  const byCode = Map.groupBy(
+    [...inClusterProblems(facts), ...outsideNameProblems(imported)],
+    ({ code }) => code,
+  );
   return [
-    ...inCluster,
+    ...byCode
+      .values()
+      .map((same) => ({ ...same[0]!, message: same.map(({ message }) => message).join(". ") })),
     ...termProblems(imported).map(({ code, message }) => problemOf(code, imported.service, message)),
-    ...outsideNameProblems(imported).filter(isNew),
   ];
 }
 

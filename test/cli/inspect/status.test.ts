@@ -158,5 +158,5 @@ test("status says that requests may fail if Freeze keeps them on an unreachable 
   const state = makeState(WEST, {}, [makeEndpoint("10.2.0.1")]);
   const imports = [{ imported: resolve([state], { facts: [silentFor(WEST, 5_000)], failover }) }];
   await using _ = await fakeCluster({ leader: { status: () => facts({ imports }) } });
-  await expectCommand("status", 1, /^! east: Requests from east to shop\/cart may fail\n/);
+  await expectCommand("status", 1, /^! east: Requests to shop\/cart may fail because of Freeze\n/);
 });
