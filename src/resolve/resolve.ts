@@ -6,6 +6,7 @@ import { isEndpointAddress } from "../model/network/address.ts";
 import type { EndpointPort, IpFamily, Port, RefusedEndpoints, ServiceExportState } from "../model/record.ts";
 import type { Labels } from "../model/selector.ts";
 import type { Promotion } from "../model/term.ts";
+import { withDefaultHolds } from "./default-hold.ts";
 import { findConflicts } from "./merge/conflicts.ts";
 import { isApplicableKey } from "./merge/exportable-metadata.ts";
 import { mergeFamilies } from "./merge/ip-families.ts";
@@ -13,7 +14,6 @@ import { mergePorts, portMapper } from "./merge/merge-ports.ts";
 import { byPrecedence, type Exporter, toExporter } from "./merge/precedence.ts";
 import { decideTerms, promotionFor, type TermInput } from "./merge/terms.ts";
 import { type Selection, selectEndpoints } from "./outputs/select-endpoints.ts";
-import { hasFamily } from "./report/availability.ts";
 import { isUnresponsive } from "./report/unresponsive-endpoints.ts";
 import { eligibilityOf, type ProbeResult } from "./selection/cluster-eligibility.ts";
 import type { ClusterFacts } from "./selection/cluster-facts.ts";
@@ -29,7 +29,6 @@ import type { Flaps } from "./selection/flap-damping.ts";
 import { nearnessOf } from "./selection/locality.ts";
 import { isNodeLocal } from "./selection/node-local.ts";
 import type { Candidate } from "./selection/plan.ts";
-import { isUsable } from "./selection/plan-traffic.ts";
 import { UNKNOWN_BAND } from "./selection/rtt-bands.ts";
 import { findTier } from "./selection/tier-order.ts";
 
@@ -228,19 +227,6 @@ function selectFrom(
     haveOwnPodsFailed: failover?.haveOwnPodsFailed ?? false,
     isNodeLocal: isNodeLocal(winner),
   });
-}
-
-/** Without a policy, a cluster is held only after repeated failures, and only while another cluster works normally. */
-function withDefaultHolds(
-  listCandidates: (causesHold: (flaps: Flaps) => boolean) => readonly Candidate[],
-  service: Pick<ImportedService, "type" | "ipFamilies">,
-): readonly Candidate[] {
-  const works = (each: ImportedEndpoint) =>
-    each.endpoint.ready && each.failure === undefined && hasFamily(service, each.endpoint);
-  const canServe = (each: Candidate) => isUsable(each) && each.imported.endpoints.some(works);
-  const candidates = listCandidates(({ count }) => count > 1);
-  const hasHold = candidates.some(({ eligibility }) => eligibility.kind === "recovering");
-  return hasHold && !candidates.some(canServe) ? listCandidates(() => false) : candidates;
 }
 
 function findPolicy(

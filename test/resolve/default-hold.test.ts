@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { importProblems } from "../../../src/http/status/problems.ts";
-import { explain } from "../../../src/resolve/report/explain.ts";
-import { reachOf } from "../../../src/resolve/report/traffic-share.ts";
-import type { FindingOf } from "../../../src/resolve/selection/endpoint-failures.ts";
+import { importProblems } from "../../src/http/status/problems.ts";
+import type { ClusterId } from "../../src/model/names.ts";
+import { explain } from "../../src/resolve/report/explain.ts";
+import { reachOf } from "../../src/resolve/report/traffic-share.ts";
+import type { FindingOf } from "../../src/resolve/selection/endpoint-failures.ts";
 import {
   HTTP,
   makeEndpoint,
@@ -15,8 +16,9 @@ import {
   silentFor,
   WEST,
   wishes,
-} from "../builders.ts";
+} from "./builders.ts";
 
+const SOUTH = "south" as ClusterId;
 const west = makeState(WEST, {}, [makeEndpoint("10.2.0.1")]);
 const north = makeState(NORTH, {}, [makeEndpoint("10.3.0.1")]);
 const failover = wishes({
@@ -65,3 +67,35 @@ test("a cluster that flaps is held although one port refuses in all clusters", (
   const imported = resolve(states, { failover: { ...failover, findingsIn: () => findingOf } });
   assert.deepEqual([...reachOf(imported).keys()], [NORTH]);
 });
+
+for (const protocol of ["TCP", "UDP"] as const) {
+  test(`a headless name keeps a cluster that flaps if one port works only there, beside a ${protocol} port`, () => {
+    const ports = [HTTP, { name: "metrics", port: 9090, protocol }];
+    const states = [WEST, NORTH].map((cluster, at) =>
+      makeState(cluster, { type: "Headless", ports }, [makeEndpoint(`10.${at + 2}.0.1`, { ports })]),
+    );
+    const findingOf: FindingOf = (_, port) => (port?.name === "http" ? { cause: "refuses" } : undefined);
+    const findingsIn = (cluster: string) => (cluster === NORTH ? findingOf : undefined);
+    assert.ok(reachOf(resolve(states, { failover: { ...failover, findingsIn } })).has(WEST));
+  });
+}
+
+for (const [type, expected] of [
+  ["ClusterSetIP", [SOUTH, WEST]],
+  ["Headless", [SOUTH]],
+] as const) {
+  test(`a port that only west exports ends no more holds than a ${type} service needs`, () => {
+    const states = [NORTH, SOUTH, WEST].map((cluster, at) => {
+      const ports = cluster === WEST ? [HTTP, { ...HTTP, name: "metrics", port: 9090 }] : [HTTP];
+      return makeState(cluster, { type, ports }, [makeEndpoint(`10.${at + 2}.0.1`, { ports })]);
+    });
+    const flapsOf = (cluster: string) =>
+      cluster === NORTH ? [] : [{ count: 3, lastFailureMs: NOW_MS - 1_000 }];
+    const { clusters } = resolve(states, { failover: wishes({ flapsOf }) });
+    const held = clusters.filter(({ eligibility }) => eligibility?.kind === "recovering");
+    assert.deepEqual(
+      held.map(({ cluster }) => cluster),
+      expected,
+    );
+  });
+}
