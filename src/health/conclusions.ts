@@ -75,6 +75,9 @@ function explainGroup(group: Group, control: Control, before: Finding | undefine
   if (isRefusing(group)) return group.isPortUsed ? { cause: "refuses", ...selectorOf(group) } : undefined;
   const finding = { cause: "noRoute", ...selectorOf(group) } as const;
   const { peer, streak, hasResponded } = group;
+  // Timeouts on a failed node can outnumber the refusals, and do not show that the port is repaired.
+  if (before?.cause === "refuses" && streak!.lastMs - streak!.refusedMs <= SAME_TIME_MS)
+    return { ...finding, cause: "refuses" };
   if (!hasResponded || !isOwnNetworkWorking(control, peer, streak!)) return undefined;
   // No NetworkPolicy can tell this daemon from its clients behind a load balancer or a node port.
   if (group.kind === "external") return finding;

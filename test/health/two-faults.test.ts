@@ -138,3 +138,18 @@ test("HealthCheck returns to a pod that refuses the check, if its node is repair
   await world.run(15_000);
   assert.deepEqual([world.avoided(), world.avoided("bank/db")], [[], []]);
 });
+
+test("HealthCheck still leaves a refusing port after a restart, although most of its pods now time out", async () => {
+  const pods = podsOn([1, 2, 3], 3);
+  using world = await startWorld((world) => world.export("shop/cart", pods));
+  const repair = world.network.fail(among(pods), "refused");
+  await world.run(9_000);
+  repair();
+  world.network.fail(among(podsOn([1], 3)), "refused");
+  world.network.fail(among(podsOn([2, 3], 3)));
+  world.restart();
+  await world.run(60_000, () => assert.deepEqual(world.avoided(), addressesOf(pods)));
+  world.network.faults.clear();
+  await world.run(40_000);
+  assert.deepEqual(world.avoided(), []);
+});

@@ -50,6 +50,10 @@ test("packet loss moves no traffic from a node whose other pods have a NetworkPo
 
 test("traffic leaves a path that breaks while the only checked pods refuse", () => playPaths(410140));
 
+test("traffic stays away from a refusing port across a restart, while a node has failed too", async () => {
+  for (const seed of [451193, 451737]) await playPaths(seed);
+});
+
 test("failover keeps its rules if a drain ends just after a restart", () => playFailover(420063));
 
 test("the judge expects no SRV record for a port that the last working cluster does not export", () =>
