@@ -71,3 +71,36 @@ test("FairReads resumes sessions in the next turn, for any number of busy bulk s
     [true, true],
   );
 });
+
+test("FairReads lets a session catch up while other work takes most of each turn", async (t) => {
+  let nowMs = 0;
+  t.mock.method(performance, "now", () => nowMs);
+  const reads = new FairReads();
+  let unread = 0;
+  const flow = (): void => {
+    while (unread > 0 && !stream.isPaused) {
+      reads.beforeFrame();
+      nowMs += 5;
+      unread -= 1;
+      reads.afterFrame(stream, "session");
+    }
+  };
+  const stream = {
+    isPaused: false,
+    pause() {
+      stream.isPaused = true;
+    },
+    resume() {
+      stream.isPaused = false;
+      process.nextTick(flow);
+    },
+  };
+  // The peer sends 20 changes per second, and resolving and writing take 200 ms in each turn.
+  for (let turn = 0; turn < 50; turn += 1) {
+    unread += 4;
+    flow();
+    nowMs += 200;
+    await nextTurn();
+    assert.ok(unread <= 4, `${unread} changes are unread after turn ${turn}`);
+  }
+});
