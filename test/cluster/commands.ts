@@ -7,6 +7,8 @@ export interface CommandOptions {
   /** Default: one minute. */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
+  /** Text for its standard input. */
+  readonly input?: string;
 }
 
 const MAX_OUTPUT_BYTES = 16 * 1024 * 1024;
@@ -17,9 +19,9 @@ const MAX_OUTPUT_BYTES = 16 * 1024 * 1024;
  * @throws HarnessError with the output if the command fails or times out
  */
 export function run(program: string, args: readonly string[], options: CommandOptions = {}): Promise<string> {
-  const { folder, environment, timeoutMs = 60_000, signal } = options;
+  const { folder, environment, timeoutMs = 60_000, signal, input } = options;
   const { promise, resolve, reject } = Promise.withResolvers<string>();
-  execFile(
+  const child = execFile(
     program,
     args,
     {
@@ -34,6 +36,7 @@ export function run(program: string, args: readonly string[], options: CommandOp
       else reject(failure([program, ...args], error, stdout + stderr, timeoutMs));
     },
   );
+  if (input !== undefined) child.stdin?.end(input);
   return promise;
 }
 

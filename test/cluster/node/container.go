@@ -122,7 +122,9 @@ func (c *container) runOnce() (int, error) {
 	}
 	defer log.Close()
 	command.Stdout, command.Stderr = log, log
-	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	// Without cgroups, Linux shares CPU time among sessions (sched(7), "The autogroup feature"). In the node's session, all pods together
+	// would get only as much as one kube-proxy.
+	command.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	c.mutex.Lock()
 	if c.stopping {
 		c.mutex.Unlock()

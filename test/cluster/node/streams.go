@@ -49,7 +49,7 @@ func (p *pod) container(name string) (*container, error) {
 }
 
 func runWithStreams(box *sandbox, command *exec.Cmd, streams api.AttachIO) error {
-	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	command.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	command.Cancel = func() error { return syscall.Kill(-command.Process.Pid, syscall.SIGKILL) }
 	if output := streams.Stdout(); output != nil {
 		command.Stdout = output

@@ -41,17 +41,15 @@ export async function blackholeApiConnections(cluster: TestCluster): Promise<Asy
   );
 }
 
-/** Disconnects nodes from all others until disposal. Programs on them keep running. */
+/** Disconnects nodes from all others at the same time, until disposal. Programs on them keep running. */
 export async function unplug(nodes: readonly NodeFacts[]): Promise<AsyncDisposable> {
-  await using parts = new AsyncDisposableStack();
-  for (const { name, namespace } of nodes) {
-    // The other end of the node's link is a port of the bridge, which is in its own namespace.
-    const bridge = `${namespace.slice(0, -name.length)}net`;
-    const set = (state: string) => run("ip", ["-n", bridge, "link", "set", `to-${name}`, state]);
-    await set("down");
-    parts.defer(async () => {
-      await set("up");
-    });
-  }
-  return parts.move();
+  const { name: first, namespace } = nodes[0]!;
+  // The other end of each node's link is a port of the bridge, which is in its own namespace.
+  const bridge = `${namespace.slice(0, -first.length)}net`;
+  const set = async (state: string): Promise<void> => {
+    const input = nodes.map(({ name }) => `link set to-${name} ${state}\n`).join("");
+    await run("ip", ["-n", bridge, "-batch", "-"], { input });
+  };
+  await set("down");
+  return { [Symbol.asyncDispose]: () => set("up") };
 }
