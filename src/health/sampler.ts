@@ -15,6 +15,8 @@ const SERVICE_REPEATS = 10;
 const MIN_TURN_MS = 1_000;
 const PEER_MS = 100;
 const NODE_MS = 20;
+/** A node that has fallen silent gets one of this many turns, so that its repair is seen even if it has no finding. */
+const SILENT_NODE_TURNS = 5;
 /** Time in which all endpoints have a turn, as far as the budget allows. */
 const MIN_ROUND_MS = 3_000;
 const MAX_ROUND_MS = 6_600;
@@ -125,7 +127,10 @@ export class Sampler {
       // While their cluster fails, VMs keep their traffic only as long as they are seen to respond.
       if (peer.contactLostMs !== undefined || daemons.streak !== undefined)
         for (const group of peer.others) if (!group.streak) addIfDue(peer, group, peer.others.size * NODE_MS);
-      for (const node of pods.nodes) if (node.streak === undefined) addIfDue(peer, node, nodeCount * NODE_MS);
+      for (const node of pods.nodes)
+        if (node.streak === undefined) addIfDue(peer, node, nodeCount * NODE_MS);
+        else if (node.hasResponded && !peer.isPathBroken)
+          addIfDue(peer, node, SILENT_NODE_TURNS * Math.max(MIN_TURN_MS, nodeCount * NODE_MS));
     }
     for (const { peer, scope } of longestWaiting(due)) {
       if (this.#budget <= 0) return;

@@ -153,3 +153,15 @@ test("HealthCheck still leaves a refusing port after a restart, although most of
   await world.run(40_000);
   assert.deepEqual(world.avoided(), []);
 });
+
+test("traffic soon returns to a repaired node while the same port refuses on the other nodes", async () => {
+  using world = await startWorld();
+  world.network.fail(onNode(2), "refused");
+  await world.run(20_000);
+  const repair = world.network.fail(onNode(1));
+  await world.run(20_000);
+  assert.deepEqual(world.avoided(), addressesOf(CART_PODS));
+  repair();
+  await world.run(12_000);
+  assert.deepEqual(world.avoided(), addressesOf(podsOn([2], 3)));
+});
