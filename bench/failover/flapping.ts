@@ -74,7 +74,6 @@ export async function flappingCost(delay: Partial<RecoveryDelay>): Promise<Flapp
       familiesInUse: () => [],
       namespaceExists: () => true,
     },
-    prober: { probeResultOf: () => undefined, unresponsiveEndpoints: () => new Set() },
     onResolved(changes) {
       for (const imported of changes.values()) {
         if (imported === undefined) continue;

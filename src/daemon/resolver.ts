@@ -1,5 +1,4 @@
 import type { HealthCheck } from "../health/health-check.ts";
-import type { Prober } from "../health/probes/prober.ts";
 import type { FollowedTerms } from "../kubernetes/clusterset-member/followed-terms.ts";
 import type { Kubernetes } from "../kubernetes/kubernetes.ts";
 import type { AttachedService } from "../model/attached-service.ts";
@@ -57,9 +56,8 @@ interface ResolverOptions {
   >;
   /** If absent, terms are ignored. */
   readonly terms?: Pick<FollowedTerms, "inputOf" | "follow">;
-  readonly prober: Pick<Prober, "probeResultOf" | "unresponsiveEndpoints">;
-  /** Returns undefined while the check is off, or has not started. */
-  readonly health?: () => Pick<HealthCheck, "findingsOf" | "isIndependent"> | undefined;
+  /** Returns undefined until the check has started. */
+  readonly health?: () => Pick<HealthCheck, "findingsOf" | "isIndependent" | "probeResultOf"> | undefined;
   /** Absent if this daemon serves no zone for outside clients. */
   readonly outside?: OutsideResolver;
   /** The conclusion of the path check. Call {@link Resolver.membersChanged} after it has changed. */
@@ -265,7 +263,10 @@ export class Resolver implements Disposable {
   /** @param assumed replaces the facts of one cluster, as if they had just changed */
   #resolve(service: ServiceName, assumed?: ClusterFacts): ImportedService | undefined {
     const states = this.#admittedStatesOf(service);
-    this.#podFailures.update(service, this.#table.get(service), states, this.#options.clock.wall());
+    const { clock, health } = this.#options;
+    const haveProbesFailed = (cluster: ClusterId) =>
+      health?.()?.probeResultOf(service, cluster) === "unresponsive";
+    this.#podFailures.update(service, this.#table.get(service), states, clock.wall(), haveProbesFailed);
     const input = this.#inputOf(service, states, assumed);
     this.#limiter.record(
       service,
@@ -318,7 +319,7 @@ export class Resolver implements Disposable {
    * only when the cluster is reachable again
    */
   #failoverInput(service: ServiceName, nowMs: number, failing: ClusterId | undefined): FailoverInput {
-    const { kubernetes, prober, defaultRules } = this.#options;
+    const { kubernetes, defaultRules } = this.#options;
     const health = this.#options.health?.();
     return {
       policies: kubernetes.failoverIn(namespaceOf(service)),
@@ -331,9 +332,9 @@ export class Resolver implements Disposable {
         return outages === undefined ? ofPods : [outages, ...ofPods];
       },
       haveOwnPodsFailed: this.#podFailures.isFailing(service, this.#options.self),
-      probeResultOf: (cluster) => prober.probeResultOf(service, cluster),
-      unresponsiveEndpoints: (cluster) => prober.unresponsiveEndpoints(service, cluster),
       ...(health && {
+        probeResultOf: (cluster) => health.probeResultOf(service, cluster),
+        unresponsiveEndpoints: (cluster) => health.findingsOf(cluster).unresponsiveEndpoints(service),
         findingsIn: (cluster) => health.findingsOf(cluster).forService(service),
         isIndependent: (cluster) => health.isIndependent(service, cluster),
       }),

@@ -18,6 +18,9 @@ export class Findings {
   readonly #byKey: ReadonlyMap<string, Finding>;
   readonly #byPod: ReadonlyMap<string, Finding>;
   readonly #services: ReadonlySet<ServiceName | undefined>;
+  /** The `address` of each failed probe. Undefined stands for the whole service. */
+  readonly #failedProbes = new Map<ServiceName, Set<string | undefined>>();
+  #ofProbes: Findings | undefined;
 
   private constructor(list: readonly Finding[]) {
     this.list = list;
@@ -25,7 +28,9 @@ export class Findings {
     this.#byPod = new Map(
       list.flatMap((finding) => finding.pods?.map((pod) => [pod, finding] as const) ?? []),
     );
-    this.#services = new Set(list.map(({ service }) => service));
+    this.#services = new Set(list.filter((each) => !isOfProbes(each)).map(({ service }) => service));
+    for (const { service, address } of list.filter(isOfProbes))
+      this.#failedProbes.getOrInsert(service!, new Set()).add(address);
   }
 
   static of(list: readonly Finding[] | undefined): Findings {
@@ -33,7 +38,27 @@ export class Findings {
     return Findings.#built.getOrInsertComputed(list, () => new Findings(list));
   }
 
-  /** @returns undefined if no finding can apply to the service */
+  get ofProbes(): Findings {
+    this.#ofProbes ??= Findings.of(this.list.filter(isOfProbes));
+    return this.#ofProbes;
+  }
+
+  /** Whether no endpoint of a service responds to its probes. */
+  haveProbesFailed(service: ServiceName): boolean {
+    return this.#failedProbes.get(service)?.has(undefined) === true;
+  }
+
+  /** `IP:port` of the endpoints that fail their probes while others of the service respond, or that wait for their hold. */
+  unresponsiveEndpoints(service: ServiceName): ReadonlySet<string> {
+    return new Set(
+      this.#failedProbes
+        .get(service)
+        ?.values()
+        .filter((address) => address !== undefined),
+    );
+  }
+
+  /** @returns undefined if no finding from handshakes can apply to the service */
   forService(service: ServiceName): FindingOf | undefined {
     if (!this.#services.has(service) && !this.#services.has(undefined)) return undefined;
     const namespace = namespaceOf(service);
@@ -66,6 +91,10 @@ export class Findings {
     }
     return services;
   }
+}
+
+function isOfProbes({ cause }: Finding): boolean {
+  return cause === "probeFailed";
 }
 
 /** Identifies what a finding is about. */

@@ -5,6 +5,7 @@ import { hasFamily, isUndisturbed } from "../resolve/report/availability.ts";
 import { effectiveRoutes } from "../resolve/report/traffic-share.ts";
 import { haveSameEndpoints, samplesOf } from "../resolve/table/compact-endpoints.ts";
 import { type Shard, Table } from "../resolve/table/table.ts";
+import type { Probes } from "./probes/probes.ts";
 import { Ring } from "./ring.ts";
 import { Group, type GroupKind, NEVER, Node, Peer, Target, type WatchedService } from "./scopes.ts";
 
@@ -27,14 +28,16 @@ export class Inventory {
   readonly namespaces = new Ring<Ring<Group>>();
   targetCount = 0;
   readonly #families: readonly IpFamily[];
+  readonly #probes: Probes;
   readonly #byNamespace = new Map<string, Ring<Group>>();
   readonly #inUse = new Map<ClusterId, number>();
   readonly #shards = [...Table.empty.shards];
   #shardAt = 0;
   #work = 0;
 
-  /** @param families the IP families that this pod can dial */
-  constructor(families: readonly IpFamily[]) {
+  /** @param families the IP families for handshakes with endpoints; empty if none are sent */
+  constructor(families: readonly IpFamily[], probes: Probes) {
+    this.#probes = probes;
     this.#families = families;
   }
 
@@ -69,6 +72,9 @@ export class Inventory {
   #updateService(name: ServiceName, before?: ImportedService, after?: ImportedService): void {
     this.#countInUse(before, -1);
     this.#countInUse(after, 1);
+    this.#probes.update(name, before, after);
+    this.#work += 1;
+    if (this.#families.length === 0) return;
     const service = this.services.get(name) ?? { name, groups: [], usedPorts: [] };
     const groups = exportersOf(after).flatMap((exporter) => {
       const known = service.groups.filter(({ peer }) => peer.cluster === exporter.cluster);

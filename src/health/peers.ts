@@ -17,6 +17,7 @@ const POD_GAP_MS = 100;
 interface Own {
   readonly network: string;
   readonly families: readonly IpFamily[];
+  readonly whyOff?: string | undefined;
 }
 
 /** Applies what gossip knows about a peer. */
@@ -30,7 +31,7 @@ export function updatePeer(peer: Peer, member: MemberView, own: Own, nowMs: numb
   const daemons = (record?.checkAddresses ?? [])
     .flatMap((address) => parseHostPort(address) ?? [])
     .filter(({ host }) => own.families.includes(familyOf(host)));
-  peer.whyUnchecked = whyUnchecked(peer, member);
+  peer.whyUnchecked = own.whyOff ?? whyUnchecked(peer, member);
   peer.whyNoPath = whyNoPath(member, own, daemons.length);
   peer.daemons.setAddresses((peer.whyUnchecked ?? peer.whyNoPath) === undefined ? daemons : []);
   if (peer.whyUnchecked === undefined || peer.whyUnchecked === UNKNOWN_ADDRESSES) return;

@@ -44,6 +44,7 @@ export interface ReportFacts {
   readonly control: Control;
   readonly proofs: DaemonProofs;
   readonly whyForbidden: (address: HostPort) => string | undefined;
+  readonly whyOff: string | undefined;
   readonly whyNoEndpoints: string | undefined;
   readonly nowMs: number;
   readonly wallMs: number;
@@ -79,8 +80,8 @@ function isBrokenUnproven(peer: Peer, { control, nowMs }: ReportFacts): boolean 
   return isOwnNetworkWorking(control, peer, lastStreakOf(peer)!);
 }
 
-function whyNotChecked({ peer, control }: ReportFacts): string | undefined {
-  if (peer === undefined) return UNKNOWN_ADDRESSES;
+function whyNotChecked({ peer, control, whyOff }: ReportFacts): string | undefined {
+  if (peer === undefined) return whyOff ?? UNKNOWN_ADDRESSES;
   const why = peer.whyUnchecked ?? peer.whyNoPath;
   if (why !== undefined) return why;
   if (peer.daemons.targets.length === 0) return UNKNOWN_ADDRESSES;
@@ -88,7 +89,7 @@ function whyNotChecked({ peer, control }: ReportFacts): string | undefined {
 }
 
 export function viewOf(facts: ReportFacts): PathView {
-  const { peer, state, findings, servicesInUse, movesTraffic, whyNoEndpoints } = facts;
+  const { peer, state, findings, servicesInUse, movesTraffic, whyOff, whyNoEndpoints } = facts;
   // The difference matters only to the selection.
   const evidence = facts.evidence === "silent" ? "unresponsive" : facts.evidence;
   const why = whyNotChecked(facts);
@@ -97,7 +98,7 @@ export function viewOf(facts: ReportFacts): PathView {
     ...(evidence && { evidence }),
     ...(findings.length > 0 && { findings: findings.slice(0, MAX_LISTED) }),
     ...(unexplained.length > 0 && { unexplained }),
-    ...(!movesTraffic && { isReportOnly: true as const }),
+    ...(!movesTraffic && whyOff === undefined && { isReportOnly: true as const }),
   };
   if (peer === undefined || why !== undefined)
     return { ...notChecked(why!), ...details, ...(why === OWN_FAULT && { isBlockedHere: true }) };
@@ -166,12 +167,18 @@ function listUnexplained({ unexplained }: Peer): readonly UnexplainedPort[] {
   }));
 }
 
-/** @param groups those of one service in the peer */
+/**
+ * @param groups those of one service in the peer
+ * @param isProbed whether the probes of its policy have results there
+ */
 export function coverageOf(
   facts: ReportFacts,
   groups: readonly Group[],
   exporter: ImportedCluster | undefined,
+  isProbed: boolean,
 ): Coverage {
+  if (isProbed)
+    return { isChecked: true, message: "Traffic leaves endpoints that fail the probes of the policy" };
   const why = whyNotCovered(facts, groups, exporter);
   if (why !== undefined) return { isChecked: false, message: why };
   const blocked = groups.filter((group) => group.peer.unexplained.has(group));
@@ -183,11 +190,11 @@ export function coverageOf(
 }
 
 function whyNotCovered(
-  { peer, whyNoEndpoints, whyForbidden, control }: ReportFacts,
+  { peer, whyOff, whyNoEndpoints, whyForbidden, control }: ReportFacts,
   groups: readonly Group[],
   exporter: ImportedCluster | undefined,
 ): string | undefined {
-  if (peer === undefined) return UNKNOWN_ADDRESSES;
+  if (peer === undefined) return whyOff ?? UNKNOWN_ADDRESSES;
   const why = peer.whyUnchecked ?? whyNoEndpoints ?? (isOwnFault(peer, control) ? OWN_FAULT : undefined);
   if (why !== undefined) return why;
   if (exporter?.record.publishesNotReady) return "The Service has publishNotReadyAddresses";

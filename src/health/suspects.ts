@@ -1,8 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
-import type { RecoveryDelay } from "../model/failover.ts";
 import type { Finding } from "../model/health.ts";
 import type { ServiceName } from "../model/names.ts";
-import { FlapDamping, recoveryEndMs } from "../resolve/selection/flap-damping.ts";
 import {
   CONFIRM_MS,
   type Control,
@@ -13,8 +11,9 @@ import {
   missingEvidence,
   SETTLE_MS,
 } from "./conclusions.ts";
-import { Findings, keyOf } from "./findings.ts";
+import { Findings } from "./findings.ts";
 import type { Result } from "./handshake/result.ts";
+import type { Holds } from "./holds.ts";
 import { addToNode } from "./inventory.ts";
 import { type Attempt, type Repeats, TICK_MS } from "./sampler.ts";
 import { Group, NEVER, Node, type Peer, type Scope, Target } from "./scopes.ts";
@@ -34,8 +33,7 @@ const LOSS_WEIGHT = 1 / 32;
 
 interface SuspectsOptions {
   readonly control: Control;
-  /** How long traffic stays away after a repair. Without a service, the default. */
-  readonly holdOf: (service: ServiceName | undefined) => RecoveryDelay;
+  readonly holds: Holds;
   /** Called for a group that refuses on a port which has not responded in any other cluster. */
   readonly tryOwnEndpoints: (group: Group) => void;
 }
@@ -43,7 +41,6 @@ interface SuspectsOptions {
 /** Records results, asks around after a miss, and keeps the findings of each peer up to date. */
 export class Suspects {
   readonly #options: SuspectsOptions;
-  readonly #flaps = new FlapDamping();
 
   constructor(options: SuspectsOptions) {
     this.#options = options;
@@ -88,7 +85,7 @@ export class Suspects {
     const continueWith = (scope: Scope, finding: Finding): void => {
       scope.okMs = Math.max(scope.okMs, RESTORED);
       peer.findings.set(scope, finding);
-      this.#flaps.recordFailure(flapKey(peer, finding), 0);
+      this.#options.holds.recordFailure(peer.cluster, finding, 0);
       wake(peer, scope);
     };
     for (const group of peer.groups) {
@@ -137,11 +134,6 @@ export class Suspects {
     return hasChanged;
   }
 
-  /** Forgets failures that are too old to lengthen a hold. */
-  sweep(nowMs: number): void {
-    this.#flaps.sweep(nowMs);
-  }
-
   #conclude(scope: Scope, peer: Peer, before: Finding | undefined, nowMs: number): Finding | undefined {
     if (scope.streak === undefined) return before && this.#hold(scope, peer, before, nowMs);
     if (!isConfirmed(scope, peer) || isHiddenByPath(scope, peer)) return before;
@@ -151,19 +143,17 @@ export class Suspects {
       if (nowMs - (scope.checkableMs ?? nowMs) >= EMPTY_NODE_MS) return undefined;
     }
     const finding = explainFailure(scope, peer, this.#options.control, before);
-    if (finding !== undefined) this.#flaps.recordFailure(flapKey(peer, finding), nowMs);
+    if (finding !== undefined) this.#options.holds.recordFailure(peer.cluster, finding, nowMs);
     if (scope instanceof Group) this.#noteUnexplained(scope, finding === undefined, nowMs);
     return finding;
   }
 
-  /** Keeps the finding of a scope that responds again until its hold has ended. The hold doubles with each recent failure. */
+  /** Keeps the finding of a scope that responds again until its hold has ended. */
   #hold(scope: Scope, peer: Peer, finding: Finding, nowMs: number): Finding | undefined {
     if (scope.okMs === RESTORED) return finding;
-    const key = flapKey(peer, finding);
-    this.#flaps.recordRecovery(key, nowMs);
-    const flaps = this.#flaps.flapsOf(key, nowMs);
-    const isHeld = (service?: ServiceName) =>
-      flaps !== undefined && recoveryEndMs(flaps, this.#options.holdOf(service)) > nowMs;
+    const { holds } = this.#options;
+    holds.recordRecovery(peer.cluster, finding, nowMs);
+    const isHeld = (service?: ServiceName) => holds.isHeld(peer.cluster, finding, service, nowMs);
     if (!(scope instanceof Node))
       return isHeld(finding.service) ? { ...finding, isRecovering: true } : undefined;
     const services = [...new Set(scope.sample().map(({ group }) => group!.service.name))].sort();
@@ -178,7 +168,7 @@ export class Suspects {
       peer.findings.set(scope, finding);
       return;
     }
-    this.#flaps.recordRecovery(flapKey(peer, peer.findings.get(scope)!), nowMs);
+    this.#options.holds.recordRecovery(peer.cluster, peer.findings.get(scope)!, nowMs);
     peer.findings.delete(scope);
     if (scope instanceof Node && scope.size === 0) peer.pods.byName.delete(scope.name);
   }
@@ -274,10 +264,6 @@ function isGone(scope: Scope, nowMs: number): boolean {
 
 function namespaceOf(scope: Scope): string {
   return (scope instanceof Target ? scope.group! : (scope as Group)).namespace;
-}
-
-function flapKey({ cluster }: Peer, finding: Finding): string {
-  return `${cluster} ${keyOf(finding)}`;
 }
 
 /** A handshake was lost if its target responded before the failure was confirmed. */

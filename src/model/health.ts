@@ -7,8 +7,9 @@ import type { IpFamily } from "./record.ts";
  * - `noRoute`: packets do not reach them.
  * - `refuses`: nothing listens at their port.
  * - `silent`: a single pod does not respond. An overloaded pod looks the same, so only some such pods are left out.
+ * - `probeFailed`: the probes of a FailoverPolicy fail. As with `silent`, only some single endpoints are left out.
  */
-export const CAUSES = ["noRoute", "refuses", "silent"] as const;
+export const CAUSES = ["noRoute", "refuses", "silent", "probeFailed"] as const;
 export type Cause = (typeof CAUSES)[number];
 
 /** A conclusion about some endpoints of one peer. It applies to each endpoint that matches all fields that are present. */
@@ -24,7 +25,7 @@ export interface Finding {
   /** The services on a recovering node whose hold has ended. */
   readonly except?: readonly ServiceName[];
   readonly service?: ServiceName;
-  /** Name of a port of the imported service. */
+  /** Name of a port of the imported service. A failed probe concerns all ports and IP families. */
   readonly port?: string;
   readonly family?: IpFamily;
   /** `IP:port`. */

@@ -47,11 +47,10 @@ export interface PolicyTier {
 /**
  * Why a single endpoint counts as failed.
  * - `nodeDown`: its cluster reports that its node does not respond.
- * - `probeFailed`: it does not respond to probes, while other endpoints of its cluster do.
  * - A {@link Cause}: the health check of this cluster has found it.
  * - `recovering`: it responds to the health check again, and waits for the end of its hold.
  */
-export type EndpointFailure = "nodeDown" | "probeFailed" | Cause | "recovering";
+export type EndpointFailure = "nodeDown" | Cause | "recovering";
 
 export interface ImportedEndpoint {
   /** As the exporting cluster reports it. */

@@ -12,12 +12,12 @@ export function withDefaultHolds(
   listCandidates: (causesHold: (flaps: Flaps) => boolean) => readonly Candidate[],
   service: Service,
 ): readonly Candidate[] {
-  const withHolds = listCandidates(({ count }) => count > 1);
+  const withHolds = listCandidates(({ count, isOfPods }) => count > 1 && !isOfPods);
   if (!withHolds.some(({ eligibility }) => eligibility.kind === "recovering")) return withHolds;
-  const withoutHolds = listCandidates(() => false);
   const working = findWorkingEndpoints(withHolds, service);
+  if (working.length > 0 && service.type !== "Headless") return withHolds;
+  const withoutHolds = listCandidates(() => false);
   if (working.length === 0) return withoutHolds;
-  if (service.type !== "Headless") return withHolds;
   // A ClusterSet IP has a last resort for each port. A headless name has one answer, which must serve all ports.
   const served = workingPortsOf(working);
   return withoutHolds.map((each, at) =>

@@ -46,10 +46,10 @@ export interface FailoverInput {
   readonly flapsOf: (cluster: ClusterId, sinceMs: number, isOutside: boolean) => readonly Flaps[];
   /** Whether the last ready pod in this cluster has failed, and none is ready yet. */
   readonly haveOwnPodsFailed?: boolean;
-  readonly probeResultOf: (cluster: ClusterId) => ProbeResult | undefined;
+  readonly probeResultOf?: (cluster: ClusterId) => ProbeResult | undefined;
   /** Endpoints that do not respond to probes while others of the cluster do: see {@link isUnresponsive}. */
-  readonly unresponsiveEndpoints: (cluster: ClusterId) => ReadonlySet<string>;
-  /** What the health check has concluded about single endpoints; undefined if it has found nothing. */
+  readonly unresponsiveEndpoints?: (cluster: ClusterId) => ReadonlySet<string>;
+  /** What the handshakes of the health check show about single endpoints; undefined if they have found nothing. */
   readonly findingsIn?: (cluster: ClusterId) => FindingOf | undefined;
   /** Whether the endpoints are outside the pod network of their cluster, and respond while that cluster does not. */
   readonly isIndependent?: (cluster: ClusterId) => boolean;
@@ -182,7 +182,7 @@ function selectFrom(
     const facts = input.factsOf(state.cluster);
     const isOwn = state.cluster === self.cluster;
     const unresponsive =
-      (isProbed && !isOwn && failover?.unresponsiveEndpoints(state.cluster)) || NO_ENDPOINTS;
+      (isProbed && !isOwn && failover?.unresponsiveEndpoints?.(state.cluster)) || NO_ENDPOINTS;
     // Outside clients take other routes than the health check.
     const findingOf = isOwn || isOutside ? undefined : failover?.findingsIn?.(state.cluster);
     const imported = importCluster(state, facts, self, ports, { unresponsive, findingOf });
@@ -200,7 +200,7 @@ function selectFrom(
     expireAfterMs: input.expireAfterMs,
     isolatedMsSince: input.isolatedMsSince,
     recoveryDelay: policy.rules.recoveryDelay,
-    probeResultOf: (cluster: ClusterId) => (isProbed ? failover?.probeResultOf(cluster) : undefined),
+    probeResultOf: (cluster: ClusterId) => (isProbed ? failover?.probeResultOf?.(cluster) : undefined),
     isIndependent: (cluster: ClusterId) => !isOutside && failover?.isIndependent?.(cluster) === true,
     freezes: policy.rules.onIsolation === "freeze",
     ...(isFrozen && { frozenSinceMs: aloneSinceMs }),

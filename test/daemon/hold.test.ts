@@ -5,6 +5,7 @@ import type { ClusterId } from "../../src/model/names.ts";
 import type { Endpoint } from "../../src/model/record.ts";
 import { reachOf } from "../../src/resolve/report/traffic-share.ts";
 import { CART, EAST, makeEndpoint, makeState, WEST, wishes } from "../resolve/builders.ts";
+import { PROBE } from "../sim/failover/settings.ts";
 import { Fixture } from "./resolver-fixture.ts";
 
 const HOLD_MS = 60_000;
@@ -170,4 +171,22 @@ test("traffic that has returned because minReady was lowered does not leave agai
   assert.equal(await service.setPods("rf"), "west");
   assert.equal(await service.usePolicy({ minReady: 1 }), "east");
   assert.equal(await service.setPods("rf", "rrr"), "east");
+});
+
+test("traffic returns only after the hold if all pods of a cluster have failed their probes", async () => {
+  const service = await start({});
+  assert.equal(await service.usePolicy({ probe: PROBE }, [WEST, EAST]), "west");
+  for (const result of ["unresponsive", undefined, "unresponsive", undefined] as const) {
+    service.probeResult = result;
+    assert.equal(await service.setPods("rr"), "east");
+  }
+  assert.equal(await service.wait(2 * HOLD_MS - 2_000), "east", "the second failure has doubled the hold");
+  assert.equal(await service.wait(2_000), "west");
+});
+
+test("the hold for failed pods ends when their policy is deleted", async () => {
+  const service = await start({});
+  for (const pods of ["ff", "rr", "ff", "rr"]) assert.equal(await service.setPods(pods), "west");
+  service.policies = [];
+  assert.equal(await service.setPods("rr"), "east and west");
 });

@@ -1,4 +1,5 @@
 import { Resolver } from "../../src/daemon/resolver.ts";
+import { Findings } from "../../src/health/findings.ts";
 import type { FailoverPolicy } from "../../src/model/failover.ts";
 import type { ImportedService } from "../../src/model/imported-service.ts";
 import type { MemberView, PeerState } from "../../src/model/member.ts";
@@ -35,7 +36,7 @@ export class Fixture {
   readonly batches: ReadonlyMap<ServiceName, ImportedService | undefined>[] = [];
   clusterIps: readonly string[] = ["10.96.0.7"];
   hasNamespace = true;
-  probeResult: "responsive" | undefined;
+  probeResult: "responsive" | "unresponsive" | undefined;
   pathEvidence: PathEvidence | undefined;
   policies: readonly FailoverPolicy[] = [];
   onResolved: () => void = () => {};
@@ -53,7 +54,11 @@ export class Fixture {
       familiesInUse: () => [],
       namespaceExists: () => this.hasNamespace,
     },
-    prober: { probeResultOf: () => this.probeResult, unresponsiveEndpoints: () => new Set() },
+    health: () => ({
+      probeResultOf: (_service, cluster) => (cluster === WEST ? this.probeResult : undefined),
+      findingsOf: () => Findings.none,
+      isIndependent: () => false,
+    }),
     outside: { resolve: (input, exported) => resolveOutside(input, exported, OUTSIDE_RULES) },
     pathEvidenceOf: () => this.pathEvidence,
     onResolved: (changes) => {

@@ -1,5 +1,6 @@
 import type { Result } from "../../src/health/handshake/result.ts";
 import type { HealthCheckOptions } from "../../src/health/health-check.ts";
+import type { Probe, ProbeOutcome } from "../../src/health/probes/probe-endpoint.ts";
 import type { HostPort } from "../../src/model/network/host-port.ts";
 import type { Clock } from "../../src/runtime/clock.ts";
 import type { Random } from "../../src/runtime/random.ts";
@@ -14,6 +15,9 @@ export class Network {
   /** The first fault that affects a handshake decides. */
   readonly faults = new Set<Fault>();
   readonly attempts: (HostPort & { readonly atMs: number })[] = [];
+  readonly probes: (HostPort & { readonly atMs: number })[] = [];
+  /** Whether the program at an address accepts connections, and never responds. */
+  hangs: (address: HostPort) => boolean = () => false;
   /** The share of the packets that is lost in each direction. */
   lossRatio = 0;
   rttMs = 0;
@@ -34,8 +38,9 @@ export class Network {
     return () => this.faults.delete(fault);
   }
 
-  get options(): Pick<HealthCheckOptions, "handshake" | "prove" | "whyForbidden"> {
+  get options(): Pick<HealthCheckOptions, "handshake" | "probe" | "prove" | "whyForbidden"> {
     return {
+      probe: (probe) => this.#probe(probe),
       handshake: (address, timeoutMs) => this.#handshake(address, timeoutMs),
       prove: async (_cluster, address) => {
         const result = this.#resultAt(address);
@@ -50,11 +55,23 @@ export class Network {
     this.attempts.push({ ...address, atMs: this.#clock.now() });
     const isLost = this.lossRatio > 0 && this.#random() > (1 - this.lossRatio) ** 2;
     const result = isLost ? "silent" : this.#resultAt(address);
-    const waitMs = result === "silent" ? timeoutMs : this.rttMs;
+    await this.#wait(result === "silent" ? timeoutMs : this.rttMs);
+    return result;
+  }
+
+  /** TCP repeats lost packets, so `lossRatio` does not apply. */
+  async #probe({ address: host, port, rules }: Probe): Promise<ProbeOutcome> {
+    this.probes.push({ host, port, atMs: this.#clock.now() });
+    const found = this.#resultAt({ host, port });
+    const result = found === "accepted" && this.hangs({ host, port }) ? "silent" : found;
+    await this.#wait(result === "silent" ? rules.timeoutMs : this.rttMs);
+    return result === "unknown" ? undefined : result === "accepted";
+  }
+
+  async #wait(waitMs: number): Promise<void> {
     const atMs = this.#clock.now() + waitMs;
     if (waitMs > 0) await this.#timers.getOrInsertComputed(atMs, () => this.#clock.sleep(waitMs));
     this.#timers.delete(atMs);
-    return result;
   }
 
   #resultAt(address: HostPort): Result {

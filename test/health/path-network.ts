@@ -13,14 +13,14 @@ export const NODES = [0, 1, 2, 3];
 
 /** Something that is wrong in west or on the way to it. */
 export interface Trouble {
-  readonly kind: "path" | "node" | "port" | "pod" | "policy" | "egress" | "checkPort" | "daemon";
+  readonly kind: "path" | "node" | "port" | "pod" | "policy" | "egress" | "checkPort" | "daemon" | "hang";
   readonly title: string;
   /** `service` is undefined for a daemon. */
   readonly affects: (address: HostPort, service: ServiceName | undefined) => boolean;
   readonly result: Result;
 }
 
-const HITS_CLIENTS: ReadonlySet<Trouble["kind"]> = new Set(["path", "node", "port", "pod"]);
+const HITS_CLIENTS: ReadonlySet<Trouble["kind"]> = new Set(["path", "node", "port", "pod", "hang"]);
 
 /** The pods and daemons of west, and what really reaches them. Addresses are `10.2.NODE.NUMBER`. It knows nothing of the check. */
 export class PathNetwork {
@@ -55,12 +55,18 @@ export class PathNetwork {
   /** The result of a handshake from the daemon of east. A rule that drops packets comes before the pod that would refuse them. */
   seenByDaemon(address: HostPort): Result {
     const service = this.#running.get(address.host);
-    const found = this.troubles.filter(({ affects }) => affects(address, service));
+    const found = this.troubles.filter(({ kind, affects }) => kind !== "hang" && affects(address, service));
     const exists = !address.host.startsWith("10.2.") || this.#running.has(address.host);
     return (
       (found.find(({ result }) => result !== "refused") ?? found[0])?.result ??
       (exists ? "accepted" : "silent")
     );
+  }
+
+  /** Whether a program does not respond, although its kernel does. */
+  hangs(address: HostPort): boolean {
+    const service = this.#running.get(address.host);
+    return this.troubles.some(({ kind, affects }) => kind === "hang" && affects(address, service));
   }
 
   /** What keeps clients from a pod. */

@@ -5,6 +5,7 @@ import { type ClusterId, parseServiceName, type ServiceName } from "../../src/mo
 import type { HostPort } from "../../src/model/network/host-port.ts";
 import type { PathView } from "../../src/model/path.ts";
 import type { Endpoint, ServiceExportState, ServiceRecord } from "../../src/model/record.ts";
+import { isUnresponsive } from "../../src/resolve/report/unresponsive-endpoints.ts";
 import { Packer } from "../../src/resolve/table/compact-endpoints.ts";
 import { Table } from "../../src/resolve/table/table.ts";
 import { memberView } from "../kubernetes/world.ts";
@@ -105,8 +106,12 @@ export class World implements Disposable {
     const { endpoints } = this.#states.get(service)!.get(cluster)!;
     const isDemoted = (this.check.evidenceOf(cluster) ?? "responsive") !== "responsive";
     if (isDemoted && !this.check.isIndependent(service, cluster)) return addressesOf(endpoints);
-    const findingOf = this.check.findingsOf(cluster).forService(service);
-    return addressesOf(endpoints.filter((each) => each.ports.some((port) => findingOf?.(each, port))));
+    if (this.check.probeResultOf(service, cluster) === "unresponsive") return addressesOf(endpoints);
+    const findings = this.check.findingsOf(cluster);
+    const [findingOf, probed] = [findings.forService(service), findings.unresponsiveEndpoints(service)];
+    const hasFailed = (each: Endpoint) =>
+      isUnresponsive(probed, each.address, each.ports) || each.ports.some((port) => findingOf?.(each, port));
+    return addressesOf(endpoints.filter(hasFailed));
   }
 
   /** Advances the time, and calls `observe` after each step. */
@@ -115,7 +120,8 @@ export class World implements Disposable {
       await this.clock.advance(Math.min(leftMs, STEP_MS));
       for (const cluster of this.isFollowing ? [] : this.#members.keys()) {
         const health = this.check.toStore(cluster);
-        if (health !== undefined) this.stored.set(cluster, health);
+        if (health) this.stored.set(cluster, health);
+        else if (health === null) this.stored.delete(cluster);
       }
       observe();
     }
@@ -135,6 +141,7 @@ export class World implements Disposable {
   #start(): HealthCheck {
     return new HealthCheck({
       ...this.network.options,
+      self: EAST,
       clock: this.clock,
       network: "vpc",
       families: ["IPv4"],

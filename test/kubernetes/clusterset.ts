@@ -211,8 +211,6 @@ export class Clusterset {
         policies: this.kubernetes.failoverIn(namespaceOf(service)),
         labels: this.kubernetes.labelsOf(service),
         flapsOf: () => [],
-        probeResultOf: () => undefined,
-        unresponsiveEndpoints: () => new Set(),
         allUnreachableSinceMs: undefined,
       },
     });

@@ -4,6 +4,7 @@ import type { ImportedService } from "../../src/model/imported-service.ts";
 import type { PeerState } from "../../src/model/member.ts";
 import { type ClusterId, parseClusterId, parseServiceName } from "../../src/model/names.ts";
 import { sortEndpoints } from "../../src/model/network/address.ts";
+import { formatHostPort } from "../../src/model/network/host-port.ts";
 import type {
   Endpoint,
   EndpointPort,
@@ -113,11 +114,14 @@ export function wishes({
     policies: rules === undefined ? [] : [policy],
     labels: {},
     flapsOf: () => [],
-    probeResultOf: () => undefined,
-    unresponsiveEndpoints: () => new Set(),
     allUnreachableSinceMs: undefined,
     ...more,
   };
+}
+
+/** Names endpoints that have the default port, as `FailoverInput.unresponsiveEndpoints` does. */
+export function atDefaultPort(addresses: readonly string[]): ReadonlySet<string> {
+  return new Set(addresses.map((host) => formatHostPort({ host, port: 8080 })));
 }
 
 export function silentFor(cluster: ClusterId, ms: number): ClusterFacts {

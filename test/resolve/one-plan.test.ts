@@ -16,6 +16,7 @@ import type { ClusterFacts } from "../../src/resolve/selection/cluster-facts.ts"
 import { withReachableEndpoints } from "../../src/resolve/selection/cross-network.ts";
 import * as fc from "../support/fast-check.ts";
 import {
+  atDefaultPort,
   EAST,
   HTTP,
   MINUTE_MS,
@@ -279,7 +280,7 @@ test("failed endpoints beyond the cap of a probe are a critical problem", () => 
   const problems = (...failing: readonly string[]) =>
     problemsOf(
       resolve([pods(WEST, 4)], {
-        failover: wishes({ rules: { probe }, unresponsiveEndpoints: () => new Set(failing) }),
+        failover: wishes({ rules: { probe }, unresponsiveEndpoints: () => atDefaultPort(failing) }),
       }),
     );
   assert.deepEqual(problems("10.2.0.1"), []);

@@ -5,7 +5,6 @@ import type { ProbeRules } from "../../src/model/failover.ts";
 import type { Endpoint } from "../../src/model/record.ts";
 import { planSlices } from "../../src/resolve/outputs/plan-slices.ts";
 import { explain } from "../../src/resolve/report/explain.ts";
-import { socketKey } from "../../src/resolve/report/unresponsive-endpoints.ts";
 import { Packer } from "../../src/resolve/table/compact-endpoints.ts";
 import { hasLosses } from "../../src/resolve/table/lost-endpoints.ts";
 import { makeContext, makeEndpoint, makeState, resolve, WEST, wishes } from "./builders.ts";
@@ -59,7 +58,7 @@ test("hasLosses detects the loss of one of two endpoints that share an address",
 
 test("resolveService distinguishes unresponsive endpoints that share an address", () => {
   const probe = { kind: "TCP", maxLeftOutRatio: 0.5 } as ProbeRules;
-  const unresponsiveEndpoints = () => new Set([socketKey("172.18.1.9", 9090)]);
+  const unresponsiveEndpoints = () => new Set(["172.18.1.9:9090"]);
   const { clusters } = resolve([makeState(WEST, {}, agents())], {
     failover: wishes({ rules: { probe }, unresponsiveEndpoints }),
   });

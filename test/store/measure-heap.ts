@@ -52,7 +52,6 @@ async function importAll(clusters: number, services: number): Promise<readonly [
       familiesInUse: () => [],
       namespaceExists: () => false,
     },
-    prober: { probeResultOf: () => undefined, unresponsiveEndpoints: () => new Set() },
     onResolved: () => {},
   });
   store.onChanged(() => {});

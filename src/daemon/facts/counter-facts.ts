@@ -28,8 +28,8 @@ export function gatherCounters(started: Started): CounterFacts {
     gossipEvents: gossipCounts?.events ?? new Map(),
     shifts: pipeline?.shifts ?? new Map(),
     propagation: pipeline?.changes.propagation.durations() ?? [],
-    probeRounds: pipeline?.prober.rounds ?? { answered: 0, silent: 0 },
-    pathChecks: pipeline?.health?.check?.counts ?? {},
+    probeRounds: pipeline?.health?.check.probeRounds ?? { answered: 0, silent: 0 },
+    pathChecks: pipeline?.health?.check.handshakeCounts ?? {},
     apiWrites: [...(api?.writes ?? []), ...(replica?.writes ?? [])].map(([key, value]) => {
       const [verb = "", kind = "", code = ""] = key.split(" ");
       return { verb, kind, code, value };

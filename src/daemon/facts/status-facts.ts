@@ -145,7 +145,7 @@ export function explainService(started: Started, service: ServiceName): Explanat
     xds: pipeline.xds?.explain(imported) ?? [],
     pathTo: (cluster) => pipeline.pathTo(cluster),
     coverageOf: (cluster) =>
-      pipeline.health?.check?.coverageOf(service, cluster) ?? {
+      pipeline.health?.check.coverageOf(service, cluster) ?? {
         isChecked: false,
         message: pipeline.pathTo(cluster).message,
       },

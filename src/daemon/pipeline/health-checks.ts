@@ -1,7 +1,8 @@
 import type { Config } from "../../config/config.ts";
 import { completeHandshake, Handshakes } from "../../health/handshake/handshakes.ts";
-import type { HealthCheck } from "../../health/health-check.ts";
+import { HealthCheck } from "../../health/health-check.ts";
 import { PathClient, PathServer } from "../../health/path-protocol.ts";
+import { probeEndpoint } from "../../health/probes/probe-endpoint.ts";
 import { readStoredHealth } from "../../kubernetes/clusterset-member/stored-health.ts";
 import type { Kubernetes } from "../../kubernetes/kubernetes.ts";
 import { DaemonError } from "../../model/errors.ts";
@@ -9,7 +10,7 @@ import { MAX_CHECK_ADDRESSES } from "../../model/limits.ts";
 import type { ClusterId } from "../../model/names.ts";
 import { parseAddress } from "../../model/network/address.ts";
 import { formatHostPort } from "../../model/network/host-port.ts";
-import { notChecked, type PathView } from "../../model/path.ts";
+import type { PathView } from "../../model/path.ts";
 import type { IpFamily } from "../../model/record.ts";
 import { systemClock } from "../../runtime/clock.ts";
 import type { ImportGrants } from "../../trust/import-grants.ts";
@@ -19,6 +20,7 @@ import { isInCluster } from "../in-cluster.ts";
 import type { Resolver } from "../resolver.ts";
 import { pickControlPods, podFamilies } from "./control-pods.ts";
 import { isNodeCheckOn } from "./node-checks.ts";
+import { guardProbes } from "./probe-guard.ts";
 
 const MAX_LOGGED = 5;
 
@@ -30,10 +32,9 @@ interface HealthSources extends ClusterContext {
   readonly onPeerChanged: () => void;
 }
 
-/** The health check of a daemon. It also answers for a check that is off. */
+/** The health check of a daemon. */
 export interface HealthChecks {
-  /** Undefined if other clusters are not checked. */
-  readonly check: HealthCheck | undefined;
+  readonly check: HealthCheck;
   /** Undefined if nothing is checked, or if servers would see the handshakes on this system. */
   readonly handshakes: Handshakes | undefined;
   /** The addresses at which the replicas of this daemon respond to path checks. */
@@ -74,13 +75,11 @@ export async function openHealthChecks(
     whyOff === undefined || isNodeCheckOn(config)
       ? stack.use(await Handshakes.start([config.checks.listen.port, config.checks.portOnNodes]))
       : undefined;
-  if (whyOff !== undefined)
-    return { check: undefined, handshakes, addresses: () => [], pathTo: () => notChecked(whyOff) };
-  const check = await openCheck(sources, handshakes, stack);
+  const check = openCheck(sources, whyOff, handshakes, stack);
   return {
     check,
     handshakes,
-    addresses: () => checkAddresses(config, kubernetes),
+    addresses: () => (whyOff === undefined ? checkAddresses(config, kubernetes) : []),
     pathTo: (cluster) => withAttachedServices(check.viewOf(cluster), cluster, kubernetes),
   };
 }
@@ -100,20 +99,23 @@ async function serveChecks(sources: HealthSources, stack: AsyncDisposableStack):
   return undefined;
 }
 
-async function openCheck(
+function openCheck(
   sources: HealthSources,
+  whyOff: string | undefined,
   handshakes: Handshakes | undefined,
   stack: AsyncDisposableStack,
-): Promise<HealthCheck> {
-  const { config, log, credentials, kubernetes, resolver, replica, client } = sources;
-  const { HealthCheck } = await import("../../health/health-check.ts");
+): HealthCheck {
+  const { self, config, log, credentials, kubernetes, resolver, replica, client } = sources;
   const clock = systemClock;
   const paths = stack.use(new PathClient({ clock, verifier: () => credentials.current.verifier }));
   const families: readonly IpFamily[] = isInCluster(config) ? podFamilies() : ["IPv4", "IPv6"];
   const check: HealthCheck = new HealthCheck({
+    self,
     clock,
     network: config.network,
     families,
+    whyOff,
+    probe: guardProbes(probeEndpoint, client, log),
     handshake: handshakes?.attempt ?? completeHandshake,
     ...(handshakes === undefined && { whyNoEndpoints: NO_HANDSHAKES }),
     prove: (cluster, address) => paths.checkDaemon(cluster, address),

@@ -2,8 +2,6 @@ import type { DnsServer } from "../../dns/server.ts";
 import type { Gossip } from "../../gossip/driver.ts";
 import type { GrpcServer } from "../../grpc/server.ts";
 import type { NodeCheck } from "../../health/own-nodes.ts";
-import { probeEndpoint } from "../../health/probes/probe-endpoint.ts";
-import { Prober } from "../../health/probes/prober.ts";
 import { type ClusterChange, watchClusterChanges } from "../../kubernetes/cluster-changes.ts";
 import { readConnections } from "../../kubernetes/clusterset-member/member-connections.ts";
 import type { ControllerManager } from "../../kubernetes/controller-manager.ts";
@@ -15,7 +13,6 @@ import { servicesWithLostEndpoints } from "../../resolve/table/lost-endpoints.ts
 import type { Table } from "../../resolve/table/table.ts";
 import { systemClock } from "../../runtime/clock.ts";
 import { inSlices } from "../../runtime/event-loop.ts";
-import { systemRandom } from "../../runtime/random.ts";
 import { untilAborted } from "../../runtime/until-aborted.ts";
 import { ImportReports } from "../../store/import-reports.ts";
 import type { Store } from "../../store/store.ts";
@@ -43,7 +40,6 @@ import {
   replicaAddresses,
 } from "./open-gossip.ts";
 import { openXds } from "./open-xds.ts";
-import { guardProbes } from "./probe-guard.ts";
 import { RestoredClusters } from "./restored-clusters.ts";
 import { SyncedClusters } from "./synced-clusters.ts";
 
@@ -66,13 +62,12 @@ interface PipelineOptions extends ClusterContext, NameServers {
 
 /**
  * Connects the components through which a service passes. Records from the local cluster and from peers go to the store. The
- * resolver computes the imported services from them. DNS, the Kubernetes controllers and the prober use the imported services.
+ * resolver computes the imported services from them. DNS, the Kubernetes controllers and the health check use the imported services.
  */
 export class Pipeline {
   readonly changes: ChangeRecorder;
   readonly clusterIdClaim: ClusterIdClaim;
   readonly grants: ImportGrants;
-  readonly prober: Prober;
   readonly resolver: Resolver;
   readonly withdrawnImports: WithdrawnImports;
   /** How often traffic has moved, for the metrics. */
@@ -101,14 +96,6 @@ export class Pipeline {
     this.#syncedClusters = new SyncedClusters(self, this.#store);
     this.clusterIdClaim = new ClusterIdClaim(options);
     this.grants = createGrants(options, (...refusal) => this.gossip?.refused(...refusal));
-    this.prober = new Prober({
-      self,
-      clock: systemClock,
-      random: systemRandom,
-      isPathBroken: (cluster) => (this.health?.check?.evidenceOf(cluster) ?? "responsive") !== "responsive",
-      probe: guardProbes(probeEndpoint, options.client, log),
-      onChanged: (service) => this.resolver.enqueue([service]),
-    });
     this.#resolutionLog = new ResolutionLog({
       groupedLog: kubernetes.groupedLog,
       clock: systemClock,
@@ -147,7 +134,6 @@ export class Pipeline {
     const { client, kubernetes, dns, outside, replica, log, signal } = this.#options;
     stack.use(watchHeap(this.#store));
     stack.use(this.changes);
-    stack.use(this.prober);
     stack.use(this.#resolutionLog);
     stack.use(this.resolver);
     stack.use(this.#importReporter);
@@ -221,8 +207,7 @@ export class Pipeline {
   }
 
   #healthToStore(cluster: ClusterId): Pick<MemberView, "health"> {
-    const check = this.health?.check;
-    const health = check === undefined ? null : check.toStore(cluster);
+    const health = this.health?.check.toStore(cluster);
     return health === undefined ? {} : { health };
   }
 
@@ -321,7 +306,6 @@ export class Pipeline {
       (service) => [service, dns.wasQueried(service) ? "critical" : "urgent"] as const,
     );
     this.#controllers?.servicesResolved([...changes.keys()], new Map(priorities));
-    for (const [service, after] of changes) this.prober.update(service, before.get(service), after);
     this.#resolutionLog.record(changes, before);
     this.#importReporter.servicesChanged(changes.keys());
     // Before gossip starts, the changes are services restored from the API, not new imports.
@@ -349,8 +333,7 @@ export class Pipeline {
     const gossip = this.gossip;
     if (gossip === undefined || this.#isStopping) return; // While the daemon stops, disconnected peers have not failed.
     const members = gossip.view.members();
-    this.health?.check?.membersChanged(members); // First, because the resolver reads its evidence.
-    this.prober.membersChanged(members);
+    this.health?.check.membersChanged(members); // First, because the resolver reads its evidence.
     this.resolver.membersChanged(members, gossip.view.isIsolated);
     this.resolver.enqueue(this.grants.takeFreed());
     this.#importReporter.membersChanged(members);
@@ -386,10 +369,9 @@ export class Pipeline {
       grants: this.grants,
       kubernetes,
       terms: kubernetes.terms,
-      prober: this.prober,
       health: () => this.health?.check,
       ...(outside && { outside: outside.resolverFor(replica.namespace, this.grants) }),
-      pathEvidenceOf: (cluster) => this.health?.check?.evidenceOf(cluster),
+      pathEvidenceOf: (cluster) => this.health?.check.evidenceOf(cluster),
       onResolved: (changes, before) => this.#onResolved(changes, before),
     });
   }

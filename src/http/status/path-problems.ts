@@ -1,4 +1,4 @@
-import type { Finding } from "../../model/health.ts";
+import type { Cause, Finding } from "../../model/health.ts";
 import type { MemberView, PeerState } from "../../model/member.ts";
 import type { ClusterId } from "../../model/names.ts";
 import { type PathView, pathProblemCode, type UnexplainedPort } from "../../model/path.ts";
@@ -9,6 +9,12 @@ import type { Problem } from "./problems.ts";
 
 const MAX_NAMED = 5;
 const VERIFY = `\`${CLI_COMMAND} verify\` tests with ordinary pods`;
+const CAUSE_TEXTS: Readonly<Record<Cause, string>> = {
+  noRoute: "does not respond",
+  silent: "does not respond",
+  refuses: "refuses connections",
+  probeFailed: "fails its probes",
+};
 
 /** What the health check reports about a peer. A service whose clients fail has a critical problem of its own. */
 export function pathProblems({ cluster, verdict, path }: MemberView): readonly Problem[] {
@@ -47,17 +53,18 @@ function pathText(
 }
 
 function findingsText(cluster: ClusterId, findings: readonly Finding[], { isReportOnly }: PathView): string {
-  const effect = isReportOnly
-    ? "keep their traffic, because the check only reports"
-    : "get traffic only if no others can take over";
-  return `Ready endpoints of ${cluster} have failed, and ${effect}: ${listText(findings.map(findingText), MAX_NAMED)}`;
+  const isWithoutEffect = isReportOnly && findings.every(({ cause }) => cause !== "probeFailed");
+  const effect = isWithoutEffect
+    ? "They keep their traffic, because the check only reports"
+    : `\`${CLI_COMMAND} explain\` shows which of them still get traffic`;
+  return `Ready endpoints of ${cluster} have failed: ${listText(findings.map(findingText), MAX_NAMED)}. ${effect}`;
 }
 
 function findingText({ cause, node, service, port, address }: Finding): string {
   if (node !== undefined) return `no pod on node ${node} responds`;
   const what =
     address === undefined ? `every endpoint of ${service}${portText(port)}` : `${address} of ${service}`;
-  return `${what} ${cause === "refuses" ? "refuses connections" : "does not respond"}`;
+  return `${what} ${CAUSE_TEXTS[cause]}`;
 }
 
 function portText(port: string | undefined): string {

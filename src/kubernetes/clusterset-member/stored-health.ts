@@ -65,7 +65,8 @@ function readFinding(value: unknown): Finding | readonly never[] {
       pods: pods === undefined ? undefined : items(pods).map(text),
       address: textOrNone(texts.address),
     }),
-    ...(isServiceName(service) && isIpFamily(family) && { service, port: text(texts.port), family }),
+    ...(isServiceName(service) && { service }),
+    ...(isIpFamily(family) && { port: text(texts.port), family }),
   };
 }
 

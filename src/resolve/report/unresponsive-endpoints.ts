@@ -1,5 +1,6 @@
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
 import type { ClusterId } from "../../model/names.ts";
+import { formatHostPort } from "../../model/network/host-port.ts";
 import type { EndpointPort } from "../../model/record.ts";
 import { hasFailure } from "../selection/endpoint-failures.ts";
 import { addressesOf } from "../table/compact-endpoints.ts";
@@ -11,19 +12,13 @@ interface ResponsivenessChange {
   readonly addresses: readonly string[];
 }
 
-/** Returns a key for an endpoint. The key includes the port, because several endpoints can have the same address. */
-export function socketKey(address: string, port: number): string {
-  return `${address} ${port}`;
-}
-
-/** @param unresponsive addresses, or results of {@link socketKey} */
+/** @param unresponsive `IP:port`, because several endpoints can have the same address */
 export function isUnresponsive(
   unresponsive: ReadonlySet<string>,
-  address: string,
+  host: string,
   ports: readonly EndpointPort[],
 ): boolean {
-  if (unresponsive.size === 0) return false;
-  return unresponsive.has(address) || ports.some(({ port }) => unresponsive.has(socketKey(address, port)));
+  return unresponsive.size > 0 && ports.some(({ port }) => unresponsive.has(formatHostPort({ host, port })));
 }
 
 export function findResponsivenessChanges(

@@ -6,6 +6,8 @@ export interface Flaps {
   readonly count: number;
   /** End of the last failure, ms. */
   readonly lastFailureMs: number;
+  /** The failures are those of a service's pods, which cause a hold only under a policy. */
+  readonly isOfPods?: true;
 }
 
 const WINDOW_MS = 600_000;

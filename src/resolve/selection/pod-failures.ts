@@ -16,8 +16,8 @@ interface PodChange {
 }
 
 /**
- * Counts the failovers that failed pods cause, for the `hold` of a policy: a cluster loses its last ready pod, or its tier falls
- * below `minReady`. All times are wall clock, ms.
+ * Counts the failovers that failed pods cause, for the `hold` of a policy: a cluster loses its last ready pod, all its pods
+ * fail their probes, or its tier falls below `minReady`. All times are wall clock, ms.
  */
 export class PodFailures {
   /** Only services with a policy and a recent failure. */
@@ -29,6 +29,7 @@ export class PodFailures {
     before: ImportedService | undefined,
     states: readonly ServiceExportState[],
     nowMs: number,
+    haveProbesFailed: (cluster: ClusterId) => boolean = () => false,
   ): void {
     if (before?.failover === undefined || before.failover.source.kind === "members") {
       this.#byService.delete(service);
@@ -43,6 +44,9 @@ export class PodFailures {
     for (const { exporter, ready, hasUnready, hasFailed } of changes) {
       if (ready > 0 || !hasUnready) flaps.recordRecovery(exporter.cluster, nowMs);
       else if (hasFailed) flaps.recordFailure(exporter.cluster, nowMs);
+      const key = probesKey(exporter.cluster);
+      if (before.failover.rules.probe && haveProbesFailed(exporter.cluster)) flaps.recordFailure(key, nowMs);
+      else flaps.recordRecovery(key, nowMs);
     }
     recordMinReady(flaps, changes, before.failover.rules.minReady, nowMs);
     flaps.sweep(nowMs);
@@ -72,9 +76,9 @@ export class PodFailures {
   /** The failures from which the cluster has recovered. */
   flapsOf(service: ServiceName, cluster: ClusterId, nowMs: number, sinceMs: number): readonly Flaps[] {
     const flaps = this.#byService.get(service);
-    return flaps === undefined
-      ? []
-      : keysOf(cluster).flatMap((key) => flaps.flapsOf(key, nowMs, sinceMs) ?? []);
+    if (flaps === undefined) return [];
+    const found = keysOf(cluster).flatMap((key) => flaps.flapsOf(key, nowMs, sinceMs) ?? []);
+    return found.map((each) => ({ ...each, isOfPods: true }));
   }
 
   /** Whether the last ready pod of the cluster has failed, and none is ready yet. */
@@ -164,7 +168,11 @@ function countPods(endpoints: readonly Endpoint[], backingPods: PodCount | undef
 }
 
 function keysOf(cluster: ClusterId): readonly string[] {
-  return [cluster, minReadyKey(cluster)];
+  return [cluster, minReadyKey(cluster), probesKey(cluster)];
+}
+
+function probesKey(cluster: ClusterId): string {
+  return `${cluster} probes`;
 }
 
 function minReadyKey(cluster: ClusterId): string {

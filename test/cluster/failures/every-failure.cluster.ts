@@ -11,6 +11,7 @@ import { Clusterset } from "./staged/clusterset.ts";
 import { BLOCKED_DAEMON, DAEMON_CASES, FLAPPING_LINK } from "./staged/daemon-cases.ts";
 import { MARIADB } from "./staged/mariadb-case.ts";
 import { DAEMON_OUTAGE, NODE_CASES } from "./staged/node-cases.ts";
+import { HANGING_PROGRAMS } from "./staged/probe-case.ts";
 import { formatTable, type Result, staleEntryLines, summaryOf } from "./staged/results.ts";
 import {
   NETWORK_POLICIES,
@@ -29,6 +30,7 @@ const STEPS: readonly (Case | Group)[] = [
   ...NODE_CASES,
   DAEMON_OUTAGE,
   ...SERVICE_FAILURES,
+  HANGING_PROGRAMS,
   NETWORK_POLICIES,
   SERVICE_CHANGES,
   ROLLOUT,

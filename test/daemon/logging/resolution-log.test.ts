@@ -9,7 +9,16 @@ import type { ClusterId } from "../../../src/model/names.ts";
 import { desiredImport } from "../../../src/resolve/outputs/desired-import-and-service.ts";
 import { serviceText } from "../../../src/resolve/report/policy-status.ts";
 import { Table } from "../../../src/resolve/table/table.ts";
-import { CART, EAST, makeEndpoint, makeState, resolve, WEST, wishes } from "../../resolve/builders.ts";
+import {
+  atDefaultPort,
+  CART,
+  EAST,
+  makeEndpoint,
+  makeState,
+  resolve,
+  WEST,
+  wishes,
+} from "../../resolve/builders.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
 /** @param ready number of ready endpoints by cluster; each cluster has two endpoints */
@@ -107,7 +116,7 @@ test("ResolutionLog reports endpoints that stop answering probes, and their reco
     const west = [makeEndpoint("10.2.0.1"), makeEndpoint("10.2.0.2")];
     const failover = wishes({
       rules: { probe, mode: "activePassive" },
-      unresponsiveEndpoints: () => new Set(addresses),
+      unresponsiveEndpoints: () => atDefaultPort(addresses),
     });
     return resolve([makeState(WEST, {}, west)], { failover });
   };

@@ -9,7 +9,16 @@ import {
   type ProbeRules,
   type TierState,
 } from "../../../src/model/failover.ts";
-import { EAST, makeEndpoint, makeState, resolve, silentFor, WEST, wishes } from "../../resolve/builders.ts";
+import {
+  atDefaultPort,
+  EAST,
+  makeEndpoint,
+  makeState,
+  resolve,
+  silentFor,
+  WEST,
+  wishes,
+} from "../../resolve/builders.ts";
 import { counters, exporter, gauges, imported, member } from "../facts.ts";
 
 test("metric names follow the rules of Prometheus: one prefix, base units, _total for counters", async () => {
@@ -124,7 +133,7 @@ test("createMetrics counts imports by state and distance, and problems by code",
 test("createMetrics sums endpoints that are left out by cluster", async () => {
   const probe = { failures: 3, maxLeftOutRatio: 0.5 } as ProbeRules;
   const west = makeState(WEST, {}, [makeEndpoint("10.2.0.1"), makeEndpoint("10.2.0.2")]);
-  const failover = wishes({ rules: { probe }, unresponsiveEndpoints: () => new Set(["10.2.0.2"]) });
+  const failover = wishes({ rules: { probe }, unresponsiveEndpoints: () => atDefaultPort(["10.2.0.2"]) });
   const imports = [1, 2].map(() => ({ imported: resolve([makeState(EAST), west], { failover }) }));
   const { text } = await createMetrics(() => ({ facts: gauges({ imports }), counters: counters() })).render();
   const found = text.split("\n").filter((line) => line.startsWith("causeway_import_endpoints_left_out"));

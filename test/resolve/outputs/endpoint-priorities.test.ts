@@ -8,6 +8,7 @@ import { prioritizeEndpoints } from "../../../src/resolve/outputs/endpoint-prior
 import { planSlices } from "../../../src/resolve/outputs/plan-slices.ts";
 import * as fc from "../../support/fast-check.ts";
 import {
+  atDefaultPort,
   clusterFacts,
   EAST,
   exportStates,
@@ -116,7 +117,7 @@ describe("prioritizeEndpoints", () => {
     } as const;
     const failover = wishes({
       rules: { ...CANARY, probe },
-      unresponsiveEndpoints: (cluster) => new Set(cluster === WEST ? ["10.2.0.1"] : []),
+      unresponsiveEndpoints: (cluster) => atDefaultPort(cluster === WEST ? ["10.2.0.1"] : []),
     });
     const [chosen] = prioritizeEndpoints(
       resolve([pods(EAST, 2), pods(WEST, 4)], { failover }),

@@ -6,6 +6,7 @@ import { planSlices } from "../../../src/resolve/outputs/plan-slices.ts";
 import type { FailoverInput } from "../../../src/resolve/resolve.ts";
 import type { ClusterFacts } from "../../../src/resolve/selection/cluster-facts.ts";
 import {
+  atDefaultPort,
   EAST,
   MINUTE_MS,
   makeContext,
@@ -45,7 +46,7 @@ function unresponsiveInWest(count: number): Pick<Case, "rules" | "input"> {
   const addresses = Array.from({ length: count }, (_, at) => `10.2.0.${at + 1}`);
   return {
     rules: { probe: { kind: "TCP", maxLeftOutRatio: 0.5 } as NonNullable<FailoverRules["probe"]> },
-    input: { unresponsiveEndpoints: (cluster) => new Set(cluster === WEST ? addresses : []) },
+    input: { unresponsiveEndpoints: (cluster) => atDefaultPort(cluster === WEST ? addresses : []) },
   };
 }
 

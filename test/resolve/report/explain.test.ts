@@ -22,6 +22,7 @@ import {
 } from "../../../src/resolve/what-if.ts";
 import * as fc from "../../support/fast-check.ts";
 import {
+  atDefaultPort,
   clusterFacts,
   clusterIps,
   EAST,
@@ -177,7 +178,7 @@ test("explain reports why an unresponsive endpoint is used or not", () => {
     ),
   ];
   const explained = (...unresponsive: readonly string[]) => {
-    const failover = wishes({ rules: { probe }, unresponsiveEndpoints: () => new Set(unresponsive) });
+    const failover = wishes({ rules: { probe }, unresponsiveEndpoints: () => atDefaultPort(unresponsive) });
     const [, west] = explain(resolve(states, { failover })).clusters;
     return west?.endpoints.map(({ decision, because }) => `${decision}: ${because}`);
   };

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import type { FailoverRules } from "../../../src/model/failover.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
+import { formatHostPort } from "../../../src/model/network/host-port.ts";
 import type { ServiceExportState } from "../../../src/model/record.ts";
 import { planSlices } from "../../../src/resolve/outputs/plan-slices.ts";
 import { findResponsivenessChanges } from "../../../src/resolve/report/unresponsive-endpoints.ts";
@@ -33,7 +34,10 @@ function resolveProbed(
   const probe = { kind: "TCP", maxLeftOutRatio } as NonNullable<FailoverRules["probe"]>;
   const unresponsiveEndpoints = (cluster: ClusterId) => {
     const endpoints = states.find((state) => state.cluster === cluster)?.endpoints ?? [];
-    return new Set(endpoints.filter((_, at) => isUnresponsive(at)).map(({ address }) => address));
+    const failing = endpoints.filter((_, at) => isUnresponsive(at));
+    return new Set(
+      failing.flatMap(({ address: host, ports }) => ports.map(({ port }) => formatHostPort({ host, port }))),
+    );
   };
   return resolve(states, {
     ...setting,

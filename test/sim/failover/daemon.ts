@@ -1,4 +1,5 @@
 import { Resolver } from "../../../src/daemon/resolver.ts";
+import { Findings } from "../../../src/health/findings.ts";
 import { HealthCheck, type HealthCheckOptions } from "../../../src/health/health-check.ts";
 import type { KubeClient } from "../../../src/kubernetes/client/client.ts";
 import { type ClusterChange, watchClusterChanges } from "../../../src/kubernetes/cluster-changes.ts";
@@ -9,6 +10,7 @@ import type { DataPlane } from "../../../src/model/data-plane.ts";
 import type { FailoverPolicy } from "../../../src/model/failover.ts";
 import type { MemberPolicy, MemberView } from "../../../src/model/member.ts";
 import type { ClusterId, ServiceName } from "../../../src/model/names.ts";
+import { formatHostPort } from "../../../src/model/network/host-port.ts";
 import type { PathEvidence, PathView } from "../../../src/model/path.ts";
 import type { ServiceExportState } from "../../../src/model/record.ts";
 import { resolveOutside } from "../../../src/resolve/outside.ts";
@@ -57,11 +59,11 @@ export interface FailoverDaemonOptions {
   readonly hasIstio?: boolean;
   readonly dataPlane?: DataPlane;
   /** If present, the daemon runs the health check on this network. */
-  readonly network?: Pick<HealthCheckOptions, "handshake" | "prove" | "whyForbidden">;
+  readonly network?: Pick<HealthCheckOptions, "handshake" | "probe" | "prove" | "whyForbidden">;
 }
 
 /**
- * A daemon without gossip, DNS and probes: the resolver and the Kubernetes controllers, connected as in src/daemon/pipeline/pipeline.ts.
+ * A daemon without gossip and DNS: the resolver and the Kubernetes controllers, connected as in src/daemon/pipeline/pipeline.ts.
  * The test sets the exports and the states of the other clusters.
  */
 export class FailoverDaemon implements AsyncDisposable {
@@ -209,10 +211,11 @@ export class FailoverDaemon implements AsyncDisposable {
   }
 
   #newHealthCheck(): HealthCheck | undefined {
-    const { network, clock, place } = this.#options;
+    const { self, network, clock, place } = this.#options;
     if (network === undefined) return undefined;
     return new HealthCheck({
       ...network,
+      self,
       clock,
       network: place.network,
       families: ["IPv4"],
@@ -246,13 +249,13 @@ export class FailoverDaemon implements AsyncDisposable {
         namespaceExists: (namespace) => this.#kubernetes.namespaceExists(namespace),
       },
       terms: this.#kubernetes.terms,
-      prober: {
-        probeResultOf: (_service, cluster) => this.#probeResults.get(cluster)?.result,
-        unresponsiveEndpoints: (_service, cluster) =>
-          (this.#probeResults.get(cluster) ?? NOT_PROBED).unresponsive,
-      },
       outside: { resolve: (input, exported) => resolveOutside(input, exported, OUTSIDE_RULES) },
-      health: () => this.#health,
+      health: () =>
+        this.#health ?? {
+          probeResultOf: (_service, cluster) => this.#probeResults.get(cluster)?.result,
+          findingsOf: (cluster) => this.#failedProbesIn(cluster),
+          isIndependent: () => false,
+        },
       pathEvidenceOf: (cluster) => this.#health?.evidenceOf(cluster) ?? this.#probeResults.get(cluster)?.path,
       onResolved: (changes, before) => {
         this.batches += 1;
@@ -266,6 +269,17 @@ export class FailoverDaemon implements AsyncDisposable {
         );
       },
     });
+  }
+
+  #failedProbesIn(cluster: ClusterId): Findings {
+    const { unresponsive } = this.#probeResults.get(cluster) ?? NOT_PROBED;
+    const findings = this.#known.entries().flatMap(([service, states]) =>
+      (states.get(cluster)?.endpoints ?? [])
+        .filter(({ address }) => unresponsive.has(address))
+        .flatMap(({ address: host, ports }) => ports.map(({ port }) => formatHostPort({ host, port })))
+        .map((address) => ({ cause: "probeFailed", service, address }) as const),
+    );
+    return Findings.of([...findings]);
   }
 
   #clusterChanged(change: ClusterChange): void {

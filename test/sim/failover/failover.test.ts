@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
-import { playClients, playDataPlane, playFailover, playPaths, playTerms } from "./play.ts";
+import { playClients, playDataPlane, playFailover, playPaths, playProbes, playTerms } from "./play.ts";
 
 const SEEDS = 8;
 const GROUPS = 4;
@@ -63,6 +63,10 @@ test("a late member follows no term while its own export is the oldest and has n
 
 test("the path check moves traffic in time, and only with evidence", async () => {
   for (let seed = SEEDS; seed < 2 * SEEDS; seed += 1) await playPaths(seed);
+});
+
+test("probes move traffic from programs that hang, also beside other failures and across a restart", async () => {
+  for (let seed = SEEDS; seed < 2 * SEEDS; seed += 1) await playProbes(seed);
 });
 
 test("sim:failover prints its usage for --help, and after the error for an unknown option", () => {

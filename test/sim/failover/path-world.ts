@@ -19,6 +19,7 @@ import { judge } from "./judge/judge.ts";
 import type { FaultKind, Truth } from "./judge/truth.ts";
 import { JudgeError } from "./judge-scene.ts";
 import { OutputReader } from "./outputs.ts";
+import { PROBE } from "./settings.ts";
 
 const STEP_MS = 500;
 /** The times of the manual, less half a second for kube-proxy. */
@@ -42,6 +43,9 @@ const POLICY: FailoverPolicy = {
     recoveryDelay: { initialMs: 5_000, maxMs: 20_000 },
   },
 };
+const PROBING_POLICY: FailoverPolicy = { ...POLICY, rules: { ...POLICY.rules, probe: PROBE } };
+/** The rounds that find all of six pods that hang, also if a restart of the daemon repeats them. */
+const PROBED_MS = 25_000;
 
 /**
  * Applies one or two failures or harmless changes at a time to cluster west. The real health check, resolver and controllers of
@@ -56,7 +60,7 @@ export class PathWorld implements AsyncDisposable {
   readonly #outputs = new OutputReader(EAST, this.#cluster.api);
   readonly #west: PathNetwork;
   readonly #network: Network;
-  readonly #hasPolicy: boolean;
+  readonly #policy: FailoverPolicy | undefined;
   /** The NetworkPolicies that are older than the daemon. */
   readonly #oldPolicies: readonly Trouble[];
   #peer: { readonly verdict: PeerState; readonly sinceMs: number } = { verdict: "connected", sinceMs: 0 };
@@ -64,15 +68,20 @@ export class PathWorld implements AsyncDisposable {
   #mayAvoidWorking = false;
   #daemon: FailoverDaemon | undefined;
 
-  constructor(seed: string) {
+  /** @param hasProbe whether the policy of shop/cart has a probe, and programs may hang */
+  constructor(seed: string, hasProbe = false) {
     const random = seededRandom(seed);
     this.#random = random;
     this.#west = new PathNetwork(random);
     this.#network = new Network(this.#clock, random);
     this.#network.faults.add((address) => this.#west.seenByDaemon(address));
     this.#network.rttMs = pick(random, [0, 0, 40, 200]);
-    this.#hasPolicy = random() < 0.4;
-    this.#oldPolicies = PATH_SERVICES.flatMap((service) => (random() < 0.2 ? this.#policyFor(service) : []));
+    this.#network.hangs = (address) => this.#west.hangs(address);
+    this.#policy = hasProbe ? PROBING_POLICY : random() < 0.4 ? POLICY : undefined;
+    const mayRefuseDaemon = PATH_SERVICES.filter((service) => !this.#isProbed(service));
+    this.#oldPolicies = mayRefuseDaemon.flatMap((service) =>
+      random() < 0.2 ? this.#policyFor(service) : [],
+    );
   }
 
   async begin(): Promise<void> {
@@ -84,7 +93,7 @@ export class PathWorld implements AsyncDisposable {
     this.#cluster.api.put(CRDS, { metadata: { name: SERVICE_ENTRIES } });
     this.#cluster.annotate("basket", { [ATTACH_ANNOTATION]: "cart" });
     this.#west.troubles = this.#oldPolicies;
-    this.steps.push(...this.#oldPolicies.map(({ title }) => title), `policy: ${this.#hasPolicy}`);
+    this.steps.push(...this.#oldPolicies.map(({ title }) => title), `policy: ${this.#policy !== undefined}`);
     await this.#restartOwnDaemon();
     await this.#run(SETTLED_MS);
   }
@@ -106,7 +115,7 @@ export class PathWorld implements AsyncDisposable {
     }
     const isQuick =
       isSingle && this.#network.lossRatio === 0 && !this.#west.has("pod") && !this.#west.has("port");
-    await this.#run(isQuick ? NODE_OR_PATH_MS : ENDPOINT_MS);
+    await this.#run(this.#west.has("hang") ? PROBED_MS : isQuick ? NODE_OR_PATH_MS : ENDPOINT_MS);
     await this.#run(4_000, () => this.#checkFailedAreLeft());
     if (random() < 0.3) await this.#restartOwnDaemon();
     await this.#run(15_000, () => this.#checkFailedAreLeft());
@@ -132,6 +141,14 @@ export class PathWorld implements AsyncDisposable {
     const breakNode = (at: number) =>
       add("node", `node ${at}`, dropped(), ({ host }) => inWest(host) && nodeOf(host) === at);
     const stopDaemons = () => add("daemon", "the daemons", "silent", ({ port }) => port === CHECK_PORT);
+    const hang = (what: string, affects: Trouble["affects"]) =>
+      add("hang", `${what} hangs`, "silent", affects);
+    if (this.#isProbed(CART) && random() < 0.4) {
+      const pod = pick(random, this.#west.pods.get(CART)!).address;
+      if (random() < 0.5) hang(CART, (_, of) => of === CART);
+      else hang(`pod ${pod}`, ({ host }, of) => host === pod && of === CART);
+      return;
+    }
     await pick<() => unknown>(random, [
       breakPath,
       () => breakNode(node),
@@ -167,6 +184,10 @@ export class PathWorld implements AsyncDisposable {
       () => add("checkPort", "port 7301", dropped(), ({ port }) => port === CHECK_PORT),
       () => this.#restartOwnDaemon(),
     ])();
+  }
+
+  #isProbed(service: ServiceName): boolean {
+    return service === CART && this.#policy === PROBING_POLICY;
   }
 
   #policyFor(service: ServiceName): Trouble {
@@ -254,7 +275,7 @@ export class PathWorld implements AsyncDisposable {
       place: PLACE,
       hasIstio: true,
       userPolicies: {
-        policies: () => (this.#hasPolicy ? [POLICY] : []),
+        policies: () => (this.#policy ? [this.#policy] : []),
         memberPolicyOf: () => ({ pinned: false, revoked: false }),
       },
       network: this.#network.options,
@@ -316,7 +337,7 @@ export class PathWorld implements AsyncDisposable {
       service,
       isHeadless: false,
       self: { cluster: EAST, ...PLACE },
-      rules: this.#hasPolicy && service === CART ? POLICY.rules : undefined,
+      rules: service === CART ? this.#policy?.rules : undefined,
       isAlone: this.#peer.verdict === "unreachable",
       exports: [
         {
@@ -344,6 +365,12 @@ export class PathWorld implements AsyncDisposable {
     if (this.#works(service, pod)) return undefined;
     if (west.has("egress")) return "unnoticed";
     if (west.has("path")) return this.#peer.verdict === "restarting" ? "unnoticed" : "pathBroken";
+    if (west.resultAt(pod) === "accepted") {
+      // Only its program hangs. At most half of the pods are left out for that, unless all have failed.
+      const failed = west.pods.get(service)!.filter((each) => !this.#works(service, each));
+      if (failed.length === west.pods.get(service)!.length) return "serviceFailed";
+      return failed.length === 1 ? "endpointFailed" : "unnoticed";
+    }
     const hasSibling = west.pods.get(service)!.some((each) => west.resultAt(each) === "accepted");
     const isPortUsed = hasSibling || this.#cluster.podsOf(service).length > 0;
     if (west.resultAt(pod) === "refused") return isPortUsed ? "serviceFailed" : "unnoticed";
@@ -357,6 +384,7 @@ export class PathWorld implements AsyncDisposable {
    * Whether the daemon sees what a failure would look like:
    * - No daemon of west responds, and no pod either, or the pods of a service have just fallen silent.
    * - Two namespaces fall silent on a node that has no other pod which responds.
+   * - A rule refuses the probes that a policy requires.
    */
   get #isAmbiguous(): boolean {
     const west = this.#west;
@@ -364,6 +392,8 @@ export class PathWorld implements AsyncDisposable {
     const silenced = fresh.filter(
       ({ kind, result }) => kind === "policy" || (kind === "pod" && result !== "refused"),
     );
+    const isRefused = (pod: Endpoint) => this.#works(CART, pod) && west.resultAt(pod) !== "accepted";
+    if (this.#isProbed(CART) && west.pods.get(CART)!.some(isRefused)) return true;
     if (west.has("egress") && this.#peer.verdict === "connected") return fresh.length > 1;
     if (!west.isAnyDaemonSeen && (!west.isAnyPodSeen || silenced.length > 0)) return true;
     return silenced.length > 1;

@@ -23,6 +23,7 @@ export async function playFailover(seed: number, dataPlane: DataPlane = dataPlan
   using _ = replaceRealTime(seed);
   await playDataPlane(seed, dataPlane);
   await playPaths(seed);
+  if (seed % 3 === 0) await playProbes(seed);
   await playTerms(seed);
   await playTwoNetworks(seed);
 }
@@ -46,6 +47,11 @@ export async function playClients(seed: number, dataPlane?: DataPlane): Promise<
 export async function playPaths(seed: number): Promise<void> {
   using _ = replaceRealTime(seed);
   await play(seed, new PathWorld(`paths ${seed}`), PATH_STEPS);
+}
+
+export async function playProbes(seed: number): Promise<void> {
+  using _ = replaceRealTime(seed);
+  await play(seed, new PathWorld(`probes ${seed}`, true), PATH_STEPS);
 }
 
 export async function playTerms(seed: number): Promise<void> {

@@ -23,7 +23,7 @@ export const SLOWLY_ENDING = withoutTimeWait(
  * The client reaches one pod through several ClusterIPs, and uses the same source ports for all. A new connection can then meet a
  * socket of the pod in TIME_WAIT and be lost, also without Causeway. The setting applies only to the pod's network namespace.
  */
-function withoutTimeWait(script: string): object {
+export function withoutTimeWait(script: string): object {
   const command = ["sh", "-c", `sysctl -qw net.ipv4.tcp_max_tw_buckets=0 || exit; ${script}`];
   return { containers: [{ name: HELLO, image: HELLO, command }] };
 }

@@ -22,7 +22,7 @@ export interface ShopOptions {
   readonly server: TestCluster;
   readonly client: TestCluster;
   readonly routes: Routes;
-  /** Default: all. */
+  /** Default: all. The first one must use all of the server's pods. */
   readonly services?: readonly ServiceKind[];
   /** The nodes of the server's pods. Default: one pod on each of the first two nodes, and two on each other one. */
   readonly nodes?: readonly NodeFacts[];

@@ -5,7 +5,7 @@ import type { Clusterset } from "./clusterset.ts";
 import { until } from "./pods.ts";
 import { causedByCauseway, lastLostMs, type Result, seconds } from "./results.ts";
 import { timesAway } from "./routes.ts";
-import { NO_POLICY, NO_STANDBY, type ServiceKind } from "./services.ts";
+import { NO_STANDBY, type ServiceKind } from "./services.ts";
 import { CLIENT_TIMEOUT_MS, CONTROL, type Loss, type Shop, type ShopOptions } from "./shop.ts";
 
 /** A failover is complete when no connection has been lost for this time. */
@@ -144,7 +144,7 @@ export class Stage {
       await untilServerResponds(shop);
     }
     if (!isTimedFromEnd) {
-      assert.ok(lastLostMs(result, NO_POLICY.name) !== undefined, "the failure had no effect");
+      assert.ok(lastLostMs(result, services[0]) !== undefined, "the failure had no effect");
       assertKeepsEndpoints(shop, sinceMs);
     }
     const lastMs = lastLostMs(result) ?? 0;
@@ -237,7 +237,7 @@ export class Stage {
 /** Waits for a new connection that reaches the server. On a busy machine, the client's results arrive seconds late. */
 function untilServerResponds(shop: Shop): Promise<void> {
   const sinceMs = Date.now();
-  const responds = () => assert.ok(shop.reachesServer(NO_POLICY, sinceMs));
+  const responds = () => assert.ok(shop.reachesServer(shop.services[0]!, sinceMs));
   return until("the server's working pods to get traffic", responds, OVERTIME_MS.timed);
 }
 

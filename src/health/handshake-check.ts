@@ -1,0 +1,173 @@
+import type { Finding } from "../model/health.ts";
+import type { ClusterId } from "../model/names.ts";
+import type { HostPort } from "../model/network/host-port.ts";
+import type { Table } from "../resolve/table/table.ts";
+import type { Clock } from "../runtime/clock.ts";
+import { explainPath, isConfirmed, isOwnFault } from "./conclusions.ts";
+import { DaemonProofs, type Prove } from "./daemon-proofs.ts";
+import type { Handshake, Result } from "./handshake/result.ts";
+import type { Holds } from "./holds.ts";
+import type { Inventory } from "./inventory.ts";
+import { type Attempt, type Repeats, Sampler, TICK_MS } from "./sampler.ts";
+import { type Group, MAX_SCANNED, NEVER, type Peer, Pool, UNKNOWN_ADDRESSES } from "./scopes.ts";
+import { forgetMisses, retryAll, Suspects } from "./suspects.ts";
+
+/** Interval for a daemon that does not respond, and for choosing the control pods again. */
+const SLOW_TURN_MS = 2_000;
+const OWN_TIMEOUT_MS = 500;
+
+export interface HandshakeCheckOptions {
+  readonly clock: Clock;
+  readonly handshake: Handshake;
+  readonly prove: Prove;
+  /** Returns why no packet may be sent to an address of a cluster; undefined if it is allowed. */
+  readonly whyForbidden: (cluster: ClusterId | undefined, address: HostPort) => string | undefined;
+  /** Present if users' servers would see the handshakes. Only daemons are then tried, and the results move no traffic. */
+  readonly whyNoEndpoints?: string;
+  readonly table: () => Table;
+  /** A few pods of this cluster: see `Control` in conclusions.ts. */
+  readonly controlPods: () => readonly HostPort[];
+  /** When gossip last received something from a peer (wall clock). */
+  readonly lastHeardMs: (cluster: ClusterId) => number | undefined;
+}
+
+/**
+ * The health check's first source of results: handshakes with all endpoints and daemons of the peers. `Sampler` decides what is
+ * tried, `Suspects` follows up on misses, and `conclusions.ts` says what the results mean.
+ */
+export class HandshakeCheck {
+  readonly counts = { daemon: { responded: 0, failed: 0 }, endpoint: { responded: 0, failed: 0 } };
+  readonly control = new Pool();
+  readonly proofs: DaemonProofs;
+  readonly sampler: Sampler;
+  readonly #options: HandshakeCheckOptions;
+  readonly #inventory: Inventory;
+  readonly #suspects: Suspects;
+  /** Groups for which the endpoints of this cluster are still to be tried. */
+  readonly #maybeUnused = new Set<Group>();
+  #slowTurnMs = NEVER;
+
+  constructor(options: HandshakeCheckOptions, inventory: Inventory, holds: Holds) {
+    this.#options = options;
+    this.#inventory = inventory;
+    this.proofs = new DaemonProofs(options.prove);
+    this.sampler = new Sampler({
+      inventory,
+      control: this.control,
+      dial: (peer, address) => this.#dial(peer, address),
+      onResult: (attempt, result) =>
+        attempt.peer === undefined ? this.#recordControl(attempt, result) : this.#record(attempt, result),
+    });
+    this.#suspects = new Suspects({
+      control: this.control,
+      holds,
+      tryOwnEndpoints: (group) => this.#maybeUnused.add(group),
+    });
+  }
+
+  /** Continues with the findings from before a restart. */
+  restore(peer: Peer, findings: readonly Finding[]): void {
+    this.#suspects.restore(peer, findings);
+  }
+
+  /** Draws the conclusions from the results so far, and starts the next handshakes. @returns the peers whose findings have changed */
+  tick(peers: readonly Peer[], nowMs: number): ReadonlySet<Peer> {
+    const changed = new Set<Peer>();
+    if (peers.length === 0) return changed;
+    if (nowMs - this.#slowTurnMs >= SLOW_TURN_MS) {
+      this.#slowTurnMs = nowMs;
+      const { whyNoEndpoints, controlPods } = this.#options;
+      if (whyNoEndpoints === undefined) this.control.setAddresses(controlPods());
+      for (const peer of peers) peer.pods.areUsedUp = this.#areUsedUp(peer);
+    }
+    const repeats: Repeats = { peers: [], nodes: [], byNamespace: new Map() };
+    for (const peer of peers) {
+      this.concludePath(peer, nowMs);
+      if (this.#suspects.review(peer, repeats, nowMs)) changed.add(peer);
+      this.#askAround(peer, repeats, nowMs);
+    }
+    const startedCount = Number(this.proofs.tick(peers, nowMs)) + Number(this.#tryOwnEndpoint());
+    this.sampler.tick(peers, repeats, startedCount, nowMs);
+    return changed;
+  }
+
+  concludePath(peer: Peer, nowMs: number): void {
+    const { clock, lastHeardMs } = this.#options;
+    const wasBroken = peer.isPathBroken;
+    const isHeardSince = (atMs: number) => (lastHeardMs(peer.cluster) ?? 0) >= clock.wall() - (nowMs - atMs);
+    const hasPath = peer.whyUnchecked === undefined && peer.whyNoPath === undefined;
+    if (peer.whyUnchecked !== UNKNOWN_ADDRESSES)
+      peer.evidence = hasPath ? explainPath(peer, this.control, isHeardSince, nowMs) : undefined;
+    if (!wasBroken || peer.isPathBroken) return;
+    peer.pods.streak = undefined;
+    retryAll(peer);
+  }
+
+  get #nowMs(): number {
+    return Math.round(this.#options.clock.now());
+  }
+
+  #areUsedUp({ cluster, pods }: Peer): boolean {
+    const isForbidden = (target: HostPort) => this.#options.whyForbidden(cluster, target) !== undefined;
+    const nodes = pods.nodes.values().take(MAX_SCANNED);
+    return (
+      pods.hasResponded && pods.nodes.size > 0 && nodes.every((node) => node.sample().every(isForbidden))
+    );
+  }
+
+  /** After a miss of a peer's daemons or pods, tries both and the control pods. */
+  #askAround(peer: Peer, { peers: repeats }: Repeats, nowMs: number): void {
+    const { daemons, pods, contactLostMs } = peer;
+    const open = [daemons, pods].filter((each) => each.streak !== undefined && !isConfirmed(each, peer));
+    const isInDoubt = open.some(({ streak }) => streak!.misses > 1);
+    const needsResponse = contactLostMs !== undefined && pods.okMs < contactLostMs;
+    for (const scope of [daemons, pods]) {
+      const isAsked = isInDoubt || (scope === pods && needsResponse) || !scope.hasResponded;
+      if (scope.streak === undefined ? isAsked : open.includes(scope)) repeats.push({ peer, scope });
+    }
+    for (const scope of daemons.targets)
+      if (scope.streak && nowMs - scope.triedMs >= SLOW_TURN_MS && !daemons.streak)
+        repeats.push({ peer, scope });
+    const control = this.control;
+    const isControlOpen = control.streak !== undefined && !isConfirmed(control, peer);
+    if (control.streak === undefined ? isInDoubt : isControlOpen)
+      repeats.push({ peer: undefined, scope: control });
+  }
+
+  #dial(peer: Peer | undefined, address: HostPort): Promise<Result> | undefined {
+    const { whyForbidden, handshake } = this.#options;
+    if (whyForbidden(peer?.cluster, address) !== undefined) return undefined;
+    return handshake({ host: address.host, port: address.port }, peer?.timeoutMs ?? OWN_TIMEOUT_MS);
+  }
+
+  #record(attempt: Attempt, result: Result): void {
+    const { target, isShared } = attempt;
+    this.#suspects.record(attempt, result, this.#nowMs);
+    if (result === "unknown" || isShared) return;
+    this.counts[target.group ? "endpoint" : "daemon"][result === "accepted" ? "responded" : "failed"] += 1;
+  }
+
+  /** A control pod only has to be reached, so a refusal is a response, too. */
+  #recordControl(attempt: Attempt, result: Result): void {
+    const isReached = result === "accepted" || result === "refused";
+    for (const peer of isReached ? this.#inventory.peers.values() : [])
+      if (isOwnFault(peer, this.control)) forgetMisses(peer);
+    this.#suspects.record(attempt, isReached ? "accepted" : result, this.#nowMs);
+  }
+
+  /** A pod of this cluster that listens on a port shows that the port is in use. @returns whether one was tried */
+  #tryOwnEndpoint(): boolean {
+    const [group] = this.#maybeUnused;
+    if (group === undefined) return false;
+    this.#maybeUnused.delete(group);
+    const { clusters = [] } = this.#options.table().get(group.service.name) ?? {};
+    const ready = clusters.find(({ own }) => own)?.endpoints.filter(({ endpoint }) => endpoint.ready) ?? [];
+    const chosen = ready[Math.floor(this.#nowMs / TICK_MS) % ready.length];
+    const port = chosen?.ports.find(({ name }) => name === group.portName)?.port;
+    if (chosen === undefined || port === undefined) return false;
+    void this.#dial(undefined, { host: chosen.endpoint.address, port })?.then((result) => {
+      if (result === "accepted") this.#suspects.markPortUsed(group);
+    });
+    return true;
+  }
+}

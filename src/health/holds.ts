@@ -1,0 +1,45 @@
+import type { RecoveryDelay } from "../model/failover.ts";
+import type { Finding } from "../model/health.ts";
+import type { ClusterId, ServiceName } from "../model/names.ts";
+import { NO_POLICY } from "../resolve/selection/effective-policy.ts";
+import { FlapDamping, recoveryEndMs } from "../resolve/selection/flap-damping.ts";
+import type { Table } from "../resolve/table/table.ts";
+import { keyOf } from "./findings.ts";
+
+/** How long traffic stays away from what responds again. The hold doubles with each recent failure. */
+export class Holds {
+  readonly #table: () => Table;
+  readonly #flaps = new FlapDamping();
+
+  constructor(table: () => Table) {
+    this.#table = table;
+  }
+
+  recordFailure(cluster: ClusterId, finding: Finding, nowMs: number): void {
+    this.#flaps.recordFailure(flapKey(cluster, finding), nowMs);
+  }
+
+  recordRecovery(cluster: ClusterId, finding: Finding, nowMs: number): void {
+    this.#flaps.recordRecovery(flapKey(cluster, finding), nowMs);
+  }
+
+  /** @param service its policy sets the hold. Without a service, the default applies */
+  isHeld(cluster: ClusterId, finding: Finding, service: ServiceName | undefined, nowMs: number): boolean {
+    const flaps = this.#flaps.flapsOf(flapKey(cluster, finding), nowMs);
+    return flaps !== undefined && recoveryEndMs(flaps, this.#delayOf(service)) > nowMs;
+  }
+
+  /** Forgets failures that are too old to lengthen a hold. */
+  sweep(nowMs: number): void {
+    this.#flaps.sweep(nowMs);
+  }
+
+  #delayOf(service: ServiceName | undefined): RecoveryDelay {
+    const failover = service && this.#table().get(service)?.failover;
+    return (failover ?? NO_POLICY).rules.recoveryDelay;
+  }
+}
+
+function flapKey(cluster: ClusterId, finding: Finding): string {
+  return `${cluster} ${keyOf(finding)}`;
+}

@@ -1,0 +1,161 @@
+import type { ProbeRules } from "../../model/failover.ts";
+import type { Finding } from "../../model/health.ts";
+import type { ClusterId, ServiceName } from "../../model/names.ts";
+import { formatHostPort, type HostPort } from "../../model/network/host-port.ts";
+import type { Holds } from "../holds.ts";
+import { interleave } from "../ring.ts";
+import { NEVER } from "../scopes.ts";
+import type { ProbeOutcome } from "./probe-endpoint.ts";
+
+/** Maximum number of further probes in a round, for endpoints that have missed or whose node is in doubt. */
+const MAX_EXTRA = 16;
+
+export interface ProbeAddress extends HostPort {
+  readonly node: string | undefined;
+  readonly zone: string | undefined;
+}
+
+/** The last results of an endpoint, or of the rounds of a whole group. One of the two counts is 0. */
+interface Run {
+  misses: number;
+  successes: number;
+  finding: Finding | undefined;
+}
+
+export interface ProbedEndpoint extends ProbeAddress, Run {
+  readonly group: ProbedGroup;
+  /** Whether it is probed before its turn, because another endpoint on its node has missed. */
+  isSuspect: boolean;
+}
+
+/**
+ * The endpoints of one service in one cluster that a policy wants probed. Each round probes the next few, and one that has just
+ * succeeded. If all probes of a round fail, that counts against the group. Otherwise each miss counts against its endpoint.
+ */
+export class ProbedGroup implements Run {
+  readonly service: ServiceName;
+  readonly cluster: ClusterId;
+  rules: ProbeRules;
+  /** By `IP:port`, in the order of their turns. */
+  endpoints: ReadonlyMap<string, ProbedEndpoint> = new Map();
+  misses = 0;
+  successes = 0;
+  finding: Finding | undefined = undefined;
+  /** When the last round with a success started. */
+  okMs = NEVER;
+  /** When the next round is due, and the next repeat: a round that probes only endpoints in doubt. */
+  dueMs = NEVER;
+  repeatMs: number | undefined = undefined;
+  /** Whether `successes` rounds in a row have succeeded, and no failure has been concluded since. */
+  isEstablished = false;
+  /** The endpoint with which the next round begins, modulo their number. */
+  turnAt = 0;
+  readonly #holds: Holds;
+  #reference: ProbedEndpoint | undefined;
+
+  constructor(service: ServiceName, cluster: ClusterId, rules: ProbeRules, holds: Holds) {
+    this.service = service;
+    this.cluster = cluster;
+    this.rules = rules;
+    this.#holds = holds;
+  }
+
+  get findings(): readonly Finding[] {
+    return [this, ...this.endpoints.values()].flatMap(({ finding }) => finding ?? []);
+  }
+
+  /** Replaces the endpoints. One that stays keeps its results. */
+  setAddresses(addresses: readonly ProbeAddress[], nowMs: number): void {
+    const before = this.endpoints;
+    const fresh = { group: this, misses: 0, successes: 0, finding: undefined, isSuspect: false };
+    this.endpoints = new Map(
+      spreadOverZones(addresses).map((address) => {
+        const key = formatHostPort(address);
+        return [key, Object.assign(before.get(key) ?? { ...fresh }, address)];
+      }),
+    );
+    for (const [key, { finding }] of before)
+      if (finding && !this.endpoints.has(key)) this.#holds.recordRecovery(this.cluster, finding, nowMs);
+  }
+
+  /** Continues with a finding from before a restart. */
+  restore(finding: Finding): void {
+    const run = finding.address === undefined ? this : this.endpoints.get(finding.address);
+    if (run === undefined) return;
+    run.finding = finding;
+    run.misses = finding.isRecovering ? 0 : this.rules.failures;
+    if (run !== this) this.#holds.recordFailure(this.cluster, finding, 0);
+  }
+
+  /** @param sampleCount 0 for a repeat */
+  nextRound(sampleCount: number): readonly ProbedEndpoint[] {
+    const all = [...this.endpoints.values()];
+    const first = this.turnAt % all.length;
+    const inTurn = [...all.slice(first), ...all.slice(0, first)];
+    this.turnAt = first + sampleCount;
+    const rest = inTurn.slice(sampleCount);
+    const reference = rest.filter((each) => each === this.#reference);
+    // After a round without a success, nothing is added: a dead cluster must not cost more than a healthy one.
+    const extra =
+      this.misses > 0
+        ? []
+        : rest.filter((each) => each !== this.#reference && (this.#isInDoubt(each) || each.finding));
+    extra.sort((a, b) => Number(this.#isInDoubt(b)) - Number(this.#isInDoubt(a)));
+    return [...inTurn.slice(0, sampleCount), ...reference, ...extra.slice(0, MAX_EXTRA)];
+  }
+
+  /** @returns whether the findings have changed */
+  recordRound(results: ReadonlyMap<ProbedEndpoint, ProbeOutcome>, startedMs: number, nowMs: number): boolean {
+    const succeeded = [...results.keys()].filter((each) => results.get(each) === true);
+    let hasChanged = this.#record(this, succeeded.length > 0, nowMs);
+    if (succeeded.length === 0) return hasChanged;
+    this.okMs = Math.max(this.okMs, startedMs);
+    for (const [endpoint, result] of results) {
+      endpoint.isSuspect = false;
+      if (result === undefined || this.endpoints.get(formatHostPort(endpoint)) !== endpoint) continue;
+      if (this.#record(endpoint, result, nowMs)) hasChanged = true;
+    }
+    this.#reference = succeeded.find(({ finding }) => finding === undefined) ?? succeeded[0];
+    // A refused connection fails at once. The delay keeps a short restart from using up all attempts.
+    if (this.endpoints.values().some((each) => this.#isInDoubt(each)))
+      this.repeatMs = startedMs + this.rules.timeoutMs;
+    return hasChanged;
+  }
+
+  #isInDoubt({ isSuspect, misses, finding }: ProbedEndpoint): boolean {
+    return finding === undefined && (isSuspect || misses > 0);
+  }
+
+  /** @returns whether its finding has changed */
+  #record(run: ProbedGroup | ProbedEndpoint, isSuccess: boolean, nowMs: number): boolean {
+    const { service, cluster, rules } = this;
+    const before = run.finding;
+    run.successes = isSuccess ? run.successes + 1 : 0;
+    run.misses = isSuccess ? 0 : run.misses + 1;
+    if (run instanceof ProbedGroup) {
+      // The hold of a whole group is that of its cluster: see `PodFailures`.
+      if (run.misses >= rules.failures) run.finding ??= { cause: "probeFailed", service };
+      if (run.successes >= rules.successes) run.finding = undefined;
+      run.isEstablished =
+        run.finding === undefined && (run.isEstablished || run.successes >= rules.successes);
+    } else if (run.misses >= rules.failures) {
+      run.finding = { cause: "probeFailed", service, address: formatHostPort(run) };
+      this.#holds.recordFailure(cluster, run.finding, nowMs);
+    } else if (before !== undefined && run.successes >= rules.successes) {
+      this.#holds.recordRecovery(cluster, before, nowMs);
+      const isHeld = this.#holds.isHeld(cluster, before, service, nowMs);
+      run.finding = isHeld ? { ...before, isRecovering: true } : undefined;
+    }
+    return run.finding?.cause !== before?.cause || run.finding?.isRecovering !== before?.isRecovering;
+  }
+}
+
+/** Orders addresses so that successive ones are in different zones and on different nodes, as far as possible. */
+function spreadOverZones(addresses: readonly ProbeAddress[]): readonly ProbeAddress[] {
+  const lanesOf = (some: readonly ProbeAddress[], field: "zone" | "node") =>
+    Map.groupBy(some, (each) => each[field]).values();
+  const zones = lanesOf(addresses, "zone").map((zone) =>
+    interleave(lanesOf(zone, "node").map((node) => node.values())),
+  );
+  return [...interleave(zones)];
+}
