@@ -1,8 +1,14 @@
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Handshakes } from "../../src/health/handshake/handshakes.ts";
+import { TICK_MS } from "../../src/health/sampler.ts";
 import { pod, World } from "../../test/health/world.ts";
 import { WEST } from "../../test/resolve/builders.ts";
 import { printFigure } from "../support/goal.ts";
 
-// Measures the work of the health check on a model of the network, under a virtual clock: no packet is sent.
+// Measures the work of the health check on a model of the network, under a virtual clock. The cost of the system calls is
+// measured separately, by real handshakes on loopback at the same rate.
 
 const NODES = 1_000;
 const ENDPOINTS = 150_000;
@@ -48,6 +54,36 @@ async function measure(serviceCount: number): Promise<number> {
   return perResult;
 }
 
+/** Sends the 200 handshakes per second of a daemon at rest, in its batches. The CPU time includes the server's kernel. */
+async function measureSockets(): Promise<void> {
+  await using handshakes = await Handshakes.start();
+  if (handshakes === undefined) throw new Error("this system completes every handshake");
+  let seenCount = 0;
+  await using server = createServer((socket) => {
+    seenCount += 1;
+    socket.on("error", () => {}).destroy();
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const address = { host: "127.0.0.1", port: (server.address() as AddressInfo).port };
+  let acceptedCount = 0;
+  const sendFor = async (ms: number): Promise<void> => {
+    for (let leftMs = ms; leftMs > 0; leftMs -= TICK_MS) {
+      const attempts = Array.from({ length: (200 * TICK_MS) / 1_000 }, () => handshakes.attempt(address, 500));
+      const [results] = await Promise.all([Promise.all(attempts), sleep(TICK_MS)]);
+      acceptedCount += results.filter((result) => result === "accepted").length;
+    }
+  };
+  const bytesBefore = process.memoryUsage.rss();
+  const before = process.cpuUsage();
+  await sendFor(MEASURED_MS);
+  const { user, system } = process.cpuUsage(before);
+  console.log(`${acceptedCount} real handshakes at 200 per second`);
+  console.log(`  CPU time: ${((100 * (user + system)) / (MEASURED_MS * 1_000)).toFixed(1)} % of a core`);
+  console.log(`  growth of memory: ${((process.memoryUsage.rss() - bytesBefore) / 2 ** 20).toFixed(0)} MiB`);
+  printFigure("connections that the server saw", seenCount, "", { atMost: 0 });
+}
+
+await measureSockets();
 const few = await measure(1_000);
 const many = await measure(10_000);
 printFigure("one result among 10,000 services, beside 1,000", many / few, " times", { atMost: 1.5 });

@@ -519,8 +519,8 @@ spec:
                       maximum: 10
                     successes:
                       description: >-
-                        Number of successive successes after which a cluster or endpoint counts as responsive again. A
-                        single endpoint also waits for the time in hold. Default: 1.
+                        Number of successive successes after which a cluster or endpoint counts as responsive again. It
+                        then waits for the time in hold. Default: 1.
                       type: integer
                       format: int32
                       default: 1
