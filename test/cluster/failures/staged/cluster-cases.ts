@@ -8,7 +8,7 @@ import { daemonPods, SYSTEM, stopDaemons } from "./daemon-pods.ts";
 import { createNamespace, DRAIN_MS, isReady, until } from "./pods.ts";
 import { exportPods, FIRST_CHECKS_MS } from "./service-cases.ts";
 import { NO_STANDBY } from "./services.ts";
-import type { Case, Group, Stage } from "./stage.ts";
+import type { Case, Stage } from "./stage.ts";
 
 const SILENCE = /timed out|respond|reach/;
 /** After a rollout, a wrong conclusion of the new daemons would need up to this time. */
@@ -113,7 +113,7 @@ export const CLUSTER_CASES: readonly Case[] = [
 ];
 
 /** The cases that need the third cluster, which is in another network. */
-export const THIRD_CLUSTER_CASES: readonly (Case | Group)[] = [
+export const THIRD_CLUSTER_CASES: readonly Case[] = [
   {
     name: "a cluster fails in a set of three",
     needsThird: true,
@@ -128,33 +128,28 @@ export const THIRD_CLUSTER_CASES: readonly (Case | Group)[] = [
     },
   },
   {
-    name: "in another network",
-    cases: [
-      {
-        name: "the load balancer of a cluster fails",
-        needsThird: true,
-        async run(stage) {
-          const server = stage.set.third!;
-          const shop = await stage.openShop("balanced", { server, serviceSpec: { type: "LoadBalancer" } });
-          const rule = `PREROUTING -t raw -d ${loadBalancerRange(server)} -p tcp ! --dport 7300 -j DROP`;
-          const apply = () => addRule(server.facts.nodes, rule, stage.undo);
-          await stage.expectFailover({ shop, limitSeconds: 15, apply, cause: SILENCE });
-        },
-      },
-      {
-        name: "the node ports of one node fail",
-        needsThird: true,
-        async run(stage) {
-          const server = stage.set.third!;
-          const shop = await stage.openShop("node-ports", { server, serviceSpec: { type: "NodePort" } });
-          const node = server.facts.nodes[1]!;
-          const rule = `PREROUTING -t raw -d ${nodeAddress(node)} -p tcp --syn --dport 30000:32767 -j DROP`;
-          const apply = () => addRule([node], rule, stage.undo);
-          const isFailed = (address: string) => address === nodeAddress(node);
-          await stage.expectFailover({ shop, limitSeconds: 15, apply, isFailed });
-        },
-      },
-    ],
+    name: "the load balancer of a cluster in another network fails",
+    needsThird: true,
+    async run(stage) {
+      const server = stage.set.third!;
+      const shop = await stage.openShop("balanced", { server, serviceSpec: { type: "LoadBalancer" } });
+      const rule = `PREROUTING -t raw -d ${loadBalancerRange(server)} -p tcp ! --dport 7300 -j DROP`;
+      const apply = () => addRule(server.facts.nodes, rule, stage.undo);
+      await stage.expectFailover({ shop, limitSeconds: 15, apply, cause: SILENCE });
+    },
+  },
+  {
+    name: "the node ports of one node in another network fail",
+    needsThird: true,
+    async run(stage) {
+      const server = stage.set.third!;
+      const shop = await stage.openShop("node-ports", { server, serviceSpec: { type: "NodePort" } });
+      const node = server.facts.nodes[1]!;
+      const rule = `PREROUTING -t raw -d ${nodeAddress(node)} -p tcp --syn --dport 30000:32767 -j DROP`;
+      const apply = () => addRule([node], rule, stage.undo);
+      const isFailed = (address: string) => address === nodeAddress(node);
+      await stage.expectFailover({ shop, limitSeconds: 15, apply, isFailed });
+    },
   },
 ];
 
