@@ -68,7 +68,9 @@ async function measureSockets(): Promise<void> {
   let acceptedCount = 0;
   const sendFor = async (ms: number): Promise<void> => {
     for (let leftMs = ms; leftMs > 0; leftMs -= TICK_MS) {
-      const attempts = Array.from({ length: (200 * TICK_MS) / 1_000 }, () => handshakes.attempt(address, 500));
+      const attempts = Array.from({ length: (200 * TICK_MS) / 1_000 }, () =>
+        handshakes.attempt(address, 500),
+      );
       const [results] = await Promise.all([Promise.all(attempts), sleep(TICK_MS)]);
       acceptedCount += results.filter((result) => result === "accepted").length;
     }

@@ -32,7 +32,7 @@ export interface HandshakeCheckOptions {
 }
 
 /**
- * The health check's first source of results: handshakes with all endpoints and daemons of the peers. `Sampler` decides what is
+ * The part of the health check that sends handshakes to all endpoints and daemons of the peers. `Sampler` decides what is
  * tried, `Suspects` follows up on misses, and `conclusions.ts` says what the results mean.
  */
 export class HandshakeCheck {

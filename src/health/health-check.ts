@@ -31,11 +31,9 @@ export interface HealthCheckOptions extends HandshakeCheckOptions, ProbesOptions
   readonly isFollowing: () => boolean;
   /** Called when the state of a path, its evidence or the findings of a peer have changed. */
   readonly onPeerChanged: (cluster: ClusterId, isPathChanged: boolean) => void;
-  /** Called with the services that have to be resolved again. */
-  readonly onServicesChanged: (services: Iterable<ServiceName>) => void;
 }
 
-/** What the rest of the daemon was last told about a peer. */
+/** What the rest of the daemon currently uses of the results about a peer. */
 interface Published {
   readonly state: PathState;
   readonly evidence: PathEvidence | undefined;
@@ -44,8 +42,6 @@ interface Published {
   readonly isOwn: boolean;
   /** Services whose VMs respond while their cluster does not. */
   readonly independent: ReadonlySet<ServiceName>;
-  /** Services whose probes succeed while gossip has lost their cluster. */
-  readonly outliving: ReadonlySet<ServiceName>;
 }
 
 /**
@@ -110,7 +106,7 @@ export class HealthCheck implements Disposable {
     if (this.findingsOf(cluster).haveProbesFailed(service)) return "unresponsive";
     // Probes are slower than handshakes, and must not keep traffic in a cluster that these have given up.
     const isPathBroken = (this.evidenceOf(cluster) ?? "responsive") !== "responsive";
-    return !isPathBroken && this.#published.get(cluster)?.outliving.has(service) ? "responsive" : undefined;
+    return !isPathBroken && this.#probes.isResponsiveWhileLost(service, cluster) ? "responsive" : undefined;
   }
 
   /** Whether the endpoints of a service are outside the pod network of their cluster, and respond while that cluster does not. */
@@ -206,16 +202,13 @@ export class HealthCheck implements Disposable {
     peer.hasWorked = stored.hasWorked;
     peer.hadControl = stored.hasControl;
     peer.evidence = evidence;
-    const restored = Findings.of(findings);
     this.#handshakes.restore(peer, findings);
-    this.#probes.restore(peer.cluster, restored.ofProbes.list);
     this.#published.set(peer.cluster, {
       state: this.#options.whyOff === undefined ? "checking" : "notChecked",
       evidence: this.evidenceOf(peer.cluster),
-      findings: restored,
+      findings: Findings.of(findings),
       isOwn: false,
       independent: new Set(),
-      outliving: new Set(),
     });
   }
 
@@ -237,9 +230,8 @@ export class HealthCheck implements Disposable {
     const listed = Array.from(this.#published.keys(), (cluster) => this.#inventory.peerOf(cluster));
     const checked = listed.filter(({ whyUnchecked }) => whyUnchecked === undefined);
     const changed = this.#handshakes.tick(checked, nowMs);
-    this.#probes.tick();
-    for (const peer of listed)
-      this.#publish(peer, this.#probes.takeChanged(peer.cluster) || changed.has(peer));
+    const probed = this.#probes.tick();
+    for (const peer of listed) this.#publish(peer, changed.has(peer) || probed.has(peer.cluster));
   }
 
   #reportFacts(cluster: ClusterId): ReportFacts {
@@ -269,13 +261,10 @@ export class HealthCheck implements Disposable {
     const findings = followed ? Findings.of(followed) : this.#ownFindings(peer, before, hasOwnChanged);
     const state = pathStateOf(this.#reportFacts(cluster));
     const [evidence, independent] = [this.evidenceOf(cluster), this.#independentOf(peer)];
-    const outliving = this.#probes.servicesOutliving(cluster);
-    this.#published.set(cluster, { state, evidence, findings, isOwn: !followed, independent, outliving });
+    this.#published.set(cluster, { state, evidence, findings, isOwn: !followed, independent });
     const hasNewFindings =
       findings !== before.findings && !isDeepStrictEqual(findings.list, before.findings.list);
-    const services = independent
-      .symmetricDifference(before.independent)
-      .union(outliving.symmetricDifference(before.outliving));
+    const services = independent.symmetricDifference(before.independent);
     const [is, was] = [this.#moving(findings), this.#moving(before.findings)];
     if (hasNewFindings) for (const each of is.changedFrom(was, cluster, table())) services.add(each);
     if (services.size > 0) onServicesChanged(services);
@@ -287,6 +276,8 @@ export class HealthCheck implements Disposable {
     // `updatePeer` clears the findings of a peer that is no longer checked.
     const isCleared = peer.findings.size !== findings.list.length - findings.ofProbes.list.length;
     if (isOwn && !hasChanged && !isCleared) return findings;
+    // The turns of this process may not have reached an endpoint that the previous one has found.
+    if (!isOwn) this.#probes.restore(peer.cluster, findings.ofProbes.list);
     return Findings.of(inFairOrder([...peer.findings.values(), ...this.#probes.findingsIn(peer.cluster)]));
   }
 

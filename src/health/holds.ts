@@ -1,6 +1,6 @@
 import type { RecoveryDelay } from "../model/failover.ts";
 import type { Finding } from "../model/health.ts";
-import type { ClusterId, ServiceName } from "../model/names.ts";
+import { type ClusterId, namespaceOf, type ServiceName } from "../model/names.ts";
 import { NO_POLICY } from "../resolve/selection/effective-policy.ts";
 import { FlapDamping, recoveryEndMs } from "../resolve/selection/flap-damping.ts";
 import type { Table } from "../resolve/table/table.ts";
@@ -9,29 +9,37 @@ import { keyOf } from "./findings.ts";
 /** How long traffic stays away from what responds again. The hold doubles with each recent failure. */
 export class Holds {
   readonly #table: () => Table;
-  readonly #flaps = new FlapDamping();
+  /** Separate for each namespace, so that the failures of one tenant cannot end the holds of another. */
+  readonly #flaps = new Map<string | undefined, FlapDamping>();
 
   constructor(table: () => Table) {
     this.#table = table;
   }
 
   recordFailure(cluster: ClusterId, finding: Finding, nowMs: number): void {
-    this.#flaps.recordFailure(flapKey(cluster, finding), nowMs);
+    this.#flapsFor(finding).recordFailure(flapKey(cluster, finding), nowMs);
   }
 
   recordRecovery(cluster: ClusterId, finding: Finding, nowMs: number): void {
-    this.#flaps.recordRecovery(flapKey(cluster, finding), nowMs);
+    this.#flapsFor(finding).recordRecovery(flapKey(cluster, finding), nowMs);
   }
 
   /** @param service its policy sets the hold. Without a service, the default applies */
   isHeld(cluster: ClusterId, finding: Finding, service: ServiceName | undefined, nowMs: number): boolean {
-    const flaps = this.#flaps.flapsOf(flapKey(cluster, finding), nowMs);
+    const flaps = this.#flapsFor(finding).flapsOf(flapKey(cluster, finding), nowMs);
     return flaps !== undefined && recoveryEndMs(flaps, this.#delayOf(service)) > nowMs;
   }
 
   /** Forgets failures that are too old to lengthen a hold. */
   sweep(nowMs: number): void {
-    this.#flaps.sweep(nowMs);
+    for (const [namespace, flaps] of this.#flaps) {
+      flaps.sweep(nowMs);
+      if (flaps.size === 0) this.#flaps.delete(namespace);
+    }
+  }
+
+  #flapsFor({ service }: Finding): FlapDamping {
+    return this.#flaps.getOrInsertComputed(service && namespaceOf(service), () => new FlapDamping());
   }
 
   #delayOf(service: ServiceName | undefined): RecoveryDelay {

@@ -72,8 +72,7 @@ export class Inventory {
   #updateService(name: ServiceName, before?: ImportedService, after?: ImportedService): void {
     this.#countInUse(before, -1);
     this.#countInUse(after, 1);
-    this.#probes.update(name, before, after);
-    this.#work += 1;
+    this.#work += 1 + this.#probes.update(name, before, after);
     if (this.#families.length === 0) return;
     const service = this.services.get(name) ?? { name, groups: [], usedPorts: [] };
     const groups = exportersOf(after).flatMap((exporter) => {

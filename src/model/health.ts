@@ -25,7 +25,7 @@ export interface Finding {
   /** The services on a recovering node whose hold has ended. */
   readonly except?: readonly ServiceName[];
   readonly service?: ServiceName;
-  /** Name of a port of the imported service. A failed probe concerns all ports and IP families. */
+  /** Name of a port of the imported service. A finding from probes has none, and applies to all ports. */
   readonly port?: string;
   readonly family?: IpFamily;
   /** `IP:port`. */

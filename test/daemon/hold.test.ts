@@ -190,3 +190,13 @@ test("the hold for failed pods ends when their policy is deleted", async () => {
   service.policies = [];
   assert.equal(await service.setPods("rr"), "east and west");
 });
+
+test("traffic that has returned because a failing probe was removed does not leave again for a hold", async () => {
+  const service = await start({});
+  service.probeResult = "unresponsive";
+  await service.usePolicy({ probe: PROBE }, [WEST, EAST]);
+  assert.equal(await service.setPods("rr"), "east");
+  assert.equal(await service.usePolicy({}, [WEST, EAST]), "west");
+  service.probeResult = undefined;
+  assert.equal(await service.setPods("rr"), "west");
+});

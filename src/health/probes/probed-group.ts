@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import type { ProbeRules } from "../../model/failover.ts";
 import type { Finding } from "../../model/health.ts";
 import type { ClusterId, ServiceName } from "../../model/names.ts";
@@ -25,7 +26,7 @@ interface Run {
 export interface ProbedEndpoint extends ProbeAddress, Run {
   readonly group: ProbedGroup;
   /** Whether it is probed before its turn, because another endpoint on its node has missed. */
-  isSuspect: boolean;
+  hasNeighbourMissed: boolean;
 }
 
 /**
@@ -47,7 +48,10 @@ export class ProbedGroup implements Run {
   dueMs = NEVER;
   repeatMs: number | undefined = undefined;
   /** Whether `successes` rounds in a row have succeeded, and no failure has been concluded since. */
-  isEstablished = false;
+  hasEnoughSuccesses = false;
+  isResponsiveWhileLost = false;
+  /** Whether a round with a sample is due before `dueMs`. */
+  needsExtraRound = false;
   /** The endpoint with which the next round begins, modulo their number. */
   turnAt = 0;
   readonly #holds: Holds;
@@ -67,7 +71,7 @@ export class ProbedGroup implements Run {
   /** Replaces the endpoints. One that stays keeps its results. */
   setAddresses(addresses: readonly ProbeAddress[], nowMs: number): void {
     const before = this.endpoints;
-    const fresh = { group: this, misses: 0, successes: 0, finding: undefined, isSuspect: false };
+    const fresh = { group: this, misses: 0, successes: 0, finding: undefined, hasNeighbourMissed: false };
     this.endpoints = new Map(
       spreadOverZones(addresses).map((address) => {
         const key = formatHostPort(address);
@@ -78,11 +82,12 @@ export class ProbedGroup implements Run {
       if (finding && !this.endpoints.has(key)) this.#holds.recordRecovery(this.cluster, finding, nowMs);
   }
 
-  /** Continues with a finding from before a restart. */
+  /** Continues with a finding of another process. */
   restore(finding: Finding): void {
     const run = finding.address === undefined ? this : this.endpoints.get(finding.address);
-    if (run === undefined) return;
+    if (run === undefined || run.finding !== undefined) return;
     run.finding = finding;
+    run.successes = 0;
     run.misses = finding.isRecovering ? 0 : this.rules.failures;
     if (run !== this) this.#holds.recordFailure(this.cluster, finding, 0);
   }
@@ -104,16 +109,19 @@ export class ProbedGroup implements Run {
     return [...inTurn.slice(0, sampleCount), ...reference, ...extra.slice(0, MAX_EXTRA)];
   }
 
-  /** @returns whether the findings have changed */
+  /**
+   * @param nowMs on the clock of the holds
+   * @returns whether the findings have changed
+   */
   recordRound(results: ReadonlyMap<ProbedEndpoint, ProbeOutcome>, startedMs: number, nowMs: number): boolean {
     const succeeded = [...results.keys()].filter((each) => results.get(each) === true);
-    let hasChanged = this.#record(this, succeeded.length > 0, nowMs);
+    let hasChanged = this.#recordForGroup(succeeded.length > 0);
     if (succeeded.length === 0) return hasChanged;
     this.okMs = Math.max(this.okMs, startedMs);
     for (const [endpoint, result] of results) {
-      endpoint.isSuspect = false;
+      endpoint.hasNeighbourMissed = false;
       if (result === undefined || this.endpoints.get(formatHostPort(endpoint)) !== endpoint) continue;
-      if (this.#record(endpoint, result, nowMs)) hasChanged = true;
+      if (this.#recordForEndpoint(endpoint, result, nowMs)) hasChanged = true;
     }
     this.#reference = succeeded.find(({ finding }) => finding === undefined) ?? succeeded[0];
     // A refused connection fails at once. The delay keeps a short restart from using up all attempts.
@@ -122,32 +130,44 @@ export class ProbedGroup implements Run {
     return hasChanged;
   }
 
-  #isInDoubt({ isSuspect, misses, finding }: ProbedEndpoint): boolean {
-    return finding === undefined && (isSuspect || misses > 0);
+  #isInDoubt({ hasNeighbourMissed, misses, finding }: ProbedEndpoint): boolean {
+    return finding === undefined && (hasNeighbourMissed || misses > 0);
+  }
+
+  /** The hold of a whole group is that of its cluster: see `PodFailures`. @returns whether its finding has changed */
+  #recordForGroup(isSuccess: boolean): boolean {
+    const { service, rules, finding: before } = this;
+    count(this, isSuccess);
+    if (this.misses >= rules.failures) {
+      this.finding ??= { cause: "probeFailed", service };
+      this.hasEnoughSuccesses = false;
+    } else if (this.successes >= rules.successes) {
+      this.finding = undefined;
+      this.hasEnoughSuccesses = true;
+    }
+    return this.finding !== before;
   }
 
   /** @returns whether its finding has changed */
-  #record(run: ProbedGroup | ProbedEndpoint, isSuccess: boolean, nowMs: number): boolean {
+  #recordForEndpoint(endpoint: ProbedEndpoint, isSuccess: boolean, nowMs: number): boolean {
     const { service, cluster, rules } = this;
-    const before = run.finding;
-    run.successes = isSuccess ? run.successes + 1 : 0;
-    run.misses = isSuccess ? 0 : run.misses + 1;
-    if (run instanceof ProbedGroup) {
-      // The hold of a whole group is that of its cluster: see `PodFailures`.
-      if (run.misses >= rules.failures) run.finding ??= { cause: "probeFailed", service };
-      if (run.successes >= rules.successes) run.finding = undefined;
-      run.isEstablished =
-        run.finding === undefined && (run.isEstablished || run.successes >= rules.successes);
-    } else if (run.misses >= rules.failures) {
-      run.finding = { cause: "probeFailed", service, address: formatHostPort(run) };
-      this.#holds.recordFailure(cluster, run.finding, nowMs);
-    } else if (before !== undefined && run.successes >= rules.successes) {
+    const before = endpoint.finding;
+    count(endpoint, isSuccess);
+    if (endpoint.misses >= rules.failures) {
+      endpoint.finding = { cause: "probeFailed", service, address: formatHostPort(endpoint) };
+      this.#holds.recordFailure(cluster, endpoint.finding, nowMs);
+    } else if (before !== undefined && endpoint.successes >= rules.successes) {
       this.#holds.recordRecovery(cluster, before, nowMs);
       const isHeld = this.#holds.isHeld(cluster, before, service, nowMs);
-      run.finding = isHeld ? { ...before, isRecovering: true } : undefined;
+      endpoint.finding = isHeld ? { ...before, isRecovering: true } : undefined;
     }
-    return run.finding?.cause !== before?.cause || run.finding?.isRecovering !== before?.isRecovering;
+    return !isDeepStrictEqual(endpoint.finding, before);
   }
+}
+
+function count(run: Run, isSuccess: boolean): void {
+  run.successes = isSuccess ? run.successes + 1 : 0;
+  run.misses = isSuccess ? 0 : run.misses + 1;
 }
 
 /** Orders addresses so that successive ones are in different zones and on different nodes, as far as possible. */

@@ -55,12 +55,14 @@ export class PodFailures {
   }
 
   /**
-   * Forgets the failures below `minReady` that a change of the policy or of a cluster has ended. Traffic has then returned already,
-   * and the next {@link update} would move it away again for a hold.
+   * Forgets the failures that a change of the policy or of a cluster has ended. Traffic has then returned already, and the next
+   * {@link update} would move it away again for a hold.
    */
   settle({ service, clusters, failover }: ImportedService, states: readonly ServiceExportState[]): void {
     const flaps = this.#byService.get(service);
     if (flaps === undefined || failover === undefined) return;
+    if (failover.rules.probe === undefined)
+      for (const { cluster } of clusters) flaps.forget(probesKey(cluster));
     const changes = clusters.map((exporter) =>
       changeOf(exporter, states.find(({ cluster }) => cluster === exporter.cluster)!),
     );

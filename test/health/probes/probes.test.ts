@@ -83,7 +83,7 @@ for (const [name, options] of Object.entries(SETTINGS))
       assert.deepEqual(world.avoided(), []);
     });
 
-    test("a replica follows the leader's results", async () => {
+    test("a replica follows the leader's results, and keeps them when it becomes the leader", async () => {
       using leader = await start(options);
       using replica = await start(options);
       leader.network.hangs = among(HUNG);
@@ -92,6 +92,9 @@ for (const [name, options] of Object.entries(SETTINGS))
       replica.stored.set(WEST, leader.stored.get(WEST)!);
       await replica.run(200);
       assert.deepEqual(replica.avoided(), addressesOf(HUNG));
+      replica.network.hangs = among(HUNG);
+      replica.isFollowing = false;
+      await replica.run(20_000, () => assert.deepEqual(replica.avoided(), addressesOf(HUNG)));
     });
   });
 
@@ -253,6 +256,32 @@ test("probes that time out while the process is paused are no results", async ()
   assert.deepEqual(world.avoided(), []);
 });
 
+test("short stalls of the process do not hide a failure", async () => {
+  using world = await start(OFF, { intervalMs: 10_000, timeoutMs: 10_000 });
+  let stalledMs = 0;
+  const now = world.clock.now.bind(world.clock);
+  world.clock.now = () => now() + stalledMs;
+  world.network.fail(inWest);
+  for (let at = 0; at < 6; at += 1) {
+    await world.run(8_000);
+    stalledMs += 800;
+  }
+  assert.equal(world.check.probeResultOf(CART, WEST), "unresponsive");
+});
+
+test("the rounds of many services stay spread over the interval after a restart and a suspicion", async () => {
+  using world = new World(OFF);
+  for (let at = 0; at < 50; at += 1) exportProbed(world, `shop/s-${at}`, CART_PODS);
+  for (const state of ["unknown", "connected", "suspect", "connected"] as const) {
+    world.setPeer(WEST, state);
+    await world.run(1_000);
+  }
+  world.network.probes.length = 0;
+  await world.run(30_000);
+  const ticks = Map.groupBy(world.network.probes, ({ atMs }) => atMs).values();
+  assert.ok(Math.max(...ticks.map(({ length }) => length)) <= 10 * 4);
+});
+
 test("a tenant with many slow probes delays no probe of another one, and the open probes are limited", async () => {
   using world = new World(OFF);
   const greedy = podsOn([9], 10);
@@ -279,7 +308,7 @@ describe("probes of a cluster that gossip has lost", () => {
     const results = () =>
       [CART, parseServiceName("bank/db")].map((each) => world.check.probeResultOf(each, WEST));
     assert.deepEqual(results(), [undefined, undefined]);
-    await world.run(200);
+    await world.run(1);
     assert.deepEqual(results(), [undefined, "responsive"]);
     world.setPeer(WEST, "unreachable");
     await world.run(1_000_000, () => assert.equal(results()[1], "responsive"));
