@@ -47,8 +47,7 @@ export class ProbedGroup implements Run {
   /** When the next round is due, and the next repeat: a round that probes only endpoints in doubt. */
   dueMs = NEVER;
   repeatMs: number | undefined = undefined;
-  /** Whether `successes` rounds in a row have succeeded, and no failure has been concluded since. */
-  hasEnoughSuccesses = false;
+  /** Whether its probes succeed although gossip has lost the cluster. */
   isResponsiveWhileLost = false;
   /** Whether a round with a sample is due before `dueMs`. */
   needsExtraRound = false;
@@ -138,13 +137,8 @@ export class ProbedGroup implements Run {
   #recordForGroup(isSuccess: boolean): boolean {
     const { service, rules, finding: before } = this;
     count(this, isSuccess);
-    if (this.misses >= rules.failures) {
-      this.finding ??= { cause: "probeFailed", service };
-      this.hasEnoughSuccesses = false;
-    } else if (this.successes >= rules.successes) {
-      this.finding = undefined;
-      this.hasEnoughSuccesses = true;
-    }
+    if (this.misses >= rules.failures) this.finding ??= { cause: "probeFailed", service };
+    if (this.successes >= rules.successes) this.finding = undefined;
     return this.finding !== before;
   }
 

@@ -153,11 +153,12 @@ export class Probes implements Disposable {
     const nowMs = this.#time.now();
     const changed: ServiceName[] = [];
     for (const group of groups) {
-      const { cluster, okMs, hasEnoughSuccesses, rules } = group;
+      const { cluster, okMs, finding, rules } = group;
       // If rounds are late, a success counts only for as long as `failures` rounds would have taken.
       const oldestMs = nowMs - rules.failures * rules.intervalMs - rules.timeoutMs - TICK_MS;
       const lostMs = this.#lostMs.get(cluster);
-      const isResponsive = lostMs !== undefined && hasEnoughSuccesses && okMs >= Math.max(lostMs, oldestMs);
+      const isResponsive =
+        lostMs !== undefined && finding === undefined && okMs >= Math.max(lostMs, oldestMs);
       if (isResponsive !== group.isResponsiveWhileLost) changed.push(group.service);
       group.isResponsiveWhileLost = isResponsive;
     }
@@ -194,6 +195,7 @@ export class Probes implements Disposable {
     if (peer.groups.size === 0) this.#peers.delete(cluster);
     this.#changed.add(cluster);
     this.#groupLimit.add(namespaceOf(service), -1);
+    if (group.isResponsiveWhileLost) this.#options.onServicesChanged([service]);
   }
 
   #setAddresses(group: ProbedGroup, addresses: readonly ProbeAddress[]): void {
@@ -215,24 +217,28 @@ export class Probes implements Disposable {
     for (const group of due) {
       if (!this.#openLimit.hasRoom(namespaceOf(group.service))) continue;
       const { sampleCount, intervalMs } = group.rules;
-      const isRepeat = group.dueMs > nowMs && !group.needsExtraRound;
-      if (group.dueMs <= nowMs) group.dueMs = nowMs + intervalMs - ((nowMs - group.dueMs) % intervalMs);
+      const isPeriodic = group.dueMs <= nowMs;
+      const endpoints = group.nextRound(isPeriodic || group.needsExtraRound ? sampleCount : 0);
+      if (isPeriodic) group.dueMs = nowMs + intervalMs - ((nowMs - group.dueMs) % intervalMs);
       group.repeatMs = undefined;
       group.needsExtraRound = false;
-      void this.#runRound(group, isRepeat ? 0 : sampleCount, nowMs);
+      void this.#runRound(group, endpoints, isPeriodic);
     }
   }
 
-  /** @param sampleCount 0 for a repeat */
-  async #runRound(group: ProbedGroup, sampleCount: number, startedMs: number): Promise<void> {
+  async #runRound(
+    group: ProbedGroup,
+    endpoints: readonly ProbedEndpoint[],
+    isPeriodic: boolean,
+  ): Promise<void> {
     const { service, cluster } = group;
-    const endpoints = group.nextRound(sampleCount);
+    const startedMs = this.#time.now();
     this.#openLimit.add(namespaceOf(service), endpoints.length);
     const outcomes = await Promise.all(endpoints.map((endpoint) => this.#probe(endpoint, group)));
     this.#openLimit.add(namespaceOf(service), -endpoints.length);
     const hasSuccess = outcomes.includes(true);
-    // Only a complete sample can show that the whole group has failed.
-    if (!hasSuccess && (sampleCount === 0 || outcomes.includes(undefined))) return;
+    // Only the complete sample of a periodic round can show that the whole group has failed.
+    if (!hasSuccess && (!isPeriodic || outcomes.includes(undefined))) return;
     const peer = this.#peers.get(cluster);
     if (peer?.groups.get(service) !== group) return;
     this.rounds[hasSuccess ? "answered" : "silent"] += 1;

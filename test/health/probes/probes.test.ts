@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type { HealthCheckOptions } from "../../../src/health/health-check.ts";
 import type { ProbeRules } from "../../../src/model/failover.ts";
-import { parseServiceName } from "../../../src/model/names.ts";
+import { parseServiceName, type ServiceName } from "../../../src/model/names.ts";
 import type { Endpoint } from "../../../src/model/record.ts";
 import { CART, EAST, WEST, wishes } from "../../resolve/builders.ts";
 import { PROBE } from "../../sim/failover/settings.ts";
@@ -312,6 +312,26 @@ describe("probes of a cluster that gossip has lost", () => {
     assert.deepEqual(results(), [undefined, "responsive"]);
     world.setPeer(WEST, "unreachable");
     await world.run(1_000_000, () => assert.equal(results()[1], "responsive"));
+  });
+
+  test("do not count the extra round of each suspicion towards probe.failures", async () => {
+    using world = await start(OFF, { intervalMs: 60_000 });
+    world.network.fail(inWest);
+    for (const _ of [1, 2, 3])
+      for (const state of ["suspect", "connected"] as const) {
+        world.setPeer(WEST, state);
+        await world.run(1_200, () => assert.deepEqual(world.avoided(), []));
+      }
+  });
+
+  test("have the service resolved again when they end", async () => {
+    const changed: ServiceName[] = [];
+    using world = await start({ ...OFF, onServicesChanged: (services) => changed.push(...services) });
+    world.setPeer(WEST, "unreachable");
+    await world.run(200);
+    exportProbed(world, "shop/cart", CART_PODS, { port: "missing" });
+    await world.run(200);
+    assert.deepEqual([changed, world.check.probeResultOf(CART, WEST)], [[CART, CART], undefined]);
   });
 
   test("do not delay the conclusion from handshakes", async () => {
