@@ -64,7 +64,8 @@ export class HealthCheck implements Disposable {
   constructor(options: HealthCheckOptions) {
     this.#options = options;
     this.#holds = new Holds(options.table);
-    this.#probes = new Probes(options, this.#holds);
+    const isPathBroken = (cluster: ClusterId) => (this.evidenceOf(cluster) ?? "responsive") !== "responsive";
+    this.#probes = new Probes(options, this.#holds, isPathBroken);
     this.#inventory = new Inventory(this.#triesEndpoints ? options.families : [], this.#probes);
     this.#handshakes = new HandshakeCheck(options, this.#inventory, this.#holds);
     this.#timer = options.clock.setTimer(TICK_MS, () => this.#tick());
@@ -104,9 +105,7 @@ export class HealthCheck implements Disposable {
   /** What the probes of a service show about all its endpoints in a cluster; undefined if gossip and handshakes decide. */
   probeResultOf(service: ServiceName, cluster: ClusterId): ProbeResult | undefined {
     if (this.findingsOf(cluster).haveProbesFailed(service)) return "unresponsive";
-    // Probes are slower than handshakes, and must not keep traffic in a cluster that these have given up.
-    const isPathBroken = (this.evidenceOf(cluster) ?? "responsive") !== "responsive";
-    return !isPathBroken && this.#probes.isResponsiveWhileLost(service, cluster) ? "responsive" : undefined;
+    return this.#probes.isResponsiveWhileLost(service, cluster) ? "responsive" : undefined;
   }
 
   /** Whether the endpoints of a service are outside the pod network of their cluster, and respond while that cluster does not. */

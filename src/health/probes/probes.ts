@@ -48,6 +48,7 @@ export class Probes implements Disposable {
   readonly rounds = { answered: 0, silent: 0 };
   readonly #options: ProbesOptions;
   readonly #holds: Holds;
+  readonly #isPathBroken: (cluster: ClusterId) => boolean;
   readonly #time: RunningTime;
   readonly #peers = new Map<ClusterId, ProbedPeer>();
   readonly #groupLimit = new SharedLimit(MAX_GROUPS);
@@ -58,9 +59,10 @@ export class Probes implements Disposable {
   /** Since when gossip has no contact with each peer that has not announced a restart. */
   #lostMs: ReadonlyMap<ClusterId, number> = new Map();
 
-  constructor(options: ProbesOptions, holds: Holds) {
+  constructor(options: ProbesOptions, holds: Holds, isPathBroken: (cluster: ClusterId) => boolean) {
     this.#options = options;
     this.#holds = holds;
+    this.#isPathBroken = isPathBroken;
     this.#time = new RunningTime(options.clock);
   }
 
@@ -157,8 +159,9 @@ export class Probes implements Disposable {
       // If rounds are late, a success counts only for as long as `failures` rounds would have taken.
       const oldestMs = nowMs - rules.failures * rules.intervalMs - rules.timeoutMs - TICK_MS;
       const lostMs = this.#lostMs.get(cluster);
-      const isResponsive =
-        lostMs !== undefined && finding === undefined && okMs >= Math.max(lostMs, oldestMs);
+      const hasSucceeded = lostMs !== undefined && okMs >= Math.max(lostMs, oldestMs);
+      // Probes are slower than handshakes, and must not keep traffic in a cluster that these have given up.
+      const isResponsive = hasSucceeded && finding === undefined && !this.#isPathBroken(cluster);
       if (isResponsive !== group.isResponsiveWhileLost) changed.push(group.service);
       group.isResponsiveWhileLost = isResponsive;
     }

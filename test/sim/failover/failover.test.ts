@@ -54,6 +54,9 @@ test("traffic stays away from a refusing port across a restart, while a node has
   for (const seed of [451193, 451737]) await playPaths(seed);
 });
 
+test("a successful probe keeps no traffic in a cluster whose path breaks after its daemon has ended", () =>
+  playProbes(510504));
+
 test("failover keeps its rules if a drain ends just after a restart", () => playFailover(420063));
 
 test("the judge expects no SRV record for a port that the last working cluster does not export", () =>
