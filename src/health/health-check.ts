@@ -176,11 +176,12 @@ export class HealthCheck implements Disposable {
   #updatePeers(): void {
     const { peers } = this.#inventory;
     const listed = new Set<ClusterId>();
+    const known = new Set(this.#published.keys());
     for (const member of this.#members.filter(({ self }) => !self)) {
       const { cluster } = member;
       const peer = this.#inventory.peerOf(cluster);
       listed.add(cluster);
-      if (!this.#published.has(cluster)) this.#restore(peer);
+      if (!known.has(cluster)) this.#restore(peer);
       const hadContact = peer.contactLostMs === undefined;
       updatePeer(peer, member, this.#options, this.#nowMs);
       // At once, because the resolver reads the evidence next, and gossip may already have declared the peer unreachable.
@@ -193,6 +194,17 @@ export class HealthCheck implements Disposable {
       if (peer.groups.size === 0) peers.delete(cluster);
     }
     this.#probes.membersChanged(this.#members);
+    // Until now, the resolver has read the stored findings of new peers directly, and the leader may have changed them since.
+    this.#reportServicesOf(listed.difference(known));
+  }
+
+  #reportServicesOf(peers: ReadonlySet<ClusterId>): void {
+    if (peers.size === 0) return;
+    const { table, onServicesChanged } = this.#options;
+    const services = [...table().values()].filter(({ clusters }) =>
+      clusters.some(({ cluster }) => peers.has(cluster)),
+    );
+    if (services.length > 0) onServicesChanged(services.map(({ service }) => service));
   }
 
   #restore(peer: Peer): void {

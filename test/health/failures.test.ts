@@ -15,7 +15,7 @@ import {
   pod,
   podsOn,
   startWorld,
-  type World,
+  World,
 } from "./world.ts";
 
 // The limits are those that clients see, less one second for the writes and kube-proxy.
@@ -378,6 +378,31 @@ test("HealthCheck follows the leader's conclusions while it is alive, and its ow
   world.isFollowing = false;
   await world.run(200);
   assert.deepEqual(world.avoided(), ON_NODE_1);
+});
+
+test("a replica that is still starting notices that the leader has stored or removed a finding", async () => {
+  const nothing = { hasWorked: true, hasControl: true, findings: [] } as const;
+  const failed = { ...nothing, findings: [{ cause: "noRoute", node: "node-1" }] } as const;
+  for (const [before, after, expected] of [
+    [nothing, failed, ON_NODE_1],
+    [failed, nothing, []],
+  ] as const) {
+    // Like the resolver, this reads the findings again only for a service that is reported as changed.
+    let avoided: readonly string[] = [];
+    using world: World = new World({
+      onServicesChanged: (services) => {
+        if ([...services].some((each) => each === "shop/cart")) avoided = world.avoided();
+      },
+    });
+    world.export("shop/cart", CART_PODS);
+    world.isFollowing = true;
+    world.stored.set(WEST, before);
+    world.restart();
+    avoided = world.avoided();
+    world.stored.set(WEST, after);
+    await world.run(1_000);
+    assert.deepEqual(avoided, expected);
+  }
 });
 
 test("HealthCheck only reports if its conclusions may not move traffic", async () => {

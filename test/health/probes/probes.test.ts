@@ -327,6 +327,7 @@ describe("probes of a cluster that gossip has lost", () => {
   test("have the service resolved again when they end", async () => {
     const changed: ServiceName[] = [];
     using world = await start({ ...OFF, onServicesChanged: (services) => changed.push(...services) });
+    changed.length = 0; // The start reports every service once.
     world.setPeer(WEST, "unreachable");
     await world.run(200);
     exportProbed(world, "shop/cart", CART_PODS, { port: "missing" });
