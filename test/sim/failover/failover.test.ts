@@ -24,6 +24,7 @@ const CLIENT_REGRESSIONS = {
   146: "a cluster in maintenance becomes unreachable",
   225: "the last pods of a service are in a network that cannot be reached",
   300210: "a drained cluster is the last resort, and falls silent under Freeze",
+  530863: "weights leave the only failed pod out of the answers for a headless name",
 };
 
 for (let group = 0; group < GROUPS; group += 1) {
