@@ -10,8 +10,6 @@ export interface SampleContext {
   readonly service: ServiceName;
   /** Whether endpoints become a reserve if they would receive far more than their share: see {@link findTooSmall}. */
   readonly dropsSmallShares?: boolean;
-  /** Whether all kinds of clients get only the chosen endpoints. Otherwise some get all ready ones of a cluster. */
-  readonly offersOnlyChosen?: boolean;
 }
 
 /** What the ready endpoints of one cluster are used for. */
@@ -140,19 +138,12 @@ class RoleAssigner {
     );
   }
 
-  /** Whether some client gets this ready endpoint while its cluster has traffic. */
-  #isOffered(cluster: ClusterPlan, endpoint: ImportedEndpoint): boolean {
-    const chosen = this.#chosen.get(cluster);
-    return !this.#context.offersOnlyChosen || typeof chosen !== "object" || chosen.has(endpoint);
-  }
-
   #describeTier(tier: TierPlan, roles: ReadonlyMap<ClusterPlan, PoolRoles>): TierState {
     const { index, title, share: loadRatio, panic } = tier;
     const chosenCount = this.#countChosen(this.#plan.clusters);
     const clusters = tier.clusters.map((each): TierCluster => {
       const { cluster, weight, share, because } = each;
-      const { total, ready, leftOut, failures, failedInUse: failed } = each.pool!;
-      const failedInUse = failed.filter((endpoint) => this.#isOffered(each, endpoint)).length;
+      const { total, ready, leftOut, failures, failedInUse } = each.pool!;
       const chosen = this.#countChosen([each]);
       return {
         cluster,
@@ -164,7 +155,7 @@ class RoleAssigner {
         ...(share > 0 && { meantRatio: share }),
         reachedRatio: chosenCount === 0 ? 0 : chosen / chosenCount,
         leftOut: leftOut.length,
-        ...((leftOut.length > 0 || failed.length > 0) && { failures }),
+        ...((leftOut.length > 0 || failedInUse > 0) && { failures }),
         ...(failedInUse > 0 && { failedInUse }),
         reserve: roles.get(each)!.unchosenRole === "reserve" ? ready.length - chosen : 0,
       };

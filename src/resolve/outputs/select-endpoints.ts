@@ -47,10 +47,7 @@ export function selectEndpoints(candidates: readonly Candidate[], context: Selec
   if (isPlain && isServing && !endpoints.some((each) => each.some(hasFailure)))
     return { clusters: candidates.map(({ imported }) => imported) };
   // Without a policy, every ready endpoint is used (KEP-1645). DNS has no reserve for a headless service.
-  const dropsSmallShares = source.kind !== "members" && type === "ClusterSetIP";
-  const offersOnlyChosen =
-    type === "Headless" && rules.dns.headless === "nearest" && rules.dns.srv === "equal";
-  const sampling = { ...context, dropsSmallShares, offersOnlyChosen };
+  const sampling = { ...context, dropsSmallShares: source.kind !== "members" && type === "ClusterSetIP" };
   const groups = planTraffic(candidates, context).map((plan) => assignRoles(plan, sampling));
   const dns = type === "Headless" ? rules.dns : ONLY_CHOSEN;
   const clusters = candidates.map((candidate, at) => {

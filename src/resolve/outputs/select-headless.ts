@@ -51,6 +51,11 @@ export function selectHeadless(
   };
 }
 
+/** Whether clients of a headless service connect to an endpoint: by its address record, or by an SRV record of priority 0. */
+export function getsTrafficByDns({ listed, srv }: ImportedEndpoint): boolean {
+  return listed || srv?.priority === 0;
+}
+
 /** The position of a cluster's endpoints in DNS answers, which is also their priority in tiered SRV records. */
 export function priorityOf(
   { failover }: ImportedService,

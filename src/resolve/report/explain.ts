@@ -14,7 +14,7 @@ import { type ExternalAddresses, isDraining, type PodCount } from "../../model/r
 import { primaryOf } from "../../model/term.ts";
 import { listText } from "../../text/printable.ts";
 import { type PlannedEndpoint, planSlices } from "../outputs/plan-slices.ts";
-import { hasZoneNames } from "../outputs/select-headless.ts";
+import { getsTrafficByDns, hasZoneNames } from "../outputs/select-headless.ts";
 import { isEligible } from "../selection/cluster-eligibility.ts";
 import { ONE_TIER } from "../selection/effective-policy.ts";
 import { isNodeLocal, NODE_LOCAL, OWN_NODE } from "../selection/node-local.ts";
@@ -280,9 +280,10 @@ function tierText({ own, policyTier }: ImportedCluster, imported: ImportedServic
 function explainEndpoint(
   imported: ImportedService,
   cluster: ImportedCluster,
-  { endpoint, listed, ports, failure, failedPorts }: ImportedEndpoint,
+  explained: ImportedEndpoint,
   planned: readonly PlannedEndpoint[],
 ): Pick<ExplainedEndpoint, "decision" | "because"> {
+  const { endpoint, listed, ports, failure, failedPorts } = explained;
   const { type, failover } = imported;
   const name = cluster.cluster;
   const isOffered = planned.some(isDraining);
@@ -302,7 +303,7 @@ function explainEndpoint(
     return leftOut(`none of its pods runs on a node of this cluster (${NODE_LOCAL})`);
   const state = eligibilityText(cluster.eligibility);
   const eligibilityNote = state === "" ? undefined : `${name} ${state}`;
-  const isChosen = type === "Headless" ? listed : planned.some(({ ready }) => ready);
+  const isChosen = type === "Headless" ? getsTrafficByDns(explained) : planned.some(({ ready }) => ready);
   if (endpoint.isNodeDown) {
     const because = `${name} reports that its node${endpoint.node === undefined ? "" : ` ${endpoint.node}`} does not respond`;
     return isChosen
@@ -319,11 +320,10 @@ function explainEndpoint(
     const texts = failedPorts.map((each) => `at port ${each.port} it ${FAILURE_TEXTS[each.failure][0]}`);
     return { decision: "chosen", because: `${name} reports it as ready, but ${texts.join(", and ")}` };
   }
-  if (isChosen)
-    return {
-      decision: "chosen",
-      because: whyChosen(imported, cluster, eligibilityNote, failure),
-    };
+  if (isChosen) {
+    const note = type === "Headless" && !listed ? "; only SRV records name it" : "";
+    return { decision: "chosen", because: whyChosen(imported, cluster, eligibilityNote, failure) + note };
+  }
   if (eligibilityNote !== undefined) return demoted(eligibilityNote);
   if (failure !== undefined)
     return demoted(

@@ -1,6 +1,7 @@
 import type { TierCluster, TrafficRoute } from "../../model/failover.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import { listText } from "../../text/printable.ts";
+import { getsTrafficByDns } from "../outputs/select-headless.ts";
 import { isFrozen } from "../selection/cluster-eligibility.ts";
 import { hasFailedEndpoints } from "../selection/plan.ts";
 import { isUndisturbed } from "./availability.ts";
@@ -29,10 +30,13 @@ export function usesOnlyFailedEndpoints(imported: ImportedService): boolean {
  */
 export function findFailedInUse(imported: ImportedService): FailedInUse | undefined {
   if (isUndisturbed(imported)) return undefined;
-  const used = effectiveRoutes(imported).flatMap(usedIn);
-  const failing = used.flatMap(({ cluster, ready, failedInUse }) =>
-    failedInUse === undefined ? [] : `${failedInUse} of ${ready} endpoints in use in ${cluster}`,
-  );
+  const routes = effectiveRoutes(imported);
+  const used = routes.flatMap(usedIn);
+  const failing = routes
+    .flatMap((route) => usedIn(route).map((part) => countInUse(imported, route, part)))
+    .flatMap(({ cluster, ready, failedInUse = 0 }) =>
+      failedInUse === 0 ? [] : `${failedInUse} of ${ready} endpoints in use in ${cluster}`,
+    );
   if (failing.length > 0) {
     const message = `Some connections fail: ${listText([...new Set(failing)], MAX_NAMED)} do not respond. They keep their traffic because only a part of a cluster's endpoints may be left out; repair or delete these pods`;
     return { reason: "FailedEndpointsInUse", message };
@@ -45,6 +49,19 @@ export function findFailedInUse(imported: ImportedService): FailedInUse | undefi
   if (frozen.length === 0) return undefined;
   const message = `Connections may fail, ${BECAUSE_FROZEN}: ${listText(frozen, MAX_NAMED)}`;
   return { reason: "LastResort", message };
+}
+
+/** Clients of a headless service get only what DNS answers, and weights can make that a part of a cluster's endpoints. */
+function countInUse(
+  { type, clusters }: ImportedService,
+  { family }: TrafficRoute,
+  part: TierCluster,
+): Pick<TierCluster, "cluster" | "ready" | "failedInUse"> {
+  if (type !== "Headless" || part.failedInUse === undefined) return part;
+  const { cluster, endpoints } = clusters.find((each) => each.cluster === part.cluster)!;
+  const answered = endpoints.filter((each) => each.endpoint.family === family && getsTrafficByDns(each));
+  const failed = answered.filter(({ failure }) => failure !== undefined && failure !== "recovering");
+  return { cluster, ready: answered.length, failedInUse: failed.length };
 }
 
 /** The clusters that get traffic from any kind of client. */

@@ -11,8 +11,8 @@ export interface EndpointPool {
   readonly leftOut: readonly ImportedEndpoint[];
   /** Number of ready endpoints with each failure, whether they are used or left out. */
   readonly failures: FailureCounts;
-  /** The endpoints in `ready` that have failed. */
-  readonly failedInUse: readonly ImportedEndpoint[];
+  /** Number of endpoints in `ready` that have failed. */
+  readonly failedInUse: number;
   /** Number of endpoints that only the health check of this cluster has left out. */
   readonly leftOutHere: number;
   /** Number of endpoints, without terminating ones. Otherwise a rollout would count both a pod and its replacement. */
@@ -156,7 +156,7 @@ function createPool(
   const ready = buckets.length === 1 ? buckets[0]!.ready : buckets.flatMap((bucket) => bucket.ready);
   const total = buckets.reduce((sum, bucket) => sum + bucket.total, 0);
   if (!ready.some(hasFailure))
-    return { ready, leftOut: NONE, total, failures: NO_FAILURES, failedInUse: NONE, leftOutHere: 0 };
+    return { ready, leftOut: NONE, total, failures: NO_FAILURES, failedInUse: 0, leftOutHere: 0 };
   const byFailure = Map.groupBy(ready, (each) => failureAt(each, port));
   const having = (...failures: readonly EndpointFailure[]) =>
     failures.flatMap((each) => byFailure.get(each) ?? []);
@@ -176,7 +176,7 @@ function createPool(
     failures: Object.fromEntries(
       Array.from(byFailure).flatMap(([key, { length }]) => (key ? [[key, length]] : [])),
     ),
-    failedInUse: [...failed, ...having("probeFailed", "silent")].filter(isInUse),
+    failedInUse: [...failed, ...having("probeFailed", "silent")].filter(isInUse).length,
     leftOutHere: having("noRoute", "refuses", "silent", "recovering").filter((each) => !isInUse(each)).length,
   };
 }
