@@ -17,6 +17,10 @@ import { CHECK_PORT, Network } from "./network.ts";
 export const CONTROL = { host: "10.1.0.1", port: 9153 };
 const STEP_MS = 200;
 
+// The limits are those that clients see, less one second for the writes and kube-proxy.
+export const NODE_MS = 5_000;
+export const ENDPOINT_MS = 9_000;
+
 /** Pods have addresses `10.CLUSTER.NODE.POD`. West is cluster 2, and its daemons run on node 0. */
 export function pod(address: string, fields: Partial<Endpoint> = {}): Endpoint {
   return makeEndpoint(address, { node: `node-${address.split(".")[2]}`, ...fields });
