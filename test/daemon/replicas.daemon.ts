@@ -114,11 +114,13 @@ describe("two replicas of a daemon", () => {
       }
       await ready(lost);
       unexportService(left, "orders");
-      await eventually("the restarted replica has the same head and is connected to all peers", async () => {
+      await eventually("the restarted replica has caught up", async () => {
         const { self, peers } = await status(lost);
-        const isSame = self.head?.seq === (await status(left)).self.head?.seq;
-        const hearsAll = peers.every(({ verdict }) => verdict === "connected");
-        return !self.sequencer && isSame && hearsAll && (await dig(lost, ORDERS)) === "rcode 3";
+        assert.equal(self.head?.seq, (await status(left)).self.head?.seq, "the heads differ");
+        for (const { cluster, verdict } of peers)
+          assert.equal(verdict, "connected", `${cluster} is ${verdict}`);
+        assert.equal(await dig(lost, ORDERS), "rcode 3", "the name of the deleted export still exists");
+        assert.ok(!self.sequencer, "it has become the leader");
       });
       assert.equal(await answersOf(lost), answers.get("east"));
     });
