@@ -51,9 +51,12 @@ export function selectHeadless(
   };
 }
 
-/** Whether clients of a headless service connect to an endpoint: by its address record, or by an SRV record of priority 0. */
-export function getsTrafficByDns({ listed, srv }: ImportedEndpoint): boolean {
-  return listed || srv?.priority === 0;
+/**
+ * Whether clients of a headless service connect to an endpoint: by its address record, or by an SRV record of priority 0. Only
+ * named ports have SRV records.
+ */
+export function getsTrafficByDns({ listed, srv, ports }: ImportedEndpoint): boolean {
+  return listed || (srv?.priority === 0 && ports.some(({ name }) => name !== ""));
 }
 
 /** The position of a cluster's endpoints in DNS answers, which is also their priority in tiered SRV records. */

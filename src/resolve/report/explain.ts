@@ -288,6 +288,8 @@ function explainEndpoint(
   const name = cluster.cluster;
   const isOffered = planned.some(isDraining);
   const leftOut = (because: string) => ({ decision: "left out", because }) as const;
+  const srvNote = type === "Headless" && !listed ? "; only SRV records name it" : "";
+  const chosen = (because: string) => ({ decision: "chosen", because: because + srvNote }) as const;
   const demoted = (because: string) =>
     ({ decision: isOffered ? "last resort" : "left out", because }) as const;
   if (!endpoint.ready) {
@@ -306,24 +308,17 @@ function explainEndpoint(
   const isChosen = type === "Headless" ? getsTrafficByDns(explained) : planned.some(({ ready }) => ready);
   if (endpoint.isNodeDown) {
     const because = `${name} reports that its node${endpoint.node === undefined ? "" : ` ${endpoint.node}`} does not respond`;
-    return isChosen
-      ? { decision: "chosen", because: `no other endpoint can take over, although ${because}` }
-      : demoted(because);
+    return isChosen ? chosen(`no other endpoint can take over, although ${because}`) : demoted(because);
   }
   if (failure !== undefined && failure !== "probeFailed" && !(isChosen && failure === "silent")) {
     const because = `it ${FAILURE_TEXTS[failure][0]}`;
-    return isChosen
-      ? { decision: "chosen", because: `no other endpoint can take over, although ${because}` }
-      : demoted(because);
+    return isChosen ? chosen(`no other endpoint can take over, although ${because}`) : demoted(because);
   }
   if (isChosen && failedPorts !== undefined) {
     const texts = failedPorts.map((each) => `at port ${each.port} it ${FAILURE_TEXTS[each.failure][0]}`);
-    return { decision: "chosen", because: `${name} reports it as ready, but ${texts.join(", and ")}` };
+    return chosen(`${name} reports it as ready, but ${texts.join(", and ")}`);
   }
-  if (isChosen) {
-    const note = type === "Headless" && !listed ? "; only SRV records name it" : "";
-    return { decision: "chosen", because: whyChosen(imported, cluster, eligibilityNote, failure) + note };
-  }
+  if (isChosen) return chosen(whyChosen(imported, cluster, eligibilityNote, failure));
   if (eligibilityNote !== undefined) return demoted(eligibilityNote);
   if (failure !== undefined)
     return demoted(

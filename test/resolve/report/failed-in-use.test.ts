@@ -4,18 +4,20 @@ import type { FailoverRules } from "../../../src/model/failover.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import { explain } from "../../../src/resolve/report/explain.ts";
 import { findFailedInUse } from "../../../src/resolve/report/failed-in-use.ts";
-import { atDefaultPort, EAST, makeEndpoint, makeState, resolve, WEST, wishes } from "../builders.ts";
+import { atDefaultPort, EAST, HTTP, makeEndpoint, makeState, resolve, WEST, wishes } from "../builders.ts";
 
 const WEST_PODS = ["10.2.0.1", "10.2.0.2", "10.2.0.3", "10.2.0.4"];
 
 /** West's weight lets the name list one of its pods. A failed probe may leave out none of them. */
-function withFailedPod(address: string, srv: FailoverRules["dns"]["srv"]): ImportedService {
+function withFailedPod(address: string, srv: FailoverRules["dns"]["srv"], port = HTTP): ImportedService {
+  const ports = [{ ...port, port: 8080 }];
+  const record = { type: "Headless", ports } as const;
   const states = [
-    makeState(EAST, { type: "Headless" }, [makeEndpoint("10.1.0.1")]),
+    makeState(EAST, record, [makeEndpoint("10.1.0.1", { ports })]),
     makeState(
       WEST,
-      { type: "Headless" },
-      WEST_PODS.map((each) => makeEndpoint(each)),
+      record,
+      WEST_PODS.map((each) => makeEndpoint(each, { ports })),
     ),
   ];
   const rules: Partial<FailoverRules> = {
@@ -36,16 +38,20 @@ function listedInWest({ clusters }: ImportedService): readonly string[] {
   return endpoints.flatMap(({ endpoint, listed }) => (listed ? endpoint.address : []));
 }
 
-test("a failed pod of a headless service is a problem only if the name lists it", () => {
-  for (const address of WEST_PODS) {
-    const imported = withFailedPod(address, "equal");
-    const [listed, ...others] = listedInWest(imported);
-    assert.deepEqual(others, []);
-    const problem = findFailedInUse(imported);
-    if (listed === address) assert.match(problem!.message, /1 of 1 endpoints in use in west/);
-    else assert.equal(problem, undefined);
-  }
-});
+for (const [what, srv, port] of [
+  ["equal SRV records", "equal", HTTP],
+  ["tiered SRV records, but no named port", "tiered", { ...HTTP, name: "" }],
+] as const)
+  test(`with ${what}, a failed pod is a problem only if the headless name lists it`, () => {
+    for (const address of WEST_PODS) {
+      const imported = withFailedPod(address, srv, port);
+      const [listed, ...others] = listedInWest(imported);
+      assert.deepEqual(others, []);
+      const problem = findFailedInUse(imported);
+      if (listed === address) assert.match(problem!.message, /1 of 1 endpoints in use in west/);
+      else assert.equal(problem, undefined);
+    }
+  });
 
 test("status and explain agree that a failed pod with only an SRV record gets traffic", () => {
   for (const address of WEST_PODS) {
