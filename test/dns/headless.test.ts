@@ -137,16 +137,18 @@ test("A and SRV answers, the policy's status and the explanation agree", () => {
       dns.update(imported);
       const addresses = values(dns, NAME);
       const explained = explain(imported).clusters.flatMap((cluster) => cluster.endpoints);
-      const chosen = explained.flatMap(({ address, decision }) => (decision === "chosen" ? address : []));
-      assert.deepEqual(addresses.toSorted(), chosen.toSorted());
+      const chosen = explained.filter(({ decision }) => decision === "chosen");
+      const listed = chosen.filter(({ because }) => !because.endsWith("only SRV records name it"));
+      assert.deepEqual(addresses.toSorted(), listed.map(({ address }) => address).sort());
       for (const { cluster, reachedRatio } of sharesOf(effectiveRoutes(imported))) {
         const count = addresses.filter((address) => clusterOf(address) === cluster).length;
         assert.ok(isClose(count / addresses.length, reachedRatio), `share of ${cluster}`);
       }
       const records = srvRecords(dns);
       const best = records.filter(({ priority }) => priority === 0);
-      if (rules?.dns.srv !== "tiered")
-        assert.deepEqual(best.flatMap(({ target }) => values(dns, target)).sort(), addresses.toSorted());
+      const targets = best.flatMap(({ target }) => values(dns, target));
+      assert.deepEqual(new Set([...addresses, ...targets]), new Set(chosen.map(({ address }) => address)));
+      if (rules?.dns.srv !== "tiered") assert.deepEqual(targets.toSorted(), addresses.toSorted());
       const sum = (some: typeof best) => some.reduce((total, { weight }) => total + weight, 0);
       for (const { clusters, reachedRatio } of addresses.length > 0
         ? (imported.failover?.routes[0]?.tiers ?? [])
