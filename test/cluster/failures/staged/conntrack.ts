@@ -13,9 +13,11 @@ export interface TrackedConnection {
   readonly state: string;
   /** The entry existed at this time. The kernel prints its age in whole seconds, so it can be a second older. */
   readonly existedAtMs: number;
+  /** The entry ends before this time, unless a packet renews it. */
+  readonly expiresAtMs: number;
 }
 
-const ENTRY = /(\w+) src=(\S+) dst=(\S+) sport=(\d+) .*?src=(\S+) .*delta-time=(\d+)/g;
+const ENTRY = /(\d+) ([A-Z_\d]+) src=(\S+) dst=(\S+) sport=(\d+) .*?src=(\S+) .*delta-time=(\d+)/g;
 
 /** Makes the kernel record the age of new entries. The setting applies only to the node's network namespace. */
 export async function recordAges({ namespace }: NodeFacts): Promise<void> {
@@ -27,13 +29,14 @@ export async function readConntrack({ namespace }: NodeFacts): Promise<readonly 
   const text = await run("ip", ["netns", "exec", namespace, "sed", "/TIME_WAIT/d", "/proc/net/nf_conntrack"]);
   const nowMs = Date.now();
   return [...text.matchAll(ENTRY)].map(
-    ([, state, source, destination, sourcePort, endpoint, ageSeconds]) => ({
+    ([, leftSeconds, state, source, destination, sourcePort, endpoint, ageSeconds]) => ({
       source: source!,
       sourcePort: Number(sourcePort),
       destination: destination!,
       endpoint: endpoint!,
       state: state!,
       existedAtMs: nowMs - Number(ageSeconds) * 1_000,
+      expiresAtMs: nowMs + (Number(leftSeconds) + 1) * 1_000,
     }),
   );
 }

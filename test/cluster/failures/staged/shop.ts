@@ -62,6 +62,7 @@ export class Shop implements AsyncDisposable {
   readonly #parts = new AsyncDisposableStack();
   readonly #ips = new Map<string, string>();
   readonly #losses = new Map<Request, Loss>();
+  #olderEntries: readonly TrackedConnection[] = [];
 
   constructor(options: ShopOptions) {
     this.namespace = options.namespace;
@@ -152,20 +153,27 @@ export class Shop implements AsyncDisposable {
     return sinceMs;
   }
 
-  /** Call it within two minutes of a loss: then its entry of connection tracking expires. */
+  /** Call it before a change. An entry from an earlier case can lose a connection, and expire before the losses are read. */
+  async rememberEntries(): Promise<void> {
+    this.#olderEntries = await readConntrack(this.clientPod.node);
+  }
+
+  /** Call it within two minutes of {@link rememberEntries}: then newer entries of connection tracking expire. */
   async lossesSince(sinceMs: number): Promise<readonly Loss[]> {
     const lost = this.traffic.since(sinceMs).filter(({ pod }) => pod === undefined);
     let entries: readonly TrackedConnection[] | undefined;
     for (const request of lost.filter((each) => !this.#losses.has(each))) {
       const service = this.services.find(({ name }) => name === request.target);
       const withdrawn = service === undefined ? [] : this.#withdrawnAt(service, request.atMs);
-      if (withdrawn.length > 0) entries ??= await readConntrack(this.clientPod.node);
+      if (withdrawn.length > 0)
+        entries ??= [...(await readConntrack(this.clientPod.node)), ...this.#olderEntries];
       const staleEntry = entries?.find(
-        ({ source, sourcePort, destination, endpoint, existedAtMs }) =>
+        ({ source, sourcePort, destination, endpoint, existedAtMs, expiresAtMs }) =>
           sourcePort === request.sourcePort &&
           source === this.clientPod.address &&
           destination === this.#ips.get(request.target) &&
           existedAtMs < request.atMs &&
+          request.atMs < expiresAtMs &&
           withdrawn.includes(endpoint),
       );
       this.#losses.set(request, { ...request, ...(staleEntry && { staleEntry }) });

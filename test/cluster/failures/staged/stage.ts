@@ -108,6 +108,7 @@ export class Stage {
   /** Applies a failure. All services must leave the failed endpoints in time, unless they have no others. */
   async expectFailover(failure: Failure): Promise<void> {
     const { shop = this.shop, limitSeconds, isFailed, isTimedFromEnd, cause } = failure;
+    await shop.rememberEntries();
     const appliedMs = Date.now();
     await failure.apply();
     const sinceMs = isTimedFromEnd ? Date.now() : appliedMs + (failure.delayMs ?? 0);
@@ -196,12 +197,17 @@ export class Stage {
   async #observe(change: Change, judged: readonly ServiceKind[]): Promise<Result> {
     const { shop = this.shop } = change;
     const services = judged.map(({ name }) => name);
+    await shop.rememberEntries();
     const result: Result = { name: this.#nameOf(change), sinceMs: Date.now(), services, losses: [] };
     this.results.push(result);
     await change.apply();
     result.losses = await lossesOf(shop, result);
-    const lost = change.losesConnections ? 0 : causedByCauseway(result.losses).length;
-    this.#expectOnTime(lost === 0, `${result.name}: lost ${lost} connections`);
+    const lost = change.losesConnections ? [] : causedByCauseway(result.losses);
+    const example = JSON.stringify(lost[0]);
+    this.#expectOnTime(
+      lost.length === 0,
+      `${result.name}: lost ${lost.length} connections, such as ${example}`,
+    );
     return result;
   }
 
