@@ -17,6 +17,9 @@ export interface TrackedConnection {
   readonly expiresAtMs: number;
 }
 
+/** An entry began at most this long before its `existedAtMs`: a second for the rounding, and one for reading the entries. */
+export const MAX_AGE_ERROR_MS = 2_000;
+
 const ENTRY = /(\d+) ([A-Z_\d]+) src=(\S+) dst=(\S+) sport=(\d+) .*?src=(\S+) .*delta-time=(\d+)/g;
 
 /** Makes the kernel record the age of new entries. The setting applies only to the node's network namespace. */
@@ -29,14 +32,14 @@ export async function readConntrack({ namespace }: NodeFacts): Promise<readonly 
   const text = await run("ip", ["netns", "exec", namespace, "sed", "/TIME_WAIT/d", "/proc/net/nf_conntrack"]);
   const nowMs = Date.now();
   return [...text.matchAll(ENTRY)].map(
-    ([, leftSeconds, state, source, destination, sourcePort, endpoint, ageSeconds]) => ({
+    ([, remainingSeconds, state, source, destination, sourcePort, endpoint, ageSeconds]) => ({
       source: source!,
       sourcePort: Number(sourcePort),
       destination: destination!,
       endpoint: endpoint!,
       state: state!,
       existedAtMs: nowMs - Number(ageSeconds) * 1_000,
-      expiresAtMs: nowMs + (Number(leftSeconds) + 1) * 1_000,
+      expiresAtMs: nowMs + (Number(remainingSeconds) + 1) * 1_000,
     }),
   );
 }

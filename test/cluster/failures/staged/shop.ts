@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { NodeFacts } from "../../harness/facts.ts";
 import { resourcePath, type TestCluster } from "../../support/test-cluster.ts";
 import { isOf, type Request, Traffic } from "../../support/traffic.ts";
-import { readConntrack, type TrackedConnection } from "./conntrack.ts";
+import { MAX_AGE_ERROR_MS, readConntrack, type TrackedConnection } from "./conntrack.ts";
 import { createNamespace, deletePods, type Pod, SHOP_POD, startPods, until } from "./pods.ts";
 import { PORT_NAME, type Route, type Routes } from "./routes.ts";
 import { ALL_SERVICES, NO_STANDBY, type ServiceKind } from "./services.ts";
@@ -153,21 +153,20 @@ export class Shop implements AsyncDisposable {
     return sinceMs;
   }
 
-  /** Call it before a change. An entry from an earlier case can lose a connection, and expire before the losses are read. */
+  /** Call it before a change. An entry from an earlier case can lead to a withdrawn endpoint, and expire before it is read. */
   async rememberEntries(): Promise<void> {
     this.#olderEntries = await readConntrack(this.clientPod.node);
   }
 
-  /** Call it within two minutes of {@link rememberEntries}: then newer entries of connection tracking expire. */
+  /** Call it within two minutes of a loss: the entries of connection tracking that were not remembered expire after that. */
   async lossesSince(sinceMs: number): Promise<readonly Loss[]> {
     const lost = this.traffic.since(sinceMs).filter(({ pod }) => pod === undefined);
-    let entries: readonly TrackedConnection[] | undefined;
+    let current: readonly TrackedConnection[] | undefined;
     for (const request of lost.filter((each) => !this.#losses.has(each))) {
       const service = this.services.find(({ name }) => name === request.target);
       const withdrawn = service === undefined ? [] : this.#withdrawnAt(service, request.atMs);
-      if (withdrawn.length > 0)
-        entries ??= [...(await readConntrack(this.clientPod.node)), ...this.#olderEntries];
-      const staleEntry = entries?.find(
+      if (withdrawn.length > 0) current ??= await readConntrack(this.clientPod.node);
+      const staleEntry = [...(current ?? []), ...this.#rememberedFor(request)].find(
         ({ source, sourcePort, destination, endpoint, existedAtMs, expiresAtMs }) =>
           sourcePort === request.sourcePort &&
           source === this.clientPod.address &&
@@ -179,6 +178,23 @@ export class Shop implements AsyncDisposable {
       this.#losses.set(request, { ...request, ...(staleEntry && { staleEntry }) });
     }
     return lost.map((request) => this.#losses.get(request)!);
+  }
+
+  /** The remembered entries of a request's source port. An entry has ended if a connection from that port has worked since. */
+  #rememberedFor({ target, sourcePort, atMs }: Request): readonly TrackedConnection[] {
+    const hasWorkedSince = (sinceMs: number) =>
+      this.traffic
+        .since(sinceMs)
+        .some(
+          (each) =>
+            each.target === target &&
+            each.sourcePort === sourcePort &&
+            each.atMs < atMs &&
+            each.pod !== undefined,
+        );
+    return this.#olderEntries.filter(
+      (entry) => entry.sourcePort === sourcePort && !hasWorkedSince(entry.existedAtMs - MAX_AGE_ERROR_MS),
+    );
   }
 
   /** The addresses that a service has used before this time, and no longer used then. */
