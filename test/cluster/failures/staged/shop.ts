@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { run } from "../../commands.ts";
 import type { NodeFacts } from "../../harness/facts.ts";
 import { resourcePath, type TestCluster } from "../../support/test-cluster.ts";
 import { isOf, type Request, Traffic } from "../../support/traffic.ts";
@@ -81,6 +82,7 @@ export class Shop implements AsyncDisposable {
     await this.#options.beforeExport?.(this);
     await Promise.all(this.services.map((service) => this.#export(service)));
     this.#ips.set(CONTROL, (await client.service(namespace, this.services[0]!.name))!.spec.clusterIP!);
+    await this.#untilRulesExist();
     const targets = Object.fromEntries([...this.#ips].map(([name, ip]) => [name, `tcp=${ip}`]));
     this.traffic = this.#parts.use(new Traffic(client, targets, { namespace, pod: this.clientPod.name }));
     await this.untilHealthy();
@@ -180,6 +182,14 @@ export class Shop implements AsyncDisposable {
     return lost.map((request) => this.#losses.get(request)!);
   }
 
+  /** A lost connection, and the entries of connection tracking that have its source port now. */
+  async describeLoss(loss: Loss): Promise<string> {
+    const entries = (await readConntrack(this.clientPod.node)).filter(
+      ({ source, sourcePort }) => source === this.clientPod.address && sourcePort === loss.sourcePort,
+    );
+    return JSON.stringify({ ...loss, destination: this.#ips.get(loss.target), entries });
+  }
+
   /** The remembered entries of a request's source port. An entry has ended if a connection from that port has worked since. */
   #rememberedFor({ target, sourcePort, atMs }: Request): readonly TrackedConnection[] {
     const hasWorkedSince = (sinceMs: number) =>
@@ -213,6 +223,18 @@ export class Shop implements AsyncDisposable {
     ]);
     this.clientPod = started[0][0]!;
     this.#parts.defer(() => deletePods(client, namespace, started.flat()));
+  }
+
+  /**
+   * Waits until kube-proxy forwards all IPs. An earlier connection would leave an entry of connection tracking that leads to no
+   * endpoint, and each connection from the same source port would be lost for two minutes.
+   */
+  #untilRulesExist(): Promise<void> {
+    const { namespace } = this.clientPod.node;
+    return until(`the rules of kube-proxy for ${this.namespace}`, async () => {
+      const rules = await run("ip", ["netns", "exec", namespace, "iptables-save", "-t", "nat"]);
+      for (const [name, ip] of this.#ips) assert.ok(rules.includes(`-A KUBE-SERVICES -d ${ip}/32 `), name);
+    });
   }
 
   async #export(service: ServiceKind): Promise<void> {

@@ -148,11 +148,8 @@ export class Stage {
       assert.ok(lastLostMs(result, services[0]) !== undefined, "the failure had no effect");
       assertKeepsEndpoints(shop, sinceMs);
     }
-    const lastMs = lastLostMs(result) ?? 0;
-    this.#expectOnTime(
-      lastMs <= limitSeconds * 1_000,
-      `${result.name}: lost a connection after ${seconds(lastMs)} s`,
-    );
+    const late = causedByCauseway(result.losses).filter(({ atMs }) => atMs - sinceMs > limitSeconds * 1_000);
+    await this.#expectNone(late, shop, result);
   }
 
   /** Applies a change. No endpoint may lose its traffic, even for a moment, unless its pod is deleted. */
@@ -202,12 +199,7 @@ export class Stage {
     this.results.push(result);
     await change.apply();
     result.losses = await lossesOf(shop, result);
-    const lost = change.losesConnections ? [] : causedByCauseway(result.losses);
-    const example = JSON.stringify(lost[0]);
-    this.#expectOnTime(
-      lost.length === 0,
-      `${result.name}: lost ${lost.length} connections, such as ${example}`,
-    );
+    if (!change.losesConnections) await this.#expectNone(causedByCauseway(result.losses), shop, result);
     return result;
   }
 
@@ -228,11 +220,17 @@ export class Stage {
       this.#isTimed ? STATUS_LIMIT_MS : OVERTIME_MS.untimed,
     );
     result.reportedMs = Date.now() - result.sinceMs;
-    this.#expectOnTime(result.reportedMs <= STATUS_LIMIT_MS, `status took ${seconds(result.reportedMs)} s`);
+    if (this.#isTimed && result.reportedMs > STATUS_LIMIT_MS)
+      this.#misses.push(`status took ${seconds(result.reportedMs)} s`);
   }
 
-  #expectOnTime(isMet: boolean, message: string): void {
-    if (this.#isTimed && !isMet) this.#misses.push(message);
+  async #expectNone(losses: readonly Loss[], shop: Shop, result: Result): Promise<void> {
+    const last = losses.at(-1);
+    if (last === undefined || !this.#isTimed) return;
+    this.#misses.push(
+      `${result.name}: lost ${losses.length} connections too many, such as one after ` +
+        `${seconds(last.atMs - result.sinceMs)} s: ${await shop.describeLoss(last)}`,
+    );
   }
 
   #nameOf({ name }: { readonly name?: string }): string {
