@@ -11,14 +11,12 @@ export interface TrackedConnection {
   readonly endpoint: string;
   /** Such as `SYN_SENT`. */
   readonly state: string;
-  /** The entry existed at this time. The kernel prints its age in whole seconds, so it can be a second older. */
+  /** The entry began between these two times. The kernel prints its age in whole seconds. */
+  readonly beganAfterMs: number;
   readonly existedAtMs: number;
   /** The entry ends before this time, unless a packet renews it. */
   readonly expiresAtMs: number;
 }
-
-/** An entry began at most this long before its `existedAtMs`: a second for the rounding, and one for reading the entries. */
-export const MAX_AGE_ERROR_MS = 2_000;
 
 const ENTRY = /(\d+) ([A-Z_\d]+) src=(\S+) dst=(\S+) sport=(\d+) .*?src=(\S+) .*delta-time=(\d+)/g;
 
@@ -29,6 +27,7 @@ export async function recordAges({ namespace }: NodeFacts): Promise<void> {
 
 /** Reads the entries of the connections that have not ended in order. */
 export async function readConntrack({ namespace }: NodeFacts): Promise<readonly TrackedConnection[]> {
+  const startMs = Date.now();
   const text = await run("ip", ["netns", "exec", namespace, "sed", "/TIME_WAIT/d", "/proc/net/nf_conntrack"]);
   const nowMs = Date.now();
   return [...text.matchAll(ENTRY)].map(
@@ -38,6 +37,7 @@ export async function readConntrack({ namespace }: NodeFacts): Promise<readonly 
       destination: destination!,
       endpoint: endpoint!,
       state: state!,
+      beganAfterMs: startMs - (Number(ageSeconds) + 1) * 1_000,
       existedAtMs: nowMs - Number(ageSeconds) * 1_000,
       expiresAtMs: nowMs + (Number(remainingSeconds) + 1) * 1_000,
     }),

@@ -3,7 +3,7 @@ import { run } from "../../commands.ts";
 import type { NodeFacts } from "../../harness/facts.ts";
 import { resourcePath, type TestCluster } from "../../support/test-cluster.ts";
 import { isOf, type Request, Traffic } from "../../support/traffic.ts";
-import { MAX_AGE_ERROR_MS, readConntrack, type TrackedConnection } from "./conntrack.ts";
+import { readConntrack, type TrackedConnection } from "./conntrack.ts";
 import { createNamespace, deletePods, type Pod, SHOP_POD, startPods, until } from "./pods.ts";
 import { PORT_NAME, type Route, type Routes } from "./routes.ts";
 import { ALL_SERVICES, NO_STANDBY, type ServiceKind } from "./services.ts";
@@ -157,10 +157,12 @@ export class Shop implements AsyncDisposable {
 
   /** Call it before a change. An entry from an earlier case can lead to a withdrawn endpoint, and expire before it is read. */
   async rememberEntries(): Promise<void> {
-    this.#olderEntries = await readConntrack(this.clientPod.node);
+    const entries = await readConntrack(this.clientPod.node);
+    // The entry of an open connection lasts for days, but its next packet can shorten that.
+    this.#olderEntries = entries.filter(({ state }) => state !== "ESTABLISHED");
   }
 
-  /** Call it within two minutes of a loss: the entries of connection tracking that were not remembered expire after that. */
+  /** Call it within two minutes of `rememberEntries`: newer entries of connection tracking can expire after that. */
   async lossesSince(sinceMs: number): Promise<readonly Loss[]> {
     const lost = this.traffic.since(sinceMs).filter(({ pod }) => pod === undefined);
     let current: readonly TrackedConnection[] | undefined;
@@ -182,15 +184,15 @@ export class Shop implements AsyncDisposable {
     return lost.map((request) => this.#losses.get(request)!);
   }
 
-  /** A lost connection, and the entries of connection tracking that have its source port now. */
+  /** A lost connection, and the current and remembered entries of connection tracking with its source port. */
   async describeLoss(loss: Loss): Promise<string> {
-    const entries = (await readConntrack(this.clientPod.node)).filter(
+    const entries = [...(await readConntrack(this.clientPod.node)), ...this.#olderEntries].filter(
       ({ source, sourcePort }) => source === this.clientPod.address && sourcePort === loss.sourcePort,
     );
     return JSON.stringify({ ...loss, destination: this.#ips.get(loss.target), entries });
   }
 
-  /** The remembered entries of a request's source port. An entry has ended if a connection from that port has worked since. */
+  /** The remembered entries of a request's source port, without those that a successful connection from that port has ended. */
   #rememberedFor({ target, sourcePort, atMs }: Request): readonly TrackedConnection[] {
     const hasWorkedSince = (sinceMs: number) =>
       this.traffic
@@ -203,7 +205,7 @@ export class Shop implements AsyncDisposable {
             each.pod !== undefined,
         );
     return this.#olderEntries.filter(
-      (entry) => entry.sourcePort === sourcePort && !hasWorkedSince(entry.existedAtMs - MAX_AGE_ERROR_MS),
+      (entry) => entry.sourcePort === sourcePort && !hasWorkedSince(entry.beganAfterMs),
     );
   }
 
@@ -226,14 +228,15 @@ export class Shop implements AsyncDisposable {
   }
 
   /**
-   * Waits until kube-proxy forwards all IPs. An earlier connection would leave an entry of connection tracking that leads to no
-   * endpoint, and each connection from the same source port would be lost for two minutes.
+   * Waits until kube-proxy has a rule for each IP of this shop. A connection before its rule would leave an entry of connection
+   * tracking that leads to no endpoint, and each connection from the same source port would be lost for two minutes.
    */
   #untilRulesExist(): Promise<void> {
     const { namespace } = this.clientPod.node;
     return until(`the rules of kube-proxy for ${this.namespace}`, async () => {
       const rules = await run("ip", ["netns", "exec", namespace, "iptables-save", "-t", "nat"]);
-      for (const [name, ip] of this.#ips) assert.ok(rules.includes(`-A KUBE-SERVICES -d ${ip}/32 `), name);
+      for (const [name, ip] of this.#ips)
+        assert.ok(rules.includes(`-A KUBE-SERVICES -d ${ip}/32 `), `no rule for ${name} (${ip})`);
     });
   }
 

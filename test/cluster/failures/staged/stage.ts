@@ -149,7 +149,7 @@ export class Stage {
       assertKeepsEndpoints(shop, sinceMs);
     }
     const late = causedByCauseway(result.losses).filter(({ atMs }) => atMs - sinceMs > limitSeconds * 1_000);
-    await this.#expectNone(late, shop, result);
+    await this.#expectNoLosses(late, shop, result);
   }
 
   /** Applies a change. No endpoint may lose its traffic, even for a moment, unless its pod is deleted. */
@@ -199,7 +199,7 @@ export class Stage {
     this.results.push(result);
     await change.apply();
     result.losses = await lossesOf(shop, result);
-    if (!change.losesConnections) await this.#expectNone(causedByCauseway(result.losses), shop, result);
+    if (!change.losesConnections) await this.#expectNoLosses(causedByCauseway(result.losses), shop, result);
     return result;
   }
 
@@ -224,11 +224,12 @@ export class Stage {
       this.#misses.push(`status took ${seconds(result.reportedMs)} s`);
   }
 
-  async #expectNone(losses: readonly Loss[], shop: Shop, result: Result): Promise<void> {
+  async #expectNoLosses(losses: readonly Loss[], shop: Shop, result: Result): Promise<void> {
     const last = losses.at(-1);
     if (last === undefined || !this.#isTimed) return;
+    const limit = result.limitSeconds === undefined ? "" : ` after the limit of ${result.limitSeconds} s`;
     this.#misses.push(
-      `${result.name}: lost ${losses.length} connections too many, such as one after ` +
+      `${result.name}: lost ${losses.length} connections${limit}, expected none; for example, at ` +
         `${seconds(last.atMs - result.sinceMs)} s: ${await shop.describeLoss(last)}`,
     );
   }
