@@ -219,7 +219,6 @@ for (const verdict of ["suspect", "restarting"] as const)
 for (const [what, machines, record] of [
   ["VMs", ["10.9.0.1", "10.9.0.2", "10.9.0.3"].map((each) => makeEndpoint(each)), {}],
   ["pods with hostNetwork", [pod("10.9.1.1")], { isOutsidePodNetwork: true }],
-  ["pods with hostNetwork of an older version", [pod("10.9.9.1")], {}],
 ] as const)
   for (const verdict of ["connected", "unreachable"] as const)
     test(`HealthCheck lets ${what} vouch only for themselves while the peer is ${verdict}`, async () => {
@@ -229,7 +228,20 @@ for (const [what, machines, record] of [
       world.setPeer(WEST, verdict);
       await world.run(NODE_MS - 1_500);
       assert.deepEqual([world.avoided(), world.avoided("bank/db")], [ALL, []]);
+      // Services that refuse the check depend on this conclusion about the whole cluster.
+      assert.equal(world.check.evidenceOf(WEST), verdict === "connected" ? "unresponsive" : "silent");
     });
+
+// An older version does not mark these pods, so they count as a working pod network.
+for (const verdict of ["connected", "unreachable"] as const)
+  test(`HealthCheck leaves checked services although an older version's pods with hostNetwork respond, while the peer is ${verdict}`, async () => {
+    using world = await startWorld((world) => world.export("bank/db", [pod("10.9.9.1")]));
+    world.network.fail(inWest);
+    await world.run(1_500);
+    world.setPeer(WEST, verdict);
+    await world.run(NODE_MS - 1_500);
+    assert.deepEqual([world.avoided(), world.avoided("bank/db")], [ALL, []]);
+  });
 
 for (const failed of [["192.0.2.1"], ["192.0.2.1", "192.0.2.2"]])
   test(`HealthCheck leaves ${failed.length} of 2 external addresses of a cluster in another network`, async () => {
