@@ -56,10 +56,18 @@ describe("a daemon", () => {
       .list(IMPORTS)
       .map(({ metadata, spec }) => `${identity(metadata)} ${JSON.stringify(spec)}`);
   }
-  /** Runs the callback, and returns the writes to the API server during that time as `TYPE kind name`, without the Lease's. */
-  async function writesDuring({ api }: RunningCluster, run: () => Promise<void>): Promise<readonly string[]> {
+  /**
+   * Runs the callback, and returns the writes to the API server during that time as `TYPE kind name`, without the Lease's.
+   * @param afterPid if set, writes count only after this process has ended
+   */
+  async function writesDuring(
+    { api }: RunningCluster,
+    run: () => Promise<void>,
+    afterPid?: number,
+  ): Promise<readonly string[]> {
     const writes: string[] = [];
     const note = ({ type, object }: ObjectEvent) => {
+      if (afterPid !== undefined && isAlive(afterPid)) return;
       if (object.kind !== "Lease") writes.push(`${type} ${object.kind} ${object.metadata.name}`);
     };
     using _subscription = api.storage.subscribe(undefined, note);
@@ -232,7 +240,7 @@ describe("a daemon", () => {
     const asWest = settings
       .replace("clusterId: north", "clusterId: west")
       .replaceAll("/north/tls.", "/west/tls.");
-    const writes = await writesDuring(north, async () => {
+    const runAsWest = async () => {
       await restartedWith(north, asWest);
       await eventually("it refuses the id", async () =>
         (await status(north)).problems.some(
@@ -245,9 +253,11 @@ describe("a daemon", () => {
         ),
       );
       assert.deepEqual(await answersOf(north), before);
-    });
-    assert.deepEqual(writes, []);
+    };
+    // The process with the right id may still record the restart of east in the previous test.
+    const writes = await writesDuring(north, runAsWest, north.daemon.pid);
     await restartedWith(north, settings);
+    assert.deepEqual(writes, []);
     await eventually(
       "north is connected with its own id",
       async () => (await verdictOf(east, "north")) === "connected",
