@@ -13,6 +13,7 @@ import {
   DOCUMENT_PATHS,
   EARLY_RELEASES,
   RELEASES,
+  RELEASES_WITHOUT_TERMS,
   releasedInterface,
   releasedObjects,
   releasedState,
@@ -29,7 +30,7 @@ import {
   status,
   verdictOf,
 } from "./demo-clusters.ts";
-import { IMPORTS, MEMBERS, type ServiceImport, SLICES } from "./kinds.ts";
+import { EXPORTS, IMPORTS, MEMBERS, type ServiceImport, SLICES } from "./kinds.ts";
 
 interface Service extends KubeObject {
   readonly spec: { readonly clusterIPs?: readonly string[] };
@@ -64,6 +65,15 @@ function endpointsIn({ api }: RunningCluster, labelSelector: string): readonly s
     .sort();
 }
 
+/** The clusters whose endpoints of an import are ready or serving. */
+function exportersInUse({ api }: RunningCluster, name: string): readonly string[] {
+  const sources = api.storage
+    .list(SLICES, { labelSelector: `multicluster.kubernetes.io/service-name=${name}` })
+    .filter(({ endpoints }) => endpoints?.some(({ conditions }) => conditions?.ready || conditions?.serving))
+    .map(({ metadata }) => metadata.labels?.["multicluster.kubernetes.io/source-cluster"] ?? "");
+  return [...new Set(sources)].sort();
+}
+
 async function allConnected(clusters: DemoClusters): Promise<void> {
   for (const id of CLUSTERS)
     for (const peer of CLUSTERS)
@@ -85,6 +95,7 @@ async function checksOfClosedPort(): Promise<object> {
 for (const release of RELEASES)
   describe(`objects that ${release} stored`, () => {
     const isEarly = EARLY_RELEASES.includes(release);
+    const hasTerms = !RELEASES_WITHOUT_TERMS.includes(release);
     let clusters: DemoClusters;
 
     before(async () => {
@@ -102,7 +113,7 @@ for (const release of RELEASES)
         const derived = (releasedObjects(release, id, SERVICES) as readonly Service[]).filter(
           ({ metadata }) => metadata.labels?.["causeway.dev/managed-by"] === "causeway",
         );
-        assert.equal(stored.length, 5);
+        assert.equal(stored.length, hasTerms ? 8 : 5);
         for (const { metadata, spec } of stored)
           if (spec?.type === "ClusterSetIP")
             await eventually(
@@ -172,6 +183,27 @@ for (const release of RELEASES)
     });
 
     if (isEarly) return;
+
+    if (hasTerms)
+      test("keep a primary, a cleared term and a consent", async () => {
+        const expectUse = (name: string, exporters: readonly string[]) =>
+          eventually(`clients of ${name} use ${exporters.join(" and ")}`, () => {
+            for (const id of ["east", "west"])
+              assert.deepEqual(exportersInUse(clusters.of(id), name), exporters);
+            return true;
+          });
+        await expectUse("ledger", ["west"]);
+        await expectUse("queue", ["east", "west"]);
+        await expectUse("mail", ["east", "west"]);
+        clusters
+          .of("west")
+          .api.storage.patch(
+            EXPORTS,
+            { namespace: "shop", name: "mail" },
+            { metadata: { annotations: { "causeway.dev/term": "1" } } },
+          );
+        await expectUse("mail", ["west"]);
+      });
 
     test("show that a path has worked before, so that its failure is reported as such", async () => {
       await eventually(async () => {

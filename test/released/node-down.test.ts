@@ -7,7 +7,7 @@ import * as interning from "../../src/wire/interner.ts";
 import * as records from "../../src/wire/services/endpoints-record.ts";
 import { CART, HTTP, makeEndpoint } from "../resolve/builders.ts";
 import { EARLY_RELEASES, RELEASES } from "./released.ts";
-import { extractRelease, whyNoRelease } from "./source.ts";
+import { extractRelease, importReleased, whyNoRelease } from "./source.ts";
 
 /** The last two endpoints share an address. */
 const PLAIN = [
@@ -29,10 +29,12 @@ for (const release of RELEASES) {
   }, async () => {
     using folder = mkdtempDisposableSync(join(tmpdir(), "causeway-released-"));
     extractRelease(folder.path, release);
-    const { decodeEndpoints } = (await import(
-      `${folder.path}/src/wire/endpoints-record.ts`
-    )) as typeof records;
-    const { Interner } = (await import(`${folder.path}/src/wire/interner.ts`)) as typeof interning;
+    const { decodeEndpoints } = await importReleased<typeof records>(
+      folder.path,
+      "wire/endpoints-record.ts",
+      "wire/services/endpoints-record.ts",
+    );
+    const { Interner } = await importReleased<typeof interning>(folder.path, "wire/interner.ts");
     const decoded = decodeEndpoints(marked!, CART, new Interner());
     assert.deepEqual(decoded, isEarly ? decodeEndpoints(plain!, CART, new Interner()) : MARKED);
     assert.ok(decoded.length >= 2 && decoded.every(({ ready }) => ready));

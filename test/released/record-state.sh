@@ -61,6 +61,22 @@ kubectl --context east patch csm west --type merge -p '{"spec":{"pinned":true}}'
 kubectl --context east -n shop annotate service cart causeway.dev/attach=cart
 kubectl --context north -n shop patch failoverpolicy cart --type merge -p '{"spec":{"tiers":[{"type":"Clusters","clusters":["east","west"]}]}}'
 
+# Terms: the primary of ledger has moved to west, the term of queue is cleared, and mail has only the consent of east.
+for cluster in east west; do
+  for name in ledger queue mail; do
+    printf '%s\n' --- 'apiVersion: v1' 'kind: Service' "metadata: {name: $name, namespace: shop}" \
+      'spec: {selector: {app.kubernetes.io/name: cart}, ports: [{name: http, port: 80, targetPort: http}]}' \
+      --- 'apiVersion: multicluster.x-k8s.io/v1beta1' 'kind: ServiceExport' "metadata: {name: $name, namespace: shop}"
+  done | kubectl --context $cluster apply -f -
+  sleep 3
+done
+promote() { src/cli/causeway promote "$@" --contexts east,west,north --force --yes; }
+promote shop/ledger --to east
+promote shop/ledger --to west
+promote shop/queue --to west
+promote shop/queue --clear
+kubectl --context east -n shop annotate serviceexport mail causeway.dev/term=0
+
 # Results of the path check, which connects only to loopback addresses in the demo. At the end, north advertises a closed port.
 restart_with_checks() {
   sed -i '/^checks:/d' ".causeway/$1/daemon.yaml"

@@ -4,16 +4,21 @@ import type { KubeObject } from "../../src/embedded-kubernetes/api/objects.ts";
 import type { StoredState } from "../../src/embedded-kubernetes/api/stored-state.ts";
 
 /** The released commits, oldest first. Each has a folder here with its public interface and stored data: see `test/README.md`. */
-export const RELEASES = ["7b06c0b", "6881e6db", "fda27c6c"] as const;
+export const RELEASES = ["7b06c0b", "6881e6db", "fda27c6c", "b0b75b67"] as const;
 export type Release = (typeof RELEASES)[number];
 
 /** The releases that report version 0.1.0. They have no attached Services, import reports or checks of paths and nodes. */
 export const EARLY_RELEASES: readonly Release[] = RELEASES.slice(0, 2);
 
+/** The releases before 0.3.0, which ignore terms. Later ones have the services ledger, queue and mail of `record-state.sh`. */
+export const RELEASES_WITHOUT_TERMS: readonly Release[] = RELEASES.slice(0, 3);
+
 export const DOCUMENT_PATHS = {
   status: "/status",
   explain: "/explain/shop/cart",
   whatif: "/whatif?without=west",
+  explainPromoted: "/explain/shop/ledger",
+  whatifPromoted: "/whatif?promote=shop/ledger&to=east",
 };
 
 interface ReleasedInterface {
@@ -26,7 +31,7 @@ interface ReleasedInterface {
   }[];
   readonly metrics: Readonly<Record<string, { readonly type: string; readonly labels: readonly string[] }>>;
   /** For each HTTP response, the type of each value by its path, such as `imports[].ips[]`. */
-  readonly documents: Readonly<Record<"status" | "explain" | "whatif", Readonly<Record<string, string>>>>;
+  readonly documents: { readonly [name in keyof typeof DOCUMENT_PATHS]?: Readonly<Record<string, string>> };
   /** The flags of each command. Absent in a release without commands. */
   readonly commands?: Readonly<Record<string, readonly string[]>>;
   /** Paths of the values of the chart, such as `image.tag`. Absent in a release without a chart. */

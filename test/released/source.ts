@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from "node:child_process";
-import { symlinkSync } from "node:fs";
+import { existsSync, symlinkSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { RELEASES } from "./released.ts";
 
@@ -20,4 +20,10 @@ export function extractRelease(folder: string, release: string, morePaths: reado
   execFileSync("tar", ["-x", "-C", folder], { input: archive });
   symlinkSync(`${ROOT}/node_modules`, `${folder}/node_modules`);
   return `${folder}/src/main.ts`;
+}
+
+/** Imports a module of an extracted release. @param paths below `src/`: all places that the file has had */
+export async function importReleased<Module>(folder: string, ...paths: readonly string[]): Promise<Module> {
+  const files = paths.map((path) => `${folder}/src/${path}`);
+  return (await import(files.find((file) => existsSync(file)) ?? files[0]!)) as Module;
 }

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { MAX_TERM } from "../../src/model/term.ts";
 import * as records from "../../src/wire/services/service-record.ts";
 import { CART, EAST, makeState, NORTH, WEST } from "../resolve/builders.ts";
-import { RELEASES } from "./released.ts";
+import { RELEASES_WITHOUT_TERMS } from "./released.ts";
 import { extractRelease, whyNoRelease } from "./source.ts";
 
 const PLAIN = makeState(EAST, {}, []).record;
@@ -16,7 +16,7 @@ const SUPERSEDED = {
   followed: { term: MAX_TERM, cluster: WEST, via: [NORTH, EAST, NORTH] },
 };
 
-for (const release of RELEASES) {
+for (const release of RELEASES_WITHOUT_TERMS) {
   test(`version ${release} reads an export with terms as an ordinary one`, {
     skip: whyNoRelease(),
   }, async () => {

@@ -8,6 +8,7 @@ import type { RunningCluster } from "../../../src/demo/demo.ts";
 import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
 import { dig, exportService, ready, unexportService, verdictOf } from "../../daemon/demo-clusters.ts";
 import { MEMBERS, SLICES } from "../../daemon/kinds.ts";
+import { RELEASES_WITHOUT_TERMS } from "../../released/released.ts";
 import { extractRelease, whyNoRelease } from "../../released/source.ts";
 import { eventually } from "../../support/eventually.ts";
 import { CONTEXTS, useDemo } from "./demo.ts";
@@ -220,7 +221,7 @@ test("promote changes the primary although a context does not answer, and names 
   );
 });
 
-for (const release of ["7b06c0b", "6881e6db", "fda27c6c"] as const)
+for (const release of RELEASES_WITHOUT_TERMS)
   test(`version ${release} needs --force, uses all exports, and relays terms`, {
     skip: whyNoRelease(),
   }, async () => {

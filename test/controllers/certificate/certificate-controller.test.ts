@@ -19,7 +19,7 @@ import { fingerprints } from "../../../src/setup/ca-fingerprints.ts";
 import { NAMESPACE } from "../../../src/setup/deploy-files.ts";
 import { readSecret, startEmptyApi } from "../../cli/install/empty-api.ts";
 import { RELEASES } from "../../released/released.ts";
-import { extractRelease, whyNoRelease } from "../../released/source.ts";
+import { extractRelease, importReleased, whyNoRelease } from "../../released/source.ts";
 import { silentLog } from "../../support/silent-log.ts";
 import { until } from "../../support/until.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
@@ -164,9 +164,11 @@ for (const release of RELEASES.slice(1))
   }, async (t) => {
     const { api, folder, options, read, reconcile } = await setUp(t);
     extractRelease(folder, release);
-    const released = (await import(`${folder}/src/cli/install/certificate-controller.ts`)) as {
-      readonly CertificateController: typeof CertificateController;
-    };
+    const released = await importReleased<{ readonly CertificateController: typeof CertificateController }>(
+      folder,
+      "cli/install/certificate-controller.ts",
+      "controllers/certificate/certificate-controller.ts",
+    );
     const old = new released.CertificateController({
       ...options,
       clusterset: "default",
