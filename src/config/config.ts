@@ -3,6 +3,7 @@ import { type ClusterId, isClusterId, isDnsLabel } from "../model/names.ts";
 import { DETECTED_RANGES, isAddressRange } from "../model/network/ranges.ts";
 import { isLabelValue } from "../text/label-syntax.ts";
 import { DNS_SETTINGS } from "./dns-settings.ts";
+import { GENERATED_METADATA } from "./generated-metadata.ts";
 import { OUTSIDE_SETTINGS } from "./outside-settings.ts";
 import {
   advertisedAddresses,
@@ -77,6 +78,7 @@ const SETTINGS = {
     values: ["auto", ...DATA_PLANES],
     fallback: "auto",
   }),
+  generatedMetadata: GENERATED_METADATA,
   kubernetes: {
     kubeconfig: filePath({
       help: "Kubeconfig file. If unset, the pod's service account; outside a pod, the file that kubectl uses.",

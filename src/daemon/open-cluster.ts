@@ -62,6 +62,7 @@ export function openKubernetes(
     namespace: replica.namespace,
     podRanges: config.podRanges,
     dataPlane: config.dataPlane,
+    generatedMetadata: config.generatedMetadata,
     ...(config.istio.serviceEntries === "write" && { serviceEntryZone: config.dns.zones[0] }),
     ...(config.clusterProperties === "keep" && {
       keptProperties: new Map([

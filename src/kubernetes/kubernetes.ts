@@ -3,6 +3,7 @@ import type { Logger } from "pino";
 import type { FailoverPolicy } from "../model/failover.ts";
 import type { ImportedService } from "../model/imported-service.ts";
 import type { MemberPolicy, RestoredMember } from "../model/member.ts";
+import type { Metadata } from "../model/metadata.ts";
 import type { ClusterId, ServiceName } from "../model/names.ts";
 import { formatHostPort } from "../model/network/host-port.ts";
 import type { IpFamily, ServiceExportState } from "../model/record.ts";
@@ -55,6 +56,8 @@ export interface KubernetesOptions extends OptionalObjects, PodRangeOptions, Dat
   readonly isLeader: () => boolean;
   /** `<namespace>/<name>` of the headless Service whose endpoints are the replicas. */
   readonly replicaService?: string;
+  /** Labels and annotations of the objects that the daemon creates in the namespaces of users. */
+  readonly generatedMetadata?: Metadata | undefined;
   readonly watchLimits?: Partial<WatchLimits>;
   readonly queueLimits?: Partial<QueueLimits>;
 }
@@ -101,13 +104,23 @@ export class Kubernetes implements AsyncDisposable {
     this.cluster = options.cluster;
     this.replicaService = options.replicaService;
     const { limiter } = this;
+    const { generatedMetadata: metadata } = options;
     const groupedLog = new GroupedLog({ log, clock, signal: this.#closed.signal });
     this.groupedLog = groupedLog;
-    this.#recorder = new EventRecorder({ client, clock, random, log, limiter, mayRecord: isLeader });
+    this.#recorder = new EventRecorder({
+      client,
+      clock,
+      random,
+      log,
+      limiter,
+      metadata,
+      mayRecord: isLeader,
+    });
     const writer = new ObjectWriter({
       client,
       clock,
       limiter,
+      metadata,
       mayWrite: isLeader,
       onEditConflict: (target, message) => this.#reportEditConflict(target, message),
     });
@@ -215,10 +228,14 @@ export class Kubernetes implements AsyncDisposable {
     return this.clusterSetIps.of(service);
   }
 
-  /** Whether this cluster has a ServiceImport or a derived Service for a service. */
+  /** Whether this cluster has a ServiceImport or a derived Service for a service, or is about to create them again. */
   isImported(service: ServiceName): boolean {
     const { services, imports } = this.informers;
-    return services.get(derivedKey(service)) !== undefined || imports.get(service)?.isManaged === true;
+    return (
+      services.get(derivedKey(service)) !== undefined ||
+      imports.get(service)?.isManaged === true ||
+      this.clusterSetIps.former(service).length > 0
+    );
   }
 
   /** `spec.ipFamilies` of the ServiceImport; empty if there is none. */

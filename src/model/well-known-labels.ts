@@ -56,6 +56,8 @@ export const OWN_ENDPOINTS_LABEL = "causeway.dev/own-endpoints";
 export const NO_SELECTOR_ANNOTATION = "causeway.dev/no-selector";
 /** On a ServiceImport: keys of labels and annotations that were exported. They are removed when they are no longer exported. */
 export const EXPORTED_ANNOTATION = "causeway.dev/exported";
+/** On a generated object: keys of labels and annotations that come from the setting `generatedMetadata`. */
+export const CONFIGURED_ANNOTATION = "causeway.dev/configured";
 /** On a derived Service: `trafficDistribution=<value>` if this API server does not support the value. */
 export const LEFT_OUT_ANNOTATION = "causeway.dev/left-out";
 /** On a ServiceExport: its term. Clients use only the export with the highest one. */

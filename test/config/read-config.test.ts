@@ -53,6 +53,32 @@ describe("readConfig", () => {
     return assert.fail("the configuration was accepted");
   }
 
+  test("generatedMetadata keeps values as they are written, and refuses invalid and reserved keys", () => {
+    const labels = '{app.kubernetes.io/part-of: causeway, cost-center: 0100, empty: ""}';
+    assert.deepEqual(run(`${GOOD_FILE}generatedMetadata: {labels: ${labels}}`).generatedMetadata, {
+      labels: { "app.kubernetes.io/part-of": "causeway", "cost-center": "0100", empty: "" },
+      annotations: {},
+    });
+    for (const [value, problem] of [
+      [
+        "{labels: {kubernetes.io/service-name: a}}",
+        "labels must not have the key kubernetes.io/service-name",
+      ],
+      ["{labels: {service.kubernetes.io/headless: a}}", "labels must not have the key"],
+      ["{annotations: {causeway.dev/attach: a}}", "annotations must not have the key causeway.dev/attach"],
+      ["{annotations: {networking.istio.io/exportTo: a}}", "annotations must not have the key"],
+      ["{labels: {my team: a}}", 'labels needs keys like team or example.com/team: got "my team"'],
+      ["{labels: {team: on call}}", "labels.team must have at most 63 letters"],
+      ["{labels: {team: [a]}}", "labels.team must be a text"],
+      ["{labels: [team]}", "labels must be an object"],
+      ["{team: a}", "team is unknown: known here are labels, annotations"],
+      [`{annotations: {note: ${"a".repeat(5_000)}}}`, "the entries may have 4096 bytes in total"],
+    ]) {
+      const error = errorOf(`${GOOD_FILE}generatedMetadata: ${value}`);
+      assert.ok(error.includes(`generatedMetadata: ${problem}`), error);
+    }
+  });
+
   test("a flag takes precedence over a variable, and a variable over the file", () => {
     const variable = { CAUSEWAY_CLUSTER_ID: "from-variable", CAUSEWAY_DNS_TTL_SECONDS: "9" };
     assert.equal(run(GOOD_FILE).clusterId, "from-file");

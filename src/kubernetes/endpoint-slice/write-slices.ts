@@ -337,7 +337,10 @@ async function writeSlice(
   if (observed?.meta.deleting) return "refused";
   const annotation = moved.get(plan.name);
   const isWritten =
-    observed !== undefined && isOwnedBy(observed, owner) && isAsPlanned(observed, plan, annotation, altered);
+    observed !== undefined &&
+    isOwnedBy(observed, owner) &&
+    writer.generated.isAppliedTo(observed.meta) &&
+    isAsPlanned(observed, plan, annotation, altered);
   if (isWritten && annotation !== "leaving") return "written";
   const object = sliceObject(namespace, plan, observed, owner, annotation);
   if (isWritten) {

@@ -1,5 +1,6 @@
 import { LRUCache } from "lru-cache";
 import type { Logger } from "pino";
+import type { Metadata } from "../../model/metadata.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import type { Random } from "../../runtime/random.ts";
 import { safeMessage } from "../../text/printable.ts";
@@ -22,6 +23,8 @@ interface EventRecorderOptions {
   readonly log: Logger;
   /** Events wait while the work queues of this limiter have urgent items, so that Events do not slow down a failover. */
   readonly limiter?: ConcurrencyLimiter;
+  /** Labels and annotations of each Event. */
+  readonly metadata?: Metadata | undefined;
   /**
    * Whether this replica may record Events. Only the leader may, because all replicas detect the same changes and would record
    * each Event several times. Default: always true.
@@ -178,7 +181,7 @@ export class EventRecorder implements AsyncDisposable {
     await this.#request("POST", collectionPath(EVENTS, "v1", namespace), {
       apiVersion: "v1",
       kind: "Event",
-      metadata: { name, namespace },
+      metadata: { name, namespace, ...this.#options.metadata },
       involvedObject: target,
       type,
       reason,

@@ -1,9 +1,11 @@
 import { LRUCache } from "lru-cache";
 import { DaemonError } from "../../model/errors.ts";
+import type { Metadata } from "../../model/metadata.ts";
 import type { Clock } from "../../runtime/clock.ts";
-import { fields, text } from "../../text/json.ts";
+import { fields, stringMap, text } from "../../text/json.ts";
 import type { KubeClient } from "../client/client.ts";
 import type { ApiResponse } from "../client/response.ts";
+import { GENERATED_KINDS, GeneratedMetadata } from "../objects/generated-metadata.ts";
 import {
   apiVersionOf,
   collectionPath,
@@ -38,6 +40,8 @@ interface ObjectWriterOptions {
   readonly clock: Clock;
   /** The writer lowers the concurrency limit after HTTP 429, and raises it after a successful write. */
   readonly limiter?: ConcurrencyLimiter;
+  /** Labels and annotations that the writer adds to each object of {@link GENERATED_KINDS}. */
+  readonly metadata?: Metadata | undefined;
   /** Whether this replica may write. Only the leader may. Default: always true. */
   readonly mayWrite?: () => boolean;
   /** Called once when another controller keeps undoing the writes to an object. The uid is empty if it deleted the object. */
@@ -63,6 +67,7 @@ const METHODS = { create: "POST", update: "PUT", patch: "PATCH", delete: "DELETE
 
 /** Writes objects to one API server. It does not retry a write, because the work queues do that. */
 export class ObjectWriter {
+  readonly generated: GeneratedMetadata;
   readonly #options: ObjectWriterOptions;
   readonly #expectations: Expectations;
   readonly #throttle: EditWarThrottle;
@@ -71,6 +76,7 @@ export class ObjectWriter {
 
   constructor(options: ObjectWriterOptions) {
     this.#options = options;
+    this.generated = new GeneratedMetadata(options.metadata);
     this.#expectations = new Expectations(options.clock);
     this.#throttle = new EditWarThrottle(options.clock);
   }
@@ -181,7 +187,13 @@ export class ObjectWriter {
   }
 
   #typed(kind: KindRef, object: WritableObject): unknown {
-    return { ...object, apiVersion: this.#apiVersion(kind), kind: kind.kind };
+    const metadata = GENERATED_KINDS.includes(kind) ? this.#withGenerated(object.metadata) : object.metadata;
+    return { ...object, metadata, apiVersion: this.#apiVersion(kind), kind: kind.kind };
+  }
+
+  #withGenerated(metadata: WritableObject["metadata"]): WritableObject["metadata"] {
+    const own = { labels: stringMap(metadata.labels), annotations: stringMap(metadata.annotations) };
+    return this.generated.isAppliedTo(own) ? metadata : { ...metadata, ...this.generated.applyTo(own) };
   }
 
   #apiVersion(kind: KindRef): string {

@@ -9,6 +9,7 @@ import { listText } from "../../text/printable.ts";
 import { readOrigin } from "../endpoint-slice/origin-annotation.ts";
 import { type PersistedRecord, readRecord, recordOfImport } from "../endpoint-slice/record-annotation.ts";
 import { ownerOf } from "../informer/slice-owner.ts";
+import { isCopiedImport, isCopiedSlice } from "../objects/copies.ts";
 import { keyOf } from "../objects/resources.ts";
 import type { EndpointSliceObject, ServiceImportObject } from "../objects/types.ts";
 
@@ -91,7 +92,16 @@ export function restoreRecords(
   isMember: (cluster: ClusterId) => boolean = () => true,
 ): RestoredService {
   const problems: RestoreProblem[] = [];
-  const groups = groupByCluster(slices, imported, problems);
+  const groups = groupByCluster(
+    slices,
+    imported && !isCopiedImport(imported) ? imported : undefined,
+    problems,
+  );
+  for (const [cluster, all] of groups) {
+    const own = all.filter((slice) => !isCopiedSlice(slice, service, cluster));
+    if (own.length === 0 && all.length > 0) groups.delete(cluster);
+    else groups.set(cluster, own);
+  }
   const confirmed = new Set(imported?.status.clusters.slice(0, MAX_UNLISTED_CLUSTERS));
   const ignored = [...groups.keys()].filter((cluster) => !isMember(cluster) && !confirmed.has(cluster));
   for (const cluster of ignored) groups.delete(cluster);

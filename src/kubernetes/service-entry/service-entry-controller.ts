@@ -172,7 +172,8 @@ export class ServiceEntryController {
       return;
     }
     if (found?.meta.deleting || found?.isManaged === false) return;
-    if (found?.specDigest === digestOf(spec) && found.meta.owners[0]?.uid === owner.uid) return;
+    const isSame = found?.specDigest === digestOf(spec) && found.meta.owners[0]?.uid === owner.uid;
+    if (isSame && writer.generated.isAppliedTo(found.meta)) return;
     const metadata = {
       namespace: owner.namespace,
       name,

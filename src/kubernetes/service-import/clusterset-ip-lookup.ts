@@ -15,11 +15,15 @@ export class ClusterSetIps {
   onChange: (service: ServiceName) => void = () => {};
   /** Derived Services that were just written, and are not in the informer's cache yet. */
   readonly #written = new Map<ServiceName, ServiceObject>();
+  /** The addresses of deleted derived Services. A tool that prunes deletes the ServiceImport too, which has the only other record. */
+  readonly #released = new Map<ServiceName, readonly string[]>();
+  readonly #releasedBy = new Map<string, ServiceName>();
 
   constructor(informers: Informers, writer: ObjectWriter) {
     this.#informers = informers;
     this.#writer = writer;
     informers.services.onChange((_key, next, previous) => {
+      this.#trackReleased(next, previous);
       const isSame = next?.clusterIps.join() === previous?.clusterIps.join();
       for (const service of new Set([importOf(next), importOf(previous)])) {
         if (service === undefined) continue;
@@ -35,16 +39,26 @@ export class ClusterSetIps {
 
   /**
    * Returns the ClusterSet IPs of a service, in the order of its derived Service. If the derived Service does not exist, returns
-   * the IPs in the ServiceImport: the derived Service will be created again with these IPs.
+   * the {@link former} IPs: the derived Service will be created again with these IPs.
    */
   of(service: ServiceName): readonly string[] {
     const written = this.#written.get(service);
     if (written !== undefined) return written.clusterIps;
-    const { services, imports } = this.#informers;
-    const derived = services.get(derivedKey(service));
-    const shown = shownIps(imports.get(service));
-    if (derived === undefined) return shown;
-    return isOurs(derived, shown) ? addressesOfAllFamilies(derived, shown) : [];
+    const derived = this.#informers.services.get(derivedKey(service));
+    const former = this.former(service);
+    if (derived === undefined) return former;
+    return isOurs(derived, former) ? addressesOfAllFamilies(derived, former) : [];
+  }
+
+  /** Returns the IPs that clients know: those of the deleted derived Service, or else those in the ServiceImport. */
+  former(service: ServiceName): readonly string[] {
+    return this.#released.get(service) ?? shownIps(this.#informers.imports.get(service));
+  }
+
+  /** Must be called when a service no longer needs the IPs of its deleted derived Service. */
+  forget(service: ServiceName): void {
+    for (const ip of this.#released.get(service) ?? []) this.#releasedBy.delete(ip);
+    this.#released.delete(service);
   }
 
   /** Records the addresses from the API server's response to a write, because the informer reports them only later. */
@@ -53,6 +67,24 @@ export class ClusterSetIps {
     const isCached = this.#writer.cacheHasOwnWrites(SERVICES, key, this.#informers.services.get(key)?.meta);
     if (!isCached) this.#written.set(service, derived);
     this.onChange(service);
+  }
+
+  #trackReleased(next: ServiceObject | undefined, previous: ServiceObject | undefined): void {
+    const service = importOf(next ?? previous);
+    if (service !== undefined) this.forget(service);
+    if (service !== undefined && previous !== undefined && next === undefined) {
+      const ips = addressesOfAllFamilies(previous, this.former(service));
+      this.#released.set(service, ips);
+      for (const ip of ips) this.#releasedBy.set(ip, service);
+    }
+    for (const ip of next?.clusterIps ?? []) {
+      // Another Service has received the address, so DNS must no longer return it.
+      const formerHolder = this.#releasedBy.get(ip);
+      if (formerHolder === undefined) continue;
+      this.forget(formerHolder);
+      this.#released.set(formerHolder, []);
+      this.onChange(formerHolder);
+    }
   }
 }
 

@@ -1,3 +1,4 @@
+import type { Metadata } from "../../model/metadata.ts";
 import { familyOf } from "../../model/network/address.ts";
 import type { Port } from "../../model/record.ts";
 import {
@@ -115,7 +116,7 @@ function derivedMetadata(
   desired: DesiredService,
   observed: ServiceObject | undefined,
   options: DerivedOptions,
-): { readonly labels: StringMap; readonly annotations: StringMap } {
+): Metadata {
   const leftOut = leftOutValue(desired, options);
   return {
     labels: {

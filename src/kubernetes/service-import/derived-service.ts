@@ -3,8 +3,9 @@ import { IMPORT_ANNOTATION, UNUSED_SINCE_ANNOTATION } from "../../model/well-kno
 import type { DesiredService } from "../../resolve/outputs/desired-import-and-service.ts";
 import { derivedServiceName } from "../../resolve/outputs/object-names.ts";
 import { timeMs } from "../../text/json.ts";
+import { isCopiedService } from "../objects/copies.ts";
 import { decodeService } from "../objects/decode.ts";
-import { SERVICES } from "../objects/resources.ts";
+import { keyOf, SERVICES } from "../objects/resources.ts";
 import type { ServiceObject } from "../objects/types.ts";
 import type { ControllerContext } from "../reconcile/controller-context.ts";
 import { NameWaiters } from "../reconcile/name-waiters.ts";
@@ -49,10 +50,11 @@ export function isDerivedName(key: string): boolean {
   return key.slice(key.indexOf("/") + 1).startsWith("derived-");
 }
 
-/** Returns the imported service that a derived Service belongs to. */
+/** Returns the imported service that a derived Service belongs to. Its annotation counts only if it fits its namespace and name. */
 export function importOf(derived: ServiceObject | undefined): ServiceName | undefined {
-  const service = derived?.isManaged ? derived.meta.annotations[IMPORT_ANNOTATION] : undefined;
-  return service !== undefined && isServiceName(service) ? service : undefined;
+  if (!derived?.isManaged) return undefined;
+  const service = derived.meta.annotations[IMPORT_ANNOTATION] ?? "";
+  return isServiceName(service) && derivedKey(service) === keyOf(derived.meta) ? service : undefined;
 }
 
 /** Writes the derived Services. Each import of type ClusterSetIP has one: its ClusterIPs are the addresses of the import. */
@@ -71,7 +73,7 @@ export class DerivedServices {
     this.#waiters = new NameWaiters(context.informers.services, queue);
   }
 
-  /** @param formerIps the addresses in the ServiceImport: requested again if the Service is missing */
+  /** @param formerIps the addresses that clients know: requested again if the Service is missing */
   async ensure(
     service: ServiceName,
     desired: DesiredService,
@@ -94,7 +96,11 @@ export class DerivedServices {
       clusterIps: formerIps,
       ...(refusedDistribution === undefined ? {} : { refusedDistribution }),
     };
-    if (observed !== undefined && isDerivedAsDesired(observed, desired, options))
+    if (
+      observed &&
+      isDerivedAsDesired(observed, desired, options) &&
+      writer.generated.isAppliedTo(observed.meta)
+    )
       return { kind: "ready", derived: observed };
     if (observed === undefined && formerIps.length > 0 && !this.#requestedSinceMs.has(service)) {
       this.#requestedSinceMs.set(service, clock.now());
@@ -146,6 +152,14 @@ export class DerivedServices {
       return;
     }
     outcome.addUnlessGone(`Service ${key}`, await writer.remove(SERVICES, key, observed.meta, signal));
+  }
+
+  /** Deletes the Service with this key if it is the copy of a derived Service. DNS has never returned its address. */
+  async removeCopy(key: string, outcome: ReconcileOutcome, signal: AbortSignal): Promise<void> {
+    const { informers, writer } = this.#context;
+    const found = informers.services.get(key);
+    if (!isCopiedService(found) || found.meta.deleting) return;
+    outcome.addUnlessGone(`Service ${key}`, await writer.remove(SERVICES, key, found.meta, signal));
   }
 
   /** Writes a Service. Fields that the API server refuses are left out if the Service works without them. */

@@ -1,3 +1,4 @@
+import type { Metadata } from "../../model/metadata.ts";
 import type { IpFamily, Port } from "../../model/record.ts";
 import {
   DERIVED_SERVICE_ANNOTATION,
@@ -5,11 +6,13 @@ import {
   MANAGED_BY_LABEL,
 } from "../../model/well-known-labels.ts";
 import type { DesiredImport } from "../../resolve/outputs/desired-import-and-service.ts";
-import type { JsonObject, StringMap } from "../../text/json.ts";
-import { fields, isSameJson, items, omit, parseJson, pick, textOrNone } from "../../text/json.ts";
+import type { JsonObject } from "../../text/json.ts";
+import { isSameJson, items, omit, pick, textOrNone } from "../../text/json.ts";
 import type { KindSchema } from "../informer/crds.ts";
+import { isCopiedImport } from "../objects/copies.ts";
 import { pruneFields } from "../objects/crd-schema.ts";
 import { isIpFamily } from "../objects/decode-endpoints.ts";
+import { GeneratedMetadata, readListedKeys } from "../objects/generated-metadata.ts";
 import type { ServiceImportObject } from "../objects/types.ts";
 import type { WritableObject } from "../reconcile/object-writer.ts";
 
@@ -47,8 +50,9 @@ export function isImportAsDesired(
   observed: ServiceImportObject,
   desired: DesiredImport,
   schema: KindSchema | undefined,
+  generated = new GeneratedMetadata(),
 ): boolean {
-  const { labels, annotations } = importMetadata(desired, observed);
+  const { labels, annotations } = generated.applyTo(importMetadata(desired, observed));
   return (
     isSameJson(observed.meta.labels, labels) &&
     isSameJson(observed.meta.annotations, annotations) &&
@@ -56,11 +60,8 @@ export function isImportAsDesired(
   );
 }
 
-function importMetadata(
-  desired: DesiredImport,
-  observed: ServiceImportObject | undefined,
-): { readonly labels: StringMap; readonly annotations: StringMap } {
-  const before = readExportedKeys(observed);
+function importMetadata(desired: DesiredImport, observed: ServiceImportObject | undefined): Metadata {
+  const before = readListedKeys(observed?.meta.annotations[EXPORTED_ANNOTATION]);
   const labels = Object.keys(desired.labels).filter((key) => key !== MANAGED_BY_LABEL);
   const annotations = Object.keys(desired.annotations).filter((key) => key !== DERIVED_SERVICE_ANNOTATION);
   const ownAnnotations = [DERIVED_SERVICE_ANNOTATION, EXPORTED_ANNOTATION];
@@ -73,16 +74,6 @@ function importMetadata(
       ...(isNoneExported ? {} : { [EXPORTED_ANNOTATION]: JSON.stringify({ labels, annotations }) }),
     },
   };
-}
-
-function readExportedKeys(observed: ServiceImportObject | undefined): {
-  readonly labels: readonly string[];
-  readonly annotations: readonly string[];
-} {
-  // An invalid annotation yields no keys. Labels and annotations that were exported earlier then stay on the object.
-  const exported = fields(parseJson(observed?.meta.annotations[EXPORTED_ANNOTATION] ?? "{}"));
-  const keys = (value: unknown) => items(value).filter((key) => typeof key === "string");
-  return { labels: keys(exported.labels), annotations: keys(exported.annotations) };
 }
 
 function importSpec({ spec }: DesiredImport, schema: KindSchema | undefined): JsonObject {
@@ -117,8 +108,9 @@ export function endpointSliceObjects(desired: DesiredImport, schema: KindSchema 
   return pruneFields({ endpointSliceObjects: desired.status.endpointSliceObjects }, schema.status);
 }
 
-export function ipsOfImport({ spec }: ServiceImportObject): readonly string[] {
-  return items(spec.ips).flatMap((ip) => textOrNone(ip) ?? []);
+/** Empty for a copy of another import, because the addresses belong to the original. */
+export function ipsOfImport(imported: ServiceImportObject): readonly string[] {
+  return isCopiedImport(imported) ? [] : items(imported.spec.ips).flatMap((ip) => textOrNone(ip) ?? []);
 }
 
 export function familiesOfImport({ spec }: ServiceImportObject): readonly IpFamily[] {

@@ -13,6 +13,7 @@ import { Pauses } from "../endpoint-slice/endpoint-moves.ts";
 import { ReturningEndpoints } from "../endpoint-slice/returning-endpoints.ts";
 import { sourceOf } from "../endpoint-slice/write-slices.ts";
 import { isOfSelectedPods, ownerOf } from "../informer/slice-owner.ts";
+import { isCopiedService } from "../objects/copies.ts";
 import { apiVersionOf, keyOf, resourceName, SERVICE_IMPORTS, SERVICES } from "../objects/resources.ts";
 import type {
   ClusterSetMemberObject,
@@ -53,6 +54,7 @@ export class ServiceImportController {
   readonly sliceCheck: SliceCheck;
   readonly #context: ControllerContext;
   readonly #members: RetainedObjects<ClusterSetMemberObject>;
+  readonly #clusterSetIps: ClusterSetIps;
   readonly #imports: ServiceImportWriter;
   readonly #derived: DerivedServices;
   readonly #selector: LocalSelector;
@@ -65,6 +67,7 @@ export class ServiceImportController {
   ) {
     this.#context = context;
     this.#members = members;
+    this.#clusterSetIps = clusterSetIps;
     this.queue = new WorkQueue({
       ...context,
       name: "imports",
@@ -88,7 +91,8 @@ export class ServiceImportController {
     const keys = new Set<string>(sliceIndex.imports());
     for (const { service } of this.#context.resolver.table.values()) keys.add(service);
     for (const { meta, isManaged } of imports.values()) if (isManaged) keys.add(keyOf(meta));
-    for (const service of services.values()) keys.add(importOf(service) ?? "");
+    for (const service of services.values())
+      keys.add(isCopiedService(service) ? keyOf(service.meta) : (importOf(service) ?? ""));
     for (const key of keys)
       if (isServiceName(key) && isAffected(key)) this.queue.add(key, { priority: "background" });
   }
@@ -141,6 +145,7 @@ export class ServiceImportController {
   #serviceChanged(key: string, next: ServiceObject | undefined, previous: ServiceObject | undefined): void {
     for (const service of new Set([importOf(next), importOf(previous)]))
       if (service !== undefined) this.#enqueue(service, next === undefined);
+    if (isCopiedService(next)) this.#enqueue(key);
     if (![next, previous].some((service) => service?.isManaged === false)) return;
     // The derived Service may have the selector of the exported Service: update it when that Service changes.
     if (this.#context.informers.imports.get(key) !== undefined) this.#enqueue(key);
@@ -201,14 +206,15 @@ export class ServiceImportController {
   }
 
   async #reconcile(service: ServiceName, signal: AbortSignal, isHurried: boolean): Promise<ReconcileResult> {
-    if (!this.#context.isLeader()) {
-      this.errors.clear(service);
-      return DONE;
-    }
     const namespace = this.#context.local.namespaceState(namespaceOf(service));
     // Nothing can be created in a terminating namespace, and Kubernetes deletes what is in it.
     const isUsable = namespace !== "absent" && namespace !== "terminating";
     const imported = isUsable ? this.#context.resolver.table.get(service) : undefined;
+    if (imported?.type !== "ClusterSetIP") this.#clusterSetIps.forget(service);
+    if (!this.#context.isLeader()) {
+      this.errors.clear(service);
+      return DONE;
+    }
     if (imported !== undefined) return this.#reconcileImport(imported, signal, isHurried);
     this.errors.clear(service);
     this.#selector.forget(service);
@@ -246,7 +252,7 @@ export class ServiceImportController {
     wanted: DesiredService,
     isHurried: boolean,
   ): Promise<ImportResult> {
-    const { imported, found, outcome, signal } = run;
+    const { imported, outcome, signal } = run;
     const { service } = imported;
     const renamed = this.#findRenamed(imported);
     if (renamed !== undefined) {
@@ -256,7 +262,7 @@ export class ServiceImportController {
       );
       if (!isReadyForNewPortNames) return { written: await this.#imports.write(run), conflict };
     }
-    const formerIps = found?.isManaged ? ipsOfImport(found) : [];
+    const formerIps = this.#clusterSetIps.former(service);
     const result = await this.#derived.ensure(service, wanted, formerIps, outcome, signal);
     if (result.kind === "foreign") {
       const message = `Service ${wanted.name} belongs to another controller, and this import needs its name: delete it`;
@@ -301,6 +307,7 @@ export class ServiceImportController {
   async #remove(service: ServiceName, signal: AbortSignal): Promise<ReconcileResult> {
     const outcome = this.#createOutcome(service);
     const isAllowed = this.#mayRemove(service);
+    await this.#derived.removeCopy(service, outcome, signal);
     await this.#slices.remove(service, outcome, signal);
     if (!isAllowed) return outcome.toResult();
     await this.#imports.remove(service, outcome, signal);

@@ -76,7 +76,7 @@ export class ServiceImportWriter {
       return undefined;
     }
     const desired = desiredImport(imported);
-    if (found !== undefined && isImportAsDesired(found, desired, schema)) return found;
+    if (found !== undefined && isImportAsDesired(found, desired, schema, writer.generated)) return found;
     const object = importObject(desired, found, schema);
     const result = await writer.save(SERVICE_IMPORTS, object, found?.meta, signal);
     const written = outcome.add(`ServiceImport ${service}`, result);

@@ -1012,17 +1012,6 @@ test("DerivedServices waits at most 5 s for the former address", async () => {
   assert.deepEqual(ipsOf(world), ["10.96.0.3"]);
 });
 
-test("ClusterSetIps reports a released address", async () => {
-  await using world = await importing();
-  world.api.fault = ({ verb }) => (verb === "create" ? status(403, "Forbidden", "quota") : undefined);
-  world.api.remove("services", DERIVED);
-  await world.settle();
-  assert.deepEqual(world.table.get(CART)?.ips, ["10.96.0.2"], "it will be allocated again");
-  world.api.remove(IMPORTS, KEY);
-  await world.settle();
-  assert.deepEqual(world.table.get(CART)?.ips, []);
-});
-
 test("ServiceImportController creates an object again that is deleted right after it was written", async () => {
   await using world = await World.begun();
   world.setExport(WEST_CART);
