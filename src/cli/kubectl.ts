@@ -235,7 +235,8 @@ export class Kubectl implements AsyncDisposable {
     }, this.#timeoutMs);
     const process = new KubectlProcess(all, { readsTerminal, input, onPrompt: () => clearTimeout(timer) });
     const status = await process.ended;
-    if (status === 0) return process.stdout;
+    // A wrapper can end with status 0 when the time limit stops its child. The output is incomplete then.
+    if (status === 0 && !hasTimedOut) return process.stdout;
     if (this.#isContextUnknown(process.stderr) && args[1] !== "get-contexts")
       throw await this.#unknownContextError();
     // If the server has not answered, it does not matter which path was requested.
