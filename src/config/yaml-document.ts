@@ -11,6 +11,7 @@ import {
   type YAMLError,
   type YAMLMap,
 } from "yaml";
+import { pasteAdvice } from "../text/paste-errors.ts";
 import { PlainScalar } from "../text/plain-scalar.ts";
 import { quoteValue } from "../text/printable.ts";
 
@@ -167,15 +168,14 @@ function describe({ message, pos }: YAMLError, text: string, lines: LineCounter)
 }
 
 function atLine(line: number, text: string, problem: string): string {
-  const written = text.split("\n")[line - 1]?.trim() ?? "";
-  return `line ${line}, ${quoteValue(written)}: ${adviceFor(written) ?? problem}`;
+  const whole = text.split("\n")[line - 1] ?? "";
+  const written = whole.trim();
+  return `line ${line}, ${quoteValue(written)}: ${adviceFor(written) ?? pasteAdvice(whole) ?? problem}`;
 }
 
 function adviceFor(written: string): string | undefined {
   const address = BARE_IPV6.exec(written)?.[0];
   if (address !== undefined) return `put the address in quotes: "${address}"`;
   if (/:\s*\{\{|^\{\{/.test(written)) return "this file is a template: use the output of the template tool";
-  if (written.startsWith("```"))
-    return "remove this line: it is Markdown from the page that the text was copied from";
-  return written.includes("\u00A0") ? "it has a no-break space: replace it by a normal space" : undefined;
+  return undefined;
 }

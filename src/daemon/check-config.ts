@@ -3,7 +3,7 @@ import { type Config, configuredClusterId } from "../config/config.ts";
 import { outsideWarnings } from "../config/outside-settings.ts";
 import { invalidConfig } from "../config/read-config.ts";
 import { credentialFileProblems } from "../kubernetes/client/credential-files.ts";
-import { findAccount } from "../kubernetes/client/kubeconfig.ts";
+import { type Account, findAccount } from "../kubernetes/client/kubeconfig.ts";
 import { DaemonError } from "../model/errors.ts";
 import type { ClusterId } from "../model/names.ts";
 import { warningsForRules } from "../resolve/report/policy-warnings.ts";
@@ -18,7 +18,9 @@ export async function checkConfig(config: Config, log: Logger): Promise<void> {
   const problems = [
     ...(await problemsOf(async () => {
       await using _client = await connect(config, silent);
-      return findLoginProblems(config);
+      const account = accountOf(config);
+      // A missing user does not stop the daemon, because a proxy before the API server may log in for it.
+      return [...credentialFileProblems(account, process.env), account.missingUserProblem ?? []].flat();
     })),
     // Without a configured cluster id, the id in the certificate is not checked here. The daemon checks it when it starts.
     ...(await problemsOf(async () => {
@@ -35,13 +37,12 @@ export async function checkConfig(config: Config, log: Logger): Promise<void> {
  * @throws DaemonError CONFIG_INVALID
  */
 export function checkLogin(config: Config): void {
-  const problems = findLoginProblems(config);
+  const problems = credentialFileProblems(accountOf(config), process.env);
   if (problems.length > 0) throw invalidConfig(problems);
 }
 
-function findLoginProblems({ kubernetes: { kubeconfig, context } }: Config): readonly string[] {
-  const environment = process.env;
-  return credentialFileProblems(findAccount({ kubeconfig, context, environment }), environment);
+function accountOf({ kubernetes: { kubeconfig, context } }: Config): Account {
+  return findAccount({ kubeconfig, context, environment: process.env });
 }
 
 /** Returns a sentence for each valid setting that has no effect. */

@@ -1,14 +1,16 @@
 import { type Document, isMap, parseDocument } from "yaml";
 import { text } from "../text/json.ts";
+import { findPasteError } from "../text/paste-errors.ts";
 import type { ConfigMap } from "./object-types.ts";
 import { usageError } from "./usage-error.ts";
 
 /** Parses the daemon's configuration. Every scalar stays the text that was written, and comments are kept. */
 export function parseSettings(configMap: ConfigMap): Document {
-  const document = parseDocument(configMap.data?.["daemon.yaml"] ?? "", { schema: "failsafe" });
+  const source = configMap.data?.["daemon.yaml"] ?? "";
+  const document = parseDocument(source, { schema: "failsafe" });
   if (document.errors.length === 0 && isMap(document.contents)) return document;
   throw usageError(
-    `daemon.yaml in ConfigMap causeway is invalid: ${document.errors[0]?.message ?? "it has no settings"}`,
+    `daemon.yaml in ConfigMap causeway is invalid: ${findPasteError(source) ?? document.errors[0]?.message ?? "it has no settings"}`,
   );
 }
 

@@ -3,9 +3,10 @@ import { mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { pino } from "pino";
 import type { Config } from "../../src/config/config.ts";
 import { readConfig } from "../../src/config/read-config.ts";
-import { findConfigWarnings } from "../../src/daemon/check-config.ts";
+import { checkConfig, checkLogin, findConfigWarnings } from "../../src/daemon/check-config.ts";
 import { readDefaultRules } from "../../src/model/read-failover.ts";
 
 const CASES = [
@@ -54,6 +55,22 @@ function configOf(flags: readonly string[]): Config {
   assert.equal(command.kind, "run");
   return command.config;
 }
+
+test("checkConfig reports a context whose user does not exist, and the daemon still starts with it", async () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), "causeway-login-"));
+  const kubeconfig = join(folder.path, "kubeconfig");
+  const problemsWith = async (user: string | undefined) => {
+    const contexts = [{ name: "east", context: { cluster: "east", user } }];
+    const clusters = [{ name: "east", cluster: { server: "http://127.0.0.1:1" } }];
+    const users = [{ name: "admin", user: {} }];
+    writeFileSync(kubeconfig, JSON.stringify({ "current-context": "east", contexts, clusters, users }));
+    const config = configOf([`--kubernetes-kubeconfig=${kubeconfig}`]);
+    checkLogin(config);
+    return String(await checkConfig(config, pino({ level: "silent" })).catch((error: unknown) => error));
+  };
+  assert.match(await problemsWith("admn"), /context "east" names user "admn", which it lacks/);
+  for (const user of ["admin", undefined]) assert.doesNotMatch(await problemsWith(user), /names user/);
+});
 
 test("findConfigWarnings reports a zone for outside clients without a listener", () => {
   assert.match(

@@ -1,4 +1,4 @@
-import { parseAllDocuments } from "yaml";
+import { LineCounter, parseAllDocuments } from "yaml";
 import { isClusterId } from "../../model/names.ts";
 import { CLI_COMMAND } from "../../runtime/command-names.ts";
 import { readFileAtMost } from "../../runtime/read-file.ts";
@@ -6,6 +6,7 @@ import { fingerprints } from "../../setup/ca-fingerprints.ts";
 import { memberOf } from "../../setup/members.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { fields, isJsonObject, text } from "../../text/json.ts";
+import { findPasteError } from "../../text/paste-errors.ts";
 import { clip, quoteValue } from "../../text/printable.ts";
 import { decodeText, unreadable } from "../../text/text-file.ts";
 import type { Values } from "../arguments.ts";
@@ -59,9 +60,12 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
  * refused, and other settings are printed for the user to check.
  */
 async function inspectFile({ output }: Session, file: string): Promise<Health> {
-  const document = readDocument(file);
+  const { document, pasteError } = readDocument(file);
   const problem = findProblem(document);
-  if (problem !== undefined) throw usageError(`Identity file ${JSON.stringify(file)} ${problem}`);
+  if (problem !== undefined)
+    throw usageError(
+      `Identity file ${JSON.stringify(file)} ${problem}${pasteError ? `; ${pasteError}` : ""}`,
+    );
   const { metadata, spec } = fields(document);
   const cluster = text(fields(metadata).name);
   const { trustBundle, ...settings } = fields(spec);
@@ -105,17 +109,20 @@ function findProblem(document: unknown): string | undefined {
 }
 
 /** As in kubectl, empty documents are ignored, and `-` is standard input. */
-function readDocument(file: string): unknown {
+function readDocument(file: string): { readonly document: unknown; readonly pasteError: string | undefined } {
   try {
     const source = decodeText(readFileAtMost(file === "-" ? 0 : file, MAX_FILE_BYTES));
     // kubectl reads these characters as line breaks and this parser does not, so they could hide fields in a comment.
     if (/[\u0085\u2028\u2029]|\r(?!\n)/.test(source)) throw new Error("it has an unusual line break");
-    const documents = [...parseAllDocuments(source, { prettyErrors: false })];
+    const pasteError = findPasteError(source);
+    const lineCounter = new LineCounter();
+    const documents = [...parseAllDocuments(source, { prettyErrors: false, lineCounter })];
     const [error] = documents.flatMap(({ errors }) => errors);
-    if (error !== undefined) throw error;
+    if (error !== undefined)
+      throw new Error(pasteError ?? `line ${lineCounter.linePos(error.pos[0]).line}: ${error.message}`);
     const [first, ...others] = documents.map((each): unknown => each.toJS()).filter((each) => each !== null);
     if (others.length > 0) throw new Error("it has multiple documents, and must have one");
-    return first;
+    return { document: first, pasteError };
   } catch (cause) {
     throw usageError(unreadable("Identity file", file, cause));
   }

@@ -5,6 +5,7 @@ import { delimiter, dirname, join, resolve } from "node:path";
 import { parseAllDocuments } from "yaml";
 import { DaemonError, messageOf } from "../../model/errors.ts";
 import { readFileAtMost } from "../../runtime/read-file.ts";
+import { findPasteError } from "../../text/paste-errors.ts";
 import { decodeText } from "../../text/text-file.ts";
 import { type Cluster, Entry, readCluster, readContext, readUser, type User } from "./kubeconfig-entries.ts";
 import { parseProxy, proxyFromEnvironment } from "./proxy.ts";
@@ -14,6 +15,8 @@ export interface Account {
   readonly cluster: Cluster;
   readonly user: User;
   readonly proxy?: URL;
+  /** Set if the context names a user that does not exist. As with kubectl, requests are then anonymous. */
+  readonly missingUserProblem?: string;
   /** File names, for error messages. */
   readonly source: string;
 }
@@ -64,6 +67,11 @@ export function findNamespace(): string | undefined {
   }
 }
 
+interface KubeconfigText {
+  readonly file: string;
+  readonly text: string;
+}
+
 /** A kubeconfig file. Only the entries in use are validated. */
 interface Kubeconfig {
   readonly file: string;
@@ -76,9 +84,22 @@ interface Kubeconfig {
 /** Merges the files as kubectl does: of several entries with the same name, the first one counts. */
 function fromFiles(files: readonly string[], options: FindAccountOptions): Account {
   const source = `kubeconfig ${files.join(delimiter)}`;
-  const configs = files.flatMap((file) => readKubeconfig(file, files.length > 1) ?? []);
-  if (configs.length === 0) throw invalid(`${source}: none of these files exists`);
-  return selectAccount(configs, source, options);
+  const texts = files.flatMap((file) => readText(file, files.length > 1) ?? []);
+  if (texts.length === 0) throw invalid(`${source}: none of these files exists`);
+  return fromTexts(texts, source, options);
+}
+
+function fromTexts(texts: readonly KubeconfigText[], source: string, options: FindAccountOptions): Account {
+  try {
+    return selectAccount(texts.map(parseKubeconfig), source, options);
+  } catch (error) {
+    // A no-break space can also leave the YAML valid, and cause a missing entry or one of the wrong type.
+    for (const { file, text } of texts) {
+      const pasteError = findPasteError(text);
+      if (pasteError !== undefined) throw invalid(`${messageOf(error)}\nkubeconfig ${file}, ${pasteError}`);
+    }
+    throw error;
+  }
 }
 
 /**
@@ -91,7 +112,7 @@ export function parseInlineAccount(
   content: Buffer,
   environment: FindAccountOptions["environment"],
 ): Account {
-  const account = selectAccount([readKubeconfig(name, false, content)!], `kubeconfig ${name}`, {
+  const account = fromTexts([{ file: name, text: decodeText(content) }], `kubeconfig ${name}`, {
     environment,
   });
   const { cluster, user } = account;
@@ -109,9 +130,14 @@ function selectAccount(configs: readonly Kubeconfig[], source: string, options: 
   if (cluster === undefined)
     throw invalid(`${source}: context "${name}" names cluster "${context.cluster}", which it lacks`);
   if (cluster.server === "") throw invalid(`${source}: clusters "${cluster.name}": server is missing`);
-  const user = pick(configs, "users", context.user, readUser) ?? { name: context.user };
+  const user = pick(configs, "users", context.user, readUser);
   const proxy = findProxy(cluster, source, options.environment);
-  return { cluster, user, source, ...(proxy && { proxy }) };
+  const account = { cluster, user: user ?? { name: context.user }, source, ...(proxy && { proxy }) };
+  if (user !== undefined || context.user === "") return account;
+  return {
+    ...account,
+    missingUserProblem: `${source}: context "${name}" names user "${context.user}", which it lacks`,
+  };
 }
 
 function findProxy(
@@ -140,13 +166,19 @@ function pick<T>(
 const MAX_KUBECONFIG_BYTES = 8 * 1_024 * 1_024;
 
 /** @returns undefined if the file is optional and does not exist */
-function readKubeconfig(file: string, isOptional: boolean, content?: Buffer): Kubeconfig | undefined {
+function readText(file: string, isOptional: boolean): KubeconfigText | undefined {
+  try {
+    return { file, text: decodeText(readFileAtMost(file, MAX_KUBECONFIG_BYTES)) };
+  } catch (cause) {
+    if (isOptional && cause instanceof Error && "code" in cause && cause.code === "ENOENT") return undefined;
+    throw unreadable(file, cause);
+  }
+}
+
+function parseKubeconfig({ file, text }: KubeconfigText): Kubeconfig {
   const where = `kubeconfig ${file}`;
   try {
-    const config = new Entry(
-      where,
-      parseFirst(decodeText(content ?? readFileAtMost(file, MAX_KUBECONFIG_BYTES))),
-    );
+    const config = new Entry(where, parseFirst(text));
     return {
       file,
       clusters: byName(config, "clusters", "cluster", where),
@@ -155,10 +187,13 @@ function readKubeconfig(file: string, isOptional: boolean, content?: Buffer): Ku
       currentContext: config.text("current-context"),
     };
   } catch (cause) {
-    if (isOptional && cause instanceof Error && "code" in cause && cause.code === "ENOENT") return undefined;
-    if (cause instanceof DaemonError) throw cause;
-    throw new DaemonError("CONFIG_INVALID", `Cannot read ${where}: ${messageOf(cause)}`, { cause });
+    throw unreadable(file, cause);
   }
+}
+
+function unreadable(file: string, cause: unknown): DaemonError {
+  if (cause instanceof DaemonError) return cause;
+  return new DaemonError("CONFIG_INVALID", `Cannot read kubeconfig ${file}: ${messageOf(cause)}`, { cause });
 }
 
 /** Reads YAML as kubectl does: only the first document, and the last value of a duplicate key. */

@@ -38,6 +38,17 @@ test("identity -f names the key that is wrong or missing", async () => {
   await inspect(stringify({ ...MEMBER, status: {} }), 2, /the key "status"/);
 });
 
+test("identity -f names a Markdown fence or a no-break space, and its line", async () => {
+  const text = stringify(MEMBER);
+  await inspect(`\`\`\`yaml\n${text}\`\`\`\n`, 2, /line 1: .* Markdown/);
+  for (const [from, to, line] of [
+    ["kind: ", "kind:\u00A0", 2],
+    ["  name:", "\u00A0\u00A0name:", 4],
+  ] as const)
+    await inspect(text.replace(from, to), 2, new RegExp(`line ${line}: it has a no-break space`));
+  await inspect(`# From\u00A0east\n${text}`, 0, /^east {2}SHA256:/);
+});
+
 test("identity -f and the daemon refuse input past their limits before they parse it", async () => {
   await inspect(
     stringify({ ...MEMBER, spec: { trustBundle: trustBundle.repeat(40) } }),

@@ -94,7 +94,7 @@ test("findAccount resolves a plugin with a slash relative to the kubeconfig", ()
   }
 });
 
-test("findAccount accepts a context without a user as anonymous", () => {
+test("findAccount accepts a context whose user does not exist as anonymous, as kubectl does", () => {
   assert.deepEqual(findAccount({ kubeconfig: EAST, context: "nobody", environment: {} }).user, {
     name: "missing",
   });
@@ -125,6 +125,20 @@ test("findAccount does not quote an invalid kubeconfig", () => {
     () => findAccount({ kubeconfig, environment: {} }),
     (error: Error) => /line \d+, column \d+$/.test(error.message) && !error.message.includes("token"),
   );
+});
+
+test("findAccount names a Markdown fence or a no-break space, and its line, without quoting it", () => {
+  const user = "users:\n- name: u\n  user:\n    token:\u00A0secret\n";
+  for (const [content, cause] of [
+    [`\`\`\`yaml\n${ONE}\`\`\`\n`, /line 1: .* Markdown/],
+    [user + ONE.replace("{cluster: c}", "{cluster: c, user: u}"), /line 4: it has a no-break space/],
+    // This is valid YAML, with a key that begins with the no-break space.
+    [ONE.replace("contexts", "\u00A0contexts"), /has no context "x"\n.*line 2: it has a no-break space/],
+  ] as const)
+    assert.throws(
+      () => findAccount({ kubeconfig: write("pasted", content), environment: {} }),
+      ({ message }: Error) => cause.test(message) && !message.includes("secret"),
+    );
 });
 
 test("findAccount uses the service account of a pod by default", () => {
