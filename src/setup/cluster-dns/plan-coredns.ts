@@ -17,7 +17,7 @@ import {
   updateBlock,
   type WantedBlock,
 } from "./own-blocks.ts";
-import { eksInstruction, isEks, platformRequirements, revertWarnings } from "./platforms.ts";
+import { eksInstruction, isEks, isGardener, platformRequirements, revertWarnings } from "./platforms.ts";
 import {
   type ConfigFile,
   type Configuration,
@@ -75,7 +75,8 @@ export function planCoreDns(server: CoreDns, wanted: Wanted, isKubespray: boolea
   const zones = [...wanted.zones, ...separate.zones].filter(
     (zone) => !isTaken(zone) && (own.length > 0 || missingZones.includes(zone)),
   );
-  const template = templateFor(version);
+  // Gardener may copy the block into its node cache, which has an older CoreDNS and can be turned on at any time.
+  const template = templateFor(isGardener(main.file.configMap) ? OLDEST_VERSION : version);
   const block = { template, zones, port, binds: named(main.directives, "bind"), address: wanted.address };
   const changes = toChanges(editBlocks(own, block, target));
   const conflicts = [...wanted.zones.flatMap((zone) => [zone, `svc.${zone}`]), ...separate.zones]

@@ -5,7 +5,7 @@ import { CorefileError, named } from "./corefile.ts";
 import { type DnsPlan, MANUAL, NOTHING_TO_DO, separateReverseZones, type Wanted } from "./dns-plan.ts";
 import type { ClusterDns } from "./find-servers.ts";
 import { findListener, planCoreDns } from "./plan-coredns.ts";
-import { cacheInstruction, KUBESPRAY_CACHE, showConfigMap } from "./platforms.ts";
+import { cacheInstruction, importsCustomBlocks, KUBESPRAY_CACHE, showConfigMap } from "./platforms.ts";
 import {
   type ConfigSource,
   findFiles,
@@ -89,7 +89,7 @@ function planEntries(
 function planCache(cache: ConfigSource, dns: ClusterDns, wanted: Wanted): DnsPlan {
   const { blocks } = readConfiguration(cache);
   const listener = findListener(blocks, "53");
-  if (listener === undefined) return NOTHING_TO_DO;
+  if (listener === undefined || importsCustomBlocks(listener.main.file)) return NOTHING_TO_DO;
   const { main, port } = listener;
   const subject = showConfigMap(main.file.configMap);
   const zones = [...wanted.zones, ...separateReverseZones(wanted).zones];

@@ -1,11 +1,11 @@
 /** What the platforms that manage a cluster's DNS need from the user. */
 import { stringify } from "yaml";
 import type { ConfigMap } from "../object-types.ts";
-import { argumentsOf, nameOf, parseCorefile, type Statement } from "./corefile.ts";
+import { argumentsOf, named, nameOf, parseCorefile, type Statement } from "./corefile.ts";
 import type { DnsChange } from "./dns-plan.ts";
 import { SYSTEM_NAMESPACE } from "./find-servers.ts";
 import { blockLines, type WantedBlock } from "./own-blocks.ts";
-import { IMPORTED_KEY } from "./server-blocks.ts";
+import { type ConfigFile, IMPORTED_KEY, textOf } from "./server-blocks.ts";
 
 export const KUBESPRAY_CACHE = "nodelocaldns";
 export const RKE2_CONFIG_MAP = "rke2-coredns-rke2-coredns";
@@ -68,7 +68,14 @@ export function cacheInstruction(configMap: ConfigMap, block: WantedBlock): stri
   ].join("\n");
 }
 
-function isGardener({ metadata }: ConfigMap): boolean {
+/** Since Gardener 1.133, the node cache imports a file with the zones of the server blocks in ConfigMap coredns-custom. */
+export function importsCustomBlocks(corefile: ConfigFile): boolean {
+  return named(parseCorefile(textOf(corefile)), "import").some(
+    (statement) => argumentsOf(statement)[0] === "generated-config/custom-server-block.server",
+  );
+}
+
+export function isGardener({ metadata }: ConfigMap): boolean {
   return metadata.labels?.["resources.gardener.cloud/managed-by"] !== undefined;
 }
 

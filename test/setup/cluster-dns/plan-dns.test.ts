@@ -213,6 +213,35 @@ test("planClusterDns says what each platform needs after the change", async () =
   );
 });
 
+const GARDENER = { "resources.gardener.cloud/managed-by": "gardener" };
+
+test("planClusterDns gives Gardener the block for an old CoreDNS, which its node cache can load, and corrects a newer one", async () => {
+  const server = (labels: Record<string, string>) =>
+    coreDns(`${mainBlock()}import custom/*.server\n`, { tag: "v1.15.0", hasCustom: true, labels });
+  const blockAfter = async (objects: readonly KubeObject[]) => {
+    const cluster = new DnsObjects(objects);
+    await cluster.install();
+    return cluster.filesOf("coredns-custom");
+  };
+  const newer = await blockAfter(server({}));
+  assert.match(newer["causeway.server"]!, /serve_stale 1h verify 500ms\n/);
+  for (const existing of [[], [configMap("coredns-custom", newer)]])
+    assert.match(
+      (await blockAfter([...server(GARDENER), ...existing]))["causeway.server"]!,
+      /serve_stale 1h verify\n/,
+    );
+});
+
+test("planClusterDns asks for Gardener's setting only if the node cache does not take over custom blocks", async () => {
+  const stepsWith = (more: string) =>
+    stepsFor(
+      [...platform("Gardener"), ...nodeCache("node-local-dns", { more, labels: GARDENER })],
+      NODE_CACHE,
+    );
+  assert.match(await stepsWith(""), /disableForwardToUpstreamDNS/);
+  assert.doesNotMatch(await stepsWith("import generated-config/custom-server-block.server\n"), /node cache/);
+});
+
 test("planClusterDns asks for a block in a node cache only if pods query it and it bypasses CoreDNS", async () => {
   const withCache = (options = {}) => [...coreDns(mainBlock()), ...nodeCache("node-local-dns", options)];
   assert.match(
