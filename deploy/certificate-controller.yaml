@@ -76,6 +76,8 @@ spec:
         istio.io/dataplane-mode: none
     spec:
       serviceAccountName: causeway-certificate
+      nodeSelector:
+        kubernetes.io/os: linux
       securityContext:
         runAsNonRoot: true
         seccompProfile:

@@ -66,6 +66,8 @@ spec:
         istio.io/dataplane-mode: none
     spec:
       serviceAccountName: causeway
+      nodeSelector:
+        kubernetes.io/os: linux
       # After SIGTERM, DNS queries are answered for another `lameduckSeconds`; then the daemon closes its connections within 5 s.
       terminationGracePeriodSeconds: 20
       securityContext:

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parseAllDocuments } from "yaml";
+import { probeObjects } from "../../src/cli/verify/probe-objects.ts";
 import { readConfig } from "../../src/config/read-config.ts";
 
 const DEPLOY = new URL("../../deploy/", import.meta.url);
@@ -86,6 +87,16 @@ test("examples are in namespace shop, and each Service has a ServiceExport with 
     manifests.filter((one) => one.kind === kind).map((one) => one.metadata.name);
   assert.deepEqual(named("Service").sort(), ["cart", "db", "orders"]);
   assert.deepEqual(named("ServiceExport").sort(), ["cart", "db", "orders"]);
+});
+
+test("the pods of the manifests and of verify run only on Linux nodes", () => {
+  const probe = { namespace: "shop", run: "a", ownService: "b", cluster: "east", image: "causeway" };
+  const [pod] = probeObjects({ ...probe, serviceType: "ClusterIP", objects: "pod" });
+  const templates = ["daemon.yaml", "certificate-controller.yaml", "with/cluster-api/joiner.yaml"].map(
+    (file) => readManifests(file).find(({ kind }) => kind === "Deployment")?.spec?.template,
+  );
+  for (const each of [pod, ...templates])
+    assert.partialDeepStrictEqual(each, { spec: { nodeSelector: { "kubernetes.io/os": "linux" } } });
 });
 
 test("each example Service selects the pods of its workload", () => {

@@ -141,7 +141,8 @@ auxiliaryPods:
 podLabels:
   sidecar.istio.io/inject: "false"
   istio.io/dataplane-mode: none
-nodeSelector: {}
+nodeSelector:
+  kubernetes.io/os: linux
 tolerations: []
 # The security contexts of pods and containers. They are merged into defaults that meet the Pod Security Standard "restricted".
 podSecurityContext: {}

@@ -49,6 +49,8 @@ spec:
         app.kubernetes.io/name: causeway-joiner
     spec:
       serviceAccountName: causeway-joiner
+      nodeSelector:
+        kubernetes.io/os: linux
       securityContext:
         runAsNonRoot: true
         seccompProfile:

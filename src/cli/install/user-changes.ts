@@ -19,6 +19,7 @@ const VERSION_FIELDS: ReadonlySet<string> = new Set([
   "args",
   "env",
   "metadata",
+  "nodeSelector",
   "ports",
   "securityContext",
   "selector",
@@ -36,12 +37,25 @@ export function keepUserChanges(defaults: KubeObject, live: KubeObject | undefin
   const kept: string[] = [];
   const recorded = parseJson(live?.metadata.annotations?.[DEFAULTS_ANNOTATION] ?? "");
   const base = isJsonObject(recorded) ? recorded : assumedDefaults(defaults);
-  const spec = live === undefined ? defaults.spec : merge(base, live.spec, defaults.spec, "spec", kept);
+  const spec =
+    live === undefined
+      ? defaults.spec
+      : keepNodeSelector(merge(base, live.spec, defaults.spec, "spec", kept), live.spec);
   const annotations = {
     ...defaults.metadata.annotations,
     [DEFAULTS_ANNOTATION]: JSON.stringify(defaults.spec),
   };
   return { object: { ...defaults, metadata: { ...defaults.metadata, annotations }, spec }, kept };
+}
+
+/** Server-side apply replaces a node selector as a whole, so the keys that the user has added must be in the manifest. */
+function keepNodeSelector(spec: unknown, live: unknown): unknown {
+  const own = fields(fields(fields(live).template).spec).nodeSelector;
+  if (own === undefined) return spec;
+  const template = fields(fields(spec).template);
+  const pod = fields(template.spec);
+  const nodeSelector = { ...fields(pod.nodeSelector), ...fields(own) };
+  return { ...fields(spec), template: { ...template, spec: { ...pod, nodeSelector } } };
 }
 
 /** For an object from version 0.1.0 or from plain manifests, which have no record. */

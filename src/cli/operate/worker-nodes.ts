@@ -3,11 +3,14 @@ import { type Kubectl, readApi } from "../kubectl.ts";
 
 interface NodeList {
   readonly metadata?: { readonly continue?: string };
-  readonly items: readonly { readonly spec?: { readonly taints?: readonly { readonly key: string }[] } }[];
+  readonly items: readonly {
+    readonly metadata?: { readonly labels?: Readonly<Record<string, string>> };
+    readonly spec?: { readonly taints?: readonly { readonly key: string }[] };
+  }[];
 }
 
 /**
- * Whether an evicted pod has no other node to start on. Nodes that a taint reserves for a role, such as the control plane, count
+ * Whether an evicted pod has no other Linux node to start on. Nodes that a taint reserves for a role, such as the control plane, count
  * only if the daemon's Deployment tolerates that taint. The chart's PodDisruptionBudget has the same rule.
  */
 export async function hasOneWorkerNode(kubectl: Kubectl, deployment: unknown): Promise<boolean> {
@@ -20,6 +23,8 @@ export async function hasOneWorkerNode(kubectl: Kubectl, deployment: unknown): P
   const excludes = (key: string) =>
     key.startsWith("node-role.kubernetes.io/") && !tolerated.includes(key) && !tolerated.includes("");
   const { metadata, items: nodes } = await readApi<NodeList>(kubectl, "/api/v1/nodes?limit=20");
-  const workers = nodes.filter(({ spec }) => !spec?.taints?.some(({ key }) => excludes(key)));
+  const workers = nodes
+    .filter((node) => node.metadata?.labels?.["kubernetes.io/os"] !== "windows")
+    .filter(({ spec }) => !spec?.taints?.some(({ key }) => excludes(key)));
   return workers.length === 1 && !metadata?.continue;
 }

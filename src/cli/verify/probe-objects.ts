@@ -81,6 +81,7 @@ export function probeObjects(probe: ProbeSpec): readonly KubeObject[] {
 function podSpec({ image, cluster }: ProbeSpec): object {
   return {
     automountServiceAccountToken: false,
+    nodeSelector: { "kubernetes.io/os": "linux" },
     activeDeadlineSeconds: MAX_POD_SECONDS,
     terminationGracePeriodSeconds: 1,
     securityContext: { runAsNonRoot: true, seccompProfile: { type: "RuntimeDefault" } },

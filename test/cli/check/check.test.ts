@@ -151,6 +151,8 @@ test("check reports a budget that blocks every drain, or protects no replica", a
   assert.match(await check([controlPlane, {}], 2, 1), /one worker node.*\n.*"minAvailable":0/);
   for (const key of ["", "node-role.kubernetes.io/control-plane"])
     assert.doesNotMatch(await check([controlPlane, {}], 2, 1, key), /Budget/);
+  const windows = { metadata: { labels: { "kubernetes.io/os": "windows" } } };
+  assert.match(await check([windows, {}], 2, 1), /one worker node/);
   assert.match(await check([{}, {}], 1, 1), /one replica.*\n.*"minAvailable":0/);
   assert.match(await check([{}, {}], 2, 0), /all replicas.*\n.*"minAvailable":1/);
   assert.doesNotMatch((await check([{}, {}], 2, 1)) + (await check([{}], 2, 0)), /Budget/);

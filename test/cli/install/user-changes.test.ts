@@ -44,3 +44,20 @@ test("keepUserChanges replaces only the fields that a version depends on, if an 
     containers: [{ name: "causeway", args: ["new"], resources: { cpu: 2 } }],
   });
 });
+
+test("keepUserChanges adds the default node selector to that of the user, which server-side apply would replace as a whole", () => {
+  const selecting = (nodeSelector?: object) => ({
+    template: { spec: { ...(nodeSelector && { nodeSelector }) } },
+  });
+  const linux = { "kubernetes.io/os": "linux" };
+  const next = deployment(selecting(linux));
+  const withoutRecord = deployment(selecting());
+  for (const old of [withoutRecord, keepUserChanges(withoutRecord, undefined).object]) {
+    assert.deepEqual(keepUserChanges(next, old).object.spec, selecting(linux));
+    const { object } = keepUserChanges(next, { ...old, spec: selecting({ pool: "system" }) });
+    assert.deepEqual(object.spec, selecting({ ...linux, pool: "system" }));
+    assert.deepEqual(keepUserChanges(next, object).object, object);
+    const removed = { ...object, spec: selecting({ pool: "system" }) };
+    assert.deepEqual(keepUserChanges(next, removed).object, removed);
+  }
+});

@@ -176,6 +176,9 @@ test("the chart's budget allows the drain of the only worker node", async () => 
   for (const key of ["", "node-role.kubernetes.io/control-plane"])
     assert.match(await tolerating(key), /minAvailable: 1\n/);
   await setTaints([]);
+  await kubectl.ok("label node east-1 --overwrite kubernetes.io/os=windows");
+  assert.match(await helm.ok(install), /minAvailable: 0\n/);
+  await kubectl.ok("label node east-1 --overwrite kubernetes.io/os=linux");
   assert.match(await helm.ok(install), /minAvailable: 1\n/);
 });
 

@@ -126,6 +126,7 @@ test("the values that cluster policies require reach every pod", async () => {
   const objects = await render(helm, {
     ...settings("daemon"),
     auxiliaryPods: settings("auxiliary"),
+    nodeSelector: { pool: "system" },
     podSecurityContext: { runAsUser: 1_000, fsGroup: 2_000 },
     securityContext: { runAsGroup: 3_000 },
   });
@@ -135,6 +136,7 @@ test("the values that cluster policies require reach every pod", async () => {
       metadata: { annotations: podAnnotations },
       spec: {
         ...scheduling,
+        nodeSelector: { "kubernetes.io/os": "linux", pool: "system" },
         securityContext: { runAsNonRoot: true, runAsUser: 1_000, fsGroup: 2_000 },
         containers: [{ resources, securityContext: { readOnlyRootFilesystem: true, runAsGroup: 3_000 } }],
       },

@@ -149,7 +149,7 @@ The arguments are the root context and a name in files/. In a clone, those files
   {{- end }}
 {{- end }}
 {{- range (lookup "v1" "Node" "" "").items }}
-  {{- $isWorker := true }}
+  {{- $isWorker := ne (dig "metadata" "labels" "kubernetes.io/os" "" .) "windows" }}
   {{- range dig "spec" "taints" list . }}
     {{- if and (hasPrefix "node-role.kubernetes.io/" .key) (not (has .key $tolerated)) (not (has "" $tolerated)) }}
       {{- $isWorker = false }}
