@@ -50,9 +50,17 @@ export async function runTests(
  * count writes.
  */
 const PARALLEL_FILES: ReadonlySet<string> = new Set(
-  ["path", "imports", "slices", "connectivity", "names", "services", "endpoints", "conflicts"].map(
-    (name) => `${name}.cluster.ts`,
-  ),
+  [
+    "path",
+    "imports",
+    "slices",
+    "connectivity",
+    "names",
+    "services",
+    "endpoints",
+    "conflicts",
+    "admission-policy",
+  ].map((name) => `${name}.cluster.ts`),
 );
 const AT_ONCE = 3;
 

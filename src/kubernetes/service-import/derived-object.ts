@@ -22,16 +22,8 @@ import { portJson } from "./import-object.ts";
  */
 const ALLOCATED_FIELDS = ["clusterIP", "clusterIPs", "ipFamilies", "ipFamilyPolicy"] as const;
 
-/** The fields of `spec` that the daemon writes or removes. All other fields keep their values. */
-const OWN_FIELDS = [
-  ...ALLOCATED_FIELDS,
-  "type",
-  "ports",
-  "selector",
-  "sessionAffinity",
-  "sessionAffinityConfig",
-  "internalTrafficPolicy",
-  "trafficDistribution",
+/** Fields with which a user can expose a Service outside the cluster. The admission policy refuses a write that keeps them. */
+const EXTERNAL_FIELDS = [
   "externalName",
   "externalIPs",
   "externalTrafficPolicy",
@@ -40,6 +32,19 @@ const OWN_FIELDS = [
   "loadBalancerClass",
   "loadBalancerSourceRanges",
   "allocateLoadBalancerNodePorts",
+] as const;
+
+/** The fields of `spec` that the daemon writes or removes. All other fields keep their values. */
+const OWN_FIELDS = [
+  ...ALLOCATED_FIELDS,
+  ...EXTERNAL_FIELDS,
+  "type",
+  "ports",
+  "selector",
+  "sessionAffinity",
+  "sessionAffinityConfig",
+  "internalTrafficPolicy",
+  "trafficDistribution",
   "publishNotReadyAddresses",
 ] as const;
 
@@ -103,12 +108,12 @@ export function refusedDistributionOf(observed: ServiceObject | undefined): stri
 
 const LEFT_OUT_PREFIX = "trafficDistribution=";
 
-/** Marks a derived Service as unused: removes its selector, and records the time `since` in an annotation. */
+/** Marks a derived Service as unused: removes its selector and external addresses, and records the time `since` in an annotation. */
 export function unusedObject(observed: ServiceObject, since: string): WritableObject {
   const { namespace, name, labels, annotations } = observed.meta;
   return {
     metadata: { namespace, name, labels, annotations: { ...annotations, [UNUSED_SINCE_ANNOTATION]: since } },
-    spec: omit(observed.spec, ["selector"]),
+    spec: { ...omit(observed.spec, ["selector", ...EXTERNAL_FIELDS]), type: "ClusterIP" },
   };
 }
 

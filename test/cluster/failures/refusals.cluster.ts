@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { hostPort } from "../harness/topology.ts";
 import { auditEvents } from "../support/audit.ts";
-import { HELLO } from "../support/hello.ts";
+import { HELLO, helloService } from "../support/hello.ts";
 import type { Service, ServiceImport } from "../support/objects.ts";
 import { Scene } from "../support/scene.ts";
 import { openClusters } from "../support/test-cluster.ts";
@@ -39,6 +39,24 @@ describe("refusals", { concurrency: true }, () => {
     assert.match(message, /exceeded quota: none/);
     await importer.api.delete(scene.path("resourcequotas", "none"));
     await scene.ready(importer, "True", "Ready", RETRIED_WITHIN_MS);
+  });
+
+  test("an import uses one Service of a quota, until the quota is raised as the manual says", async () => {
+    await using scene = await Scene.open(clusters);
+    const setQuota = async (services: string) => {
+      await importer.api.merge(scene.path("resourcequotas", "team"), { spec: { hard: { services } } });
+      await scene.within(20_000, "the quota to count the derived Service", async () => {
+        const { status } = (await importer.api.find<Quota>(scene.path("resourcequotas", "team")))!;
+        return (status?.hard?.services === services && status.used?.services === "1") || undefined;
+      });
+    };
+    await exportHello(scene);
+    await scene.ready(importer, "True", "Ready");
+    await importer.create(scene.path("resourcequotas"), { metadata: { name: "team" }, spec: {} });
+    await setQuota("1");
+    await assert.rejects(importer.create(scene.path("services"), helloService()), /exceeded quota/);
+    await setQuota("2");
+    await importer.create(scene.path("services"), helloService());
   });
 
   test("a webhook's refusal is reported with the webhook's message", async () => {
@@ -137,5 +155,5 @@ describe("refusals", { concurrency: true }, () => {
 });
 
 interface Quota extends Service {
-  readonly status?: { readonly used?: object };
+  readonly status?: Partial<Record<"hard" | "used", { readonly services?: string }>>;
 }

@@ -52,6 +52,15 @@ test("a deleted derived Service is restored with its IP, and forwards packets to
   await scene.connected(importer, `pod ip ${addresses[0]}`, ips[0]!);
 });
 
+test("the ClusterSet IP stays when a tool prunes all Services and ServiceImports", async () => {
+  await using scene = await Scene.open(clusters);
+  const { ips, addresses } = await exportHello(scene);
+  await importer.kubectl.ok(`-n ${scene.namespace} delete services,serviceimports --all --wait=false`);
+  await scene.within(RESTORED_WITHIN_MS, "the derived Service to be restored", () => scene.derived(importer));
+  assert.deepEqual((await scene.derived(importer))?.spec.clusterIPs, ips);
+  await scene.connected(importer, `pod ip ${addresses[0]}`, ips[0]!);
+});
+
 test("an edited ServiceImport, derived Service and EndpointSlice are restored", async () => {
   await using scene = await Scene.open(clusters);
   const { derived, slices } = await exportHello(scene);

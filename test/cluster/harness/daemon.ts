@@ -5,6 +5,7 @@ import type { Authority } from "../../../src/certificates/authority.ts";
 import { NODE_ENVIRONMENT, NODE_FLAGS } from "../../../src/demo/daemon-process.ts";
 import { CLUSTER_ID_PROPERTY } from "../../../src/kubernetes/clusterset-member/cluster-property-controller.ts";
 import { HarnessError } from "../errors.ts";
+import { compareVersions } from "../programs/programs.ts";
 import { waitFor } from "../wait.ts";
 import type { ReplicaFacts } from "./facts.ts";
 import type { Site } from "./site.ts";
@@ -21,6 +22,9 @@ const CRDS = fileURLToPath(new URL("../../../deploy/crds", import.meta.url));
 const RBAC = ["rbac.yaml", "components/cluster-properties/cluster-properties.yaml"].map((file) =>
   fileURLToPath(new URL(`../../../deploy/${file}`, import.meta.url)),
 );
+const POLICY = fileURLToPath(
+  new URL("../../../deploy/components/admission-policy/admission-policy.yaml", import.meta.url),
+);
 const REPLICAS = fileURLToPath(new URL("../../../deploy/replicas.yaml", import.meta.url));
 const TOKEN_FOR = "24h";
 const READY_WITHIN_MS = 60_000;
@@ -29,6 +33,8 @@ const READY_WITHIN_MS = 60_000;
 export async function installCauseway(site: Site): Promise<void> {
   await site.kubectl(["apply", "--server-side", "-f", CRDS]);
   await site.kubectl(["apply", ...RBAC.flatMap((file) => ["-f", file])]);
+  if (compareVersions(site.programs.kubernetesVersion, "1.30") >= 0)
+    await site.kubectl(["apply", "-f", POLICY]);
   await site.kubectl(["wait", "--for=condition=Established", "crd", "--all", "--timeout=30s"]);
 }
 

@@ -63,6 +63,10 @@ export class ApiClient implements Disposable {
     return (await this.#request("POST", path, object)) as T;
   }
 
+  async replace<T extends KubeObject>(path: string, object: T): Promise<T> {
+    return (await this.#request("PUT", path, object)) as T;
+  }
+
   /** Merges `patch` into the object (RFC 7386). */
   async merge<T extends KubeObject>(path: string, patch: object): Promise<T> {
     return (await this.#request("PATCH", path, patch, "application/merge-patch+json")) as T;

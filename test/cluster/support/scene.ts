@@ -61,8 +61,8 @@ export class Scene implements AsyncDisposable {
     this.namespace = namespace;
   }
 
-  static async open(clusters: readonly TestCluster[]): Promise<Scene> {
-    const scene = new Scene(clusters, `causeway-${randomBytes(4).toString("hex")}`);
+  static async open(clusters: readonly TestCluster[], namespacePrefix = "causeway"): Promise<Scene> {
+    const scene = new Scene(clusters, `${namespacePrefix}-${randomBytes(4).toString("hex")}`);
     await Promise.all(clusters.map((cluster) => scene.#prepare(cluster)));
     return scene;
   }

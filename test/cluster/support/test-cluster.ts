@@ -12,6 +12,7 @@ import { Program } from "./program.ts";
 const GROUPS = {
   pods: "/api/v1",
   services: "/api/v1",
+  endpoints: "/api/v1",
   events: "/api/v1",
   configmaps: "/api/v1",
   resourcequotas: "/api/v1",
