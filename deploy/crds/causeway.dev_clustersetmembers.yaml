@@ -299,6 +299,32 @@ spec:
                       format: int32
                       minimum: 0
                       maximum: 10000
+                translatedRanges:
+                  description: >-
+                    Pod ranges of the cluster that this one reaches at other addresses, through your tunnel. Ignored on
+                    this cluster's own ClusterSetMember.
+                  type: array
+                  maxItems: 16
+                  x-kubernetes-list-type: atomic
+                  items:
+                    type: object
+                    required: [from, to]
+                    properties:
+                      from:
+                        description: The range in that cluster.
+                        type: string
+                        format: cidr
+                        maxLength: 43
+                      to:
+                        description: The range to which this cluster connects.
+                        type: string
+                        format: cidr
+                        maxLength: 43
+                    x-kubernetes-validations:
+                      - rule: self.from.contains(':') == self.to.contains(':')
+                        message: from and to must have the same IP family
+                      - rule: "!self.from.contains('/') || !self.to.contains('/') || self.from.split('/')[1] == self.to.split('/')[1]"
+                        message: from and to must have the same size
             status:
               description: >-
                 The state of the cluster as seen from this one. A change of verdict is written immediately; numbers can

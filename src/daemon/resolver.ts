@@ -49,7 +49,7 @@ interface ResolverOptions {
   readonly defaultRules?: FailoverRules;
   readonly store: Pick<Store, "services" | "statesOf">;
   /** If absent, each cluster may export everything. */
-  readonly grants?: Pick<ImportGrants, "admit">;
+  readonly grants?: Pick<ImportGrants, "admit" | "translations">;
   readonly kubernetes: Pick<
     Kubernetes,
     "policyOf" | "failoverIn" | "labelsOf" | "clusterIpsOf" | "familiesInUse" | "namespaceExists"
@@ -292,7 +292,9 @@ export class Resolver implements Disposable {
       states,
       self: this.#clusters.factsOf(self),
       factsOf: (cluster) =>
-        cluster === assumed?.cluster ? { ...assumed, sinceMs: nowMs } : this.#clusters.factsOf(cluster),
+        this.#withoutNetworkIfTranslated(
+          cluster === assumed?.cluster ? { ...assumed, sinceMs: nowMs } : this.#clusters.factsOf(cluster),
+        ),
       admittedAtMsOf: (cluster) => kubernetes.policyOf(cluster).admittedAtMs,
       clusterIps: kubernetes.clusterIpsOf(service),
       familiesInUse: kubernetes.familiesInUse(service),
@@ -310,8 +312,19 @@ export class Resolver implements Disposable {
     const own = this.#clusters.factsOf(self);
     const reachable = store
       .statesOf(service)
-      .map((state) => withReachableEndpoints(state, own, this.#clusters.factsOf(state.cluster)));
+      .map((state) =>
+        withReachableEndpoints(
+          state,
+          own,
+          this.#withoutNetworkIfTranslated(this.#clusters.factsOf(state.cluster)),
+        ),
+      );
     return grants?.admit(service, reachable) ?? reachable;
+  }
+
+  /** A member with translated ranges is reached at its pods, like one that names no network. */
+  #withoutNetworkIfTranslated(facts: ClusterFacts): ClusterFacts {
+    return this.#options.grants?.translations.has(facts.cluster) ? { ...facts, network: "" } : facts;
   }
 
   /**

@@ -1,5 +1,6 @@
 import type { StoredHealth } from "./health.ts";
 import type { ClusterId } from "./names.ts";
+import type { TranslatedRange } from "./network/translation.ts";
 import type { PathView } from "./path.ts";
 import { PROBLEMS, type ProblemCode } from "./problems.ts";
 import type { Labels } from "./selector.ts";
@@ -181,6 +182,8 @@ export interface MemberView {
   /** Why the member does not accept this cluster's changes. Absent once it accepts them again. */
   readonly changesRefused?: string;
   readonly notices?: readonly Notice[];
+  /** One message for each refused entry of `spec.translatedRanges`. */
+  readonly translationProblems?: readonly string[];
   readonly certificateNotAfterMs?: number;
   readonly protocol?: number;
   readonly dialProblem?: DialProblem;
@@ -234,6 +237,7 @@ export interface MemberPolicy {
   /** Certificates that were issued earlier are refused (wall clock). */
   readonly certificatesNotBeforeMs?: number;
   readonly grants?: Grants;
+  readonly translatedRanges?: readonly TranslatedRange[];
 }
 
 /** State of a member before a restart, read from the status of its ClusterSetMember. */

@@ -1,4 +1,5 @@
 import { timestamp } from "../kubernetes/objects/conditions.ts";
+import type { TranslatedRange } from "../model/network/translation.ts";
 import { parseTrustBundle } from "../trust/identity.ts";
 import { fingerprints, readAuthorities } from "./ca-fingerprints.ts";
 import { type Identity, type Member, memberOf } from "./members.ts";
@@ -14,6 +15,8 @@ export interface JoiningCluster {
 
 export interface JoinOptions {
   readonly namespaces: readonly string[] | undefined;
+  /** The new `spec.translatedRanges`, by cluster id. Other members keep theirs. */
+  readonly translations?: ReadonlyMap<string, readonly TranslatedRange[]>;
   readonly isReplaceAllowed: boolean;
   readonly nowMs: number;
 }
@@ -52,7 +55,13 @@ export function planMembers(
     const spec = { ...before, ...member.spec, ...(admittedAt !== undefined && { admittedAt }) };
     if (cluster === here) return { ...member, spec };
     const grants = namespaces && { grants: { ...before?.grants, namespaces } };
-    return { ...member, spec: { ...spec, ...grants, ...planReplacement(here, identity, options) } };
+    const translatedRanges = options.translations?.get(identity.cluster);
+    const translation = translatedRanges &&
+      (translatedRanges.length > 0 || before?.translatedRanges) && { translatedRanges };
+    return {
+      ...member,
+      spec: { ...spec, ...grants, ...translation, ...planReplacement(here, identity, options) },
+    };
   });
 }
 

@@ -1,3 +1,4 @@
+import type { TranslatedRange } from "../model/network/translation.ts";
 import type { KubeObject } from "./object-types.ts";
 
 /** The fields of a ClusterSetMember that are needed to join clusters. */
@@ -11,6 +12,7 @@ export interface Member extends KubeObject {
     readonly drain?: { readonly reason?: string };
     readonly leave?: { readonly drainSeconds?: number };
     readonly grants?: { readonly namespaces?: readonly string[]; readonly addresses?: readonly string[] };
+    readonly translatedRanges?: readonly TranslatedRange[];
   };
   readonly status?: {
     readonly verdict?: string;

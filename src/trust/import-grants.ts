@@ -1,8 +1,9 @@
 import type { GrantEntry } from "../config/setting-types.ts";
 import type { Grants, Notice, Withheld } from "../model/member.ts";
 import { type ClusterId, isPlatformNamespace, namespaceOf, type ServiceName } from "../model/names.ts";
-import { type Address, isEndpointAddress } from "../model/network/address.ts";
+import { type Address, isEndpointAddress, sortEndpoints } from "../model/network/address.ts";
 import { AddressRanges } from "../model/network/ranges.ts";
+import { Translations } from "../model/network/translation.ts";
 import type { Endpoint, RefusedEndpoints, ServiceExportState, Version } from "../model/record.ts";
 import { ServiceLimits } from "./service-limits.ts";
 
@@ -10,7 +11,7 @@ const GRANT_REFUSALS = ["NamespaceNotGranted", "AddressNotGranted", "PodRangesOv
 type GrantRefusal = (typeof GRANT_REFUSALS)[number];
 
 const IN_POD_RANGE =
-  "it is in a pod range of this cluster, so a connection would not reach the other cluster; give the clusters different networks (--network), or correct the setting podRanges";
+  "it is in a pod range of this cluster, so a connection would not reach the other cluster; translate the range behind a tunnel (causeway join --translate), use load balancers (causeway install --network), or correct the setting podRanges";
 
 interface ImportGrantsOptions {
   /** This cluster. Its own exports need no grant. */
@@ -51,8 +52,11 @@ const ALL_NAMESPACES = ["*"];
  * Decides what other clusters may export to this one. A signature proves which cluster exports a service, but not that the export
  * is permitted. A cluster that could export into kube-system, or export any address, could redirect traffic of the importing
  * cluster (CVE-2026-66788, CVE-2026-66787: Submariner Lighthouse).
+ *
+ * The endpoints of other clusters are also translated here, so the grants and all later steps see the addresses that clients use.
  */
 export class ImportGrants {
+  translations: Translations = Translations.none;
   readonly #options: ImportGrantsOptions;
   readonly #rules = new Map<ClusterId, Rules>();
   readonly #refused = new Map<ClusterId, Map<ServiceName, RefusedPart>>();
@@ -121,9 +125,18 @@ export class ImportGrants {
       for (const service of services) yield { cluster, service, reason: "TooManyServices" };
   }
 
-  /** Returns why a cluster may not direct traffic to an address; undefined if it may. This cluster may use its pods, without a grant. */
+  /**
+   * Returns why a cluster may not direct traffic to an address; undefined if it may. This cluster may use its pods, without a grant.
+   * @param address after its translation
+   */
   whyRefused(cluster: ClusterId, address: Address): string | undefined {
-    if (cluster !== this.#options.self) return this.#addressProblem(address, this.#rulesOf(cluster));
+    if (cluster !== this.#options.self) {
+      const original = { address: this.translations.originalOf(cluster, address.address) };
+      return (
+        this.translations.whyUnreachable(cluster, original) ??
+        this.#addressProblem(address, this.#rulesOf(cluster))
+      );
+    }
     const problem = this.#addressProblem(address, { ranges: undefined });
     return problem === IN_POD_RANGE ? undefined : problem;
   }
@@ -143,34 +156,44 @@ export class ImportGrants {
       this.#setRefused(cluster, service, { reason: "NamespaceNotGranted", count: 1, example, version });
       return [];
     }
-    const refused = this.#checkAddresses(state, rules);
+    const { endpoints, refused } = this.#admitEndpoints(state, rules);
     if (refused === undefined) {
       this.#setRefused(cluster, service, undefined);
-      return state;
+      return this.translations.has(cluster) ? { ...state, endpoints } : state;
     }
-    const { endpoints, count, example, reason } = refused;
+    const { count, example, reason } = refused;
     const text = `${service}, ${example}`;
     this.#setRefused(cluster, service, { reason, count, example: text, version });
     return { ...state, endpoints, refused: { count, example } };
   }
 
-  #checkAddresses(
-    { endpoints }: ServiceExportState,
+  #admitEndpoints(
+    { cluster, endpoints: published }: ServiceExportState,
     rules: Rules,
-  ):
-    | (RefusedEndpoints & { readonly endpoints: readonly Endpoint[]; readonly reason: GrantRefusal })
-    | undefined {
+  ): {
+    readonly endpoints: readonly Endpoint[];
+    readonly refused?: RefusedEndpoints & { readonly reason: GrantRefusal };
+  } {
+    const { translations } = this;
     let example: string | undefined;
     let overlap: string | undefined;
-    const kept = endpoints.filter((endpoint) => {
-      const problem = this.#addressProblem(endpoint, rules);
-      if (problem !== undefined) example ??= `${endpoint.address}: ${problem}`;
-      if (problem === IN_POD_RANGE) overlap ??= `${endpoint.address}: ${problem}`;
-      return problem === undefined;
-    });
-    if (example === undefined) return undefined;
-    const reason = overlap === undefined ? "AddressNotGranted" : "PodRangesOverlap";
-    return { endpoints: kept, count: endpoints.length - kept.length, example: overlap ?? example, reason };
+    const kept: Endpoint[] = [];
+    for (const original of published) {
+      const address = translations.translate(cluster, original.address);
+      const endpoint = address === original.address ? original : { ...original, address };
+      const unreachable = translations.whyUnreachable(cluster, original);
+      const problem = unreachable ?? this.#addressProblem(endpoint, rules);
+      if (problem === undefined) kept.push(endpoint);
+      else if (problem === unreachable || problem === IN_POD_RANGE) overlap ??= `${address}: ${problem}`;
+      else example ??= `${address}: ${problem}`;
+    }
+    const endpoints = translations.has(cluster) ? sortEndpoints(kept) : kept;
+    const count = published.length - kept.length;
+    if (overlap !== undefined)
+      return { endpoints, refused: { count, example: overlap, reason: "PodRangesOverlap" } };
+    return example === undefined
+      ? { endpoints }
+      : { endpoints, refused: { count, example, reason: "AddressNotGranted" } };
   }
 
   #namespaceProblem(namespace: string, { names, prefixes }: Rules): string | undefined {

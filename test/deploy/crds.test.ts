@@ -253,6 +253,7 @@ test("clustersetmembers.causeway.dev has the peer states, uint64 heads and the a
     "minEpoch",
     "pinned",
     "revoked",
+    "translatedRanges",
     "trustBundle",
     "weight",
   ]);

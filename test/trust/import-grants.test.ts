@@ -4,6 +4,7 @@ import type { GrantEntry } from "../../src/config/setting-types.ts";
 import type { Grants } from "../../src/model/member.ts";
 import { parseServiceName, type ServiceName } from "../../src/model/names.ts";
 import { AddressRanges } from "../../src/model/network/ranges.ts";
+import { Translations } from "../../src/model/network/translation.ts";
 import type { ServiceExportState } from "../../src/model/record.ts";
 import { ImportGrants } from "../../src/trust/import-grants.ts";
 import { CART, EAST, makeEndpoint, makeState, NORTH, WEST } from "../resolve/builders.ts";
@@ -194,4 +195,38 @@ test("ImportGrants.excludedFrom lists clusters whose export is refused", () => {
   assert.deepEqual([excluded?.cluster, more.length], [WEST, 0]);
   assert.match(excluded?.because ?? "", /namespace shop is not granted/);
   assert.deepEqual(grants.excludedFrom(parseServiceName("other/cart")), []);
+});
+
+/** Grants of east, which reaches the pods of west at 10.101.0.0/16, and those of north at 10.102.0.0/16. */
+function translatingGrants(addresses?: readonly string[]): ImportGrants {
+  const { grants } = grantsOf([], () => addresses && { addresses });
+  const entries = new Map([
+    [WEST, [{ from: "10.42.0.0/16", to: "10.101.0.0/16" }]],
+    [NORTH, [{ from: "10.42.0.0/16", to: "10.102.0.0/16" }]],
+  ]);
+  grants.translations = new Translations(entries, []);
+  return grants;
+}
+
+function admittedAddresses(grants: ImportGrants, addresses: readonly string[]): readonly string[] {
+  return grants.admit(CART, [exported(CART, addresses)])[0]!.endpoints.map(({ address }) => address);
+}
+
+test("ImportGrants translates endpoints, sorts them again, and applies grants.addresses to the result", () => {
+  const published = ["10.42.1.5", "10.50.0.1"];
+  assert.deepEqual(admittedAddresses(translatingGrants(), published), ["10.50.0.1", "10.101.1.5"]);
+  assert.deepEqual(admittedAddresses(translatingGrants(["10.101.0.0/16"]), published), ["10.101.1.5"]);
+  assert.deepEqual(admittedAddresses(translatingGrants(["10.42.0.0/16"]), published), []);
+});
+
+test("threat: a member cannot export an address that leads to the translated pods of any member", () => {
+  const grants = translatingGrants();
+  assert.deepEqual(admittedAddresses(grants, ["10.42.1.5", "10.101.1.6", "10.102.1.7"]), ["10.101.1.5"]);
+  assert.deepEqual(
+    grants.withheldOf(WEST).map(({ reason, count }) => [reason, count]),
+    [["PodRangesOverlap", 2]],
+  );
+  const whyRefused = (address: string) => grants.whyRefused(WEST, { family: "IPv4", address });
+  assert.equal(whyRefused("10.101.1.5"), undefined);
+  assert.match(whyRefused("10.102.1.5") ?? "", /leads to 10\.42\.0\.0\/16 of north/);
 });

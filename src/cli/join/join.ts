@@ -10,6 +10,7 @@ import type { Values } from "../arguments.ts";
 import { confirmLoss, forecastLoss, inNamespaces, listImports } from "../install/loss-forecast.ts";
 import { readIdentity } from "../install/published-identity.ts";
 import { leftLines } from "../install/rejoin.ts";
+import type { Kubectl } from "../kubectl.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import type { Health } from "../operate/health.ts";
@@ -19,7 +20,13 @@ import { nextLines } from "../operate/text.ts";
 import { print } from "../output.ts";
 import { findVerifyFlags } from "../verify/granted-namespace.ts";
 import { waitUntilConnected } from "./join-connections.ts";
-import { overlapWarnings, type PodNetwork, readPodNetwork } from "./pod-range-overlap.ts";
+import {
+  overlapWarnings,
+  type PlannedCluster,
+  type PodNetwork,
+  readPodNetwork,
+} from "./pod-range-overlap.ts";
+import { checkTranslations, parseTranslateFlags } from "./translate-flag.ts";
 
 const HELP = `Makes clusters accept each other: each gets a ClusterSetMember with the addresses and CA certificates of the others.
 Repeat it with all contexts to add a cluster.
@@ -28,11 +35,15 @@ Usage: causeway join --contexts EAST,WEST[,…] [OPTION …]
 
   --namespaces LIST  namespaces into which the others may export, such as shop,team-*. Without it, the grants stay as they are:
                      by default every namespace except kube-*, openshift* and Causeway's own
+  --translate CLUSTER:FROM=TO
+                     the others reach the pods of CLUSTER in range FROM at range TO, through your tunnel. Repeat it for more
+                     clusters or ranges; CLUSTER:none ends it. Clusters that it does not name keep their translation
   --replace          accept a cluster whose CA has no key in common with the one that was accepted before
   --yes              do not ask before --namespaces removes imported services
   --dry-run          print the objects for each cluster, and change nothing`;
 const OPTIONS = {
   namespaces: { type: "list", completion: "namespaces" },
+  translate: { type: "strings" },
   replace: { type: "boolean", default: false },
   yes: { type: "boolean", default: false },
   "dry-run": { type: "boolean" },
@@ -58,13 +69,16 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
   if (session.options.contexts.length < 2)
     throw usageError("--contexts must name at least two contexts, such as east,west");
   const namespaces = values.namespaces && checkNamespaces(values.namespaces);
+  const translations = parseTranslateFlags(values.translate ?? []);
   const contexts = await session.contexts();
   const clusters = await Promise.all((await session.daemons()).map((daemon) => readCluster(session, daemon)));
   checkClusters(clusters);
   await warnOfUnknownNamespaces(session, namespaces ?? []);
-  const options = { namespaces, isReplaceAllowed: values.replace, nowMs: Date.now() };
+  const options = { namespaces, translations, isReplaceAllowed: values.replace, nowMs: Date.now() };
   const plans = new Map(clusters.map((here) => [here, planMembers(here, clusters, options)]));
-  const warnings = overlapWarnings(clusters);
+  const planned = Array.from(plans, ([here, members]) => afterJoin(here, members));
+  await checkTranslations(translations, planned);
+  const warnings = overlapWarnings(session, planned);
   // A dry run prints YAML, so the forecast must go to standard error.
   if (values["dry-run"]) output.reserveStandardOutput();
   let removesImports = false;
@@ -104,6 +118,16 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
     left.length > 0 ? [] : next,
   );
   return connected ? "ok" : "critical";
+}
+
+function afterJoin(
+  here: Cluster,
+  planned: readonly Member[],
+): PlannedCluster & { readonly kubectl: Kubectl } {
+  const kept = here.members.filter(
+    ({ metadata }) => findMember({ members: planned }, metadata.name) === undefined,
+  );
+  return { ...here, id: here.identity.cluster, kubectl: here.daemon.kubectl, members: [...planned, ...kept] };
 }
 
 function checkNamespaces(namespaces: readonly string[]): readonly string[] {
@@ -181,7 +205,8 @@ function describeMember(
 ): string {
   if (spec?.revoked)
     return `! ${cluster} has revoked ${name}: remove spec.revoked from the ClusterSetMember to accept it`;
-  const accepts = `✓ ${cluster} accepts ${name}, for`;
+  const translated = (spec?.translatedRanges ?? []).map(({ from, to }) => `, with ${from} at ${to}`);
+  const accepts = `✓ ${cluster} accepts ${name}${translated.join("")}, for`;
   const namespaces = spec?.grants?.namespaces;
   if (namespaces !== undefined) return `${accepts} these namespaces: ${namespaces.join(", ") || "none"}`;
   if (hasConfiguredGrants) return `${accepts} the namespaces that its configuration grants`;

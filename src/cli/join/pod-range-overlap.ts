@@ -4,14 +4,25 @@ import { familyOf } from "../../model/network/address.ts";
 import { AddressRanges, addressOfRange, familyOfRange, isAddressRange } from "../../model/network/ranges.ts";
 import { COPIED_NODE_ANNOTATION } from "../../model/well-known-labels.ts";
 import { isOtherNetwork } from "../../resolve/selection/cross-network.ts";
+import { CLI_COMMAND } from "../../runtime/command-names.ts";
+import { findMember } from "../../setup/join-plan.ts";
+import type { Member } from "../../setup/members.ts";
 import { fields, items, text } from "../../text/json.ts";
 import type { Kubectl } from "../kubectl.ts";
+import type { Session } from "../operate/session.ts";
 
 /** Where the pods of a cluster have their addresses. */
 export interface PodNetwork {
   /** The setting `network`; empty if it is not set. */
   readonly network: string;
   readonly ranges: readonly string[];
+}
+
+/** A cluster as it will be after the join. */
+export interface PlannedCluster extends PodNetwork {
+  readonly context: string;
+  readonly id: string;
+  readonly members: readonly Member[];
 }
 
 /** For each kind that can hold the pod ranges, the JSONPath of its ranges. Which kind applies depends on the CNI. */
@@ -48,18 +59,35 @@ export async function readPodNetwork(
 
 /** Returns one warning for each pair of clusters that would use each other's pod addresses although these overlap. */
 export function overlapWarnings(
-  clusters: readonly (PodNetwork & { readonly context: string })[],
+  session: Pick<Session, "suggest">,
+  clusters: readonly PlannedCluster[],
 ): readonly string[] {
   return clusters.flatMap((first, at) =>
     clusters.slice(at + 1).flatMap((second) => {
-      const range = isOtherNetwork(first, second)
-        ? undefined
-        : (findWithin(first, second) ?? findWithin(second, first));
-      return range === undefined
-        ? []
-        : `The pods of ${first.context} and ${second.context} both have addresses in ${range}, so they cannot reach each other. Repeat install in each with a different --network NAME, and export Services of type LoadBalancer or NodePort`;
+      const range = findOverlap(first, second) ?? findOverlap(second, first);
+      if (range === undefined) return [];
+      const flags = [first, second].flatMap(({ id }) => ["--translate", `${id}:POD_RANGE=UNIQUE_RANGE`]);
+      return [
+        `The pods of ${first.context} and ${second.context} both have addresses in ${range}, so they cannot reach each other.`,
+        `Either connect them by a tunnel that translates the ranges (${CLI_COMMAND} docs connect-two-sites), and run: ${session.suggest([first.context, second.context], "join", ...flags)}.`,
+        `Or export Services of type LoadBalancer or NodePort, and run in each cluster, with a different name: ${CLI_COMMAND} install --network NAME`,
+      ].join(" ");
     }),
   );
+}
+
+/** The pod ranges of a cluster to which an importer connects without a translation or a load balancer. */
+export function rangesReachedDirectly(importer: PlannedCluster, exporter: PlannedCluster): readonly string[] {
+  if (importer === exporter) return exporter.ranges;
+  const entries = findMember(importer, exporter.id)?.spec?.translatedRanges ?? [];
+  if (entries.length === 0 && isOtherNetwork(importer, exporter)) return [];
+  const translated = new AddressRanges(entries.map(({ from }) => from));
+  return exporter.ranges.filter((range) => !translated.has(addressOfRange(range)));
+}
+
+function findOverlap(importer: PlannedCluster, exporter: PlannedCluster): string | undefined {
+  const reached = rangesReachedDirectly(importer, exporter);
+  return findWithin(importer.ranges, reached) ?? findWithin(reached, importer.ranges);
 }
 
 /** Whether the nodes are copies of those of a host cluster. Virtual clusters share their ranges, and do reach each other. */
@@ -83,9 +111,9 @@ function readCandidates(kubectl: Pick<Kubectl, "run">): Promise<readonly (readon
 }
 
 /** Finds a range of `inner` that begins within a range of `outer`. Of two ranges that overlap, one begins within the other. */
-function findWithin(inner: PodNetwork, outer: PodNetwork): string | undefined {
-  const ranges = new AddressRanges(outer.ranges);
-  return inner.ranges.find((range) => ranges.has(addressOfRange(range)));
+function findWithin(inner: readonly string[], outer: readonly string[]): string | undefined {
+  const ranges = new AddressRanges(outer);
+  return inner.find((range) => ranges.has(addressOfRange(range)));
 }
 
 /** Keeps the ranges of each IP family in which they contain all pods. Otherwise the CNI does not use them. */
@@ -110,7 +138,7 @@ async function tryList(kubectl: Pick<Kubectl, "run">, args: readonly string[]): 
 }
 
 /** @returns an empty text if the cluster lacks the kind, or the user may not read it: the comparison must not stop a join */
-async function tryGet(kubectl: Pick<Kubectl, "run">, args: readonly string[]): Promise<string> {
+export async function tryGet(kubectl: Pick<Kubectl, "run">, args: readonly string[]): Promise<string> {
   try {
     return await kubectl.run(["get", ...args]);
   } catch (error) {

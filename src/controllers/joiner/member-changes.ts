@@ -83,7 +83,13 @@ function planAcceptance(
   if (options.isPodCidrsOnly && isPeer)
     spec.grants = {
       ...spec.grants,
-      addresses: selected.get(name)?.spec?.clusterNetwork?.pods?.cidrBlocks ?? [],
+      // Grants apply after the translation.
+      addresses: [
+        ...new Set([
+          ...(selected.get(name)?.spec?.clusterNetwork?.pods?.cidrBlocks ?? []),
+          ...(spec.translatedRanges ?? []).map(({ to }) => to),
+        ]),
+      ],
     };
   if (isOwned && isDeepStrictEqual(spec, before?.spec)) return undefined;
   const metadata = {

@@ -25,9 +25,11 @@ export function createGrants(
 export function withGrants(member: MemberView, grants: ImportGrants): MemberView {
   const withheld = grants.withheldOf(member.cluster);
   const notices = grants.noticesOf(member.cluster);
+  const translationProblems = grants.translations.problemsOf(member.cluster);
   return {
     ...member,
     ...(withheld.length > 0 && { withheld: [...(member.withheld ?? []), ...withheld] }),
     ...(notices.length > 0 && { notices }),
+    ...(translationProblems.length > 0 && { translationProblems }),
   };
 }

@@ -42,6 +42,7 @@ import {
 import { openXds } from "./open-xds.ts";
 import { RestoredClusters } from "./restored-clusters.ts";
 import { SyncedClusters } from "./synced-clusters.ts";
+import { readTranslations, withTranslatedDaemons } from "./translations.ts";
 
 /** How long peers wait for this daemon to restart. They stop waiting earlier if the pods of this cluster stop responding. */
 const RESTART_TIMEOUT_MS = 60_000;
@@ -96,6 +97,7 @@ export class Pipeline {
     this.#syncedClusters = new SyncedClusters(self, this.#store);
     this.clusterIdClaim = new ClusterIdClaim(options);
     this.grants = createGrants(options, (...refusal) => this.gossip?.refused(...refusal));
+    this.grants.translations = readTranslations(kubernetes);
     this.#resolutionLog = new ResolutionLog({
       groupedLog: kubernetes.groupedLog,
       clock: systemClock,
@@ -103,7 +105,13 @@ export class Pipeline {
       events: kubernetes.events,
       limiter: kubernetes.limiter,
     });
-    this.#restored = new RestoredClusters(kubernetes, this.#store, this.#syncedClusters, log);
+    this.#restored = new RestoredClusters(
+      kubernetes,
+      this.#store,
+      this.#syncedClusters,
+      this.grants.translations,
+      log,
+    );
     this.resolver = this.#createResolver();
     this.withdrawnImports = new WithdrawnImports(
       options.dns,
@@ -237,6 +245,7 @@ export class Pipeline {
         break;
       case "ownAddresses":
         // The resolver refuses imported endpoints that have an address of this cluster. These addresses have changed.
+        this.#updateTranslations();
         if (change.addresses === undefined) this.resolver.enqueueAll();
         else this.resolver.enqueueWithAddress(change.addresses);
         break;
@@ -247,6 +256,7 @@ export class Pipeline {
         this.gossip?.handle({ kind: "policy", cluster: change.cluster });
         this.resolver.memberPoliciesChanged();
         this.#importReporter.schedule();
+        this.#updateTranslations();
         break;
       case "forgotten":
         this.#syncedClusters.forget(change.cluster);
@@ -258,6 +268,14 @@ export class Pipeline {
         this.#publishAddresses();
         break;
     }
+  }
+
+  #updateTranslations(): void {
+    const translations = readTranslations(this.#options.kubernetes);
+    if (translations.key === this.grants.translations.key) return;
+    this.grants.translations = translations;
+    this.resolver.enqueueAll();
+    this.#onMembersChanged();
   }
 
   #enqueueNamespace(namespace: string): void {
@@ -333,7 +351,10 @@ export class Pipeline {
     const gossip = this.gossip;
     if (gossip === undefined || this.#isStopping) return; // While the daemon stops, disconnected peers have not failed.
     const members = gossip.view.members();
-    this.health?.check.membersChanged(members); // First, because the resolver reads its evidence.
+    // The health check is first, because the resolver reads its evidence.
+    this.health?.check.membersChanged(
+      members.map((each) => withTranslatedDaemons(each, this.grants.translations)),
+    );
     this.resolver.membersChanged(members, gossip.view.isIsolated);
     this.resolver.enqueue(this.grants.takeFreed());
     this.#importReporter.membersChanged(members);

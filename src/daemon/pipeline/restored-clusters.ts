@@ -2,10 +2,12 @@ import type { Logger } from "pino";
 import type { Kubernetes } from "../../kubernetes/kubernetes.ts";
 import type { RestoredMember } from "../../model/member.ts";
 import type { ClusterId } from "../../model/names.ts";
+import type { Translations } from "../../model/network/translation.ts";
 import type { RestoredFacts } from "../../resolve/selection/cluster-tracker.ts";
 import { systemClock } from "../../runtime/clock.ts";
 import type { Store } from "../../store/store.ts";
 import type { SyncedClusters } from "./synced-clusters.ts";
+import { withOriginalAddresses } from "./translations.ts";
 
 /** Maximum number of objects whose errors are logged individually. */
 const MAX_LOGGED = 20;
@@ -23,7 +25,13 @@ export class RestoredClusters {
   /** Clusters with restored exports whose ClusterSetMember is missing, or has no status. */
   readonly #unlisted: ReadonlySet<ClusterId>;
 
-  constructor(kubernetes: Kubernetes, store: Store, syncedClusters: SyncedClusters, log: Logger) {
+  constructor(
+    kubernetes: Kubernetes,
+    store: Store,
+    syncedClusters: SyncedClusters,
+    translations: Translations,
+    log: Logger,
+  ) {
     const self = kubernetes.cluster;
     this.#kubernetes = kubernetes;
     this.#store = store;
@@ -40,7 +48,10 @@ export class RestoredClusters {
     // No log will arrive for an ignored cluster, so its slices may be deleted.
     for (const cluster of ignored) syncedClusters.forget(cluster);
     for (const [cluster, exported] of states) {
-      store.restore(cluster, exported);
+      store.restore(
+        cluster,
+        exported.map((state) => withOriginalAddresses(state, translations)),
+      );
       const fields = { peer: cluster, count: exported.length };
       if (this.#unlisted.has(cluster))
         log.warn(

@@ -71,7 +71,11 @@ const FIELDS_FOR_SELF = ["leave"] as const;
  */
 export function acceptedCondition(
   spec: JsonObject,
-  { self, trustBundle }: Pick<MemberView, "self" | "trustBundle">,
+  {
+    self,
+    trustBundle,
+    translationProblems = [],
+  }: Pick<MemberView, "self" | "trustBundle" | "translationProblems">,
   nowMs: number,
 ): DesiredCondition {
   const isSet = (field: string) => spec[field] !== undefined && spec[field] !== null && spec[field] !== false;
@@ -84,12 +88,14 @@ export function acceptedCondition(
     return endsAtMs <= nowMs ? [`spec.${field} is ignored: it ended at ${text(expiresAt)}`] : [];
   });
   const bundle = trustBundleProblem(text(spec.trustBundle), self ? trustBundle : undefined);
-  const ignored = [...elsewhere, ...over, ...(bundle ? [bundle.message] : [])];
+  const refused = translationProblems.map((problem) => `in spec.translatedRanges, ${problem}`);
+  const ignored = [...elsewhere, ...over, ...refused, ...(bundle ? [bundle.message] : [])];
   if (ignored.length === 0)
     return { type: "Accepted", status: "True", reason: "Accepted", message: "All of the spec is in effect" };
   const reasons = [
     ...(elsewhere.length > 0 ? ["Misplaced"] : []),
     ...(over.length > 0 ? ["Over"] : []),
+    ...(refused.length > 0 ? ["TranslationRefused"] : []),
     ...(bundle ? [bundle.reason] : []),
   ];
   return { type: "Accepted", status: "False", reason: reasons.join(","), message: ignored.join("; ") };

@@ -5,6 +5,7 @@ import {
   type MemberPolicy,
   type TrafficRestriction,
 } from "../../model/member.ts";
+import type { TranslatedRange } from "../../model/network/translation.ts";
 import type { JsonObject, JsonValue } from "../../text/json.ts";
 import { defined, fields, integer, isJsonObject, items, text, timeMs } from "../../text/json.ts";
 import type { ClusterSetMemberObject } from "../objects/types.ts";
@@ -31,6 +32,8 @@ export function readPolicy({ spec, status, meta }: ClusterSetMemberObject, nowMs
     minEpoch: uint64(spec.minEpoch),
     certificatesNotBeforeMs: timeMs(spec.certificatesNotBefore),
     grants: spec.grants === undefined ? undefined : readGrants(fields(spec.grants)),
+    translatedRanges:
+      spec.translatedRanges === undefined ? undefined : readTranslatedRanges(spec.translatedRanges),
     labels: Object.keys(meta.labels).length === 0 ? undefined : meta.labels,
   });
 }
@@ -63,6 +66,10 @@ function readTrafficRestriction(
       .replace(/[^ -~]/g, "?")
       .slice(0, MAX_REASON),
   });
+}
+
+function readTranslatedRanges(list: JsonValue): readonly TranslatedRange[] {
+  return items(list).map((item) => ({ from: text(fields(item).from), to: text(fields(item).to) }));
 }
 
 /** An empty list grants nothing. For an absent list, the daemon's setting `grants` or the default applies. */

@@ -1,6 +1,7 @@
 import { byText } from "../../model/names.ts";
 import type { Address } from "../../model/network/address.ts";
 import { AddressRanges, countServiceAddresses } from "../../model/network/ranges.ts";
+import type { ReservedRanges } from "../../model/network/translation.ts";
 import type { EndpointSliceObject, NodeObject } from "../objects/types.ts";
 import type { Informers } from "./informers.ts";
 import type { Lister } from "./lister.ts";
@@ -91,6 +92,15 @@ export class LocalCluster {
     if (this.#nodeAddresses.has(address.address)) return "nodes";
     if (this.#apiServerAddresses.has(address.address)) return "API server";
     return this.#podRanges.has(address) ? "pods" : undefined;
+  }
+
+  /** The addresses of this cluster, without those of the API server: a user of the namespace `default` can add any address to them. */
+  get ownRanges(): readonly ReservedRanges[] {
+    return [
+      { owner: "this cluster's Services", ranges: this.#serviceCidrs },
+      { owner: "this cluster's nodes", ranges: [...this.#nodeAddresses] },
+      { owner: "this cluster's pods", ranges: this.podRanges },
+    ];
   }
 
   property(name: string): string | undefined {

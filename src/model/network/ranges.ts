@@ -1,8 +1,9 @@
+import ipaddr from "ipaddr.js";
 import type { IpFamily } from "../record.ts";
 import { type Address, readIpv4, readIpv6 } from "./address.ts";
 
 /** A CIDR range: `groups` is its address in groups of 16 bits, and `bits` is its prefix length. */
-interface Range {
+export interface Range {
   readonly groups: readonly number[];
   readonly bits: number;
 }
@@ -56,7 +57,24 @@ export function countServiceAddresses(texts: readonly string[]): number | undefi
   return counts.size === 0 ? undefined : Math.min(...counts.values());
 }
 
-function parseRange(text: string): Range | undefined {
+export function overlaps(a: Range, b: Range): boolean {
+  return haveSamePrefix(a.groups, b.groups, Math.min(a.bits, b.bits));
+}
+
+export function rangeHas({ groups, bits }: Range, address: string): boolean {
+  return haveSamePrefix(groups, readGroups(address) ?? [], bits);
+}
+
+/** Replaces the first bits of a valid address by those of a range of its IP family. */
+export function moveInto({ groups, bits }: Range, address: string): string {
+  const moved = readGroups(address)!.map(
+    (group, at) => (groups[at]! & ~hostMask(bits, at)) | (group & hostMask(bits, at)),
+  );
+  if (moved.length > 2) return new ipaddr.IPv6(moved).toRFC5952String();
+  return moved.map((group) => `${group >> 8}.${group & 0xff}`).join(".");
+}
+
+export function parseRange(text: string): Range | undefined {
   const [, address = "", length = ""] = /^([^/]+)\/(\d{1,3})$/.exec(text) ?? [];
   const groups = readGroups(address);
   const bits = Number(length);
@@ -71,7 +89,14 @@ function readGroups(address: string): readonly number[] | undefined {
 
 /** Sets all bits after the first `bits` to zero. The result has one character for each group, so IP families never match. */
 function prefixOf(groups: readonly number[], bits: number): string {
-  return String.fromCharCode(
-    ...groups.map((group, at) => group & ~(0xffff >> Math.min(16, Math.max(0, bits - 16 * at)))),
-  );
+  return String.fromCharCode(...groups.map((group, at) => group & ~hostMask(bits, at)));
+}
+
+function haveSamePrefix(a: readonly number[], b: readonly number[], bits: number): boolean {
+  return a.length === b.length && a.every((group, at) => ((group ^ b[at]!) & ~hostMask(bits, at)) === 0);
+}
+
+/** The bits of the group at an index that are not part of a prefix. */
+function hostMask(bits: number, at: number): number {
+  return 0xffff >> Math.min(16, Math.max(0, bits - 16 * at));
 }

@@ -1,8 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseDocument } from "yaml";
-import { overlapWarnings, readPodNetwork } from "../../../src/cli/join/pod-range-overlap.ts";
+import {
+  overlapWarnings,
+  type PlannedCluster,
+  readPodNetwork,
+} from "../../../src/cli/join/pod-range-overlap.ts";
 import { DaemonError } from "../../../src/model/errors.ts";
+import { memberOf } from "../../../src/setup/members.ts";
 
 /** A cluster with one pod of the daemon. @param outputs what `kubectl get` prints for each other kind that exists */
 function read(address: string, outputs: Readonly<Record<string, string>>, settings = "{}") {
@@ -40,20 +45,43 @@ test("readPodNetwork prefers the settings of the daemon", async () => {
   assert.deepEqual((await read("10.244.1.5", NODES, "podRanges: none")).ranges, []);
 });
 
-test("overlapWarnings names --network for clusters whose pod ranges overlap, unless their networks differ", () => {
-  const east = { context: "east", network: "", ranges: ["10.244.0.0/16"] };
-  const west = { context: "west", network: "b", ranges: ["10.9.0.0/24", "10.244.7.0/24"] };
-  const north = { context: "north", network: "", ranges: ["10.245.0.0/16"] };
+const SESSION = { suggest: (_contexts: unknown, ...words: readonly string[]) => words.join(" ") };
+const EAST = { context: "east", id: "east", network: "", ranges: ["10.244.0.0/16"], members: [] };
+const WEST = {
+  context: "west",
+  id: "west",
+  network: "b",
+  ranges: ["10.9.0.0/24", "10.244.7.0/24"],
+  members: [],
+};
+
+test("overlapWarnings names both ways out for clusters whose pod ranges overlap, unless their networks differ", () => {
+  const north = { ...EAST, context: "north", id: "north", ranges: ["10.245.0.0/16"] };
   for (const clusters of [
-    [east, west, north],
-    [north, west, east],
+    [EAST, WEST, north],
+    [north, WEST, EAST],
   ]) {
-    const [warning = "", ...more] = overlapWarnings(clusters);
+    const [warning = "", ...more] = overlapWarnings(SESSION, clusters);
     assert.match(
       warning,
-      /^The pods of (east and west|west and east) both have addresses in 10\.244\.7\.0\/24, .* --network NAME/,
+      /^The pods of (east and west|west and east) both have addresses in 10\.244\.7\.0\/24, .* --translate east:.* --network NAME/,
     );
     assert.deepEqual(more, []);
   }
-  assert.deepEqual(overlapWarnings([{ ...east, network: "a" }, west]), []);
+  assert.deepEqual(overlapWarnings(SESSION, [{ ...EAST, network: "a" }, WEST]), []);
+});
+
+test("overlapWarnings warns until both clusters translate the range that overlaps", () => {
+  const translating = (cluster: string, from: string) => [
+    {
+      ...memberOf({ cluster, addresses: [], trustBundle: "" }),
+      spec: { translatedRanges: [{ from, to: "10.101.0.0/16" }] },
+    },
+  ];
+  const east = { ...EAST, members: translating("west", "10.244.0.0/16") };
+  const count = (members: PlannedCluster["members"]) =>
+    overlapWarnings(SESSION, [east, { ...WEST, members }]).length;
+  assert.equal(count([]), 1);
+  assert.equal(count(translating("east", "10.42.0.0/16")), 1);
+  assert.equal(count(translating("east", "10.244.0.0/16")), 0);
 });

@@ -152,7 +152,7 @@ test("a repeated join and a ClusterSetMember that is applied again change nothin
   assert.deepEqual(await read(), before);
 });
 
-test("join warns of pod ranges that overlap, and names --network", async () => {
+test("join warns of pod ranges that overlap, and names both ways out", async () => {
   // The range contains the addresses of the daemon's pods in both clusters.
   const node = {
     apiVersion: "v1",
@@ -164,9 +164,25 @@ test("join warns of pod ranges that overlap, and names --network", async () => {
   for (const kubectl of kubectls) await kubectl.apply([node]);
   assert.match(
     await ok(JOIN),
-    /^! The pods of east and west both have addresses in 10\.0\.0\.0\/8, .*--network NAME/m,
+    /^! The pods of east and west both have addresses in 10\.0\.0\.0\/8, .*join --translate east:.*--network NAME/m,
   );
   for (const kubectl of kubectls) await kubectl.run(["delete", "node/wide"]);
+});
+
+test("join --translate sets the ranges in the other clusters, and they stay until it names none", async () => {
+  const translations = async () => [
+    (await west.member("east"))?.spec?.translatedRanges,
+    (await east.member("west"))?.spec?.translatedRanges,
+  ];
+  await refused(`${JOIN} --translate=east:10.42.0.0/16=10.201.0.0/24`, /the same size\. Nothing was changed/);
+  assert.match(
+    await ok(`${JOIN} --translate=east:10.42.0.0/16=10.201.0.0/16`),
+    /west accepts east, with 10\.42\.0\.0\/16 at 10\.201\.0\.0\/16, for/,
+  );
+  await ok(JOIN);
+  assert.deepEqual(await translations(), [[{ from: "10.42.0.0/16", to: "10.201.0.0/16" }], undefined]);
+  await ok(`${JOIN} --translate=east:none --translate=west:none`);
+  assert.deepEqual(await translations(), [[], undefined]);
 });
 
 test("threat: a stolen certificate is refused after certificate --renew and the printed patch", async () => {

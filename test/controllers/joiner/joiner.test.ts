@@ -121,6 +121,16 @@ describe("Joiner.reconcile", () => {
     assert.equal(east.server.storage.revision, revision);
   });
 
+  test("keeps a translation, and grants its addresses", async () => {
+    const translatedRanges = [{ from: "10.20.0.0/16", to: "10.120.0.0/16" }];
+    await east.api.patch(`${MEMBERS}/west`, { spec: { translatedRanges } });
+    await clock.advance(3_600_000);
+    await joiner.reconcile();
+    const spec = await westInEast();
+    assert.deepEqual(spec?.translatedRanges, translatedRanges);
+    assert.deepEqual(spec?.grants?.addresses, ["10.20.0.0/16", "10.120.0.0/16"]);
+  });
+
   test("keeps the member of a cluster whose kubeconfig or CA it refuses", async () => {
     const kubeconfig = west.server.kubeconfig("west");
     const exec = { apiVersion: "client.authentication.k8s.io/v1", command: "true", interactiveMode: "Never" };

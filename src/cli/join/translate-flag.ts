@@ -1,0 +1,83 @@
+import { isAddressRange } from "../../model/network/ranges.ts";
+import {
+  MAX_TRANSLATED_RANGES,
+  type TranslatedRange,
+  Translations,
+} from "../../model/network/translation.ts";
+import { MEMBERS, type Member } from "../../setup/members.ts";
+import { usageError } from "../../setup/usage-error.ts";
+import { quoteValue } from "../../text/printable.ts";
+import type { Kubectl } from "../kubectl.ts";
+import { type PlannedCluster, rangesReachedDirectly, tryGet } from "./pod-range-overlap.ts";
+
+/** The new `spec.translatedRanges` of members, by cluster id. An empty list ends the translation. */
+export type TranslateFlags = ReadonlyMap<string, readonly TranslatedRange[]>;
+
+const SCHEMA_PATH = "{.spec.versions[0].schema.openAPIV3Schema.properties.spec.properties}";
+
+/** @param values those of `--translate`: `CLUSTER:FROM=TO` or `CLUSTER:none` */
+export function parseTranslateFlags(values: readonly string[]): TranslateFlags {
+  const flags = new Map<string, TranslatedRange[]>();
+  for (const value of new Set(values)) {
+    const [, cluster, from = "", to = ""] = /^([^:=]+):(?:none|([^=]+)=([^=]+))$/.exec(value) ?? [];
+    if (cluster === undefined || (from !== "" && !(isAddressRange(from) && isAddressRange(to))))
+      throw usageError(
+        `--translate must be CLUSTER:FROM=TO, such as east:10.42.0.0/16=10.101.0.0/16, or CLUSTER:none: got ${quoteValue(value)}`,
+      );
+    const entries = flags.getOrInsert(cluster, []);
+    if (from === "") continue;
+    if (values.includes(`${cluster}:none`))
+      throw usageError(`--translate has both a range and none for ${quoteValue(cluster)}`);
+    if (entries.push({ from, to }) > MAX_TRANSLATED_RANGES)
+      throw usageError(
+        `--translate has more than ${MAX_TRANSLATED_RANGES} ranges for ${quoteValue(cluster)}`,
+      );
+  }
+  return flags;
+}
+
+/** @throws DaemonError CONFIG_INVALID if a daemon would refuse a new entry, or its `to` would hide the pods of another cluster */
+export async function checkTranslations(
+  flags: TranslateFlags,
+  clusters: readonly (PlannedCluster & { readonly kubectl: Pick<Kubectl, "run"> })[],
+): Promise<void> {
+  const ids = clusters.map(({ id }) => id);
+  const unknown = [...flags.keys()].find((id) => !ids.includes(id));
+  if (unknown !== undefined)
+    throw usageError(
+      `--translate must name one of the cluster ids ${ids.join(", ")}: got ${quoteValue(unknown)}`,
+    );
+  for (const here of clusters) {
+    const changed = ids.filter((id) => id !== here.id && flags.get(id)?.length);
+    if (changed.length === 0) continue;
+    const get = (path: string, ...what: string[]) =>
+      tryGet(here.kubectl, [...what, `--output=jsonpath=${path}`]);
+    const [schema, services, nodes] = await Promise.all([
+      get(SCHEMA_PATH, "crd", MEMBERS),
+      get("{.items[*].spec.cidrs[*]}", "servicecidrs"),
+      get("{.items[*].status.addresses[*].address}", "nodes"),
+    ]);
+    if (schema !== "" && !schema.includes("translatedRanges"))
+      throw usageError(
+        `--translate needs Causeway 0.4.0 or newer in context "${here.context}": upgrade it first`,
+      );
+    const translations = new Translations(entriesOf(here), [
+      { owner: `the Services of ${here.id}`, ranges: services.split(/\s+/) },
+      { owner: `the nodes of ${here.id}`, ranges: nodes.split(/\s+/) },
+      ...clusters.map((each) => ({
+        owner: `the pods of ${each.id}`,
+        ranges: rangesReachedDirectly(here, each),
+      })),
+    ]);
+    for (const id of changed)
+      for (const problem of translations.problemsOf(id))
+        throw usageError(`For ${id} in context "${here.context}", ${problem}. Nothing was changed`);
+  }
+}
+
+function entriesOf({ id, members }: PlannedCluster): TranslateFlags {
+  const isUsed = ({ metadata, spec }: Member) => metadata.name !== id && spec?.revoked !== true;
+  return new Map(
+    members.filter(isUsed).map(({ metadata, spec }) => [metadata.name, spec?.translatedRanges ?? []]),
+  );
+}

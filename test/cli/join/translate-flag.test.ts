@@ -1,0 +1,84 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { checkTranslations, parseTranslateFlags } from "../../../src/cli/join/translate-flag.ts";
+import { memberOf } from "../../../src/setup/members.ts";
+
+const OUTPUTS = { crd: '{"translatedRanges":{}}', servicecidrs: "10.43.0.0/16", nodes: "192.168.0.7 node-1" };
+const POD_RANGES = { east: "10.42.0.0/24", west: "10.42.0.0/24", north: "10.30.0.0/24" };
+
+/** Checks the flags for three clusters. @param outputs what `kubectl get` prints for each kind */
+function check(
+  values: readonly string[],
+  outputs: Readonly<Record<string, string>> = OUTPUTS,
+): Promise<void> {
+  const flags = parseTranslateFlags(values);
+  const members = Array.from(flags, ([cluster, translatedRanges]) => ({
+    ...memberOf({ cluster, addresses: [], trustBundle: "" }),
+    spec: { translatedRanges },
+  }));
+  const kubectl = { run: async ([, kind = ""]: readonly string[]) => outputs[kind] ?? "" };
+  return checkTranslations(
+    flags,
+    Object.entries(POD_RANGES).map(([id, range]) => ({
+      id,
+      context: id,
+      network: "",
+      ranges: [range],
+      members,
+      kubectl,
+    })),
+  );
+}
+
+test("parseTranslateFlags collects the ranges of each cluster", () => {
+  const ipv4 = "east:10.42.0.0/16=10.101.0.0/16";
+  assert.deepEqual(
+    Object.fromEntries(parseTranslateFlags([ipv4, "west:none", "east:fd00:42::/56=fd00:101::/56", ipv4])),
+    {
+      east: [
+        { from: "10.42.0.0/16", to: "10.101.0.0/16" },
+        { from: "fd00:42::/56", to: "fd00:101::/56" },
+      ],
+      west: [],
+    },
+  );
+});
+
+test("parseTranslateFlags refuses other forms, contradictions and too many ranges", () => {
+  for (const value of [
+    "",
+    "east",
+    "east:",
+    "east=10.1.0.0/16",
+    "10.1.0.0/16=10.2.0.0/16",
+    "east:10.1.0.0/16=10.2.0.0",
+  ])
+    assert.throws(() => parseTranslateFlags([value]), /must be CLUSTER:FROM=TO/);
+  assert.throws(
+    () => parseTranslateFlags(["east:none", "east:10.1.0.0/16=10.2.0.0/16"]),
+    /both a range and none/,
+  );
+  const many = Array.from({ length: 17 }, (_, at) => `east:10.1.${at}.0/24=10.2.${at}.0/24`);
+  assert.throws(() => parseTranslateFlags(many), /more than 16 ranges/);
+});
+
+test("checkTranslations refuses a range that a cluster already uses, and names it", async () => {
+  const west = "west:10.42.0.0/16=10.102.0.0/16";
+  await check(["east:10.42.0.0/16=10.101.0.0/16", west]);
+  for (const [to, message] of [
+    ["10.43.0.0/16", /For east in context "west", .* overlaps 10\.43\.0\.0\/16 of the Services of west/],
+    ["192.168.0.0/16", /overlaps 192\.168\.0\.7 of the nodes of west/],
+    ["10.30.0.0/16", /overlaps 10\.30\.0\.0\/24 of the pods of north/],
+    ["10.102.0.0/16", /in context "north", .* to which west is translated/],
+    ["10.101.0.0/24", /the same size/],
+  ] as const)
+    await assert.rejects(check([`east:10.42.0.0/16=${to}`, west]), message);
+});
+
+test("checkTranslations refuses an unknown cluster, and a CRD that would drop the field", async () => {
+  await assert.rejects(check(["est:none"]), /one of the cluster ids east, west, north: got "est"/);
+  await assert.rejects(
+    check(["east:10.42.0.0/16=10.101.0.0/16"], { crd: '{"grants":{}}' }),
+    /0\.4\.0 or newer in context "west"/,
+  );
+});
