@@ -60,4 +60,5 @@ export const LIST_LIMITS: Readonly<Record<string, number>> = {
   "SharingEndpoint.ports": MAX_PORTS_PER_SERVICE,
   "PortSet.ports": MAX_PORTS_PER_SERVICE,
   "ImportsPayload.exceptions": 4_096,
+  "TermsPayload.terms": 4_096,
 } satisfies Readonly<Record<ListField, number>>;

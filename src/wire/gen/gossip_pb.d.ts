@@ -873,7 +873,7 @@ export declare type Record = Message<"causeway.gossip.v1.Record"> & {
   key: Uint8Array;
 
   /**
-   * A MemberPayload, ServicePayload, EndpointsPayload or ImportsPayload, or of a kind that is not known yet. Relays do not
+   * A MemberPayload, ServicePayload, EndpointsPayload, ImportsPayload or TermsPayload, or of an unknown kind. Relays do not
    * decode it. At most 64 KiB.
    *
    * @generated from field: bytes payload = 2;
@@ -1561,6 +1561,13 @@ export declare type MemberPayload = Message<"causeway.gossip.v1.MemberPayload"> 
    * @generated from field: bool follows_terms = 14;
    */
   followsTerms: boolean;
+
+  /**
+   * The leader keeps the TermsPayloads of this log up to date. Without this, those records are ignored.
+   *
+   * @generated from field: bool reports_terms = 15;
+   */
+  reportsTerms: boolean;
 };
 
 /**
@@ -1688,7 +1695,7 @@ export declare type ServicePayload = Message<"causeway.gossip.v1.ServicePayload"
   entrances?: Entrances | undefined;
 
   /**
-   * The annotation `causeway.dev/term` of the ServiceExport; absent without it.
+   * The annotation `causeway.dev/term` of the ServiceExport; absent without it, and if it is in `newer_claim`.
    *
    * @generated from field: causeway.gossip.v1.TermClaim claim = 12;
    */
@@ -1714,6 +1721,20 @@ export declare type ServicePayload = Message<"causeway.gossip.v1.ServicePayload"
    * @generated from field: bool publishes_not_ready = 15;
    */
   publishesNotReady: boolean;
+
+  /**
+   * Replaces `claim` if version 0.3.0 must not read it: the origin has not accepted the claim, or its term is 10^15 or more.
+   *
+   * @generated from field: causeway.gossip.v1.TermClaim newer_claim = 16;
+   */
+  newerClaim?: TermClaim | undefined;
+
+  /**
+   * Replaces `followed` if its term is 10^15 or more.
+   *
+   * @generated from field: causeway.gossip.v1.Promotion newer_followed = 17;
+   */
+  newerFollowed?: Promotion | undefined;
 };
 
 /**
@@ -1729,7 +1750,7 @@ export declare const ServicePayloadSchema: GenMessage<ServicePayload>;
  */
 export declare type TermClaim = Message<"causeway.gossip.v1.TermClaim"> & {
   /**
-   * Below 10^15. The highest term wins. 0 claims nothing, and consents to terms for the service.
+   * Below 2^53. The highest term wins. 0 claims nothing, and consents to terms for the service.
    *
    * @generated from field: uint64 term = 1;
    */
@@ -1756,7 +1777,7 @@ export declare const TermClaimSchema: GenMessage<TermClaim>;
  */
 export declare type Promotion = Message<"causeway.gossip.v1.Promotion"> & {
   /**
-   * At least 1, and below 10^15.
+   * At least 1, and below 2^53.
    *
    * @generated from field: uint64 term = 1;
    */
@@ -1777,11 +1798,25 @@ export declare type Promotion = Message<"causeway.gossip.v1.Promotion"> & {
   cluster: string;
 
   /**
-   * Ids of the clusters through whose exports the origin learned the term, at most 3. Empty if it saw the claim itself.
+   * Ids of the clusters through which the origin learned the term, at most 3. Empty if it saw the claim itself.
    *
    * @generated from field: repeated string via = 4;
    */
   via: string[];
+
+  /**
+   * `instance_uid` of `cluster` when it accepted the claim. Empty in version 0.3.0.
+   *
+   * @generated from field: string instance_uid = 5;
+   */
+  instanceUid: string;
+
+  /**
+   * When it accepted the claim, in ms since 1970. Of equal terms, the earlier one wins. Absent in version 0.3.0.
+   *
+   * @generated from field: optional uint64 since_ms = 6;
+   */
+  sinceMs?: bigint | undefined;
 };
 
 /**
@@ -2145,6 +2180,68 @@ export declare type ImportsPayload = Message<"causeway.gossip.v1.ImportsPayload"
  * Use `create(ImportsPayloadSchema)` to create a new message.
  */
 export declare const ImportsPayloadSchema: GenMessage<ImportsPayload>;
+
+/**
+ * Payload of a record of kind 5 (terms), whose namespace and name are empty, and whose shard is a digit from 0 to 7: a part of the
+ * promotions that the origin follows, also of services that it does not export.
+ *
+ * @generated from message causeway.gossip.v1.TermsPayload
+ */
+export declare type TermsPayload = Message<"causeway.gossip.v1.TermsPayload"> & {
+  /**
+   * In any order. Receivers use the first 3,000 of all records.
+   *
+   * @generated from field: repeated causeway.gossip.v1.ReportedTerm terms = 1;
+   */
+  terms: ReportedTerm[];
+};
+
+/**
+ * Describes the message causeway.gossip.v1.TermsPayload.
+ * Use `create(TermsPayloadSchema)` to create a new message.
+ */
+export declare const TermsPayloadSchema: GenMessage<TermsPayload>;
+
+/**
+ * The promotion of one service.
+ *
+ * @generated from message causeway.gossip.v1.ReportedTerm
+ */
+export declare type ReportedTerm = Message<"causeway.gossip.v1.ReportedTerm"> & {
+  /**
+   * NAMESPACE/NAME.
+   *
+   * @generated from field: string service = 1;
+   */
+  service: string;
+
+  /**
+   * The highest promotion that the origin has accepted.
+   *
+   * @generated from field: causeway.gossip.v1.Promotion followed = 2;
+   */
+  followed?: Promotion | undefined;
+
+  /**
+   * The cluster of the export that was the oldest when the origin began to follow the terms of the service. Empty if unknown.
+   *
+   * @generated from field: string consent_cluster = 3;
+   */
+  consentCluster: string;
+
+  /**
+   * The creation time of that export, in ms since 1970.
+   *
+   * @generated from field: uint64 consent_exported_at_ms = 4;
+   */
+  consentExportedAtMs: bigint;
+};
+
+/**
+ * Describes the message causeway.gossip.v1.ReportedTerm.
+ * Use `create(ReportedTermSchema)` to create a new message.
+ */
+export declare const ReportedTermSchema: GenMessage<ReportedTerm>;
 
 /**
  * Services that a cluster does not import as they are exported.
