@@ -10,7 +10,22 @@ permissions:
   contents: read
 
 jobs:
+  # What a contributor runs, without root. Most mistakes fail here within minutes.
+  quick:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          # The tests of compatibility run the code of released commits.
+          fetch-depth: 0
+          persist-credentials: false
+      - run: npm ci --no-audit --no-fund
+      - run: npm run check
+      - run: npm test
+
   test:
+    needs: quick
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     # .ci/run needs Debian and root. Its clusters create network namespaces and mounts, and real nodes need a /tmp that is no overlay.
@@ -20,9 +35,17 @@ jobs:
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
-          # The tests of compatibility run the code of released commits.
           fetch-depth: 0
           persist-credentials: false
+      # Each program has a folder that is named after its version or sources, so an older cache is safe to use.
+      - uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+        with:
+          path: |
+            ~/.cache/causeway/programs
+            ~/.cache/go-build
+            ~/go/pkg/mod
+          key: programs-${{ hashFiles('test/cluster/programs/**', 'test/cluster/node/**', 'test/cluster/conformance.ts', 'test/clients/charts/helm.ts', 'test/clients/dns/coredns-versions.ts') }}
+          restore-keys: programs-
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with:
           go-version: "1.26"

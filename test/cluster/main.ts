@@ -1,6 +1,7 @@
 /** Entry point of `npm run test:cluster`, `npm run cluster` and `npm run test:conformance`. See `HELP` in options.ts. */
 import { once } from "node:events";
 import { basename, join, resolve } from "node:path";
+import { SelectionError } from "../support/selection.ts";
 import { runConformance } from "./conformance.ts";
 import { HarnessError } from "./errors.ts";
 import { type Clusters, startClusters } from "./harness/clusters.ts";
@@ -8,7 +9,15 @@ import { findObstacle } from "./harness/real-nodes/machine.ts";
 import { cleanUpAfterKill, Run, removeLeftovers } from "./harness/runs.ts";
 import { howToUse } from "./how-to-use.ts";
 import { log, seconds } from "./log.ts";
-import { describeRound, FAILURE_LOGS, HELP, type Options, type Round, readOptions } from "./options.ts";
+import {
+  describeRound,
+  FAILURE_LOGS,
+  HELP,
+  NODES_VARIABLE,
+  type Options,
+  type Round,
+  readOptions,
+} from "./options.ts";
 import { findPrograms, type Programs } from "./programs/programs.ts";
 import { requireMachine } from "./programs/requirements.ts";
 import { planRuns, runTests } from "./run-tests.ts";
@@ -34,30 +43,31 @@ async function main(use: Use, argv: readonly string[], signal: AbortSignal): Pro
     process.stdout.write(HELP);
     return 0;
   }
+  const runs = use === runTests ? planRuns(options) : [[options.rounds[0]!, options] as const];
   if (!options.isInstallOnly) requireMachine();
   const programs = await findPrograms(options.programs, log, signal);
   if (options.isInstallOnly) return 0;
   await removeLeftovers();
   cleanUpAfterKill();
   let worst = 0;
-  const runs = use === runTests ? planRuns(options) : [[options.rounds[0]!, options] as const];
   for (const [round, runOptions] of runs) {
     const prefersRealNodes =
       round.suites === "bare" && (use !== runTests || REAL_NODE_FILES.test(resolve(runOptions.files[0]!)));
-    const hasRealNodes = (round.hasRealNodes ?? prefersRealNodes) && (await canRunRealNodes(round, programs));
+    const hasRealNodes = round.hasRealNodes ?? prefersRealNodes;
+    if (hasRealNodes) await requireRealNodes(programs);
     worst = Math.max(worst, await runRound(use, { ...round, hasRealNodes }, runOptions, programs, signal));
   }
+  if (use === runTests && worst === 0) options.selection.requireMatches();
   return worst;
 }
 
-/** @throws HarnessError if the machine cannot, and the round requires real nodes */
-async function canRunRealNodes(round: Round, programs: Programs): Promise<boolean> {
+/** @throws HarnessError if the machine cannot run real nodes */
+async function requireRealNodes(programs: Programs): Promise<void> {
   const obstacle = await findObstacle(programs);
-  if (obstacle === undefined) return true;
-  const message = `This machine cannot run real nodes: ${obstacle}`;
-  if (round.hasRealNodes) throw new HarnessError(message);
-  log(`${message}\nThe nodes use the stand-in for the kubelet.`);
-  return false;
+  if (obstacle === undefined) return;
+  throw new HarnessError(
+    `This machine cannot run real nodes: ${obstacle}\nTo use the stand-in for the kubelet, add --nodes stand-in, or set ${NODES_VARIABLE}=stand-in.`,
+  );
 }
 
 /** Starts the clusters of a round, uses them, and removes them. @returns exit status */
@@ -164,7 +174,7 @@ try {
 /** @returns exit status */
 function reportFailure(error: unknown): number {
   if (error instanceof Interrupted) return INTERRUPTED;
-  if (!(error instanceof HarnessError)) log(error instanceof Error ? `${error.stack}` : String(error));
-  else log(error.message);
+  if (error instanceof HarnessError || error instanceof SelectionError) log(error.message);
+  else log(error instanceof Error ? `${error.stack}` : String(error));
   return error instanceof HarnessError && error.isUsageError ? WRONG_USE : FAILED;
 }

@@ -1,4 +1,5 @@
 import { parseArgs } from "node:util";
+import { TestSelection } from "../support/selection.ts";
 import { HarnessError } from "./errors.ts";
 import type { ClustersOptions } from "./harness/clusters.ts";
 import { MAX_CLUSTERS, type TopologyOptions } from "./harness/topology.ts";
@@ -40,8 +41,8 @@ export interface Options {
   readonly times: number;
   /** Test files to run. Default: all. For the public conformance suite: its folder or version. */
   readonly files: readonly string[];
-  /** Pattern for the names of the tests to run. Default: all. */
-  readonly only: string | undefined;
+  /** The names of the tests to run, and of those that have run in all rounds. */
+  readonly selection: TestSelection;
   /** Whether the suite `failures` checks only where traffic ends, and not when. */
   readonly isUntimed: boolean;
   readonly programs: ProgramOptions;
@@ -59,6 +60,8 @@ export const FAILURE_LOGS = ".causeway/cluster-logs";
 export const FAILURES_FILE = "every-failure.cluster.ts";
 /** Environment variable that is set for the tests with `--untimed`. */
 export const UNTIMED_VARIABLE = "CAUSEWAY_UNTIMED";
+/** Default of `--nodes`. A daemon would refuse to start with an unknown variable that begins with `CAUSEWAY_`. */
+export const NODES_VARIABLE = "TEST_NODES";
 const MAX_TIMES = 1_000;
 
 export const HELP = `Starts real Kubernetes clusters on this machine, without containers, with a Causeway daemon in each.
@@ -84,12 +87,12 @@ Usage: npm run test:cluster -- [options] [test files]   runs the tests against t
   --api            start only one API server, and run the tests of the embedded API server and of the Kubernetes
                    controllers against it
   --all            run the tests in all combinations: 2 and 3 clusters, each family, both orders
-  --only PATTERN   run only the tests whose name matches this regular expression
+  --only PATTERN   run only the tests whose name matches this regular expression; each of its alternatives must match one
   --times N        run the tests N times for each combination (default 1)
   --no-daemons     install the CRDs and roles, but start no daemons
   --bare           start clusters without Causeway, and run the tests that install its image (*.bare.ts)
   --nodes KIND     with --bare: real (kubeadm, kubelet and containerd) or stand-in. Tests of the installation and the
-                   kubelet use real nodes by default, and other tests the stand-in
+                   kubelet use real nodes by default, and other tests the stand-in. The variable ${NODES_VARIABLE} changes that default
   --logs FOLDER    copy the logs to this folder at the end (default: only after a failure, to ${FAILURE_LOGS})
   --help           print this text
 `;
@@ -113,6 +116,7 @@ export function readOptions(argv: readonly string[]): Options | undefined {
     throw new HarnessError("--bare and --failures cannot be combined with --all or --api", {
       isUsageError: true,
     });
+  const nodes = values.nodes ?? ((values.bare && process.env[NODES_VARIABLE]) || undefined);
   const round: Round = {
     clusterCount: readClusterCount(values),
     ...readFamilies(values.families),
@@ -121,7 +125,7 @@ export function readOptions(argv: readonly string[]): Options | undefined {
     isBare,
     isReplicated: values.replicas,
     ...(values.failures && { isForFailures: true }),
-    ...(values.nodes !== undefined && { hasRealNodes: readNodes(values.nodes, values.bare) }),
+    ...(nodes !== undefined && { hasRealNodes: readNodes(nodes, values.bare) }),
     suites: suitesOf(values),
   };
   const rounds = values.all ? allRounds(round) : [values.api ? apiRound(round) : round];
@@ -129,7 +133,7 @@ export function readOptions(argv: readonly string[]): Options | undefined {
     rounds,
     times: readCount("--times", values.times, MAX_TIMES),
     files: positionals,
-    only: values.only,
+    selection: new TestSelection(values.only === undefined ? [] : [values.only]),
     isUntimed: values.untimed,
     programs: { folder: values.programs, kubernetes: readVersion(values.kubernetes) },
     isInstallOnly: values.install,
@@ -147,7 +151,10 @@ function readClusterCount({ clusters, situations, failures }: ReturnType<typeof 
 
 function readNodes(text: string, isBare: boolean): boolean {
   if (isBare && (text === "real" || text === "stand-in")) return text === "real";
-  throw wrong("--nodes needs --bare, and must be real or stand-in", text);
+  throw wrong(
+    isBare ? `--nodes and ${NODES_VARIABLE} must be real or stand-in` : "--nodes needs --bare",
+    text,
+  );
 }
 
 function readCount(name: string, text: string, max: number): number {

@@ -1,8 +1,6 @@
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { globSync } from "node:fs";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { findFiles, type TestSelection } from "../support/selection.ts";
 import type { Clusters } from "./harness/clusters.ts";
 import { FACTS_VARIABLE } from "./harness/facts.ts";
 import { log, seconds } from "./log.ts";
@@ -16,27 +14,19 @@ import {
 } from "./options.ts";
 
 const FOLDER = fileURLToPath(new URL(".", import.meta.url));
-/** Exit status if a signal has ended the test runner. */
-const FAILED = 1;
 
 /** Runs the tests `times` times, and prints each result. @returns the worst exit status */
 export async function runTests(
   clusters: Clusters,
   round: Round,
-  { files, times, only, isUntimed }: Options,
+  { files, times, selection, isUntimed }: Options,
   signal: AbortSignal,
 ): Promise<number> {
   if (isUntimed) process.env[UNTIMED_VARIABLE] = "true";
   let worst = 0;
   for (let run = 1; run <= times; run += 1) {
     const startedMs = performance.now();
-    const status = await runFiles(
-      clusters,
-      round.suites,
-      files.length > 0 ? files : filesOf(round.suites),
-      only === undefined ? [] : [`--test-name-pattern=${only}`],
-      signal,
-    );
+    const status = await runFiles(clusters, round.suites, files, selection, signal);
     const result = `${status === 0 ? "passed" : "FAILED"} after ${seconds(startedMs)}`;
     const name = times === 1 ? "Run" : `Run ${run} of ${times}`;
     log(`${name} with ${describeRound(round)}: ${result}.`);
@@ -69,41 +59,38 @@ async function runFiles(
   clusters: Clusters,
   suites: SuiteName,
   files: readonly string[],
-  flags: readonly string[],
+  selection: TestSelection,
   signal: AbortSignal,
 ): Promise<number> {
   const isQuiet = (file: string) => PARALLEL_FILES.has(basename(file));
   const quiet = files.filter(isQuiet);
   const others = files.filter((file) => !isQuiet(file));
   return Math.max(
-    quiet.length === 0 ? 0 : await runTogether(clusters, suites, [...flags, ...quiet], AT_ONCE, signal),
-    others.length === 0 ? 0 : await runTogether(clusters, suites, [...flags, ...others], 1, signal),
+    quiet.length === 0 ? 0 : await runTogether(clusters, suites, quiet, selection, AT_ONCE, signal),
+    others.length === 0 ? 0 : await runTogether(clusters, suites, others, selection, 1, signal),
   );
 }
 
 async function runTogether(
   { factsFile, facts }: Clusters,
   suites: SuiteName,
-  args: readonly string[],
+  files: readonly string[],
+  selection: TestSelection,
   atOnce: number,
   signal: AbortSignal,
 ): Promise<number> {
-  const runner = spawn(process.execPath, ["--test", `--test-concurrency=${atOnce}`, ...args], {
-    stdio: "inherit",
-    env: {
-      ...process.env,
-      [FACTS_VARIABLE]: factsFile,
-      ...((suites === "api" || suites === "quickApi") && {
-        CAUSEWAY_TEST_KUBECONFIG: facts.kubeconfig,
-        TEST_KUBECONFIG: facts.kubeconfig,
-        KUBECTL: facts.kubectl,
-      }),
-    },
-  });
-  signal.addEventListener("abort", () => runner.kill("SIGTERM"));
-  const [code] = (await once(runner, "exit")) as [number | null];
+  const environment = {
+    ...process.env,
+    [FACTS_VARIABLE]: factsFile,
+    ...((suites === "api" || suites === "quickApi") && {
+      CAUSEWAY_TEST_KUBECONFIG: facts.kubeconfig,
+      TEST_KUBECONFIG: facts.kubeconfig,
+      KUBECTL: facts.kubectl,
+    }),
+  };
+  const status = await selection.run([`--test-concurrency=${atOnce}`, ...files], environment, signal);
   signal.throwIfAborted();
-  return code ?? FAILED;
+  return status;
 }
 
 /** Suites that need special clusters. Each consists of the one test file with the same name. */
@@ -118,11 +105,12 @@ const API_FILES = [
   "../kubernetes/kubernetes.test.ts",
 ];
 
-/** Splits the tests into runs that each start their own clusters. */
+/** Splits the tests into runs that each start their own clusters. @throws SelectionError if a file is missing */
 export function planRuns(options: Options): readonly (readonly [Round, Options])[] {
   return options.rounds.flatMap((round): (readonly [Round, Options])[] => {
-    if (!round.isBare) return [[round, options]];
-    const files = options.files.length > 0 ? options.files : filesOf(round.suites);
+    const files =
+      options.files.length > 0 ? options.files.flatMap((file) => findFiles([file])) : filesOf(round.suites);
+    if (!round.isBare) return [[round, { ...options, files }]];
     return Array.from({ length: options.times }, () => files)
       .flat()
       .map((file) => [round, { ...options, files: [file], times: 1 }]);
@@ -145,7 +133,5 @@ function filesOf(suites: SuiteName): readonly string[] {
 }
 
 function find(patterns: readonly string[]): readonly string[] {
-  return globSync(patterns, { cwd: FOLDER })
-    .toSorted()
-    .map((file) => join(FOLDER, file));
+  return findFiles(patterns, FOLDER).map((file) => join(FOLDER, file));
 }

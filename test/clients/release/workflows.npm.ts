@@ -1,9 +1,11 @@
 import assert from "node:assert/strict";
-import { globSync, readFileSync } from "node:fs";
+import { cpSync, globSync, mkdirSync, mkdtempDisposableSync, readFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { test } from "node:test";
 import { parse } from "yaml";
 import { PROJECT, runTool } from "../../../deploy/release/project.ts";
 import { installFromConda } from "../../cluster/programs/conda.ts";
+import { RELEASES } from "../../released/released.ts";
 import { TOOL_VERSIONS } from "./tool-versions.ts";
 
 interface Job {
@@ -39,6 +41,21 @@ test("a tag is published only after .ci/run has passed", () => {
   const jobs = jobsOf("release");
   assert.equal(jobs[jobs.publish?.needs ?? ""]?.uses, "./.github/workflows/ci.yaml");
   assert.match(jobsOf("ci").test?.steps?.at(-1)?.run ?? "", /^\S+delegate\.sh \.ci\/run$/);
+});
+
+test("a pull request first gets the checks that CONTRIBUTING.md asks for, without a container", () => {
+  const { quick, test: long } = jobsOf("ci");
+  const commands = quick?.steps?.flatMap(({ run }) => run?.replace(/ --.*/, "") ?? []);
+  assert.ok(readFileSync(`${PROJECT}.github/CONTRIBUTING.md`, "utf8").includes(`\n${commands?.join(" && ")}\n`));
+  assert.deepEqual([quick?.container, long?.needs], [undefined, "quick"]);
+});
+
+test(".ci/run fails at once in a clone that lacks a released commit", async () => {
+  using clone = mkdtempDisposableSync(`${tmpdir()}/causeway-shallow-`);
+  cpSync(`${PROJECT}.ci`, `${clone.path}/.ci`, { recursive: true });
+  mkdirSync(`${clone.path}/test/released/${RELEASES[0]}`, { recursive: true });
+  await runTool("git", ["init", clone.path]);
+  await assert.rejects(runTool("bash", [`${clone.path}/.ci/run`]), { stdout: "", stderr: /lacks the released commit/ });
 });
 
 test("a fork releases to the registry of its owner, in lower case", async () => {
