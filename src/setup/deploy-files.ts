@@ -24,6 +24,9 @@ export const INSTALL_FILES: readonly string[] = [
   "certificate-controller.yaml",
 ];
 
+/** Not part of {@link INSTALL_FILES}, because it needs Kubernetes 1.30, and an upgrade must not add it. */
+export const ADMISSION_POLICY_FILE = "components/admission-policy/admission-policy.yaml";
+
 /**
  * @param image replaces the image of all containers
  * @param namespace replaces the daemon's default namespace
@@ -31,7 +34,12 @@ export const INSTALL_FILES: readonly string[] = [
 export function readDeployFile(name: string, image?: string, namespace = NAMESPACE): string {
   const original = readFileSync(`${DEPLOY_FOLDER}${name}`, "utf8");
   // The quotes keep a namespace such as 123 or "no" a text.
-  const text = namespace === NAMESPACE ? original : original.replaceAll(`: ${NAMESPACE}`, `: "${namespace}"`);
+  const text =
+    namespace === NAMESPACE
+      ? original
+      : original
+          .replaceAll(`: ${NAMESPACE}`, `: "${namespace}"`)
+          .replaceAll(`:${NAMESPACE}:`, `:${namespace}:`);
   if (image === undefined) return text;
   if (!/^\w[\w.:/@-]*\w$/.test(image))
     throw usageError(

@@ -55,6 +55,11 @@ serviceAccount:
   name: ""
   annotations: {}
 
+# Limits the daemon's token to Causeway's own objects, on Kubernetes 1.30 or newer: see `causeway docs security`.
+admissionPolicy:
+  # auto: a new installation gets the policy, and an upgrade keeps its state. With helm template, as in Argo CD, set true.
+  enabled: auto
+
 # Other clusters connect to this Service, causeway-gossip.
 service:
   type: LoadBalancer

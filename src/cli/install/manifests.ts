@@ -1,7 +1,13 @@
 import { cpSync, existsSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf } from "../../model/errors.ts";
-import { DEPLOY_FOLDER, INSTALL_FILES, readDeployFile, readManifests } from "../../setup/deploy-files.ts";
+import {
+  ADMISSION_POLICY_FILE,
+  DEPLOY_FOLDER,
+  INSTALL_FILES,
+  readDeployFile,
+  readManifests,
+} from "../../setup/deploy-files.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import type { Values } from "../arguments.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
@@ -13,12 +19,17 @@ import { print } from "../output.ts";
 const HELP = `Prints the manifests of an installation as one YAML stream, or writes all files and the manual to a new folder. The manifests are
 the same for every cluster: the id comes from the ClusterProperty cluster.clusterset.k8s.io.
 
-Usage: causeway manifests [--image IMAGE] [--only crds|daemon] [DIR]
+Usage: causeway manifests [--image IMAGE] [--only crds|daemon] [--admission-policy] [DIR]
 
-  --image IMAGE  the image of the pods
-  --only PART    print only the CRDs, or only the rest`;
+  --image IMAGE       the image of the pods
+  --only PART         print only the CRDs, or only the rest
+  --admission-policy  also print the policy that limits the daemon's token; it needs Kubernetes 1.30`;
 const PARTS = ["crds", "daemon"] as const;
-const OPTIONS = { image: { type: "string" }, only: { type: "string", completion: PARTS } } as const;
+const OPTIONS = {
+  image: { type: "string" },
+  only: { type: "string", completion: PARTS },
+  "admission-policy": { type: "boolean" },
+} as const;
 
 export const command: Command = defineCommand({
   kind: "task",
@@ -39,7 +50,11 @@ async function run(
     throw usageError(
       "--namespace cannot be combined with a folder: set the namespace in its kustomization.yaml",
     );
-  const files = INSTALL_FILES.filter(
+  if (folder !== "" && values["admission-policy"])
+    throw usageError(
+      "--admission-policy cannot be combined with a folder: it has the policy in components/admission-policy",
+    );
+  const files = [...INSTALL_FILES, ...(values["admission-policy"] ? [ADMISSION_POLICY_FILE] : [])].filter(
     (file) => only === undefined || file.startsWith("crds/") === (only === "crds"),
   );
   const texts = new Map(files.map((file) => [file, readDeployFile(file, values.image, namespace)]));

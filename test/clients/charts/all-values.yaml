@@ -13,6 +13,7 @@ image: {repository: registry.example/my-image, tag: my-tag, pullPolicy: Always}
 imagePullSecrets: [{name: my-pull-secret}]
 replicaCount: 3
 serviceAccount: {name: my-account, annotations: {a: my-role}}
+admissionPolicy: {enabled: true}
 service:
   port: 443
   nodePort: 30730

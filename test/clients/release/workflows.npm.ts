@@ -46,7 +46,9 @@ test("a tag is published only after .ci/run has passed", () => {
 test("a pull request first gets the checks that CONTRIBUTING.md asks for, without a container", () => {
   const { quick, test: long } = jobsOf("ci");
   const commands = quick?.steps?.flatMap(({ run }) => run?.replace(/ --.*/, "") ?? []);
-  assert.ok(readFileSync(`${PROJECT}.github/CONTRIBUTING.md`, "utf8").includes(`\n${commands?.join(" && ")}\n`));
+  assert.ok(
+    readFileSync(`${PROJECT}.github/CONTRIBUTING.md`, "utf8").includes(`\n${commands?.join(" && ")}\n`),
+  );
   assert.deepEqual([quick?.container, long?.needs], [undefined, "quick"]);
 });
 
@@ -55,7 +57,10 @@ test(".ci/run fails at once in a clone that lacks a released commit", async () =
   cpSync(`${PROJECT}.ci`, `${clone.path}/.ci`, { recursive: true });
   mkdirSync(`${clone.path}/test/released/${RELEASES[0]}`, { recursive: true });
   await runTool("git", ["init", clone.path]);
-  await assert.rejects(runTool("bash", [`${clone.path}/.ci/run`]), { stdout: "", stderr: /lacks the released commit/ });
+  await assert.rejects(runTool("bash", [`${clone.path}/.ci/run`]), {
+    stdout: "",
+    stderr: /lacks the released commit/,
+  });
 });
 
 test("a fork releases to the registry of its owner, in lower case", async () => {

@@ -57,6 +57,25 @@ test("an upgrade without changes replaces no pod", async () => {
   }
 });
 
+test("a new release has the admission policy, and an upgrade neither removes nor adds it", async () => {
+  for (const cluster of clusters) {
+    const hasPolicy = async () =>
+      (await cluster.kubectl.ok("get validatingadmissionpolicybinding causeway --ignore-not-found")) !== "";
+    assert.ok(await hasPolicy());
+    for (const [value, expected] of [
+      [false, false],
+      ["auto", false],
+      [true, true],
+      ["auto", true],
+    ]) {
+      await shell.run(
+        `helm --kube-context ${cluster.id} -n causeway-system upgrade causeway deploy/charts/causeway --reuse-values --set admissionPolicy.enabled=${value}`,
+      );
+      assert.equal(await hasPolicy(), expected, String(value));
+    }
+  }
+});
+
 test("an upgrade that replaces the pods loses no request", async (t) => {
   const requests = await recordRequests(t, west);
   for (const cluster of clusters) {

@@ -4,6 +4,10 @@ kind: Deployment
 metadata:
   name: causeway
   {{- include "causeway.metadata" . | nindent 2 }}
+  {{- if include "causeway.hasAdmissionPolicy" . }}
+  annotations:
+    install.causeway.dev/admission-policy: "true"
+  {{- end }}
 spec:
   replicas: {{ .Values.replicaCount }}
   selector:

@@ -1,0 +1,1 @@
+../../../components/admission-policy/admission-policy.yaml
