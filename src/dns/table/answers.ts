@@ -48,7 +48,7 @@ function clusterSetIpAnswers(service: ImportedService, base: string): ServiceAns
     if (port.name === "") continue; // Unnamed ports have no SRV record (KEP-1645).
     ports.set(port.port, { ...target, port: port.port });
     const name = portName(port.name, port.protocol, base);
-    if (name === undefined) table.omittedCount += 1;
+    if (name === undefined) table.omitLongName();
     else {
       table.add(parentOf(name), []);
       table.add(name, service.ips.length === 0 ? [] : srvSets([[ports.get(port.port)!]]));

@@ -25,9 +25,15 @@ export interface DnsOmission {
   readonly service: ServiceName;
   /** Number of records omitted because of a limit or an invalid name. */
   readonly recordCount: number;
+  /** How many of these are omitted because a name is too long for DNS. */
+  readonly longNameCount: number;
   /** Whether names of the service are missing because the DNS table is full. */
   readonly isTableFull: boolean;
 }
+
+type Omitted = Pick<DnsOmission, "recordCount" | "longNameCount">;
+
+const NOTHING_OMITTED: Omitted = { recordCount: 0, longNameCount: 0 };
 
 /** A service whose names did not all fit into the table. */
 interface Unplaced {
@@ -49,9 +55,9 @@ export class Catalog {
   /** Number of services that have DNS names, by namespace. */
   readonly #namespaces = new Map<string, number>();
   /** Number of endpoints and ports omitted because of a limit, by service. */
-  readonly #omittedOfService = new Map<ServiceName, number>();
+  readonly #omittedOfService = new Map<ServiceName, Omitted>();
   /** Number of records that do not fit in a message, by name. */
-  readonly #omittedOfName = new Map<string, number>();
+  readonly #omittedOfName = new Map<string, Omitted>();
   readonly #unplaced = new Map<ServiceName, Unplaced>();
   readonly #reverseNames = new ReverseNames();
   #hasChanges = true;
@@ -70,14 +76,19 @@ export class Catalog {
 
   get omissions(): readonly DnsOmission[] {
     const counts = new Map(this.#omittedOfService);
-    for (const [name, count] of this.#omittedOfName) {
+    for (const [name, { recordCount, longNameCount }] of this.#omittedOfName) {
       const service = serviceOf(name);
-      if (service !== undefined) counts.set(service, (counts.get(service) ?? 0) + count);
+      if (service === undefined) continue;
+      const sum = counts.get(service) ?? NOTHING_OMITTED;
+      counts.set(service, {
+        recordCount: sum.recordCount + recordCount,
+        longNameCount: sum.longNameCount + longNameCount,
+      });
     }
-    for (const service of this.#unplaced.keys()) counts.set(service, counts.get(service) ?? 0);
-    return Array.from(counts, ([service, recordCount]) => ({
+    for (const service of this.#unplaced.keys()) counts.getOrInsert(service, NOTHING_OMITTED);
+    return Array.from(counts, ([service, omitted]) => ({
       service,
-      recordCount,
+      ...omitted,
       isTableFull: this.#unplaced.has(service),
     }));
   }
@@ -99,7 +110,7 @@ export class Catalog {
    */
   apply(service: ServiceName, imported: ImportedService | undefined): void {
     const { names: before, hosts: hostsBefore } = this.#answersOf(this.#services.get(service));
-    const { names, omittedCount, hosts } = this.#answersOf(imported);
+    const { names, omittedCount, longNameCount = 0, hosts } = this.#answersOf(imported);
     const namespace = namespaceOf(service);
     const isServed = names.length > 0;
     if (isServed && before.length === 0) this.#countServed(namespace, 1);
@@ -115,7 +126,7 @@ export class Catalog {
     if (!isServed && before.length > 0) this.#countServed(namespace, -1);
     if (imported === undefined) this.#services.delete(service);
     else this.#services.set(service, imported);
-    this.#countOmitted(this.#omittedOfService, service, omittedCount);
+    this.#countOmitted(this.#omittedOfService, service, omittedCount, longNameCount);
     this.#unplaced.delete(service); // A service that stays moves to the end, so that all services are retried in turn.
     if (!fits || addresses.length > 0) this.#unplaced.set(service, { usage: this.#table.usage, addresses });
   }
@@ -177,15 +188,17 @@ export class Catalog {
   #put(answers: NameAnswers): boolean {
     let fits = true;
     let omittedCount = 0;
+    let longNameCount = 0;
     for (const zone of this.#settings.zones) {
       const compiled = compileName(answers, zone, this.#settings.ttlSeconds);
       omittedCount += compiled?.omittedCount ?? 1;
+      longNameCount += compiled?.longNameCount ?? 1;
       if (compiled === undefined) continue;
       const put = this.#table.put(compiled.bytes);
       if (put === "full") fits = false;
       else if (put === "written") this.#hasChanges = true;
     }
-    this.#countOmitted(this.#omittedOfName, answers.name, omittedCount);
+    this.#countOmitted(this.#omittedOfName, answers.name, omittedCount, longNameCount);
     return fits;
   }
 
@@ -203,16 +216,16 @@ export class Catalog {
   }
 
   #remove(name: string): void {
-    this.#countOmitted(this.#omittedOfName, name, 0);
+    this.#countOmitted(this.#omittedOfName, name, 0, 0);
     for (const zone of this.#settings.zones) {
       const key = wireName(inZone(name, zone));
       if (key !== undefined && this.#table.remove(key)) this.#hasChanges = true;
     }
   }
 
-  #countOmitted<K>(counts: Map<K, number>, key: K, count: number): void {
-    this.#omittedCount += count - (counts.get(key) ?? 0);
-    if (count > 0) counts.set(key, count);
+  #countOmitted<K>(counts: Map<K, Omitted>, key: K, recordCount: number, longNameCount: number): void {
+    this.#omittedCount += recordCount - (counts.get(key)?.recordCount ?? 0);
+    if (recordCount > 0) counts.set(key, { recordCount, longNameCount });
     else counts.delete(key);
   }
 

@@ -38,6 +38,8 @@ interface CompiledName {
   readonly bytes: Uint8Array;
   /** Number of records omitted because they do not fit in a message, or because their target has no valid name. */
   readonly omittedCount: number;
+  /** How many of these are omitted because the name of their target is too long. */
+  readonly longNameCount: number;
 }
 
 /** Maximum size of the answer records: the longest TCP message minus header, question and OPT record. */
@@ -60,7 +62,8 @@ export function compileName(answers: NameAnswers, zone: Zone, ttlSeconds: number
   const ttl = answers.stale ? Math.min(ttlSeconds, MAX_STALE_TTL_SECONDS) : ttlSeconds;
   const compiler = new SetCompiler(key, zone, ttl);
   const sets = answers.sets.map((set) => compiler.compile(set)).filter((set) => set.answers.length > 0);
-  return { bytes: layOut(key, answers.stale, sets), omittedCount: compiler.omittedCount };
+  const { omittedCount, longNameCount } = compiler;
+  return { bytes: layOut(key, answers.stale, sets), omittedCount, longNameCount };
 }
 
 /** Encodes the PTR records of a reverse name. @param targets relative to the zone */
@@ -95,6 +98,7 @@ class SetCompiler {
   readonly #zone: Zone;
   readonly #ttlSeconds: number;
   omittedCount = 0;
+  longNameCount = 0;
 
   constructor(key: Uint8Array, zone: Zone, ttlSeconds: number) {
     this.#key = key;
@@ -139,6 +143,7 @@ class SetCompiler {
       const before = answers.length;
       for (const value of tier) {
         const record = toRecord(value);
+        if (record === undefined) this.longNameCount += 1;
         if (record === undefined || sizeBytes + record.length > MAX_ANSWER_BYTES) this.omittedCount += 1;
         else {
           answers.push(record);

@@ -164,7 +164,7 @@ function addPorts(
       };
       targets.set(key, entry);
       const owner = portName(name, protocol, base);
-      if (owner === undefined) table.omittedCount += 1;
+      if (owner === undefined) table.omitLongName();
       else byPort.getOrInsertComputed(owner, () => new Map()).set(key, entry);
     }
   }

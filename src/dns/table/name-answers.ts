@@ -42,6 +42,8 @@ export interface ServiceAnswers {
   readonly names: readonly NameAnswers[];
   /** Number of endpoints and ports omitted because of a limit, or because their name would be invalid. */
   readonly omittedCount: number;
+  /** How many of these are omitted because their name would be too long. Default: 0. */
+  readonly longNameCount?: number;
   /** The name of each endpoint of a headless service, with its addresses. Reverse names point to these names. */
   readonly hosts?: ReadonlyMap<string, readonly string[]>;
 }
@@ -58,6 +60,7 @@ export interface ZoneContent {
 /** Collects the record sets of each name. Several endpoints can have the same name. */
 export class NameTable {
   omittedCount = 0;
+  #longNameCount = 0;
   readonly #names = new Map<string, { sets: RecordSet[]; stale: boolean }>();
 
   /** Adds the name if it is new, and appends the sets to it. */
@@ -70,9 +73,14 @@ export class NameTable {
     }
   }
 
+  omitLongName(): void {
+    this.omittedCount += 1;
+    this.#longNameCount += 1;
+  }
+
   toAnswers(): ServiceAnswers {
     const names = Array.from(this.#names, ([name, { sets, stale }]) => ({ name, sets, stale }));
-    return { names, omittedCount: this.omittedCount };
+    return { names, omittedCount: this.omittedCount, longNameCount: this.#longNameCount };
   }
 }
 

@@ -91,6 +91,22 @@ test("Catalog has the same names for any sequence of changes to the same state",
   );
 });
 
+test("Catalog.omissions tells a port name of 63 characters from the limit on addresses", () => {
+  const ports = [{ name: "p".repeat(63), protocol: "TCP", port: 80 }] as const;
+  const endpoints = Array.from({ length: 1_002 }, (_, at) => ({
+    address: `10.0.${at >> 8}.${at & 255}`,
+    ports: [],
+  }));
+  const dns = InProcess.of([
+    headless("shop/db", [{ cluster: "east", endpoints: [{ address: "10.0.0.1", ports }] }]),
+    headless("shop/large", [{ cluster: "east", endpoints }]),
+  ]);
+  assert.deepEqual(dns.catalog.omissions, [
+    { service: "shop/db", recordCount: 1, longNameCount: 1, isTableFull: false },
+    { service: "shop/large", recordCount: 2, longNameCount: 0, isTableFull: false },
+  ]);
+});
+
 test("Catalog.omissions lists the omitted records of a service until the service is removed", () => {
   const long = "x".repeat(63);
   const dns = InProcess.of([
@@ -104,9 +120,14 @@ test("Catalog.omissions lists the omitted records of a service until the service
       },
     ]),
   ]);
-  const { omissions } = dns.catalog;
+  const { omissions, omittedCount } = dns.catalog;
   assert.deepEqual(omissions, [
-    { service: `${long}/${long}`, recordCount: dns.catalog.omittedCount, isTableFull: false },
+    {
+      service: `${long}/${long}`,
+      recordCount: omittedCount,
+      longNameCount: omittedCount,
+      isTableFull: false,
+    },
   ]);
   // 63 + 1 + 63 + 1 + 63 + 1 + 63 + 5 + 16 characters are more than 253.
   assert.ok(dns.catalog.omittedCount > 0);
