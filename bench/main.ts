@@ -4,7 +4,7 @@ import { globSync } from "node:fs";
 import { join } from "node:path";
 import { exitOnBrokenPipe } from "../src/demo/broken-pipe.ts";
 
-// `npm run bench` runs all benchmarks one after the other, except the long ones. `npm run bench -- propagation wan` runs only
+// `npm run bench` runs all benchmarks one after the other, except the long ones. `npm run bench -- propagation pair` runs only
 // the named ones, and `npm run bench -- spread --clusters 50` runs one benchmark with its own options.
 
 const BENCHES: readonly {
@@ -27,11 +27,6 @@ const BENCHES: readonly {
     isLong: true,
   },
   {
-    name: "overhead",
-    about: "start time and memory, compared with another checkout: --beside DIR",
-    isLong: true,
-  },
-  {
     name: "idle",
     about: "CPU time of an idle daemon among 50 clusters, compared with the last release",
     isLong: true,
@@ -42,14 +37,8 @@ const BENCHES: readonly {
     about: "longest pause of a daemon that becomes idle, compared with the last release",
     isLong: true,
   },
-  {
-    name: "demo-start",
-    about: "start time and memory of `npm start`, compared with another checkout: --beside DIR",
-    isLong: true,
-  },
   { name: "page", about: "CPU time and bytes for an open status page, with 10,000 imports" },
   { name: "status", about: "the command `causeway status` with 50 clusters and 10,000 services" },
-  { name: "parts", about: "memory that the daemon's modules need when they are loaded" },
   {
     name: "failover",
     about: "failover when a cluster fails silently, returns or flaps, and when all peers are silent",
@@ -64,17 +53,11 @@ const BENCHES: readonly {
   { name: "quiet", about: "traffic of an idle clusterset, and synchronization after a partition" },
   { name: "pair", about: "first synchronization, changes and a restart of two clusters 100 ms apart" },
   {
-    name: "soak",
-    about: "one daemon for 30 minutes in a mesh of 250 clusters with constant changes",
-    isLong: true,
-  },
-  {
     name: "cold-start",
     about:
       "a new daemon joins 49 clusters that export the same 10,000 services, compared with the last release",
     isLong: true,
   },
-  { name: "resolve", about: "time to resolve services and to plan their EndpointSlices" },
   {
     name: "xds",
     about: "time until 1,000 xDS streams have a change of 500 services, beside the EndpointSlices",
@@ -89,12 +72,7 @@ const BENCHES: readonly {
     about: "the same imports, compared with Submariner Lighthouse: --agent FILE [--crds DIR]",
   },
   { name: "relist", about: "listing 20,000 EndpointSlices, compared with client-node's informer" },
-  { name: "wan", about: "bulk throughput at a round trip of 100 ms, compared with gRPC's defaults" },
   { name: "abuse", about: "delay of changes while a malicious member floods a daemon" },
-  {
-    name: "sequencer",
-    about: "time until a replica replaces a killed leader, and the effect on peers",
-  },
   {
     name: "dns",
     about: "DNS answers per second and CPU time per answer, compared with Knot, CoreDNS and dns2",

@@ -1,6 +1,6 @@
 import { parseArgs } from "node:util";
-import { printFigure } from "../support/goal.ts";
-import { auditedAccount, ClusterPair, type Measurement } from "./cluster-pair.ts";
+import { checkFigure } from "../support/goal.ts";
+import { auditedAccount, ClusterPair, isWrite, type Measurement } from "./cluster-pair.ts";
 import { measureCauseway, printComparison, serviceNames } from "./comparison.ts";
 import type { Pair } from "./driver.ts";
 import type { Recording } from "./replay.ts";
@@ -24,4 +24,11 @@ async function measureFloor({ exporter, importer }: Pair<Recording>): Promise<Me
 const causeway = await measureCauseway(names);
 const floor = await measureFloor(causeway);
 printComparison({ Causeway: causeway, floor });
-printFigure(`${names.length} imports`, causeway.allMs / floor.allMs, " × floor", { atMost: 1.5 });
+const countWrites = ({ requests }: Measurement) => requests.filter(isWrite).length;
+const cpuSeconds = ({ apiServerCpuSeconds, agents }: Measurement) =>
+  agents.reduce((sum, agent) => sum + agent.cpuSeconds, apiServerCpuSeconds);
+checkFigure("writes", countWrites(causeway) / countWrites(floor), " × floor", { atMost: 1.05 });
+checkFigure("CPU time of API servers and daemons", cpuSeconds(causeway) / cpuSeconds(floor), " × floor", {
+  atMost: 2,
+});
+checkFigure(`time for ${names.length} imports`, causeway.allMs / floor.allMs, " × floor", { atMost: 2 });

@@ -4,16 +4,17 @@ import type { Demo } from "../../src/demo/demo.ts";
 import { startExporters, untilAllAnswered } from "../gossip/simulated-exporters.ts";
 import { buildBundles, RELEASE } from "../support/bundles.ts";
 import { clusterOf, withDemo } from "../support/demo.ts";
-import { printFigure } from "../support/goal.ts";
+import { checkFigure } from "../support/goal.ts";
 import { ProcessProbe } from "../support/process-probe.ts";
 import { memoryMibOf, untilAtRest } from "../support/process-usage.ts";
 
-// Compares the longest pause of a daemon that becomes idle after much work with that of a release, and the memory that each
+// Compares the longest pause of a daemon that becomes idle after much work with that of the last release, and the memory that each
 // returns in that time: `npm run bench -- idle-gc [--peers 12] [--services 10000]`. Both run from their bundles, one after the other.
 
 /** The daemon notices within 10 s that it is idle, and V8 begins to collect within another 20 s. */
 const IDLE_MS = 42_000;
-const TARGET_RATIO = 0.25;
+/** A single pause varies much. A full garbage collection on the main thread would take more than ten times as long. */
+const TARGET_RATIO = 3;
 
 const { values } = parseArgs({
   options: { peers: { type: "string", default: "12" }, services: { type: "string", default: "10000" } },
@@ -49,4 +50,4 @@ using probe = new ProcessProbe();
 using bundles = await buildBundles();
 const ownMs = await measureProgram(bundles.own, "today");
 const releasedMs = await measureProgram(bundles.released, RELEASE);
-printFigure("longest pause while idle", ownMs / releasedMs, ` × ${RELEASE}`, { atMost: TARGET_RATIO });
+checkFigure("longest pause while idle", ownMs / releasedMs, ` × ${RELEASE}`, { atMost: TARGET_RATIO });

@@ -11,18 +11,18 @@ import { ready, status } from "../../test/daemon/demo-clusters.ts";
 import { extractRelease } from "../../test/released/source.ts";
 import { eventually } from "../../test/support/eventually.ts";
 import { addIdleClusters } from "../gossip/idle-clusters.ts";
+import { RELEASE } from "../support/bundles.ts";
 import { clusterOf, metrics, withDemo } from "../support/demo.ts";
-import { printFigure } from "../support/goal.ts";
+import { checkFigure } from "../support/goal.ts";
 
-// Compares the CPU time of an idle daemon with that of a release: `npm run bench -- idle [--clusters 50] [--seconds 60]`. Both
-// daemons run at the same time in one clusterset, and then change places. Today's daemon checks names and paths as it does in a
+// Compares the CPU time of an idle daemon with that of the last release: `npm run bench -- idle [--clusters 50] [--seconds 60]`. Both
+// daemons run at the same time in one clusterset, and then change places. They check names and paths as they do in a
 // pod, but on loopback addresses.
 
-const RELEASE = "6881e6db";
 /** A connection with one request and one response has 10 packets, each with 52 bytes of TCP and IP headers. */
 const HEADER_BYTES_PER_CHECK = 10 * 52;
 const WARM_UP_MS = 45_000;
-const TARGET_RATIO = 1.2;
+const TARGET_RATIO = 1.1;
 /** The demo does not use this offset from a cluster's gossip port. */
 const CHECK_PORT_OFFSET = 2_000;
 
@@ -69,7 +69,7 @@ function measure(ownId: string, otherId: string): Promise<{ readonly own: number
     {},
     async (demo) => {
       const [own, other] = [clusterOf(demo, ownId), clusterOf(demo, otherId)];
-      enableChecks(own);
+      for (const cluster of [own, other]) enableChecks(cluster);
       await Promise.all([own, other].map(({ daemon }) => daemon.replace()));
       await Promise.all([own, other].map(ready));
       const idleCount = clusterCount - demo.clusters.length;
@@ -99,6 +99,6 @@ function measure(ownId: string, otherId: string): Promise<{ readonly own: number
 
 const rounds = [await measure("east", "west"), await measure("west", "east")];
 const sum = (side: "own" | "other") => rounds.reduce((total, round) => total + round[side], 0);
-printFigure(`CPU time of an idle daemon among ${clusterCount} clusters`, sum("own") / sum("other"), " ×", {
+checkFigure(`CPU time of an idle daemon among ${clusterCount} clusters`, sum("own") / sum("other"), " ×", {
   atMost: TARGET_RATIO,
 });

@@ -12,7 +12,7 @@ import { HashTree } from "../../src/store/hash-tree.ts";
 import { STORE_LIMITS, Store } from "../../src/store/store.ts";
 import { headOver } from "../../test/store/builders.ts";
 import { percentile } from "../support/demo.ts";
-import { printFigure } from "../support/goal.ts";
+import { printTime } from "../support/goal.ts";
 
 // Measures a Service with 10,000 endpoints: from the JSON of its EndpointSlices to the published records, and from these
 // records to the EndpointSlices of another cluster: `node bench/daemon/ingest.ts`. It measures the CPU time of the main thread,
@@ -109,4 +109,4 @@ const origin = publish(json);
 const published = measure(() => publish(json));
 console.log(`  published in ${published.median.toFixed(0)} ms, ${published.first}`);
 const importTime = measure(() => importRecords(origin));
-printFigure(`imported, ${importTime.first}`, importTime.median, " ms", { atMost: CILIUM_MS });
+printTime(`imported, ${importTime.first}`, importTime.median, " ms", CILIUM_MS);

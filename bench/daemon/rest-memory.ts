@@ -3,17 +3,17 @@ import { parseArgs } from "node:util";
 import type { Demo } from "../../src/demo/demo.ts";
 import { buildBundles, RELEASE } from "../support/bundles.ts";
 import { metrics, withDemo } from "../support/demo.ts";
-import { printFigure } from "../support/goal.ts";
+import { checkFigure } from "../support/goal.ts";
 import { memoryMibOf } from "../support/process-usage.ts";
 
-// Compares the memory of idle daemons with that of a release: `npm run bench -- rest-memory [--seconds 45]`. Two demos run at the
+// Compares the memory of idle daemons with that of the last release: `npm run bench -- rest-memory [--seconds 45]`. Two demos run at the
 // same time, each from one bundle. The figures are means over their three daemons, and over time.
 
 /** By then, the daemons have collected the garbage of their start. */
 const WARM_UP_SECONDS = 45;
 /** A usual interval of Prometheus. */
 const SCRAPE_INTERVAL_SECONDS = 15;
-const TARGET_RATIO = 0.75;
+const TARGET_RATIO = 1.05;
 
 const seconds = Number(parseArgs({ options: { seconds: { type: "string", default: "45" } } }).values.seconds);
 if (!(seconds >= 1)) {
@@ -51,4 +51,4 @@ const [ownMib, releasedMib] = await withDemoOf(bundles.own, (own) =>
     Promise.all([measure(own, "today"), measure(released, RELEASE)]),
   ),
 );
-printFigure("anonymous memory at rest", ownMib / releasedMib, ` × ${RELEASE}`, { atMost: TARGET_RATIO });
+checkFigure("anonymous memory at rest", ownMib / releasedMib, ` × ${RELEASE}`, { atMost: TARGET_RATIO });

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RunningCluster } from "../../src/demo/demo.ts";
 import { clusterOf, metrics, withDemo } from "../support/demo.ts";
-import { printFigure } from "../support/goal.ts";
+import { checkFigure } from "../support/goal.ts";
 import { create, exportOne, untilImported } from "../support/many-services.ts";
 
 // Measures the memory and the time that a daemon needs to import 10,000 services with 150,000 endpoints, all in one namespace:
@@ -65,11 +65,11 @@ await withDemo({}, async (demo) => {
   console.log(
     `  ${IMPORTS} services of ${ENDPOINTS} endpoints imported after ${(allMs / 1_000).toFixed(0)} s; ${await partsOf(importer)}`,
   );
-  printFigure("half of them have an address after", halfMs / allMs, " of that time", { atMost: 0.6 });
+  checkFigure("half of them have an address after", halfMs / allMs, " of that time", { atMost: 0.6 });
   await sleep(REST_MS);
   const after = memoryOf(importer);
-  printFigure("importer, 60 s after the last import", after.now, " MiB", { atMost: REST_TARGET_MIB });
-  printFigure("importer, peak", after.peak, " MiB", { atMost: PEAK_TARGET_MIB });
+  checkFigure("importer, 60 s after the last import", after.now, " MiB", { atMost: REST_TARGET_MIB });
+  checkFigure("importer, peak", after.peak, " MiB", { atMost: PEAK_TARGET_MIB });
   console.log(`  ${after.files.toFixed(0)} MiB of it mapped files; ${await partsOf(importer)}`);
   const { now, peak } = memoryOf(exporter);
   console.log(`  the exporter: ${now.toFixed(0)} MiB, peak ${peak.toFixed(0)} MiB`);

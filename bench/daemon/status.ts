@@ -12,7 +12,7 @@ import { buildStatus } from "../../src/http/status/status.ts";
 import { startEmptyApi } from "../../test/cli/install/empty-api.ts";
 import { findKubectl } from "../../test/clients/kubectl.ts";
 import { facts, imported, member } from "../../test/http/facts.ts";
-import { printFigure } from "../support/goal.ts";
+import { printTime } from "../support/goal.ts";
 
 // Measures `causeway status` from the start of the HTTP response until the command exits. A stub server returns a response that is
 // built once: 50 clusters, and 10,000 services with three exporters each. Every tenth service has no endpoints.
@@ -90,5 +90,5 @@ for (const line of [
     assert.deepEqual(await once(child, "close"), [2, null]);
     timesMs.push(performance.now() - answeredMs);
   }
-  printFigure(line, timesMs.sort((a, b) => a - b)[Math.floor(RUNS / 2)]!, " ms", { atMost: 1_000 });
+  printTime(line, timesMs.sort((a, b) => a - b)[Math.floor(RUNS / 2)]!, " ms", 1_000);
 }

@@ -10,7 +10,7 @@ import { integer } from "../../test/sim/options.ts";
 import { eventually } from "../../test/support/eventually.ts";
 import { AdsClient } from "../../test/xds/ads-client.ts";
 import { clusterOf, metrics, withDemo } from "../support/demo.ts";
-import { printFigure } from "../support/goal.ts";
+import { checkFigure } from "../support/goal.ts";
 import { create, exportOne, readyImports } from "../support/many-services.ts";
 
 // East and west export the same 500 services, and north prefers west. 1,000 xDS streams, each on its own connection, watch 10 of
@@ -148,7 +148,7 @@ async function measure(demo: Demo, { streams, services }: Omit<Load, "port">): P
     `  memory of the daemon: ${mibBefore.toFixed(0)} MiB without streams, ${(await residentMib()).toFixed(0)} MiB with them`,
   );
   const changed = (await peerStates(demo)).filter((state) => !statesBefore.includes(state));
-  printFigure("peers that were suspected", changed.length, "", { atMost: 0 });
+  checkFigure("peers that were suspected", changed.length, "", { atMost: 0 });
   await thread.terminate();
 }
 

@@ -12,7 +12,7 @@ import { framed } from "../../test/dns/raw-clients.ts";
 import { requireInstalled } from "../../test/dns/reference/programs.ts";
 import { query } from "../../test/dns/wire.ts";
 import { clusterOf, withDemo } from "../support/demo.ts";
-import { printFigure } from "../support/goal.ts";
+import { printTime } from "../support/goal.ts";
 import { ProcessProbe, type ProcessReading } from "../support/process-probe.ts";
 import { HOST, threadsOf, ZONE } from "./dns-servers.ts";
 
@@ -147,7 +147,7 @@ async function main(seconds: number, backend: "auto" | "dgram" | "ffi"): Promise
       print(name, String(sent), delay);
       late.set(name, delay.p999Ms);
     }
-    for (const [name, p999Ms] of late) printFigure(`${name}, p99.9`, p999Ms, " ms", { atMost: AT_MOST });
+    for (const [name, p999Ms] of late) printTime(`${name}, p99.9`, p999Ms, " ms", AT_MOST);
   });
 }
 

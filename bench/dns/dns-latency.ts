@@ -1,6 +1,7 @@
 import { parseArgs } from "node:util";
+import { choose } from "../support/choose.ts";
 import { percentile } from "../support/demo.ts";
-import { printFigure } from "../support/goal.ts";
+import { checkFigure } from "../support/goal.ts";
 import { type Latencies, medianOf, probe } from "./dns-prober.ts";
 import {
   type BenchServer,
@@ -27,12 +28,12 @@ const { values } = parseArgs({
     servers: { type: "string", default: "ffi,dgram,knot,coredns,canned-ffi,canned-dgram" },
   },
 });
-/** Target for the daemon's p50 and p99, as a multiple of Knot's. */
-const AT_MOST = 1.2;
+/** Limits of the daemon's latency for each backend, as a multiple of Knot's. */
+const AT_MOST = { ffi: { p50Micros: 1.2, p99Micros: 1.2 }, dgram: { p50Micros: 1.4, p99Micros: 4 } };
 const SERVER_CORE = 0;
 const CLIENT_CORE = 1;
 
-const names = SERVER_NAMES.filter((name) => values.servers.split(",").includes(name));
+const names = choose("--servers", values.servers, SERVER_NAMES);
 await using started = await startServers(names, SERVER_CORE);
 const questions = mixedQuestions(20_000);
 const SECOND_KNOT = "knot again";
@@ -68,7 +69,9 @@ for (const name of ["ffi", "dgram", SECOND_KNOT] as const) {
     const ratios = ratiosToKnot(name, figure);
     if (ratios.length === 0) continue;
     const label = `${name}, ${figure.slice(0, 3)}`;
-    printFigure(label, percentile(ratios, 0.5), " × knot", { atMost: AT_MOST });
+    const median = percentile(ratios, 0.5);
+    if (name === SECOND_KNOT) console.log(`  ${label}: ${median.toFixed(2)} × knot`);
+    else checkFigure(label, median, " × knot", { atMost: AT_MOST[name][figure] });
     console.log(
       `    in single rounds ${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}`,
     );

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import type { RunningCluster } from "../../src/demo/demo.ts";
 import { clusterOf, withDemo } from "../support/demo.ts";
-import { printFigure } from "../support/goal.ts";
+import { checkFigure } from "../support/goal.ts";
 import { create, exportOne, readyImports, SLICES, unexportOne } from "../support/many-services.ts";
 import { type Latencies, medianOf, probe } from "./dns-prober.ts";
 import { HOST, threadsOf, ZONE } from "./dns-servers.ts";
@@ -130,5 +130,5 @@ await withDemo({}, async (demo) => {
   ];
   for (const { name, one } of busy) print(name, one);
   for (const { name, one } of busy)
-    printFigure(name, one.p99Micros / rest.p99Micros, " × p99 at rest", { atMost: AT_MOST });
+    checkFigure(name, one.p99Micros / rest.p99Micros, " × p99 at rest", { atMost: AT_MOST });
 });

@@ -4,7 +4,7 @@ import { recordingSpawn, serveServices } from "../../test/dns/server-under-test.
 import { clusterSetIp } from "../../test/dns/services.ts";
 import { query } from "../../test/dns/wire.ts";
 import { percentile } from "../support/demo.ts";
-import { printFigure } from "../support/goal.ts";
+import { printTime } from "../support/goal.ts";
 import { ZONE } from "./dns-servers.ts";
 
 /**
@@ -33,5 +33,5 @@ async function measureCrash(backend: BackendChoice): Promise<number> {
 for (const backend of ["ffi", "dgram"] as const) {
   const tookMs: number[] = [];
   for (let crash = 0; crash < CRASHES; crash += 1) tookMs.push(await measureCrash(backend));
-  printFigure(`${backend}, p50 of ${CRASHES}`, percentile(tookMs, 0.5), " ms", { atMost: AT_MOST_MS });
+  printTime(`${backend}, p50 of ${CRASHES}`, percentile(tookMs, 0.5), " ms", AT_MOST_MS);
 }

@@ -44,7 +44,7 @@ export function nameOf(index: number): string {
 }
 
 /** ClusterSetIP services with one port, and headless ones with ten endpoints in two clusters. */
-export function benchServices(count: number): ImportedService[] {
+function benchServices(count: number): ImportedService[] {
   const services = Array.from({ length: count }, (_, i) =>
     clusterSetIp(nameOf(i), [`10.${100 + (i >> 16)}.${(i >> 8) & 255}.${i & 255}`]),
   );

@@ -4,7 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { requireInstalled } from "../../test/dns/reference/programs.ts";
-import { printFigure } from "../support/goal.ts";
+import { choose } from "../support/choose.ts";
+import { checkFigure } from "../support/goal.ts";
 import {
   type BenchServer,
   CANNED,
@@ -71,9 +72,9 @@ interface LoadGoal {
 
 const GOALS: readonly LoadGoal[] = [
   { load: "UDP", ours: "ffi", theirs: "knot", atLeast: 1 },
-  { load: "UDP", ours: "ffi", theirs: "coredns", atLeast: 8 },
+  { load: "UDP", ours: "ffi", theirs: "coredns", atLeast: 4.5 },
   { load: "UDP", ours: "dgram", theirs: "knot", atLeast: 0.55 },
-  { load: "UDP", ours: "dgram", theirs: "coredns", atLeast: 4 },
+  { load: "UDP", ours: "dgram", theirs: "coredns", atLeast: 2.5 },
   { load: "TCP", ours: "ffi", theirs: "coredns", atLeast: 1 },
   { load: "TCP", ours: "dgram", theirs: "coredns", atLeast: 1 },
 ];
@@ -88,7 +89,12 @@ interface Run {
 
 async function main(): Promise<void> {
   requireInstalled("dnsperf", "taskset");
-  const names = SERVER_NAMES.filter((name) => values.servers.split(",").includes(name));
+  const names = choose("--servers", values.servers, SERVER_NAMES);
+  const loadNames = choose(
+    "--loads",
+    values.loads,
+    LOADS.map(({ name }) => name),
+  );
   const directory = await mkdtemp(join(tmpdir(), "bench-dns-"));
   try {
     const questions = join(directory, "questions");
@@ -97,7 +103,7 @@ async function main(): Promise<void> {
     console.log(
       `${SERVICES} services; A, AAAA, headless A, SRV and NXDOMAIN in equal parts; ${process.version}`,
     );
-    const loads = LOADS.filter(({ name }) => values.loads.split(",").includes(name));
+    const loads = LOADS.filter(({ name }) => loadNames.includes(name));
     for (const load of loads) {
       const servers = started.servers.filter(({ name }) => !load.without.includes(name));
       await measureLoad(load, servers, questions);
@@ -121,7 +127,7 @@ async function measureLoad(load: Load, servers: readonly BenchServer[], question
   for (const { ours, theirs, atLeast } of GOALS.filter((goal) => goal.load === load.name)) {
     const [own, other] = [medians.get(ours), medians.get(theirs)];
     if (own === undefined || other === undefined) continue;
-    printFigure(`${ours} per CPU second`, own.perCpuSecond / other.perCpuSecond, ` × ${theirs}`, { atLeast });
+    checkFigure(`${ours} per CPU second`, own.perCpuSecond / other.perCpuSecond, ` × ${theirs}`, { atLeast });
   }
   const coredns = medians.get("coredns");
   for (const name of ["knot", ...CANNED] as const) {

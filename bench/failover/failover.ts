@@ -6,7 +6,7 @@ import type { Demo, RunningCluster } from "../../src/demo/demo.ts";
 import { integer } from "../../test/sim/options.ts";
 import { addIdleClusters } from "../gossip/idle-clusters.ts";
 import { clusterOf, percentile, withDemo } from "../support/demo.ts";
-import { printFigure } from "../support/goal.ts";
+import { checkFigure, printTime } from "../support/goal.ts";
 import { enterOwnNetwork } from "../support/packet-filter.ts";
 import { type Death, prepare, seconds, signal, silentDeath, until } from "./cluster-death.ts";
 import { flappingCost } from "./flapping.ts";
@@ -33,7 +33,7 @@ async function pause(west: RunningCluster, north: RunningCluster): Promise<void>
   await sleep(PAUSE_MS);
   signal(west, "SIGCONT");
   await sleep(2_000);
-  printFigure("pause of 3 s: writes of slices", watch.writes, "", { atMost: 0 });
+  checkFigure("pause of 3 s: writes of slices", watch.writes, "", { atMost: 0 });
 }
 
 async function comeBack(west: RunningCluster, north: RunningCluster, services: number): Promise<void> {
@@ -76,9 +76,8 @@ async function allSilent(demo: Demo): Promise<void> {
   await sleep(20_000);
   const emptied = emptyServices(north);
   for (const id of ["east", "west"]) signal(clusterOf(demo, id), "SIGCONT");
-  console.log(
-    `all peers silent: ${watch.deletes} deletes (target 0), ${emptied} services emptied (target 0)`,
-  );
+  checkFigure("all peers silent: deleted slices", watch.deletes, "", { atMost: 0 });
+  checkFigure("all peers silent: services without endpoints", emptied, "", { atMost: 0 });
 }
 
 /** Counts the imported services without any endpoint that kube-proxy uses. */
@@ -110,7 +109,7 @@ async function measure(demo: Demo, clusterCount: number, services: number, death
   const slowestMs = Math.max(...all.map(({ lastMs }) => lastMs));
   const atMost = clusterCount >= 5 && clusterCount <= 16 ? 4 : 5;
   if (services <= 500)
-    printFigure(`last service, slowest of ${deaths} deaths`, slowestMs / 1_000, " s", { atMost });
+    printTime(`last service, slowest of ${deaths} deaths`, slowestMs / 1_000, " s", atMost);
   if (clusterCount === DEMO_CLUSTERS) {
     await comeBack(west, north, services);
     await readinessLost(west, north, services);
@@ -156,8 +155,8 @@ function printGrowth(deaths: ReadonlyMap<number, Death>): void {
   const [few, small] = smallest!;
   for (const [many, large] of larger) {
     console.log(`${many} services, compared with ${few}`);
-    printFigure("CPU time for each service", large.cpuMs / many / (small.cpuMs / few), " ×", { atMost: 1 });
-    printFigure("time until the first service has moved", large.firstMs / small.firstMs, " ×", {
+    checkFigure("CPU time for each service", large.cpuMs / many / (small.cpuMs / few), " ×", { atMost: 1 });
+    checkFigure("time until the first service has moved", large.firstMs / small.firstMs, " ×", {
       atMost: 1.5,
     });
   }

@@ -6,7 +6,7 @@ import { parseDocument } from "yaml";
 import type { RunningCluster } from "../../src/demo/demo.ts";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
 import { clusterOf, withDemo } from "../support/demo.ts";
-import { printFigure } from "../support/goal.ts";
+import { checkFigure } from "../support/goal.ts";
 import { create, exportOne, untilImported } from "../support/many-services.ts";
 
 // Compares the memory of two importers of 150,000 endpoints whose checks are on: today's, and that of another checkout.
@@ -44,7 +44,7 @@ await withDemo(
     ];
     const compare = (what: string): void => {
       const [own, theirs] = [residentMib(today), residentMib(other)];
-      printFigure(`${what}: ${own.toFixed(0)} MiB beside ${theirs.toFixed(0)} MiB`, own / theirs, " times", {
+      checkFigure(`${what}: ${own.toFixed(0)} MiB beside ${theirs.toFixed(0)} MiB`, own / theirs, " times", {
         atMost: 1.2,
       });
     };

@@ -5,7 +5,7 @@ import { Handshakes } from "../../src/health/handshake/handshakes.ts";
 import { TICK_MS } from "../../src/health/sampler.ts";
 import { pod, World } from "../../test/health/world.ts";
 import { WEST } from "../../test/resolve/builders.ts";
-import { printFigure } from "../support/goal.ts";
+import { checkFigure } from "../support/goal.ts";
 
 // Measures the work of the health check on a model of the network, under a virtual clock. The cost of the system calls is
 // measured separately, by real handshakes on loopback at the same rate.
@@ -39,7 +39,7 @@ async function measure(serviceCount: number): Promise<number> {
   const { user, system } = process.cpuUsage(before);
   const perResult = (user + system) / world.network.attempts.length;
   console.log(`${serviceCount} services with ${ENDPOINTS} endpoints on ${NODES} nodes`);
-  printFigure("most handshakes in one second at rest", world.peakPerSecond(0), "", { atMost: 200 });
+  checkFigure("most handshakes in one second at rest", world.peakPerSecond(0), "", { atMost: 200 });
   console.log(`  CPU time for one result, with the model: ${perResult.toFixed(0)} µs`);
 
   const failedMs = world.clock.now();
@@ -50,7 +50,7 @@ async function measure(serviceCount: number): Promise<number> {
   console.log(
     `  a third of the nodes fail: ${countLeft()} are left after ${(world.clock.now() - failedMs) / 1_000} s`,
   );
-  printFigure("most handshakes in one second during that", world.peakPerSecond(0), "", { atMost: 600 });
+  checkFigure("most handshakes in one second during that", world.peakPerSecond(0), "", { atMost: 600 });
   return perResult;
 }
 
@@ -82,10 +82,10 @@ async function measureSockets(): Promise<void> {
   console.log(`${acceptedCount} real handshakes at 200 per second`);
   console.log(`  CPU time: ${((100 * (user + system)) / (MEASURED_MS * 1_000)).toFixed(1)} % of a core`);
   console.log(`  growth of memory: ${((process.memoryUsage.rss() - bytesBefore) / 2 ** 20).toFixed(0)} MiB`);
-  printFigure("connections that the server saw", seenCount, "", { atMost: 0 });
+  checkFigure("connections that the server saw", seenCount, "", { atMost: 0 });
 }
 
 await measureSockets();
 const few = await measure(1_000);
 const many = await measure(10_000);
-printFigure("one result among 10,000 services, beside 1,000", many / few, " times", { atMost: 1.5 });
+checkFigure("one result among 10,000 services, beside 1,000", many / few, " times", { atMost: 1.5 });

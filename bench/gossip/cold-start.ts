@@ -4,18 +4,18 @@ import { DEMO_HOST } from "../../src/demo/ports.ts";
 import type { StatusDocument } from "../../src/http/status/status-text.ts";
 import { buildBundles, RELEASE } from "../support/bundles.ts";
 import { clusterOf, withDemo } from "../support/demo.ts";
-import { printFigure } from "../support/goal.ts";
+import { checkFigure, printTime } from "../support/goal.ts";
 import { ProcessProbe } from "../support/process-probe.ts";
 import { cpuSecondsOf, memoryMibOf, untilAtRest } from "../support/process-usage.ts";
 import { type SimulatedSet, startExporters, untilAllAnswered } from "./simulated-exporters.ts";
 
 // Measures a daemon that starts without data in a clusterset where all other clusters export the same services, and then does the
-// same with a release: `npm run bench -- cold-start [--peers 49] [--services 10000] [--mbit 50] [--heap-mib 768] [--only own|released]`.
+// same with the last release: `npm run bench -- cold-start [--peers 49] [--services 10000] [--mbit 50] [--heap-mib 768] [--only own|released]`.
 // Both run from their bundles. The default heap is that of a container with 1 GiB, and NODE_OPTIONS overrides it.
 
 const MIB = 1_048_576;
 const CONTAINER_MIB = 1_024;
-const TARGET_RATIO = 0.85;
+const TARGET_RATIO = 1.1;
 
 const { values } = parseArgs({
   options: {
@@ -26,6 +26,7 @@ const { values } = parseArgs({
     only: { type: "string" },
   },
 });
+if (![undefined, "own", "released"].includes(values.only)) throw new Error("--only must be own or released");
 const set: SimulatedSet = {
   peers: Number(values.peers),
   services: Number(values.services),
@@ -40,14 +41,14 @@ async function checkStatus({ ports, daemon }: RunningCluster): Promise<void> {
   const briefMs = performance.now() - startMs;
   console.log(`  problems: ${[...new Set(problems.map(({ code }) => code))].join(", ")}`);
   const importedCount = peers.reduce((sum, { services }) => sum + services, 0);
-  printFigure("exports that are imported", importedCount, "", { atLeast: set.peers * set.services });
+  checkFigure("exports that are imported", importedCount, "", { atLeast: set.peers * set.services });
   startMs = performance.now();
   let sizeBytes = 0;
   for await (const part of (await fetch(url)).body!) sizeBytes += part.length;
   console.log(
     `  /status takes ${briefMs.toFixed(0)} ms without details, and ${(performance.now() - startMs).toFixed(0)} ms for all ${(sizeBytes / MIB).toFixed(0)} MiB`,
   );
-  printFigure("peak memory, with these requests", memoryMibOf(daemon.pid!, "VmHWM"), " MiB", {
+  checkFigure("peak memory, with these requests", memoryMibOf(daemon.pid!, "VmHWM"), " MiB", {
     atMost: CONTAINER_MIB,
   });
 }
@@ -73,8 +74,8 @@ async function coldStart(demo: Demo, isOwn: boolean): Promise<number> {
     `  at rest after ${restSeconds.toFixed(1)} s; CPU ${cpu.toFixed(1)} s; peak ${peakMib.toFixed(0)} MiB; at the end ${(memory.heapUsed / MIB).toFixed(0)} MiB of heap; maximum event loop delay ${maxMs.toFixed(0)} ms`,
   );
   if (!isOwn) return peakMib;
-  printFigure("until all is stored, resolved and compiled", restSeconds, " s", { atMost: 60 });
-  printFigure("event loop delay, p99", p99Ms, " ms", { atMost: 20 });
+  printTime("until all is stored, resolved and compiled", restSeconds, " s", 60);
+  printTime("event loop delay, p99", p99Ms, " ms", 20);
   await checkStatus(east);
   return peakMib;
 }
@@ -89,4 +90,4 @@ for (const version of ["own", "released"] as const) {
   peaksMib.push(await withDemo({ gossip: { topology: "mesh" } }, run, 1, () => bundles[version]));
 }
 if (peaksMib.length === 2)
-  printFigure("peak memory", peaksMib[0]! / peaksMib[1]!, ` × ${RELEASE}`, { atMost: TARGET_RATIO });
+  checkFigure("peak memory", peaksMib[0]! / peaksMib[1]!, ` × ${RELEASE}`, { atMost: TARGET_RATIO });

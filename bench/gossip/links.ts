@@ -3,16 +3,16 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
 import { exitOnBrokenPipe } from "../../src/demo/broken-pipe.ts";
-import { RELEASES } from "../../test/released/released.ts";
-import { extractRelease, whyNoRelease } from "../../test/released/source.ts";
+import { extractRelease } from "../../test/released/source.ts";
 import { countFalseDemotions, type LossySet } from "../../test/sim/detection.ts";
 import { integer } from "../../test/sim/options.ts";
 import { loadProgram, type Program, THIS_PROGRAM } from "../../test/sim/world/program.ts";
-import { printFigure } from "../support/goal.ts";
+import { RELEASE } from "../support/bundles.ts";
+import { checkFigure } from "../support/goal.ts";
 
-const RELEASE = RELEASES[1];
 const HOUR_MS = 3_600_000;
-const RATIO_MAX = 0.1;
+/** A change of the code also changes which packets are lost, so the counts of two versions differ by chance. */
+const TOLERANCE = { ratio: 1.5, count: 3 };
 
 const USAGE = `Counts how often running clusters are found unreachable while all links lose packets, in this version and in ${RELEASE}.
 The daemons' own cores run in virtual time, at a round trip of 100 ms. Each hour is a new set, in which the loss has just begun.
@@ -66,31 +66,26 @@ function measure(name: string, program: Program, set: LossySet, hours: number): 
   return count;
 }
 
-async function main(): Promise<number> {
+async function main(): Promise<void> {
   let options: ReturnType<typeof readOptions>;
   try {
     options = readOptions();
   } catch (error) {
     console.error((error as Error).message);
-    return 2;
+    process.exit(2);
   }
   if (options === undefined) {
     console.log(USAGE);
-    return 0;
+    return;
   }
   const { hours, ...set } = options;
   console.log(`${set.clusterCount} clusters, ${Math.round(100 * set.lossRatio)} % loss on all links`);
   const current = measure("this version", THIS_PROGRAM, set, hours);
-  const obstacle = whyNoRelease();
-  if (obstacle !== false) {
-    console.log(`  The comparison with ${RELEASE} ${obstacle}`);
-    return 0;
-  }
   const released = measure(RELEASE, await loadRelease(), set, hours);
-  if (released > 0)
-    printFigure("false demotions", current / released, ` × ${RELEASE}`, { atMost: RATIO_MAX });
-  return current > RATIO_MAX * released ? 1 : 0;
+  checkFigure("false demotions", current, "", {
+    atMost: Math.max(TOLERANCE.count, TOLERANCE.ratio * released),
+  });
 }
 
 exitOnBrokenPipe();
-process.exitCode = await main();
+await main();

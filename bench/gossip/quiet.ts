@@ -5,7 +5,7 @@ import { encodeFrame } from "../../src/wire/encode-frame.ts";
 import { clusterNames, Simulation } from "../../test/sim/simulation.ts";
 import type { SimCluster } from "../../test/sim/world/cluster.ts";
 import { pick, seededRandom } from "../../test/sim/world/random.ts";
-import { printFigure } from "../support/goal.ts";
+import { checkFigure } from "../support/goal.ts";
 
 // Measures the traffic of an idle clusterset, and how long two halves of a clusterset need to synchronize after a partition.
 // The daemon's own core and codec run in virtual time. `--minutes 10` sets the duration of the partition, and `--clusters 14`
@@ -64,7 +64,7 @@ function measureIdle(count: number): void {
   const before = sentBytes(simulation);
   simulation.advance(IDLE_MS);
   const each = (sentBytes(simulation) - before) / count / IDLE_MS;
-  printFigure(`${count} idle clusters: each sends`, each, " KB/s", {
+  checkFigure(`${count} idle clusters: each sends`, each, " KB/s", {
     atMost: TARGETS_KB.get(count) ?? DEFAULT_TARGET_KB,
   });
 }
@@ -139,8 +139,8 @@ function measureHealing(minutes: number, count: number): void {
   console.log(
     `  two halves of ${count} clusters, ${minutes} minutes partitioned, one change per second in each cluster`,
   );
-  printFigure("until all clusters are in sync", tookMs / 1_000, " s", { atMost: 3 });
-  printFigure(
+  checkFigure("until all clusters are in sync", tookMs / 1_000, " s", { atMost: 3 });
+  checkFigure(
     "bytes sent, relative to the minimum",
     (recordBytes(simulation) - before) / minimumBytes(simulation, held),
     " ×",

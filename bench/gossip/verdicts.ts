@@ -7,7 +7,7 @@ import { integer } from "../../test/sim/options.ts";
 import type { Simulation, SimulationOptions } from "../../test/sim/simulation.ts";
 import { loadProgram, THIS_PROGRAM } from "../../test/sim/world/program.ts";
 import { percentile } from "../support/demo.ts";
-import { printFigure } from "../support/goal.ts";
+import { checkFigure } from "../support/goal.ts";
 
 // Measures how soon a failed cluster is found unreachable, and counts running clusters that are found unreachable by mistake. The
 // daemon's own core runs in virtual time, so the figures are the same on every machine.
@@ -65,7 +65,7 @@ function measureDeaths(count: number, isSilent = true): Record<"neighbours" | "r
 
 function printDeaths(what: string, tookMs: readonly number[], targetSeconds: number): void {
   const p50 = (percentile(tookMs, 0.5) / 1_000).toFixed(2);
-  printFigure(`${what} (p50 ${p50} s), p99`, percentile(tookMs, 0.99) / 1_000, " s", {
+  checkFigure(`${what} (p50 ${p50} s), p99`, percentile(tookMs, 0.99) / 1_000, " s", {
     atMost: targetSeconds,
   });
 }
@@ -125,14 +125,14 @@ function countMistakes(fault: Fault, clusterCount = 8, except?: string): number 
 function measureMistakes(): void {
   const none = { atMost: 0 };
   const outage = (forMs: number): Fault => ({ atMs: 0, kind: "isolate", a: TARGET, forMs });
-  printFigure("a process pauses for 3 s: demotions", countMistakes(PAUSE), "", none);
-  printFigure(
+  checkFigure("a process pauses for 3 s: demotions", countMistakes(PAUSE), "", none);
+  checkFigure(
     "30 % loss begins: demotions",
     countMistakes({ atMs: 0, kind: "loss", ratio: 0.3, forMs: 60_000 }),
     "",
     none,
   );
-  printFigure(
+  checkFigure(
     "a cluster is cut off: demotions among the others",
     countMistakes(outage(30_000), 8, TARGET),
     "",
@@ -167,7 +167,7 @@ async function measureRollingUpdate(folder: string): Promise<void> {
     }
     count += countDemotions(set);
   }
-  printFigure("5 rolling updates with pauses of 3 s: demotions", count, "", { atMost: 0 });
+  checkFigure("5 rolling updates with pauses of 3 s: demotions", count, "", { atMost: 0 });
 }
 
 if (values.beside !== undefined) {

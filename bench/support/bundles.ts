@@ -2,10 +2,11 @@ import { copyFileSync, mkdirSync, mkdtempDisposableSync, realpathSync, writeFile
 import { tmpdir } from "node:os";
 import { writeBundle } from "../../deploy/release/bundle.ts";
 import { PROJECT } from "../../deploy/release/project.ts";
-import { extractRelease } from "../../test/released/source.ts";
+import { RELEASES } from "../../test/released/released.ts";
+import { extractRelease, importReleased } from "../../test/released/source.ts";
 
-export const RELEASE = "6881e6db";
-const RELEASED_FLAGS = ["--max-semi-space-size=4", "--heap-growing-percent=40", "--expose-gc"];
+/** The last release, with which benchmarks compare today's code. */
+export const RELEASE = RELEASES.at(-1)!;
 const ENTRY_POINT = "src/cli/image-main.js";
 
 /** Paths of two daemons, each bundled as in its container image. */
@@ -24,10 +25,14 @@ export async function buildBundles(): Promise<Bundles> {
   extractRelease(source, RELEASE);
   copyFileSync(`${PROJECT}/LICENSE`, `${source}/LICENSE`);
   const bundler = (await import(`${source}/deploy/release/bundle.ts`)) as {
-    writeBundle(into: string, installedAt: string): Promise<void>;
+    writeBundle(into: string, target: "image"): Promise<void>;
   };
-  await Promise.all([writeBundle(own, "image"), bundler.writeBundle(released, released)]);
-  writeLauncher(`${folder.path}/released.mjs`, `${released}/${ENTRY_POINT}`);
+  await Promise.all([writeBundle(own, "image"), bundler.writeBundle(released, "image")]);
+  const { NODE_FLAGS } = await importReleased<{ NODE_FLAGS: readonly string[] }>(
+    source,
+    "demo/daemon-process.ts",
+  );
+  writeLauncher(`${folder.path}/released.mjs`, `${released}/${ENTRY_POINT}`, NODE_FLAGS);
   return {
     own: `${own}/${ENTRY_POINT}`,
     released: `${folder.path}/released.mjs`,
@@ -36,12 +41,12 @@ export async function buildBundles(): Promise<Bundles> {
 }
 
 /** The demo starts Node with today's flags. The launcher replaces that process by one with the flags of the release. */
-function writeLauncher(file: string, program: string): void {
+function writeLauncher(file: string, program: string, flags: readonly string[]): void {
   // `execve` closes the IPC channel, by which a daemon notices that the benchmark was interrupted.
   const watchdog = `setInterval(() => process.ppid === ${process.pid} || process.exit(), 5000).unref()`;
   const args = JSON.stringify([
     process.execPath,
-    ...RELEASED_FLAGS,
+    ...flags,
     `--import=data:text/javascript,${watchdog}`,
     program,
   ]);
