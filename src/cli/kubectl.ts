@@ -158,7 +158,7 @@ export class Kubectl implements AsyncDisposable {
   }
 
   /**
-   * Returns the named objects, and omits missing ones.
+   * Returns the named objects with their field managers, and omits missing ones.
    * @param names two or more, such as `configmap/coredns`
    */
   async getAll<T extends KubeObject>(names: readonly string[], namespace: string): Promise<readonly T[]> {
@@ -166,6 +166,7 @@ export class Kubectl implements AsyncDisposable {
       "get",
       ...names,
       `--namespace=${namespace}`,
+      "--show-managed-fields",
       "--ignore-not-found",
       "--output=json",
     ]);

@@ -21,7 +21,7 @@ export async function checkCertificateController(
       ...SUBJECT,
       result: "warning",
       message: `Deployment ${NAME} is scaled to 0, ${EFFECT}`,
-      repair: commands.inDaemonNamespace("scale", `deployment/${NAME}`, "--replicas=1"),
+      ...commands.changeInstallation("scale", `deployment/${NAME}`, "--replicas=1"),
     };
   const pods = await findCertificatePods(kubectl, namespace);
   const details = pods.filter(({ notReady }) => notReady).map(podStateText);
@@ -50,5 +50,5 @@ async function checkAbsence(
   if ((await kubectl.get("serviceaccount", NAME, namespace)) === undefined) return [];
   if ((await kubectl.get("certificates.cert-manager.io", "causeway", namespace)) !== undefined) return [];
   const message = `Deployment ${NAME} is missing, ${EFFECT}. If you renew it yourself, delete ServiceAccount ${NAME}`;
-  return [{ ...SUBJECT, result: "warning", message, repair: commands.operate("install") }];
+  return [{ ...SUBJECT, result: "warning", message, ...commands.reinstall }];
 }

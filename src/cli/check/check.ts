@@ -11,9 +11,11 @@ import { findVerifyFlags } from "../verify/granted-namespace.ts";
 import { checkCluster } from "./cluster-checks.ts";
 import { CommandsToCopy } from "./commands-to-copy.ts";
 import { type Finding, findingLines, healthOfFindings } from "./finding.ts";
+import type { DnsFix } from "./fix-dns.ts";
 import { checkFromPod } from "./in-cluster.ts";
 import { findKnownClusters, type KnownClusters } from "./known-clusters.ts";
 import { compareOutsideAnswers } from "./outside-answers.ts";
+import { readOwners } from "./owners.ts";
 import { problemFindings } from "./problem-remedies.ts";
 
 const HELP = `Checks an installation. Each finding ends with the command that repairs it, or else with the one that shows its cause.
@@ -23,7 +25,8 @@ Usage: causeway check [OPTION …]
   --only LIST              of ${GROUPS.join(", ")} (default: all)
   --fix dns                make CoreDNS forward clusterset.local; shows the change and asks first
   --yes                    do not ask
-  --wait                   repeat until the checks pass, at most for --timeout
+  --force                  with --fix: change the Corefile although another tool, such as Argo CD, manages it
+  --wait                   repeat the repair and the checks until they pass, at most for --timeout
   --fail-on LEVEL          warning (default), or critical for exit status 0 despite warnings
   --in-cluster             check from a pod, without kubectl or permissions, as helm test does; implies --wait
   --http-port PORT         with --in-cluster: port of the daemon's http.listen (default 8300)`;
@@ -39,6 +42,7 @@ export const command: Command = defineCommand({
     only: { type: "list", completion: GROUPS },
     fix: { type: "string", completion: ["dns"] },
     yes: { type: "boolean", default: false },
+    force: { type: "boolean", default: false },
     wait: { type: "boolean" },
     "fail-on": { type: "string", default: "warning", completion: ["warning", "critical"] },
     "in-cluster": { type: "boolean" },
@@ -51,7 +55,9 @@ export const command: Command = defineCommand({
     const isInPod = values["in-cluster"];
     if (isInPod && (process.env.KUBERNETES_SERVICE_HOST === undefined || values.fix !== undefined))
       throw usageError("--in-cluster works only in a pod, and without --fix");
-    if (values.fix !== undefined) await fix(session, values.fix, values.yes);
+    if (values.force && values.fix === undefined) throw usageError("--force needs --fix");
+    const fix = values.fix === undefined ? undefined : await openFix(session, values.fix, values);
+    await fix?.run();
 
     const known = isInPod || !groups.includes("peers") ? new Map() : await findKnownClusters(session);
     const read = async (): Promise<readonly Answer<Report>[]> =>
@@ -62,7 +68,11 @@ export const command: Command = defineCommand({
       reports.every(({ health }) => health === "ok" || (health === "warning" && failOn === "critical"));
     const missingOf = (reports: readonly Answer<Report>[]) =>
       passes(reports) ? undefined : describeUnhealthy(reports);
-    const clusters = await (values.wait || isInPod ? session.waitFor(read, missingOf) : read());
+    const fixAndRead = async () => {
+      await fix?.retry();
+      return read();
+    };
+    const clusters = await (values.wait || isInPod ? session.waitFor(fixAndRead, missingOf) : read());
     const health = worstOf(clusters.map((cluster) => cluster.health));
     await session.output.result("check", { health, clusters }, () =>
       answerLines(clusters, ({ context, health, findings }) => [
@@ -81,7 +91,8 @@ async function checkAll(
   known: KnownClusters,
 ): Promise<readonly Answer<Report>[]> {
   const answers = await session.queryAll(async (daemon) => {
-    const commands = new CommandsToCopy(session, daemon, known, await findVerifyFlags([daemon]));
+    const [verifyFlags, owners] = await Promise.all([findVerifyFlags([daemon]), readOwners(daemon)]);
+    const commands = new CommandsToCopy(session, daemon, known, verifyFlags, owners);
     const answer = daemon.status();
     // `checkCluster` reports the error.
     const [status, findings] = await Promise.all([
@@ -108,8 +119,12 @@ function reportOf(findings: readonly Finding[]): Report {
   return { health: healthOfFindings(findings), findings };
 }
 
-async function fix(session: Session, subject: string, isConfirmed: boolean): Promise<void> {
+/** Imports `fix-dns.ts` on demand, because it reads the manifests. */
+async function openFix(
+  session: Session,
+  subject: string,
+  options: { readonly yes: boolean; readonly force: boolean },
+): Promise<DnsFix> {
   parseChoice("--fix", subject, ["dns"]);
-  const { fixClusterDns } = await import("./cluster-dns.ts");
-  for (const daemon of await session.daemons()) await fixClusterDns(session, daemon, isConfirmed);
+  return new (await import("./fix-dns.ts")).DnsFix(session, options);
 }

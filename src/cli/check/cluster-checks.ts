@@ -121,7 +121,7 @@ async function checkCrds(kubectl: Kubectl, commands: CommandsToCopy): Promise<Fi
     code: "Crds",
     result: "warning",
     message: `missing: ${missing.join(", ")}`,
-    repair: commands.operate("install"),
+    ...commands.reinstall,
   };
 }
 
@@ -158,7 +158,7 @@ function podRemedy(exceededLimit: string | undefined, commands: CommandsToCopy):
   const minimum = /Mi?$/.test(exceededLimit) ? 1_024 : 0;
   const limit = exceededLimit.replace(/^\d+/, (number) => String(Math.max(minimum, 2 * Number(number))));
   const flags = [`--containers=${DAEMON_CONTAINER}`, `--limits=memory=${limit}`];
-  return { repair: commands.inDaemonNamespace("set", "resources", "deployment/causeway", ...flags) };
+  return commands.changeInstallation("set", "resources", "deployment/causeway", ...flags);
 }
 
 async function startRemedy(daemon: DaemonClient, commands: CommandsToCopy): Promise<Remedy> {
@@ -170,9 +170,9 @@ async function startRemedy(daemon: DaemonClient, commands: CommandsToCopy): Prom
     "causeway",
     namespace,
   );
-  if (deployment === undefined) return { repair: commands.operate("install") };
+  if (deployment === undefined) return commands.reinstall;
   return deployment.spec.replicas === 0
-    ? { repair: commands.inDaemonNamespace("scale", "deployment/causeway", "--replicas=2") }
+    ? commands.changeInstallation("scale", "deployment/causeway", "--replicas=2")
     : { next: commands.inDaemonNamespace("get", "events", "--field-selector=reason=FailedCreate") };
 }
 
@@ -197,7 +197,7 @@ async function checkMemberSpecs(kubectl: Kubectl, commands: CommandsToCopy): Pro
           code: `MemberNot${type}`,
           result: type === "Joined" ? "warning" : "info",
           message: `${name}: ${message}`,
-          repair: commands.kubectl("edit", "clustersetmember", name),
+          ...commands.changeMember(name),
         }),
       ),
   );

@@ -1,21 +1,9 @@
 import { isReverseZone } from "../../model/network/reverse-zones.ts";
 import type { ZoneForwarding } from "../../model/network/zone-forwarding.ts";
-import { type DnsChange, type DnsPlan, likelyCauses, stepsOf } from "../../setup/cluster-dns/dns-plan.ts";
-import { applyDnsChanges, planClusterDns, readDaemonAddress } from "../../setup/cluster-dns/forwarding.ts";
-import { showConfigMap } from "../../setup/cluster-dns/platforms.ts";
-import { textOf } from "../../setup/cluster-dns/server-blocks.ts";
-import { usageError } from "../../setup/usage-error.ts";
-import {
-  forwardingOf,
-  isVerified,
-  readStatus,
-  verifiedText,
-  viewOf,
-  warningLines,
-} from "../install/configure-dns.ts";
+import { type DnsPlan, likelyCauses } from "../../setup/cluster-dns/dns-plan.ts";
+import { planClusterDns, readDaemonAddress } from "../../setup/cluster-dns/forwarding.ts";
+import { forwardingOf, isVerified, readStatus, verifiedText, viewOf } from "../install/configure-dns.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
-import type { Session } from "../operate/session.ts";
-import { hasTerminal } from "../output.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
 import { type Finding, passed } from "./finding.ts";
 
@@ -34,7 +22,7 @@ export async function checkClusterDns(daemon: DaemonClient, commands: CommandsTo
       ...CHECK,
       result: "critical",
       message: "Service causeway-dns is missing",
-      repair: commands.operate("install"),
+      ...commands.reinstall,
     };
   return judgeClusterDns(
     await planClusterDns(api, namespace, viewOf(status), commands.kubectl()),
@@ -97,45 +85,4 @@ export function judgeClusterDns(
     message: `${isSet}, but no query has tested this`,
     next: commands.operate("verify", "-n", "NAMESPACE_WITH_IMPORTS"),
   };
-}
-
-/** Shows the change that makes CoreDNS forward the zones, and makes it after a confirmation. */
-export async function fixClusterDns(
-  session: Session,
-  daemon: DaemonClient,
-  isConfirmed: boolean,
-): Promise<void> {
-  const { output } = session;
-  const {
-    context,
-    kubectl: { api },
-    namespace,
-  } = daemon;
-  const view = viewOf(await readStatus(daemon));
-  const plan = await planClusterDns(api, namespace, view, session.suggestKubectl(context));
-  if (plan.changes.length === 0)
-    return output.progress(`${context}: no change that this command can make`, "");
-  for (const change of plan.changes)
-    output.progress(
-      `${context}: ${showConfigMap(change.configMap)}, key ${change.key}`,
-      ...diffLines(change),
-    );
-  if (!isConfirmed && !(await confirm(session))) return output.progress("Not changed.", "");
-  await applyDnsChanges(api, plan.changes);
-  output.progress("Changed. CoreDNS can take two minutes to load it.", ...warningLines(stepsOf(plan)), "");
-}
-
-/** Returns everything from the first to the last different line. A Corefile is short, so no real diff is needed. */
-function diffLines(change: DnsChange): readonly string[] {
-  const removed = textOf(change).trimEnd().split("\n");
-  const added = change.after.trimEnd().split("\n");
-  for (const end of [0, -1])
-    while (removed.length > 0 && removed.at(end) === added.at(end))
-      for (const lines of [removed, added]) lines.splice(end, 1);
-  return [...removed.map((line) => `- ${line}`), ...added.map((line) => `+ ${line}`)];
-}
-
-function confirm(session: Session): Promise<boolean> {
-  if (!hasTerminal()) throw usageError("Nothing was changed: without a terminal, --fix needs --yes");
-  return session.confirm("Make this change?");
 }

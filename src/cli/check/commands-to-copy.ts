@@ -1,7 +1,12 @@
+import type { Owner } from "../../setup/owner.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import { DAEMON_SELECTOR } from "../operate/replicas.ts";
 import type { Session } from "../operate/session.ts";
+import type { Remedy } from "./finding.ts";
 import type { KnownClusters } from "./known-clusters.ts";
+import type { Owners } from "./owners.ts";
+
+const RESTART = ["rollout", "restart", "deployment/causeway"];
 
 /** Formats shell commands that the user can copy. Words are quoted for the shell, because names can come from other clusters. */
 export class CommandsToCopy {
@@ -10,13 +15,16 @@ export class CommandsToCopy {
   readonly #verifyFlags: readonly string[];
   readonly #namespace: string;
   readonly #session: Session;
+  readonly #owners: Owners;
 
   constructor(
     session: Session,
     { context, namespace }: Pick<DaemonClient, "context" | "namespace">,
     known: KnownClusters,
     verifyFlags: readonly string[],
+    owners: Owners,
   ) {
+    this.#owners = owners;
     this.#verifyFlags = verifyFlags;
     this.known = known;
     this.context = context;
@@ -57,10 +65,32 @@ export class CommandsToCopy {
   }
 
   get restart(): string {
-    return this.inDaemonNamespace("rollout", "restart", "deployment/causeway");
+    return this.inDaemonNamespace(...RESTART);
+  }
+
+  /** The repair that applies all objects of the installation again. */
+  get reinstall(): Remedy {
+    return withOwner(this.operate("install"), this.#owners.installation);
+  }
+
+  /** The repair that runs kubectl on an object of the installation. Karmada's control plane has the same objects. */
+  changeInstallation(...words: readonly string[]): Remedy {
+    const owner = this.#owners.installation;
+    const context = owner?.tool === "Karmada" ? "CONTEXT_OF_KARMADA" : this.context;
+    return withOwner(this.#session.suggestKubectl(context, "-n", this.#namespace, ...words), owner);
+  }
+
+  /** The repair that changes the ClusterSetMember of a cluster. */
+  changeMember(cluster: string, repair = this.kubectl("edit", "clustersetmember", cluster)): Remedy {
+    return withOwner(repair, this.#owners.members.get(cluster));
   }
 
   #contextOf(cluster: string): string {
     return this.known.get(cluster)?.context ?? `CONTEXT_OF_${cluster}`;
   }
+}
+
+function withOwner(repair: string, owner: Owner | undefined): Remedy {
+  if (owner === undefined) return { repair };
+  return { repair, owner: `${owner.name} would undo a change in this cluster: ${owner.changeStep}` };
 }

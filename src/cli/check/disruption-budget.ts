@@ -22,6 +22,6 @@ export async function checkDisruptionBudget(
     ? `with one ${hasOneNode ? "worker node" : "replica"}, the daemon's budget blocks the drain of its node`
     : "the drain of nodes may evict all replicas at once";
   const patch = JSON.stringify({ spec: { minAvailable: isAlone ? 0 : 1 } });
-  const repair = commands.inDaemonNamespace("patch", "pdb", "causeway", "--type=merge", "-p", patch);
-  return [{ group: "daemon", code: "DisruptionBudget", result: "info", message, repair }];
+  const remedy = commands.changeInstallation("patch", "pdb", "causeway", "--type=merge", "-p", patch);
+  return [{ group: "daemon", code: "DisruptionBudget", result: "info", message, ...remedy }];
 }

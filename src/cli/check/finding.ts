@@ -4,7 +4,13 @@ import type { Line } from "../operate/printer.ts";
 import { MARKS, shorten } from "../operate/text.ts";
 
 /** A command to suggest to the user: `repair` fixes the problem. If no command can fix it, `next` helps to find the cause. */
-export type Remedy = { readonly repair: string } | { readonly next: string };
+export type Remedy =
+  | {
+      readonly repair: string;
+      /** Names the tool that would undo the repair in this cluster, and the step to take there. */
+      readonly owner?: string;
+    }
+  | { readonly next: string };
 
 /** The result of one check. The field names are a public interface. */
 export type Finding = {
@@ -50,6 +56,7 @@ function linesOf(finding: Finding): readonly Line[] {
     // The details of `ClusterDns` contain settings to copy.
     ...details.map((line) => (code === "ClusterDns" ? { verbatim: `    ${line}` } : `    ${line}`)),
     ...(runbook === undefined ? [] : [`    runbook: causeway docs ${runbook}`]),
+    ...("owner" in finding ? [`    owner:   ${finding.owner}`] : []),
     "repair" in finding ? `    repair:  ${finding.repair}` : `    next:    ${finding.next}`,
   ];
 }

@@ -20,10 +20,11 @@ export async function configureDns(
   session: Session,
   { context, kubectl: { api }, namespace }: DaemonClient,
   view: DaemonView,
+  isForced: boolean,
   previous?: DnsPlan,
 ): Promise<DnsPlan> {
   const { output } = session;
-  const plan = await planClusterDns(api, namespace, view, session.suggestKubectl(context));
+  const plan = await planClusterDns(api, namespace, view, session.suggestKubectl(context), isForced);
   await applyDnsChanges(api, plan.changes);
   for (const { configMap } of plan.changes) output.progress(`- ${showConfigMap(configMap)} changed`);
   const printed = previous === undefined ? [] : stepsOf(previous);
@@ -32,11 +33,16 @@ export async function configureDns(
 }
 
 /** Waits until the daemon's own queries through the cluster's DNS are answered. */
-export async function verifyDns(session: Session, daemon: DaemonClient, first: DnsPlan): Promise<void> {
+export async function verifyDns(
+  session: Session,
+  daemon: DaemonClient,
+  first: DnsPlan,
+  isForced: boolean,
+): Promise<void> {
   const { output, options } = session;
   let status = await readStatus(daemon);
   // Only the running daemon knows which server pods query.
-  const plan = await configureDns(session, daemon, viewOf(status), first);
+  const plan = await configureDns(session, daemon, viewOf(status), isForced, first);
   const isUserNeeded = plan.instructions.length > 0 || plan.requirements.length > 0;
   const isExpected = ({ state }: ZoneForwarding) =>
     state === "pending" || (state !== "verified" && !isUserNeeded);

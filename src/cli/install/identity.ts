@@ -43,8 +43,13 @@ export const command: Command = defineCommand({
 
 async function run(session: Session, values: Values<typeof OPTIONS>): Promise<Health> {
   if (values.filename !== undefined) return inspectFile(session, values.filename);
-  const identity = await readIdentity(session, await session.daemon());
+  const daemon = await session.daemon();
+  const identity = await readIdentity(session, daemon);
   await session.output.objects([memberOf(identity)]);
+  if (identity.addresses.length === 0)
+    session.output.error(
+      `! The identity has no address, so other clusters cannot connect to this one. If that is not intended: ${session.suggest(daemon.context, "check")}`,
+    );
   session.output.error(
     [identity.cluster, ...fingerprints(identity.trustBundle)].join("  "),
     ...nextLines(

@@ -14,13 +14,7 @@ import {
   type GossipServiceOptions,
   setServiceDefaults,
 } from "./gossip-service.ts";
-import {
-  CERTIFICATE_CRD,
-  findObject,
-  type Installation,
-  refuseHelmRelease,
-  refuseOtherNamespace,
-} from "./installation.ts";
+import { CERTIFICATE_CRD, findObject, type Installation, refuseOtherNamespace } from "./installation.ts";
 import { keepUserChanges } from "./user-changes.ts";
 
 /** For an undefined option, the existing installation keeps its value. */
@@ -52,7 +46,6 @@ const MERGED_KINDS = ["Deployment", "PodDisruptionBudget", "Service"];
 
 /** Fills the options and the state of the cluster into the manifests of `deploy/`. */
 export function planInstallation(options: InstallOptions, found: Installation): InstallPlan {
-  refuseHelmRelease(findObject(found, "Deployment", "causeway"), "upgrade");
   refuseOtherNamespace(found.objects.get("ClusterRoleBinding/causeway"), options.namespace);
   const minor = Number(/^v1\.(\d+)/.exec(found.kubernetesVersion)?.[1]);
   if (minor < MIN_KUBERNETES_MINOR)

@@ -22,6 +22,7 @@ import { findObject, type Installation, readInstallation } from "./installation.
 import { internalAnnotations, loadBalancerLines } from "./load-balancer.ts";
 import { confirmLoss, forecastLoss, listImports } from "./loss-forecast.ts";
 import { readExpectedAddresses, readPublished } from "./published-identity.ts";
+import { refuseOwned } from "./refuse-owned.ts";
 import { leftLines } from "./rejoin.ts";
 import { findSharedCrds } from "./shared-crds.ts";
 import { waitForDaemon } from "./wait-for-daemon.ts";
@@ -47,6 +48,7 @@ Usage: causeway install [OPTION …]
   --no-dns                  leave the configuration of the cluster's DNS server as it is
   --no-wait                 do not wait until the daemon is ready and the cluster's DNS forwards to it
   --yes                     do not ask before a change of --network that can cut off imported services
+  --force                   proceed although another tool, such as Helm or Karmada, manages Causeway or the Corefile
   --dry-run                 print the manifests, which contain no keys, and change nothing`;
 const SERVICE_TYPES = ["LoadBalancer", "NodePort", "ClusterIP"] as const;
 const OPTIONS = {
@@ -65,6 +67,7 @@ const OPTIONS = {
   "no-dns": { type: "boolean" },
   "no-wait": { type: "boolean" },
   yes: { type: "boolean", default: false },
+  force: { type: "boolean", default: false },
   "dry-run": { type: "boolean" },
 } as const;
 const ADDRESS_TIMEOUT_MS = 90_000;
@@ -85,6 +88,9 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
   const daemon = await session.daemon();
   const { context, namespace, kubectl } = daemon;
   const found = await readInstallation(kubectl, namespace);
+  const installed =
+    found.objects.get("Deployment/causeway") ?? found.objects.get("ClusterRoleBinding/causeway");
+  refuseOwned(output, installed, "changeStep", values);
   const clusterId = chooseClusterId(session, daemon, options.clusterId, found);
   const plan = planInstallation({ ...options, clusterId, namespace }, found);
   const objects = [...CRD_FILES.flatMap((file) => readManifests(file)), ...plan.objects];
@@ -120,12 +126,14 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
       "- with one worker node, a drain may evict all replicas: repeat the command after you add nodes",
     );
   // Change DNS before waiting for the daemon, so that CoreDNS reloads while the pods start.
-  const dnsPlan = values["no-dns"] ? undefined : await configureDns(session, daemon, { resolver });
+  const dnsPlan = values["no-dns"]
+    ? undefined
+    : await configureDns(session, daemon, { resolver }, values.force);
   if (!values["no-wait"]) {
     await waitForDaemon(session, daemon);
     daemon.forgetReplica();
     await reportIdentity(session, daemon, plan);
-    if (dnsPlan !== undefined) await verifyDns(session, daemon, dnsPlan);
+    if (dnsPlan !== undefined) await verifyDns(session, daemon, dnsPlan, values.force);
   }
   const left = leftLines(
     session,

@@ -94,10 +94,3 @@ export function refuseOtherNamespace(clusterRoleBinding: KubeObject | undefined,
       `Causeway is installed in namespace "${installed}", not in "${namespace}": omit --namespace and --daemon-namespace`,
     );
 }
-
-/** Throws if Helm manages the installation: Helm would revert the changes of a command, or fail because of them. */
-export function refuseHelmRelease(deployment: KubeObject | undefined, helmCommand: string): void {
-  const release = deployment?.metadata.annotations?.["meta.helm.sh/release-name"];
-  if (release !== undefined)
-    throw usageError(`Helm release "${release}" manages Causeway in this cluster: use helm ${helmCommand}`);
-}

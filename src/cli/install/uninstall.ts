@@ -34,8 +34,9 @@ import type { Session } from "../operate/session.ts";
 import { countText, nextLines } from "../operate/text.ts";
 import { parseSeconds } from "../options.ts";
 import { isInteractive } from "../output.ts";
-import { refuseHelmRelease, refuseOtherNamespace, SAVED_SERVICE_ANNOTATION } from "./installation.ts";
+import { refuseOtherNamespace, SAVED_SERVICE_ANNOTATION } from "./installation.ts";
 import { attachedLossLines, confirmLoss, forecastLoss, listImports } from "./loss-forecast.ts";
+import { refuseOwned } from "./refuse-owned.ts";
 import { rejoinCommand } from "./rejoin.ts";
 
 const HELP = `Removes Causeway from a cluster. Traffic moves away from its exports, and the other clusters withdraw them. Then the block in
@@ -48,12 +49,14 @@ Usage: causeway uninstall [OPTION …]
   --drain TIME    time in which traffic moves away (default 60s)
   --crds          also delete the CRDs of causeway.dev, with all ClusterSetMembers and FailoverPolicies
   --hook          run in a pod before Helm deletes a release, and leave the release's other objects to Helm
+  --force         proceed although another tool, such as Helm or Karmada, manages Causeway
   --dry-run       print the steps, and change nothing`;
 const OPTIONS = {
   drain: { type: "string", default: "60s" },
   crds: { type: "boolean", default: false },
   hook: { type: "boolean", default: false },
   yes: { type: "boolean", default: false },
+  force: { type: "boolean", default: false },
   "dry-run": { type: "boolean", default: false },
 } as const;
 /** Time for the other clusters to receive the record that this cluster has left. */
@@ -105,8 +108,13 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
   const namespace = daemon?.namespace ?? options.namespace ?? findNamespace() ?? NAMESPACE;
   const own = await readOwnMember(api);
   const deployment = await api.get<Deployment>(deploymentPath(namespace));
+  if (!isHook) {
+    const binding = await api.get(BINDING_PATH);
+    refuseOwned(output, deployment ?? binding, "removalStep", values);
+    refuseOtherNamespace(binding, namespace);
+  }
   const cluster = own?.metadata.name;
-  const steps = await planSteps(
+  const steps = planSteps(
     session,
     api,
     { own, deployment },
@@ -183,17 +191,13 @@ function setLeave(api: ObjectApi, { metadata }: Member, leave: object | null): P
  * The order matters. The daemon must run until the cluster has left the clusterset. It must stop before the imports are deleted,
  * or it would create them again.
  */
-async function planSteps(
+function planSteps(
   session: Session,
   api: ObjectApi,
   { own, deployment }: { readonly own: Member | undefined; readonly deployment: Deployment | undefined },
   options: UninstallOptions,
-): Promise<readonly Step[]> {
+): readonly Step[] {
   const { isHook, drainSeconds, namespace } = options;
-  if (!isHook) {
-    refuseHelmRelease(deployment, "uninstall");
-    refuseOtherNamespace(await api.get(BINDING_PATH), namespace);
-  }
   const steps: Step[] = [];
   if (own && deployment)
     steps.push([

@@ -11,6 +11,8 @@ export interface Wanted {
   readonly ownRanges: readonly string[];
   /** The start of a suggested kubectl command, with the flags that select this cluster. */
   readonly kubectl: string;
+  /** Whether to change a ConfigMap although a deployment tool would undo the change. */
+  readonly isForced: boolean;
 }
 
 export interface DnsChange extends ConfigFile {

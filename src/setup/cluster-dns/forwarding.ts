@@ -28,6 +28,7 @@ export async function planClusterDns(
   namespace: string,
   view: DaemonView,
   kubectl: Wanted["kubectl"],
+  isForced = false,
 ): Promise<DnsPlan> {
   const [address, settings, dns] = await Promise.all([
     readDaemonAddress(api, namespace),
@@ -41,7 +42,7 @@ export async function planClusterDns(
     return { ...NOTHING_TO_DO, missingZones: zones, instructions: [instruction] };
   }
   const ownRanges = reverseRanges.length === 0 ? [] : await listOwnRanges(api);
-  return planDns(dns, { address, zones, reverseRanges, ownRanges, kubectl });
+  return planDns(dns, { address, zones, reverseRanges, ownRanges, kubectl, isForced });
 }
 
 /** Fails if a ConfigMap has changed since the plan was made. */

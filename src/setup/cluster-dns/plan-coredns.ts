@@ -17,7 +17,7 @@ import {
   updateBlock,
   type WantedBlock,
 } from "./own-blocks.ts";
-import { eksInstruction, isEks, isGardener, platformRequirements, revertWarnings } from "./platforms.ts";
+import { instructionInsteadOf, isGardener, platformRequirements, revertWarnings } from "./platforms.ts";
 import {
   type ConfigFile,
   type Configuration,
@@ -95,9 +95,9 @@ export function planCoreDns(server: CoreDns, wanted: Wanted, isKubespray: boolea
       ...platformRequirements(main.file.configMap),
     ],
   };
-  const ofEks = changes.find(({ configMap }) => isEks(configMap));
-  if (ofEks === undefined) return plan;
-  const instructions = missingZones.length > 0 ? [eksInstruction(ofEks.after)] : [];
+  const instead = changes.flatMap((change) => instructionInsteadOf(change, block, wanted.isForced) ?? []);
+  if (instead.length === 0) return plan;
+  const instructions = missingZones.length > 0 ? instead : [];
   return { ...plan, changes: [], warnings: [], instructions: [...instructions, ...plan.instructions] };
 }
 

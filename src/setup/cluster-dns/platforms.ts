@@ -1,6 +1,7 @@
 /** What the platforms that manage a cluster's DNS need from the user. */
 import { stringify } from "yaml";
 import type { ConfigMap } from "../object-types.ts";
+import { findOwner, type Owner } from "../owner.ts";
 import { argumentsOf, named, nameOf, parseCorefile, type Statement } from "./corefile.ts";
 import type { DnsChange } from "./dns-plan.ts";
 import { SYSTEM_NAMESPACE } from "./find-servers.ts";
@@ -18,17 +19,36 @@ export function isEks({ metadata }: ConfigMap): boolean {
   return metadata.labels?.["eks.amazonaws.com/component"] !== undefined;
 }
 
-export function eksInstruction(corefile: string): string {
-  return `EKS: set "corefile" in the configuration of the CoreDNS add-on to this text, and keep its other values:\n${corefile}`;
+/** Returns what the user must do, if the change would be undone at once. Helm undoes it only at its next upgrade. */
+export function instructionInsteadOf(
+  change: DnsChange,
+  block: WantedBlock,
+  isForced: boolean,
+): string | undefined {
+  const { configMap, after } = change;
+  if (isEks(configMap))
+    return `EKS: set "corefile" in the configuration of the CoreDNS add-on to this text, and keep its other values:\n${after}`;
+  const owner = findRevertingOwner(change);
+  if (owner === undefined || owner.tool === "Helm" || isForced) return undefined;
+  const start = `${owner.name} manages ${showConfigMap(configMap)}, and would undo a change (check --fix dns --force makes it anyway). Make the source of that ConfigMap contain this block once:`;
+  return [start, ...blockLines(block)].join("\n");
+}
+
+/** Only Karmada replaces a whole ConfigMap. The other tools keep a key that their source lacks. */
+function findRevertingOwner({ configMap, key }: DnsChange): Owner | undefined {
+  const owner = findOwner(configMap);
+  return key !== IMPORTED_KEY || owner?.tool === "Karmada" ? owner : undefined;
 }
 
 /** Returns how to keep a change, if a tool writes that ConfigMap from its own settings. */
 export function revertWarnings(
-  { configMap, key, after }: DnsChange,
+  change: DnsChange,
   block: WantedBlock,
   isKubespray: boolean,
 ): readonly string[] {
-  if (key === IMPORTED_KEY) return [];
+  const { configMap, key, after } = change;
+  const tool = findRevertingOwner(change)?.name;
+  if (key === IMPORTED_KEY && tool === undefined) return [];
   const { name, labels = {}, annotations = {} } = configMap.metadata;
   const subject = showConfigMap(configMap);
   if (name === RKE2_CONFIG_MAP)
@@ -45,7 +65,7 @@ export function revertWarnings(
     Gardener: isGardener(configMap),
     k3s: annotations["objectset.rio.cattle.io/owner-name"] !== undefined,
   };
-  const owner = Object.entries(owners).find(([, isOwner]) => isOwner)?.[0];
+  const owner = tool ?? Object.entries(owners).find(([, isOwner]) => isOwner)?.[0];
   if (owner === undefined) return [];
   const start = `${owner} manages ${subject}, and may revert the change. To keep it, make the source of that ConfigMap contain this block once:`;
   return [[start, ...blockLines(block)].join("\n")];

@@ -86,10 +86,6 @@ test("planInstallation refuses changes that would break the cluster", () => {
   assert.throws(() => plan({ issuer: "own" }, { objects, crds }), /has another issuer/);
   assert.throws(() => plan({ issuer: "own" }), /cert-manager is not installed/);
   assert.throws(() => plan({}, { kubernetesVersion: "v1.24.0" }), /1\.25 or newer/);
-  Object.assign(objects.get("Deployment/causeway")!.metadata, {
-    annotations: { "meta.helm.sh/release-name": "causeway" },
-  });
-  assert.throws(() => plan({}, { objects }), /use helm upgrade/);
 });
 
 test("planInstallation keeps the reverse ranges until a command replaces or removes them", () => {

@@ -129,6 +129,14 @@ test("the Argo CD page leads to healthy Applications and an imported service", a
   );
 });
 
+test("install and uninstall name the Application that would undo them", async () => {
+  for (const command of ["install", "uninstall --yes"])
+    await assert.rejects(
+      shell.run(`causeway ${command}`, east),
+      /Argo CD \(Application "causeway-east"\) manages/,
+    );
+});
+
 test("a drain is no drift, and stays when Argo CD repairs the member", async () => {
   const patch = { spec: { drain: { reason: "upgrade" }, addresses: null } };
   await east.kubectl.ok("patch clustersetmember west --type merge -p", [JSON.stringify(patch)]);

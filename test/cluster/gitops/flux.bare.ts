@@ -50,6 +50,11 @@ test("the Flux page leads to an imported service", async () => {
   await exportAndReachOrders(shell, east, west);
 });
 
+test("install and uninstall name the Kustomization that would undo them", async () => {
+  for (const command of ["install", "uninstall --yes"])
+    await assert.rejects(shell.run(`causeway ${command}`, east), /Flux \(Kustomization "causeway"\) manages/);
+});
+
 test("flux diff shows drift after an edit, but not from the daemon or a drain", async () => {
   const diff = (name: string): Promise<string> =>
     repository.run(`${fluxCommand("diff", east, name)} --progress-bar=false`);
