@@ -9,6 +9,7 @@ const FOLDERS = [
   ["main.ts", "embedded-kubernetes", "certificates"],
   ["daemon"],
   ["kubernetes", "dns", "grpc", "http", "health", "xds"],
+  ["problems"],
   ["gossip", "resolve", "tracing"],
   ["store"],
   ["trust"],
@@ -39,7 +40,7 @@ const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
   dns: ["workers", "sockets", "respond", "table", "message"],
   http: ["page", "metrics", "status"],
   gossip: ["connections", "membership", "relays", "overlay", "logs", "session", "log-sync", "context"],
-  resolve: ["attach", "report", "outputs", "table", "selection", "merge"],
+  resolve: ["report", "attach", "traffic", "outputs", "table", "selection", "merge"],
 };
 
 /**
@@ -82,7 +83,8 @@ interface ForbiddenImport {
   readonly allowTypeImports?: boolean;
 }
 
-function forbiddenImports(folder: string, row: number): ForbiddenImport[] {
+function forbiddenImports(folder: string): ForbiddenImport[] {
+  const row = FOLDERS.findIndex((folders) => folders.includes(folder));
   const notBelow = FOLDERS.slice(0, row + 1).flat();
   const libraries = Object.entries(LIBRARY_OWNERS).flatMap(([name, owners]) =>
     owners.includes(folder) ? [] : name,
@@ -105,12 +107,31 @@ function forbiddenImports(folder: string, row: number): ForbiddenImport[] {
   return forbidden;
 }
 
+/** Reports read where traffic goes from `resolve/traffic`, and must not work it out again. */
+const REPORTS = /^(cli|http|problems|resolve\/report)(\/|$)/;
+const FORECASTS = "resolve/{what-if*,load,combine-forecasts}.ts";
+const NO_SELECTION: ForbiddenImport = {
+  regex:
+    "/(selection/(cluster-eligibility|endpoint-failures|plan|port-groups|tier-loads)|outputs/endpoint-roles)",
+  message: "A report reads routesOf in src/resolve/traffic, and does not judge clusters or endpoints itself.",
+  allowTypeImports: true,
+};
+const NO_REPORTS: ForbiddenImport = {
+  regex: "(^\\./|/resolve/)(report/|what-if|load\\.ts)|^(\\.\\./)+problems/",
+  message: "Code that decides where traffic goes may not import reports.",
+};
+
 function restrictImports(files: string, patterns: ForbiddenImport[]): OxlintOverride {
-  return { files: [files], rules: { "no-restricted-imports": ["error", { patterns }] } };
+  const isReport = REPORTS.test(files) || files === FORECASTS;
+  const ofRole = isReport ? [NO_SELECTION] : /^(health|resolve)\//.test(files) ? [NO_REPORTS] : [];
+  return {
+    files: [files],
+    rules: { "no-restricted-imports": ["error", { patterns: [...patterns, ...ofRole] }] },
+  };
 }
 
-function restrictFolder(folder: string, row: number): OxlintOverride[] {
-  const forbidden = forbiddenImports(folder, row);
+function restrictFolder(folder: string): OxlintOverride[] {
+  const forbidden = forbiddenImports(folder);
   const subfolders = SUBFOLDERS[folder] ?? [];
   return [
     restrictImports(`${folder}/**`, forbidden),
@@ -125,9 +146,8 @@ function restrictFolder(folder: string, row: number): OxlintOverride[] {
 }
 
 function forbidDemo(files: string, folder: string): OxlintOverride {
-  const row = FOLDERS.findIndex((folders) => folders.includes(folder));
   return restrictImports(files, [
-    ...forbiddenImports(folder, row),
+    ...forbiddenImports(folder),
     { regex: "/(demo|embedded-kubernetes)/", message: "An installation must not depend on the demo." },
   ]);
 }
@@ -137,7 +157,8 @@ const { $schema: _, ...rules } = base;
 export default defineConfig({
   ...(rules as OxlintConfig),
   overrides: [
-    ...FOLDERS.flatMap((folders, row) => folders.flatMap((folder) => restrictFolder(folder, row))),
+    ...FOLDERS.flat().flatMap(restrictFolder),
+    restrictImports(FORECASTS, forbiddenImports("resolve")),
     forbidDemo("cli/{install,join}/**", "cli"),
     forbidDemo("controllers/**", "controllers"),
     forbidDemo("setup/**", "setup"),

@@ -4,7 +4,7 @@ import type { MemberView } from "../../src/model/member.ts";
 import { parseClusterId, parseServiceName, type ServiceName } from "../../src/model/names.ts";
 import type { ServiceExportState } from "../../src/model/record.ts";
 import { planSlices } from "../../src/resolve/outputs/plan-slices.ts";
-import { reachOf } from "../../src/resolve/report/traffic-share.ts";
+import { partOf, routesOf } from "../../src/resolve/traffic/routes.ts";
 import { VirtualClock } from "../../test/support/virtual-clock.ts";
 
 const CLUSTERS = Array.from({ length: 10 }, (_, at) => parseClusterId(`c${at}`));
@@ -104,7 +104,7 @@ export async function flappingCost(delay: Partial<RecoveryDelay>): Promise<Flapp
   const pass = async (ms: number, isDead: boolean) => {
     for (let passed = 0; passed < ms; passed += SAMPLE_MS) {
       const imported = resolver.table.get(services[0]!);
-      if (isDead && imported) lostMs += SAMPLE_MS * (reachOf(imported).get(FLAPPING) ?? 0);
+      if (isDead && imported) lostMs += SAMPLE_MS * (partOf(routesOf(imported), FLAPPING)?.reachedRatio ?? 0);
       await clock.advance(SAMPLE_MS);
       await resolver.settled();
     }

@@ -1,10 +1,10 @@
 import type { ImportedCluster, ImportedService } from "../model/imported-service.ts";
+import { hasFamily } from "../model/imported-service.ts";
 import type { ClusterId, ServiceName } from "../model/names.ts";
 import type { IpFamily } from "../model/record.ts";
-import { hasFamily, isUndisturbed } from "../resolve/report/availability.ts";
-import { effectiveRoutes } from "../resolve/report/traffic-share.ts";
 import { haveSameEndpoints, samplesOf } from "../resolve/table/compact-endpoints.ts";
 import { type Shard, Table } from "../resolve/table/table.ts";
+import { partsOf, routesOf } from "../resolve/traffic/routes.ts";
 import type { Probes } from "./probes/probes.ts";
 import { Ring } from "./ring.ts";
 import { Group, type GroupKind, NEVER, Node, Peer, Target, type WatchedService } from "./scopes.ts";
@@ -189,7 +189,9 @@ export class Inventory {
 
   #countInUse(imported: ImportedService | undefined, sign: 1 | -1): void {
     if (!imported?.namespaceExists) return;
-    const isInUse = receivesTraffic(imported);
+    const parts = routesOf(imported).flatMap(partsOf);
+    const isInUse = ({ cluster }: ImportedCluster) =>
+      parts.some((each) => each.cluster === cluster && each.chosen > 0);
     for (const exporter of imported.clusters) {
       if (kindOf(exporter) !== "pods" || !isInUse(exporter)) continue;
       const count = this.countInUse(exporter.cluster) + sign;
@@ -220,13 +222,4 @@ function kindOf(exporter: ImportedCluster): GroupKind {
   const isOther =
     exporter.record.isOutsidePodNetwork || samplesOf(exporter).some(({ endpoint }) => !endpoint.node);
   return isOther ? "other" : "pods";
-}
-
-/** Returns a function that tests whether an exporter receives traffic of the service. */
-function receivesTraffic(imported: ImportedService): (exporter: ImportedCluster) => boolean {
-  if (isUndisturbed(imported))
-    return (exporter) => samplesOf(exporter).some(({ endpoint }) => hasFamily(imported, endpoint));
-  const shares = effectiveRoutes(imported).flatMap(({ tiers }) => tiers.flatMap(({ clusters }) => clusters));
-  const reached = new Set(shares.flatMap(({ cluster, reachedRatio }) => (reachedRatio > 0 ? cluster : [])));
-  return ({ cluster }) => reached.has(cluster);
 }

@@ -106,10 +106,12 @@ export function viewOf(facts: ReportFacts): PathView {
   const endpoints = someEndpoints(peer).flatMap((each) => attemptOf(each, facts) ?? []);
   // The message is stored, so that of a working path does not change with the pods.
   const named = state === "working" ? daemons : [...daemons, ...endpoints];
-  const limit = whyNoEndpoints === undefined ? "" : `. ${whyNoEndpoints}`;
-  const message = `${describe(peer, state, named)}${limit}`;
+  const summary = [summaryOf(peer, state), whyNoEndpoints].filter(Boolean).join(". ");
+  const tried = named.length === 0 || state === "checking" ? undefined : triedText(named);
+  const texts =
+    tried === undefined ? { message: summary } : { message: `${summary}. ${tried}`, summary, details: tried };
   const shown = state === "notChecked" ? "checking" : state;
-  return { state: shown, message, ...details, servicesInUse, tried: [...daemons, ...endpoints] };
+  return { state: shown, ...texts, ...details, servicesInUse, tried: [...daemons, ...endpoints] };
 }
 
 function someEndpoints({ pods }: Peer): readonly Target[] {
@@ -142,19 +144,21 @@ function attemptOf(
   };
 }
 
-function describe({ cluster }: Peer, state: PathState, attempts: readonly PathAttempt[]): string {
+function summaryOf({ cluster }: Peer, state: PathState): string {
   const summaries: Partial<Record<PathState, string>> = {
     working: `Pods of this cluster reach the pods of ${cluster}`,
     broken: `Pods of this cluster no longer reach the pods of ${cluster}`,
     notVerified: `It is not verified that pods of this cluster reach the pods of ${cluster}`,
   };
-  const summary = summaries[state];
-  if (summary === undefined) return `The checks of ${cluster} are not complete`;
+  return summaries[state] ?? `The checks of ${cluster} are not complete`;
+}
+
+function triedText(attempts: readonly PathAttempt[]): string {
   const results = attempts.map(
     ({ address, service, error = "responded" }) =>
       `${service === undefined ? "daemon" : `endpoint of ${service}`} at ${address}: ${error}`,
   );
-  return results.length === 0 ? summary : `${summary}. Tried: ${results.join("; ")}`;
+  return `Tried: ${results.join("; ")}`;
 }
 
 function listUnexplained({ unexplained }: Peer): readonly UnexplainedPort[] {

@@ -1,8 +1,8 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
+import type { StatusFacts } from "../problems/facts.ts";
 import { readDocumentPage } from "../runtime/documents.ts";
 import { sendError } from "./listener.ts";
 import type { RequestQueue } from "./request-queue.ts";
-import type { StatusFacts } from "./status/status.ts";
 
 // The code in page/ is imported on demand, so that the page costs the daemon nothing until it is requested.
 

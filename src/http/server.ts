@@ -1,5 +1,6 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { type ClusterId, isClusterId, isServiceName, type ServiceName } from "../model/names.ts";
+import type { StatusFacts } from "../problems/facts.ts";
 import { type Explanation, explanationText } from "../resolve/report/explain.ts";
 import {
   type Forecast,
@@ -26,7 +27,6 @@ import {
 import { addPageData, addPageFiles } from "./page-routes.ts";
 import { RequestQueue, shareNext } from "./request-queue.ts";
 import { sendParts } from "./send-parts.ts";
-import type { StatusFacts } from "./status/status.ts";
 
 /** Data for the routes, gathered for each request. */
 export interface HttpSources extends ErrorLog {

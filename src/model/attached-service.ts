@@ -1,5 +1,6 @@
 import { quoteValue } from "../text/printable.ts";
 import { type ClusterId, isClusterId, isServiceName, type ServiceName } from "./names.ts";
+import type { ProblemCode } from "./problems.ts";
 import type { Endpoint, IpFamily, Port } from "./record.ts";
 import {
   ATTACH_ANNOTATION,
@@ -19,6 +20,12 @@ export interface AttachRequest {
   readonly clusters?: readonly ClusterId[];
   /** See {@link ATTACH_INTERNAL_ANNOTATION}. */
   readonly isInternal?: true;
+}
+
+/** Something that does not work as the annotations of a Service ask. The message is one sentence. */
+export interface AttachmentProblem {
+  readonly reason: ProblemCode;
+  readonly message: string;
 }
 
 export interface InvalidAttachRequest {

@@ -96,6 +96,9 @@ export const DEFAULT_RULES: FailoverRules = {
   dns: { headless: "all", srv: "equal" },
 };
 
+/** The default of `probe.maxLeftOutPercent`, which also applies without a probe. */
+export const MAX_LEFT_OUT_RATIO = 0.5;
+
 export const DEFAULT_WEIGHT = 100;
 export const MAX_WEIGHT = 1_000;
 
@@ -150,6 +153,16 @@ export type Reason =
   | "noneReady"
   | "noEndpoints";
 
+/** Whether all ready endpoints of a cluster are known to have failed. */
+export function hasFailedEndpoints({ because }: { readonly because: Reason }): boolean {
+  return because === "clusterFailed" || because === "nodesDown" || because === "endpointsFailed";
+}
+
+/** Whether the state of the cluster as a whole, and not its pods or the policy, makes it a last resort. */
+export function isDemoted({ because }: { readonly because: Reason }): boolean {
+  return because === "clusterFailed" || because === "notEligible";
+}
+
 /** Number of ready endpoints with each failure, whether they are used or left out. */
 export type FailureCounts = Readonly<Partial<Record<EndpointFailure, number>>>;
 
@@ -167,6 +180,8 @@ export interface TierCluster {
   readonly failures?: FailureCounts;
   /** Endpoints in `ready` that have failed, because no more may be left out. Absent: none. */
   readonly failedInUse?: number;
+  /** The cluster is unreachable, and keeps its place because of `onIsolation: Freeze`. */
+  readonly isFrozen?: true;
   readonly weight: number;
   /** Ready endpoints that receive traffic. */
   readonly chosen: number;
@@ -195,7 +210,7 @@ export interface TierState {
 export type ActiveTier =
   | { readonly kind: "tier"; readonly index: number; readonly title: string }
   /** No tier has a usable ready endpoint, so endpoints that are normally avoided are used, such as unresponsive ones. */
-  | { readonly kind: "lastResort"; readonly title: string }
+  | { readonly kind: "lastResort"; readonly title: string; readonly isTerminating?: true }
   | { readonly kind: "none" };
 
 /** A route says where traffic goes. Each route is for one IP family, and for ports that the same endpoints serve. */

@@ -176,3 +176,16 @@ export interface ImportedService {
   /** Absent unless this daemon serves a zone for outside clients, and an export has opted in. */
   readonly outside?: OutsideName;
 }
+
+/** Whether clients of the service use the IP family of an endpoint. */
+export function hasFamily(
+  { type, ipFamilies }: Pick<ImportedService, "type" | "ipFamilies">,
+  { family }: Endpoint,
+): boolean {
+  return type === "Headless" || ipFamilies.includes(family);
+}
+
+/** Whether any port of an endpoint has failed, or waits for its hold. */
+export function hasFailure({ failure, failedPorts }: ImportedEndpoint): boolean {
+  return failure !== undefined || failedPorts !== undefined;
+}

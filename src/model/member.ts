@@ -79,6 +79,8 @@ export interface Refusal {
   readonly reason: ProblemCode;
   readonly message: string;
   readonly atMs: number;
+  /** Only for `CertificateUnknown`: the cluster whose data the peer has relayed. */
+  readonly origin?: string;
 }
 
 /** How long a refusal counts as recent. A refused peer retries within this time, so an older refusal is no longer a problem. */

@@ -44,6 +44,9 @@ export interface UnexplainedPort {
 export interface PathView {
   readonly state: PathState;
   readonly message: string;
+  /** The two parts of the message, if it lists the addresses that were tried. */
+  readonly summary?: string;
+  readonly details?: string;
   readonly evidence?: Exclude<PathEvidence, "silent">;
   /** The first of the endpoints, ports and nodes that have failed. */
   readonly findings?: readonly Finding[];

@@ -20,6 +20,7 @@ export type Effect =
   | "unreachable"
   | "podsUnreachable"
   | "mayFail"
+  | "frozen"
   | "lastResort"
   | "divided"
   | "namesMayFail"

@@ -1,5 +1,5 @@
 import type { ImportedEndpoint, ImportedService } from "../model/imported-service.ts";
-import { hasFamily } from "./report/availability.ts";
+import { hasFamily } from "../model/imported-service.ts";
 import { failureAt } from "./selection/endpoint-failures.ts";
 import type { Flaps } from "./selection/flap-damping.ts";
 import type { Candidate } from "./selection/plan.ts";

@@ -1,7 +1,9 @@
 /** How the load on the pods of a service changes. Causeway sees no requests, so it calculates from pods and shares. */
 import type { ImportedCluster, ImportedService } from "../model/imported-service.ts";
 import { isDraining } from "../model/record.ts";
-import type { Reach } from "./report/traffic-share.ts";
+import { countPods } from "./table/compact-endpoints.ts";
+import { routesOf } from "./traffic/routes.ts";
+import { sharesOf } from "./traffic/shares.ts";
 
 /** The ready pods of a cluster that receives traffic, and its part of the traffic of one client cluster, 0 to 1. */
 interface ClusterUse {
@@ -27,23 +29,23 @@ export interface Load {
 /** Above this factor, a forecast warns. */
 export const HIGH_LOAD_FACTOR = 2;
 
-export function listUses(imported: ImportedService | undefined, reach: Reach): readonly ClusterUse[] {
+export function listUses(imported: ImportedService | undefined): readonly ClusterUse[] {
+  const shares = imported === undefined ? [] : sharesOf(routesOf(imported));
   return (imported?.clusters ?? []).flatMap((exporter) => {
-    const share = reach.get(exporter.cluster);
-    return share === undefined ? [] : { cluster: exporter.cluster, pods: countServing(exporter), share };
+    const share = shares.find(({ cluster }) => cluster === exporter.cluster)?.reachedRatio;
+    return share ? { cluster: exporter.cluster, pods: countServing(exporter), share } : [];
   });
 }
 
-/** A pod with two addresses counts once. Failed and terminating pods count only if the cluster has no others. */
-function countServing({ endpoints, backingPods }: ImportedCluster): number {
-  if (backingPods?.ready) return backingPods.ready;
-  const ready = endpoints.filter(({ endpoint }) => endpoint.ready);
-  const working = ready.filter(({ failure }) => failure === undefined);
-  const serving =
-    [working, ready].find(({ length }) => length > 0) ??
-    endpoints.filter(({ endpoint }) => isDraining(endpoint));
-  const ipv4 = serving.filter(({ endpoint }) => endpoint.family === "IPv4").length;
-  return Math.max(ipv4, serving.length - ipv4, 1);
+/** Failed and terminating pods count only if the cluster has no others. */
+function countServing(exporter: ImportedCluster): number {
+  return (
+    exporter.backingPods?.ready ||
+    countPods(exporter, ({ endpoint, failure }) => endpoint.ready && failure === undefined) ||
+    countPods(exporter, ({ endpoint }) => endpoint.ready) ||
+    countPods(exporter, ({ endpoint }) => isDraining(endpoint)) ||
+    1
+  );
 }
 
 /**
@@ -55,7 +57,7 @@ function countServing({ endpoints, backingPods }: ImportedCluster): number {
 export function loadOf(usages: readonly Usage[]): Load {
   const equal = usages.map(() => 1);
   const before = sumUp(usages, "before", equal);
-  const pods = { podsBefore: countPods(before), podsAfter: countPods(sumUp(usages, "after", equal)) };
+  const pods = { podsBefore: sumPods(before), podsAfter: sumPods(sumUp(usages, "after", equal)) };
   if (pods.podsBefore === 0 || pods.podsAfter === 0) return pods;
   const byPods = usages.map((usage) =>
     usage.before.reduce((sum, { cluster, share }) => sum + share / perPod(before.get(cluster)!), 0),
@@ -91,7 +93,7 @@ function sumUp(
   return clusters;
 }
 
-function countPods(clusters: ReadonlyMap<string, Served>): number {
+function sumPods(clusters: ReadonlyMap<string, Served>): number {
   return clusters.values().reduce((sum, { pods }) => sum + pods, 0);
 }
 

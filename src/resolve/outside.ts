@@ -1,4 +1,5 @@
 import type { TierCluster } from "../model/failover.ts";
+import { hasFailedEndpoints } from "../model/failover.ts";
 import type { ImportedCluster, ImportedEndpoint, ImportedService } from "../model/imported-service.ts";
 import { type ClusterId, nameOf, namespaceOf } from "../model/names.ts";
 import type { Address } from "../model/network/address.ts";
@@ -6,13 +7,12 @@ import { type OutsideCluster, type OutsideName, outsideTargetOf } from "../model
 import type { IpFamily, ServiceExportState } from "../model/record.ts";
 import { OUTSIDE_ANNOTATION } from "../model/well-known-labels.ts";
 import { isoTime } from "../runtime/format-time.ts";
-import { defaultRoutes } from "./outputs/default-routes.ts";
-import { eligibilityText, partOf, reasonText } from "./report/failover-text.ts";
 import { type ResolveInput, resolveService } from "./resolve.ts";
 import { isExcluded, isFrozen } from "./selection/cluster-eligibility.ts";
 import { seenFromOutside } from "./selection/cluster-facts.ts";
 import { isOtherNetwork, withExternalEndpoints } from "./selection/cross-network.ts";
-import { hasFailedEndpoints } from "./selection/plan.ts";
+import { eligibilityText, reasonText } from "./traffic/failover-text.ts";
+import { partOf, routesOf } from "./traffic/routes.ts";
 
 const NODES_DOWN = "the nodes of its ready pods are down";
 const LACKS_PORT = "it lacks a port that another cluster in use has, and an address record has no port";
@@ -62,7 +62,7 @@ export function resolveOutside(
   // A broken path from this cluster to another one says nothing about what outside clients can reach.
   const factsOf = (cluster: ClusterId) => seenFromOutside(input.factsOf(cluster));
   const resolved = resolveService({ ...input, states, factsOf, isOutside: true })!;
-  const routes = resolved.failover?.routes ?? defaultRoutes({ ...resolved, type: "Headless" });
+  const routes = resolved.failover?.routes ?? routesOf({ ...resolved, type: "Headless" });
   const chosen = resolved.clusters.filter((exporter) => listedIn(exporter).length > 0);
   const used = withAllPorts(chosen);
   const families = new Set(used.flatMap(listedIn).map(({ endpoint }) => endpoint.family));

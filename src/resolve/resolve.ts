@@ -14,7 +14,6 @@ import { mergePorts, portMapper } from "./merge/merge-ports.ts";
 import { byPrecedence, type Exporter, toExporter } from "./merge/precedence.ts";
 import { decideTerms, promotionFor, type TermInput } from "./merge/terms.ts";
 import { type Selection, selectEndpoints } from "./outputs/select-endpoints.ts";
-import { isUnresponsive } from "./report/unresponsive-endpoints.ts";
 import { eligibilityOf, type ProbeResult } from "./selection/cluster-eligibility.ts";
 import type { ClusterFacts } from "./selection/cluster-facts.ts";
 import { isOtherNetwork } from "./selection/cross-network.ts";
@@ -24,7 +23,7 @@ import {
   NO_POLICY,
   ONE_TIER,
 } from "./selection/effective-policy.ts";
-import { type FindingOf, failuresOf } from "./selection/endpoint-failures.ts";
+import { type FindingOf, failuresOf, isUnresponsive } from "./selection/endpoint-failures.ts";
 import type { Flaps } from "./selection/flap-damping.ts";
 import { nearnessOf } from "./selection/locality.ts";
 import { isNodeLocal } from "./selection/node-local.ts";

@@ -1,16 +1,17 @@
 import { unknownNameText } from "../config/suggest.ts";
 import type { AttachedService } from "../model/attached-service.ts";
+import { isDemoted } from "../model/failover.ts";
 import type { ImportedService } from "../model/imported-service.ts";
 import { byText, isClusterId, type ServiceName } from "../model/names.ts";
 import type { Endpoint, ServiceExportState } from "../model/record.ts";
 import { attachImport } from "./attach/attach-import.ts";
 import { type Load, listUses, loadOf, loadText, type Usage } from "./load.ts";
 import { attachedObject } from "./report/attachment-report.ts";
-import { eligibilityText, percent } from "./report/failover-text.ts";
-import { countReached, type Reach, reachOf } from "./report/traffic-share.ts";
 import { type ResolveInput, resolveService } from "./resolve.ts";
-import { isEligible } from "./selection/cluster-eligibility.ts";
 import type { ClusterFacts } from "./selection/cluster-facts.ts";
+import { stateOf } from "./traffic/failover-text.ts";
+import { isUsed, partsOf, routesOf } from "./traffic/routes.ts";
+import { type Split, splitOf, splitText } from "./traffic/shares.ts";
 
 /** A part of the clusterset that is assumed to fail. A zone can be a part of a cluster. */
 export interface Loss {
@@ -39,6 +40,10 @@ export function unknownLoss(losses: readonly Loss[], known: KnownNames): string 
 export type Consequence = Movement & {
   /** Absent if nothing changes, and in the forecasts of daemons up to 0.2.0. */
   readonly load?: Load;
+  /** Only for `moved`: the shares afterwards, as in `/status`. Daemons up to 0.3.0 omit it. */
+  readonly shares?: Split["shares"];
+  /** Present if ports or IP families have different shares. `before` and `after` are then only a summary. */
+  readonly byPort?: { readonly before: string; readonly after: string };
   /** Only on request. {@link forecastOf} moves it to a list of its own. */
   readonly usage?: Usage;
 };
@@ -129,45 +134,58 @@ export function compare(
   after: ImportedService | undefined,
   withUsage = false,
 ): Consequence {
-  const reaches = { before: reachOf(before), after: after === undefined ? new Map() : reachOf(after) };
-  const usage = { before: listUses(before, reaches.before), after: listUses(after, reaches.after) };
+  const [was, is] = [momentOf(before), momentOf(after)];
+  const usage = { before: was.uses, after: is.uses };
   const load = loadOf([usage]);
-  const movement = findMovement(before, after, reaches, load);
-  return { ...movement, ...(movement.kind !== "same" && { load }), ...(withUsage && { usage }) };
+  const movement = findMovement(was, is, load);
+  const describe = ({ split }: Moment) => (split.byPort ? `(${splitText(split)})` : splitText(split));
+  const byPort = (was.split.byPort ?? is.split.byPort) && { before: describe(was), after: describe(is) };
+  const details = {
+    load,
+    ...(movement.kind === "moved" && { shares: is.split.shares }),
+    ...(byPort && { byPort }),
+  };
+  return { ...movement, ...(movement.kind !== "same" && details), ...(withUsage && { usage }) };
 }
 
-function findMovement(
-  before: ImportedService,
-  after: ImportedService | undefined,
-  { before: oldReach, after: reach }: { readonly before: Reach; readonly after: Reach },
-  { podsBefore, podsAfter }: Load,
-): Movement {
-  const [was, is] = [reachText(oldReach), reachText(reach)];
-  if (was === is) {
-    const [oldCount, newCount] = [countReached(before), after === undefined ? 0 : countReached(after)];
-    if (newCount < oldCount) return { kind: "reduced", clusters: was, before: oldCount, after: newCount };
+interface Moment {
+  readonly split: Split;
+  readonly uses: Usage["before"];
+  /** The endpoints that receive new connections. If ports or IP families differ, the lowest number above 0. */
+  readonly endpointCount: number;
+  /** Why each cluster with traffic is only a last resort. Undefined if one of them is not. */
+  readonly lastResorts: string | undefined;
+}
+
+function momentOf(imported: ImportedService | undefined): Moment {
+  const routes = imported === undefined ? [] : routesOf(imported);
+  const used = routes.filter(isUsed).map((route) => partsOf(route).filter(({ chosen }) => chosen > 0));
+  const causes = used.flat().map((part) => {
+    if (isDemoted(part)) return `${part.cluster} ${stateOf(imported!, part)}`;
+    return part.ready === 0 ? `${part.cluster} has only terminating endpoints` : undefined;
+  });
+  return {
+    split: splitOf(routes),
+    uses: listUses(imported),
+    endpointCount: Math.min(...used.map((parts) => parts.reduce((sum, { chosen }) => sum + chosen, 0))),
+    lastResorts: causes.includes(undefined) ? undefined : [...new Set(causes)].join("; "),
+  };
+}
+
+function findMovement(was: Moment, is: Moment, { podsBefore, podsAfter }: Load): Movement {
+  const [before, after] = [splitText({ shares: was.split.shares }), splitText({ shares: is.split.shares })];
+  if (splitText(was.split) === splitText(is.split)) {
+    if (is.endpointCount < was.endpointCount)
+      return { kind: "reduced", clusters: before, before: was.endpointCount, after: is.endpointCount };
     // Behind a load balancer, the endpoints stay although pods are lost.
     return podsAfter < podsBefore
-      ? { kind: "reduced", clusters: was, before: podsBefore, after: podsAfter }
+      ? { kind: "reduced", clusters: before, before: podsBefore, after: podsAfter }
       : { kind: "same" };
   }
-  if (after === undefined || reach.size === 0) return { kind: "nothing", before: was };
-  const lastResorts = listLastResorts(after, reach);
-  return lastResorts.length < reach.size
-    ? { kind: "moved", before: was, after: is }
-    : { kind: "lastResort", before: was, after: is, because: lastResorts.join("; ") };
-}
-
-/** Returns a text with the reason for each cluster that gets traffic only as a last resort. */
-function listLastResorts({ clusters }: ImportedService, reach: Reach): readonly string[] {
-  return clusters.flatMap(({ cluster, eligibility, endpoints }) => {
-    if (!reach.has(cluster)) return [];
-    if (eligibility !== undefined && !isEligible(eligibility))
-      return `${cluster} ${eligibilityText(eligibility)}`;
-    return endpoints.some(({ endpoint }) => endpoint.ready)
-      ? []
-      : `${cluster} has only terminating endpoints`;
-  });
+  if (is.split.shares.length === 0) return { kind: "nothing", before };
+  return is.lastResorts === undefined
+    ? { kind: "moved", before, after }
+    : { kind: "lastResort", before, after, because: is.lastResorts };
 }
 
 /** @returns the same list if none of its endpoints is lost */
@@ -186,15 +204,6 @@ function failLost(
     if (loss === undefined) return each;
     return loss.isPlanned ? [] : { ...each, ready: false, serving: false, terminating: false };
   });
-}
-
-/** For example `east 67 %, west 33 %`. */
-function reachText(reach: Reach): string {
-  if (reach.size === 0) return "no endpoints";
-  return [...reach]
-    .sort(([a], [b]) => byText(a, b))
-    .map(([cluster, ratio]) => (reach.size === 1 ? cluster : `${cluster} ${percent(ratio)} %`))
-    .join(", ");
 }
 
 /** The response of `/whatif`. Names of fields are a public interface. */
@@ -288,14 +297,15 @@ export function consequenceLine(name: string, consequence: Change): string {
 }
 
 function movementText(name: string, consequence: Change): string {
+  const { before, after } = { after: "", ...consequence, ...consequence.byPort };
   switch (consequence.kind) {
     case "nothing":
-      return `NO ENDPOINTS  ${name}: now ${consequence.before}`;
+      return `NO ENDPOINTS  ${name}: now ${before}`;
     case "lastResort":
-      return `LAST RESORT   ${name}: ${consequence.before} -> ${consequence.after}, but ${consequence.because}`;
+      return `LAST RESORT   ${name}: ${before} -> ${after}, but ${consequence.because}`;
     case "moved":
-      return `moves         ${name}: ${consequence.before} -> ${consequence.after}`;
+      return `moves         ${name}: ${before} -> ${after}`;
     case "reduced":
-      return `fewer         ${name}: ${consequence.after} of ${consequence.before} endpoints left in ${consequence.clusters}`;
+      return `fewer         ${name}: ${consequence.after} of ${consequence.before} endpoints left in ${consequence.byPort?.before ?? consequence.clusters}`;
   }
 }

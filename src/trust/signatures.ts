@@ -34,6 +34,8 @@ export interface RefusedHead {
   readonly kind: "refused";
   readonly reason: HeadRefusal;
   readonly message: string;
+  /** Only for `CertificateUnknown`: the cluster that the head names. */
+  readonly origin?: string;
 }
 
 type HeadVerification =
@@ -158,10 +160,8 @@ export class HeadVerifier {
     }
     const certificate = this.#certificates.get(head.leafSha256);
     if (certificate === undefined) {
-      return refuse(
-        "CertificateUnknown",
-        `The certificate that signed the head of "${head.cluster}" was not received, or is not trusted: to accept that cluster, apply its ClusterSetMember here`,
-      );
+      const message = `The certificate that signed the head of "${head.cluster}" was not received, or is not trusted: to accept that cluster, apply its ClusterSetMember here`;
+      return { ...refuse("CertificateUnknown", message), origin: head.cluster };
     }
     const found = this.#verifier.identify(certificate.leaf, certificate.intermediates, nowMs, options);
     if (found.kind === "refused") return found;

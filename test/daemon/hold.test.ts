@@ -3,8 +3,8 @@ import { test } from "node:test";
 import { DEFAULT_RULES, type FailoverRules } from "../../src/model/failover.ts";
 import type { ClusterId } from "../../src/model/names.ts";
 import type { Endpoint } from "../../src/model/record.ts";
-import { reachOf } from "../../src/resolve/report/traffic-share.ts";
 import { CART, EAST, makeEndpoint, makeState, WEST, wishes } from "../resolve/builders.ts";
+import { reachOf } from "../resolve/reach.ts";
 import { PROBE } from "../sim/failover/settings.ts";
 import { Fixture } from "./resolver-fixture.ts";
 

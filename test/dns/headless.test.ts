@@ -6,8 +6,8 @@ import type { ImportedService } from "../../src/model/imported-service.ts";
 import { type ClusterId, parseServiceName } from "../../src/model/names.ts";
 import type { Endpoint } from "../../src/model/record.ts";
 import { explain } from "../../src/resolve/report/explain.ts";
-import { sharesOf } from "../../src/resolve/report/failover-text.ts";
-import { effectiveRoutes } from "../../src/resolve/report/traffic-share.ts";
+import { routesOf } from "../../src/resolve/traffic/routes.ts";
+import { sharesOf } from "../../src/resolve/traffic/shares.ts";
 import {
   CART,
   EAST,
@@ -140,7 +140,7 @@ test("A and SRV answers, the policy's status and the explanation agree", () => {
       const chosen = explained.filter(({ decision }) => decision === "chosen");
       const listed = chosen.filter(({ because }) => !because.endsWith("only SRV records name it"));
       assert.deepEqual(addresses.toSorted(), listed.map(({ address }) => address).sort());
-      for (const { cluster, reachedRatio } of sharesOf(effectiveRoutes(imported))) {
+      for (const { cluster, reachedRatio } of sharesOf(routesOf(imported))) {
         const count = addresses.filter((address) => clusterOf(address) === cluster).length;
         assert.ok(isClose(count / addresses.length, reachedRatio), `share of ${cluster}`);
       }

@@ -5,7 +5,7 @@ import { type ClusterId, parseServiceName, type ServiceName } from "../../src/mo
 import type { HostPort } from "../../src/model/network/host-port.ts";
 import type { PathView } from "../../src/model/path.ts";
 import type { Endpoint, ServiceExportState, ServiceRecord } from "../../src/model/record.ts";
-import { isUnresponsive } from "../../src/resolve/report/unresponsive-endpoints.ts";
+import { isUnresponsive } from "../../src/resolve/selection/endpoint-failures.ts";
 import { Packer } from "../../src/resolve/table/compact-endpoints.ts";
 import { Table } from "../../src/resolve/table/table.ts";
 import { memberView } from "../kubernetes/world.ts";

@@ -1,11 +1,11 @@
 import type { CounterFacts } from "../../src/http/metrics/counter-facts.ts";
 import { sumFacts } from "../../src/http/metrics/import-sums.ts";
 import type { GaugeFacts } from "../../src/http/metrics/metric-spec.ts";
-import type { StatusFacts } from "../../src/http/status/status.ts";
 import type { ImportedCluster, ImportedEndpoint, ImportedService } from "../../src/model/imported-service.ts";
 import type { MemberView } from "../../src/model/member.ts";
 import { parseClusterId, parseServiceName } from "../../src/model/names.ts";
 import type { ServiceRecord } from "../../src/model/record.ts";
+import type { StatusFacts } from "../../src/problems/facts.ts";
 import { makeEndpoint } from "../resolve/builders.ts";
 
 export const NOW_MS = Date.UTC(2026, 10, 24, 3, 0, 0);

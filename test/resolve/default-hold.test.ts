@@ -1,9 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { importProblems } from "../../src/http/status/problems.ts";
 import type { ClusterId } from "../../src/model/names.ts";
+import { importProblems } from "../../src/problems/service-problems.ts";
 import { explain } from "../../src/resolve/report/explain.ts";
-import { reachOf } from "../../src/resolve/report/traffic-share.ts";
 import type { FindingOf } from "../../src/resolve/selection/endpoint-failures.ts";
 import {
   HTTP,
@@ -17,6 +16,7 @@ import {
   WEST,
   wishes,
 } from "./builders.ts";
+import { reachOf } from "./reach.ts";
 
 const SOUTH = "south" as ClusterId;
 const west = makeState(WEST, {}, [makeEndpoint("10.2.0.1")]);

@@ -1,16 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { importProblems } from "../../src/http/status/problems.ts";
 import type { FailoverRules } from "../../src/model/failover.ts";
 import type { ImportedService } from "../../src/model/imported-service.ts";
 import type { ClusterId } from "../../src/model/names.ts";
 import type { Endpoint, ServiceExportState } from "../../src/model/record.ts";
+import { importProblems } from "../../src/problems/service-problems.ts";
 import { prioritizeEndpoints } from "../../src/resolve/outputs/endpoint-priorities.ts";
 import { planSlices } from "../../src/resolve/outputs/plan-slices.ts";
 import { weighEndpoints } from "../../src/resolve/outputs/weighted-endpoints.ts";
 import { explain } from "../../src/resolve/report/explain.ts";
 import { reportPolicy } from "../../src/resolve/report/policy-status.ts";
-import { reachOf } from "../../src/resolve/report/traffic-share.ts";
 import { findShift } from "../../src/resolve/report/traffic-shift.ts";
 import type { ClusterFacts } from "../../src/resolve/selection/cluster-facts.ts";
 import { withReachableEndpoints } from "../../src/resolve/selection/cross-network.ts";
@@ -31,6 +30,7 @@ import {
   WEST,
   wishes,
 } from "./builders.ts";
+import { reachOf } from "./reach.ts";
 
 const CLUSTERS = [EAST, WEST, NORTH];
 const ONE_TIER = { tiers: [{ kind: "clusters", clusters: CLUSTERS }] } as const;

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { importProblems } from "../../src/http/status/problems.ts";
 import type { FailoverRules } from "../../src/model/failover.ts";
 import type { ClusterId } from "../../src/model/names.ts";
 import type { OutsideName } from "../../src/model/outside.ts";
 import type { Endpoint, ServiceExportState, ServiceRecord } from "../../src/model/record.ts";
 import { OUTSIDE_ANNOTATION } from "../../src/model/well-known-labels.ts";
+import { importProblems } from "../../src/problems/service-problems.ts";
 import { type OutsideRules, resolveOutside } from "../../src/resolve/outside.ts";
 import { resolveService } from "../../src/resolve/resolve.ts";
 import { withReachableEndpoints } from "../../src/resolve/selection/cross-network.ts";

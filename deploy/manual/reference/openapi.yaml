@@ -183,7 +183,12 @@ components:
         severity: {type: string, enum: [critical, warning, info]}
         code: {type: string, description: "A code of problems.md, or several with commas."}
         object: {type: string, description: "A cluster, service, kind or address."}
-        message: {type: string}
+        message: {type: string, description: Only for people. Its wording can change in any version.}
+        brief: {type: string, description: The message without the addresses that were tried.}
+        service: {type: string, description: "The export, import or attached Service that object names."}
+        policy: {type: string, description: "The FailoverPolicy that object names, as namespace/name."}
+        effect: {type: string, description: "frozen if onIsolation: Freeze keeps the traffic on an unreachable cluster."}
+        lacksDnsPod: {type: boolean, description: The daemon's DNS Service has no ready pod.}
         clusters: {type: array, items: {type: string}, description: "For a service: up to five of its clusters that have failed, or whose exports are refused here."}
     Self:
       type: object
@@ -285,7 +290,8 @@ components:
         namespaceExists: {type: boolean}
         primary: {type: string, description: "The promoted cluster, which alone receives traffic."}
         failover: {type: object, description: "The rule that applies, the active tier, and in choice the order of the clusters that it names."}
-        traffic: {type: object, description: Where the traffic goes.}
+        traffic: {type: object, description: "Where the traffic goes, with shares and byPort as for an attached Service."}
+        hasMoved: {type: boolean, description: "Traffic has left the preferred tier, or clusters or pods that have failed or are drained."}
         hasStandby: {type: boolean, description: "Whether another cluster could take over, whichever cluster fails."}
         clusters:
           type: array
@@ -322,12 +328,13 @@ components:
         rule: {type: string}
         shares:
           type: array
-          description: Each cluster's part of new connections.
+          description: Each cluster's part of new connections. With byPort, the mean of all served ports and IP families.
           items:
             type: object
             properties:
               cluster: {type: string}
               percent: {type: number}
+        byPort: {type: array, description: "If ports or IP families differ: ports, family and shares of each group.", items: {type: object}}
         reserve: {type: array, description: Clusters that take over without the daemon., items: {type: string}}
         notes: {type: array, description: Matches of ports that may surprise., items: {type: string}}
         problems:
@@ -624,6 +631,7 @@ components:
               service: {type: string}
               kind: {type: string}
               load: {$ref: "#/components/schemas/Load"}
+              byPort: {$ref: "#/components/schemas/ByPort"}
               before: {type: string}
         lastResort:
           type: array
@@ -635,6 +643,7 @@ components:
               service: {type: string}
               kind: {type: string}
               load: {$ref: "#/components/schemas/Load"}
+              byPort: {$ref: "#/components/schemas/ByPort"}
               before: {type: string}
               after: {type: string}
               because: {type: string}
@@ -648,8 +657,10 @@ components:
               service: {type: string}
               kind: {type: string}
               load: {$ref: "#/components/schemas/Load"}
+              byPort: {$ref: "#/components/schemas/ByPort"}
               before: {type: string}
               after: {type: string}
+              shares: {type: array, description: The shares afterwards., items: {type: object}}
         reduced:
           type: array
           description: Services that would have fewer endpoints in the same clusters.
@@ -660,6 +671,7 @@ components:
               service: {type: string}
               kind: {type: string}
               load: {$ref: "#/components/schemas/Load"}
+              byPort: {$ref: "#/components/schemas/ByPort"}
               clusters: {type: string}
               before: {type: integer}
               after: {type: integer}
@@ -674,6 +686,8 @@ components:
               import: {type: string}
               kind: {type: string, enum: [nothing, lastResort, moved, reduced]}
               load: {$ref: "#/components/schemas/Load"}
+              byPort: {$ref: "#/components/schemas/ByPort"}
+              shares: {type: array, items: {type: object}}
               losesOwnPods: {type: boolean, description: "Whether its own pods are lost. In a drain, they keep their traffic."}
               before: {description: "A text, or a number for reduced."}
               after: {description: "A text, or a number for reduced."}
@@ -689,6 +703,12 @@ components:
               object: {type: string}
               before: {type: array, items: {type: object}}
               after: {type: array, items: {type: object}}
+    ByPort:
+      type: object
+      description: Present if ports or IP families have different shares. The other fields then give the mean.
+      properties:
+        before: {type: string}
+        after: {type: string}
     Load:
       type: object
       required: [podsBefore, podsAfter]

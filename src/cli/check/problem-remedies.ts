@@ -1,6 +1,5 @@
 import type { StatusDocument } from "../../http/status/status-text.ts";
-import { isServiceName, nameOf, namespaceOf, type ServiceName } from "../../model/names.ts";
-import { NO_DNS_POD } from "../../model/network/zone-forwarding.ts";
+import { nameOf, namespaceOf, type ServiceName } from "../../model/names.ts";
 import { kindOf, runbookOf } from "../../model/problems.ts";
 import type { Problem } from "../inspect/status-report.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
@@ -15,8 +14,8 @@ export function problemFindings(
     peers.map(({ cluster, addresses }) => [cluster, addresses]),
   );
   const remedyOf = (problem: Problem): Remedy => {
-    const { code, object } = problem;
-    if (isServiceName(object)) return serviceRemedy(code, object, commands);
+    const { code, object, service } = problem;
+    if (service !== undefined) return serviceRemedy(code, service, commands);
     const addresses = dialed.get(object);
     return addresses ? peerRemedy(problem, addresses, commands) : ownRemedy(problem, self.cluster, commands);
   };
@@ -99,10 +98,13 @@ function peerRemedy(
   }
 }
 
-function ownRemedy({ code, object, message }: Problem, self: string, commands: CommandsToCopy): Remedy {
-  const [, namespace, policy] = /^FailoverPolicy (.+)\/(.+)$/.exec(object) ?? [];
-  if (namespace && policy)
-    return { repair: commands.kubectl("-n", namespace, "edit", "failoverpolicy", policy) };
+function ownRemedy(
+  { code, object, policy, lacksDnsPod }: Problem,
+  self: string,
+  commands: CommandsToCopy,
+): Remedy {
+  const [namespace, name] = policy?.split("/") ?? [];
+  if (namespace && name) return { repair: commands.kubectl("-n", namespace, "edit", "failoverpolicy", name) };
   if (object === "failover.default")
     return {
       repair: `${commands.inDaemonNamespace("edit", "configmap", "causeway")} && ${commands.restart}`,
@@ -122,7 +124,7 @@ function ownRemedy({ code, object, message }: Problem, self: string, commands: C
       return { repair: commands.restart };
     case "ClusterDnsNotForwarding":
     case "ClusterDnsNotVerified":
-      return message.includes(NO_DNS_POD)
+      return lacksDnsPod
         ? { next: commands.inDaemonNamespace("describe", "service", "causeway-dns") }
         : { repair: commands.operate("check", "--fix", "dns") };
     case "ApiUnavailable":

@@ -1,7 +1,9 @@
 import type { StatusDocument } from "../../http/status/status-text.ts";
-import type { Traffic } from "../../http/status/traffic.ts";
+import type { Traffic } from "../../resolve/report/traffic.ts";
+import { splitText } from "../../resolve/traffic/shares.ts";
 import type { Forecast } from "../../resolve/what-if.ts";
 import { isReachable } from "../inspect/status-report.ts";
+import { parseShares } from "../operate/released-daemons.ts";
 import { restrictionOf } from "./member-drain.ts";
 import type { Expectation } from "./plan.ts";
 
@@ -96,21 +98,14 @@ function stateOf({ peers }: Snapshot, id: string): Snapshot["peers"][number]["ve
 }
 
 function compareTraffic(before: Snapshot, now: Snapshot, forecast?: Forecast): string[] {
-  const moved = new Map<string, string>(forecast?.moved.map(({ service, after }) => [service, after]));
+  const moved = new Map<string, Traffic["shares"]>(
+    forecast?.moved.map(({ service, shares, after }) => [service, shares ?? parseShares(after)]),
+  );
   return [...before.services].flatMap(([service, was]) => {
-    const after = moved.get(service);
-    const expected = after === undefined ? was.shares : parseShares(after);
+    const expected = moved.get(service) ?? was.shares;
     const { shares = [], because = "" } = now.services.get(service) ?? {};
     if (areSimilar(expected, shares)) return [];
-    return `${service}: expected ${sharesText(expected)}, got ${sharesText(shares)}${because && ` (${because})`}`;
-  });
-}
-
-/** Parses the text of a forecast: `west`, or `east 67 %, west 33 %`. */
-function parseShares(text: string): Traffic["shares"] {
-  return text.split(", ").map((part) => {
-    const [cluster = "", percent = "100"] = part.split(" ");
-    return { cluster, percent: Number(percent) };
+    return `${service}: expected ${splitText({ shares: expected })}, got ${splitText({ shares })}${because && ` (${because})`}`;
   });
 }
 
@@ -123,8 +118,4 @@ function areSimilar(expected: Traffic["shares"], actual: Traffic["shares"]): boo
       ),
     )
   );
-}
-
-function sharesText(shares: Traffic["shares"]): string {
-  return shares.map(({ cluster, percent }) => `${cluster} ${percent} %`).join(", ") || "no endpoints";
 }

@@ -1,6 +1,5 @@
 import type { ServiceName } from "../../model/names.ts";
 import type { ProblemCode } from "../../model/problems.ts";
-import { attachedObject } from "../../resolve/report/attachment-report.ts";
 import { type Explanation, explanationText } from "../../resolve/report/explain.ts";
 import { escapeStrings } from "../../text/safe-text.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.ts";
@@ -63,10 +62,7 @@ export const command: Command = defineCommand({
 async function readReport(daemon: DaemonClient, service: ServiceName): Promise<Report> {
   const status = await daemon.status();
   const { problems: all, exports } = status;
-  const own = all.filter(
-    ({ code, object }) =>
-      object === service || object === attachedObject(service) || FORWARDING_CODES.has(code),
-  );
+  const own = all.filter((problem) => problem.service === service || FORWARDING_CODES.has(problem.code));
   const response = await daemon.get(`/explain/${service}`);
   if (response.status === 404)
     return {

@@ -1,10 +1,11 @@
-import { foldProblems, type Incident, UNVERIFIED_CLUSTER } from "../../http/status/causes.ts";
-import { briefMessage, listEffects, nextStepOf, objectsText } from "../../http/status/incident-text.ts";
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import type { DataPlane } from "../../model/data-plane.ts";
-import { isServiceName } from "../../model/names.ts";
 import { notChecked, PATH_TEXTS, type PathView } from "../../model/path.ts";
+import { foldProblems, type Incident, UNVERIFIED_CLUSTER } from "../../problems/causes.ts";
+import { listEffects, movedText, nextStepOf, objectsText } from "../../problems/incident-text.ts";
+import { isRelevantTo } from "../../problems/problem.ts";
 import { attachmentCells } from "../../resolve/report/attachment-report.ts";
+import { splitText } from "../../resolve/traffic/shares.ts";
 import { isMember } from "../operate/clusterset.ts";
 import { decodeReason } from "../operate/drain-reason.ts";
 import { type Health, healthOf, worstOf } from "../operate/health.ts";
@@ -25,6 +26,8 @@ export interface StatusReport
   readonly health: Health;
   readonly exported: number;
   readonly imported: number;
+  /** The imports whose traffic has left some clusters or pods. */
+  readonly moved: readonly string[];
 }
 
 export interface StatusFilter {
@@ -45,11 +48,8 @@ export function reportStatus(
   status: StatusDocument,
   { namespace, listsServices }: StatusFilter,
 ): StatusReport {
-  const isSelected = (object: string) =>
-    namespace === undefined || !isServiceName(object) || object.startsWith(`${namespace}/`);
-  const problems = status.problems.filter(({ object }) =>
-    isSelected(object.replace(/^(FailoverPolicy|Service) /, "")),
-  );
+  const isSelected = (service: string) => namespace === undefined || service.startsWith(`${namespace}/`);
+  const problems = status.problems.filter((each) => namespace === undefined || isRelevantTo(namespace, each));
   const exports = status.exports.filter(({ service }) => isSelected(service));
   const imports = status.imports.filter(({ service }) => isSelected(service));
   // Older daemons do not have this field.
@@ -58,6 +58,7 @@ export function reportStatus(
     health: worstOf(problems.map(healthOf)),
     exported: exports.filter(({ valid }) => valid).length,
     imported: imports.filter(({ namespaceExists }) => namespaceExists).length,
+    moved: imports.flatMap(({ service, hasMoved }) => (hasMoved ? service : [])),
     problems,
     self: status.self,
     podRanges: status.podRanges,
@@ -104,19 +105,19 @@ export function statusLines(
   report: StatusReport & { readonly context: string },
   session: Session,
 ): readonly string[] {
-  const { context, self, peers, health, exported, imported, dataPlane } = report;
+  const { context, self, peers, health, exported, imported, moved, dataPlane } = report;
   const origin = `${context === self.cluster ? "" : `context ${context}, `}clusterset ${self.clusterset}`;
   const counts = `${reachableText(peers)}, ${countText(exported, "service")} exported, ${imported} imported`;
   const incidents = foldProblems(report.problems, self.cluster);
   const problems = incidents.flatMap((incident) => incidentLines(incident, context, session));
-  const [effect = "No effect on clients is known"] = incidents.flatMap((each) =>
-    listEffects(each, self.cluster),
-  );
+  const [effect] = incidents.flatMap((each) => listEffects(each, self.cluster));
+  const move = moved.length === 0 ? [] : [movedText(moved)];
+  const headline = [...(effect === undefined ? [] : [effect]), ...move].join(". ");
   return [
     ...(health === "ok"
-      ? [`${MARKS.ok} ${self.cluster} (${origin}): ${counts}`, ...problems]
+      ? [[`${MARKS.ok} ${self.cluster} (${origin}): ${counts}`, ...move].join(". "), ...problems]
       : [
-          `${MARKS[health]} ${self.cluster}: ${effect}`,
+          `${MARKS[health]} ${self.cluster}: ${headline || "No effect on clients is known"}`,
           ...problems,
           "",
           `  ${self.cluster} (${origin}): ${counts}`,
@@ -145,7 +146,7 @@ function incidentLines(
   const { isWide } = session.output;
   const mark = severity === "info" ? "-" : MARKS[severity];
   const describe = (problem: Problem) =>
-    `${problem.code} ${problem.object}: ${isWide ? problem.message : briefMessage(problem)}`;
+    `${problem.code} ${problem.object}: ${isWide ? problem.message : (problem.brief ?? problem.message)}`;
   const [first, ...others] = shorten(
     causes.map((problem) => `${mark} ${describe(problem)}`),
     isWide,
@@ -205,7 +206,7 @@ function peerRows({ self, peers }: StatusReport, isWide: boolean): readonly stri
 
 function exportRows({ exports = [] }: StatusReport): readonly string[][] {
   return [
-    ["EXPORT", "STATE", "ACKNOWLEDGED", "IMPORTED"],
+    ["EXPORT", "STATE", "ACKNOWLEDGED", "OTHER CLUSTERS"],
     ...exports.map(({ service, reason, ackedBy, peers, imported }) => [
       service,
       reason || "exported",
@@ -223,7 +224,7 @@ function importRows({ imports = [] }: StatusReport): readonly string[][] {
       type,
       ips.join(",") || "-",
       clusters.map(({ cluster, ready, endpoints }) => `${cluster} ${ready}/${endpoints}`).join(", "),
-      traffic?.shares.map(({ cluster, percent }) => `${cluster} ${percent || "<1"} %`).join(", ") || "-",
+      traffic?.shares.length ? splitText(traffic, " 100 %") : "-",
       hasStandby === undefined ? "-" : hasStandby ? "yes" : "none",
     ]),
   ];

@@ -144,6 +144,7 @@ function stablePart(report: Reports[number]): unknown {
     report.notFound,
     report.exported,
     report.imported,
+    report.moved,
     report.problems.map(({ code, object }) => [code, object]),
     report.self.restriction,
     report.peers.map(({ cluster, verdict, version, restriction }) => [

@@ -4,6 +4,7 @@ import { type HttpResponse, httpGet } from "../../runtime/http-get.ts";
 import { fields } from "../../text/json.ts";
 import type { Kubectl, KubectlServer } from "../kubectl.ts";
 import { findDaemonNamespace } from "./daemon-namespace.ts";
+import { withProblemFields } from "./released-daemons.ts";
 import { findReplicas, podStateText, type Replica } from "./replicas.ts";
 import { durationText } from "./text.ts";
 
@@ -68,7 +69,7 @@ export class DaemonClient implements AsyncDisposable {
 
   async #readStatus(path: string): Promise<StatusDocument> {
     const status = parseResponse(await this.get(path)) as StatusDocument | null;
-    if (status?.schema === SUPPORTED_SCHEMA) return status;
+    if (status?.schema === SUPPORTED_SCHEMA) return withProblemFields(status);
     throw new DaemonError(
       "API_REFUSED",
       `The status must have the schema ${SUPPORTED_SCHEMA}: got ${JSON.stringify(status?.schema)}. Use the command of the daemon's version`,

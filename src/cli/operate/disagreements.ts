@@ -1,7 +1,7 @@
 /** Each cluster applies its own FailoverPolicies. Only a command with several contexts can see that they contradict each other. */
-import type { Problem } from "../../http/status/problems.ts";
+
 import type { StatusDocument } from "../../http/status/status-text.ts";
-import { PROBLEMS } from "../../model/problems.ts";
+import { type Problem, problemOf } from "../../problems/problem.ts";
 import type { PolicyChoice } from "../../resolve/report/policy-choice.ts";
 import { listText } from "../../text/printable.ts";
 
@@ -51,9 +51,7 @@ export function findDisagreements(own: PolicyView, all: readonly PolicyView[]): 
         `in ${listText([...new Set(same.map(({ cluster }) => cluster))], MAX_NAMED)}, ${text}`,
     );
     const message = `The clusters disagree on its active cluster: ${parts.join("; ")}`;
-    return [
-      { severity: PROBLEMS.PoliciesDisagree.severity, code: "PoliciesDisagree", object: service, message },
-    ];
+    return [problemOf("PoliciesDisagree", service, message)];
   });
 }
 

@@ -1,8 +1,6 @@
 import type { CheckResult, SelfCheck } from "../../dns/self-check.ts";
 import { sumImports } from "../../http/metrics/import-sums.ts";
 import type { GaugeFacts } from "../../http/metrics/metric-spec.ts";
-import { findOwnProblems, type Problem } from "../../http/status/problems.ts";
-import type { ApiFacts, DnsFacts, ExportFacts, SelfFacts, StatusFacts } from "../../http/status/status.ts";
 import { clusterIdWarnings } from "../../kubernetes/clusterset-member/read-cluster-id.ts";
 import type { ClusterWarning } from "../../kubernetes/informer/other-controllers.ts";
 import { countPolicies } from "../../kubernetes/kubernetes-status.ts";
@@ -10,7 +8,10 @@ import { KUBE_PROXY_HEALTH_PORT } from "../../model/data-plane.ts";
 import type { Refusal } from "../../model/member.ts";
 import type { ServiceName } from "../../model/names.ts";
 import { formatHostPort } from "../../model/network/host-port.ts";
-import { NO_DNS_POD } from "../../model/network/zone-forwarding.ts";
+import type { ZoneForwarding } from "../../model/network/zone-forwarding.ts";
+import type { ApiFacts, DnsFacts, ExportFacts, SelfFacts, StatusFacts } from "../../problems/facts.ts";
+import { findOwnProblems } from "../../problems/own-problems.ts";
+import type { Problem } from "../../problems/problem.ts";
 import { attachmentLine } from "../../resolve/report/attachment-report.ts";
 import { type Explanation, explain } from "../../resolve/report/explain.ts";
 import {
@@ -101,7 +102,7 @@ function whyDnsServiceFails({ kubernetes, replica }: Started): string | undefine
   const key = `${replica?.namespace}/causeway-dns`;
   const isEmpty =
     kubernetes?.informers.services.get(key) && !kubernetes.informers.sliceIndex.hasReadyEndpoint(key);
-  return isEmpty ? `Service ${replica?.namespace}/${NO_DNS_POD}` : undefined;
+  return isEmpty ? `Service ${replica?.namespace}/causeway-dns selects no ready pod` : undefined;
 }
 
 function findClusterWarnings({ config, cluster, kubernetes, pipeline }: Started): readonly ClusterWarning[] {
@@ -235,9 +236,10 @@ function newest(a: Refusal | undefined, b: Refusal | undefined): Refusal | undef
 function gatherDns(started: Started): DnsFacts {
   const { server: dns, selfCheck, rate, forwardingChecks = [] } = started.dns ?? {};
   const stats = dns?.stats();
-  const forwarding = forwardingChecks.map(({ result }) =>
-    result.reason === "" ? result : { ...result, reason: whyDnsServiceFails(started) ?? result.reason },
-  );
+  const forwarding = forwardingChecks.map(({ result }): ZoneForwarding => {
+    const reason = result.reason === "" ? undefined : whyDnsServiceFails(started);
+    return reason === undefined ? result : { ...result, reason, lacksDnsPod: true };
+  });
   return {
     listening: (dns?.addresses ?? []).map(formatHostPort),
     zones: dns?.zones ?? [],

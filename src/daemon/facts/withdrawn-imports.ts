@@ -1,8 +1,8 @@
 import { LRUCache } from "lru-cache";
 import type { DnsServer } from "../../dns/server.ts";
-import type { WithdrawnImport } from "../../http/status/status.ts";
 import { MAX_WITHDRAWN_IMPORTS } from "../../model/limits.ts";
 import type { ServiceName } from "../../model/names.ts";
+import type { WithdrawnImport } from "../../problems/facts.ts";
 import type { Table } from "../../resolve/table/table.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import type { ResolvedChanges } from "../resolver.ts";

@@ -1,6 +1,6 @@
 import type { Logger } from "pino";
-import type { Problem } from "../../http/status/problems.ts";
 import { kindOf, type Severity } from "../../model/problems.ts";
+import type { Problem } from "../../problems/problem.ts";
 
 /** Logs the beginning and the end of each critical problem, and of each that leaves this cluster with outdated endpoints. */
 export class ProblemLog {

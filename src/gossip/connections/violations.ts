@@ -28,10 +28,17 @@ export class Violations {
   /**
    * Records that data from a peer was refused.
    * @param log undefined if no valid signature proves which cluster wrote the data
+   * @param origin the cluster that such data names
    */
-  addRefusal(session: Session, log: LogId | undefined, reason: ProblemCode, message: string): void {
+  addRefusal(
+    session: Session,
+    log: LogId | undefined,
+    reason: ProblemCode,
+    message: string,
+    origin?: string,
+  ): void {
     const isFaultOfOrigin = log !== undefined && !CAUSED_BY_SENDER.has(reason);
-    this.#refusals.add(isFaultOfOrigin ? log.origin : session.cluster, reason, message);
+    this.#refusals.add(isFaultOfOrigin ? log.origin : session.cluster, reason, message, origin);
     if (log === undefined && FORGERIES.has(reason)) this.#countAgainst(session, message);
   }
 

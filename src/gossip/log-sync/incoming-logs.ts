@@ -192,10 +192,10 @@ export class IncomingLogs {
     return this.#parts.liveness.admitOrigin(verified) ? verified : "notAdmitted";
   }
 
-  #refuseHead({ reason, message }: RefusedHead): void {
+  #refuseHead({ reason, message, origin }: RefusedHead): void {
     const { violations } = this.#parts;
     if (reason !== "NotChecked") {
-      violations.addRefusal(this.session, undefined, reason, message);
+      violations.addRefusal(this.session, undefined, reason, message, origin);
       return;
     }
     const { checksPerSecond } = this.#context.limits;

@@ -44,8 +44,8 @@ export class Refusals {
    * @param message may contain text that the peer chose
    * @param atMs wall clock
    */
-  add(reason: ProblemCode, message: string, atMs: number): void {
-    const refusal = { reason, message: toPrintable(message), atMs };
+  add(reason: ProblemCode, message: string, atMs: number, origin?: string): void {
+    const refusal = { reason, message: toPrintable(message), atMs, ...(origin && { origin }) };
     this.#last = refusal;
     const count = this.#counts.get(reason);
     if (count === undefined && this.#counts.size >= this.#maxCount) return;
@@ -78,10 +78,10 @@ export class RefusalLog {
     this.#membership = membership;
   }
 
-  add(cluster: ClusterId, reason: ProblemCode, message: string): void {
+  add(cluster: ClusterId, reason: ProblemCode, message: string, origin?: string): void {
     const refusals =
       cluster === this.#self ? this.own : (this.#membership.get(cluster)?.refusals ?? this.unidentified);
-    refusals.add(reason, message, this.#context.wallMs);
+    refusals.add(reason, message, this.#context.wallMs, origin);
     if (this.#log(cluster, reason, message)) this.#context.outbox.add({ kind: "membersChanged" });
   }
 

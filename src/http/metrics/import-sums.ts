@@ -1,15 +1,11 @@
-import type { TrafficRoute } from "../../model/failover.ts";
-import type { ImportedService } from "../../model/imported-service.ts";
 import type { ServiceName } from "../../model/names.ts";
-import { defaultRoutes } from "../../resolve/outputs/default-routes.ts";
+import type { ImportFacts } from "../../problems/facts.ts";
+import { importProblems } from "../../problems/service-problems.ts";
 import { availabilityOf, isElsewhere } from "../../resolve/report/availability.ts";
-import { sharesOf } from "../../resolve/report/failover-text.ts";
-import { hasFailure } from "../../resolve/selection/endpoint-failures.ts";
-import { samplesOf } from "../../resolve/table/compact-endpoints.ts";
+import { destinationOf } from "../../resolve/report/traffic.ts";
 import type { Shard, Table } from "../../resolve/table/table.ts";
-import { importProblems } from "../status/problems.ts";
-import type { ImportFacts } from "../status/status.ts";
-import { destinationOf } from "../status/traffic.ts";
+import { routesOf } from "../../resolve/traffic/routes.ts";
+import { sharesOf } from "../../resolve/traffic/shares.ts";
 import { Sums } from "./sums.ts";
 
 /** Counts of imports for the gauges. */
@@ -55,16 +51,10 @@ export function sumFacts(facts: readonly ImportFacts[]): ImportSums {
     for (const { code, severity } of importProblems(fact)) problems.add({ code, severity });
     states.add({ type: imported.type, state: stateOf(fact) });
     if (imported.namespaceExists) traffic.add({ to: destinationOf(imported) });
-    for (const share of sharesOf(routesWithLeftOut(imported)))
-      leftOut.add({ peer: share.cluster }, share.leftOut);
+    for (const share of sharesOf(routesOf(imported)))
+      if (imported.failover || share.leftOut > 0) leftOut.add({ peer: share.cluster }, share.leftOut);
   }
   return { problems, states, traffic, leftOut };
-}
-
-/** Without a policy, the routes are not stored, and they leave out only endpoints with a failure. */
-function routesWithLeftOut(imported: ImportedService): readonly TrafficRoute[] {
-  if (imported.failover !== undefined) return imported.failover.routes;
-  return imported.clusters.flatMap(samplesOf).some(hasFailure) ? defaultRoutes(imported) : [];
 }
 
 function noSums(): ImportSums {

@@ -1,4 +1,4 @@
-import type { StatusFacts } from "../status/status.ts";
+import type { StatusFacts } from "../../problems/facts.ts";
 import type { CounterFacts } from "./counter-facts.ts";
 import type { HistogramSpec } from "./histogram.ts";
 import type { MetricSpec } from "./metric-spec.ts";

@@ -1,5 +1,5 @@
 import { NODE_STATES } from "../../model/node.ts";
-import { findProblems } from "../status/problems.ts";
+import { findProblems } from "../../problems/find-problems.ts";
 import type { MetricSpec } from "./metric-spec.ts";
 import { Sums } from "./sums.ts";
 

@@ -1,6 +1,6 @@
 import { nameOf } from "../../model/names.ts";
 import type { AttachmentReport } from "../../resolve/report/attachment-report.ts";
-import { MAX_NAMED } from "../../resolve/report/failover-text.ts";
+import { MAX_NAMED } from "../../resolve/traffic/failover-text.ts";
 import { listText } from "../../text/printable.ts";
 
 /** The states of `overview.ts` that an attached Service can have. */

@@ -1,4 +1,4 @@
-import { objectsText } from "../status/incident-text.ts";
+import { objectsText } from "../../problems/incident-text.ts";
 import type { View } from "./views.ts";
 
 type Witness = Pick<View, "context" | "cluster" | "peers">;

@@ -1,6 +1,6 @@
 import { kindOf, type Severity } from "../../model/problems.ts";
-import type { Incident } from "../status/causes.ts";
-import { listEffects, objectsText } from "../status/incident-text.ts";
+import type { Incident } from "../../problems/causes.ts";
+import { listEffects, movedText, objectsText } from "../../problems/incident-text.ts";
 import type { showPeers, showSelf } from "../status/status.ts";
 
 export type Level = Severity | "ok" | "unknown";
@@ -18,7 +18,11 @@ interface HeadlineFacts {
   readonly self: ReturnType<typeof showSelf>;
   readonly peers: ReturnType<typeof showPeers>;
   readonly incidents: readonly Incident[];
-  readonly services: { readonly total: number; readonly moved: number; readonly partlyUnavailable: number };
+  readonly services: {
+    readonly total: number;
+    readonly moved: readonly string[];
+    readonly partlyUnavailable: number;
+  };
 }
 
 export function writeHeadline(facts: HeadlineFacts): Headline {
@@ -68,9 +72,7 @@ function listNotes({ self, peers, incidents, services }: HeadlineFacts): readonl
     [self, ...peers].filter(({ restriction }) => restriction?.kind === kind);
   const inState = (state: string) => peers.filter(({ verdict }) => verdict === state);
   return [
-    ...(services.moved > 0
-      ? [`Traffic of ${countOf(services.moved, "service")} has moved to other clusters.`]
-      : []),
+    ...(services.moved.length > 0 ? [`${movedText(services.moved)}.`] : []),
     ...(incidents[0]?.severity === "critical" && incidents[0].code !== "PeerSilent"
       ? describe(inState("unreachable"), "unreachable")
       : []),

@@ -1,13 +1,17 @@
 import type { ImportedService } from "../../model/imported-service.ts";
 import { byText } from "../../model/names.ts";
+import { foldProblems } from "../../problems/causes.ts";
+import type { ImportFacts, StatusFacts } from "../../problems/facts.ts";
+import { findProblems } from "../../problems/find-problems.ts";
+import type { Problem } from "../../problems/problem.ts";
+import { importProblems } from "../../problems/service-problems.ts";
 import { type AttachmentReport, attachedObject } from "../../resolve/report/attachment-report.ts";
 import { hasStandby } from "../../resolve/report/standby.ts";
+import { destinationOf, hasMoved, listDemoted, trafficOf } from "../../resolve/report/traffic.ts";
 import { samplesOf } from "../../resolve/table/compact-endpoints.ts";
-import { foldProblems } from "../status/causes.ts";
+import { type Split, splitText } from "../../resolve/traffic/shares.ts";
 import { mapInSlices } from "../status/map-in-slices.ts";
-import { findProblems, importProblems, type Problem } from "../status/problems.ts";
-import { type ImportFacts, type StatusFacts, showPeers, showSelf } from "../status/status.ts";
-import { destinationOf, listIneligible, type Traffic, trafficOf } from "../status/traffic.ts";
+import { showPeers, showSelf } from "../status/status.ts";
 import { attachedCause, attachedNote, attachedState } from "./attached-rows.ts";
 import { type Headline, type Level, writeHeadline } from "./headline.ts";
 import { groupIncident, type ProblemGroup } from "./problem-groups.ts";
@@ -26,12 +30,13 @@ export interface Overview {
   readonly services: readonly ServiceRow[];
 }
 
-export interface ServiceRow {
+export interface ServiceRow extends Pick<Split, "shares"> {
   readonly service: string;
   readonly address: string;
   readonly level: Level;
   readonly state: string;
-  readonly shares: Traffic["shares"];
+  /** Replaces `shares` if ports or IP families differ. */
+  readonly sharesText?: string;
   readonly because: string;
   /** Whether the service fails with one cluster. */
   readonly lacksStandby?: boolean;
@@ -69,6 +74,7 @@ interface Summary extends ImportFacts {
   readonly state: State;
   readonly problems: readonly Problem[];
   readonly zones: readonly string[];
+  readonly hasMoved: boolean;
 }
 
 /** A row of the table: an import, or an attached Service. */
@@ -108,7 +114,11 @@ export async function buildOverview(
   const count = (state: State) => entries.filter((entry) => entry.state === state).length;
   const services = {
     total: summaries.length,
-    moved: count("further") + count("shared"),
+    moved: entries.flatMap((entry) =>
+      ("report" in entry ? ["further", "shared"].includes(entry.state) : entry.hasMoved)
+        ? serviceOf(entry)
+        : [],
+    ),
     partlyUnavailable: count("nothing"),
   };
   return {
@@ -156,7 +166,13 @@ function summarize(fact: ImportFacts): Summary {
     samplesOf(cluster).flatMap(({ endpoint }) => endpoint.zone || cluster.zone || []),
   );
   const state = isRefused ? "refused" : stateOf(problems[0], imported);
-  return { ...fact, state, problems, zones: [...new Set(zones)] };
+  return {
+    ...fact,
+    state,
+    problems,
+    zones: [...new Set(zones)],
+    hasMoved: imported.namespaceExists && hasMoved(imported),
+  };
 }
 
 function stateOf(problem: Problem | undefined, imported: ImportedService): State {
@@ -164,7 +180,7 @@ function stateOf(problem: Problem | undefined, imported: ImportedService): State
   if (problem?.severity === "critical") return "unavailable";
   if (problem?.severity === "info") return "unused";
   const destination = destinationOf(imported);
-  return destination === "nearest" && listIneligible(imported).length > 0 ? "reduced" : destination;
+  return destination === "nearest" && listDemoted(imported).length > 0 ? "reduced" : destination;
 }
 
 function hasWords(entry: Entry, words: readonly string[]): boolean {
@@ -198,8 +214,17 @@ function* worstFirst(entries: readonly Entry[]): Generator<Entry> {
 function toRow(entry: Entry): ServiceRow {
   if (!("report" in entry)) return importRow(entry);
   const { report, state } = entry;
-  const { service, shares } = report;
-  return { service, address: attachedNote(report), ...STATES[state], shares, because: attachedCause(report) };
+  return {
+    service: report.service,
+    address: attachedNote(report),
+    ...STATES[state],
+    ...showSplit(report),
+    because: attachedCause(report),
+  };
+}
+
+function showSplit(split: Split): Pick<ServiceRow, "shares" | "sharesText"> {
+  return { shares: split.shares, ...(split.byPort && { sharesText: splitText(split) }) };
 }
 
 /** A service that has failed already is not marked. */
@@ -212,16 +237,14 @@ function importRow(summary: Summary): ServiceRow {
   const { imported, state, problems } = summary;
   const { service, type, ips } = imported;
   const isInUse = state !== "refused" && state !== "unused";
-  const { shares, because } = isInUse
-    ? trafficOf(imported)
-    : { shares: [], because: problems[0]?.message ?? "" };
+  const traffic = isInUse ? trafficOf(imported) : { shares: [], because: problems[0]?.message ?? "" };
   return {
     service,
     address: type === "Headless" ? "headless" : ips.join(", "),
     ...STATES[state],
     ...(problems[0]?.severity === "critical" && { level: "critical" }),
-    shares,
-    because,
+    ...showSplit(traffic),
+    because: traffic.because,
     lacksStandby: lacksStandby(summary),
   };
 }

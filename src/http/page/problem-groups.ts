@@ -1,8 +1,8 @@
 import { byText } from "../../model/names.ts";
 import { kindOf, runbookOf } from "../../model/problems.ts";
-import type { Incident } from "../status/causes.ts";
-import { briefMessage, nextStepOf } from "../status/incident-text.ts";
-import type { Problem } from "../status/problems.ts";
+import type { Incident } from "../../problems/causes.ts";
+import { nextStepOf } from "../../problems/incident-text.ts";
+import type { Problem } from "../../problems/problem.ts";
 
 /** All problems with the same code. One failure can cause thousands of them. */
 export interface ProblemGroup extends Pick<Problem, "code" | "severity"> {
@@ -33,11 +33,7 @@ function groupOf(problems: readonly Problem[]): ProblemGroup {
     severity,
     title: kindOf(code).title,
     count: problems.length,
-    examples: examples.map(({ object, message }) => ({
-      object,
-      message,
-      brief: briefMessage({ code, message }),
-    })),
+    examples: examples.map(({ object, message, brief = message }) => ({ object, message, brief })),
     advice,
     command: `kubectl causeway ${words.join(" ")}`,
     runbook: runbookOf(code),

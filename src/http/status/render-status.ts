@@ -1,9 +1,10 @@
 import { byText, namespaceOf } from "../../model/names.ts";
+import type { ImportFacts, StatusFacts } from "../../problems/facts.ts";
+import { findProblems } from "../../problems/find-problems.ts";
+import { importProblems } from "../../problems/service-problems.ts";
 import { toJson } from "../../text/safe-text.ts";
 import { mapInSlices, mapToSlices } from "./map-in-slices.ts";
-import { addPods } from "./pod-counts.ts";
-import { findProblems, importProblems } from "./problems.ts";
-import { buildStatus, type ImportFacts, type StatusFacts, showImport, showPeers } from "./status.ts";
+import { addPods, buildStatus, showImport, showPeers } from "./status.ts";
 import { importRow, statusText } from "./status-text.ts";
 
 /**

@@ -131,7 +131,7 @@ export class AttachedServiceController {
 
   warnings(): readonly ClusterWarning[] {
     const found = this.reports().flatMap(({ service, problems }) =>
-      problems.map((problem) => ({ ...problem, object: attachedObject(service) })),
+      problems.map((problem) => ({ ...problem, object: attachedObject(service), service })),
     );
     return [...found, ...this.sliceCheck.warnings()];
   }

@@ -6,8 +6,8 @@ import {
   type PeerState,
 } from "../../model/member.ts";
 import { isProblemCode } from "../../model/problems.ts";
-import { eligibilityText } from "../../resolve/report/failover-text.ts";
 import { trafficRestrictionOf, weightOf } from "../../resolve/selection/drain-and-weight.ts";
+import { eligibilityText } from "../../resolve/traffic/failover-text.ts";
 import type { JsonObject, JsonValue } from "../../text/json.ts";
 import { defined, fields, omit, text, timeMs } from "../../text/json.ts";
 import {

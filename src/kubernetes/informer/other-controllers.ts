@@ -1,4 +1,4 @@
-import { byText } from "../../model/names.ts";
+import { byText, type ServiceName } from "../../model/names.ts";
 import type { ProblemCode } from "../../model/problems.ts";
 import type { Informers } from "./informers.ts";
 import { KeyIndex } from "./key-index.ts";
@@ -9,6 +9,8 @@ export interface ClusterWarning {
   readonly reason: ProblemCode;
   readonly object: string;
   readonly message: string;
+  /** The service that `object` names, if that is not its plain name. */
+  readonly service?: ServiceName;
 }
 
 /** Limits the number of warnings, because the names of controllers come from labels, which any user can set. */

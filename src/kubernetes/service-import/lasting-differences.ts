@@ -120,6 +120,7 @@ export class LastingDifferences implements Disposable {
     const warning: ClusterWarning | undefined = first && {
       reason: first.isHarmful ? "WrongEndpoints" : "EndpointsMissing",
       object: this.#objectOf(service),
+      service,
       message: `The objects in Kubernetes differ from the plan: ${first.message}. Look for another controller or an admission webhook that changes or refuses them`,
     };
     this.#findings.set(service, { sinceMs, warning });

@@ -12,7 +12,6 @@ export interface ZoneForwarding {
   readonly servers: readonly string[];
   /** Why the queries fail; empty if they do not. */
   readonly reason: string;
+  /** The cause is that the daemon's DNS Service has no ready pod. */
+  readonly lacksDnsPod?: true;
 }
-
-/** The end of a reason that no change to the cluster's DNS can repair. */
-export const NO_DNS_POD = "causeway-dns selects no ready pod";

@@ -1,5 +1,5 @@
-import type { AttachedService } from "../../model/attached-service.ts";
-import { DEFAULT_WEIGHT, type FailoverRules } from "../../model/failover.ts";
+import type { AttachedService, AttachmentProblem } from "../../model/attached-service.ts";
+import { DEFAULT_WEIGHT, type FailoverRules, type TrafficRoute } from "../../model/failover.ts";
 import type {
   ImportedCluster,
   ImportedEndpoint,
@@ -13,12 +13,12 @@ import { ATTACH_CLUSTERS_ANNOTATION } from "../../model/well-known-labels.ts";
 import { listText } from "../../text/printable.ts";
 import { memoizeByPorts } from "../merge/merge-ports.ts";
 import { selectEndpoints } from "../outputs/select-endpoints.ts";
-import type { AttachmentProblem } from "../report/attachment-report.ts";
-import { MAX_NAMED, sourceText } from "../report/failover-text.ts";
 import { type EffectivePolicy, NO_POLICY, ONE_TIER } from "../selection/effective-policy.ts";
 import { isNodeLocal, NODE_LOCAL } from "../selection/node-local.ts";
 import type { Candidate } from "../selection/plan.ts";
 import { isOnDownNode } from "../selection/port-groups.ts";
+import { MAX_NAMED, sourceText } from "../traffic/failover-text.ts";
+import { partOf, recount } from "../traffic/routes.ts";
 import {
   listAmbiguousPorts,
   listUnnamedMatches,
@@ -90,6 +90,9 @@ export function attachImport(
   const trafficDistribution = isOwnDemoted
     ? undefined
     : (attached.trafficDistribution ?? (keepsOwn ? undefined : imported.trafficDistribution));
+  const routes = (failover?.routes ?? []).map((route) =>
+    isOwnDemoted ? withAllOwnPods(route, self) : route,
+  );
   const { failover: _failover, trafficDistribution: _distribution, problem: _problem, ...rest } = imported;
   const view: ImportedService = {
     ...rest,
@@ -98,7 +101,9 @@ export function attachImport(
     ports: [...matches.keys()],
     ipFamilies,
     clusters: isOwnDemoted ? clusters.with(0, own.imported) : clusters,
-    ...(failover && { failover: { ...failover, source: imported.failover?.source ?? NO_POLICY.source } }),
+    ...(failover && {
+      failover: { ...failover, routes, source: imported.failover?.source ?? NO_POLICY.source },
+    }),
     ...(trafficDistribution !== undefined && { trafficDistribution }),
   };
   const down = isOwnDemoted ? own.imported.endpoints.find(isOnDownNode) : undefined;
@@ -117,6 +122,12 @@ export function attachImport(
     ],
     ...(notes.length > 0 && { notes }),
   };
+}
+
+/** Kubernetes uses every ready pod of the Service, whatever the plan says. */
+function withAllOwnPods(route: TrafficRoute, self: ClusterId): TrafficRoute {
+  const own = partOf([route], self);
+  return recount(route, (part) => (part === own ? part.ready + part.leftOut : part.chosen));
 }
 
 function downPodProblem({ address }: Endpoint): AttachmentProblem {

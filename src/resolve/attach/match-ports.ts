@@ -2,7 +2,7 @@ import type { ImportedService } from "../../model/imported-service.ts";
 import { nameOf } from "../../model/names.ts";
 import type { Port } from "../../model/record.ts";
 import { listText } from "../../text/printable.ts";
-import { MAX_NAMED } from "../report/failover-text.ts";
+import { MAX_NAMED } from "../traffic/failover-text.ts";
 
 /** The port of the import that each port of the Service gets. */
 export type PortMatches = ReadonlyMap<Port, Port>;

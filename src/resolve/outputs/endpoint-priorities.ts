@@ -1,15 +1,10 @@
+import { hasFailedEndpoints } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedEndpoint, ImportedService } from "../../model/imported-service.ts";
 import type { ClusterId, ServiceName } from "../../model/names.ts";
 import { formatHostPort, type HostPort } from "../../model/network/host-port.ts";
 import { PRIORITY_USES, type PriorityUse } from "../../model/network/xds.ts";
 import { type Endpoint, type IpFamily, isDraining, type Port } from "../../model/record.ts";
-import {
-  type ClusterPlan,
-  countReady,
-  hasFailedEndpoints,
-  type Plan,
-  standbyRoles,
-} from "../selection/plan.ts";
+import { type ClusterPlan, countReady, type Plan, standbyRoles } from "../selection/plan.ts";
 import { plansOf } from "../selection/plans-of.ts";
 import { pickSome } from "./weighted-sample.ts";
 

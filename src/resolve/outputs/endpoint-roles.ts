@@ -157,6 +157,7 @@ class RoleAssigner {
         leftOut: leftOut.length,
         ...((leftOut.length > 0 || failedInUse > 0) && { failures }),
         ...(failedInUse > 0 && { failedInUse }),
+        ...(each.isFrozen && { isFrozen: true }),
         reserve: roles.get(each)!.unchosenRole === "reserve" ? ready.length - chosen : 0,
       };
     });

@@ -10,10 +10,10 @@ import type {
   ImportedCluster,
   ImportedEndpoint,
 } from "../../model/imported-service.ts";
+import { hasFailure } from "../../model/imported-service.ts";
 import { type IpFamily, isDraining, type ServiceType } from "../../model/record.ts";
 import { isEligible, isExcluded } from "../selection/cluster-eligibility.ts";
 import type { EffectivePolicy } from "../selection/effective-policy.ts";
-import { hasFailure } from "../selection/endpoint-failures.ts";
 import { routeWithinNode } from "../selection/node-local.ts";
 import type { Candidate } from "../selection/plan.ts";
 import { type PlanContext, planTraffic } from "../selection/plan-traffic.ts";

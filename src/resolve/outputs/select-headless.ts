@@ -8,8 +8,8 @@ import type {
 import type { ClusterId } from "../../model/names.ts";
 import type { IpFamily } from "../../model/record.ts";
 import type { ClusterPlan } from "../selection/plan.ts";
-import { asksForZones } from "./default-routes.ts";
 import type { RoleAssignment } from "./endpoint-roles.ts";
+import { asksForZones } from "./topology-hints.ts";
 
 /** The sum of the SRV weights of priority 0, if several tiers share it. */
 const SHARED_WEIGHT = 10_000;

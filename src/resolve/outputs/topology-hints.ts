@@ -3,7 +3,7 @@ import type { ImportedCluster, ImportedService } from "../../model/imported-serv
 import type { Endpoint, IpFamily } from "../../model/record.ts";
 import { isLabelValue } from "../../text/label-syntax.ts";
 import { isOtherRegion } from "../selection/locality.ts";
-import { asksForZones } from "./default-routes.ts";
+
 import { portSplitter } from "./split-by-port.ts";
 
 /** Maximum number of zones, and of nodes, that the Kubernetes API accepts in the hints of an endpoint. */
@@ -138,4 +138,9 @@ function unusedZone({ zone }: Endpoint, nodeZones: readonly string[]): string {
   let name = NO_ZONE;
   while (nodeZones.includes(name)) name += "0";
   return name;
+}
+
+/** Whether `trafficDistribution` requests topology hints. */
+export function asksForZones(trafficDistribution: string | undefined): boolean {
+  return ["PreferClose", "PreferSameZone", "PreferSameNode"].includes(trafficDistribution ?? "");
 }

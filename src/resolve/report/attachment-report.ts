@@ -1,16 +1,11 @@
-import { type ClusterId, isServiceName, nameOf, type ServiceName } from "../../model/names.ts";
-import type { ProblemCode } from "../../model/problems.ts";
+import type { AttachmentProblem } from "../../model/attached-service.ts";
+import { type ClusterId, nameOf, type ServiceName } from "../../model/names.ts";
 import { listText } from "../../text/printable.ts";
-import { MAX_NAMED } from "./failover-text.ts";
-
-/** Something that does not work as the annotations of a Service ask. The message is one sentence. */
-export interface AttachmentProblem {
-  readonly reason: ProblemCode;
-  readonly message: string;
-}
+import { MAX_NAMED } from "../traffic/failover-text.ts";
+import { type Split, splitText } from "../traffic/shares.ts";
 
 /** An attached Service in `/status` and `/explain`. Names of fields are a public interface. */
-export interface AttachmentReport {
+export interface AttachmentReport extends Split {
   readonly service: ServiceName;
   /** Absent if the annotations are invalid. */
   readonly import?: ServiceName;
@@ -19,8 +14,6 @@ export interface AttachmentReport {
   /** Whether the Service has endpoints of its own, which Causeway cannot take out of use. */
   readonly keepsOwnPods: boolean;
   readonly rule: string;
-  /** Each cluster's part of new connections, the largest first. */
-  readonly shares: readonly { readonly cluster: ClusterId; readonly percent: number }[];
   /** Clusters that take over if no endpoint is ready. */
   readonly reserve: readonly ClusterId[];
   readonly problems: readonly AttachmentProblem[];
@@ -33,22 +26,14 @@ export function attachedObject(service: ServiceName): string {
   return `Service ${service}`;
 }
 
-/** The import or attached Service that the object of a problem names; undefined for any other object. */
-export function serviceOfObject(object: string): ServiceName | undefined {
-  const name = object.replace(/^Service /, "");
-  return isServiceName(name) ? name : undefined;
-}
-
 /** For example `traffic goes to east, with west in reserve`. */
-export function attachmentText({ attached, shares, reserve, keepsOwnPods }: AttachmentReport): string {
+export function attachmentText(report: AttachmentReport): string {
+  const { attached, shares, reserve, keepsOwnPods } = report;
   if (!attached) return "not attached";
   if (shares.length === 0) return "no endpoint can be used";
-  const targets = shares.map(({ cluster, percent }) =>
-    shares.length === 1 ? cluster : `${cluster} ${percent} %`,
-  );
   const without = keepsOwnPods && shares.length === 1 ? ", without a reserve" : "";
   const rest = reserve.length === 0 ? without : `, with ${listText(reserve, MAX_NAMED)} in reserve`;
-  return `traffic goes to ${listText(targets, MAX_NAMED)}${rest}`;
+  return `traffic goes to ${splitText(report)}${rest}`;
 }
 
 /** For example `Service shop/cart is attached to cart: traffic goes to east, with west in reserve`. */

@@ -1,11 +1,9 @@
-import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
-import { type Endpoint, isDraining } from "../../model/record.ts";
+import type { TrafficRoute } from "../../model/failover.ts";
+import { hasFamily, type ImportedCluster, type ImportedService } from "../../model/imported-service.ts";
 import { primaryOf } from "../../model/term.ts";
-import { hasFailure } from "../selection/endpoint-failures.ts";
 import { isNodeLocal, NODE_LOCAL } from "../selection/node-local.ts";
-import { samplesOf } from "../table/compact-endpoints.ts";
-import { eligibilityText, emptyText, readyText, sourceText } from "./failover-text.ts";
-import { reachOf } from "./traffic-share.ts";
+import { eligibilityText, emptyText, readyText, sourceText } from "../traffic/failover-text.ts";
+import { isUsed, routesOf } from "../traffic/routes.ts";
 
 const MAX_NAMED = 5;
 
@@ -13,51 +11,22 @@ const MAX_NAMED = 5;
 type Availability = "ready" | "terminating" | "nothing";
 
 export function availabilityOf(imported: ImportedService): Availability {
-  if (hasReady(imported)) return "ready";
-  const isServing = imported.clusters.some((exporter) =>
-    samplesOf(exporter).some(({ endpoint }) => isDraining(endpoint)),
-  );
-  return isServing && reachOf(imported).size > 0 ? "terminating" : "nothing";
+  const used = routesOf(imported).filter(isUsed);
+  if (used.length === 0) return "nothing";
+  return used.every(isTerminating) ? "terminating" : "ready";
 }
 
 export function isServed(imported: ImportedService): boolean {
-  return availabilityOf(imported) !== "nothing";
+  return routesOf(imported).some(isUsed);
 }
 
-/** Quick check for the usual case: no policy applies, no cluster is drained or failing, and all endpoints are ready. */
-export function isUndisturbed(imported: ImportedService): boolean {
-  const { failover, trafficDistribution, ports, clusters } = imported;
-  if (failover !== undefined || trafficDistribution !== undefined || isNodeLocal(imported)) return false;
-  if (clusters.some(({ eligibility }) => eligibility !== undefined)) return false;
-  const samples = clusters.flatMap(samplesOf);
-  const areAllReady = samples.every(
-    (each) => each.endpoint.ready && !hasFailure(each) && each.ports.length === ports.length,
-  );
-  return areAllReady && samples.some(({ endpoint }) => hasFamily(imported, endpoint));
-}
-
-function hasReady(imported: ImportedService): boolean {
-  const { failover, clusters, type } = imported;
-  if (failover !== undefined) return failover.routes.some(({ active }) => active.kind !== "none");
-  const reachable = isNodeLocal(imported) ? clusters.filter(({ own }) => own) : clusters;
-  return reachable
-    .flatMap(samplesOf)
-    .some(
-      ({ endpoint, ports }) =>
-        endpoint.ready && (type === "Headless" || ports.length > 0) && hasFamily(imported, endpoint),
-    );
+export function isTerminating({ active }: TrafficRoute): boolean {
+  return active.kind === "lastResort" && active.isTerminating === true;
 }
 
 /** Whether the service accepts only clients on the same node, and only other clusters export it. No pod here can reach it. */
 export function isElsewhere(imported: ImportedService): boolean {
   return isNodeLocal(imported) && !imported.clusters.some(({ own }) => own);
-}
-
-export function hasFamily(
-  { type, ipFamilies }: Pick<ImportedService, "type" | "ipFamilies">,
-  { family }: Endpoint,
-): boolean {
-  return type === "Headless" || ipFamilies.includes(family);
 }
 
 /** Explains for each exporter why it is not used, for example `west has 0 of 2 endpoints ready`. */

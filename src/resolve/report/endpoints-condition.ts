@@ -1,11 +1,9 @@
 import type { ImportedService } from "../../model/imported-service.ts";
-import { byText } from "../../model/names.ts";
 import type { Endpoint } from "../../model/record.ts";
-import { listText } from "../../text/printable.ts";
-import { samplesOf } from "../table/compact-endpoints.ts";
-import { hasFamily, isElsewhere, isUndisturbed, whyNotServed } from "./availability.ts";
-import { activeText, causeText, leftOutText, MAX_NAMED } from "./failover-text.ts";
-import { effectiveRoutes, TERMINATING } from "./traffic-share.ts";
+import { activeText, causeText, leftOutText } from "../traffic/failover-text.ts";
+import { isUsed, routesOf } from "../traffic/routes.ts";
+import { textByPort } from "../traffic/shares.ts";
+import { isElsewhere, isTerminating, whyNotServed } from "./availability.ts";
 
 /**
  * Condition of a ServiceImport: whether clients reach an endpoint, and where. On a ServiceExport: whether this cluster has a ready
@@ -67,31 +65,22 @@ export function exportedEndpointsCondition(
 
 /** The condition of an import that has an address, and whose objects are written. */
 export function endpointsCondition(imported: ImportedService): EndpointsCondition<TrafficReason> {
-  if (isUndisturbed(imported)) {
-    const serving = imported.clusters.filter((exporter) =>
-      samplesOf(exporter).some(({ endpoint }) => hasFamily(imported, endpoint)),
-    );
-    const names = listText(serving.map(({ cluster }) => cluster).sort(byText), MAX_NAMED);
-    return { ...available, reason: "EndpointsReady", message: `Traffic goes to ${names}` };
-  }
-  const used = effectiveRoutes(imported).filter(({ active }) => active.kind !== "none");
+  const used = routesOf(imported).filter(isUsed);
   if (used.length === 0) {
     const cause = whyNotServed(imported);
     return isElsewhere(imported)
       ? { ...missing, reason: "NodeLocalElsewhere", message: cause }
       : { ...missing, reason: "NothingReady", message: `No endpoint can be used: ${cause}` };
   }
-  const lastResorts = used.flatMap((route) => (route.active.kind === "lastResort" ? route.active.title : []));
   const first = used.find(({ active }) => active.kind === "lastResort");
   if (first === undefined) {
-    const targets = new Set(used.map(activeText));
     const cause = causeText(imported, used[0]!);
-    const where = `Traffic goes to ${[...targets].join(" or ")}${targets.size > 1 ? ", depending on port and IP family" : ""}`;
+    const where = `Traffic goes to ${textByPort(used, activeText)}`;
     const leftOut = new Set(used.map(leftOutText).filter((text) => text !== ""));
     const message = [cause === "" ? where : `${where}, because ${cause}`, ...leftOut].join("; ");
     return { ...available, reason: "EndpointsReady", message };
   }
-  const isTerminating = lastResorts.every((title) => title === TERMINATING);
+  const isOnlyTerminating = used.every((route) => route.active.kind === "tier" || isTerminating(route));
   const message = `Traffic goes to ${activeText(first)}, because ${causeText(imported, first)}`;
-  return { ...available, reason: isTerminating ? "OnlyTerminating" : "LastResort", message };
+  return { ...available, reason: isOnlyTerminating ? "OnlyTerminating" : "LastResort", message };
 }

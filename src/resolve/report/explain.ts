@@ -1,4 +1,4 @@
-import type { TrafficRoute } from "../../model/failover.ts";
+import { isDemoted, MAX_LEFT_OUT_RATIO, type TrafficRoute } from "../../model/failover.ts";
 import type { Coverage } from "../../model/health.ts";
 import type {
   EndpointFailure,
@@ -6,6 +6,7 @@ import type {
   ImportedEndpoint,
   ImportedService,
 } from "../../model/imported-service.ts";
+import { hasFamily } from "../../model/imported-service.ts";
 import { type ClusterId, namespaceOf } from "../../model/names.ts";
 import type { ExplainedTarget } from "../../model/network/xds.ts";
 import type { OutsideName } from "../../model/outside.ts";
@@ -15,29 +16,24 @@ import { primaryOf } from "../../model/term.ts";
 import { listText } from "../../text/printable.ts";
 import { type PlannedEndpoint, planSlices } from "../outputs/plan-slices.ts";
 import { getsTrafficByDns, hasZoneNames } from "../outputs/select-headless.ts";
-import { isEligible } from "../selection/cluster-eligibility.ts";
 import { ONE_TIER } from "../selection/effective-policy.ts";
 import { isNodeLocal, NODE_LOCAL, OWN_NODE } from "../selection/node-local.ts";
-import { plansOf } from "../selection/plans-of.ts";
-import { MAX_LEFT_OUT_RATIO } from "../selection/port-groups.ts";
 import { orderText } from "../selection/tier-order.ts";
 import { unpacked } from "../table/compact-endpoints.ts";
-import { type AttachmentReport, attachmentLine } from "./attachment-report.ts";
-import { hasFamily } from "./availability.ts";
-import { joinEndpoints, joinRoutes } from "./dual-stack-text.ts";
 import {
   activeText,
   causeText,
   eligibilityText,
   FAILURE_TEXTS,
-  partOf,
   percent,
   reasonText,
   sourceText,
-} from "./failover-text.ts";
+} from "../traffic/failover-text.ts";
+import { partOf, partsOf, routesOf } from "../traffic/routes.ts";
+import { type AttachmentReport, attachmentLine } from "./attachment-report.ts";
+import { joinEndpoints, joinRoutes } from "./dual-stack-text.ts";
 import { shareWarning } from "./share-warning.ts";
 import { type ExplainedTerms, explainTerms, type TermProgress, termLines } from "./term-report.ts";
-import { effectiveRoutes } from "./traffic-share.ts";
 import { targetText } from "./xds-text.ts";
 
 type Decision = "chosen" | "reserve" | "last resort" | "left out";
@@ -148,7 +144,7 @@ export function explain(
     rule: ruleText(imported),
     ...(terms && { terms }),
     passedOver: listPassedOver(imported),
-    places: effectiveRoutes(imported).map((route) => ({
+    places: routesOf(imported).map((route) => ({
       family: route.family,
       ports: route.ports,
       active: activeText(route),
@@ -181,25 +177,14 @@ export function explain(
   };
 }
 
-function explainShares(
-  imported: ImportedService,
-  { family, ports, tiers, active }: TrafficRoute,
-): ExplainedRoute["shares"] {
-  // Weights apply neither to the addresses of a headless name nor to terminating endpoints. Hints change only `reachedRatio`.
-  const hasWeights = imported.type !== "Headless" && !isNodeLocal(imported) && active.kind !== "none";
-  const plan = hasWeights
-    ? plansOf(imported).find(
-        (each) => each.family === family && each.ports[0] === ports[0] && each.active.kind !== "none",
-      )
-    : undefined;
-  return tiers
-    .flatMap(({ clusters }) => clusters)
-    .flatMap(({ cluster, reachedRatio }) => {
-      const meant = plan?.clusters.find((each) => each.cluster === cluster)?.share ?? reachedRatio;
-      return meant === 0
-        ? []
-        : { cluster, meantPercent: percent(meant), reachedPercent: percent(reachedRatio) };
-    });
+function explainShares({ type }: ImportedService, route: TrafficRoute): ExplainedRoute["shares"] {
+  return partsOf(route).flatMap(({ cluster, reachedRatio, meantRatio = reachedRatio }) => {
+    // Weights do not apply to the addresses of a headless name.
+    const meant = type === "Headless" ? reachedRatio : meantRatio;
+    return meant === 0
+      ? []
+      : { cluster, meantPercent: percent(meant), reachedPercent: percent(reachedRatio) };
+  });
 }
 
 function listPassedOver(imported: ImportedService): readonly string[] {
@@ -331,7 +316,7 @@ function explainEndpoint(
 }
 
 function whyTooSmall(imported: ImportedService, name: ClusterId): string | undefined {
-  const part = imported.failover?.routes
+  const part = routesOf(imported)
     .map((route) => partOf([route], name))
     .find((each) => each?.because === "shareTooSmall");
   return part && reasonText(imported, part);
@@ -339,12 +324,13 @@ function whyTooSmall(imported: ImportedService, name: ClusterId): string | undef
 
 function whyChosen(
   imported: ImportedService,
-  { cluster, eligibility }: ImportedCluster,
+  { cluster }: ImportedCluster,
   eligibilityNote: string | undefined,
   failure: EndpointFailure | undefined,
 ): string {
   if (eligibilityNote !== undefined) {
-    if (eligibility === undefined || isEligible(eligibility)) return eligibilityNote;
+    const isLastResort = isNodeLocal(imported) || isDemoted(partOf(routesOf(imported), cluster)!);
+    if (!isLastResort) return eligibilityNote;
     const others = isNodeLocal(imported) ? "no other cluster can take over" : "too few others are ready";
     return `${others}, although ${eligibilityNote}`;
   }
@@ -357,10 +343,10 @@ function whyIdle(imported: ImportedService, { policyTier, cluster, weight }: Imp
   const { failover, type } = imported;
   if (failover !== undefined && policyTier === undefined) return `the policy has no tier for ${cluster}`;
   if (weight === 0) return `${cluster} has weight 0`;
-  const part = partOf(failover?.routes ?? [], cluster);
+  const part = partOf(routesOf(imported), cluster);
   if (part?.because === "belowMinReady") return reasonText(imported, part);
   if (type === "Headless") {
-    const tier = failover?.routes
+    const tier = routesOf(imported)
       .flatMap(({ tiers }) => tiers)
       .find(({ index }) => index === policyTier?.index);
     return tier?.reachedRatio

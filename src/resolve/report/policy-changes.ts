@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import { DEFAULT_WEIGHT, type Failover } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
 import { primaryOf } from "../../model/term.ts";
-import { eligibilityText, sourceText } from "./failover-text.ts";
+import { eligibilityText, sourceText } from "../traffic/failover-text.ts";
 
 /** An administrator's change of a policy, a primary, a drain or a weight, which can move traffic. */
 export interface PolicyChange {

@@ -1,7 +1,7 @@
 import type { TierRule } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
 import { byText } from "../../model/names.ts";
-import { addressesOf } from "../table/compact-endpoints.ts";
+import { countPods } from "../table/compact-endpoints.ts";
 
 /** The clusters that a policy chooses wherever its clients are. Names of fields are a public interface. */
 export interface PolicyChoice {
@@ -39,7 +39,5 @@ function isRelative({ kind }: TierRule): boolean {
 }
 
 function countReady(exporter: ImportedCluster): number {
-  const countIn = (family: string) =>
-    addressesOf(exporter, ({ endpoint }) => endpoint.ready && endpoint.family === family).length;
-  return exporter.backingPods?.ready ?? Math.max(countIn("IPv4"), countIn("IPv6"));
+  return exporter.backingPods?.ready ?? countPods(exporter, ({ endpoint }) => endpoint.ready);
 }

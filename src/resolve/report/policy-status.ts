@@ -1,11 +1,13 @@
-import type { FailoverPolicy, TrafficRoute } from "../../model/failover.ts";
+import type { FailoverPolicy } from "../../model/failover.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import { byText, type ClusterId, nameOf, namespaceOf } from "../../model/names.ts";
 import { listText } from "../../text/printable.ts";
 import type { DesiredCondition } from "../outputs/desired-import-and-service.ts";
 import { isNodeLocal } from "../selection/node-local.ts";
+import { activeText, causeText, leftOutText } from "../traffic/failover-text.ts";
+import { routesOf } from "../traffic/routes.ts";
+import { type ClusterShare, sharesOf, textByPort } from "../traffic/shares.ts";
 import { isServed, whyNotServed } from "./availability.ts";
-import { activeText, type ClusterShare, causeText, leftOutText, sharesOf } from "./failover-text.ts";
 import {
   type PolicyMember,
   type PolicyWarning,
@@ -17,7 +19,6 @@ import {
   warningsForTiers,
 } from "./policy-warnings.ts";
 import { hasStandby } from "./standby.ts";
-import { effectiveRoutes } from "./traffic-share.ts";
 
 /** The status of a FailoverPolicy, except for times and generations. */
 export interface PolicyReport {
@@ -78,7 +79,7 @@ export function reportPolicy({ policy, problems, services, members, self }: Repo
     services: effective.slice(0, MAX_SERVICES).map((imported) => ({
       name: nameOf(imported.service),
       active: serviceText(imported),
-      clusters: sharesOf(effectiveRoutes(imported)),
+      clusters: sharesOf(routesOf(imported)),
     })),
   };
 }
@@ -210,20 +211,17 @@ function listServices(
 
 /** Where the traffic of a service goes, and why. */
 export function serviceText(imported: ImportedService): string {
-  const texts = effectiveRoutes(imported).map((route) => routeText(imported, route));
-  return [...new Set(texts)].join("; ") || "nothing";
-}
-
-function routeText(imported: ImportedService, route: TrafficRoute): string {
-  const cause = causeText(imported, route);
-  if (cause !== "") return `${activeText(route)}, because ${cause}`;
-  const leftOut = leftOutText(route);
-  return leftOut === "" ? activeText(route) : `${activeText(route)}; ${leftOut}`;
+  const routes = routesOf(imported);
+  const notes = routes.map((route) => {
+    const [cause, leftOut] = [causeText(imported, route), leftOutText(route)];
+    return cause === "" ? leftOut && `; ${leftOut}` : `, because ${cause}`;
+  });
+  return (textByPort(routes, activeText) || "nothing") + [...new Set(notes)].join("");
 }
 
 function summarizeActive(services: readonly ImportedService[]): string {
   const texts = services.flatMap((imported) =>
-    isServed(imported) ? effectiveRoutes(imported).map(activeText) : ["nothing"],
+    isServed(imported) ? routesOf(imported).map(activeText) : ["nothing"],
   );
   const different = [...new Set(texts)].sort(byText);
   return different.length > 1 && services.length > 1

@@ -1,9 +1,9 @@
 import type { TierCluster, TierState, TrafficRoute } from "../../model/failover.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import { listText } from "../../text/printable.ts";
-import { defaultRoutes } from "../outputs/default-routes.ts";
 import { isNodeLocal } from "../selection/node-local.ts";
-import { percentText } from "./failover-text.ts";
+import { percentText } from "../traffic/failover-text.ts";
+import { followsHints, routesOf } from "../traffic/routes.ts";
 
 /** A share that differs by more than this part of all traffic is far off. */
 const MAX_DIFFERENCE_RATIO = 0.1;
@@ -22,7 +22,7 @@ interface NamedShare {
 /** Describes the shares of the traffic that are far from those that weights and tiers ask for; undefined if there are none. */
 export function shareWarning(imported: ImportedService): string | undefined {
   const { failover, type } = imported;
-  if (type === "Headless" || isNodeLocal(imported)) return undefined;
+  if (type === "Headless" || isNodeLocal(imported) || followsHints(imported)) return undefined;
   const hasPolicy = failover !== undefined && failover.source.kind !== "members";
   // Without a policy or weights, only clusters behind external addresses are reported. That each cluster's own pods get more
   // of its own traffic evens out among the clusters.
@@ -31,9 +31,7 @@ export function shareWarning(imported: ImportedService): string | undefined {
   );
   const isReported = (share: NamedShare) =>
     hasPolicy || share.isWeighted ? isFarOff(share) : isOverloaded(share) && external.has(share.name);
-  const routes =
-    failover?.routes ?? (external.size > 0 && imported.clusters.length > 1 ? defaultRoutes(imported) : []);
-  for (const route of routes) {
+  for (const route of routesOf(imported)) {
     const farOff = listShares(route).filter(isReported);
     if (farOff.length === 0) continue;
     const texts = farOff.map(

@@ -1,23 +1,30 @@
+import type { Reason, TierCluster, TrafficRoute } from "../../model/failover.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import { type ClusterId, nameOf } from "../../model/names.ts";
 import { listText } from "../../text/printable.ts";
 import { isNodeLocal } from "../selection/node-local.ts";
-import { type ClusterPlan, countReady, hasFailedEndpoints, type Plan } from "../selection/plan.ts";
-import { plansOf } from "../selection/plans-of.ts";
+import { MAX_NAMED } from "../traffic/failover-text.ts";
+import { partOf, partsOf, routesOf } from "../traffic/routes.ts";
 import { whyUnused } from "./availability.ts";
-import { MAX_NAMED } from "./failover-text.ts";
 
 /** Whether another cluster could take over, whichever cluster fails. In each port and IP family, two usable clusters must work. */
 export function hasStandby(imported: ImportedService): boolean {
   if (imported.clusters.length < 2 || isNodeLocal(imported)) return false;
-  const plans = plansOf(imported);
-  return plans.length > 0 && plans.every(({ clusters }) => clusters.filter(canTakeOver).length > 1);
+  const routes = routesOf(imported);
+  return routes.length > 0 && routes.every((route) => partsOf(route).filter(canTakeOver).length > 1);
 }
 
 /** A cluster with weight 0 is a standby on purpose. */
-function canTakeOver(cluster: ClusterPlan): boolean {
-  const isAllowed = cluster.isUsable || cluster.because === "weightless";
-  return isAllowed && countReady(cluster) > 0 && !hasFailedEndpoints(cluster);
+const WORKING: readonly Reason[] = [
+  "preferred",
+  "othersPreferred",
+  "belowMinReady",
+  "shareTooSmall",
+  "weightless",
+];
+
+function canTakeOver({ because, ready }: TierCluster): boolean {
+  return ready > 0 && WORKING.includes(because);
 }
 
 /**
@@ -34,31 +41,34 @@ export function standbyWarning(imported: ImportedService, members: readonly Clus
     .filter((id) => named.includes(id) && !clusters.some(({ cluster }) => cluster === id))
     .map((id) => `${id} does not export it`);
   if (clusters.length < 2 && absent.length === 0) return undefined;
-  const plans = plansOf(imported);
+  const routes = routesOf(imported);
   // The name of a headless service needs only one IP family.
-  if (imported.type === "Headless" && !plans.every(dependsOnOneCluster)) return undefined;
-  for (const plan of plans.filter(dependsOnOneCluster)) {
-    const causes = [...listUnusable(imported, plan), ...absent];
+  if (imported.type === "Headless" && !routes.every(dependsOnOneCluster)) return undefined;
+  for (const route of routes.filter(dependsOnOneCluster)) {
+    const causes = [...listUnusable(imported, route), ...absent];
     const ports =
-      plan.ports.length > 0 && plan.ports.length < imported.ports.length
-        ? `Port ${listText(plan.ports, MAX_NAMED)} of `
+      route.ports.length > 0 && route.ports.length < imported.ports.length
+        ? `Port ${listText(route.ports, MAX_NAMED)} of `
         : "";
     if (causes.length > 0)
-      return `${ports}${nameOf(service)} has no standby, so it fails with ${plan.clusters.find(canTakeOver)!.cluster}: ${listText(causes, MAX_NAMED)}`;
+      return `${ports}${nameOf(service)} has no standby, so it fails with ${partsOf(route).find(canTakeOver)!.cluster}: ${listText(causes, MAX_NAMED)}`;
   }
   return undefined;
 }
 
-function dependsOnOneCluster({ active, clusters }: Plan): boolean {
-  return active.kind === "tier" && clusters.filter(canTakeOver).length === 1;
+function dependsOnOneCluster(route: TrafficRoute): boolean {
+  return route.active.kind === "tier" && partsOf(route).filter(canTakeOver).length === 1;
 }
 
 /** Nearer clusters are left out: traffic has left them, and the policy's status names that cause. */
-function listUnusable(imported: ImportedService, { active, clusters, ports }: Plan): readonly string[] {
-  return clusters.flatMap((each, at) => {
-    const exporter = imported.clusters[at]!;
-    const isBehind = active.kind === "tier" && (exporter.policyTier?.index ?? -1) >= active.index;
-    const isEmpty = each.because === "noEndpoints" || each.because === "noneReady";
+function listUnusable(imported: ImportedService, route: TrafficRoute): readonly string[] {
+  const { active, ports } = route;
+  return imported.clusters.flatMap((exporter) => {
+    const { cluster, policyTier, eligibility, weight } = exporter;
+    const isBehind = active.kind === "tier" && (policyTier?.index ?? -1) >= active.index;
+    // A cluster without endpoints for these ports is no part of the route.
+    const because = partOf([route], cluster)?.because ?? (!eligibility && weight !== 0 && "noEndpoints");
+    const isEmpty = because === "noEndpoints" || because === "noneReady";
     return isBehind && isEmpty ? whyUnused(imported, exporter, ports[0]) : [];
   });
 }

@@ -4,7 +4,7 @@ import type { ProblemCode } from "../../model/problems.ts";
 import { formatTermClaim, type JudgedClaim, MAX_TERM_JUMP, primaryOf } from "../../model/term.ts";
 import { TERM_ANNOTATION } from "../../model/well-known-labels.ts";
 import { listText } from "../../text/printable.ts";
-import { MAX_NAMED } from "./failover-text.ts";
+import { MAX_NAMED } from "../traffic/failover-text.ts";
 
 /** How far this cluster has carried out the term that it follows. */
 export interface TermProgress {

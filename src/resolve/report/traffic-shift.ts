@@ -2,15 +2,15 @@ import type { ActiveTier, Reason, TrafficRoute } from "../../model/failover.ts";
 import type { ImportedEndpoint, ImportedService } from "../../model/imported-service.ts";
 import type { ClusterId } from "../../model/names.ts";
 import { samplesOf } from "../table/compact-endpoints.ts";
-import { isServed, whyNotServed, whyUnused } from "./availability.ts";
-import { activeText, causeText, listCauses, partOf, percentText, reasonText } from "./failover-text.ts";
+import { activeText, causeText, listCauses, percentText, reasonText } from "../traffic/failover-text.ts";
+import { isUsed, partOf, partsOf, routesOf } from "../traffic/routes.ts";
+import { isServed, isTerminating, whyNotServed, whyUnused } from "./availability.ts";
 import {
   findPolicyChanges,
   hasTierChanged,
   isRelearnedAfterRestart,
   type PolicyChange,
 } from "./policy-changes.ts";
-import { effectiveRoutes, TERMINATING } from "./traffic-share.ts";
 
 /** A change of where the traffic of a service goes: to other clusters, or to a last resort such as terminating endpoints. */
 export interface Shift {
@@ -31,6 +31,7 @@ const RECOVERED = "enough of its endpoints are ready again";
 
 /** Finds out whether the traffic of a service has moved. Also works for a service without a failover policy. */
 export function findShift(before: ImportedService, after: ImportedService): Shift | undefined {
+  if (isSameOutline(before, after)) return undefined;
   const wasServed = isServed(before);
   if (!isServed(after))
     return wasServed
@@ -43,8 +44,8 @@ export function findShift(before: ImportedService, after: ImportedService): Shif
       to: routeText(after),
       cause: causeOf(after) || "endpoints are ready",
     };
-  if (isRelearnedAfterRestart(before, after) || isSameOutline(before, after)) return undefined;
-  const [was, is] = [before, after].map((imported) => ({ imported, routes: effectiveRoutes(imported) }));
+  if (isRelearnedAfterRestart(before, after)) return undefined;
+  const [was, is] = [before, after].map((imported) => ({ imported, routes: routesOf(imported) }));
   return findShiftByPolicy(was!, is!) ?? findShiftByPort(was!, is!);
 }
 
@@ -54,7 +55,8 @@ function isSameOutline(before: ImportedService, after: ImportedService): boolean
   return outlineOf(before) === outlineOf(after);
 }
 
-function outlineOf({ type, clusters, ipFamilies, trafficDistribution = "" }: ImportedService): string {
+function outlineOf(imported: ImportedService): string {
+  const { type, clusters, ipFamilies, trafficDistribution = "", internalTrafficPolicy } = imported;
   const outlines = clusters.map((exporter) => {
     const names = new Map<ImportedEndpoint["ports"], string>();
     const kinds = samplesOf(exporter).map(({ endpoint, ports }) => {
@@ -64,7 +66,7 @@ function outlineOf({ type, clusters, ipFamilies, trafficDistribution = "" }: Imp
     });
     return `${exporter.cluster} ${exporter.eligibility?.kind ?? ""} ${[...new Set(kinds)].sort().join("|")}`;
   });
-  return [type, ipFamilies.join(), trafficDistribution, ...outlines].join("\n");
+  return [type, ipFamilies.join(), trafficDistribution, internalTrafficPolicy, ...outlines].join("\n");
 }
 
 /** Finds a shift that a changed policy, drain or weight caused. */
@@ -122,7 +124,7 @@ export function findRecovery(before: ImportedService, after: ImportedService): S
 }
 
 export function isShared(imported: ImportedService): boolean {
-  return imported.failover !== undefined && effectiveRoutes(imported).some(isSharedAt);
+  return imported.failover !== undefined && routesOf(imported).some(isSharedAt);
 }
 
 /** Whether several tiers receive traffic. */
@@ -250,8 +252,8 @@ function isSameUse(a: TrafficRoute | undefined, b: TrafficRoute): boolean {
   return a !== undefined && isTrusted(a) && isTrusted(b) && isSameSet(usedBy(a), usedBy(b));
 }
 
-function isTrusted({ active }: TrafficRoute): boolean {
-  return active.kind === "tier" || (active.kind === "lastResort" && active.title === TERMINATING);
+function isTrusted(route: TrafficRoute): boolean {
+  return route.active.kind === "tier" || isTerminating(route);
 }
 
 function isSameSet(a: ReadonlySet<ClusterId>, b: ReadonlySet<ClusterId>): boolean {
@@ -263,7 +265,7 @@ function usedBy(route: TrafficRoute): ReadonlySet<ClusterId> {
 }
 
 function usedClusters(routes: readonly TrafficRoute[]): ReadonlySet<ClusterId> {
-  const clusters = routes.flatMap(({ tiers }) => tiers.flatMap((tier) => tier.clusters));
+  const clusters = routes.flatMap(partsOf);
   return new Set(clusters.flatMap(({ cluster, reachedRatio }) => (reachedRatio > 0 ? cluster : [])));
 }
 
@@ -311,14 +313,14 @@ function textOf(route: TrafficRoute | undefined): string {
 }
 
 function routeText(imported: ImportedService): string {
-  return textOf(firstUsed(effectiveRoutes(imported)));
+  return textOf(firstUsed(routesOf(imported)));
 }
 
 function causeOf(imported: ImportedService): string {
-  const route = firstUsed(effectiveRoutes(imported));
+  const route = firstUsed(routesOf(imported));
   return route === undefined ? "" : causeText(imported, route);
 }
 
 function firstUsed(routes: readonly TrafficRoute[]): TrafficRoute | undefined {
-  return routes.find(({ active }) => active.kind !== "none");
+  return routes.find(isUsed);
 }

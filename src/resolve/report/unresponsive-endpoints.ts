@@ -1,8 +1,6 @@
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
+import { hasFailure } from "../../model/imported-service.ts";
 import type { ClusterId } from "../../model/names.ts";
-import { formatHostPort } from "../../model/network/host-port.ts";
-import type { EndpointPort } from "../../model/record.ts";
-import { hasFailure } from "../selection/endpoint-failures.ts";
 import { addressesOf } from "../table/compact-endpoints.ts";
 
 /** Ready endpoints of one cluster that stopped responding, or respond again. */
@@ -10,15 +8,6 @@ interface ResponsivenessChange {
   readonly cluster: ClusterId;
   readonly isUnresponsive: boolean;
   readonly addresses: readonly string[];
-}
-
-/** @param unresponsive `IP:port`, because several endpoints can have the same address */
-export function isUnresponsive(
-  unresponsive: ReadonlySet<string>,
-  host: string,
-  ports: readonly EndpointPort[],
-): boolean {
-  return unresponsive.size > 0 && ports.some(({ port }) => unresponsive.has(formatHostPort({ host, port })));
 }
 
 export function findResponsivenessChanges(

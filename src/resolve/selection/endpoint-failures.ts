@@ -1,5 +1,6 @@
 import type { Finding } from "../../model/health.ts";
 import type { EndpointFailure, ImportedEndpoint } from "../../model/imported-service.ts";
+import { formatHostPort } from "../../model/network/host-port.ts";
 import type { Endpoint, EndpointPort } from "../../model/record.ts";
 
 /** Finds what the health check has concluded about an endpoint. Without a port, only findings about its node apply. */
@@ -39,7 +40,11 @@ export function failureAt(
   return failedPorts.find(({ port, protocol }) => port === used?.port && protocol === used.protocol)?.failure;
 }
 
-/** Whether any port of an endpoint has failed, or waits for its hold. */
-export function hasFailure({ failure, failedPorts }: ImportedEndpoint): boolean {
-  return failure !== undefined || failedPorts !== undefined;
+/** @param unresponsive `IP:port`, because several endpoints can have the same address */
+export function isUnresponsive(
+  unresponsive: ReadonlySet<string>,
+  host: string,
+  ports: readonly EndpointPort[],
+): boolean {
+  return unresponsive.size > 0 && ports.some(({ port }) => unresponsive.has(formatHostPort({ host, port })));
 }

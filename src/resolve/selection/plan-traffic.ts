@@ -8,6 +8,7 @@ import {
   isEligible,
   isExcluded,
   isExpected,
+  isFrozen,
 } from "./cluster-eligibility.ts";
 import type { Candidate, ClusterPlan, Plan } from "./plan.ts";
 import { type EndpointPool, listPortGroups, type PortGroup } from "./port-groups.ts";
@@ -101,6 +102,7 @@ function planGroup(
         member?.mayServe === false
           ? joint!.clusters[at]!.because
           : reasonOf(candidate, member?.pool, share !== undefined, belowMinReady.has(member!)),
+      isFrozen: isFrozen(candidate.eligibility),
       isUsable: isUsable(candidate) && candidate.policyTier !== undefined,
       standbyRole: standbyRoleOf(candidate, rules),
       standbyRank: member && ranks.get(member),

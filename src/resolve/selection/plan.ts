@@ -1,4 +1,9 @@
-import type { ActiveTier, FailoverRules, Reason } from "../../model/failover.ts";
+import {
+  type ActiveTier,
+  type FailoverRules,
+  hasFailedEndpoints,
+  type Reason,
+} from "../../model/failover.ts";
 import type { Eligibility, EndpointRole, ImportedCluster, PolicyTier } from "../../model/imported-service.ts";
 import type { ClusterId } from "../../model/names.ts";
 import type { IpFamily } from "../../model/record.ts";
@@ -15,8 +20,8 @@ export interface Candidate {
 }
 
 /**
- * What the policy intends for one IP family and group of ports, and why. All outputs are derived from it: EndpointSlices, weights,
- * DNS answers and reports. None of them looks at the eligibility of a cluster or at the tiers of the policy again.
+ * What the policy intends for one IP family and group of ports, and why. EndpointSlices, weights and DNS answers are
+ * derived from it. Reports read `routesOf`, which describes its result.
  */
 export interface Plan {
   readonly family: IpFamily;
@@ -49,6 +54,7 @@ export interface ClusterPlan {
   /** Its weight times its ready pods. */
   readonly size: number;
   readonly because: Reason;
+  readonly isFrozen: boolean;
   /** Whether the cluster may receive traffic in normal operation, now or when nearer clusters fail. */
   readonly isUsable: boolean;
   /** The role of its endpoints that have no traffic, if they are next in line: see {@link standbyRoles}. */
@@ -95,9 +101,4 @@ export function standbyRoles(
 
 export function countReady({ pool }: ClusterPlan): number {
   return pool?.ready.length ?? 0;
-}
-
-/** Whether all ready endpoints of the cluster are known to have failed. */
-export function hasFailedEndpoints({ because }: Pick<ClusterPlan, "because">): boolean {
-  return because === "clusterFailed" || because === "nodesDown" || because === "endpointsFailed";
 }

@@ -1,5 +1,5 @@
 import { DEFAULT_WEIGHT } from "../../model/failover.ts";
-import type { ImportedCluster, ImportedService, PolicyTier } from "../../model/imported-service.ts";
+import type { ImportedService } from "../../model/imported-service.ts";
 import { NO_POLICY, ONE_TIER } from "./effective-policy.ts";
 import { isNodeLocal } from "./node-local.ts";
 import type { Candidate, Plan } from "./plan.ts";
@@ -8,16 +8,12 @@ import { planTraffic } from "./plan-traffic.ts";
 /**
  * Returns the plans from which a service was resolved. They are calculated again, because the table stores only their inputs:
  * references to endpoints would take more memory than the packed endpoints themselves.
- * @param tierOf replaces the tiers of the policy
  */
-export function plansOf(
-  imported: ImportedService,
-  tierOf?: (exporter: ImportedCluster) => PolicyTier,
-): readonly Plan[] {
+export function plansOf(imported: ImportedService): readonly Plan[] {
   const { clusters, failover, type, ipFamilies } = imported;
   const candidates = clusters.map((exporter): Candidate => {
     const { eligibility = { kind: "serving" }, weight = DEFAULT_WEIGHT } = exporter;
-    const policyTier = tierOf?.(exporter) ?? (failover === undefined ? ONE_TIER : exporter.policyTier);
+    const policyTier = failover === undefined ? ONE_TIER : exporter.policyTier;
     return { imported: exporter, eligibility, policyTier, weight };
   });
   const rules = failover?.rules ?? NO_POLICY.rules;

@@ -1,7 +1,8 @@
-import type { FailureCounts } from "../../model/failover.ts";
+import { type FailureCounts, MAX_LEFT_OUT_RATIO } from "../../model/failover.ts";
 import type { EndpointFailure, ImportedEndpoint } from "../../model/imported-service.ts";
+import { hasFailure } from "../../model/imported-service.ts";
 import type { EndpointPort, IpFamily } from "../../model/record.ts";
-import { failureAt, hasFailure } from "./endpoint-failures.ts";
+import { failureAt } from "./endpoint-failures.ts";
 
 /** The endpoints of one cluster in a port group. */
 export interface EndpointPool {
@@ -43,8 +44,6 @@ interface Bucket {
 const FAMILIES: readonly IpFamily[] = ["IPv4", "IPv6"];
 const NONE: readonly ImportedEndpoint[] = [];
 const NO_FAILURES: FailureCounts = {};
-/** The default of `probe.maxLeftOutPercent`, which also applies without a probe. */
-export const MAX_LEFT_OUT_RATIO = 0.5;
 const NO_PORTS: readonly EndpointPort[] = [];
 
 /**

@@ -112,6 +112,22 @@ export function addressesOf(cluster: PackedCluster, isWanted: Filter): readonly 
   return selectFrom(cluster, isWanted).map(({ address }) => address);
 }
 
+/** @param isWanted as in {@link addressesOf} */
+export function countEndpoints(cluster: PackedCluster, isWanted: Filter): number {
+  const kinds = packedOf(cluster)?.kinds;
+  return (
+    kinds?.reduce((sum, { sample }) => sum + Number(isWanted(sample)), 0) ??
+    cluster.endpoints.filter(isWanted).length
+  );
+}
+
+/** Counts in the IP family with the most wanted endpoints, so that a pod with two addresses counts once. */
+export function countPods(cluster: PackedCluster, isWanted: Filter = () => true): number {
+  const countIn = (family: string) =>
+    countEndpoints(cluster, (each) => each.endpoint.family === family && isWanted(each));
+  return Math.max(countIn("IPv4"), countIn("IPv6"));
+}
+
 /**
  * Whether a wanted endpoint of `before` is lost: in `after`, it is missing, has other ports, or is no longer wanted.
  * @param isWanted as in {@link addressesOf}

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { compareOutsideAnswers } from "../../../src/cli/check/outside-answers.ts";
-import type { OutsideFacts } from "../../../src/http/status/outside.ts";
 import { buildStatus } from "../../../src/http/status/status.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
+import type { OutsideFacts } from "../../../src/problems/outside-problems.ts";
 import { facts } from "../../http/facts.ts";
 import { EAST, makeState, resolve, WEST } from "../../resolve/builders.ts";
 

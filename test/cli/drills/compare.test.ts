@@ -9,8 +9,8 @@ import {
   snapshotOf,
 } from "../../../src/cli/drills/compare.ts";
 import { buildStatus } from "../../../src/http/status/status.ts";
-import type { Destination } from "../../../src/http/status/traffic.ts";
 import type { PeerState } from "../../../src/model/member.ts";
+import type { Destination } from "../../../src/resolve/report/traffic.ts";
 import { facts, member } from "../../http/facts.ts";
 import { CART } from "../../resolve/builders.ts";
 

@@ -12,7 +12,7 @@ test("listOwnProblems reports lost revocations when the ClusterSetMember CRD was
     api.put(MEMBERS, { metadata: { name: WEST }, spec: { revoked: true } }),
   );
   const isReported = () =>
-    listOwnProblems({ config: {}, kubernetes: world.kubernetes } as Started).some(
+    listOwnProblems({ config: {}, cluster: EAST, kubernetes: world.kubernetes } as Started).some(
       ({ code }) => code === "RevocationsLost",
     );
   world.api.remove(CRDS, MEMBERS);

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Config } from "../../../src/config/config.ts";
 import { isNodeCheckOn, listCheckedNodes } from "../../../src/daemon/pipeline/node-checks.ts";
-import { nodeProblems } from "../../../src/http/status/node-problems.ts";
 import { decodeNode } from "../../../src/kubernetes/objects/decode.ts";
+import { nodeProblems } from "../../../src/problems/node-problems.ts";
 
 const POD = { KUBERNETES_SERVICE_HOST: "10.96.0.1" };
 

@@ -1,5 +1,5 @@
-import type { StatusFacts } from "../../../src/http/status/status.ts";
 import { parseClusterId, parseServiceName } from "../../../src/model/names.ts";
+import type { StatusFacts } from "../../../src/problems/facts.ts";
 import { Packer } from "../../../src/resolve/table/compact-endpoints.ts";
 import { makeEndpoint, makeState, resolve, silentFor } from "../../resolve/builders.ts";
 import { facts, member } from "../facts.ts";

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { buildStatus, type StatusFacts } from "../../../src/http/status/status.ts";
+import { buildStatus } from "../../../src/http/status/status.ts";
 import { parseClusterId, parseServiceName } from "../../../src/model/names.ts";
+import type { StatusFacts } from "../../../src/problems/facts.ts";
 import { exporter, facts, imported, member, NOW_MS } from "../facts.ts";
 
 function problemCodes(overrides: Partial<StatusFacts>): readonly string[] {
@@ -427,7 +428,9 @@ test("buildStatus omits a refusal after ten minutes", () => {
 
 test("buildStatus omits the refusal of a relayed head once its origin is connected", () => {
   const message = 'The certificate that signed the head of "north" was not received, or is not trusted';
-  const relay = member("west", { lastRefusal: { reason: "CertificateUnknown", message, atMs: NOW_MS } });
+  const relay = member("west", {
+    lastRefusal: { reason: "CertificateUnknown", message, atMs: NOW_MS, origin: "north" },
+  });
   const codesWith = (...others: StatusFacts["members"]) =>
     buildStatus(facts({ members: [relay, ...others] })).problems.map(({ code }) => code);
   assert.deepEqual(codesWith(), ["CertificateUnknown"]);

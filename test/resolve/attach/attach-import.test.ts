@@ -5,9 +5,9 @@ import { parseServiceName } from "../../../src/model/names.ts";
 import type { Endpoint } from "../../../src/model/record.ts";
 import { attachImport } from "../../../src/resolve/attach/attach-import.ts";
 import { planAttachedSlices } from "../../../src/resolve/attach/attached-slices.ts";
-import { reportAttachment } from "../../../src/resolve/attach/report-attachment.ts";
 import { attachmentText } from "../../../src/resolve/report/attachment-report.ts";
 import { explain, explanationText } from "../../../src/resolve/report/explain.ts";
+import { reportAttachment } from "../../../src/resolve/report/report-attachment.ts";
 import { resolveService } from "../../../src/resolve/resolve.ts";
 import { attachedConsequences } from "../../../src/resolve/what-if.ts";
 import {
@@ -126,6 +126,7 @@ test("attachedConsequences predicts the loss of own pods that are not exported, 
       kind: "moved",
       before: EAST,
       after: WEST,
+      shares: [{ cluster: WEST, percent: 100 }],
       losesOwnPods: true,
       load: { podsBefore: 1, podsAfter: 1, factor: 1 },
     },

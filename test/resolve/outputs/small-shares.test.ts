@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { importProblems } from "../../../src/http/status/problems.ts";
 import { DEFAULT_RULES, type FailoverRules } from "../../../src/model/failover.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
 import type { ServiceExportState } from "../../../src/model/record.ts";
+import { importProblems } from "../../../src/problems/service-problems.ts";
 import { weighEndpoints } from "../../../src/resolve/outputs/weighted-endpoints.ts";
 import { explain } from "../../../src/resolve/report/explain.ts";
 import { reportPolicy } from "../../../src/resolve/report/policy-status.ts";
 import { shareWarning } from "../../../src/resolve/report/share-warning.ts";
-import { reachOf } from "../../../src/resolve/report/traffic-share.ts";
 import * as fc from "../../support/fast-check.ts";
 import { EAST, HTTP, makeEndpoint, makeFacts, makeState, resolve, WEST, wishes } from "../builders.ts";
+import { reachOf } from "../reach.ts";
 
 function pods(cluster: ClusterId, ready: number, total = ready): ServiceExportState {
   const endpoints = Array.from({ length: total }, (_, at) =>

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { endpointsCondition } from "../../../src/resolve/report/endpoints-condition.ts";
-import { reachOf } from "../../../src/resolve/report/traffic-share.ts";
 import { findShift } from "../../../src/resolve/report/traffic-shift.ts";
 import * as fc from "../../support/fast-check.ts";
 import {
@@ -17,6 +16,7 @@ import {
   WEST,
   wishes,
 } from "../builders.ts";
+import { reachOf } from "../reach.ts";
 
 const LOCAL = { internalTrafficPolicy: "Local" } as const;
 const READY = makeEndpoint("10.2.0.1");

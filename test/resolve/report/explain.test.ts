@@ -7,11 +7,12 @@ import type { ServiceExportState } from "../../../src/model/record.ts";
 import { planSlices } from "../../../src/resolve/outputs/plan-slices.ts";
 import { availabilityOf, isServed, whyNotServed } from "../../../src/resolve/report/availability.ts";
 import { type ExplainedEndpoint, explain, explanationText } from "../../../src/resolve/report/explain.ts";
-import { activeText, sharesOf } from "../../../src/resolve/report/failover-text.ts";
 import { serviceText } from "../../../src/resolve/report/policy-status.ts";
-import { effectiveRoutes, reachOf } from "../../../src/resolve/report/traffic-share.ts";
 import type { ClusterFacts } from "../../../src/resolve/selection/cluster-facts.ts";
 import { withReachableEndpoints } from "../../../src/resolve/selection/cross-network.ts";
+import { activeText } from "../../../src/resolve/traffic/failover-text.ts";
+import { routesOf } from "../../../src/resolve/traffic/routes.ts";
+import { sharesOf } from "../../../src/resolve/traffic/shares.ts";
 import {
   type Consequence,
   consequenceOf,
@@ -40,6 +41,7 @@ import {
   WEST,
   wishes,
 } from "../builders.ts";
+import { reachOf } from "../reach.ts";
 
 type Rules = Partial<FailoverRules> | undefined;
 
@@ -154,7 +156,7 @@ for (const { what, rules, facts = [] } of UNHELPFUL) {
     );
     assert.ok(isServed(imported));
     assert.deepEqual([...reachOf(imported)], [[EAST, 1]]);
-    assert.deepEqual(effectiveRoutes(imported).map(activeText), ["east (each pod's own node)"]);
+    assert.deepEqual(routesOf(imported).map(activeText), ["east (each pod's own node)"]);
     assert.equal(explain(imported).clusters[0]?.endpoints[0]?.decision, "chosen");
   });
 }
@@ -240,14 +242,14 @@ test("explain reports an endpoint as chosen only if clients reach its cluster", 
   );
 });
 
-test("effectiveRoutes has only clusters that clients reach by the ClusterSet IPs", () => {
+test("routesOf has only clusters that clients reach by the ClusterSet IPs", () => {
   const check = (states: readonly ServiceExportState[], facts: readonly ClusterFacts[], rules: Rules) => {
     for (const ips of [["10.96.0.7"], ["fd96::7"], ["10.96.0.7", "fd96::7"]]) {
       const imported = resolve(states, { facts, clusterIps: ips, failover: wishes(rules && { rules }) });
       if (imported.type === "Headless") continue;
       const reached = reachOf(imported);
       assert.ok(!isServed(imported) || reached.size > 0);
-      for (const { cluster, reachedRatio } of sharesOf(effectiveRoutes(imported)))
+      for (const { cluster, reachedRatio } of sharesOf(routesOf(imported)))
         assert.ok(reachedRatio === 0 || reached.has(cluster), `${cluster} has ${reachedRatio}`);
     }
   };
@@ -255,7 +257,7 @@ test("effectiveRoutes has only clusters that clients reach by the ClusterSet IPs
   fc.assert(fc.property(exportStates, clusterFacts, rules, check), { numRuns: 300 });
 });
 
-test("effectiveRoutes of a headless service has the clusters to whose addresses its name resolves", () => {
+test("routesOf of a headless service has the clusters to whose addresses its name resolves", () => {
   const headless = fc.constantFrom("all" as const, "nearest" as const);
   fc.assert(
     fc.property(exportStates, clusterFacts, headless, (states, facts, answered) => {
@@ -265,7 +267,7 @@ test("effectiveRoutes of a headless service has the clusters to whose addresses 
       }));
       const failover = wishes({ rules: { dns: { headless: answered, srv: "equal" } } });
       const imported = resolve(exported, { facts, failover });
-      const reported = sharesOf(effectiveRoutes(imported)).filter(({ reachedRatio }) => reachedRatio > 0);
+      const reported = sharesOf(routesOf(imported)).filter(({ reachedRatio }) => reachedRatio > 0);
       assert.deepEqual(reported.map(({ cluster }) => cluster).sort(), [...reachOf(imported).keys()].sort());
     }),
   );
@@ -323,7 +325,7 @@ test("availabilityOf agrees with reachOf", () => {
       });
       if (imported.type === "Headless" || imported.ips.length === 0) return;
       assert.equal(availabilityOf(imported) !== "nothing", reachOf(imported).size > 0);
-      const isPlaced = effectiveRoutes(imported).some(({ active }) => active.kind !== "none");
+      const isPlaced = routesOf(imported).some(({ active }) => active.kind !== "none");
       assert.equal(isPlaced, reachOf(imported).size > 0);
     }),
     { numRuns: 300 },

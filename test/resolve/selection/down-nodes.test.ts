@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { sumFacts } from "../../../src/http/metrics/import-sums.ts";
-import { importProblems } from "../../../src/http/status/problems.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import type { Endpoint } from "../../../src/model/record.ts";
+import { importProblems } from "../../../src/problems/service-problems.ts";
 import { planSlices } from "../../../src/resolve/outputs/plan-slices.ts";
 import { endpointsCondition } from "../../../src/resolve/report/endpoints-condition.ts";
 import { explain, explanationText } from "../../../src/resolve/report/explain.ts";

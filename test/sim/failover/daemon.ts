@@ -14,6 +14,7 @@ import { formatHostPort } from "../../../src/model/network/host-port.ts";
 import type { PathEvidence, PathView } from "../../../src/model/path.ts";
 import type { ServiceExportState } from "../../../src/model/record.ts";
 import { resolveOutside } from "../../../src/resolve/outside.ts";
+import type { AttachmentReport } from "../../../src/resolve/report/attachment-report.ts";
 import type { ProbeResult } from "../../../src/resolve/selection/cluster-eligibility.ts";
 import { hasLosses } from "../../../src/resolve/table/lost-endpoints.ts";
 import { Table } from "../../../src/resolve/table/table.ts";
@@ -189,6 +190,10 @@ export class FailoverDaemon implements AsyncDisposable {
   /** The problems that the controllers report. */
   get warnings(): readonly ClusterWarning[] {
     return this.#kubernetes.warnings();
+  }
+
+  get attached(): readonly AttachmentReport[] {
+    return this.#kubernetes.controllers?.attached.reports() ?? [];
   }
 
   /** The problems that the check of slices reports. */

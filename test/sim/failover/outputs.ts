@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { outsideZoneOptions } from "../../../src/dns/outside-zone.ts";
-import { importProblems } from "../../../src/http/status/problems.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import { type ClusterId, nameOf, namespaceOf } from "../../../src/model/names.ts";
 import { kindOf } from "../../../src/model/problems.ts";
+import { importProblems } from "../../../src/problems/service-problems.ts";
 import { encodeEndpoints } from "../../../src/xds/messages.ts";
 import { RequestedTargets } from "../../../src/xds/requested-targets.ts";
 import { InProcess } from "../../dns/in-process.ts";

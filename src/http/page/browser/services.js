@@ -54,7 +54,11 @@ export function Services({ overview, choices: { search, offset }, choose }) {
  * @param {readonly string[]} clusters
  * @param {Choose} choose
  */
-function serviceRow({ service, address, level, state, shares, because, lacksStandby }, clusters, choose) {
+function serviceRow(
+  { service, address, level, state, shares, sharesText, because, lacksStandby },
+  clusters,
+  choose,
+) {
   return h(
     "tr",
     { key: `${service} ${address}` },
@@ -63,7 +67,7 @@ function serviceRow({ service, address, level, state, shares, because, lacksStan
     h(
       "td",
       { class: "traffic" },
-      shares.length > 0 && shareBar(shares, clusters),
+      sharesText ? h("p", { class: "legend" }, sharesText) : shares.length > 0 && shareBar(shares, clusters),
       note(shortenTimes(because)),
     ),
     h(

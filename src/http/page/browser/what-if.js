@@ -85,9 +85,9 @@ function ForecastResult({ url }) {
 function consequences({ services, reduced: fewer = [], attached = [], clientClusters = 1, ...forecast }, at) {
   const imports = [...forecast.nothing, ...forecast.lastResort, ...forecast.moved, ...fewer];
   const all = [...imports, ...attached.map((each) => ({ ...each, service: `Service ${each.service}` }))];
-  const nothing = all.filter((each) => each.kind === "nothing");
+  const nothing = all.filter((each) => each.kind === "nothing").map((each) => ({ ...each, ...each.byPort }));
   const lastResort = all.filter((each) => each.kind === "lastResort");
-  const moved = all.filter((each) => each.kind === "moved");
+  const moved = all.filter((each) => each.kind === "moved").map((each) => ({ ...each, ...each.byPort }));
   const reduced = all.filter((each) => each.kind === "reduced");
   const same = `${numberText(services - imports.length)} of ${numberText(services)} ${services === 1 ? "import" : "imports"}`;
   return [

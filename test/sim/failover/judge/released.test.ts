@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { copyFileSync, mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { after, test } from "node:test";
 import { extractRelease, whyNoRelease } from "../../../released/source.ts";
@@ -62,7 +62,11 @@ async function loadRelease(): Promise<Product> {
   for (const [before, added] of Object.entries(ADDITIONS))
     daemon = daemon.replace(before, `${added}\n${before}`);
   writeFileSync(`${simulation}/daemon.ts`, daemon);
-  copyFileSync(`${import.meta.dirname}/../outputs.ts`, `${simulation}/outputs.ts`);
+  const outputs = readFileSync(`${import.meta.dirname}/../outputs.ts`, "utf8");
+  writeFileSync(
+    `${simulation}/outputs.ts`,
+    outputs.replace("problems/service-problems", "http/status/problems"),
+  );
   return { ...(await import(`${simulation}/daemon.ts`)), ...(await import(`${simulation}/outputs.ts`)) };
 }
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { dnsProblems } from "../../../src/http/status/dns-problems.ts";
+import { dnsProblems } from "../../src/problems/dns-problems.ts";
 
 test("dnsProblems reports omitted records, and more severely a full table", () => {
   const problems = dnsProblems([

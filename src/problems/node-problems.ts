@@ -1,7 +1,6 @@
-import type { NodesByState } from "../../model/node.ts";
-import { PROBLEMS } from "../../model/problems.ts";
-import { listText } from "../../text/printable.ts";
-import type { Problem } from "./problems.ts";
+import type { NodesByState } from "../model/node.ts";
+import { listText } from "../text/printable.ts";
+import { type Problem, problemOf } from "./problem.ts";
 
 const MAX_NAMED = 5;
 
@@ -36,6 +35,6 @@ export function nodeProblems(
     const names = (state === "refusing" ? refusing : nodes?.[state])?.toSorted() ?? [];
     if (names.length === 0) return [];
     const message = `${names.length === 1 ? "Node" : "Nodes"} ${listText(names, MAX_NAMED)} ${text}`;
-    return { severity: PROBLEMS[code].severity, code, object: "nodes", message };
+    return problemOf(code, "nodes", message);
   });
 }

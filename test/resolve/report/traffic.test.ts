@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { destinationOf, trafficOf } from "../../../src/http/status/traffic.ts";
-import { percent, sharesOf } from "../../../src/resolve/report/failover-text.ts";
-import { effectiveRoutes } from "../../../src/resolve/report/traffic-share.ts";
+import { destinationOf, trafficOf } from "../../../src/resolve/report/traffic.ts";
+import { percent } from "../../../src/resolve/traffic/failover-text.ts";
+import { routesOf } from "../../../src/resolve/traffic/routes.ts";
+import { sharesOf } from "../../../src/resolve/traffic/shares.ts";
+import * as fc from "../../support/fast-check.ts";
 import {
   clusterIps,
   EAST,
@@ -12,8 +14,7 @@ import {
   resolve,
   WEST,
   wishes,
-} from "../../resolve/builders.ts";
-import * as fc from "../../support/fast-check.ts";
+} from "../builders.ts";
 
 const east = makeState(EAST, {}, [makeEndpoint("10.1.0.1")]);
 const eastDown = makeState(EAST, {}, [makeEndpoint("10.1.0.1", { ready: false, serving: false })]);
@@ -64,7 +65,7 @@ test("trafficOf has the shares of the routes, also where it only counts endpoint
       assert.deepEqual(
         new Set(trafficOf(imported).shares),
         new Set(
-          sharesOf(effectiveRoutes(imported)).map(({ cluster, reachedRatio }) => ({
+          sharesOf(routesOf(imported)).map(({ cluster, reachedRatio }) => ({
             cluster,
             percent: percent(reachedRatio),
           })),

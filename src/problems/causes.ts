@@ -1,7 +1,6 @@
 /** Folds problems under their causes. One failure, such as a dead cluster, has several codes, and needs one repair. */
-import { bySeverity, type ProblemCode, type Severity } from "../../model/problems.ts";
-import { serviceOfObject } from "../../resolve/report/attachment-report.ts";
-import type { Problem } from "./problems.ts";
+import { bySeverity, type ProblemCode, type Severity } from "../model/problems.ts";
+import type { Problem } from "./problem.ts";
 
 /**
  * A cause explains a consequence:
@@ -107,8 +106,8 @@ export function foldProblems(problems: readonly Problem[], self: string): readon
 
 /** @returns a function that finds the first cause of a problem, which may be the problem itself */
 function findRoots(problems: readonly Problem[], self: string): (problem: Problem) => Problem {
-  const subjectOf = ({ code, object }: Problem) =>
-    code === "NodeDown" ? self : (serviceOfObject(object) ?? object);
+  const subjectOf = ({ code, object, service }: Problem) =>
+    code === "NodeDown" ? self : (service ?? object);
   const byCode = Map.groupBy(problems, ({ code }): string => code);
   const bySubject = new Map(problems.map((problem) => [`${problem.code} ${subjectOf(problem)}`, problem]));
   const causesOf = (problem: Problem): readonly Problem[] =>

@@ -5,11 +5,12 @@ import type {
   ImportedCluster,
   ImportedService,
 } from "../../model/imported-service.ts";
-import { byText, type ClusterId } from "../../model/names.ts";
+import { byText } from "../../model/names.ts";
 import { timeText } from "../../runtime/format-time.ts";
 import { listText } from "../../text/printable.ts";
 import { isExcluded } from "../selection/cluster-eligibility.ts";
 import { ONE_TIER } from "../selection/effective-policy.ts";
+import { partsOf } from "./routes.ts";
 
 // These functions create the texts of Events, conditions and /explain.
 
@@ -198,20 +199,14 @@ function exporterOf({ clusters }: ImportedService, { cluster }: TierCluster): Im
   return clusters.findLast((each) => each.cluster === cluster);
 }
 
-function stateOf(imported: ImportedService, part: TierCluster): string {
+/** What {@link eligibilityText} says about the cluster. */
+export function stateOf(imported: ImportedService, part: TierCluster): string {
   return eligibilityText(exporterOf(imported, part)?.eligibility);
 }
 
 function countText(part: TierCluster): string {
   const { ready, leftOut, total } = part;
   return `${readyText(ready + leftOut, total)}${leftOut === 0 ? "" : `, of which ${leftOut} ${failuresText(part, leftOut === 1)}`}`;
-}
-
-/** Finds a cluster in the first of the routes that has it. */
-export function partOf(routes: readonly TrafficRoute[], cluster: ClusterId): TierCluster | undefined {
-  return routes
-    .flatMap(({ tiers }) => tiers.flatMap(({ clusters }) => clusters))
-    .find((each) => each.cluster === cluster);
 }
 
 export function readyText(ready: number, total: number): string {
@@ -234,9 +229,8 @@ function failuresText({ failures = {} }: TierCluster, isOne: boolean): string {
 }
 
 /** For example `1 of 2 ready endpoints of west is not used, because it does not respond to probes`. */
-export function leftOutText({ tiers }: Pick<TrafficRoute, "tiers">): string {
-  return tiers
-    .flatMap(({ clusters }) => clusters)
+export function leftOutText(route: TrafficRoute): string {
+  return partsOf(route)
     .filter(({ leftOut }) => leftOut > 0)
     .map((part) => {
       const { cluster, ready, leftOut } = part;
@@ -244,28 +238,4 @@ export function leftOutText({ tiers }: Pick<TrafficRoute, "tiers">): string {
       return `${leftOut} of ${ready + leftOut} ready endpoints of ${cluster} ${because} ${failuresText(part, leftOut === 1)}`;
     })
     .join("; ");
-}
-
-export interface ClusterShare {
-  readonly cluster: ClusterId;
-  /** Part of new connections, 0 to 1. */
-  readonly reachedRatio: number;
-  /** `reserve` and `leftOut` count endpoints: see {@link TierCluster}. */
-  readonly reserve: number;
-  readonly leftOut: number;
-}
-
-/** Share of each cluster, as the average over all routes; sorted by cluster id. */
-export function sharesOf(routes: readonly TrafficRoute[]): readonly ClusterShare[] {
-  const used = routes.filter(({ active }) => active.kind !== "none");
-  const all = used.flatMap(({ tiers }) => tiers.flatMap(({ clusters }) => clusters));
-  return Array.from(
-    Map.groupBy(all, ({ cluster }) => cluster),
-    ([cluster, parts]) => ({
-      cluster,
-      reachedRatio: parts.reduce((sum, { reachedRatio }) => sum + reachedRatio / used.length, 0),
-      reserve: Math.max(...parts.map(({ reserve }) => reserve)),
-      leftOut: Math.max(...parts.map(({ leftOut }) => leftOut)),
-    }),
-  ).sort((a, b) => byText(a.cluster, b.cluster));
 }

@@ -1,6 +1,5 @@
-import type { ZoneForwarding } from "../../model/network/zone-forwarding.ts";
-import { PROBLEMS } from "../../model/problems.ts";
-import type { Problem } from "./problems.ts";
+import type { ZoneForwarding } from "../model/network/zone-forwarding.ts";
+import { type Problem, problemOf } from "./problem.ts";
 
 /** A service with records that DNS omits. */
 export interface DnsOmissionFacts {
@@ -18,16 +17,16 @@ export function dnsProblems(omissions: readonly DnsOmissionFacts[]): readonly Pr
         "ones with fewer pods"
       : `DNS omits ${recordCount} records of this service: a name has at most 1,000 addresses, and an answer 64 KiB. The preferred ` +
         "endpoints are kept, and each pod keeps its own name";
-    return { severity: PROBLEMS[code].severity, code, object: service, message };
+    return problemOf(code, service, message);
   });
 }
 
-export function forwardingProblems({ zone, state, reason }: ZoneForwarding): readonly Problem[] {
+export function forwardingProblems({ zone, state, reason, lacksDnsPod }: ZoneForwarding): readonly Problem[] {
   if (state === "pending" || state === "verified") return [];
   const code = state === "broken" ? "ClusterDnsNotForwarding" : "ClusterDnsNotVerified";
   const message =
     state === "broken"
       ? `Pods cannot resolve names in ${zone}, because the cluster's DNS does not reach the daemon for this zone: ${reason}`
       : `Queries for ${zone} through the cluster's DNS do not reach the daemon yet: ${reason}. CoreDNS can take two minutes to load a change`;
-  return [{ severity: PROBLEMS[code].severity, code, object: zone, message }];
+  return [problemOf(code, zone, message, lacksDnsPod && { lacksDnsPod })];
 }

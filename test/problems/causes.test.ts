@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { foldProblems } from "../../../src/http/status/causes.ts";
-import type { Problem } from "../../../src/http/status/problems.ts";
-import { buildStatus, type StatusFacts } from "../../../src/http/status/status.ts";
-import { withoutPast } from "../../../src/model/member.ts";
-import { isProblemCode, kindOf, PROBLEMS, type ProblemCode } from "../../../src/model/problems.ts";
-import { facts, member, NOW_MS } from "../facts.ts";
+import { buildStatus } from "../../src/http/status/status.ts";
+import { withoutPast } from "../../src/model/member.ts";
+import { isProblemCode, kindOf, PROBLEMS, type ProblemCode } from "../../src/model/problems.ts";
+import { foldProblems } from "../../src/problems/causes.ts";
+import type { StatusFacts } from "../../src/problems/facts.ts";
+import type { Problem } from "../../src/problems/problem.ts";
+import { facts, member, NOW_MS } from "../http/facts.ts";
 
 /** @param text `CODE OBJECT`, and then the clusters that it names */
 function problem(text: string): Problem {

@@ -1,16 +1,13 @@
 /** The words with which `status` and the page begin: the effect on clients, the cause, and the next step. */
-import { byText } from "../../model/names.ts";
-import { NO_DNS_POD } from "../../model/network/zone-forwarding.ts";
-import { type Effect, kindOf, type ProblemCode, SEVERITIES } from "../../model/problems.ts";
-import { serviceOfObject } from "../../resolve/report/attachment-report.ts";
-import { BECAUSE_FROZEN } from "../../resolve/report/failed-in-use.ts";
+import { byText } from "../model/names.ts";
+import { type Effect, kindOf, type ProblemCode, SEVERITIES } from "../model/problems.ts";
 import type { Incident } from "./causes.ts";
-import type { Problem } from "./problems.ts";
+import type { Problem } from "./problem.ts";
 
 const MAX_NAMED = 3;
 
 /** The most specific first: a reader wants to know which services fail. */
-const EFFECTS: Readonly<Record<Effect | "frozen", (cluster: string, objects: string) => string>> = {
+const EFFECTS: Readonly<Record<Effect, (cluster: string, objects: string) => string>> = {
   unreachable: (cluster, objects) => `Clients in ${cluster} cannot reach ${objects}`,
   mayFail: (cluster, objects) => `Requests from ${cluster} to ${objects} may fail`,
   frozen: (_cluster, objects) => `Requests to ${objects} may fail because of Freeze`,
@@ -33,7 +30,7 @@ export function listEffects({ causes, consequences }: Incident, cluster: string)
     );
   };
   const relevant = [...causes, ...consequences].filter(
-    ({ severity, code }) => severity === "critical" || kindOf(code).effect,
+    (problem) => problem.severity === "critical" || effectOf(problem),
   );
   const groups = Map.groupBy(
     relevant.sort((a, b) => rankOf(a) - rankOf(b)),
@@ -47,9 +44,13 @@ export function listEffects({ causes, consequences }: Incident, cluster: string)
   });
 }
 
-/** `LastResort` is also the code for traffic of pods or outside clients that `Freeze` keeps on an unreachable cluster. */
-function effectOf({ code, message }: Problem): keyof typeof EFFECTS | undefined {
-  return code === "LastResort" && message.includes(BECAUSE_FROZEN) ? "frozen" : kindOf(code).effect;
+function effectOf({ code, effect }: Problem): Effect | undefined {
+  return effect ?? kindOf(code).effect;
+}
+
+/** For example `Traffic of shop/cart has moved`. */
+export function movedText(services: readonly string[]): string {
+  return `Traffic of ${objectsText(services.map((object) => ({ object })))} has moved`;
 }
 
 /** For example `east, north, south and 2 more`. */
@@ -57,19 +58,6 @@ export function objectsText(problems: readonly Pick<Problem, "object">[]): strin
   const names = [...new Set(problems.map(({ object }) => object))].sort(byText);
   const more = names.length > MAX_NAMED ? [`${(names.length - MAX_NAMED).toLocaleString("en")} more`] : [];
   return new Intl.ListFormat("en-GB").format([...names.slice(0, MAX_NAMED), ...more]);
-}
-
-/** The messages of these problems list the addresses that were tried. */
-const WITH_ADDRESSES = /^(PeerSilent|(Unused)?Path\w+)$/;
-const ADDRESS = /\d+\.\d+\.\d+\.\d+|\[[\da-f:]+\]|[a-z]\w*:\d{2,5}\b/;
-
-/** Leaves out the later sentences of a message that name addresses. */
-export function briefMessage({ code, message }: Pick<Problem, "code" | "message">): string {
-  if (!WITH_ADDRESSES.test(code)) return message;
-  return message
-    .split(/\. (?=[A-Z])/)
-    .filter((sentence, at) => at === 0 || !ADDRESS.test(sentence))
-    .join(". ");
 }
 
 export interface NextStep {
@@ -100,13 +88,8 @@ const ADVICE: Partial<Record<string, string>> = {
   ApiUnavailable: "repair the API server, and do not restart the daemon",
 } satisfies Partial<Record<ProblemCode, string>>;
 
-export function nextStepOf({
-  code,
-  object,
-  message,
-}: Pick<Problem, "code" | "object" | "message">): NextStep {
-  if (code === "ClusterDnsNotForwarding" && !message.includes(NO_DNS_POD)) return FIX_DNS;
-  const service = serviceOfObject(object);
+export function nextStepOf({ code, service, lacksDnsPod }: Problem): NextStep {
+  if (code === "ClusterDnsNotForwarding" && !lacksDnsPod) return FIX_DNS;
   return service === undefined
     ? { advice: ADVICE[code] ?? "see how to repair it", words: ["check"] }
     : { advice: ADVICE[code] ?? "see the state of the service", words: ["explain", service] };

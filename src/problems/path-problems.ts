@@ -1,11 +1,11 @@
-import type { Cause, Finding } from "../../model/health.ts";
-import type { MemberView, PeerState } from "../../model/member.ts";
-import type { ClusterId } from "../../model/names.ts";
-import { type PathView, pathProblemCode, type UnexplainedPort } from "../../model/path.ts";
-import { kindOf, type ProblemCode } from "../../model/problems.ts";
-import { CLI_COMMAND } from "../../runtime/command-names.ts";
-import { listText } from "../../text/printable.ts";
-import type { Problem } from "./problems.ts";
+import type { Cause, Finding } from "../model/health.ts";
+import type { MemberView, PeerState } from "../model/member.ts";
+import type { ClusterId } from "../model/names.ts";
+import { type PathView, pathProblemCode, type UnexplainedPort } from "../model/path.ts";
+import type { ProblemCode } from "../model/problems.ts";
+import { CLI_COMMAND } from "../runtime/command-names.ts";
+import { listText } from "../text/printable.ts";
+import { type Problem, problemOf } from "./problem.ts";
 
 const MAX_NAMED = 5;
 const VERIFY = `\`${CLI_COMMAND} verify\` tests with ordinary pods`;
@@ -22,34 +22,30 @@ export function pathProblems({ cluster, verdict, path }: MemberView): readonly P
   const code = pathProblemCode(path, verdict);
   const failed = (path.findings ?? []).filter(({ isRecovering }) => !isRecovering);
   return [
-    ...(code === undefined ? [] : [problem(code, cluster, pathText(code, path, verdict))]),
+    ...(code === undefined ? [] : [pathProblem(code, cluster, path, verdict)]),
     ...(failed.length === 0 || path.state === "broken"
       ? []
-      : [problem("EndpointsUnreachable", cluster, findingsText(cluster, failed, path))]),
+      : [problemOf("EndpointsUnreachable", cluster, findingsText(cluster, failed, path))]),
     ...(path.unexplained ?? []).map((each) => unexplainedProblem(cluster, each)),
   ];
 }
 
-function problem(code: ProblemCode, object: string, message: string): Problem {
-  return { severity: kindOf(code).severity, code, object, message };
-}
-
-function pathText(
-  code: ProblemCode,
-  { message, servicesInUse: count = 0, evidence }: PathView,
-  state: PeerState,
-): string {
-  if (code === "PathNotVerified")
-    return `${message}. The cause may be a NetworkPolicy that affects only the daemon: ${VERIFY}`;
-  const [summary, ...tried] = message.split(". Tried: ");
-  return [
-    `${summary}, which receives the traffic of ${count} ${count === 1 ? "service" : "services"}`,
-    ...(evidence === "unresponsive" ? ["It is only a last resort until its endpoints respond"] : []),
-    state === "restarting"
-      ? "Its daemon has shut down too. Check that the cluster is running, then the routes and firewalls"
-      : "Check routes, firewalls and security groups between the pods",
-    ...tried.map((results) => `Tried: ${results}`),
-  ].join(". ");
+function pathProblem(code: ProblemCode, cluster: ClusterId, path: PathView, state: PeerState): Problem {
+  const { summary = path.message, details, servicesInUse: count = 0, evidence } = path;
+  const sentences =
+    code === "PathNotVerified"
+      ? [summary, `The cause may be a NetworkPolicy that affects only the daemon: ${VERIFY}`]
+      : [
+          `${summary}, which receives the traffic of ${count} ${count === 1 ? "service" : "services"}`,
+          ...(evidence === "unresponsive" ? ["It is only a last resort until its endpoints respond"] : []),
+          state === "restarting"
+            ? "Its daemon has shut down too. Check that the cluster is running, then the routes and firewalls"
+            : "Check routes, firewalls and security groups between the pods",
+        ];
+  const brief = sentences.join(". ");
+  return details === undefined
+    ? problemOf(code, cluster, brief)
+    : problemOf(code, cluster, `${brief}. ${details}`, { brief });
 }
 
 function findingsText(cluster: ClusterId, findings: readonly Finding[], { isReportOnly }: PathView): string {
@@ -73,12 +69,12 @@ function portText(port: string | undefined): string {
 
 function unexplainedProblem(cluster: ClusterId, { service, port, kind }: UnexplainedPort): Problem {
   return kind === "unused"
-    ? problem(
+    ? problemOf(
         "PortUnused",
         service,
         `The endpoints in ${cluster} refuse connections${portText(port)}, and no cluster has accepted one. If clients use this port, check targetPort`,
       )
-    : problem(
+    : problemOf(
         "EndpointsSilent",
         service,
         `The endpoints in ${cluster} no longer respond to this daemon${portText(port)}, and keep their traffic. The cause may be a NetworkPolicy that admits the clients: ${VERIFY}`,

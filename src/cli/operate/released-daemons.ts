@@ -1,0 +1,33 @@
+/** Daemons up to 0.3.0 have some facts only in their messages. This is the only file that reads a message. */
+import type { StatusDocument } from "../../http/status/status-text.ts";
+import { isServiceName } from "../../model/names.ts";
+import type { Problem } from "../../problems/problem.ts";
+import type { Split } from "../../resolve/traffic/shares.ts";
+
+const ADDRESS = /\d+\.\d+\.\d+\.\d+|\[[\da-f:]+\]|[a-z]\w*:\d{2,5}\b/;
+
+export function withProblemFields(status: StatusDocument): StatusDocument {
+  if (!/^0\.[0-3]\./.test(status.self.version)) return status;
+  return { ...status, problems: status.problems.map(addFields) };
+}
+
+function addFields(problem: Problem): Problem {
+  const { code, object, message } = problem;
+  const [, kind, name = ""] = /^(?:(Service|FailoverPolicy) )?(.*)$/s.exec(object)!;
+  const sentences = message.split(/\. (?=[A-Z])/).filter((each, at) => at === 0 || !ADDRESS.test(each));
+  return {
+    ...problem,
+    ...(kind === "FailoverPolicy" ? { policy: name } : isServiceName(name) && { service: name }),
+    ...(/^(PeerSilent|(Unused)?Path\w+)$/.test(code) && { brief: sentences.join(". ") }),
+    ...(message.includes("because the policy has onIsolation: Freeze") && { effect: "frozen" }),
+    ...(message.includes("causeway-dns selects no ready pod") && { lacksDnsPod: true }),
+  };
+}
+
+/** Reads the text of a forecast: `west`, or `east 67 %, west 33 %`. */
+export function parseShares(text: string): Split["shares"] {
+  return text.split(", ").map((part) => {
+    const [cluster = "", percent = "100"] = part.split(" ");
+    return { cluster, percent: Number(percent) };
+  });
+}

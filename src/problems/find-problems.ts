@@ -1,0 +1,45 @@
+import { bySeverity } from "../model/problems.ts";
+import { dnsProblems, forwardingProblems } from "./dns-problems.ts";
+import type { StatusFacts } from "./facts.ts";
+import { kindProblems } from "./kind-problems.ts";
+import { nodeProblems } from "./node-problems.ts";
+import { outsideServerProblems } from "./outside-problems.ts";
+import { findOwnProblems } from "./own-problems.ts";
+import { pathProblems } from "./path-problems.ts";
+import { memberProblems, seedProblems, unverifiedProblems } from "./peer-problems.ts";
+import { type Problem, problemOf } from "./problem.ts";
+import { exportProblems, withdrawnProblem } from "./service-problems.ts";
+import { xdsProblems } from "./xds-problems.ts";
+
+/** @param ofImports results of {@link importProblems}. The caller provides them, so that it can cache them */
+export function findProblems(
+  facts: Omit<StatusFacts, "imports" | "objectsOf">,
+  ofImports: readonly Problem[],
+): readonly Problem[] {
+  const problems = [
+    ...findOwnProblems(facts),
+    ...facts.members.filter(({ self }) => !self).flatMap((member) => memberProblems(member, facts)),
+    ...facts.members.flatMap(pathProblems),
+    ...nodeProblems(facts.nodes, facts.refusingNodes),
+    ...facts.seeds.flatMap((seed) => seedProblems(seed, facts.members)),
+    ...(facts.clusterWarnings ?? []).map(({ reason, object, message, ...fields }) =>
+      problemOf(reason, object, message, fields),
+    ),
+    ...facts.defaultPolicyWarnings.map(({ reason, message }) =>
+      problemOf(reason, "failover.default", message),
+    ),
+    ...(facts.policies.warnings ?? []).map(({ policy, reason, message }) =>
+      problemOf(reason, `FailoverPolicy ${policy}`, message, { policy }),
+    ),
+    ...unverifiedProblems(facts),
+    ...dnsProblems(facts.dns.omissions),
+    ...(facts.dns.forwarding ?? []).flatMap(forwardingProblems),
+    ...outsideServerProblems(facts.outside),
+    ...xdsProblems(facts.xds, facts.nowMs),
+    ...facts.exports.flatMap(exportProblems),
+    ...(facts.withdrawnImports ?? []).map((withdrawn) => withdrawnProblem(withdrawn, facts.members)),
+    ...ofImports,
+    ...facts.api.kinds.flatMap((kind) => kindProblems(kind, facts.api.available, facts.nowMs)),
+  ];
+  return problems.sort(bySeverity);
+}

@@ -1,0 +1,95 @@
+import { isRecent } from "../model/member.ts";
+import type { ProblemCode } from "../model/problems.ts";
+import { showTime } from "../runtime/format-time.ts";
+import type { StatusFacts } from "./facts.ts";
+
+import { type Problem, problemOf } from "./problem.ts";
+
+const DAY_MS = 86_400_000;
+/** With the default settings, a leader is elected within this time. */
+const ELECTION_TIMEOUT_MS = 15_000;
+/** A busy machine can delay a response by some seconds, so a shorter failure of the API or of DNS is no problem. */
+const MIN_API_OUTAGE_SECONDS = 5;
+const MIN_FAILED_SELF_CHECKS = 3;
+/** A start without errors counts as slow, not as failed, for this time. */
+const START_TIMEOUT_MS = 300_000;
+
+interface OwnFacts extends Pick<StatusFacts, "self" | "members" | "api" | "nowMs"> {
+  readonly dns: Pick<StatusFacts["dns"], "synced" | "selfCheck">;
+}
+
+/** Problems of this daemon itself, not of its peers or services. */
+export function findOwnProblems({ self, members, dns, api, nowMs }: OwnFacts): readonly Problem[] {
+  const found: Problem[] = [];
+  const add = (code: ProblemCode, message: string) => found.push(problemOf(code, self.cluster, message));
+  const isBrief = dns.synced && (api.downSeconds ?? Number.POSITIVE_INFINITY) < MIN_API_OUTAGE_SECONDS;
+  // Without a server, no request has been sent yet.
+  const hasApiFailed = !api.available && api.server !== "" && !isBrief;
+  const isStarting =
+    nowMs - self.startedAtMs < START_TIMEOUT_MS &&
+    !hasApiFailed &&
+    api.kinds.every(({ state, problem }) => state !== "unknown" || problem === undefined);
+  if (hasApiFailed) {
+    add(
+      "ApiUnavailable",
+      `The Kubernetes API does not answer: ${api.lastError}. DNS still answers; objects and exports of this cluster are updated when the API is back`,
+    );
+  }
+  if (!dns.synced)
+    add(
+      isStarting ? "Starting" : "DnsNotSynced",
+      "DNS answers SERVFAIL until the first lists from the Kubernetes API are complete",
+    );
+  if (
+    dns.synced &&
+    !dns.selfCheck.ok &&
+    (dns.selfCheck.failures ?? Number.POSITIVE_INFINITY) >= MIN_FAILED_SELF_CHECKS
+  )
+    add("DnsSelfCheckFailed", dns.selfCheck.message);
+  if (self.isolated) {
+    add(
+      "Isolated",
+      "At most half of the members are reachable: until that changes, no endpoints expire and nothing is deleted because of silence",
+    );
+  }
+  const own = members.find((each) => each.self);
+  const state = own?.record?.state ?? "alive";
+  if (state !== "alive") {
+    const undo = `kubectl patch csm ${self.cluster} --type merge -p '{"spec":{"leave":null}}'`;
+    if (state === "left")
+      add(
+        "ClusterLeft",
+        `This cluster has left the clusterset, and no other cluster imports its exports. To join again: ${undo}`,
+      );
+    else
+      add(
+        "ClusterLeaving",
+        `This cluster is leaving the clusterset, and other clusters will stop importing its exports. To stay: ${undo}`,
+      );
+  }
+  const { holder, cause, sinceMs, isCandidate = true } = self.replica;
+  const isElectionOverdue = (isCandidate || !isStarting) && nowMs - sinceMs > ELECTION_TIMEOUT_MS;
+  if (holder === undefined && api.available && isElectionOverdue) {
+    add("NoSequencer", `No replica publishes changes or writes to the Kubernetes API: ${cause}`);
+  }
+  if (self.numberingProblem !== undefined) {
+    add("NotNumbered", `Other clusters get no changes from here: ${self.numberingProblem}`);
+  }
+  if (self.memberPoliciesLost) {
+    add(
+      "RevocationsLost",
+      "The CRD of ClusterSetMember was missing when the daemon started, so revocations and limits of clusters are unknown and not applied: " +
+        "apply deploy/crds, then revoke the clusters again",
+    );
+  }
+  for (const { reason, message, atMs } of own?.latestRefusals?.values() ?? [])
+    if (isRecent(atMs, nowMs)) add(reason, message);
+  const leftMs = (self.certificateNotAfterMs ?? Number.POSITIVE_INFINITY) - nowMs;
+  if (leftMs < DAY_MS)
+    add(
+      "CertificateExpires",
+      `The certificate of this cluster expires ${showTime(self.certificateNotAfterMs)}`,
+    );
+  for (const problem of self.certificateProblems) add("CertificateProblem", problem);
+  return found;
+}

@@ -1,0 +1,103 @@
+import {
+  type DialProblem,
+  isOver,
+  isRecent,
+  type MemberView,
+  type PeerState,
+  type Refusal,
+} from "../model/member.ts";
+import { kindOf } from "../model/problems.ts";
+import { showTime } from "../runtime/format-time.ts";
+import { UNVERIFIED_CLUSTER } from "./causes.ts";
+import type { SeedFacts, StatusFacts } from "./facts.ts";
+
+import { type Problem, problemOf } from "./problem.ts";
+
+const SILENT: ReadonlySet<PeerState> = new Set(["suspect", "unreachable"]);
+/** The alert CausewayPeerLags has the same threshold. */
+const MAX_LAG_MS = 30_000;
+/** A failed handshake is reported only for this time. Peers retry sooner, so a lasting problem stays visible. */
+const HANDSHAKE_REPEAT_MS = 60_000;
+
+export function memberProblems(
+  member: MemberView,
+  { members, nowMs }: Pick<StatusFacts, "members" | "nowMs">,
+): readonly Problem[] {
+  const found: Problem[] = [];
+  if (SILENT.has(member.verdict)) {
+    const { dialProblem: problem } = member;
+    const brief = `${member.verdict} since ${showTime(member.sinceMs)}. Changes of its exports do not arrive here. Cause: ${member.cause}`;
+    const message = problem === undefined ? brief : `${brief}. ${attemptText(problem)}`;
+    found.push(problemOf("PeerSilent", member.cluster, message, problem && { brief }));
+  } else if (member.verdict === "unknown" && member.dialProblem !== undefined) {
+    const message = `Not connected since this daemon started; its last known services stay in use. ${attemptText(member.dialProblem)}`;
+    found.push(problemOf("PeerNotConnected", member.cluster, message));
+  } else if (member.changesRefused !== undefined) {
+    found.push(problemOf("ChangesRefused", member.cluster, member.changesRefused));
+  } else if (member.lagMs > MAX_LAG_MS) {
+    const message = `Connected, but has not acknowledged this cluster's changes for ${Math.floor(member.lagMs / 1_000)} s, and routes by old data; check the status and the CPU of its daemon`;
+    found.push(problemOf("PeerLags", member.cluster, message));
+  }
+  for (const { reason, message } of [...(member.withheld ?? []), ...(member.notices ?? [])])
+    found.push(problemOf(reason, member.cluster, message));
+  const isReported = found.some(({ code }) => code === member.lastRefusal?.reason);
+  if (isReported || isOriginTrustedNow(member.lastRefusal, members)) return found;
+  return [...found, ...refusalProblems(member.cluster, member.lastRefusal, nowMs)];
+}
+
+/**
+ * Whether a refusal is outdated: the origin of relayed data had an unknown certificate, and is now connected. This
+ * happens while clusters join: a peer can relay data of a new cluster just before this cluster trusts the new one.
+ */
+function isOriginTrustedNow(refusal: Refusal | undefined, members: readonly MemberView[]): boolean {
+  return members.some(({ cluster, verdict }) => verdict === "connected" && cluster === refusal?.origin);
+}
+
+function attemptText({ address, message }: DialProblem): string {
+  return `Last attempt, at ${address}: ${message}`;
+}
+
+export function seedProblems(
+  { address, problem }: SeedFacts,
+  members: readonly MemberView[],
+): readonly Problem[] {
+  if (problem === undefined) return [];
+  // PeerSilent reports the same error with the name of the cluster.
+  if (members.some(({ verdict, addresses }) => SILENT.has(verdict) && addresses.includes(address))) return [];
+  const message = `No cluster was found at this configured address: ${problem.message}`;
+  return [problemOf("PeerNotFound", address, message)];
+}
+
+export function unverifiedProblems(
+  facts: Pick<StatusFacts, "strangers" | "members" | "seeds" | "nowMs">,
+): readonly Problem[] {
+  return refusalProblems(UNVERIFIED_CLUSTER, lastUnverifiedRefusal(facts), facts.nowMs);
+}
+
+/**
+ * Returns the last connection that failed before its cluster id was verified. Returns undefined if a member has connected since
+ * then, because the failed connection was probably from that member. Any other cluster retries, and is reported again.
+ * An interrupted handshake counts only while a cluster is missing: a cut link or a busy machine causes it, and it needs no repair.
+ */
+function lastUnverifiedRefusal({
+  strangers,
+  members,
+  seeds,
+}: Pick<StatusFacts, "strangers" | "members" | "seeds">): Refusal | undefined {
+  const { last } = strangers;
+  if (last === undefined) return undefined;
+  const peers = members.filter(({ self }) => !self);
+  if (kindOf(last.reason).endsWith !== "contact")
+    return peers.some((peer) => isOver(last, peer)) ? undefined : last;
+  const isMissing =
+    peers.some(({ verdict }) => SILENT.has(verdict) || verdict === "unknown") ||
+    seeds.some(({ problem }) => problem !== undefined);
+  return isMissing || peers.length === 0 ? last : undefined;
+}
+
+function refusalProblems(object: string, last: Refusal | undefined, nowMs: number): readonly Problem[] {
+  if (last === undefined || !isRecent(last.atMs, nowMs)) return [];
+  if (last.reason.startsWith("Handshake") && nowMs - last.atMs > HANDSHAKE_REPEAT_MS) return [];
+  const message = `${last.message} (${showTime(last.atMs)})`;
+  return [problemOf(last.reason, object, message)];
+}

@@ -1,0 +1,50 @@
+import { isServiceName, type ServiceName } from "../model/names.ts";
+import { type Effect, kindOf, type ProblemCodes, type Severity } from "../model/problems.ts";
+
+/** The message is only for people: programs read the other fields. Names of fields are a public interface. */
+export interface Problem {
+  readonly severity: Severity;
+  /** A constant that alerts and scripts can rely on. */
+  readonly code: ProblemCodes;
+  /** A cluster, service, kind or address. */
+  readonly object: string;
+  readonly message: string;
+  /** The message without the addresses that were tried. Absent if it has none. */
+  readonly brief?: string;
+  /** The export, import or attached Service that `object` names. */
+  readonly service?: ServiceName;
+  /** The FailoverPolicy that `object` names, as `namespace/name`. */
+  readonly policy?: string;
+  /** For a service: some of its clusters that have failed, or whose exports are refused here. Absent if there are none. */
+  readonly clusters?: readonly string[];
+  /** Replaces the usual effect of the code. */
+  readonly effect?: Effect;
+  /** The daemon's DNS Service has no ready pod, so no change to the cluster's DNS helps. */
+  readonly lacksDnsPod?: boolean;
+}
+
+export type ProblemFields = Omit<Problem, "severity" | "code" | "object" | "message">;
+
+const MAX_CLUSTERS = 5;
+
+export function problemOf(
+  code: ProblemCodes,
+  object: string,
+  message: string,
+  { clusters = [], ...fields }: ProblemFields = {},
+): Problem {
+  return {
+    severity: kindOf(code).severity,
+    code,
+    object,
+    message,
+    ...(isServiceName(object) && { service: object }),
+    ...(clusters.length > 0 && { clusters: clusters.slice(0, MAX_CLUSTERS) }),
+    ...fields,
+  };
+}
+
+/** Whether a problem concerns a namespace, or the whole cluster. */
+export function isRelevantTo(namespace: string, { service, policy }: Problem): boolean {
+  return (service ?? policy)?.startsWith(`${namespace}/`) ?? true;
+}

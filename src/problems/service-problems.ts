@@ -1,0 +1,90 @@
+import type { MemberView } from "../model/member.ts";
+import { endpointsCondition } from "../resolve/report/endpoints-condition.ts";
+import { findFailedInUse, usesOnlyFailedEndpoints } from "../resolve/report/failed-in-use.ts";
+import { shareWarning } from "../resolve/report/share-warning.ts";
+import { termProblems } from "../resolve/report/term-report.ts";
+import { partsOf, routesOf } from "../resolve/traffic/routes.ts";
+import { showTime } from "../runtime/format-time.ts";
+import { listText } from "../text/printable.ts";
+import type { ExportFacts, ImportFacts, WithdrawnImport } from "./facts.ts";
+import { endOfRetention } from "./kind-problems.ts";
+import { outsideNameProblems } from "./outside-problems.ts";
+import { type Problem, problemOf } from "./problem.ts";
+
+export function exportProblems(fact: ExportFacts): readonly Problem[] {
+  if (fact.held) {
+    const message = `Its ServiceExport was deleted with its CRD and stays in force until ${endOfRetention(fact.heldUntilMs)}; apply it again`;
+    return [problemOf("ExportHeld", fact.service, message)];
+  }
+  return fact.reason === "" ? [] : [problemOf(fact.reason, fact.service, fact.message)];
+}
+
+export function importProblems(facts: ImportFacts): readonly Problem[] {
+  const { imported } = facts;
+  // If pods and outside clients have the same problem, it is listed once, with both messages.
+  const byCode = Map.groupBy(
+    [...inClusterProblems(facts), ...outsideNameProblems(imported)],
+    ({ code }) => code,
+  );
+  return [
+    ...byCode
+      .values()
+      .map((same) => ({ ...same[1], ...same[0]!, message: same.map(({ message }) => message).join(". ") })),
+    ...termProblems(imported).map(({ code, message }) => problemOf(code, imported.service, message)),
+  ];
+}
+
+function inClusterProblems({ imported, refusal }: ImportFacts): readonly Problem[] {
+  const object = imported.service;
+  if (!imported.namespaceExists) {
+    const message =
+      "The namespace does not exist here, so the service is not imported; create it to import it";
+    return [problemOf("NamespaceMissing", object, message)];
+  }
+  if (refusal !== undefined) return [problemOf("ImportRefused", object, refusal)];
+  const { problem } = imported;
+  if (problem !== undefined) return [problemOf(problem.reason, object, problem.message)];
+  const { reason, message } = endpointsCondition(imported);
+  if ((reason === "LastResort" || reason === "OnlyTerminating") && usesOnlyFailedEndpoints(imported))
+    return [problemOf("NoReachableEndpoint", object, message, { clusters: listCausingClusters(imported) })];
+  const found = findFailedInUse(imported) ?? (reason === "EndpointsReady" ? undefined : { reason, message });
+  if (found === undefined) return shareProblems(imported);
+  const effect = "effect" in found && { effect: found.effect };
+  return [
+    problemOf(found.reason, object, found.message, { clusters: listCausingClusters(imported), ...effect }),
+  ];
+}
+
+function listCausingClusters(imported: ImportFacts["imported"]): readonly string[] {
+  const failing = routesOf(imported)
+    .flatMap(partsOf)
+    .filter(({ because, failures }) => because === "clusterFailed" || failures);
+  const refused = imported.clusters.filter(({ refused }) => refused !== undefined);
+  return [...new Set([...failing, ...refused].map(({ cluster }) => cluster))];
+}
+
+/** A FailoverPolicy reports this in its own status. Weights of members and the default policy have no such place. */
+function shareProblems(imported: ImportFacts["imported"]): readonly Problem[] {
+  const warning = imported.failover?.source.kind === "policy" ? undefined : shareWarning(imported);
+  return warning === undefined ? [] : [problemOf("SharesFarOff", imported.service, warning)];
+}
+
+export function withdrawnProblem(
+  { service, atMs, exporters, isNamespaceDeleted }: WithdrawnImport,
+  members: readonly MemberView[],
+): Problem {
+  const causeOf = (exporter: string): string => {
+    const member = members.find(({ cluster }) => cluster === exporter);
+    if (member === undefined) return `${exporter} is no longer a member`;
+    if (member.verdict === "left") return `${exporter} has left the clusterset`;
+    if (member.verdict === "revoked") return `${exporter} is revoked here`;
+    return `${exporter} no longer exports it${member.withheld?.length ? ", or may not export it here" : ""}`;
+  };
+  const cause = isNamespaceDeleted ? "its namespace was deleted here" : listText(exporters.map(causeOf), 3);
+  const message = `Clients still look up its name, which has not existed since ${showTime(atMs)}: ${cause}`;
+  const refused = members.filter(
+    ({ cluster, verdict, withheld }) =>
+      exporters.includes(cluster) && (verdict === "revoked" || withheld?.length),
+  );
+  return problemOf("ImportWithdrawn", service, message, { clusters: refused.map(({ cluster }) => cluster) });
+}

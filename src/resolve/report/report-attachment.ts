@@ -1,0 +1,66 @@
+import type { AttachmentProblem, AttachRequest } from "../../model/attached-service.ts";
+import type { ImportedService } from "../../model/imported-service.ts";
+import type { ClusterId, ServiceName } from "../../model/names.ts";
+import { listText } from "../../text/printable.ts";
+import { type Attachment, policyText } from "../attach/attach-import.ts";
+import { MAX_NAMED } from "../traffic/failover-text.ts";
+import { routesOf } from "../traffic/routes.ts";
+import { sharesOf, splitOf } from "../traffic/shares.ts";
+import type { AttachmentReport } from "./attachment-report.ts";
+import { whyNotServed } from "./availability.ts";
+import { findFailedInUse, usesOnlyFailedEndpoints } from "./failed-in-use.ts";
+
+/**
+ * Describes where the traffic of an attached Service goes.
+ * @param request undefined if the annotations are invalid
+ */
+export function reportAttachment(
+  service: ServiceName,
+  request: AttachRequest | undefined,
+  imported: ImportedService | undefined,
+  { view, keepsOwn, problems, notes }: Attachment,
+): AttachmentReport {
+  const named = { service, ...(request && { import: request.import }) };
+  if (view === undefined || imported === undefined)
+    return { ...named, attached: false, keepsOwnPods: false, rule: "", shares: [], reserve: [], problems };
+  const split = splitOf(routesOf(view));
+  const { shares } = split;
+  const outage = describeOutage(view, shares.length > 0);
+  return {
+    ...named,
+    attached: true,
+    keepsOwnPods: keepsOwn,
+    rule: ruleText(request?.clusters, imported, keepsOwn),
+    ...split,
+    reserve: sharesOf(routesOf(view))
+      .flatMap(({ cluster, reserve }) => (reserve > 0 ? cluster : []))
+      .filter((id) => !shares.some(({ cluster }) => cluster === id)),
+    problems: outage === undefined ? problems : [outage, ...problems],
+    ...(notes && { notes }),
+  };
+}
+
+function describeOutage(view: ImportedService, isServed: boolean): AttachmentProblem | undefined {
+  const reason = "AttachedServiceDown";
+  // The Service's own pods and this cluster's export have the same cluster id.
+  const hasBoth = view.clusters.filter(({ own }) => own).length > 1;
+  const causes = () =>
+    hasBoth
+      ? `no own pod of the Service works; ${whyNotServed({ ...view, clusters: view.clusters.slice(1) })}`
+      : whyNotServed(view);
+  if (!isServed) return { reason, message: `No endpoint can be used: ${causes() || "no cluster is left"}` };
+  if (!usesOnlyFailedEndpoints(view)) return findFailedInUse(view);
+  return { reason, message: `No endpoint is known to answer: ${causes()}` };
+}
+
+function ruleText(
+  clusters: readonly ClusterId[] | undefined,
+  imported: ImportedService,
+  keepsOwn: boolean,
+): string {
+  const ofImport = policyText(imported);
+  if (clusters !== undefined)
+    return `${keepsOwn ? "its own pods, then" : "only"} ${listText(clusters, MAX_NAMED)}`;
+  if (!keepsOwn) return ofImport ?? "every cluster";
+  return ofImport === undefined ? "its own pods, then the other clusters" : `its own pods, and ${ofImport}`;
+}

@@ -1,0 +1,58 @@
+import { hasFailedEndpoints, isDemoted, type TrafficRoute } from "../../model/failover.ts";
+import type { ImportedService } from "../../model/imported-service.ts";
+import { leftOutText, listCauses, stateOf } from "../traffic/failover-text.ts";
+import { nearestTier, partsOf, routesOf } from "../traffic/routes.ts";
+import { type Split, splitOf } from "../traffic/shares.ts";
+import { whyNotServed } from "./availability.ts";
+import { isSharedAt } from "./traffic-shift.ts";
+
+/** Destinations of a service's traffic, the worst first. The help text of `causeway_import_traffic` defines them. */
+const DESTINATIONS = ["nothing", "last_resort", "further", "shared", "nearest"] as const;
+export type Destination = (typeof DESTINATIONS)[number];
+
+/** Where clients in this cluster send the traffic of a service. */
+export interface Traffic extends Split {
+  readonly to: Destination;
+  /** Why traffic avoids some endpoints; usually empty. */
+  readonly because: string;
+}
+
+export function trafficOf(imported: ImportedService): Traffic {
+  const routes = routesOf(imported);
+  const split = splitOf(routes);
+  const causes = new Set(routes.flatMap((route) => [...listCauses(imported, route), leftOutText(route)]));
+  causes.delete("");
+  const listed = causes.size > 0 ? [...causes] : listDemoted(imported);
+  const because = split.shares.length === 0 ? whyNotServed(imported) : listed.join("; ");
+  return { to: destinationOf(imported), ...split, because };
+}
+
+/** Describes each exporting cluster that is only a last resort, for example `west is draining`. */
+export function listDemoted(imported: ImportedService): readonly string[] {
+  const parts = routesOf(imported).flatMap(partsOf).filter(isDemoted);
+  return [...new Set(parts.map((part) => `${part.cluster} ${stateOf(imported, part)}`))];
+}
+
+/** The worst destination of any port and IP family. */
+export function destinationOf(imported: ImportedService): Destination {
+  const destinations = routesOf(imported).map((route): Destination => {
+    const { active } = route;
+    if (active.kind !== "tier") return active.kind === "lastResort" ? "last_resort" : "nothing";
+    if (active.index > 0 && active.index > nearestTier(imported)) return "further";
+    return isSharedAt(route) ? "shared" : "nearest";
+  });
+  return DESTINATIONS.find((each) => destinations.includes(each)) ?? "nothing";
+}
+
+/** Whether some traffic has left the tier, clusters or pods that would get it if nothing had failed or were drained. */
+export function hasMoved(imported: ImportedService): boolean {
+  const destination = destinationOf(imported);
+  return destination === "further" || destination === "shared" || routesOf(imported).some(avoidsSome);
+}
+
+function avoidsSome({ active, tiers }: TrafficRoute): boolean {
+  const { clusters = [] } = tiers.find(({ index }) => active.kind === "tier" && index === active.index) ?? {};
+  return clusters.some(
+    (part) => part.leftOut > 0 || (part.chosen === 0 && (isDemoted(part) || hasFailedEndpoints(part))),
+  );
+}

@@ -1,0 +1,198 @@
+import {
+  DEFAULT_WEIGHT,
+  hasFailedEndpoints,
+  type TierCluster,
+  type TierState,
+  type TrafficRoute,
+} from "../../model/failover.ts";
+import type { ImportedCluster, ImportedService, PolicyTier } from "../../model/imported-service.ts";
+import { hasFailure } from "../../model/imported-service.ts";
+import type { ClusterId } from "../../model/names.ts";
+import { type IpFamily, isDraining } from "../../model/record.ts";
+import { assignRoles } from "../outputs/endpoint-roles.ts";
+import { planSlices } from "../outputs/plan-slices.ts";
+import { asksForZones } from "../outputs/topology-hints.ts";
+import { ONE_TIER } from "../selection/effective-policy.ts";
+import { isNodeLocal, routeWithinNode } from "../selection/node-local.ts";
+import { plansOf } from "../selection/plans-of.ts";
+import { countEndpoints, samplesOf } from "../table/compact-endpoints.ts";
+
+/** A report reads the routes of one service several times in a row. Keeping those of all services would take too much memory. */
+let last: { readonly imported: ImportedService; readonly routes: readonly TrafficRoute[] } | undefined;
+
+/** Says where new connections to a service go, for each IP family and group of ports, and why. All reports are built on it. */
+export function routesOf(imported: ImportedService): readonly TrafficRoute[] {
+  if (last?.imported !== imported) last = { imported, routes: findRoutes(imported) };
+  return last.routes;
+}
+
+/** The clusters that have endpoints for a route. */
+export function partsOf({ tiers }: Pick<TrafficRoute, "tiers">): readonly TierCluster[] {
+  return tiers.length === 1 ? tiers[0]!.clusters : tiers.flatMap(({ clusters }) => clusters);
+}
+
+/** Finds a cluster in the first of the routes that has it. */
+export function partOf(routes: readonly TrafficRoute[], cluster: ClusterId): TierCluster | undefined {
+  return routes.flatMap(partsOf).find((each) => each.cluster === cluster);
+}
+
+export function isUsed({ active }: TrafficRoute): boolean {
+  return active.kind !== "none";
+}
+
+/** Whether topology hints order the clusters. A policy overrides them. */
+export function followsHints({ type, failover, trafficDistribution }: ImportedService): boolean {
+  const hasPolicy = failover !== undefined && failover.source.kind !== "members";
+  return !hasPolicy && type !== "Headless" && asksForZones(trafficDistribution);
+}
+
+/** The index of the most preferred tier that has an exporting cluster. */
+export function nearestTier(imported: ImportedService): number {
+  const tierOf = (each: ImportedCluster) =>
+    followsHints(imported) ? hintedTier(each) : imported.failover ? each.policyTier : ONE_TIER;
+  return Math.min(...imported.clusters.flatMap((each) => tierOf(each)?.index ?? []));
+}
+
+function findRoutes(imported: ImportedService): readonly TrafficRoute[] {
+  const planned = imported.failover?.routes ?? evenRoutes(imported) ?? planRoutes(imported);
+  const routes = planned.map((route) => markFailed(applyClient(route, imported)));
+  // The name of a headless service needs addresses of only one IP family.
+  return imported.type === "Headless" && routes.some(isUsed) ? routes.filter(isUsed) : routes;
+}
+
+/** The table does not store the routes of a service without a policy, because most services have none. */
+function planRoutes(imported: ImportedService): readonly TrafficRoute[] {
+  const { clusters, service } = imported;
+  const ownAt = clusters.findIndex(({ own }) => own);
+  return plansOf(imported).map((plan) => {
+    const { route } = assignRoles(plan, { importer: clusters[0]!.cluster, service });
+    return isNodeLocal(imported) ? routeWithinNode(route, plan.clusters[ownAt]) : route;
+  });
+}
+
+/**
+ * Returns the same as {@link planRoutes} in the usual case, without unpacking the endpoints: nothing has failed, and every pod
+ * is ready and has all ports.
+ */
+function evenRoutes(imported: ImportedService): readonly TrafficRoute[] | undefined {
+  const { type, clusters, ipFamilies, ports } = imported;
+  const isUsual = (cluster: ImportedCluster) =>
+    cluster.eligibility === undefined &&
+    cluster.backingPods === undefined &&
+    samplesOf(cluster).every(
+      (each) => each.endpoint.ready && !hasFailure(each) && each.ports.length === ports.length,
+    );
+  if (ports.length === 0 || isNodeLocal(imported) || !clusters.every(isUsual)) return undefined;
+  const names = type === "Headless" ? [] : ports.map(({ name }) => name);
+  return (["IPv4", "IPv6"] as const).flatMap((family) => {
+    if (type !== "Headless" && !ipFamilies.includes(family)) return [];
+    const counts = clusters.map((each) => countEndpoints(each, ({ endpoint }) => endpoint.family === family));
+    const sum = counts.reduce((a, b) => a + b, 0);
+    const parts = clusters.flatMap(({ cluster }, at): TierCluster | [] => {
+      const [ready, ratio] = [counts[at]!, counts[at]! / sum];
+      const numbers = { total: ready, ready, chosen: ready, leftOut: 0, reserve: 0, weight: DEFAULT_WEIGHT };
+      return ready === 0
+        ? []
+        : { cluster, because: "preferred", ...numbers, meantRatio: ratio, reachedRatio: ratio };
+    });
+    return sum === 0 ? [] : inOneTier({ family, ports: names }, ONE_TIER.title, parts);
+  });
+}
+
+/** Adds what the client decides, and the plan does not: DNS lists all tiers, and kube-proxy follows hints or uses terminating pods. */
+function applyClient(route: TrafficRoute, imported: ImportedService): TrafficRoute {
+  const { type, failover, clusters } = imported;
+  const { active, tiers, family } = route;
+  if (type !== "Headless") {
+    if (active.kind === "none") return toTerminating(route, imported);
+    return active.kind === "tier" && followsHints(imported) && !isNodeLocal(imported)
+      ? toNearest(route, imported)
+      : route;
+  }
+  if (active.kind === "lastResort" || failover?.rules.dns.headless === "nearest") return route;
+  const parts = withCounts(partsOf(route), ({ cluster }) =>
+    countEndpoints(
+      clusters.find((each) => each.cluster === cluster)!,
+      ({ listed, endpoint }) => listed && endpoint.family === family,
+    ),
+  ).map((part) => ({ ...part, reserve: 0 }));
+  if (parts.every(({ chosen }) => chosen === 0)) return route;
+  return inOneTier(route, tiers.length === 1 ? tiers[0]!.title : "all tiers", parts);
+}
+
+/** Without a ready endpoint, kube-proxy uses the terminating ones that the slices list as serving (KEP-1669). */
+function toTerminating(route: TrafficRoute, imported: ImportedService): TrafficRoute {
+  const clusters = imported.clusters.filter(({ own }) => own || !isNodeLocal(imported));
+  if (!clusters.flatMap(samplesOf).some(({ endpoint }) => isDraining(endpoint))) return route;
+  const serving = planSlices({ ...imported, clusters }, { region: "", nodeZones: [], existing: new Set() })
+    .filter(({ addressType }) => addressType === route.family)
+    .filter(({ ports }) => ports.some(({ name }) => name === route.ports[0]))
+    .flatMap(({ cluster, endpoints }) => endpoints.filter(isDraining).map(() => cluster));
+  if (serving.length === 0) return route;
+  // The own pods of an attached Service and this cluster's export are two parts with one cluster id.
+  const countOf = (part: TierCluster) =>
+    part === partOf([route], part.cluster) ? serving.filter((id) => id === part.cluster).length : 0;
+  return {
+    ...recount(route, countOf),
+    active: { kind: "lastResort", title: "terminating endpoints", isTerminating: true },
+  };
+}
+
+/** Approximates how kube-proxy follows the hints of `trafficDistribution`: the nearest tier with chosen endpoints gets all traffic. */
+function toNearest(route: TrafficRoute, { clusters }: ImportedService): TrafficRoute {
+  const tierOf = ({ cluster }: TierCluster) => hintedTier(clusters.find((each) => each.cluster === cluster)!);
+  const all = partsOf(route).toSorted((a, b) => tierOf(a).index - tierOf(b).index);
+  const nearest = tierOf(all.find(({ chosen }) => chosen > 0)!);
+  const parts = withCounts(all, (part) => (tierOf(part) === nearest ? part.chosen : 0));
+  const tiers = Array.from(Map.groupBy(parts, tierOf), ([tier, same]) =>
+    toTier({ ...tier, loadRatio: Number(tier === nearest), panic: false }, same),
+  );
+  return { ...route, tiers, active: { kind: "tier", ...nearest } };
+}
+
+const HINTED_TIERS = ["own cluster", "same region", "other clusters"].map((title, index) => ({
+  index,
+  title,
+}));
+
+function hintedTier({ own, nearness }: ImportedCluster): PolicyTier {
+  return HINTED_TIERS[own ? 0 : nearness <= 2 ? 1 : 2]!;
+}
+
+/** A tier whose endpoints in use have all failed is a last resort. */
+function markFailed(route: TrafficRoute): TrafficRoute {
+  const used = partsOf(route).filter(({ chosen }) => chosen > 0);
+  if (route.active.kind !== "tier" || used.length === 0 || !used.every(hasFailedEndpoints)) return route;
+  const areNodesDown = used.every(({ because }) => because === "nodesDown");
+  const title = areNodesDown ? "nodes do not respond" : "endpoints have failed";
+  return { ...route, active: { kind: "lastResort", title } };
+}
+
+/** Changes a route for a client that uses other endpoints than the plan has chosen. */
+export function recount(route: TrafficRoute, countOf: (part: TierCluster) => number): TrafficRoute {
+  const parts = withCounts(partsOf(route), countOf);
+  return { ...route, tiers: route.tiers.map((tier) => toTier(tier, parts.splice(0, tier.clusters.length))) };
+}
+
+/** @param countOf the number of endpoints of a cluster that receive traffic. Each receives the same share. */
+function withCounts(parts: readonly TierCluster[], countOf: (part: TierCluster) => number): TierCluster[] {
+  const counts = parts.map(countOf);
+  const sum = counts.reduce((a, b) => a + b, 0);
+  return parts.map((part, at) => ({ ...part, chosen: counts[at]!, reachedRatio: counts[at]! / sum }));
+}
+
+function toTier(
+  tier: Omit<TierState, "clusters" | "reachedRatio">,
+  clusters: readonly TierCluster[],
+): TierState {
+  return { ...tier, clusters, reachedRatio: clusters.reduce((sum, each) => sum + each.reachedRatio, 0) };
+}
+
+function inOneTier(
+  { family, ports }: { readonly family: IpFamily; readonly ports: readonly string[] },
+  title: string,
+  clusters: readonly TierCluster[],
+): TrafficRoute {
+  const tiers = [{ index: 0, title, clusters, loadRatio: 1, reachedRatio: 1, panic: false }];
+  return { family, ports, tiers, active: { kind: "tier", index: 0, title } };
+}

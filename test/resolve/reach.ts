@@ -1,0 +1,52 @@
+/** Where clients go, read from the planned slices and DNS names instead of from the reports. */
+import type { ImportedService } from "../../src/model/imported-service.ts";
+import type { ClusterId } from "../../src/model/names.ts";
+import { type IpFamily, isDraining } from "../../src/model/record.ts";
+import { type PlannedEndpoint, planSlices, type SlicePlan } from "../../src/resolve/outputs/plan-slices.ts";
+import { isNodeLocal } from "../../src/resolve/selection/node-local.ts";
+
+/** A {@link SliceContext} that produces no topology hints. Shares ignore hints, because their effect differs for each client. */
+const NO_HINTS = { region: "", nodeZones: [], existing: new Set<string>() };
+
+/** Part of new connections that each cluster receives, 0 to 1. Clusters without traffic are absent. */
+type Reach = ReadonlyMap<ClusterId, number>;
+
+/** Calculates each cluster's share as the average over all ports and IP families, because the real traffic is not known. */
+export function reachOf(imported: ImportedService): Reach {
+  const targets = listTargets(imported).filter((clusters) => clusters.length > 0);
+  const reach = new Map<ClusterId, number>();
+  for (const clusters of targets) {
+    for (const cluster of clusters)
+      reach.set(cluster, (reach.get(cluster) ?? 0) + 1 / (clusters.length * targets.length));
+  }
+  return reach;
+}
+
+/** Returns a list for each port and IP family. A list contains a cluster id once for each endpoint that receives traffic. */
+function listTargets(imported: ImportedService): readonly (readonly ClusterId[])[] {
+  const { type, clusters, ipFamilies, ports } = imported;
+  if (type === "Headless")
+    return [
+      clusters.flatMap(({ cluster, endpoints }) =>
+        endpoints.flatMap(({ listed }) => (listed ? cluster : [])),
+      ),
+    ];
+  const plans = planReachable(imported);
+  return ipFamilies.flatMap((family) => ports.map(({ name }) => findTargets(plans, family, name)));
+}
+
+function planReachable(imported: ImportedService): readonly SlicePlan[] {
+  const clusters = imported.clusters.filter(({ own }) => own || !isNodeLocal(imported));
+  return planSlices({ ...imported, clusters }, NO_HINTS);
+}
+
+/** Finds the endpoints that kube-proxy uses for a port, and returns the cluster id of each. */
+function findTargets(plans: readonly SlicePlan[], family: IpFamily, name: string): readonly ClusterId[] {
+  const withPort = plans.filter(
+    ({ addressType, ports }) => addressType === family && ports.some((port) => port.name === name),
+  );
+  const clustersOf = (isUsed: (planned: PlannedEndpoint) => boolean) =>
+    withPort.flatMap(({ cluster, endpoints }) => endpoints.filter(isUsed).map(() => cluster));
+  const ready = clustersOf((planned) => planned.ready);
+  return ready.length > 0 ? ready : clustersOf(isDraining);
+}
