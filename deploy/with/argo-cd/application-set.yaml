@@ -35,6 +35,8 @@ spec:
               clusterset: '{{ index .metadata.labels "causeway.dev/clusterset" }}'
               region: '{{ index .metadata.labels "topology.kubernetes.io/region" }}'
               network: '{{ index .metadata.labels "causeway.dev/network" }}'
+              admissionPolicy:
+                enabled: true
               image:
                 repository: REGISTRY/causeway
         - repoURL: GIT_URL

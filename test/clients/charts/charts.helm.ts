@@ -60,6 +60,7 @@ test("the overlay of the manual, with all components, has the same optional obje
   const built = parseManifests(await kubectl.ok("kustomize", [folder.path]));
   const values = {
     clusterId: "east",
+    admissionPolicy: { enabled: true },
     certificate: { mode: "certManager" },
     config: { clusterProperties: "keep" },
     podMonitor: { enabled: true },
