@@ -79,6 +79,16 @@ const SETTINGS = {
     fallback: "auto",
   }),
   generatedMetadata: GENERATED_METADATA,
+  externalAddresses: {
+    allowedRanges: ranges({
+      help: "Ranges that the annotation causeway.dev/external-addresses may name.",
+    }),
+    nodes: oneOf({
+      help: "Address of a node that other networks use for node ports.",
+      values: ["ExternalIP", "InternalIP"],
+      fallback: "ExternalIP",
+    }),
+  },
   kubernetes: {
     kubeconfig: filePath({
       help: "Kubeconfig file. If unset, the pod's service account; outside a pod, the file that kubectl uses.",

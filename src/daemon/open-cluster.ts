@@ -61,6 +61,7 @@ export function openKubernetes(
     replicaService: replica.serviceKey,
     namespace: replica.namespace,
     podRanges: config.podRanges,
+    externalAddresses: config.externalAddresses,
     dataPlane: config.dataPlane,
     generatedMetadata: config.generatedMetadata,
     ...(config.istio.serviceEntries === "write" && { serviceEntryZone: config.dns.zones[0] }),

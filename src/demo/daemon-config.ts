@@ -26,6 +26,8 @@ export interface ExtraSettings {
   readonly checks?: object;
   /** The settings `outside` of each cluster. */
   readonly outside?: object;
+  /** The settings `externalAddresses` of each cluster. */
+  readonly externalAddresses?: object;
   readonly log?: { readonly level?: string };
   readonly tracing?: { readonly endpoint: string; readonly sample: number };
   /** Returns the port of `xds.listen` for a replica. Default: xDS is off. */
@@ -78,6 +80,7 @@ export function daemonConfig(
     lameduckSeconds: 0,
     ...(extra.checks && { checks: extra.checks }),
     ...(extra.outside && { outside: extra.outside }),
+    ...(extra.externalAddresses && { externalAddresses: extra.externalAddresses }),
     ...(extra.xdsPortOf && { xds: { listen: at(extra.xdsPortOf(ports)) } }),
     ...(extra.log && { log: extra.log }),
     ...(extra.tracing && { tracing: extra.tracing }),

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import type { Logger } from "pino";
+import type { Config } from "../config/config.ts";
 import type { FailoverPolicy } from "../model/failover.ts";
 import type { ImportedService } from "../model/imported-service.ts";
 import type { MemberPolicy, RestoredMember } from "../model/member.ts";
@@ -48,6 +49,7 @@ export interface KubernetesOptions extends OptionalObjects, PodRangeOptions, Dat
   readonly cluster: ClusterId;
   /** The region of this cluster; empty if it is not configured. */
   readonly region: string;
+  readonly externalAddresses?: Config["externalAddresses"];
   readonly client: KubeClient;
   readonly clock: Clock;
   readonly random: Random;

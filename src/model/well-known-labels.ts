@@ -62,6 +62,10 @@ export const CONFIGURED_ANNOTATION = "causeway.dev/configured";
 export const LEFT_OUT_ANNOTATION = "causeway.dev/left-out";
 /** On a ServiceExport: its term. Clients use only the export with the highest one. */
 export const TERM_ANNOTATION = "causeway.dev/term";
+/** On a ServiceExport: the IP addresses at which other networks reach the Service, separated by commas. */
+export const EXTERNAL_ADDRESSES_ANNOTATION = "causeway.dev/external-addresses";
+/** On a ServiceExport: the port numbers at these addresses, such as `80=8080,dns=5353`. */
+export const EXTERNAL_PORTS_ANNOTATION = "causeway.dev/external-ports";
 /** On a user's Service: the name of the import whose endpoints the Service shall get. */
 export const ATTACH_ANNOTATION = "causeway.dev/attach";
 /** On an attached Service: the clusters whose endpoints it may get, separated by commas. */

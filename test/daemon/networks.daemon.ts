@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type { RunningCluster } from "../../src/demo/demo.ts";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
-import { ENDPOINT_SLICES, SERVICES } from "../../src/embedded-kubernetes/api/kinds/resources.ts";
+import { ENDPOINT_SLICES, NODES, SERVICES } from "../../src/embedded-kubernetes/api/kinds/resources.ts";
 import { eventually } from "../support/eventually.ts";
 import { type DemoClusters, dig, exportService, openDemoClusters } from "./demo-clusters.ts";
-import { IMPORTS, MEMBERS } from "./kinds.ts";
+import { EXPORTS, IMPORTS, MEMBERS } from "./kinds.ts";
 
 const ORDERS = { namespace: "shop", name: "orders" };
 const ORDERS_NAME = "orders.shop.svc.clusterset.local";
@@ -15,7 +15,10 @@ let east: RunningCluster;
 let north: RunningCluster;
 
 before(async () => {
-  clusters = await openDemoClusters([], { networks: { east: "lan", west: "lan", north: "elsewhere" } });
+  clusters = await openDemoClusters([], {
+    networks: { east: "lan", west: "lan", north: "elsewhere" },
+    externalAddresses: { allowedRanges: ["192.0.2.128/25"], nodes: "InternalIP" },
+  });
   [east, north] = [clusters.of("east"), clusters.of("north")];
 });
 after(() => clusters[Symbol.asyncDispose]());
@@ -43,10 +46,14 @@ test("a Service of another network is reached through its load balancer or node 
   });
   assert.match(await dig(north, ORDERS_NAME), /^10\.103\./, "the name still has its address");
 
+  for (const { metadata, status } of east.api.storage.list(NODES)) {
+    const addresses = [{ type: "ExternalIP", address: "203.0.113.1" }, ...(status?.addresses ?? [])];
+    east.api.storage.patchStatus(NODES, metadata, { status: { addresses } });
+  }
   east.api.storage.patch(SERVICES, ORDERS, { spec: { type: "LoadBalancer" } });
   const nodePort = east.api.storage.get(SERVICES, ORDERS)?.spec.ports?.[0]?.nodePort;
   await eventually(
-    "north uses the node ports",
+    "north uses the node ports, at the internal addresses as configured",
     () => reached(north) === `172.18.1.1:${nodePort} 172.18.1.2:${nodePort}`,
   );
 
@@ -68,4 +75,32 @@ test("a Service of another network is reached through its load balancer or node 
     "grants apply to the external addresses, not to the pods behind them",
     () => reached(north) === "192.0.2.1:80",
   );
+});
+
+test("an annotation replaces the load balancer, within the ranges of the exporter and the grants of the importer", async () => {
+  const annotate = (addresses: string | null) =>
+    east.api.storage.patch(EXPORTS, ORDERS, {
+      metadata: {
+        annotations: {
+          "causeway.dev/external-addresses": addresses,
+          "causeway.dev/external-ports": addresses && "80=8443",
+        },
+      },
+    });
+  annotate("192.0.2.200");
+  await eventually("north uses the address and its port", () => reached(north) === "192.0.2.200:8443");
+  assert.match(reached(clusters.of("west")), /^10\.10\./, "in the same network nothing changed");
+
+  annotate("192.0.2.2");
+  await eventually("the export reports an address outside the allowed ranges", () => {
+    const conditions = east.api.storage.get(EXPORTS, ORDERS)?.status?.conditions ?? [];
+    return conditions.some(({ message = "" }) => /is ignored: .* 192\.0\.2\.2 .*allowedRanges/.test(message));
+  });
+  await eventually("north uses the load balancer again", () => reached(north) === "192.0.2.1:80");
+
+  north.api.storage.patch(MEMBERS, { name: "east" }, { spec: { grants: { addresses: ["192.0.2.0/25"] } } });
+  annotate("192.0.2.200");
+  await eventually("an address that was not granted is not used", () => reached(north) === "");
+  annotate(null);
+  await eventually("the load balancer returns", () => reached(north) === "192.0.2.1:80");
 });

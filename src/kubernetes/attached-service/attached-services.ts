@@ -33,6 +33,10 @@ export class AttachedServices {
       this.#hasOtherNetwork = hasOtherNetwork(members, cluster);
       if (this.#hasOtherNetwork !== before) onChange(this.keys());
     });
+    informers.exports.onChange((key, next, previous) => {
+      const isSame = next?.declared?.addresses === previous?.declared?.addresses;
+      if (!isSame && informers.services.get(key)?.attach !== undefined) onChange([key]);
+    });
     // Services with slices come first, so that a restart admits the same ones.
     const written = new Set(informers.sliceIndex.attached());
     const keys = this.keys();
@@ -111,7 +115,7 @@ export class AttachedServices {
     const isHarmful =
       service.podBalancer === "gke" && service.target !== undefined && !this.#needsAddedEndpoints(key);
     return (
-      whyNotAttachable(service, isReachedFromOutside) ??
+      whyNotAttachable(service, isReachedFromOutside, informers.exports.get(key)?.declared !== undefined) ??
       (isHarmful ? whyNotFollowed(service, isReachedFromOutside) : undefined) ??
       readAttached(key, service, request, informers.sliceIndex.ofService(key))
     );

@@ -1,7 +1,7 @@
 import type { AttachedService, AttachRequest } from "../../model/attached-service.ts";
 import { EndpointSet } from "../../model/endpoint-set.ts";
 import type { ServiceName } from "../../model/names.ts";
-import { ATTACH_INTERNAL_ANNOTATION } from "../../model/well-known-labels.ts";
+import { ATTACH_INTERNAL_ANNOTATION, EXTERNAL_ADDRESSES_ANNOTATION } from "../../model/well-known-labels.ts";
 import { isOtherNetwork } from "../../resolve/selection/cross-network.ts";
 import { NODE_LOCAL } from "../../resolve/selection/node-local.ts";
 import { text } from "../../text/json.ts";
@@ -12,8 +12,13 @@ import type { ClusterSetMemberObject, EndpointSliceObject, ServiceObject } from 
 /**
  * Returns why a Service cannot get the endpoints of any import.
  * @param isReachedFromOutside whether other networks send this cluster's share of the traffic to the Service's external addresses
+ * @param hasDeclaredAddresses whether an annotation of its ServiceExport names such addresses
  */
-export function whyNotAttachable(service: ServiceObject, isReachedFromOutside: boolean): string | undefined {
+export function whyNotAttachable(
+  service: ServiceObject,
+  isReachedFromOutside: boolean,
+  hasDeclaredAddresses: boolean,
+): string | undefined {
   if (service.type === "ExternalName")
     return "A Service of type ExternalName has no endpoints: use type ClusterIP";
   if (service.headless)
@@ -24,6 +29,8 @@ export function whyNotAttachable(service: ServiceObject, isReachedFromOutside: b
     return "The Service has publishNotReadyAddresses, so failed pods would keep its traffic: remove that field";
   if (isReachedFromOutside && service.exposure?.localOnly === false)
     return "Clusters in other networks reach this exported Service from outside, and their traffic could loop: set externalTrafficPolicy: Local";
+  if (isReachedFromOutside && hasDeclaredAddresses && service.exposure === undefined)
+    return `Clusters in other networks reach this Service at ${EXTERNAL_ADDRESSES_ANNOTATION}, and their traffic could loop: forward it to node ports with externalTrafficPolicy: Local`;
   return undefined;
 }
 

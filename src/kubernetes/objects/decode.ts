@@ -7,6 +7,8 @@ import {
   ATTACHED_CLUSTER_LABEL,
   CILIUM_SCHEMA_LABEL,
   COPIED_NODE_ANNOTATION,
+  EXTERNAL_ADDRESSES_ANNOTATION,
+  EXTERNAL_PORTS_ANNOTATION,
   OVN_PRIMARY_NETWORK_LABEL,
   SERVICE_NAME_LABEL,
   SLICE_MANAGED_BY,
@@ -158,7 +160,14 @@ export function decodeServiceExport(raw: unknown, intern: StringInterner): Servi
       if (typeof value !== "string") malformed.push(`spec.${field}[${JSON.stringify(key)}] is not a string`);
     }
   }
-  const term = fields(fields(fields(raw).metadata).annotations)[TERM_ANNOTATION];
+  const annotations = fields(fields(fields(raw).metadata).annotations);
+  const addresses = textOrNone(annotations[EXTERNAL_ADDRESSES_ANNOTATION]);
+  const ports = textOrNone(annotations[EXTERNAL_PORTS_ANNOTATION]);
+  if (ports !== undefined && addresses === undefined)
+    malformed.push(
+      `Annotation ${EXTERNAL_PORTS_ANNOTATION} is ignored without ${EXTERNAL_ADDRESSES_ANNOTATION}`,
+    );
+  const term = annotations[TERM_ANNOTATION];
   const claim = parseTermClaim(text(term));
   if (term !== undefined && claim === undefined)
     malformed.push(
@@ -167,6 +176,7 @@ export function decodeServiceExport(raw: unknown, intern: StringInterner): Servi
   return {
     meta,
     ...optional("claim", claim),
+    ...(addresses !== undefined && { declared: { addresses, ...optional("ports", ports) } }),
     exportedLabels: stringMap(fields(spec).exportedLabels),
     exportedAnnotations: stringMap(fields(spec).exportedAnnotations),
     malformed,

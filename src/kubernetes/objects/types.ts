@@ -115,6 +115,12 @@ export interface EndpointSliceObject {
   readonly digest?: string;
 }
 
+/** The annotations `causeway.dev/external-addresses` and `causeway.dev/external-ports`, as the user wrote them. */
+export interface DeclaredAddresses {
+  readonly addresses: string;
+  readonly ports?: string;
+}
+
 export interface ServiceExportObject {
   readonly meta: ObjectMeta;
   /** Labels and annotations as the user wrote them. `decideExport` validates them. */
@@ -122,6 +128,7 @@ export interface ServiceExportObject {
   readonly exportedAnnotations: StringMap;
   /** The term annotation, if it is valid. */
   readonly claim?: TermClaim;
+  readonly declared?: DeclaredAddresses;
   /** One error message for each field that has the wrong type. */
   readonly malformed: readonly string[];
   readonly conditions: readonly Condition[];

@@ -1,4 +1,5 @@
 import type { Logger } from "pino";
+import type { Config } from "../../config/config.ts";
 import type { ClusterId, ServiceName } from "../../model/names.ts";
 import type { Table } from "../../resolve/table/table.ts";
 import type { Clock } from "../../runtime/clock.ts";
@@ -21,6 +22,7 @@ export interface ApiContext {
   readonly cluster: ClusterId;
   /** The region of this cluster; empty if it is not configured. */
   readonly region: string;
+  readonly externalAddresses?: Config["externalAddresses"];
   readonly client: KubeClient;
   readonly informers: Informers;
   readonly local: LocalCluster;

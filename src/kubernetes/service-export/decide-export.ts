@@ -1,6 +1,7 @@
 import { MAX_EXTERNAL_ADDRESSES } from "../../model/limits.ts";
 import { type ClusterId, isDnsLabel, isPlatformNamespace, serviceName } from "../../model/names.ts";
 import { familyOf, isEndpointAddress, parseAddress } from "../../model/network/address.ts";
+import type { AddressRanges } from "../../model/network/ranges.ts";
 import type {
   Endpoint,
   ExternalAddresses,
@@ -18,6 +19,7 @@ import type {
   ServiceExposure,
   ServiceObject,
 } from "../objects/types.ts";
+import { readDeclaredAddresses } from "./declared-addresses.ts";
 import { collectEndpoints, unusedEndpointNotes } from "./exported-endpoints.ts";
 import { exportedAnnotations, exportedLabels } from "./exported-metadata.ts";
 import { exportedPorts, withoutLongProtocols } from "./exported-ports.ts";
@@ -39,6 +41,8 @@ export interface ExportInput {
     ports: readonly Port[],
     endpoints: readonly Endpoint[],
   ) => ExternalAddresses | undefined;
+  /** The ranges in which the annotation of a ServiceExport may name addresses. Default: none. */
+  readonly allowedRanges?: AddressRanges;
   /** The record exported until now. If a limit is exceeded, its ports, labels and annotations are preferred to new ones. */
   readonly before?: ServiceRecord | undefined;
   /** The promotion of the service that this cluster follows. */
@@ -74,8 +78,7 @@ export function decideExport(input: ExportInput): ExportDecision {
   const annotations = exportedAnnotations(exported.exportedAnnotations, before?.annotations);
   const { ports, notes: portNotes } = exportedPorts(found.service.ports, before?.ports);
   const { endpoints, notes: endpointNotes } = collectEndpoints(slices, exported.meta.name, ports);
-  const { exposure } = found.service;
-  const externalAddresses = exposure && input.findExternalAddresses(exposure, ports, endpoints);
+  const { externalAddresses, notes: addressNotes } = chooseExternalAddresses(input, found, ports, endpoints);
   const record: ServiceRecord = {
     service: serviceName(exported.meta.namespace, exported.meta.name),
     type: found.type,
@@ -102,7 +105,7 @@ export function decideExport(input: ExportInput): ExportDecision {
       ...portNotes,
       ...endpointNotes,
       ...unusedEndpointNotes(record, endpoints),
-      ...externalAddressNotes(exposure, externalAddresses),
+      ...addressNotes,
     ],
   };
 }
@@ -195,6 +198,21 @@ function readFamilies(
   const ofIps = clusterIps.map(familyOf);
   const found = new Set(ofIps.length > 0 ? ofIps : endpoints.map(({ family }) => family));
   return found.size > 0 ? [...found] : ["IPv4"];
+}
+
+/** Valid annotations of the ServiceExport take precedence over the load balancer and the node ports. */
+function chooseExternalAddresses(
+  input: ExportInput,
+  { type, service: { exposure } }: Exportable,
+  ports: readonly Port[],
+  endpoints: readonly Endpoint[],
+): { readonly externalAddresses: ExternalAddresses | undefined; readonly notes: readonly string[] } {
+  const { declared } = input.export;
+  const read = declared && readDeclaredAddresses(declared, { type, ports }, input.allowedRanges);
+  if (typeof read === "object") return { externalAddresses: read, notes: [] };
+  const externalAddresses = exposure && input.findExternalAddresses(exposure, ports, endpoints);
+  const notes = externalAddressNotes(exposure, externalAddresses);
+  return { externalAddresses, notes: read === undefined ? notes : [read, ...notes] };
 }
 
 function externalAddressNotes(

@@ -1,5 +1,5 @@
 import type { Logger } from "pino";
-import { parseAddress } from "../../model/network/address.ts";
+import { familyOf, parseAddress } from "../../model/network/address.ts";
 import type { ServiceExportState } from "../../model/record.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import type { Informer } from "../informer/informer.ts";
@@ -12,6 +12,8 @@ import { LoadBalancerLookup, type LookUp } from "./load-balancer-lookup.ts";
 interface ExternalAccessOptions {
   readonly nodes: Pick<Informer<NodeObject>, "get" | "values" | "onChange">;
   readonly services: Lister<ServiceObject>;
+  /** Whether node ports are published only with the nodes' internal addresses. */
+  readonly usesInternalAddresses?: boolean;
   readonly exportedKeys: () => Iterable<string>;
   readonly clock: Clock;
   readonly log: Logger;
@@ -30,7 +32,7 @@ export class ExternalAccess implements Disposable {
   constructor(options: ExternalAccessOptions, restored: readonly ServiceExportState[]) {
     const { nodes, services, clock, log, lookUp } = options;
     this.#options = options;
-    this.#nodes = someNodes(nodes.values());
+    this.#nodes = this.#selectNodes();
     this.#loadBalancers = new LoadBalancerLookup({
       clock,
       log,
@@ -54,7 +56,7 @@ export class ExternalAccess implements Disposable {
       ports,
       endpoints,
       nodes: this.#nodes,
-      nodeOf: (name) => this.#options.nodes.get(name),
+      nodeOf: (name) => this.#withChosenAddresses(this.#options.nodes.get(name)),
       addressesOf: (host) => this.#loadBalancers.addressesOf(host),
     });
 
@@ -62,10 +64,25 @@ export class ExternalAccess implements Disposable {
     this.#loadBalancers[Symbol.dispose]();
   }
 
+  #selectNodes(): readonly NodeObject[] {
+    return someNodes(
+      [...this.#options.nodes.values()].flatMap((node) => this.#withChosenAddresses(node) ?? []),
+    );
+  }
+
+  #withChosenAddresses(node: NodeObject | undefined): NodeObject | undefined {
+    // A node without `nodePortAddresses` is not ready, or is excluded.
+    if (!this.#options.usesInternalAddresses || !node?.nodePortAddresses.length) return node;
+    const byFamily = Map.groupBy(node.internalAddresses, familyOf);
+    return { ...node, nodePortAddresses: Array.from(byFamily.values(), ([first]) => first!) };
+  }
+
   #nodeChanged(next: NodeObject | undefined, previous: NodeObject | undefined): void {
-    const isSame = next?.nodePortAddresses.join() === previous?.nodePortAddresses.join();
-    if (isSame && next?.isToBeDeleted === previous?.isToBeDeleted) return;
-    this.#nodes = someNodes(this.#options.nodes.values());
+    const [after, before] = [next, previous].map((node) =>
+      this.#withChosenAddresses(node)?.nodePortAddresses.join(),
+    );
+    if (after === before && next?.isToBeDeleted === previous?.isToBeDeleted) return;
+    this.#nodes = this.#selectNodes();
     this.#report(({ nodePorts }) => Object.keys(nodePorts).length > 0);
   }
 

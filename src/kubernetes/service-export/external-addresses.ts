@@ -65,7 +65,8 @@ function atNodes(port: Port, { nodePorts }: ServiceExposure): readonly EndpointP
   return number === undefined ? [] : [{ ...port, port: number }];
 }
 
-function readAddresses(texts: readonly string[]): readonly Address[] {
+/** Returns the usable addresses, sorted and without duplicates. */
+export function readAddresses(texts: readonly string[]): readonly Address[] {
   const byKey = new Map<string, Address>();
   for (const text of texts) {
     const address = parseAddress(text);

@@ -1,5 +1,6 @@
 import { DaemonError } from "../../model/errors.ts";
 import { isServiceName, nameOf, namespaceOf, type ServiceName } from "../../model/names.ts";
+import { AddressRanges } from "../../model/network/ranges.ts";
 import type { ServiceExportState, ServiceRecord } from "../../model/record.ts";
 import type { FollowedTerms } from "../clusterset-member/followed-terms.ts";
 import { RemovalGuard, type RemovalResult, type Retained } from "../crd-removal/removal-guard.ts";
@@ -34,6 +35,7 @@ export class ServiceExportController implements Disposable {
   readonly #terms: FollowedTerms;
   readonly #guard: RemovalGuard;
   readonly #access: ExternalAccess;
+  readonly #allowedRanges: AddressRanges;
   readonly #decisions = new Map<string, ExportDecision>();
   readonly #decisionHandlers: ((key: string) => void)[] = [];
   /** The last known ServiceExport of each published record. */
@@ -65,14 +67,17 @@ export class ServiceExportController implements Disposable {
       {
         nodes: informers.nodes,
         services: informers.services,
+        usesInternalAddresses: context.externalAddresses?.nodes === "InternalIP",
         exportedKeys: () => this.#exportedKeys(),
         clock,
         log: context.log,
         lookUp: lookUpHost,
         onChange: (key) => this.#enqueue(key),
       },
-      restored,
+      // The addresses of an annotation are not those of the load balancer's host name.
+      restored.filter(({ record }) => informers.exports.get(record.service)?.declared === undefined),
     );
+    this.#allowedRanges = new AddressRanges(context.externalAddresses?.allowedRanges ?? []);
     this.#watch();
     this.#restore(restored);
   }
@@ -223,6 +228,7 @@ export class ServiceExportController implements Disposable {
       service: informers.services.get(key),
       slices: informers.sliceIndex.ofService(key),
       findExternalAddresses: this.#access.findExternalAddresses,
+      allowedRanges: this.#allowedRanges,
       before: last?.record,
       followed: isServiceName(key) ? this.#terms.get(key) : undefined,
     });

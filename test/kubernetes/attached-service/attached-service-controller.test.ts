@@ -357,6 +357,22 @@ test("an exported load balancer is attached beside another network only with ext
   assert.equal(addedTo(world, "cart").length, 2);
 });
 
+test("a ClusterIP Service is not attached beside another network while its export names external addresses", async () => {
+  await using world = await attached({});
+  for (const name of [EAST, WEST]) world.api.put(MEMBERS, { metadata: { name }, status: { network: name } });
+  await world.settle();
+  assert.equal(addedTo(world, "cart").length, 2);
+  world.api.edit("serviceexports.multicluster.x-k8s.io", CART, (exported) => {
+    exported.metadata = {
+      ...fields(exported.metadata),
+      annotations: { "causeway.dev/external-addresses": "192.0.2.1" },
+    };
+  });
+  await world.settle();
+  assert.deepEqual(addedTo(world, "cart"), []);
+  assert.match(problemsOf(world).join(), /external-addresses, and their traffic could loop/);
+});
+
 test("ready endpoints of other clusters get hints if the attached Service asks for them", async () => {
   await using world = await attached({ isExported: false, spec: { trafficDistribution: "PreferClose" } });
   world.api.put("nodes", { metadata: { name: "a", labels: { "topology.kubernetes.io/zone": "eu-a" } } });

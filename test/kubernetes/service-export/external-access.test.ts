@@ -26,7 +26,11 @@ class Caches {
   readonly clock = new VirtualClock();
   readonly #handlers: ChangeHandler<NodeObject>[] = [];
 
-  access(service: ServiceObject, addresses: readonly string[]): ExternalAccess {
+  access(
+    service: ServiceObject,
+    addresses: readonly string[],
+    usesInternalAddresses = false,
+  ): ExternalAccess {
     const services = new Map([[CART, service]]);
     return new ExternalAccess(
       {
@@ -41,6 +45,7 @@ class Caches {
           get: (key) => services.get(key),
           values: () => services.values(),
         },
+        usesInternalAddresses,
         exportedKeys: () => [CART],
         clock: this.clock,
         log: silentLog,
@@ -87,4 +92,29 @@ test("ExternalAccess replaces a node that the cluster autoscaler is about to del
     access.findExternalAddresses(service.exposure!, [HTTP], [])?.addresses.map(({ address }) => address),
     ["172.18.0.2"],
   );
+});
+
+test("ExternalAccess can publish only internal addresses of nodes, and follows their changes", () => {
+  const intern = createStringInterner();
+  const nodeOf = (internal: string, ready = "True") => {
+    const addresses = [
+      { type: "ExternalIP", address: "203.0.113.1" },
+      { type: "ExternalIP", address: "2001:db8::1" },
+      { type: "InternalIP", address: internal },
+    ];
+    const status = { addresses, conditions: [{ type: "Ready", status: ready }] };
+    return decodeNode({ metadata: { name: "one" }, status }, intern)!;
+  };
+  const spec = { type: "NodePort", clusterIP: "10.96.0.7", ports: [{ port: 80, nodePort: 30_080 }] };
+  const service = decodeService({ metadata: { namespace: "shop", name: "cart" }, spec }, intern)!;
+  const caches = new Caches();
+  caches.putNode(nodeOf("172.18.0.1"));
+  using access = caches.access(service, [], true);
+  const published = () =>
+    access.findExternalAddresses(service.exposure!, [HTTP], [])?.addresses.map(({ address }) => address);
+  assert.deepEqual(published(), ["172.18.0.1"]);
+  caches.putNode(nodeOf("172.18.0.2"));
+  assert.deepEqual([published(), caches.changed], [["172.18.0.2"], [CART]]);
+  caches.putNode(nodeOf("172.18.0.2", "False"));
+  assert.equal(published(), undefined);
 });
