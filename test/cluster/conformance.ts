@@ -11,6 +11,7 @@ import type { Clusters } from "./harness/clusters.ts";
 import type { Facts } from "./harness/facts.ts";
 import { IMAGE } from "./harness/images.ts";
 import { log } from "./log.ts";
+import { addRoutes, startTunnel, stepOf } from "./networks/two-sites.ts";
 import type { Options, Round } from "./options.ts";
 import { GO_ENVIRONMENT, GO_FLAGS, NODE_MODULE } from "./programs/build.ts";
 
@@ -33,7 +34,9 @@ export async function runConformance(
   try {
     const suite = join(folder, "suite.test");
     await buildSuite(files[0] ?? DEFAULT_VERSION, folder, suite, signal);
-    if (round.isBare) await installAndJoin(facts, signal);
+    await using tunnel = new AsyncDisposableStack();
+    if (round.hasSites) await connectSites(facts, tunnel, signal);
+    else if (round.isBare) await installAndJoin(facts, signal);
     mkdirSync(REPORTS, { recursive: true });
     const allReports = mkdtempSync(resolve(REPORTS, `${new Date().toISOString().slice(0, 10)}-`));
     let worst = 0;
@@ -60,6 +63,20 @@ export async function runConformance(
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
+}
+
+async function connectSites(
+  { clusters, kubeconfig, kubectl }: Facts,
+  tunnel: AsyncDisposableStack,
+  signal: AbortSignal,
+): Promise<void> {
+  await startTunnel(clusters, tunnel);
+  await addRoutes(clusters);
+  const environment = {
+    PATH: `${PROJECT}src/cli:${dirname(kubectl)}:${process.env.PATH}`,
+    KUBECONFIG: kubeconfig,
+  };
+  log(await run("sh", ["-euc", stepOf("Join")], { environment, signal, timeoutMs: INSTALL_TIMEOUT_MS }));
 }
 
 async function installAndJoin({ clusters, kubeconfig, kubectl }: Facts, signal: AbortSignal): Promise<void> {

@@ -17,6 +17,7 @@ export interface Round extends ClustersOptions {
  * - `families`: tests that need clusters with different IP families.
  * - `replicas`: tests that need a cluster with several replicas of its daemon.
  * - `bare`: tests that install Causeway themselves. Each file gets new clusters.
+ * - `sites`: the test of two sites with the same ranges and a tunnel. It installs Causeway itself.
  * - `situations`: outages as `causeway status`, the page, alerts and logs show them. They need three clusters.
  * - `failures`: the connections that clients lose in each kind of failure. The test installs Causeway itself.
  * - `api`: tests of the embedded API server and of the Kubernetes controllers, which must pass with a real API server, too.
@@ -29,6 +30,7 @@ export type SuiteName =
   | "families"
   | "replicas"
   | "bare"
+  | "sites"
   | "situations"
   | "failures"
   | "api"
@@ -43,7 +45,7 @@ export interface Options {
   readonly files: readonly string[];
   /** The names of the tests to run, and of those that have run in all rounds. */
   readonly selection: TestSelection;
-  /** Whether the suite `failures` checks only where traffic ends, and not when. */
+  /** Whether the suites `failures` and `sites` check only where traffic ends, and not when. */
   readonly isUntimed: boolean;
   readonly programs: ProgramOptions;
   /** Whether to install the programs into the cache without starting anything. */
@@ -58,6 +60,8 @@ export interface Options {
 export const FAILURE_LOGS = ".causeway/cluster-logs";
 /** The only file of the suite `failures`. */
 export const FAILURES_FILE = "every-failure.cluster.ts";
+/** The only file of the suite `sites`. */
+export const SITES_FILE = "two-sites.bare.ts";
 /** Environment variable that is set for the tests with `--untimed`. */
 export const UNTIMED_VARIABLE = "CAUSEWAY_UNTIMED";
 /** Default of `--nodes`. A daemon would refuse to start with an unknown variable that begins with `CAUSEWAY_`. */
@@ -83,7 +87,8 @@ Usage: npm run test:cluster -- [options] [test files]   runs the tests against t
   --replicas       start a replica of the daemon on every node, and run the tests of replicas
   --situations     test what status, page, alerts and logs show during outages, with three clusters; needs chromium and prometheus
   --failures       apply each kind of failure under client load, and print lost connections and times
-  --untimed        with --failures, check only where traffic ends, and not when; for busy machines
+  --sites          like --bare, but two clusters with the same ranges, one behind NAT; the test connects them by WireGuard
+  --untimed        with --failures or --sites, check only where traffic ends, and not when; for busy machines
   --api            start only one API server, and run the tests of the embedded API server and of the Kubernetes
                    controllers against it
   --all            run the tests in all combinations: 2 and 3 clusters, each family, both orders
@@ -111,6 +116,13 @@ export function readOptions(argv: readonly string[]): Options | undefined {
   const { values, positionals } = parse(argv);
   if (values.help === true) return undefined;
   values.failures ||= positionals.some((file) => file.endsWith(FAILURES_FILE));
+  values.sites ||= positionals.some((file) => file.endsWith(SITES_FILE));
+  values.bare ||= values.sites;
+  if (values.sites && (values.failures || values.reverse || values.clusters || values.families !== "ipv4"))
+    throw new HarnessError(
+      "--sites cannot be combined with --failures, --reverse, --clusters or --families",
+      { isUsageError: true },
+    );
   const isBare = values.bare || values.failures;
   if (isBare && (values.all || values.api))
     throw new HarnessError("--bare and --failures cannot be combined with --all or --api", {
@@ -125,6 +137,7 @@ export function readOptions(argv: readonly string[]): Options | undefined {
     isBare,
     isReplicated: values.replicas,
     ...(values.failures && { isForFailures: true }),
+    ...(values.sites && { hasSites: true }),
     ...(nodes !== undefined && { hasRealNodes: readNodes(nodes, values.bare) }),
     suites: suitesOf(values),
   };
@@ -174,10 +187,12 @@ function suitesOf({
   conformance,
   quick,
   bare,
+  sites,
   situations,
   failures,
 }: ReturnType<typeof parse>["values"]): SuiteName {
   if (failures) return "failures";
+  if (sites) return "sites";
   if (bare) return "bare";
   if (situations) return "situations";
   if (replicas) return "replicas";
@@ -244,6 +259,7 @@ function parse(argv: readonly string[]) {
         all: { type: "boolean", default: false },
         "no-daemons": { type: "boolean", default: false },
         bare: { type: "boolean", default: false },
+        sites: { type: "boolean", default: false },
         nodes: { type: "string" },
         only: { type: "string" },
         logs: { type: "string" },

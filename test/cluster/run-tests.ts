@@ -9,6 +9,7 @@ import {
   FAILURES_FILE,
   type Options,
   type Round,
+  SITES_FILE,
   type SuiteName,
   UNTIMED_VARIABLE,
 } from "./options.ts";
@@ -118,7 +119,8 @@ export function planRuns(options: Options): readonly (readonly [Round, Options])
 }
 
 function filesOf(suites: SuiteName): readonly string[] {
-  if (suites === "bare") return find(["*/*.bare.ts"]);
+  if (suites === "bare") return find(["*/*.bare.ts"]).filter((file) => !file.endsWith(SITES_FILE));
+  if (suites === "sites") return find([`networks/${SITES_FILE}`]);
   if (suites === "conformance") return find(CONFORMANCE.map((name) => `services/${name}.cluster.ts`));
   if (suites === "quick") return find([...PARALLEL_FILES].map((name) => `services/${name}`));
   if (suites === "situations") return find(["situations/*.cluster.ts"]);

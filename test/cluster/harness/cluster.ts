@@ -12,6 +12,7 @@ import { Site, type SiteOptions } from "./site.ts";
 import { type ClusterPlan, nameServerOf } from "./topology.ts";
 
 export interface ClusterOptions extends Omit<SiteOptions, "caPem"> {
+  /** The clusters in the same network, including this one. */
   readonly clusters: readonly ClusterPlan[];
   /** Issues the daemons' certificates. */
   readonly clusterset: Authority;

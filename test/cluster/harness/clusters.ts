@@ -10,6 +10,7 @@ import { createNetwork } from "./network.ts";
 import { ManagedProcess } from "./processes.ts";
 import { addSystemImages } from "./real-nodes/system-images.ts";
 import type { Run } from "./runs.ts";
+import { createSites } from "./sites.ts";
 import { type ClusterPlan, planClusters, type TopologyOptions } from "./topology.ts";
 
 export interface Clusters {
@@ -48,18 +49,22 @@ export async function startClusters(
   const images = join(folder, "images");
   if (options.isBare) await buildImages(images, programs);
   const { hasRealNodes = false } = options;
-  const network = parts.use(await createNetwork(prefix, plans, hasRealNodes));
-  if (hasRealNodes) {
+  const network = parts.use(
+    await (options.hasSites
+      ? createSites(prefix, plans, hasRealNodes)
+      : createNetwork(prefix, plans, { hasRealNodes })),
+  );
+  for (const namespace of hasRealNodes ? network.bridges : []) {
     const upstream = {
       name: "the registry",
       program: process.execPath,
       args: [join(import.meta.dirname, "real-nodes/upstream-process.ts"), images],
-      namespace: network.bridge,
+      namespace,
       logFile: join(folder, "registry.log"),
     };
     parts.use(new ManagedProcess(upstream, ({ text }) => onUnexpectedExit(text)));
-    await addSystemImages(images, programs);
   }
+  if (hasRealNodes) await addSystemImages(images, programs);
   const clusterset = await createAuthority("Causeway cluster tests");
   const clusters = await startAll(
     plans,
@@ -67,7 +72,7 @@ export async function startClusters(
       startCluster(
         {
           plan,
-          clusters: plans,
+          clusters: options.hasSites ? [plan] : plans,
           clusterset,
           programs,
           folder: join(folder, plan.id),

@@ -12,12 +12,20 @@ import {
 
 const LINK = "eth0";
 
+interface NetworkOptions {
+  readonly hasRealNodes?: boolean;
+  /** The end of the name of the bridge's namespace. */
+  readonly bridgeName?: string;
+  /** Whether the bridge has {@link UPSTREAM_ADDRESS}. Default: only with real nodes. */
+  readonly hasUpstream?: boolean;
+}
+
 /** One network namespace for each node, and one with a bridge that connects them. */
 export interface Network extends AsyncDisposable {
   /** Name of a node's namespace, for `ip netns exec`. */
   readonly namespaceOf: (node: NodePlan) => string;
-  /** Name of the bridge's namespace. */
-  readonly bridge: string;
+  /** Names of the namespaces with a bridge: one, or one for each site. */
+  readonly bridges: readonly string[];
 }
 
 /**
@@ -31,16 +39,16 @@ export interface Network extends AsyncDisposable {
 export async function createNetwork(
   prefix: string,
   clusters: readonly ClusterPlan[],
-  hasRealNodes = false,
+  { hasRealNodes = false, bridgeName = "net", hasUpstream = hasRealNodes }: NetworkOptions = {},
 ): Promise<Network> {
   await using parts = new AsyncDisposableStack();
   const nodes = clusters.flatMap((cluster) => cluster.nodes);
   const namespaceOf = (node: NodePlan) => `${prefix}-${node.name}`;
-  const bridge = `${prefix}-net`;
+  const bridge = `${prefix}-${bridgeName}`;
   await addNamespace(bridge, parts);
   await inNamespace(bridge, "link add br0 type bridge");
   await inNamespace(bridge, "link set br0 up");
-  if (hasRealNodes) await addUpstream(bridge, nodes);
+  if (hasUpstream) await addUpstream(bridge, nodes);
   for (const cluster of clusters) {
     for (const node of cluster.nodes) {
       const namespace = namespaceOf(node);
@@ -52,7 +60,7 @@ export async function createNetwork(
     }
   }
   const opened = parts.move();
-  return { namespaceOf, bridge, [Symbol.asyncDispose]: () => opened.disposeAsync() };
+  return { namespaceOf, bridges: [bridge], [Symbol.asyncDispose]: () => opened.disposeAsync() };
 }
 
 async function addNamespace(name: string, parts: AsyncDisposableStack): Promise<void> {

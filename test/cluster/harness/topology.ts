@@ -35,6 +35,8 @@ export interface TopologyOptions {
   readonly reverse: boolean;
   /** Whether the clusters are those of {@link PLACES_FOR_FAILURES}. */
   readonly isForFailures?: boolean;
+  /** Whether two clusters have the same ranges, and each its own network: see sites.ts. The other options then have no effect. */
+  readonly hasSites?: boolean;
 }
 
 interface Place {
@@ -70,6 +72,7 @@ export const UPSTREAM_ADDRESS = "172.30.0.1";
  */
 export function planClusters(options: TopologyOptions): readonly ClusterPlan[] {
   const { clusterCount, families, otherFamilies = families, reverse } = options;
+  if (options.hasSites) return PLACES.slice(0, 2).map(planSite);
   const places = options.isForFailures ? PLACES_FOR_FAILURES : PLACES;
   const numbered = places.slice(0, clusterCount).map((place, at) => ({ place, number: at + 1 }));
   const ordered = reverse ? numbered.toReversed() : numbered;
@@ -94,6 +97,13 @@ function planCluster(
     serviceCidrs: pick(families, `10.${95 + number}.0.0/${serviceBits}`, `fd00:${95 + number}::/112`),
     loadBalancerPrefix: `172.31.${number}`,
   };
+}
+
+/** Each site has two nodes, and the default ranges of k3s. */
+function planSite(place: Place): ClusterPlan {
+  const plan = planCluster({ ...place, zones: [`${place.id}-a`, `${place.id}-b`] }, 1, ["IPv4"], 16);
+  const [first, ...others] = plan.nodes.map((node, at) => ({ ...node, podCidrs: [`10.42.${at}.0/24`] }));
+  return { ...plan, nodes: [first!, ...others], podCidrs: ["10.42.0.0/16"], serviceCidrs: ["10.43.0.0/16"] };
 }
 
 function planNode(
