@@ -67,6 +67,7 @@ export class OutsideZone implements AsyncDisposable {
     const rules: OutsideRules = {
       zone,
       isNamespaceServed: (namespace) => isGranted(namespaces, namespace, ownNamespace),
+      isTranslated: (cluster) => grants.translations.has(cluster),
       whyRefused: (cluster, address) => grants.whyRefused(cluster, address),
     };
     return { resolve: (input, exported) => resolveOutside(input, exported, rules) };

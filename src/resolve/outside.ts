@@ -20,6 +20,8 @@ const LACKS_PORT = "it lacks a port that another cluster in use has, and an addr
 export interface OutsideRules {
   readonly zone: string;
   readonly isNamespaceServed: (namespace: string) => boolean;
+  /** Whether this cluster reaches the pods of a member at translated addresses. Default: none. */
+  readonly isTranslated?: (cluster: ClusterId) => boolean;
   /** Why a cluster may not direct traffic to an address; undefined if it may. */
   readonly whyRefused: (cluster: ClusterId, address: Address) => string | undefined;
 }
@@ -116,7 +118,18 @@ function offerOf(state: ServiceExportState, { self, factsOf }: ResolveInput, rul
     // Node ports cannot be used instead, because an address record has no port.
     if (externalAddresses?.kind !== "LoadBalancer")
       return { state: nothing, refused: "its Service has no load balancer address" };
+    if (
+      externalAddresses.ports.some(
+        ({ name, port }) => record.ports.find((each) => each.name === name)?.port !== port,
+      )
+    )
+      return { state: nothing, refused: "its external addresses have other ports than its Service" };
     offered = withExternalEndpoints(state, externalAddresses);
+  } else if (rules.isTranslated?.(cluster)) {
+    return {
+      state: nothing,
+      refused: "only this cluster has routes to its translated pods; use the value LoadBalancer",
+    };
   } else if (isOtherNetwork(self, factsOf(cluster)) || state.backingPods !== undefined) {
     return { state: nothing, refused: "its pods are in another network; use the value LoadBalancer" };
   }

@@ -4,6 +4,7 @@ import { isIPv4 } from "node:net";
 import { tmpdir } from "node:os";
 import { after, before, test } from "node:test";
 import type { RunningCluster } from "../../src/demo/demo.ts";
+import { DEMO_HOST } from "../../src/demo/ports.ts";
 import { ENDPOINT_SLICES, NODES } from "../../src/embedded-kubernetes/api/kinds/resources.ts";
 import { extractRelease, whyNoRelease } from "../released/source.ts";
 import { eventually } from "../support/eventually.ts";
@@ -109,6 +110,10 @@ test("a translation applies to slices and names without a restart, only in its c
   await westUses(podsAt("10.201."));
   const single = await dig(west, `db-0.east.${DB}`);
   assert.match(single, /^10\.201\./);
+  const explained = await fetch(`http://${DEMO_HOST}:${west.ports.http}/explain/shop/db`, {
+    headers: { accept: "text/plain" },
+  });
+  assert.ok((await explained.text()).includes(`  ${single} for ${single.replace("10.201.", "10.10.")} `));
   await eventually("orders follows", () => inSlices(west, "orders").startsWith("10.201."));
   assert.deepEqual(clusterSetIps(), ips);
   assert.equal(inSlices(east), pods);

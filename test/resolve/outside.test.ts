@@ -88,6 +88,22 @@ test("resolveOutside lists the load balancers or the pods, as each export asks",
   assert.deepEqual(addressesOf(name), ["10.1.0.1", "10.1.0.2", WEST_LB]);
 });
 
+test("resolveOutside lists the load balancer of a translated cluster, but not its pods", () => {
+  const rules = { isTranslated: (cluster: ClusterId) => cluster === WEST };
+  const name = outside([exported(EAST, "Pods"), exported(WEST, "Pods")], {}, rules);
+  assert.deepEqual(addressesOf(name), ["10.1.0.1", "10.1.0.2"]);
+  assert.match(clusterOf(name, WEST).because, /translated pods; use the value LoadBalancer/);
+  assert.deepEqual(addressesOf(outside(BOTH, {}, rules)), [EAST_LB, WEST_LB]);
+});
+
+test("resolveOutside leaves out external addresses with other ports, because an address record has no port", () => {
+  const addresses = [{ family: "IPv4", address: WEST_LB } as const];
+  const externalAddresses = { kind: "LoadBalancer", addresses, ports: [{ ...HTTP, port: 8_080 }] } as const;
+  const name = outside([BOTH[0]!, exported(WEST, "LoadBalancer", { externalAddresses })]);
+  assert.deepEqual(addressesOf(name), [EAST_LB]);
+  assert.match(clusterOf(name, WEST).because, /other ports/);
+});
+
 test("resolveOutside lets the policy choose among the clusters that opted in", () => {
   const failover = wishes({ rules: EAST_FIRST });
   assert.deepEqual(addressesOf(outside(BOTH, { failover })), [EAST_LB]);

@@ -600,6 +600,7 @@ components:
                   required: [address, decision, because]
                   properties:
                     address: {type: string}
+                    originalAddress: {type: string, description: The address in its own cluster. Absent unless it is translated.}
                     ports: {type: array, items: {type: integer}}
                     zone: {type: string}
                     decision: {type: string}

@@ -13,7 +13,7 @@ import type { ApiFacts, DnsFacts, ExportFacts, SelfFacts, StatusFacts } from "..
 import { findOwnProblems } from "../../problems/own-problems.ts";
 import type { Problem } from "../../problems/problem.ts";
 import { attachmentLine } from "../../resolve/report/attachment-report.ts";
-import { type Explanation, explain } from "../../resolve/report/explain.ts";
+import { type Explanation, explain, type NetworkFacts } from "../../resolve/report/explain.ts";
 import {
   type PolicyWarning,
   warningsForOptions,
@@ -136,7 +136,11 @@ export function explainService(started: Started, service: ServiceName): Explanat
   if (pipeline === undefined) return undefined;
   const imported = pipeline.resolver.table.get(service);
   const attached = started.kubernetes?.controllers?.attached;
-  if (imported === undefined) return attached?.explain(service, (cluster) => pipeline.pathTo(cluster));
+  const network: NetworkFacts = {
+    pathTo: (cluster) => pipeline.pathTo(cluster),
+    translations: pipeline.grants.translations,
+  };
+  if (imported === undefined) return attached?.explain(service, network);
   const refusal = started.kubernetes?.controllers?.imports.errors.messageOf(service);
   return explain(imported, {
     attached: attached?.reportsAbout(service) ?? [],
@@ -144,7 +148,7 @@ export function explainService(started: Started, service: ServiceName): Explanat
     apiErrors: refusal === undefined ? [] : [refusal],
     notGranted: explainMissingGrants(started, service),
     xds: pipeline.xds?.explain(imported) ?? [],
-    pathTo: (cluster) => pipeline.pathTo(cluster),
+    ...network,
     coverageOf: (cluster) =>
       pipeline.health?.check.coverageOf(service, cluster) ?? {
         isChecked: false,

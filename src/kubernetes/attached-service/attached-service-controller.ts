@@ -1,10 +1,9 @@
 import type { ImportedService } from "../../model/imported-service.ts";
 import { type ClusterId, isServiceName, parseServiceName, type ServiceName } from "../../model/names.ts";
-import type { PathView } from "../../model/path.ts";
 import type { Attachment } from "../../resolve/attach/attach-import.ts";
 import { planAttachedSlices } from "../../resolve/attach/attached-slices.ts";
 import { type AttachmentReport, attachedObject } from "../../resolve/report/attachment-report.ts";
-import { type Explanation, explain } from "../../resolve/report/explain.ts";
+import { type Explanation, explain, type NetworkFacts } from "../../resolve/report/explain.ts";
 import type { RetainedObjects } from "../crd-removal/retained-objects.ts";
 import { MovedSlices, Pauses } from "../endpoint-slice/endpoint-moves.ts";
 import { ReturningEndpoints } from "../endpoint-slice/returning-endpoints.ts";
@@ -101,12 +100,12 @@ export class AttachedServiceController {
   }
 
   /** Explains the endpoints of a Service that has another name than its import. */
-  explain(key: ServiceName, pathTo: (cluster: ClusterId) => PathView): Explanation | undefined {
+  explain(key: ServiceName, network: NetworkFacts): Explanation | undefined {
     const [view, report] = [this.services.attachmentOf(key)?.view, this.reportOf(key)];
     if (view === undefined || report === undefined) return undefined;
     const ips = this.#context.informers.services.get(key)?.clusterIps ?? [];
     return {
-      ...explain({ ...view, ips }, { attached: [report], pathTo }),
+      ...explain({ ...view, ips }, { attached: [report], ...network }),
       type: "ClusterIP",
       rule: report.rule,
     };

@@ -49,6 +49,11 @@ export function isEndpointAddress({ family, address }: Address): boolean {
   return first !== undefined && first >= 0x0100 && first < 0xfe80;
 }
 
+/** Whether the internet routes a valid address: it is in no range for private networks, documentation or other special uses. */
+export function isPublicAddress(address: string): boolean {
+  return ipaddr.parse(address).range() === "unicast";
+}
+
 /** Parses only the first octet, for speed: this runs for every endpoint of a changed service. */
 function isEndpointIpv4(address: string): boolean {
   let first = 0;

@@ -12,22 +12,22 @@ export function joinRoutes(routes: Routes): Routes {
   }));
 }
 
-/** @returns the endpoints that need their own line, and the IPv6 addresses that are used just like the IPv4 ones */
+/** @returns the endpoints that need their own line, and the IPv6 endpoints that are used just like the IPv4 ones */
 export function joinEndpoints(endpoints: readonly ExplainedEndpoint[]): {
   readonly listed: readonly ExplainedEndpoint[];
-  readonly alike: readonly string[];
+  readonly alike: readonly ExplainedEndpoint[];
 } {
   const { ipv4 = [], ipv6 = [] } = Object.groupBy(endpoints, ({ address }) =>
     address.includes(":") ? "ipv6" : "ipv4",
   );
   const usesOf = (all: readonly ExplainedEndpoint[]) =>
     all
-      .map((each) => JSON.stringify({ ...each, address: "" }))
+      .map((each) => JSON.stringify({ ...each, address: "", originalAddress: "" }))
       .sort()
       .join();
   // If some endpoints of the cluster are not used, the reader needs to know which.
   const isUniform = new Set(endpoints.map(({ decision, because }) => decision + because)).size === 1;
   return isUniform && usesOf(ipv4) === usesOf(ipv6)
-    ? { listed: ipv4, alike: ipv6.map(({ address }) => address) }
+    ? { listed: ipv4, alike: ipv6 }
     : { listed: endpoints, alike: [] };
 }

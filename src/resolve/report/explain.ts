@@ -8,6 +8,7 @@ import type {
 } from "../../model/imported-service.ts";
 import { hasFamily } from "../../model/imported-service.ts";
 import { type ClusterId, namespaceOf } from "../../model/names.ts";
+import type { Translations } from "../../model/network/translation.ts";
 import type { ExplainedTarget } from "../../model/network/xds.ts";
 import type { OutsideName } from "../../model/outside.ts";
 import { PATH_TEXTS, type PathView } from "../../model/path.ts";
@@ -32,6 +33,7 @@ import {
 import { partOf, partsOf, routesOf } from "../traffic/routes.ts";
 import { type AttachmentReport, attachmentLine } from "./attachment-report.ts";
 import { joinEndpoints, joinRoutes } from "./dual-stack-text.ts";
+import { publicAddressWarning } from "./public-address.ts";
 import { shareWarning } from "./share-warning.ts";
 import { type ExplainedTerms, explainTerms, type TermProgress, termLines } from "./term-report.ts";
 import { targetText } from "./xds-text.ts";
@@ -40,6 +42,8 @@ type Decision = "chosen" | "reserve" | "last resort" | "left out";
 
 export interface ExplainedEndpoint {
   readonly address: string;
+  /** The address in its own cluster. Present only if `address` is translated. */
+  readonly originalAddress?: string;
   /** Present if other endpoints of the cluster have the same address, as pods with `hostNetwork` do. */
   readonly ports?: readonly number[];
   readonly zone?: string;
@@ -110,6 +114,13 @@ export interface Explanation {
   readonly attached?: readonly AttachmentReport[];
 }
 
+/** What the daemon knows about the way to other clusters. */
+export interface NetworkFacts {
+  readonly pathTo?: (cluster: ClusterId) => PathView;
+  readonly coverageOf?: (cluster: ClusterId) => Coverage;
+  readonly translations?: Translations;
+}
+
 export function explain(
   imported: ImportedService,
   {
@@ -118,10 +129,9 @@ export function explain(
     notGranted = [],
     brokenZones = [],
     xds = [],
-    pathTo,
-    coverageOf,
     termProgress,
-  }: {
+    ...network
+  }: NetworkFacts & {
     readonly attached?: readonly AttachmentReport[];
     /** Errors of the Kubernetes API for this service. */
     readonly apiErrors?: readonly string[];
@@ -129,13 +139,13 @@ export function explain(
     /** Zones that the cluster's DNS does not forward to the daemon. */
     readonly brokenZones?: readonly string[];
     readonly xds?: readonly ExplainedTarget[];
-    readonly pathTo?: (cluster: ClusterId) => PathView;
-    readonly coverageOf?: (cluster: ClusterId) => Coverage;
     readonly termProgress?: TermProgress | undefined;
   } = {},
 ): Explanation {
   const { service, type, ips, conflicts, problem, namespaceExists } = imported;
-  const warning = shareWarning(imported);
+  const warnings = [shareWarning(imported), publicAddressWarning(imported)].filter(
+    (each) => each !== undefined,
+  );
   const terms = termProgress && explainTerms(imported, termProgress);
   return {
     service,
@@ -158,7 +168,7 @@ export function explain(
       shares: explainShares(imported, route),
     })),
     ...(xds.length > 0 && { xds }),
-    clusters: explainClusters(imported, pathTo, coverageOf),
+    clusters: explainClusters(imported, network),
     ...(imported.outside && { outside: imported.outside }),
     notGranted,
     conflicts: conflicts.map(({ message }) => message),
@@ -172,7 +182,7 @@ export function explain(
           ),
         ]
       : [`Namespace ${namespaceOf(service)} does not exist in this cluster; create it to import the service`],
-    ...(warning !== undefined && { warnings: [warning] }),
+    ...(warnings.length > 0 && { warnings }),
     ...(attached.length > 0 && { attached }),
   };
 }
@@ -213,8 +223,7 @@ function ruleText(imported: ImportedService): string {
 
 function explainClusters(
   packed: ImportedService,
-  pathTo?: (cluster: ClusterId) => PathView,
-  coverageOf?: (cluster: ClusterId) => Coverage,
+  { pathTo, coverageOf, translations }: NetworkFacts,
 ): readonly ExplainedCluster[] {
   const imported = unpacked(packed);
   const plans = planSlices(imported, { region: "", nodeZones: [], existing: new Set() });
@@ -227,6 +236,10 @@ function explainClusters(
     const path = cluster.own ? undefined : pathTo?.(cluster.cluster);
     const isShared = (at: number) =>
       [at - 1, at + 1].some((next) => endpoints[next]?.endpoint.address === endpoints[at]!.endpoint.address);
+    const originalOf = (address: string) => {
+      const originalAddress = translations?.originalOf(cluster.cluster, address) ?? address;
+      return originalAddress !== address && { originalAddress };
+    };
     return {
       cluster: cluster.cluster,
       verdict: cluster.verdict,
@@ -238,6 +251,7 @@ function explainClusters(
       record: version && { epoch: String(version.epoch), seq: String(version.seq) },
       endpoints: endpoints.map((each, at) => ({
         address: each.endpoint.address,
+        ...originalOf(each.endpoint.address),
         ...(isShared(at) && { ports: each.ports.map(({ port }) => port) }),
         ...(each.endpoint.zone !== undefined && { zone: each.endpoint.zone }),
         ...explainEndpoint(imported, cluster, each, planned.get(each.endpoint) ?? []),
@@ -409,6 +423,13 @@ function routeText({ family, ports, active, because }: ExplainedRoute): string {
   return `traffic over ${where} goes to ${active}${because === "" ? "" : `, because ${because}`}`;
 }
 
+function addressText({
+  address,
+  originalAddress,
+}: Pick<ExplainedEndpoint, "address" | "originalAddress">): string {
+  return originalAddress === undefined ? address : `${address} for ${originalAddress}`;
+}
+
 function clusterLines({
   cluster,
   verdict,
@@ -432,11 +453,11 @@ function clusterLines({
       ? []
       : [`  endpoints: ${checked.isChecked ? "checked" : "not checked"}. ${checked.message}`]),
     ...(through === undefined ? [] : [`  reached through the ${through}`]),
-    ...listed.map(({ address, ports, zone, decision, because }) => {
+    ...listed.map(({ ports, zone, decision, because, ...endpoint }) => {
       const port = ports === undefined ? "" : ` port ${ports.join(", ")}`;
-      return `  ${address}${port}${zone === undefined ? "" : ` (${zone})`}  ${decision}: ${because}`;
+      return `  ${addressText(endpoint)}${port}${zone === undefined ? "" : ` (${zone})`}  ${decision}: ${because}`;
     }),
-    ...(alike.length === 0 ? [] : [`  the same over IPv6: ${alike.join(", ")}`]),
+    ...(alike.length === 0 ? [] : [`  the same over IPv6: ${alike.map(addressText).join(", ")}`]),
     ...(refused === undefined ? [] : [`  refused: ${refused}`]),
   ];
 }

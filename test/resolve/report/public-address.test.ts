@@ -1,0 +1,30 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { ClusterId } from "../../../src/model/names.ts";
+import { explain, explanationText } from "../../../src/resolve/report/explain.ts";
+import { publicAddressWarning } from "../../../src/resolve/report/public-address.ts";
+import { EAST, makeEndpoint, makeState, resolve, WEST } from "../builders.ts";
+
+function importedFrom(cluster: ClusterId, address: string, ready = true) {
+  const ipFamilies = [address.includes(":") ? "IPv6" : "IPv4"] as const;
+  return resolve([makeState(cluster, { ipFamilies }, [makeEndpoint(address, { ready })])], {
+    clusterIps: [],
+  });
+}
+
+test("publicAddressWarning names another cluster with a public address, and explain shows it", () => {
+  for (const address of ["11.0.0.1", "172.32.0.1", "2600::1"])
+    assert.ok(
+      explanationText(explain(importedFrom(WEST, address))).includes(
+        `warning: Traffic to west (${address}) goes to a public address, and Causeway does not encrypt it`,
+      ),
+      address,
+    );
+});
+
+test("publicAddressWarning ignores private addresses, endpoints that are not ready, and the own cluster", () => {
+  for (const address of ["10.0.0.1", "172.31.0.1", "192.168.0.1", "100.64.0.1", "198.18.0.1", "fd00::1"])
+    assert.equal(publicAddressWarning(importedFrom(WEST, address)), undefined, address);
+  assert.equal(publicAddressWarning(importedFrom(WEST, "11.0.0.1", false)), undefined);
+  assert.equal(publicAddressWarning(importedFrom(EAST, "11.0.0.1")), undefined);
+});
