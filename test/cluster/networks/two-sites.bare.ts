@@ -165,7 +165,9 @@ test("before the tunnel exists, the translated path is reported as one that neve
   const withoutRoute = (action: string) =>
     Promise.all(clusters.map((cluster) => inRouter(cluster, `ip route ${action} blackhole 10.100.0.0/14`)));
   await withoutRoute("add");
-  t.diagnostic(await shell.run(stepOf("Join")));
+  const [inEast, inWest, ...join] = stepOf("Join").split("\n");
+  await Promise.all([shell.run(inEast!), shell.run(inWest!)]);
+  t.diagnostic(await shell.run(join.join("\n")));
   for (const cluster of clusters) await untilProblems(cluster, /^PathNotVerified$/);
   const facts = clusters.map((cluster) => cluster.facts);
   tunnels = await startTunnel(facts, parts);
