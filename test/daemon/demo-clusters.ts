@@ -124,9 +124,17 @@ async function queryWithRetries(query: Query, retries = 4): ReturnType<typeof qu
 }
 
 function showAnswer(answer: object): string {
-  const fields = answer as { address?: string; port?: number; target?: string; data?: unknown };
+  const fields = answer as {
+    address?: string;
+    port?: number;
+    target?: string;
+    domain?: string;
+    data?: unknown;
+  };
   if (fields.address !== undefined) return fields.address;
-  return fields.target === undefined ? String(fields.data) : `${fields.port} ${fields.target}`;
+  return fields.target === undefined
+    ? String(fields.domain ?? fields.data)
+    : `${fields.port} ${fields.target}`;
 }
 
 /** Repeats the check every 20 ms until it passes. Use it for a check that also records short changes. */

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { after, before, test } from "node:test";
 import type { RunningCluster } from "../../src/demo/demo.ts";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
-import { ENDPOINT_SLICES, NODES } from "../../src/embedded-kubernetes/api/kinds/resources.ts";
+import { ENDPOINT_SLICES, NODES, SERVICES } from "../../src/embedded-kubernetes/api/kinds/resources.ts";
 import { extractRelease, whyNoRelease } from "../released/source.ts";
 import { eventually } from "../support/eventually.ts";
 import {
@@ -21,6 +21,7 @@ import { IMPORTS, MEMBERS, SLICES } from "./kinds.ts";
 
 const VERSION_0_3_0 = "b0b75b67";
 const EAST_PODS = "10.10.0.0/16";
+const IMPORT_LABEL = "multicluster.kubernetes.io/service-name";
 const DB = "db.shop.svc.clusterset.local";
 
 const releaseFolder = mkdtempDisposableSync(`${tmpdir()}/causeway-release-`);
@@ -44,7 +45,7 @@ before(async () => {
   [east, west, north] = [clusters.of("east"), clusters.of("west"), clusters.of("north")];
   for (const name of ["db", "orders"]) exportService(east, name);
   await eventually("west imports db and orders", () =>
-    ["db", "orders"].every((name) => inSlices(west, name) !== ""),
+    ["db", "orders"].every((name) => inSlices(west, `${IMPORT_LABEL}=${name}`) !== ""),
   );
   pods = inSlices(west);
   await westUses(pods);
@@ -66,8 +67,7 @@ function podsAt(prefix: string): string {
   return pods.replaceAll(/\b10\.10\.(?=\d+\.\d)/g, prefix);
 }
 
-function inSlices({ api }: RunningCluster, service = "db"): string {
-  const labelSelector = `multicluster.kubernetes.io/service-name=${service}`;
+function inSlices({ api }: RunningCluster, labelSelector = `${IMPORT_LABEL}=db`): string {
   const endpoints = api.storage.list(SLICES, { labelSelector }).flatMap(({ endpoints }) => endpoints ?? []);
   return endpoints
     .flatMap(({ addresses }) => addresses.filter((each) => isIPv4(each)))
@@ -114,9 +114,23 @@ test("a translation applies to slices and names without a restart, only in its c
     headers: { accept: "text/plain" },
   });
   assert.ok((await explained.text()).includes(`  ${single} for ${single.replace("10.201.", "10.10.")} `));
-  await eventually("orders follows", () => inSlices(west, "orders").startsWith("10.201."));
+  await eventually("orders follows", () => inSlices(west, `${IMPORT_LABEL}=orders`).startsWith("10.201."));
   assert.deepEqual(clusterSetIps(), ips);
   assert.equal(inSlices(east), pods);
+});
+
+test("reverse names and attached Services have the translated addresses", async () => {
+  const address = await dig(west, `db-0.east.${DB}`);
+  const reverseName = `${address.split(".").reverse().join(".")}.in-addr.arpa`;
+  assert.equal(await dig(west, reverseName, "PTR"), `db-0.east.${DB}`);
+  west.api.storage.patch(
+    SERVICES,
+    { namespace: "shop", name: "cart" },
+    { metadata: { annotations: { "causeway.dev/attach": "cart" } } },
+  );
+  await eventually("the Service has pods of east", () =>
+    inSlices(west, "causeway.dev/attached-cluster=east").startsWith("10.201."),
+  );
 });
 
 test("a member in another network is reached at its pods while it has a translation", async () => {

@@ -33,6 +33,8 @@ certificate:
 # Each entry is the spec of a ClusterSetMember, as `causeway identity` prints it. The entry named `clusterId` is skipped, so all
 # clusters can share one list.
 #   west: {addresses: ["198.51.100.4:7300"], trustBundle: "-----BEGIN CERTIFICATE-----…", grants: {namespaces: [shop]}}
+# Behind a tunnel that translates its pod range, an entry also has:
+#   translatedRanges: [{from: 10.42.0.0/16, to: 10.102.0.0/16}]
 members: {}
 
 image:

@@ -8,7 +8,10 @@ config: {trustDomain: my-domain.example, clusterProperties: keep, istio: {servic
 certificate: {mode: certManager, issuerRef: {name: my-issuer}}
 members:
   my-id: {}
-  west: {addresses: ["my-member.example:7300"], grants: {namespaces: [shop]}}
+  west:
+    addresses: ["my-member.example:7300"]
+    grants: {namespaces: [shop]}
+    translatedRanges: [{from: 10.42.0.0/16, to: 10.102.0.0/16}]
 image: {repository: registry.example/my-image, tag: my-tag, pullPolicy: Always}
 imagePullSecrets: [{name: my-pull-secret}]
 replicaCount: 3
