@@ -12,7 +12,7 @@ for (const [name, render] of Object.entries(REFERENCE_PAGES))
 
 /** Keys of labels and annotations in quotes. API versions and names of schemas have a similar form, but end in a version. */
 function ownKeysIn(text: string): readonly string[] {
-  return text.match(/(?<=["`])(?:\w+\.)?causeway\.dev\/[a-z-]+(?=["`=])/g) ?? [];
+  return text.match(/(?<=["'`])(?:\w+\.)?causeway\.dev\/[a-z-]+(?=["'`=])/g) ?? [];
 }
 
 test("annotations.md has a row for exactly the labels and annotations of the source and the manifests", () => {
