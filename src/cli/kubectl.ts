@@ -254,6 +254,18 @@ export async function readApi<T>(kubectl: Kubectl, path: string): Promise<T> {
   return JSON.parse(await kubectl.getRaw(path)) as T;
 }
 
+/** Whether the user may create objects of a kind. `kubectl auth can-i` would not do: it has the same exit status for "no" and for an error. */
+export async function mayCreate(kubectl: Kubectl, kind: string, namespace?: string): Promise<boolean> {
+  const [resource, ...group] = kind.split(".");
+  const review = {
+    apiVersion: "authorization.k8s.io/v1",
+    kind: "SelfSubjectAccessReview",
+    spec: { resourceAttributes: { verb: "create", group: group.join("."), resource, namespace } },
+  };
+  const args = ["create", "--validate=false", "--output=jsonpath={.status.allowed}", "--filename=-"];
+  return (await kubectl.run(args, JSON.stringify(review))) === "true";
+}
+
 /** Whether RBAC has refused a request. */
 export function isForbidden(error: unknown): boolean {
   return / is forbidden: User /.test(messageOf(error));

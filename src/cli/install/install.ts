@@ -2,7 +2,7 @@ import { NAMED_SETTINGS } from "../../config/config.ts";
 import { MANAGED_BY, MANAGED_BY_LABEL } from "../../model/well-known-labels.ts";
 import { fingerprints } from "../../setup/ca-fingerprints.ts";
 import { parseSettings } from "../../setup/daemon-settings.ts";
-import { CRD_FILES, readManifests } from "../../setup/deploy-files.ts";
+import { ADMISSION_POLICY_FILE, CRD_FILES, readManifests } from "../../setup/deploy-files.ts";
 import { MEMBERS } from "../../setup/members.ts";
 import type { KubeObject, Service } from "../../setup/object-types.ts";
 import { CommandError, usageError } from "../../setup/usage-error.ts";
@@ -15,6 +15,7 @@ import type { Health } from "../operate/health.ts";
 import type { Session } from "../operate/session.ts";
 import { nextLines } from "../operate/text.ts";
 import { parseChoice } from "../options.ts";
+import { choosePolicy, readPolicyState } from "./admission-policy.ts";
 import { chooseClusterId } from "./cluster-id.ts";
 import { configureDns, readStatus, verifyDns, viewOf } from "./configure-dns.ts";
 import { type InstallOptions, type InstallPlan, planInstallation } from "./install-plan.ts";
@@ -45,6 +46,7 @@ Usage: causeway install [OPTION …]
   --issuer NAME             let this ClusterIssuer of cert-manager issue the certificate; Issuer/NAME names an Issuer
   --reverse-ranges CIDR,…   pod ranges of other clusters, whose reverse names the cluster's DNS forwards to the daemon;
                             "none" removes them
+  --admission-policy        add the policy that limits the daemon's token; a new installation gets it anyway
   --no-dns                  leave the configuration of the cluster's DNS server as it is
   --no-wait                 do not wait until the daemon is ready and the cluster's DNS forwards to it
   --yes                     do not ask before a change of --network that can cut off imported services
@@ -64,6 +66,7 @@ const OPTIONS = {
   "cert-manager": { type: "boolean" },
   issuer: { type: "string" },
   "reverse-ranges": { type: "list" },
+  "admission-policy": { type: "boolean", default: false },
   "no-dns": { type: "boolean" },
   "no-wait": { type: "boolean" },
   yes: { type: "boolean", default: false },
@@ -93,10 +96,19 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
   refuseOwned(output, installed, "changeStep", values);
   const clusterId = chooseClusterId(session, daemon, options.clusterId, found);
   const plan = planInstallation({ ...options, clusterId, namespace }, found);
-  const objects = [...CRD_FILES.flatMap((file) => readManifests(file)), ...plan.objects];
+  const policy = choosePolicy(await readPolicyState(kubectl), {
+    isNew: !found.objects.has("Deployment/causeway"),
+    isRequested: values["admission-policy"],
+  });
+  const objects = [
+    ...CRD_FILES.flatMap((file) => readManifests(file)),
+    ...plan.objects,
+    ...(policy.isApplied ? readManifests(ADMISSION_POLICY_FILE, undefined, namespace) : []),
+  ];
   const sharedCrds = await findSharedCrds(kubectl, objects, found.crds);
   if (values["dry-run"]) {
     await output.objects(objects);
+    output.error(...policy.lines);
     for (const { metadata } of sharedCrds)
       output.error(
         `! CRD ${metadata.name} exists, and install would keep it: do not replace a newer version`,
@@ -116,7 +128,7 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
     objects.filter((object) => !sharedCrds.has(object)),
   );
   output.progress(`✓ CRDs, permissions and daemon applied for cluster "${plan.clusterId}": ${plan.image}`);
-  output.progress(...plan.kept.map((field) => `- kept your change of ${field}`));
+  output.progress(...plan.kept.map((field) => `- kept your change of ${field}`), ...policy.lines);
   const gossip = plan.objects.find(({ metadata }) => metadata.name === "causeway-gossip") as Service;
   output.progress(
     ...loadBalancerLines(session, daemon, findObject(found, "Service", "causeway-gossip"), gossip),

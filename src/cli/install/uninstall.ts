@@ -34,6 +34,7 @@ import type { Session } from "../operate/session.ts";
 import { countText, nextLines } from "../operate/text.ts";
 import { parseSeconds } from "../options.ts";
 import { isInteractive } from "../output.ts";
+import { removePolicy } from "./admission-policy.ts";
 import { refuseOtherNamespace, SAVED_SERVICE_ANNOTATION } from "./installation.ts";
 import { attachedLossLines, confirmLoss, forecastLoss, listImports } from "./loss-forecast.ts";
 import { refuseOwned } from "./refuse-owned.ts";
@@ -214,7 +215,11 @@ function planSteps(
   if (!isHook)
     steps.push([
       "Delete the certificate controller, and Causeway's Services and permissions",
-      () => saveGossipService(api, namespace).then(() => deleteAll(session, api, installedPaths(namespace))),
+      async () => {
+        await saveGossipService(api, namespace);
+        await deleteAll(session, api, installedPaths(namespace));
+        await removePolicy(api, session.output);
+      },
     ]);
   if (options.withCrds)
     steps.push(["Delete the CRDs of causeway.dev", () => deleteAll(session, api, CRD_PATHS)]);

@@ -1,6 +1,6 @@
 import { usageError } from "../../setup/usage-error.ts";
 import { EXPORTS, POLICIES } from "../inspect/namespace-objects.ts";
-import { isForbidden, type Kubectl } from "../kubectl.ts";
+import { isForbidden, type Kubectl, mayCreate } from "../kubectl.ts";
 import { identifyClusters } from "../operate/clusterset.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import type { Session } from "../operate/session.ts";
@@ -45,16 +45,4 @@ async function siteOfUser(kubectl: Kubectl, namespace: string): Promise<Site> {
     mayCreate(kubectl, POLICIES, namespace),
   ]);
   return { id: kubectl.context, kubectl, daemon: undefined, network: "", mayExport, mayCreatePolicy };
-}
-
-/** `kubectl auth can-i` would not do: it has the same exit status for "no" and for an error. */
-async function mayCreate(kubectl: Kubectl, kind: string, namespace: string): Promise<boolean> {
-  const [resource, ...group] = kind.split(".");
-  const review = {
-    apiVersion: "authorization.k8s.io/v1",
-    kind: "SelfSubjectAccessReview",
-    spec: { resourceAttributes: { verb: "create", group: group.join("."), resource, namespace } },
-  };
-  const args = ["create", "--validate=false", "--output=jsonpath={.status.allowed}", "--filename=-"];
-  return (await kubectl.run(args, JSON.stringify(review))) === "true";
 }

@@ -40,6 +40,21 @@ test("after install, install and join, a pod reaches a service of the other clus
   t.diagnostic(`first response at ${seconds(startedMs)}`);
 });
 
+test("a new installation enforces the admission policy, and an upgrade adds it only on request", async () => {
+  const policy = "validatingadmissionpolicy,validatingadmissionpolicybinding causeway";
+  const deleteAsDaemon = () =>
+    client.kubectl.ok("-n kube-system delete service kube-dns --dry-run=server --wait=false", [
+      "--as=system:serviceaccount:causeway-system:causeway",
+    ]);
+  const isRefused = () => assert.rejects(deleteAsDaemon(), /only its own objects/).then(() => true);
+  await isRefused();
+  await client.kubectl.ok(`delete ${policy}`);
+  assert.match(await shell.run("kubectl causeway install --no-wait", client), /--admission-policy/);
+  await waitFor("the daemon's token to have all its rights", deleteAsDaemon, WAIT);
+  await shell.run("kubectl causeway install --no-wait --admission-policy", client);
+  await waitFor("the policy to be enforced", isRefused, WAIT);
+});
+
 test("no container has crashed, and repeating the commands replaces no pod and no key", async () => {
   const list = (what: string) => client.kubectl.ok(`-n causeway-system get ${what}`);
   const uids = () => list("pods,secrets -o jsonpath={.items[*].metadata.uid}{.items[*].data.ca\\.crt}");
@@ -77,4 +92,8 @@ test("uninstall withdraws the cluster's exports, and leaves no pod and no derive
     undefined;
   await waitFor("the import and the pods to be deleted", isGone, WAIT);
   assert.equal(await server.kubectl.ok("-n shop get services -o name"), "service/orders\n");
+  assert.equal(
+    await server.kubectl.ok("get validatingadmissionpolicies,validatingadmissionpolicybindings -o name"),
+    "",
+  );
 });
