@@ -5,7 +5,7 @@ import { ATTACH_ANNOTATION, MANAGED_BY_LABEL } from "../model/well-known-labels.
 import { NAMESPACE } from "../setup/deploy-files.ts";
 import type { KubeObject } from "../setup/object-types.ts";
 import { usageError } from "../setup/usage-error.ts";
-import { fields, omit } from "../text/json.ts";
+import { fields, items, omit } from "../text/json.ts";
 import type { Values } from "./arguments.ts";
 import { type Kubectl, readApi } from "./kubectl.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "./operate/command.ts";
@@ -180,9 +180,10 @@ function whyOnlyByName(service: KubeObject, isEverywhere: boolean): string | und
   if (isEverywhere && (isPlatformNamespace(namespace) || namespace === NAMESPACE))
     return "its namespace belongs to the system";
   const hasSelector = Object.keys(fields(fields(service.spec).selector)).length > 0;
-  return annotations?.[ATTACH_ANNOTATION] !== undefined && !hasSelector
-    ? "it only gives an import another name"
-    : undefined;
+  if (hasSelector) return undefined;
+  if (annotations?.[ATTACH_ANNOTATION] !== undefined) return "it only gives an import another name";
+  // Patroni, for example, creates such a Service only to keep an Endpoints object, in which it stores its state.
+  return items(fields(service.spec).ports).length === 0 ? "it has neither ports nor a selector" : undefined;
 }
 
 /** Other projects install the CRD in an older version. */

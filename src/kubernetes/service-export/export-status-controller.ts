@@ -157,7 +157,9 @@ export class ExportStatusController {
       return [{ type: "Imported", status: "False", reason: "NotExported", message: ready.message }];
     const { record, endpoints } = decision.state;
     const imported = this.#imported.next(record.service, conditions);
-    const available = this.#endpoints.next(record.service, exportedEndpointsCondition(endpoints), conditions);
+    const hasSelector = this.#context.informers.services.get(record.service)?.target !== undefined;
+    const current = exportedEndpointsCondition(endpoints, hasSelector);
+    const available = this.#endpoints.next(record.service, current, conditions);
     return imported === undefined ? [available] : [imported, available];
   }
 

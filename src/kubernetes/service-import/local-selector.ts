@@ -23,6 +23,9 @@ const DIFFERENCE_MS = 10_000;
 /** After a longer difference, the derived Service has no selector for this time. */
 const SUSPENDED_MS = 300_000;
 const SUSPENDED_REASON = "The EndpointSlices that Kubernetes wrote for the selector differed from the export";
+const NO_SELECTOR_REASON = "The exported Service has no selector";
+const POLICY_REASON =
+  "The policy does not always use all ready pods of this cluster, for example because of minReady, a weight, a drain or a hold";
 const USES_ALL_REASON =
   "With publishNotReadyAddresses, OVN-Kubernetes would also use reserves and failed clusters";
 
@@ -53,10 +56,12 @@ export class LocalSelector {
   apply(desired: DesiredService, imported: ImportedService): DesiredService {
     const { service, failover } = imported;
     const { services, sliceIndex } = this.#context.informers;
-    const target = failover?.keepsOwn === true ? services.get(service)?.target : undefined;
+    const exported = services.get(service);
+    const target = failover?.keepsOwn === true ? exported?.target : undefined;
     if (target === undefined) {
       this.forget(service);
-      return desired;
+      if (exported === undefined || !isOwnInFirstTier(imported)) return desired;
+      return withReason(desired, exported.target === undefined ? NO_SELECTOR_REASON : POLICY_REASON);
     }
     const derived = services.get(derivedKey(service));
     const isInUse = derived !== undefined && hasSelector(derived);
@@ -69,8 +74,7 @@ export class LocalSelector {
       (usesAll ? USES_ALL_REASON : undefined) ??
       whyNoSelector(imported, slices) ??
       (this.#isSuspended(service) ? SUSPENDED_REASON : undefined);
-    if (reason !== undefined)
-      return { ...desired, annotations: { ...desired.annotations, [NO_SELECTOR_ANNOTATION]: reason } };
+    if (reason !== undefined) return withReason(desired, reason);
     if (!isInUse && !this.#mayBegin(imported, slices)) return desired;
     const label = this.#labelOf(service);
     const labels = label === undefined ? desired.labels : { ...desired.labels, [OWN_ENDPOINTS_LABEL]: label };
@@ -188,4 +192,15 @@ export class LocalSelector {
     const { cluster, informers } = this.#context;
     return informers.sliceIndex.ofImport(service).filter((slice) => sourceOf(slice) === cluster);
   }
+}
+
+function withReason(desired: DesiredService, reason: string): DesiredService {
+  return { ...desired, annotations: { ...desired.annotations, [NO_SELECTOR_ANNOTATION]: reason } };
+}
+
+/** Whether a policy applies, and ranks no exporting cluster above this one. */
+function isOwnInFirstTier({ failover, clusters }: ImportedService): boolean {
+  const own = clusters.find((each) => each.own)?.policyTier;
+  if (own === undefined || failover === undefined || failover.source.kind === "members") return false;
+  return clusters.every(({ policyTier }) => policyTier === undefined || policyTier.index >= own.index);
 }

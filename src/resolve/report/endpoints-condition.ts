@@ -46,6 +46,7 @@ export function importedEndpointsCondition(
 /** The messages have no numbers, so that scaling causes no writes. */
 export function exportedEndpointsCondition(
   endpoints: readonly Endpoint[],
+  hasSelector: boolean,
 ): EndpointsCondition<"EndpointsReady" | "NoEndpoints" | "NothingReady"> {
   if (endpoints.some(({ ready }) => ready))
     return {
@@ -54,8 +55,9 @@ export function exportedEndpointsCondition(
       message: "The Service has ready endpoints in this cluster",
     };
   if (endpoints.length === 0) {
-    const message =
-      "The Service has no endpoints in this cluster: check that its selector matches running pods";
+    const message = hasSelector
+      ? "The Service has no endpoints in this cluster: check that its selector matches running pods"
+      : "The Service has no selector, and no endpoints in this cluster: add an EndpointSlice for it, or delete the ServiceExport";
     return { ...missing, reason: "NoEndpoints", message };
   }
   const message =

@@ -154,11 +154,14 @@ test("export prints and creates ServiceExports by name, label and namespace", as
     { labels: { tier: "shared" } },
     { type: "ExternalName", externalName: "example.com" },
   );
+  // Patroni keeps its state in the Endpoints of such a Service.
+  await createService("db-config", {}, { clusterIP: "None", ports: [] });
   const printed = await expectCommand(
     `export --all ${IN_SHOP} --dry-run`,
     0,
     /skipped shop\/cart-west, because it only/,
     /skipped shop\/outside/,
+    /skipped shop\/db-config, because it has neither ports nor a selector/,
   );
   const names = parseAllDocuments(printed).map((document) => document.getIn(["metadata", "name"]));
   assert.deepEqual(names, ["cart", "db", "mail", "orders"]);

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { ImportException } from "../../../src/model/import-report.ts";
 import type { MemberRecord, PeerState } from "../../../src/model/member.ts";
 import { type ClusterId, parseClusterId } from "../../../src/model/names.ts";
-import { text } from "../../../src/text/json.ts";
+import { fields, text } from "../../../src/text/json.ts";
 import { EAST, NORTH, WEST } from "../../resolve/builders.ts";
 import { conditionOf, EXPORTS, memberView, SLICES, World } from "../world.ts";
 
@@ -260,7 +260,16 @@ test("EndpointsAvailable of a ServiceExport tells missing pods from pods that ar
     });
     await east.pass(5);
   };
-  assert.match(available(), /^False NoEndpoints: .*selector/);
+  const setSelector = async (selector: Record<string, string>) => {
+    east.world.api.edit("services", "shop/cart", (service) => {
+      service.spec = { ...fields(service.spec), selector };
+    });
+    await east.pass(35);
+  };
+  await setSelector({});
+  assert.match(available(), /^False NoEndpoints: The Service has no selector.*delete the ServiceExport/);
+  await setSelector({ app: "cart" });
+  assert.match(available(), /^False NoEndpoints: .*check that its selector/);
   await setReady(false);
   assert.match(available(), /^False NothingReady: .*readiness probes/);
   await setReady(true);

@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fields, items } from "../../../src/text/json.ts";
+import { fields, items, text } from "../../../src/text/json.ts";
 import { EAST, HTTP, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
 import { type Json, status } from "../memory-api.ts";
 import {
   addressesOf,
+  annotationsOf,
   CRDS,
   crd,
   DERIVED,
@@ -68,6 +69,24 @@ test("LocalSelector selects the pods of this cluster if a FailoverPolicy prefers
     ["admin", "not-here"],
   ]);
   assert.deepEqual(Object.keys(labelsOf(world.derived)), ["causeway.dev/managed-by"]);
+});
+
+test("LocalSelector says why there is no selector whenever the policy prefers this cluster", async () => {
+  await using world = await preferring();
+  const reason = async (spec: object = {}) => {
+    world.api.put(POLICIES, { ...OWN_POLICY, spec: { ...OWN_POLICY.spec, ...spec } });
+    await world.settle();
+    return annotationsOf(world.derived)["causeway.dev/no-selector"];
+  };
+  const westFirst = { tiers: [{ type: "Clusters", clusters: [WEST] }, { type: "OwnCluster" }] };
+  assert.equal(await reason(), undefined);
+  assert.match(text(await reason({ minReady: 2 })), /does not always use all ready pods/);
+  assert.equal(await reason(westFirst), undefined);
+  world.api.edit("services", "shop/cart", (service) => {
+    service.spec = { ...fields(service.spec), selector: {} };
+  });
+  assert.equal(await reason(), "The exported Service has no selector");
+  assert.equal(await reason(westFirst), undefined);
 });
 
 test("LocalSelector keeps the imported slices in use until Kubernetes has written all endpoints", async () => {
