@@ -318,6 +318,7 @@ export const PROBLEMS = {
   RootMismatch: refusal("Understood", "Records do not match their signature"),
 
   NodeLocalElsewhere: info("services", "A node-local service runs only in other clusters"),
+  PublicAddress: info("services", "Traffic goes to a public address"),
   NamespaceMissing: info("services", "Namespace missing"),
   DnsRecordsOmitted: info("dns", "DNS records omitted"),
   PortUnused: { ...info("services", "Nothing listens at a port"), runbook: "problems/EndpointsUnreachable" },

@@ -76,7 +76,7 @@ const ADVICE: Partial<Record<string, string>> = {
   PathBroken: CHECK_PATH,
   UnusedPathBroken: CHECK_PATH,
   EndpointsUnreachable: "check these pods, their targetPort, and the routes to their nodes",
-  PodRangesOverlap: "give the clusters different pod ranges, or different networks",
+  PodRangesOverlap: "translate the pod ranges, or give the clusters different networks",
   AddressNotGranted: CHECK_GRANTS,
   NamespaceNotGranted: CHECK_GRANTS,
   Revoked: "end the revocation in the ClusterSetMember of that cluster, unless it is intended",

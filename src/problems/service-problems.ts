@@ -1,6 +1,7 @@
 import type { MemberView } from "../model/member.ts";
 import { endpointsCondition } from "../resolve/report/endpoints-condition.ts";
 import { findFailedInUse, usesOnlyFailedEndpoints } from "../resolve/report/failed-in-use.ts";
+import { publicAddressWarning } from "../resolve/report/public-address.ts";
 import { shareWarning } from "../resolve/report/share-warning.ts";
 import { termProblems } from "../resolve/report/term-report.ts";
 import { partsOf, routesOf } from "../resolve/traffic/routes.ts";
@@ -23,7 +24,7 @@ export function importProblems(facts: ImportFacts): readonly Problem[] {
   const { imported } = facts;
   // If pods and outside clients have the same problem, it is listed once, with both messages.
   const byCode = Map.groupBy(
-    [...inClusterProblems(facts), ...outsideNameProblems(imported)],
+    [...inClusterProblems(facts), ...publicAddressProblems(imported), ...outsideNameProblems(imported)],
     ({ code }) => code,
   );
   return [
@@ -67,6 +68,11 @@ function listCausingClusters(imported: ImportFacts["imported"]): readonly string
 function shareProblems(imported: ImportFacts["imported"]): readonly Problem[] {
   const warning = imported.failover?.source.kind === "policy" ? undefined : shareWarning(imported);
   return warning === undefined ? [] : [problemOf("SharesFarOff", imported.service, warning)];
+}
+
+function publicAddressProblems(imported: ImportFacts["imported"]): readonly Problem[] {
+  const warning = imported.namespaceExists ? publicAddressWarning(imported) : undefined;
+  return warning === undefined ? [] : [problemOf("PublicAddress", imported.service, warning)];
 }
 
 export function withdrawnProblem(

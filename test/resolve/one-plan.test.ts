@@ -58,7 +58,7 @@ function behind(state: ServiceExportState, addressCount: number): ServiceExportS
   const network = CLUSTERS.indexOf(state.cluster) + 1;
   const addresses = Array.from(
     { length: addressCount },
-    (_, at) => ({ family: "IPv4", address: `192.0.${network}.${at + 1}` }) as const,
+    (_, at) => ({ family: "IPv4", address: `172.18.${network}.${at + 1}` }) as const,
   );
   const record = {
     ...state.record,

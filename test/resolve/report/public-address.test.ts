@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClusterId } from "../../../src/model/names.ts";
+import { importProblems } from "../../../src/problems/service-problems.ts";
 import { explain, explanationText } from "../../../src/resolve/report/explain.ts";
 import { publicAddressWarning } from "../../../src/resolve/report/public-address.ts";
 import { EAST, makeEndpoint, makeState, resolve, WEST } from "../builders.ts";
@@ -8,7 +9,7 @@ import { EAST, makeEndpoint, makeState, resolve, WEST } from "../builders.ts";
 function importedFrom(cluster: ClusterId, address: string, ready = true) {
   const ipFamilies = [address.includes(":") ? "IPv6" : "IPv4"] as const;
   return resolve([makeState(cluster, { ipFamilies }, [makeEndpoint(address, { ready })])], {
-    clusterIps: [],
+    clusterIps: ["10.96.0.7", "fd00:96::7"],
   });
 }
 
@@ -27,4 +28,13 @@ test("publicAddressWarning ignores private addresses, endpoints that are not rea
     assert.equal(publicAddressWarning(importedFrom(WEST, address)), undefined, address);
   assert.equal(publicAddressWarning(importedFrom(WEST, "11.0.0.1", false)), undefined);
   assert.equal(publicAddressWarning(importedFrom(EAST, "11.0.0.1")), undefined);
+});
+
+test("importProblems reports a public address as information, which check lists", () => {
+  const problemsAt = (address: string) =>
+    importProblems({ imported: importedFrom(WEST, address) }).map(
+      ({ severity, code }) => `${severity} ${code}`,
+    );
+  assert.deepEqual(problemsAt("11.0.0.1"), ["info PublicAddress"]);
+  assert.deepEqual(problemsAt("10.0.0.1"), []);
 });
