@@ -315,11 +315,17 @@ spec:
                         type: string
                         format: cidr
                         maxLength: 43
+                        x-kubernetes-validations:
+                          - rule: self.matches('^((25[0-5]|2[0-4][0-9]|1?[0-9]?[0-9])([.](25[0-5]|2[0-4][0-9]|1?[0-9]?[0-9])){3}/([0-9]|[12][0-9]|3[0-2])|[0-9a-fA-F:]*:[0-9a-fA-F:.]*/([0-9]|[1-9][0-9]|1[01][0-9]|12[0-8]))$')
+                            message: must be a range of addresses, such as 10.20.0.0/16 or fd00:20::/64
                       to:
                         description: The range to which this cluster connects.
                         type: string
                         format: cidr
                         maxLength: 43
+                        x-kubernetes-validations:
+                          - rule: self.matches('^((25[0-5]|2[0-4][0-9]|1?[0-9]?[0-9])([.](25[0-5]|2[0-4][0-9]|1?[0-9]?[0-9])){3}/([0-9]|[12][0-9]|3[0-2])|[0-9a-fA-F:]*:[0-9a-fA-F:.]*/([0-9]|[1-9][0-9]|1[01][0-9]|12[0-8]))$')
+                            message: must be a range of addresses, such as 10.20.0.0/16 or fd00:20::/64
                     x-kubernetes-validations:
                       - rule: self.from.contains(':') == self.to.contains(':')
                         message: from and to must have the same IP family

@@ -11,7 +11,7 @@ const GRANT_REFUSALS = ["NamespaceNotGranted", "AddressNotGranted", "PodRangesOv
 type GrantRefusal = (typeof GRANT_REFUSALS)[number];
 
 const IN_POD_RANGE =
-  "it is in a pod range of this cluster, so a connection would not reach the other cluster; translate the range behind a tunnel (causeway join --translate), use load balancers (causeway install --network), or correct the setting podRanges";
+  "it is in a pod range of this cluster, so a connection would not reach the other cluster; translate the range behind a tunnel (causeway join --translate CLUSTER:FROM=TO), use load balancers (causeway install --network NAME), or correct the setting podRanges";
 
 interface ImportGrantsOptions {
   /** This cluster. Its own exports need no grant. */
@@ -168,7 +168,7 @@ export class ImportGrants {
   }
 
   #admitEndpoints(
-    { cluster, endpoints: published }: ServiceExportState,
+    { cluster, record, endpoints: published }: ServiceExportState,
     rules: Rules,
   ): {
     readonly endpoints: readonly Endpoint[];
@@ -179,8 +179,8 @@ export class ImportGrants {
     let overlap: string | undefined;
     const kept: Endpoint[] = [];
     for (const original of published) {
-      const address = translations.translate(cluster, original.address);
-      const endpoint = address === original.address ? original : { ...original, address };
+      const endpoint = translations.translateEndpoint(cluster, original, record.type);
+      const { address } = endpoint;
       const unreachable = translations.whyUnreachable(cluster, original);
       const problem = unreachable ?? this.#addressProblem(endpoint, rules);
       if (problem === undefined) kept.push(endpoint);

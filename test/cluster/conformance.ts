@@ -75,12 +75,17 @@ async function connectSites(
   const environment = {
     PATH: `${PROJECT}src/cli:${dirname(kubectl)}:${process.env.PATH}`,
     KUBECONFIG: kubeconfig,
+    HOME: dirname(kubeconfig),
   };
   log(await run("sh", ["-euc", stepOf("Join")], { environment, signal, timeoutMs: INSTALL_TIMEOUT_MS }));
 }
 
 async function installAndJoin({ clusters, kubeconfig, kubectl }: Facts, signal: AbortSignal): Promise<void> {
-  const environment = { PATH: `${dirname(kubectl)}:${process.env.PATH}`, KUBECONFIG: kubeconfig };
+  const environment = {
+    PATH: `${dirname(kubectl)}:${process.env.PATH}`,
+    KUBECONFIG: kubeconfig,
+    HOME: dirname(kubeconfig),
+  };
   const causeway = async (...args: string[]) =>
     log(
       await run(`${PROJECT}src/cli/causeway`, args, { environment, signal, timeoutMs: INSTALL_TIMEOUT_MS }),

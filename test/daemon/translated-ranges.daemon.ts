@@ -113,7 +113,9 @@ test("a translation applies to slices and names without a restart, only in its c
   const explained = await fetch(`http://${DEMO_HOST}:${west.ports.http}/explain/shop/db`, {
     headers: { accept: "text/plain" },
   });
-  assert.ok((await explained.text()).includes(`  ${single} for ${single.replace("10.201.", "10.10.")} `));
+  assert.ok(
+    (await explained.text()).includes(`  ${single} translated from ${single.replace("10.201.", "10.10.")} `),
+  );
   await eventually("orders follows", () => inSlices(west, `${IMPORT_LABEL}=orders`).startsWith("10.201."));
   assert.deepEqual(clusterSetIps(), ips);
   assert.equal(inSlices(east), pods);
@@ -161,6 +163,10 @@ test("the translation on a cluster's own ClusterSetMember has no effect, and is 
 test("the API server refuses ranges of different sizes or families", () => {
   assert.throws(() => translate(west, "east", "10.201.0.0/17"), /must have the same size/);
   assert.throws(() => translate(west, "east", "fd00::/16"), /must have the same IP family/);
+  assert.throws(
+    () => translate(west, "east", "10.201.0.0/16", "010.10.0.0/16"),
+    /must be a range of addresses/,
+  );
 });
 
 test("a target that two members have gets no traffic, until one of them is revoked", async () => {

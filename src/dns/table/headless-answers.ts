@@ -1,6 +1,7 @@
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
 import { isReachable } from "../../model/member.ts";
 import { isDnsLabel } from "../../model/names.ts";
+import { addressLabel } from "../../model/network/address.ts";
 import type { EndpointPort, IpFamily } from "../../model/record.ts";
 import { hasZoneNames, priorityOf } from "../../resolve/outputs/select-headless.ts";
 import { ZONE_NAMES } from "../message/zone-names.ts";
@@ -191,12 +192,7 @@ function byPriority<T extends { readonly priority: number }, V>(
   return groups.sort(([a], [b]) => a - b).map(([, group]) => group.map(toValue));
 }
 
-/**
- * Returns the DNS label of an endpoint: its hostname, or else its address with dashes. A label must not begin or end with a
- * dash, so a 0 is added there, as in CoreDNS (plugin/kubernetes).
- */
+/** Returns the DNS label of an endpoint: its hostname, or else its address with dashes. */
 function hostLabel(hostname: string | undefined, address: string): string {
-  if (hostname !== undefined && isDnsLabel(hostname)) return hostname;
-  const dashed = address.replaceAll(/[.:]/g, "-");
-  return `${dashed.startsWith("-") ? "0" : ""}${dashed}${dashed.endsWith("-") ? "0" : ""}`;
+  return hostname !== undefined && isDnsLabel(hostname) ? hostname : addressLabel(address);
 }

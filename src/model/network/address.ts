@@ -17,6 +17,12 @@ export function parseAddress(text: string): Address | undefined {
     : { family: "IPv6", address: new ipaddr.IPv6([...groups]).toRFC5952String() };
 }
 
+/** Writes an address with dashes. A DNS label must not begin or end with one, so a 0 is added there, as in CoreDNS (plugin/kubernetes). */
+export function addressLabel(address: string): string {
+  const dashed = address.replaceAll(/[.:]/g, "-");
+  return `${dashed.startsWith("-") ? "0" : ""}${dashed}${dashed.endsWith("-") ? "0" : ""}`;
+}
+
 export function familyOf(address: string): IpFamily {
   return address.includes(":") ? "IPv6" : "IPv4";
 }

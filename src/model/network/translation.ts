@@ -1,5 +1,6 @@
 import type { ClusterId } from "../names.ts";
-import type { Address } from "./address.ts";
+import type { Endpoint, ServiceType } from "../record.ts";
+import { type Address, addressLabel } from "./address.ts";
 import { AddressRanges, moveInto, overlaps, parseRange, type Range, rangeHas } from "./ranges.ts";
 
 /** An entry of `spec.translatedRanges`: this cluster reaches the member's addresses in `from` at the same offset in `to`. */
@@ -70,6 +71,14 @@ export class Translations {
   translate(cluster: ClusterId, address: string): string {
     const entry = this.#accepted.get(cluster)?.find(({ from }) => rangeHas(from, address));
     return entry ? moveInto(entry.to, address) : address;
+  }
+
+  /** The name of a pod without a hostname comes from its own address, so that the pod has the same name in every cluster. */
+  translateEndpoint(cluster: ClusterId, endpoint: Endpoint, type: ServiceType): Endpoint {
+    const address = this.translate(cluster, endpoint.address);
+    if (address === endpoint.address) return endpoint;
+    if (type !== "Headless") return { ...endpoint, address };
+    return { ...endpoint, address, hostname: endpoint.hostname ?? addressLabel(endpoint.address) };
   }
 
   /** The reverse of {@link translate}. */

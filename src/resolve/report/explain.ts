@@ -427,7 +427,7 @@ function addressText({
   address,
   originalAddress,
 }: Pick<ExplainedEndpoint, "address" | "originalAddress">): string {
-  return originalAddress === undefined ? address : `${address} for ${originalAddress}`;
+  return originalAddress === undefined ? address : `${address} translated from ${originalAddress}`;
 }
 
 function clusterLines({

@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import ipaddr from "ipaddr.js";
 import { type ReservedRanges, Translations } from "../../../src/model/network/translation.ts";
-import { NORTH, WEST } from "../../resolve/builders.ts";
+import type { ServiceType } from "../../../src/model/record.ts";
+import { makeEndpoint, NORTH, WEST } from "../../resolve/builders.ts";
 import * as fc from "../../support/fast-check.ts";
 
 const OWN: readonly ReservedRanges[] = [
@@ -92,4 +93,13 @@ test("Translations refuses two entries for the same addresses", () => {
   const translations = translationsOf({ west: ["10.50.0.0/16=10.101.0.0/16", "10.50.1.0/24=10.102.0.0/24"] });
   assert.equal(translations.problemsOf(WEST).length, 2);
   assert.equal(translations.has(WEST), false);
+});
+
+test("Translations.translateEndpoint keeps the name that a pod of a headless service has in other clusters", () => {
+  const translations = translationsOf({ west: ["10.42.0.0/16=10.101.0.0/16"] });
+  const hostnameOf = (type: ServiceType, fields = {}) =>
+    translations.translateEndpoint(WEST, makeEndpoint("10.42.1.5", fields), type).hostname;
+  assert.equal(hostnameOf("Headless"), "10-42-1-5");
+  assert.equal(hostnameOf("Headless", { hostname: "db-0" }), "db-0");
+  assert.equal(hostnameOf("ClusterSetIP"), undefined);
 });
