@@ -14,6 +14,7 @@ const shell = new Shell();
 
 test("after the installation with plain manifests and openssl, a pod reaches a service of the other cluster", async () => {
   await shell.run(plainInstallation());
+  await east.kubectl.ok("get validatingadmissionpolicybinding causeway");
   await startShop(shell, east, west);
   await exportAndReachOrders(shell, east, west);
 });

@@ -31,13 +31,17 @@ async function addReleasedImage(): Promise<void> {
   });
 }
 
-/** Applies the released manifests. The pods wait for their Secret. @returns the address of the load balancer */
+/**
+ * Applies the released manifests, and today's admission policy, under which both versions must work. The pods wait for their Secret.
+ * @returns the address of the load balancer
+ */
 async function applyReleased(cluster: TestCluster): Promise<string> {
   const daemon = readReleased("daemon.yaml").replace("REGISTRY/causeway:0.1.0", RELEASED_IMAGE);
   mkdirSync(join(shell.folder, cluster.id, "previous"), { recursive: true });
   writeFileSync(join(shell.folder, cluster.id, "previous/daemon.yaml"), daemon);
   await shell.run(
-    `cd ${released}/deploy
+    `kubectl apply -f deploy/components/admission-policy/admission-policy.yaml
+     cd ${released}/deploy
      kubectl apply --server-side -f crds/
      kubectl apply -f rbac.yaml -f replicas.yaml -f dns/service.yaml -f ~/${cluster.id}/previous/daemon.yaml`,
     cluster,
