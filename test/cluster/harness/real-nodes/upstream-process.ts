@@ -30,7 +30,8 @@ const NXDOMAIN_FLAGS = 0x8183;
 const LARGE_CHUNKS = { highWaterMark: 4 * 1024 * 1024 };
 
 const images = process.argv[2]!;
-const blobs = join(images, "blobs");
+/** Two sites have a registry each. */
+const blobs = join(images, `blobs-${process.pid}`);
 const layersByFolder = new Map<string, Promise<Descriptor>>();
 
 interface Descriptor {
