@@ -2,7 +2,7 @@ import type { Owner } from "../../setup/owner.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import { DAEMON_SELECTOR } from "../operate/replicas.ts";
 import type { Session } from "../operate/session.ts";
-import type { Remedy } from "./finding.ts";
+import type { Repair } from "./finding.ts";
 import type { KnownClusters } from "./known-clusters.ts";
 import type { Owners } from "./owners.ts";
 
@@ -64,24 +64,37 @@ export class CommandsToCopy {
     return this.inDaemonNamespace("logs", "-l", DAEMON_SELECTOR, "--prefix", "--tail=100");
   }
 
-  get restart(): string {
-    return this.inDaemonNamespace(...RESTART);
+  get joinOther(): string {
+    return this.#session.suggest([this.context, "OTHER"], "join");
+  }
+
+  /** A restart adds an annotation. Karmada removes it, and so does Flux unless it has this field manager. */
+  get restart(): Repair {
+    const tool = this.#owners.installation?.tool;
+    if (tool === "Karmada") return this.changeInstallation(...RESTART);
+    const flags = tool === "Flux" ? ["--field-manager=flux-client-side-apply"] : [];
+    return { repair: this.inDaemonNamespace(...RESTART, ...flags) };
+  }
+
+  get changeSettings(): Repair {
+    const edit = this.changeInstallation("edit", "configmap", "causeway");
+    return { ...edit, repair: `${edit.repair} && ${this.restart.repair}` };
   }
 
   /** The repair that applies all objects of the installation again. */
-  get reinstall(): Remedy {
+  get reinstall(): Repair {
     return withOwner(this.operate("install"), this.#owners.installation);
   }
 
   /** The repair that runs kubectl on an object of the installation. Karmada's control plane has the same objects. */
-  changeInstallation(...words: readonly string[]): Remedy {
+  changeInstallation(...words: readonly string[]): Repair {
     const owner = this.#owners.installation;
     const context = owner?.tool === "Karmada" ? "CONTEXT_OF_KARMADA" : this.context;
     return withOwner(this.#session.suggestKubectl(context, "-n", this.#namespace, ...words), owner);
   }
 
   /** The repair that changes the ClusterSetMember of a cluster. */
-  changeMember(cluster: string, repair = this.kubectl("edit", "clustersetmember", cluster)): Remedy {
+  changeMember(cluster: string, repair = this.kubectl("edit", "clustersetmember", cluster)): Repair {
     return withOwner(repair, this.#owners.members.get(cluster));
   }
 
@@ -90,7 +103,7 @@ export class CommandsToCopy {
   }
 }
 
-function withOwner(repair: string, owner: Owner | undefined): Remedy {
+function withOwner(repair: string, owner: Owner | undefined): Repair {
   if (owner === undefined) return { repair };
   return { repair, owner: `${owner.name} would undo a change in this cluster: ${owner.changeStep}` };
 }

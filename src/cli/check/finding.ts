@@ -4,13 +4,13 @@ import type { Line } from "../operate/printer.ts";
 import { MARKS, shorten } from "../operate/text.ts";
 
 /** A command to suggest to the user: `repair` fixes the problem. If no command can fix it, `next` helps to find the cause. */
-export type Remedy =
-  | {
-      readonly repair: string;
-      /** Names the tool that would undo the repair in this cluster, and the step to take there. */
-      readonly owner?: string;
-    }
-  | { readonly next: string };
+export type Remedy = Repair | { readonly next: string };
+
+export interface Repair {
+  readonly repair: string;
+  /** Names the tool that would undo the repair in this cluster, and the step to take there. */
+  readonly owner?: string;
+}
 
 /** The result of one check. The field names are a public interface. */
 export type Finding = {

@@ -71,7 +71,7 @@ function peerRemedy(
       const hasMoved = commands.known.get(peer)?.addresses?.some((address) => !dialed.includes(address));
       // With both contexts, `check` shows the peer's own problems, and compares the addresses.
       return hasMoved
-        ? { repair: commands.withPeer(peer, "join") }
+        ? commands.changeMember(peer, commands.withPeer(peer, "join"))
         : { next: commands.withPeer(peer, "check") };
     }
     case "PeerLags":
@@ -85,14 +85,14 @@ function peerRemedy(
     case "CertificateTooOld":
       return { repair: commands.inPeer(peer, "certificate", "--renew") };
     case "UntrustedAuthority":
-      return { repair: commands.withPeer(peer, "join") };
+      return commands.changeMember(peer, commands.withPeer(peer, "join"));
     case "NamespaceNotGranted":
     case "AddressNotGranted":
     case "TooManyServices":
     case "NearServiceLimit":
-      return { repair: commands.kubectl("edit", "clustersetmember", peer) };
+      return commands.changeMember(peer);
     case "MemoryFull":
-      return { repair: commands.inDaemonNamespace("edit", "deployment", "causeway") };
+      return commands.changeInstallation("edit", "deployment", "causeway");
     default:
       return { next: commands.kubectl("describe", "clustersetmember", peer) };
   }
@@ -105,10 +105,7 @@ function ownRemedy(
 ): Remedy {
   const [namespace, name] = policy?.split("/") ?? [];
   if (namespace && name) return { repair: commands.kubectl("-n", namespace, "edit", "failoverpolicy", name) };
-  if (object === "failover.default")
-    return {
-      repair: `${commands.inDaemonNamespace("edit", "configmap", "causeway")} && ${commands.restart}`,
-    };
+  if (object === "failover.default") return commands.changeSettings;
   switch (code) {
     case "OptionalKindAbsent":
       return { next: commands.kubectl("api-resources") };
@@ -116,12 +113,12 @@ function ownRemedy(
     case "ObjectsHeld":
     case "RevocationsLost":
     case "KindForbidden":
-      return { repair: commands.operate("install") };
+      return commands.reinstall;
     case "CertificateExpires":
     case "CertificateProblem":
       return { repair: commands.operate("certificate", "--renew") };
     case "DnsSelfCheckFailed":
-      return { repair: commands.restart };
+      return commands.restart;
     case "ClusterDnsNotForwarding":
     case "ClusterDnsNotVerified":
       return lacksDnsPod

@@ -41,6 +41,7 @@ function summarize(
     "Services",
     `${everywhere} of ${countText(exports.length, "export")} reported as imported by all clusters, ${countText(imported, "import")}`,
   );
+  const reachable = passed("peers", "Peers", reachableText(peers));
   return [
     passed("cluster", "Kinds", "the daemon watches all kinds that it needs"),
     passed(
@@ -48,7 +49,7 @@ function summarize(
       "Leader",
       `version ${self.version}, leader ${self.replica.sequencer ?? "not elected yet"}, certificate valid for ${validFor}`,
     ),
-    passed("peers", "Peers", reachableText(peers)),
+    peers.some(isMember) ? reachable : { ...reachable, result: "info", next: commands.joinOther },
     passed("dns", "DnsServer", `the daemon answers for ${dns.zones.join(", ")}`),
     everywhere === exports.length
       ? services

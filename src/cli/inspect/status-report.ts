@@ -94,6 +94,7 @@ export function rttText({ rttMs }: Peer): string {
 
 /** A peer that has announced a restart counts neither as reachable nor as missing. */
 export function reachableText(peers: readonly Peer[]): string {
+  if (!peers.some(isMember)) return "no other members";
   const restarting = peers.filter(({ verdict }) => verdict === "restarting").length;
   const expected = peers.filter(isMember).length - restarting;
   const reachable = `${peers.filter(isReachable).length} of ${countText(expected, "peer")} reachable`;

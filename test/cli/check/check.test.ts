@@ -117,6 +117,20 @@ test("check names the context of a silent peer only if it is known, and advises 
   );
 });
 
+test("check names the tool that owns a member before it advises a change of that member", async () => {
+  const members = [member("prod", { verdict: "unreachable", addresses: ["old.example:7300"] })];
+  await using cluster = await fakeCluster({ leader: { status: () => facts({ members }) } });
+  const write = (context: string, item: object) =>
+    writeFileSync(`${cluster.folder}/${context}.members`, JSON.stringify({ items: [item] }));
+  write("west", { metadata: { name: "prod" }, status: { sequencer: "a", addresses: ["new.example:7300"] } });
+  write("east", { metadata: { name: "prod", labels: { "kustomize.toolkit.fluxcd.io/name": "members" } } });
+  await expectCommand(
+    "check --only peers --contexts east,west",
+    1,
+    /owner: +Flux \(Kustomization "members"\) .* in Git\n +repair: .* join --contexts east,west\n/,
+  );
+});
+
 test("check and status name the memory limit at which a pod was killed", async () => {
   await using cluster = await fakeCluster({ one: { status: () => facts() } });
   const killed = { terminated: { reason: "OOMKilled", exitCode: 137 } };
