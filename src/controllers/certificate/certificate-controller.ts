@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { Logger } from "pino";
 import { createAuthority, openAuthority } from "../../certificates/authority.ts";
 import { timestamp } from "../../kubernetes/objects/conditions.ts";
+import { CA_KEY_LOST_ADVICE, CA_KEY_LOST_FILE } from "../../model/ca-key-lost.ts";
 import { DaemonError } from "../../model/errors.ts";
 import type { ClusterId } from "../../model/names.ts";
 import type { Clock } from "../../runtime/clock.ts";
@@ -93,11 +94,11 @@ export class CertificateController {
     const isRequested = tls?.metadata.annotations?.[ANNOTATIONS.request] === "renew";
     const isDue = isRequested || !this.#isCurrent(decode(tls), authority);
     const files = isDue && canIssue ? await this.#issue(authority, decode(tls)) : decode(tls);
-    // Saving removes the request annotation. Do not save if a requested renewal is impossible, so that the request stays pending.
-    if (canIssue || !isRequested) await this.#saveCertificate(tls, files, authority);
-    return canIssue
-      ? undefined
-      : "The key of the CA is lost: run causeway join, then causeway rotate-ca --finish";
+    const problem = canIssue ? undefined : CA_KEY_LOST_ADVICE;
+    // Saving removes the request annotation. A renewal that is impossible stays pending.
+    const pending = isRequested && !canIssue ? { [ANNOTATIONS.request]: "renew" } : {};
+    await this.#saveCertificate(tls, { ...files, [CA_KEY_LOST_FILE]: problem }, authority, pending);
+    return problem;
   }
 
   /** Creates the CA. If the CA's Secret was lost, peers still trust the old CA, so the new one is introduced by a rotation. */
@@ -178,7 +179,12 @@ export class CertificateController {
     return { ...before, "tls.crt": certificatePem, "tls.key": keyPem };
   }
 
-  async #saveCertificate(before: Secret | undefined, files: Files, authority: Files): Promise<void> {
+  async #saveCertificate(
+    before: Secret | undefined,
+    files: Files,
+    authority: Files,
+    pending: Annotations,
+  ): Promise<void> {
     const leaf = firstCertificate(files["tls.crt"]);
     if (leaf === undefined) return;
     const bundle = [authority["ca.crt"], authority["next.crt"], authority["previous.crt"]].join("");
@@ -187,6 +193,7 @@ export class CertificateController {
       before,
       { ...files, "ca.crt": bundle },
       {
+        ...pending,
         [ANNOTATIONS.notBefore]: timestamp(leaf.validFromDate.getTime()),
         [ANNOTATIONS.notAfter]: timestamp(leaf.validToDate.getTime()),
       },

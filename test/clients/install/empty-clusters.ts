@@ -1,5 +1,13 @@
 import { once } from "node:events";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { after } from "node:test";
@@ -142,6 +150,8 @@ export class EmptyCluster implements AsyncDisposable {
       return;
     }
     const files = Object.entries({ ...(await readSecret(this.api, "causeway-tls")), ...this.replacedFiles });
+    for (const name of readdirSync(`${this.#folder}/volume`))
+      if (files.length > 0 && !files.some(([key]) => key === name)) rmSync(`${this.#folder}/volume/${name}`);
     for (const [name, text] of files) {
       const path = `${this.#folder}/volume/${name}`;
       if (!existsSync(path) || readFileSync(path, "utf8") !== text) writeFileSync(path, text);

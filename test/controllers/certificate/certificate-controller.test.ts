@@ -46,7 +46,10 @@ async function setUp(t: TestContext, { hasNamespace = true } = {}) {
     new CertificateController({ ...options, clusterset, cluster: parseClusterId(id) });
   const read = async () => {
     const { "tls.crt": leaf = "", "ca.crt": bundle = "", ...rest } = await readSecret(api, TLS_SECRET);
-    assert.deepEqual(Object.keys(rest), ["tls.key"]);
+    assert.deepEqual(
+      Object.keys(rest).filter((name) => name !== "ca.lost"),
+      ["tls.key"],
+    );
     const certificate = new X509Certificate(leaf);
     assert.ok(certificate.verify(new X509Certificate(bundle).publicKey));
     return { leaf, key: rest["tls.key"], uri: certificate.subjectAltName, authorities: fingerprints(bundle) };
@@ -118,6 +121,22 @@ test("CertificateController keeps the certificate and starts a rotation if the C
   const { leaf, authorities } = await reconcile();
   assert.equal(leaf, first.leaf);
   assert.equal((await reconcile("finish")).authorities[0], authorities[1]);
+});
+
+test("CertificateController reports a lost CA to the daemon, also while a renewal is pending", async (t) => {
+  const { api, reconcile } = await setUp(t);
+  const path = secretPath(TLS_SECRET, NAMESPACE);
+  const read = async () => {
+    const { data, metadata } = (await api.get(path))!;
+    return [Object.hasOwn(data as object, "ca.lost"), metadata.annotations?.[ANNOTATIONS.request]];
+  };
+  await reconcile();
+  await api.delete(secretPath(CA_SECRET, NAMESPACE));
+  await api.patch(path, { metadata: { annotations: { [ANNOTATIONS.request]: "renew" } } });
+  await reconcile();
+  assert.deepEqual(await read(), [true, "renew"]);
+  await reconcile("finish");
+  assert.deepEqual(await read(), [false, undefined]);
 });
 
 test("CertificateController changes nothing for another cluster, a damaged CA or another issuer", async (t) => {
