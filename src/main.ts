@@ -3,6 +3,7 @@ import type { Logger } from "pino";
 import type { Config } from "./config/config.ts";
 import { helpText } from "./config/help.ts";
 import { readConfig } from "./config/read-config.ts";
+import { ConfigWatch } from "./daemon/config-watch.ts";
 import { VERSION } from "./daemon/version.ts";
 import { DaemonError } from "./model/errors.ts";
 
@@ -42,6 +43,7 @@ async function check(config: Config, withFiles: boolean): Promise<void> {
 }
 
 async function run(config: Config, configFile: string): Promise<void> {
+  const configWatch = new ConfigWatch(configFile, config, process.argv.slice(2), process.env);
   const log = await openLog(config);
   process.on("uncaughtException", (error) => {
     log.fatal({ err: error }, "bug: the daemon stops");
@@ -53,7 +55,7 @@ async function run(config: Config, configFile: string): Promise<void> {
   const { runDaemon } = await import("./daemon/daemon.ts");
   try {
     checkLogin(config);
-    await runDaemon(config, configFile, log, signal);
+    await runDaemon(config, configWatch, log, signal);
   } catch (error) {
     if (isWrongConfig(error)) await checkConfig(config, log); // Throws an error with all problems, not only the first.
     throw error;

@@ -7,6 +7,7 @@ import { systemClock } from "../runtime/clock.ts";
 import { untilAborted } from "../runtime/until-aborted.ts";
 import { openSpanSender } from "../tracing/open-span-sender.ts";
 import { findConfigWarnings } from "./check-config.ts";
+import type { ConfigWatch } from "./config-watch.ts";
 import type { DaemonContext } from "./context.ts";
 import type { Started } from "./facts/started.ts";
 import { startIdleGc } from "./idle-gc.ts";
@@ -28,7 +29,7 @@ type Progress = { -readonly [Part in keyof Started]: Started[Part] };
  */
 export async function runDaemon(
   config: Config,
-  configFile: string,
+  configWatch: ConfigWatch,
   log: Logger,
   signal: AbortSignal,
 ): Promise<void> {
@@ -36,20 +37,27 @@ export async function runDaemon(
   if (cluster !== undefined) log.setBindings({ cluster });
   const { region, clusterset, lameduckSeconds } = config;
   log.info(
-    { version: VERSION, region, clusterset, configFile, pid: process.pid, node: process.version },
+    {
+      version: VERSION,
+      region,
+      clusterset,
+      configFile: configWatch.file,
+      pid: process.pid,
+      node: process.version,
+    },
     "daemon starting",
   );
   for (const warning of findConfigWarnings(config)) log.warn({ warning }, "a setting has no effect");
   void untilAborted(signal).then(() => log.info({ lameduckSeconds }, "daemon stopping"));
-  await openAll({ config, log, signal });
+  await openAll({ config, log, signal }, configWatch);
   log.info("daemon stopped");
 }
 
-async function openAll(context: DaemonContext): Promise<void> {
+async function openAll(context: DaemonContext, configWatch: ConfigWatch): Promise<void> {
   await using servers = new AsyncDisposableStack();
   await using stack = new AsyncDisposableStack(); // Closes before the servers: DNS answers for as long as possible.
   const { config, log, signal } = context;
-  const started: Progress = { config, startedAtMs: systemClock.wall() };
+  const started: Progress = { config, configWatch, startedAtMs: systemClock.wall() };
   stack.use(startIdleGc());
   const cluster = configuredClusterId(config);
   let credentials: TlsCredentials | undefined;

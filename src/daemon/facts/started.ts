@@ -3,6 +3,7 @@ import type { TlsCredentials } from "../../grpc/tls-credentials.ts";
 import type { KubeClient } from "../../kubernetes/client/client.ts";
 import type { Kubernetes } from "../../kubernetes/kubernetes.ts";
 import type { ClusterId } from "../../model/names.ts";
+import type { ConfigWatch } from "../config-watch.ts";
 import type { DnsParts } from "../open-dns.ts";
 import type { OutsideZone } from "../outside-zone.ts";
 import type { Pipeline } from "../pipeline/pipeline.ts";
@@ -14,6 +15,7 @@ import type { Replica } from "../replica.ts";
  */
 export interface Started {
   readonly config: Config;
+  readonly configWatch?: ConfigWatch;
   /** Wall-clock time. */
   readonly startedAtMs: number;
   readonly cluster?: ClusterId;
