@@ -1,5 +1,11 @@
 import type { ImportedService } from "../../model/imported-service.ts";
-import { type ClusterId, isServiceName, parseServiceName, type ServiceName } from "../../model/names.ts";
+import {
+  type ClusterId,
+  isServiceName,
+  namespaceOf,
+  parseServiceName,
+  type ServiceName,
+} from "../../model/names.ts";
 import type { Attachment } from "../../resolve/attach/attach-import.ts";
 import { planAttachedSlices } from "../../resolve/attach/attached-slices.ts";
 import { type AttachmentReport, attachedObject } from "../../resolve/report/attachment-report.ts";
@@ -29,6 +35,8 @@ import { AttachmentEvents } from "./attachment-events.ts";
 
 /** Requeue delay while slices are kept for a cluster whose exports are not known yet. */
 const UNSYNCED_MS = 5_000;
+/** Time for a change of a namespace to reach the cache from which admission policies read it. */
+const ADMISSION_DELAY_MS = 1_000;
 
 /**
  * Adds the endpoints of imports to the Services with the annotation `causeway.dev/attach`. It writes only EndpointSlices of its own
@@ -151,6 +159,11 @@ export class AttachedServiceController {
         if (owner?.kind === "attached") this.#enqueue([owner.key]);
         if (owner?.kind === "service") this.#enqueueIfAttached(owner.key, priority);
       }
+    });
+    // An annotation of the namespace can permit slices that the admission policy has refused.
+    informers.namespaces.onChange((namespace) => {
+      for (const key of this.#reports.keys())
+        if (namespaceOf(key) === namespace) this.queue.add(key, { afterMs: ADMISSION_DELAY_MS });
     });
     local.dataPlane.onChange(() => this.enqueueAll());
     let zones = local.nodeZones.join();
