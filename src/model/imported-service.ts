@@ -57,6 +57,8 @@ export interface ImportedEndpoint {
   readonly endpoint: Endpoint;
   /** The endpoint's ports that the imported service also has, with the port names of that service (KEP-1645, Service Port). */
   readonly ports: readonly EndpointPort[];
+  /** Further entries of the export for the same pod: see `findDuplicates`. They get a DNS name, and count nowhere. */
+  readonly duplicates?: readonly Pick<ImportedEndpoint, "endpoint" | "ports">[];
   /** Whether the name of a headless service resolves to this endpoint. */
   readonly listed: boolean;
   /** Present if the endpoint is ready, but known to have failed at all its ports. */

@@ -1,4 +1,4 @@
-import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
+import type { ImportedCluster, ImportedEndpoint, ImportedService } from "../../model/imported-service.ts";
 import { isReachable } from "../../model/member.ts";
 import { isDnsLabel } from "../../model/names.ts";
 import { addressLabel } from "../../model/network/address.ts";
@@ -76,6 +76,10 @@ function nameEndpoints(
       IPv6: priorityOf(service, cluster, "IPv6"),
     };
     return cluster.endpoints
+      .flatMap((each): ImportedEndpoint[] => [
+        each,
+        ...(each.duplicates ?? []).map((other) => ({ ...other, listed: false })),
+      ])
       .filter(({ endpoint }) => endpoint.ready)
       .map((each) => ({ cluster, each, priority: priorities[each.endpoint.family] }));
   });

@@ -1,4 +1,5 @@
 import type { AttachedService, AttachmentProblem } from "../../model/attached-service.ts";
+import { withoutDuplicates } from "../../model/duplicate-endpoints.ts";
 import { DEFAULT_WEIGHT, type FailoverRules, type TrafficRoute } from "../../model/failover.ts";
 import type {
   ImportedCluster,
@@ -220,7 +221,7 @@ function ownCandidate(
       sinceMs: 0,
       nearness: 0,
       record: { ...imported.clusters[0]!.record, ports },
-      endpoints: endpoints.map(toImported),
+      endpoints: withoutDuplicates(endpoints).map(toImported),
     },
     eligibility: { kind: "serving" },
     policyTier: isOrdered ? (exported.policyTier ?? OWN_LAST) : OWN_FIRST,

@@ -197,7 +197,15 @@ function groupEndpoints(
   const split = portSplitter(imported, cluster, family);
   const keyOf = memoizeByPorts(portsKey);
   const groups = new Map<string, SliceGroup>();
-  for (const each of cluster.endpoints) {
+  // The slices of a headless service store the DNS names for a restart, so they list the duplicates too.
+  const endpoints =
+    imported.type === "Headless"
+      ? cluster.endpoints.flatMap((each) => [
+          each,
+          ...(each.duplicates ?? []).map((other) => ({ ...each, ...other })),
+        ])
+      : cluster.endpoints;
+  for (const each of endpoints) {
     if (each.endpoint.family !== family) continue;
     const originPorts = each.endpoint.ports;
     const parts = split(each);

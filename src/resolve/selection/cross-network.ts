@@ -1,3 +1,4 @@
+import { withoutDuplicates } from "../../model/duplicate-endpoints.ts";
 import {
   type Conditions,
   type Endpoint,
@@ -82,7 +83,7 @@ function areAllDown(pods: readonly Endpoint[]): boolean {
 
 /** Counts a dual-stack pod once, although it has an address of each family. Pods on down nodes count as ready only if no other is. */
 function countPods(pods: readonly Endpoint[]): PodCount {
-  const counted = pods.filter(({ family }) => family === pods[0]?.family);
+  const counted = withoutDuplicates(pods).filter(({ family }) => family === pods[0]?.family);
   const isDownUsed = areAllDown(counted);
   return {
     ready: counted.filter(({ ready, isNodeDown }) => ready && (isDownUsed || !isNodeDown)).length,

@@ -1,3 +1,4 @@
+import { withoutDuplicates } from "../../model/duplicate-endpoints.ts";
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
 import type { ClusterId, ServiceName } from "../../model/names.ts";
 import type { Endpoint, PodCount, ServiceExportState } from "../../model/record.ts";
@@ -160,7 +161,7 @@ function isPresent({ ready, terminating }: Endpoint): boolean {
 
 /** Counts in the IP family with the most pods, so that a pod with two addresses counts once. A pod on a down node is not ready. */
 function countPods(endpoints: readonly Endpoint[], backingPods: PodCount | undefined): PodCount {
-  const present = endpoints.filter(isPresent);
+  const present = withoutDuplicates(endpoints).filter(isPresent);
   const [pods = []] = [...Map.groupBy(present, ({ family }) => family).values()].sort(
     (a, b) => b.length - a.length,
   );

@@ -82,8 +82,16 @@ function isSameKind(a: ImportedEndpoint, b: ImportedEndpoint): boolean {
 }
 
 /** A {@link Kind} is shared, so an endpoint cannot be packed if it has its own hostname, role, probe result or DNS setting. */
-function canBePacked({ endpoint, listed, failure, failedPorts, demotions, srv }: ImportedEndpoint): boolean {
-  const isDefault = (failure ?? failedPorts) === undefined && demotions === undefined && srv === undefined;
+function canBePacked({
+  endpoint,
+  listed,
+  failure,
+  failedPorts,
+  demotions,
+  srv,
+  duplicates,
+}: ImportedEndpoint): boolean {
+  const isDefault = (failure ?? failedPorts ?? demotions ?? srv ?? duplicates) === undefined;
   return isDefault && listed === endpoint.ready && endpoint.hostname === undefined;
 }
 

@@ -47,6 +47,7 @@ function isSameEndpoint(a: ImportedEndpoint, b: ImportedEndpoint): boolean {
     isSame(a.failedPorts, b.failedPorts) &&
     isSame(a.endpoint, b.endpoint) &&
     isSame(a.ports, b.ports) &&
+    isSame(a.duplicates, b.duplicates) &&
     isSame(a.demotions, b.demotions) &&
     isSame(a.srv, b.srv)
   );
