@@ -562,7 +562,7 @@ spec:
                         type: object
                         properties:
                           cause:
-                            description: "`noRoute`, `refuses`, `probeFailed`, or `silent` for a single pod that may be overloaded."
+                            description: "`noRoute`, `refuses`, `probeFailed`, or `silent` for a pod or node that may be overloaded."
                             type: string
                             maxLength: 32
                           isRecovering:

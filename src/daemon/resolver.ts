@@ -6,7 +6,6 @@ import type { FailoverRules } from "../model/failover.ts";
 import type { ImportedService } from "../model/imported-service.ts";
 import { isReachable, type MemberView } from "../model/member.ts";
 import { type ClusterId, namespaceOf, type ServiceName } from "../model/names.ts";
-import type { PathEvidence } from "../model/path.ts";
 import type { ServiceExportState } from "../model/record.ts";
 import { type FailoverInput, type ResolveInput, resolveService } from "../resolve/resolve.ts";
 import type { ClusterFacts } from "../resolve/selection/cluster-facts.ts";
@@ -56,12 +55,10 @@ interface ResolverOptions {
   >;
   /** If absent, terms are ignored. */
   readonly terms?: Pick<FollowedTerms, "inputOf" | "follow">;
-  /** Returns undefined until the check has started. */
-  readonly health?: () => Pick<HealthCheck, "findingsOf" | "isIndependent" | "probeResultOf"> | undefined;
+  /** Returns undefined until the check has started. Call {@link Resolver.membersChanged} after its evidence has changed. */
+  readonly health?: () => Pick<HealthCheck, "evidenceOf" | "healthOf"> | undefined;
   /** Absent if this daemon serves no zone for outside clients. */
   readonly outside?: OutsideResolver;
-  /** The conclusion of the path check. Call {@link Resolver.membersChanged} after it has changed. */
-  readonly pathEvidenceOf?: (cluster: ClusterId) => PathEvidence | undefined;
   /** Called once for each batch of services in which something changed. */
   onResolved(changes: ResolvedChanges, before: Table): void;
 }
@@ -93,7 +90,8 @@ export class Resolver implements Disposable {
 
   constructor(options: ResolverOptions) {
     this.#options = options;
-    const { self, restored, expireAfterMs, clock, kubernetes, pathEvidenceOf } = options;
+    const { self, restored, expireAfterMs, clock, kubernetes, health } = options;
+    const pathEvidenceOf = (cluster: ClusterId) => health?.()?.evidenceOf(cluster);
     const policyOf = (cluster: ClusterId) => kubernetes.policyOf(cluster);
     this.#clusters = new ClusterTracker({ self, restored, expireAfterMs, policyOf, pathEvidenceOf });
     const enqueue = (services: readonly ServiceName[]) => this.enqueue(services);
@@ -265,7 +263,7 @@ export class Resolver implements Disposable {
     const states = this.#admittedStatesOf(service);
     const { clock, health } = this.#options;
     const haveProbesFailed = (cluster: ClusterId) =>
-      health?.()?.probeResultOf(service, cluster) === "unresponsive";
+      health?.()?.healthOf(service, cluster).probeResult === "unresponsive";
     this.#podFailures.update(service, this.#table.get(service), states, clock.wall(), haveProbesFailed);
     const input = this.#inputOf(service, states, assumed);
     this.#limiter.record(
@@ -345,12 +343,7 @@ export class Resolver implements Disposable {
         return outages === undefined ? ofPods : [outages, ...ofPods];
       },
       haveOwnPodsFailed: this.#podFailures.isFailing(service, this.#options.self),
-      ...(health && {
-        probeResultOf: (cluster) => health.probeResultOf(service, cluster),
-        unresponsiveEndpoints: (cluster) => health.findingsOf(cluster).unresponsiveEndpoints(service),
-        findingsIn: (cluster) => health.findingsOf(cluster).forService(service),
-        isIndependent: (cluster) => health.isIndependent(service, cluster),
-      }),
+      ...(health && { healthIn: (cluster) => health.healthOf(service, cluster) }),
       allUnreachableSinceMs: this.#clusters.allUnreachableSinceMs,
     };
   }

@@ -1,7 +1,19 @@
-import type { Finding } from "../model/health.ts";
+import type { Cause, Finding } from "../model/health.ts";
 import { formatHostPort } from "../model/network/host-port.ts";
 import type { PathEvidence } from "../model/path.ts";
-import { Group, NEVER, Node, type Peer, type Pool, type Scope, type Streak, Target } from "./scopes.ts";
+import { reachOf } from "./closed-ports.ts";
+import { REST_GAP_MS } from "./sampler.ts";
+import {
+  Group,
+  groupOf,
+  NEVER,
+  Node,
+  type Peer,
+  type Pool,
+  type Scope,
+  type Streak,
+  Target,
+} from "./scopes.ts";
 
 // The conclusions of deploy/manual/how-it-decides.md: blame the smallest thing that explains the results. Silence alone may be a
 // NetworkPolicy that admits the clients, so each conclusion also needs a response that such a policy would have prevented.
@@ -20,7 +32,7 @@ const SAME_TIME_MS = 10_000;
 /** A daemon that has returned at a new address may have to wait for the Lease before it can publish that address. */
 export const NEW_ADDRESS_MS = 20_000;
 /** A response this long before gossip lost contact shows that the pods have outlived their daemon, until one of them misses. */
-const RECENT_MS = 1_200;
+const RECENT_MS = REST_GAP_MS + 400;
 /** After this time without contact, the endpoints that a peer has published are too old to be used. */
 export const MAX_OUTAGE_MS = 900_000;
 
@@ -31,8 +43,7 @@ export function isConfirmed(scope: Scope, { lossRatio }: Peer): boolean {
   const { streak } = scope;
   if (streak === undefined) return false;
   const needed = Math.min(Math.max(MIN_MISSES, -8 / Math.log10(lossRatio)), MAX_MISSES);
-  const group = scope instanceof Target ? scope.group : scope;
-  const isExternal = group instanceof Group && group.kind === "external";
+  const isExternal = groupOf(scope)?.kind === "external";
   return streak.misses >= needed && spanOf(streak) >= (isExternal ? CONFIRM_EXTERNAL_MS : CONFIRM_MS);
 }
 
@@ -62,16 +73,26 @@ export function explainFailure(
 
 function explainEndpoint(target: Target, group: Group, before: Finding | undefined): Finding | undefined {
   const endpoint = { ...selectorOf(group), address: formatHostPort(target) };
-  if (isRefusing(target)) return group.isPortUsed ? { cause: "refuses", ...endpoint } : undefined;
-  const isSingledOut = before ? !isSilentBeside(group, target) : respondsDespite(group, target.streak!);
+  if (isRefusing(target) && (group.kind !== "external" || group.hasResponded))
+    return group.isPortUsed ? { cause: "refuses", ...endpoint } : undefined;
+  const isSingledOut = before ? !isWhollySilent(group) : respondsDespite(group, target.streak!);
   if (!isSingledOut) return undefined;
-  // Only overload is a reason to keep some silent pods in use, and a cluster without a daemon cannot withdraw its dead ones.
-  const isClusterWorking = group.peer.contactLostMs === undefined && !group.peer.isPathBroken;
-  const mayBeOverloaded = before?.cause !== "noRoute" && group.kind !== "external" && isClusterWorking;
-  return { cause: mayBeOverloaded && target.streak!.result === "silent" ? "silent" : "noRoute", ...endpoint };
+  const mayBeOverloaded =
+    before?.cause !== "noRoute" && group.kind !== "external" && canBeOverload(target, group.peer);
+  return { cause: mayBeOverloaded ? "silent" : "noRoute", ...endpoint };
+}
+
+/**
+ * A full backlog causes timeouts, and never an ICMP error. And a cluster without a daemon cannot withdraw its dead pods, so there
+ * a timeout is taken for a dead pod.
+ */
+function canBeOverload({ streak }: Scope, { contactLostMs, isPathBroken }: Peer): boolean {
+  return streak!.result === "timedOut" && contactLostMs === undefined && !isPathBroken;
 }
 
 function explainGroup(group: Group, control: Control, before: Finding | undefined): Finding | undefined {
+  // A firewall before a load balancer may refuse only the daemon.
+  if (group.kind === "external" && !group.hasResponded) return undefined;
   if (isRefusing(group)) return group.isPortUsed ? { cause: "refuses", ...selectorOf(group) } : undefined;
   const finding = { cause: "noRoute", ...selectorOf(group) } as const;
   const { peer, streak, hasResponded } = group;
@@ -111,12 +132,26 @@ function explainNode(node: Node, peer: Peer, before: Finding | undefined): Findi
   const namespaces = new Set([...compared, ...alone].map(({ group }) => group!.namespace));
   // The pods that gave the first evidence may have left the node.
   if (before?.namespace !== undefined && compared.length > 0) namespaces.add(before.namespace);
-  const finding = { cause: "noRoute", node: node.name, ...(before?.pods && { pods: before.pods }) } as const;
+  const cause = causeOfNode(node, peer, before, namespaces.size);
+  const finding = { cause, node: node.name, ...(before?.pods && { pods: before.pods }) } as const;
   if (namespaces.size > 1) return finding;
-  const isContradicted = missed.length > 0 && missed.every(({ group }) => isSilentBeside(group!, node));
+  const isContradicted =
+    missed.length > 0 &&
+    missed.every(({ group }) =>
+      before?.namespace === undefined ? isSilentBeside(group!, node) : isWhollySilent(group!),
+    );
   if (before !== undefined && !isContradicted)
     return { ...finding, ...(before.namespace !== undefined && { namespace: before.namespace }) };
   return compared.length > 0 ? { ...finding, namespace: compared[0]!.group!.namespace } : undefined;
+}
+
+/** Decides whether the pods of a node may only be overloaded. The limit on silent pods then applies to them. */
+function causeOfNode(node: Node, peer: Peer, before: Finding | undefined, namespaceCount: number): Cause {
+  const reach = reachOf(node);
+  if (reach !== "unknown") return reach === "reachable" ? "silent" : "noRoute";
+  return before?.cause !== "noRoute" && namespaceCount < 2 && canBeOverload(node, peer)
+    ? "silent"
+    : "noRoute";
 }
 
 /** The scopes whose responses {@link explainFailure} still lacks. */
@@ -139,12 +174,17 @@ function respondsDespite(group: Group, { firstMs }: Streak): boolean {
   );
 }
 
+/** Whether no member of a group responds or refuses any more. A finding that rested on those responses then ends. */
+export function isWhollySilent(group: Group): boolean {
+  return isConfirmed(group, group.peer) && !isRefusing(group);
+}
+
 /** Whether a group has fallen silent also where nothing else explains it. The results then no longer single out `blamed`. */
 function isSilentBeside(group: Group, blamed: Scope): boolean {
   const { findings } = group.peer;
   const isExplained = (each: Target) =>
     [each, each.node].some((scope) => scope !== undefined && (scope === blamed || findings.has(scope)));
-  return isConfirmed(group, group.peer) && !isRefusing(group) && !group.sample().every(isExplained);
+  return isWhollySilent(group) && !group.sample().every(isExplained);
 }
 
 function respondsSince({ okMs }: Scope, { firstMs }: Streak): boolean {
@@ -170,10 +210,8 @@ export function isOwnFault(peer: Peer, control: Control): boolean {
 
 /** Behind a broken path, silence proves nothing. The exception is a service that keeps its traffic because its VMs respond. */
 export function isHiddenByPath(scope: Scope, peer: Peer): boolean {
-  const group = scope instanceof Target ? scope.group : scope;
-  return (
-    peer.isPathBroken && !(group instanceof Group && group.kind === "other" && !isConfirmed(group, peer))
-  );
+  const group = groupOf(scope);
+  return peer.isPathBroken && !(group?.kind === "other" && !isConfirmed(group, peer));
 }
 
 /**
@@ -215,7 +253,7 @@ export function explainPath(
   nowMs: number,
 ): PathEvidence | undefined {
   const { daemons, pods, contactLostMs, state } = peer;
-  if (!isPathBroken(peer, control, nowMs)) {
+  if (!showsBrokenPath(peer, control, nowMs)) {
     if (contactLostMs === undefined) return undefined;
     // After a restart, the stored evidence lasts until the first results are in.
     const isRestored =
@@ -225,7 +263,7 @@ export function explainPath(
   if (peer.evidence === "unresponsive" || state === "restarting" || state === "relayed")
     return "unresponsive";
   const sinceMs = daemons.streak?.firstMs ?? nowMs;
-  return state === "connected" && isHeardSince(sinceMs + SETTLE_MS / 2) ? "unresponsive" : "silent";
+  return state === "connected" && isHeardSince(sinceMs + SETTLE_MS / 2) ? "unresponsive" : "lost";
 }
 
 /** Whether a scope responds although gossip has lost contact with the peer. */
@@ -235,7 +273,7 @@ export function outlivesDaemon(scope: Scope, peer: Peer, nowMs: number): boolean
   return scope.okMs >= contactLostMs - (scope.streak === undefined ? RECENT_MS : 0);
 }
 
-function isPathBroken(peer: Peer, control: Control, nowMs: number): boolean {
+function showsBrokenPath(peer: Peer, control: Control, nowMs: number): boolean {
   const { daemons, pods, contactLostMs, state } = peer;
   const responds = (scope: Scope) => scope.hasResponded && scope.streak === undefined;
   const hasPods = pods.nodes.size > 0 && !pods.areUsedUp;

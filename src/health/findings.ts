@@ -1,7 +1,6 @@
-import type { Finding } from "../model/health.ts";
+import type { Finding, FindingsOf } from "../model/health.ts";
 import { type ClusterId, namespaceOf, type ServiceName } from "../model/names.ts";
 import { formatHostPort } from "../model/network/host-port.ts";
-import type { FindingOf } from "../resolve/selection/endpoint-failures.ts";
 import { samplesOf } from "../resolve/table/compact-endpoints.ts";
 import type { Table } from "../resolve/table/table.ts";
 import { interleave } from "./ring.ts";
@@ -18,8 +17,6 @@ export class Findings {
   readonly #byKey: ReadonlyMap<string, Finding>;
   readonly #byPod: ReadonlyMap<string, Finding>;
   readonly #services: ReadonlySet<ServiceName | undefined>;
-  /** The `address` of each failed probe. Undefined stands for the whole service. */
-  readonly #failedProbes = new Map<ServiceName, Set<string | undefined>>();
   #ofProbes: Findings | undefined;
 
   private constructor(list: readonly Finding[]) {
@@ -28,9 +25,7 @@ export class Findings {
     this.#byPod = new Map(
       list.flatMap((finding) => finding.pods?.map((pod) => [pod, finding] as const) ?? []),
     );
-    this.#services = new Set(list.filter((each) => !isOfProbes(each)).map(({ service }) => service));
-    for (const { service, address } of list.filter(isOfProbes))
-      this.#failedProbes.getOrInsert(service!, new Set()).add(address);
+    this.#services = new Set(list.map(({ service }) => service));
   }
 
   static of(list: readonly Finding[] | undefined): Findings {
@@ -45,33 +40,22 @@ export class Findings {
 
   /** Whether no endpoint of a service responds to its probes. */
   haveProbesFailed(service: ServiceName): boolean {
-    return this.#failedProbes.get(service)?.has(undefined) === true;
+    return this.#services.has(service) && this.#byKey.has(keyOf({ service }));
   }
 
-  /** `IP:port` of the endpoints that fail their probes while others of the service respond, or that wait for their hold. */
-  unresponsiveEndpoints(service: ServiceName): ReadonlySet<string> {
-    return new Set(
-      this.#failedProbes
-        .get(service)
-        ?.values()
-        .filter((address) => address !== undefined),
-    );
-  }
-
-  /** @returns undefined if no finding from handshakes can apply to the service */
-  forService(service: ServiceName): FindingOf | undefined {
+  /** @returns undefined if no finding can apply to single endpoints of the service */
+  forService(service: ServiceName): FindingsOf | undefined {
     if (!this.#services.has(service) && !this.#services.has(undefined)) return undefined;
     const namespace = namespaceOf(service);
-    return ({ node, family, address: host }, port) => {
+    return ({ node, family, address: host }, ports) => {
       const ofNode = node === undefined ? this.#byPod.get(host) : this.#byKey.get(keyOf({ node }));
       const isOnNode = (ofNode?.namespace ?? namespace) === namespace && !ofNode?.except?.includes(service);
-      const found = isOnNode && ofNode ? [ofNode] : [];
-      if (port !== undefined && this.#services.has(service)) {
-        const group = { service, port: port.name, family };
-        for (const selector of [group, { ...group, address: formatHostPort({ host, port: port.port }) }])
-          found.push(...[this.#byKey.get(keyOf(selector)) ?? []].flat());
-      }
-      return found.find(({ isRecovering }) => !isRecovering) ?? found[0];
+      const selectors = (this.#services.has(service) ? ports : []).flatMap(({ name, port, protocol }) => {
+        const [group, address] = [{ service, port: name, family }, formatHostPort({ host, port })];
+        return protocol === "TCP" ? [group, { ...group, address }, { service, address }] : [];
+      });
+      const found = selectors.flatMap((selector) => this.#byKey.get(keyOf(selector)) ?? []);
+      return isOnNode && ofNode ? [ofNode, ...found] : found;
     };
   }
 

@@ -3,12 +3,13 @@ import type { ClusterId } from "../model/names.ts";
 import type { HostPort } from "../model/network/host-port.ts";
 import type { Table } from "../resolve/table/table.ts";
 import type { Clock } from "../runtime/clock.ts";
+import { tryClosedPorts } from "./closed-ports.ts";
 import { explainPath, isConfirmed, isOwnFault } from "./conclusions.ts";
 import { DaemonProofs, type Prove } from "./daemon-proofs.ts";
 import type { Handshake, Result } from "./handshake/result.ts";
 import type { Holds } from "./holds.ts";
 import type { Inventory } from "./inventory.ts";
-import { type Attempt, type Repeats, Sampler, TICK_MS } from "./sampler.ts";
+import { type Attempt, type Dial, REST_GAP_MS, type Repeats, Sampler } from "./sampler.ts";
 import { type Group, MAX_SCANNED, NEVER, type Peer, Pool, UNKNOWN_ADDRESSES } from "./scopes.ts";
 import { forgetMisses, retryAll, Suspects } from "./suspects.ts";
 
@@ -46,6 +47,7 @@ export class HandshakeCheck {
   /** Groups for which the endpoints of this cluster are still to be tried. */
   readonly #maybeUnused = new Set<Group>();
   #slowTurnMs = NEVER;
+  #ownTriedMs = NEVER;
 
   constructor(options: HandshakeCheckOptions, inventory: Inventory, holds: Holds) {
     this.#options = options;
@@ -54,7 +56,8 @@ export class HandshakeCheck {
     this.sampler = new Sampler({
       inventory,
       control: this.control,
-      dial: (peer, address) => this.#dial(peer, address),
+      dial: this.#dial,
+      onLate: (attempt) => this.#recordLate(attempt),
       onResult: (attempt, result) =>
         attempt.peer === undefined ? this.#recordControl(attempt, result) : this.#record(attempt, result),
     });
@@ -82,11 +85,15 @@ export class HandshakeCheck {
     }
     const repeats: Repeats = { peers: [], nodes: [], byNamespace: new Map() };
     for (const peer of peers) {
+      if (peer.askedMs <= peer.daemons.okMs) peer.askedMs = peer.daemons.triedMs;
       this.concludePath(peer, nowMs);
       if (this.#suspects.review(peer, repeats, nowMs)) changed.add(peer);
       this.#askAround(peer, repeats, nowMs);
     }
-    const startedCount = Number(this.proofs.tick(peers, nowMs)) + Number(this.#tryOwnEndpoint());
+    const startedCount =
+      Number(this.proofs.tick(peers, nowMs)) +
+      Number(this.#tryOwnEndpoint()) +
+      (this.#options.whyNoEndpoints ? 0 : tryClosedPorts(peers, this.#dial, this.sampler.podGapMs, nowMs));
     this.sampler.tick(peers, repeats, startedCount, nowMs);
     return changed;
   }
@@ -95,7 +102,7 @@ export class HandshakeCheck {
     const { clock, lastHeardMs } = this.#options;
     const wasBroken = peer.isPathBroken;
     const isHeardSince = (atMs: number) => (lastHeardMs(peer.cluster) ?? 0) >= clock.wall() - (nowMs - atMs);
-    const hasPath = peer.whyUnchecked === undefined && peer.whyNoPath === undefined;
+    const hasPath = peer.whyUnchecked === undefined && peer.whyNoPath === undefined && !peer.isProxied;
     if (peer.whyUnchecked !== UNKNOWN_ADDRESSES)
       peer.evidence = hasPath ? explainPath(peer, this.control, isHeardSince, nowMs) : undefined;
     if (!wasBroken || peer.isPathBroken) return;
@@ -120,7 +127,8 @@ export class HandshakeCheck {
     const { daemons, pods, contactLostMs } = peer;
     const open = [daemons, pods].filter((each) => each.streak !== undefined && !isConfirmed(each, peer));
     const isInDoubt = open.some(({ streak }) => streak!.misses > 1);
-    const needsResponse = contactLostMs !== undefined && pods.okMs < contactLostMs;
+    const needsResponse =
+      contactLostMs === undefined ? areDaemonsOverdue(peer, nowMs) : pods.okMs < contactLostMs;
     for (const scope of [daemons, pods]) {
       const isAsked = isInDoubt || (scope === pods && needsResponse) || !scope.hasResponded;
       if (scope.streak === undefined ? isAsked : open.includes(scope)) repeats.push({ peer, scope });
@@ -134,14 +142,23 @@ export class HandshakeCheck {
       repeats.push({ peer: undefined, scope: control });
   }
 
-  #dial(peer: Peer | undefined, address: HostPort): Promise<Result> | undefined {
+  readonly #dial: Dial = (peer, address, options) => {
     const { whyForbidden, handshake } = this.#options;
     if (whyForbidden(peer?.cluster, address) !== undefined) return undefined;
-    return handshake({ host: address.host, port: address.port }, peer?.timeoutMs ?? OWN_TIMEOUT_MS);
+    const timeoutMs = options?.timeoutMs ?? peer?.timeoutMs ?? OWN_TIMEOUT_MS;
+    return handshake({ host: address.host, port: address.port }, timeoutMs, options);
+  };
+
+  /** The round trip has become longer than the timeout, or TCP has repeated a lost packet. */
+  #recordLate(attempt: Attempt): void {
+    if (attempt.peer === undefined) this.#recordControl(attempt, "accepted");
+    else this.#suspects.record(attempt, "accepted", this.#nowMs);
+    attempt.target.isSlow = true;
   }
 
   #record(attempt: Attempt, result: Result): void {
-    const { target, isShared } = attempt;
+    const { peer, target, isShared, startedMs } = attempt;
+    target.isSlow &&= result === "accepted" && this.#nowMs - startedMs >= peer!.timeoutMs;
     this.#suspects.record(attempt, result, this.#nowMs);
     if (result === "unknown" || isShared) return;
     this.counts[target.group ? "endpoint" : "daemon"][result === "accepted" ? "responded" : "failed"] += 1;
@@ -158,16 +175,28 @@ export class HandshakeCheck {
   /** A pod of this cluster that listens on a port shows that the port is in use. @returns whether one was tried */
   #tryOwnEndpoint(): boolean {
     const [group] = this.#maybeUnused;
-    if (group === undefined) return false;
+    if (group === undefined || this.#nowMs - this.#ownTriedMs < REST_GAP_MS) return false;
+    this.#ownTriedMs = this.#nowMs;
     this.#maybeUnused.delete(group);
     const { clusters = [] } = this.#options.table().get(group.service.name) ?? {};
-    const ready = clusters.find(({ own }) => own)?.endpoints.filter(({ endpoint }) => endpoint.ready) ?? [];
-    const chosen = ready[Math.floor(this.#nowMs / TICK_MS) % ready.length];
+    const exporter = clusters.find(({ own, record }) => own && !record.forbidsHandshakes);
+    const ready = exporter?.endpoints.filter(({ endpoint }) => endpoint.ready) ?? [];
+    const chosen = ready[Math.floor(this.#nowMs / REST_GAP_MS) % ready.length];
     const port = chosen?.ports.find(({ name }) => name === group.portName)?.port;
     if (chosen === undefined || port === undefined) return false;
-    void this.#dial(undefined, { host: chosen.endpoint.address, port })?.then((result) => {
-      if (result === "accepted") this.#suspects.markPortUsed(group);
-    });
+    void this.#dial(undefined, { host: chosen.endpoint.address, port }, { reusesPort: true })?.then(
+      (result) => {
+        if (result === "accepted") this.#suspects.markPortUsed(group);
+      },
+    );
     return true;
   }
+}
+
+/** Whether a daemon should have responded by now. Waiting for the timeout before the pods are tried would delay a failover. */
+function areDaemonsOverdue({ daemons, askedMs, timeoutMs }: Peer, nowMs: number): boolean {
+  if ((daemons.streak?.misses ?? 0) > 1 || daemons.targets.some(({ isSlow }) => isSlow)) return false;
+  // A timeout allows for the round trip and 400 ms more.
+  const waitedMs = nowMs - askedMs;
+  return askedMs > daemons.okMs && waitedMs >= timeoutMs - 400 && waitedMs < 2 * timeoutMs;
 }

@@ -1,10 +1,17 @@
 import { isDeepStrictEqual } from "node:util";
-import { type Coverage, type Finding, MAX_STORED_FINDINGS, type StoredHealth } from "../model/health.ts";
+import type { ProbeRules } from "../model/failover.ts";
+import {
+  type Coverage,
+  type Finding,
+  MAX_STORED_FINDINGS,
+  type ProbeResult,
+  type ServiceHealth,
+  type StoredHealth,
+} from "../model/health.ts";
 import type { MemberView } from "../model/member.ts";
 import type { ClusterId, ServiceName } from "../model/names.ts";
 import type { PathEvidence, PathState, PathView } from "../model/path.ts";
 import type { IpFamily } from "../model/record.ts";
-import type { ProbeResult } from "../resolve/selection/cluster-eligibility.ts";
 import { hasControl, isConfirmed, outlivesDaemon } from "./conclusions.ts";
 import { Findings, inFairOrder, withPods } from "./findings.ts";
 import { HandshakeCheck, type HandshakeCheckOptions } from "./handshake-check.ts";
@@ -64,8 +71,11 @@ export class HealthCheck implements Disposable {
   constructor(options: HealthCheckOptions) {
     this.#options = options;
     this.#holds = new Holds(options.table);
-    const isPathBroken = (cluster: ClusterId) => (this.evidenceOf(cluster) ?? "responsive") !== "responsive";
-    this.#probes = new Probes(options, this.#holds, isPathBroken);
+    // Probes are slower than handshakes, and must not keep traffic in a cluster that these have given up. A proxy passes TCP probes.
+    const mayVouch = (cluster: ClusterId, { kind }: ProbeRules) =>
+      (this.evidenceOf(cluster) ?? "responsive") === "responsive" &&
+      !(kind === "TCP" && this.#listed(cluster)?.isProxied);
+    this.#probes = new Probes(options, this.#holds, mayVouch);
     this.#inventory = new Inventory(this.#triesEndpoints ? options.families : [], this.#probes);
     this.#handshakes = new HandshakeCheck(options, this.#inventory, this.#holds);
     this.#timer = options.clock.setTimer(TICK_MS, () => this.#tick());
@@ -102,15 +112,12 @@ export class HealthCheck implements Disposable {
     return this.#moving(published ?? Findings.of(this.#options.storedOf(cluster).findings));
   }
 
-  /** What the probes of a service show about all its endpoints in a cluster; undefined if gossip and handshakes decide. */
-  probeResultOf(service: ServiceName, cluster: ClusterId): ProbeResult | undefined {
-    if (this.findingsOf(cluster).haveProbesFailed(service)) return "unresponsive";
-    return this.#probes.isResponsiveWhileLost(service, cluster) ? "responsive" : undefined;
-  }
-
-  /** Whether the endpoints of a service are outside the pod network of their cluster, and respond while that cluster does not. */
-  isIndependent(service: ServiceName, cluster: ClusterId): boolean {
-    return this.#movesTraffic && this.#published.get(cluster)?.independent.has(service) === true;
+  healthOf(service: ServiceName, cluster: ClusterId): ServiceHealth {
+    return {
+      probeResult: this.#probeResultOf(service, cluster),
+      isIndependent: this.#movesTraffic && this.#published.get(cluster)?.independent.has(service) === true,
+      findingsOf: this.findingsOf(cluster).forService(service),
+    };
   }
 
   viewOf(cluster: ClusterId): PathView {
@@ -134,7 +141,8 @@ export class HealthCheck implements Disposable {
     if (this.#options.whyOff !== undefined && !this.#probes.isProbing(cluster)) return null;
     const evidence = this.evidenceOf(cluster);
     return {
-      hasWorked: peer.hasWorked && (peer.whyUnchecked ?? peer.whyNoPath) === undefined,
+      // The next process cannot find a proxy before it has the addresses of the daemons, so it must not check until then.
+      hasWorked: peer.hasWorked && !peer.isProxied && (peer.whyUnchecked ?? peer.whyNoPath) === undefined,
       hasControl: hasControl(this.#handshakes.control, peer),
       ...(evidence !== undefined && { evidence }),
       findings: withPods(this.findingsOf(cluster).list.slice(0, MAX_STORED_FINDINGS), peer),
@@ -156,6 +164,11 @@ export class HealthCheck implements Disposable {
 
   get #nowMs(): number {
     return Math.round(this.#options.clock.now());
+  }
+
+  #probeResultOf(service: ServiceName, cluster: ClusterId): ProbeResult | undefined {
+    if (this.findingsOf(cluster).haveProbesFailed(service)) return "unresponsive";
+    return this.#probes.isResponsiveWhileLost(service, cluster) ? "responsive" : undefined;
   }
 
   #moving(findings: Findings): Findings {
@@ -294,7 +307,7 @@ export class HealthCheck implements Disposable {
 
   #independentOf(peer: Peer): ReadonlySet<ServiceName> {
     const services = new Set<ServiceName>();
-    if (peer.contactLostMs === undefined && !peer.isPathBroken) return services;
+    if (peer.isProxied || (peer.contactLostMs === undefined && !peer.isPathBroken)) return services;
     for (const group of peer.others) {
       const responds =
         peer.contactLostMs === undefined

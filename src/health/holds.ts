@@ -1,4 +1,4 @@
-import type { RecoveryDelay } from "../model/failover.ts";
+import { DEFAULT_RULES } from "../model/failover.ts";
 import type { Finding } from "../model/health.ts";
 import { type ClusterId, namespaceOf, type ServiceName } from "../model/names.ts";
 import { NO_POLICY } from "../resolve/selection/effective-policy.ts";
@@ -26,8 +26,13 @@ export class Holds {
 
   /** @param service its policy sets the hold. Without a service, the default applies */
   isHeld(cluster: ClusterId, finding: Finding, service: ServiceName | undefined, nowMs: number): boolean {
+    const { recoveryDelay } = ((service && this.#table().get(service)?.failover) || NO_POLICY).rules;
+    // A pod that was silent may have been overloaded, and holding it back would keep the others overloaded. So it waits only if
+    // its policy asks for a longer hold than the default.
+    if (finding.cause === "silent" && recoveryDelay.initialMs <= DEFAULT_RULES.recoveryDelay.initialMs)
+      return false;
     const flaps = this.#flapsFor(finding).flapsOf(flapKey(cluster, finding), nowMs);
-    return flaps !== undefined && recoveryEndMs(flaps, this.#delayOf(service)) > nowMs;
+    return flaps !== undefined && recoveryEndMs(flaps, recoveryDelay) > nowMs;
   }
 
   /** Forgets failures that are too old to lengthen a hold. */
@@ -40,11 +45,6 @@ export class Holds {
 
   #flapsFor({ service }: Finding): FlapDamping {
     return this.#flaps.getOrInsertComputed(service && namespaceOf(service), () => new FlapDamping());
-  }
-
-  #delayOf(service: ServiceName | undefined): RecoveryDelay {
-    const failover = service && this.#table().get(service)?.failover;
-    return (failover ?? NO_POLICY).rules.recoveryDelay;
   }
 }
 

@@ -1,7 +1,7 @@
 import type { ImportedCluster, ImportedService } from "../model/imported-service.ts";
 import { hasFamily } from "../model/imported-service.ts";
 import type { ClusterId, ServiceName } from "../model/names.ts";
-import type { IpFamily } from "../model/record.ts";
+import { allowsHandshakes, type IpFamily } from "../model/record.ts";
 import { haveSameEndpoints, samplesOf } from "../resolve/table/compact-endpoints.ts";
 import { type Shard, Table } from "../resolve/table/table.ts";
 import { partsOf, routesOf } from "../resolve/traffic/routes.ts";
@@ -210,10 +210,9 @@ export function addToNode(target: Target, name: string | undefined, { pods }: Pe
   pods.nodes.add(node);
 }
 
-/** With `publishNotReadyAddresses`, endpoints count as ready before they listen, and their owner wants them used anyway. */
 function exportersOf(imported: ImportedService | undefined): readonly ImportedCluster[] {
   if (!imported?.namespaceExists) return [];
-  return imported.clusters.filter(({ own, record }) => !own && !record.publishesNotReady);
+  return imported.clusters.filter(({ own, record }) => !own && allowsHandshakes(record));
 }
 
 /** Older versions do not mark their exports. Their VMs are recognised by the lack of a node. */

@@ -20,7 +20,7 @@ const RECOVERY_MS = 15_000;
  * after this time, a firewall blocks the check.
  */
 const CONTRADICTED_MS = 120_000;
-/** Maximum number of references: nodes that are checked only to see whether this daemon's own network works. */
+/** Maximum number of references: nodes that are checked to see whether this daemon's own network works, and kube-proxy runs. */
 const MAX_REFERENCES = 15;
 /** Interval for references and blocked nodes, while no other node is silent. */
 const SLOW_INTERVAL_MS = 30_000;
@@ -174,12 +174,12 @@ export class NodeCheck implements Disposable {
     };
     this.#inUse = byHash([...namesInUse].flatMap((name) => nodes.get(name) ?? deleted(name))).map(track);
     const inUse = new Map(this.#inUse.map((each) => [each.node.name, each]));
-    const references = inUse.size === 0 ? [] : pickReferences(nodes.values());
-    this.#references = references.map((node) => inUse.get(node.name) ?? track(node));
+    this.#references = pickReferences(nodes.values()).map((node) => inUse.get(node.name) ?? track(node));
   }
 
   async #runRound(startedMs: number): Promise<void> {
     const sample = this.#nextSample(startedMs);
+    const hadApi = this.#options.isApiAvailable();
     const repeats = this.#inUse.filter(
       (each) => each.hasResponded && each.isSilent && !each.isDown && !sample.has(each),
     );
@@ -190,7 +190,11 @@ export class NodeCheck implements Disposable {
       .slice(0, MAX_ASKED);
     const areAllSampled = this.#references.length > 0 && this.#references.every((each) => sample.has(each));
     const [results, pods, silentControls] = await Promise.all([
-      Promise.all(all.map(({ node }) => this.#try({ host: node.address, port: this.#options.port }))),
+      Promise.all(
+        all.map(({ node, isSilent }) =>
+          this.#try({ host: node.address, port: this.#options.port }, isSilent),
+        ),
+      ),
       Promise.all(asked.map((tracked) => this.#tryPods(tracked, startedMs))),
       areAllSampled && all.length <= MAX_SMALL_CLUSTER ? this.#tryControls() : [],
     ]);
@@ -223,11 +227,12 @@ export class NodeCheck implements Disposable {
         continue;
       Object.assign(tracked, { hasResponded: true, misses: 0, plausibleMs: startedMs });
     }
-    for (const tracked of checked) this.#record(tracked, startedMs, isOwnFault);
+    const mayBeCutOff = responding.length <= 1 && !hadApi;
+    for (const tracked of checked) this.#record(tracked, startedMs, isOwnFault, mayBeCutOff);
   }
 
-  #try(address: HostPort): Promise<Result> {
-    return this.#options.handshake(address, NODE_TIMEOUT_MS);
+  #try(address: HostPort, isRepeat = false): Promise<Result> {
+    return this.#options.handshake(address, NODE_TIMEOUT_MS, { reusesPort: !isRepeat });
   }
 
   /** `failAlone`: the pods are silent, and the same services respond on other nodes. */
@@ -270,8 +275,11 @@ export class NodeCheck implements Disposable {
     ]);
   }
 
-  /** @param isOwnFault whether the cause of a miss is probably the network of this daemon's own node */
-  #record(tracked: Tracked, nowMs: number, isOwnFault: boolean): void {
+  /**
+   * @param isOwnFault whether the cause of a miss is probably the network of this daemon's own node
+   * @param mayBeCutOff whether this daemon reaches neither a second node nor the API server
+   */
+  #record(tracked: Tracked, nowMs: number, isOwnFault: boolean, mayBeCutOff: boolean): void {
     tracked.checkedMs = nowMs;
     if (!tracked.isSilent) {
       Object.assign(tracked, { hasResponded: true, hasLivePod: false, isContradicted: false, misses: 0 });
@@ -279,7 +287,8 @@ export class NodeCheck implements Disposable {
       tracked.isDown &&= nowMs - tracked.missedMs < RECOVERY_MS;
       return;
     }
-    tracked.missedMs = nowMs;
+    // Of two nodes, either may be the one that is cut off. So the mark ends with the first response, without the wait for a recovery.
+    tracked.missedMs = mayBeCutOff ? Number.NEGATIVE_INFINITY : nowMs;
     if (!isOwnFault) tracked.misses += 1;
     if (!tracked.node.isReady || !this.#options.isApiAvailable()) tracked.plausibleMs = nowMs;
     if (tracked.hasResponded && nowMs - tracked.plausibleMs >= CONTRADICTED_MS) {

@@ -3,11 +3,11 @@ import { familyOf } from "../model/network/address.ts";
 import { parseHostPort } from "../model/network/host-port.ts";
 import type { IpFamily } from "../model/record.ts";
 import { isOtherNetwork } from "../resolve/selection/cross-network.ts";
-import { type Peer, UNKNOWN_ADDRESSES } from "./scopes.ts";
+import { MAX_TIMEOUT_MS } from "./handshake/result.ts";
+import { ClosedPort, type Peer, UNKNOWN_ADDRESSES } from "./scopes.ts";
 
-/** A handshake is not repeated by TCP within its timeout: a further attempt follows instead. */
+/** Shorter than the second after which TCP repeats a SYN. A further handshake follows instead. */
 const MIN_TIMEOUT_MS = 500;
-const MAX_TIMEOUT_MS = 2_000;
 /** Assumed for a peer without a direct session. */
 const UNKNOWN_RTT_MS = 300;
 /** In a set with more clusters than this, all replicas together try a pod at most 10 times per second. */
@@ -34,6 +34,9 @@ export function updatePeer(peer: Peer, member: MemberView, own: Own, nowMs: numb
   peer.whyUnchecked = own.whyOff ?? whyUnchecked(peer, member);
   peer.whyNoPath = whyNoPath(member, own, daemons.length);
   peer.daemons.setAddresses((peer.whyUnchecked ?? peer.whyNoPath) === undefined ? daemons : []);
+  peer.closedPorts = peer.daemons.targets.map(
+    (daemon) => peer.closedPorts.find(({ pod }) => pod === daemon) ?? new ClosedPort(daemon),
+  );
   if (peer.whyUnchecked === undefined || peer.whyUnchecked === UNKNOWN_ADDRESSES) return;
   peer.evidence = undefined;
   for (const known of [peer.findings, peer.suspects, peer.unexplained]) known.clear();

@@ -2,6 +2,7 @@ import type { Coverage, Finding } from "../model/health.ts";
 import type { ImportedCluster } from "../model/imported-service.ts";
 import { formatHostPort, type HostPort } from "../model/network/host-port.ts";
 import {
+  MAX_LISTED,
   notChecked,
   type PathAttempt,
   type PathEvidence,
@@ -9,6 +10,7 @@ import {
   type PathView,
   type UnexplainedPort,
 } from "../model/path.ts";
+import { HANDSHAKES_ANNOTATION } from "../model/well-known-labels.ts";
 import {
   arePodsReached,
   type Control,
@@ -28,7 +30,8 @@ import { type Group, type Peer, type Target, UNKNOWN_ADDRESSES } from "./scopes.
 const BRIEF_SILENCE_MS = 4_000;
 const UNPROVEN_SILENCE_MS = 8_000;
 const MAX_TRIED_ENDPOINTS = 3;
-const MAX_LISTED = 100;
+const PROXIED =
+  "A closed port accepts handshakes, so a proxy or sidecar answers for the cluster, and handshakes prove nothing";
 const OWN_FAULT =
   "Pods of this cluster do not respond to this daemon either, so an egress NetworkPolicy or its own node blocks the check";
 
@@ -85,13 +88,17 @@ function whyNotChecked({ peer, control, whyOff }: ReportFacts): string | undefin
   const why = peer.whyUnchecked ?? peer.whyNoPath;
   if (why !== undefined) return why;
   if (peer.daemons.targets.length === 0) return UNKNOWN_ADDRESSES;
-  return isOwnFault(peer, control) ? OWN_FAULT : undefined;
+  return whyMeaningless(peer, control);
+}
+
+function whyMeaningless(peer: Peer, control: Control): string | undefined {
+  return peer.isProxied ? PROXIED : isOwnFault(peer, control) ? OWN_FAULT : undefined;
 }
 
 export function viewOf(facts: ReportFacts): PathView {
   const { peer, state, findings, servicesInUse, movesTraffic, whyOff, whyNoEndpoints } = facts;
   // The difference matters only to the selection.
-  const evidence = facts.evidence === "silent" ? "unresponsive" : facts.evidence;
+  const evidence = facts.evidence === "lost" ? "unresponsive" : facts.evidence;
   const why = whyNotChecked(facts);
   const unexplained = peer && !peer.isPathBroken && why !== OWN_FAULT ? listUnexplained(peer) : [];
   const details = {
@@ -162,13 +169,19 @@ function triedText(attempts: readonly PathAttempt[]): string {
 }
 
 function listUnexplained({ unexplained }: Peer): readonly UnexplainedPort[] {
-  // A service that has never admitted the check is no problem: `explain` reports it.
-  const reported = unexplained.values().filter((group) => isRefusing(group) || group.hasResponded);
-  return Array.from(reported.take(MAX_LISTED), (group) => ({
-    service: group.service.name,
-    port: group.portName,
-    kind: isRefusing(group) ? "unused" : "silent",
-  }));
+  const ports = unexplained.values().flatMap((group) => {
+    const kind = kindOfUnexplained(group);
+    return kind === undefined ? [] : [{ service: group.service.name, port: group.portName, kind }];
+  });
+  return ports.take(MAX_LISTED).toArray();
+}
+
+/** @returns undefined for pods that have never admitted the check. That is no problem, and `explain` reports it */
+function kindOfUnexplained(group: Group): UnexplainedPort["kind"] | undefined {
+  const { peer, service, kind, hasResponded } = group;
+  const isReached = service.groups.some((each) => each.peer === peer && each.hasResponded);
+  if (isRefusing(group) && (kind !== "external" || isReached)) return "unused";
+  return hasResponded ? "silent" : kind === "external" ? "unverified" : undefined;
 }
 
 /**
@@ -199,8 +212,10 @@ function whyNotCovered(
   exporter: ImportedCluster | undefined,
 ): string | undefined {
   if (peer === undefined) return whyOff ?? UNKNOWN_ADDRESSES;
-  const why = peer.whyUnchecked ?? whyNoEndpoints ?? (isOwnFault(peer, control) ? OWN_FAULT : undefined);
+  const why = peer.whyUnchecked ?? whyNoEndpoints ?? whyMeaningless(peer, control);
   if (why !== undefined) return why;
+  if (exporter?.record.forbidsHandshakes)
+    return `Its export has the annotation ${HANDSHAKES_ANNOTATION}: "off"`;
   if (exporter?.record.publishesNotReady) return "The Service has publishNotReadyAddresses";
   if (groups.length === 0) return "The cluster has no ready TCP endpoint in an IP family of this daemon";
   const forbidden = groups.flatMap((group) => group.sample()).map(whyForbidden);
@@ -211,7 +226,7 @@ function whyNotCovered(
     return groups.some((each) => each.hasResponded || peer.findings.has(each))
       ? undefined
       : "There is no result yet";
-  return groups.every(isRefusing)
+  return groups.every((group) => kindOfUnexplained(group) === "unused")
     ? "Nothing has ever listened at the ports of the service"
     : "No endpoint responds to this daemon. If clients reach them, a NetworkPolicy or a firewall refuses the daemon";
 }

@@ -1,6 +1,6 @@
 import type { ClusterId } from "../model/names.ts";
 import type { HostPort } from "../model/network/host-port.ts";
-import type { Result } from "./handshake/result.ts";
+import { type HandshakeOptions, MAX_TIMEOUT_MS, type Result } from "./handshake/result.ts";
 import type { Inventory } from "./inventory.ts";
 import { interleave, type Ring } from "./ring.ts";
 import { type Group, NEVER, type Peer, type Scope, type Target } from "./scopes.ts";
@@ -11,6 +11,10 @@ const ROUTINE_PER_TICK = 40;
 const REPEATS_PER_TICK = 80;
 /** Peers and nodes come first, but leave these repeats to the services. Tenants can invent nodes. */
 const SERVICE_REPEATS = 10;
+/** At rest, a port of a pod is tried at most this often. Servers count handshakes against their limits for new connections. */
+export const REST_GAP_MS = 2_000;
+/** Interval for a load balancer or node port. Each handshake is a new flow, which holds a port of a NAT for up to two minutes. */
+export const EXTERNAL_TURN_MS = 7_000;
 /** Shortest interval of a peer or a node. Among many, each one adds `PEER_MS` or `NODE_MS`. */
 const MIN_TURN_MS = 1_000;
 const PEER_MS = 100;
@@ -20,11 +24,15 @@ const SILENT_NODE_TURNS = 5;
 /** Time in which all endpoints have a turn, as far as the budget allows. */
 const MIN_ROUND_MS = 3_000;
 const MAX_ROUND_MS = 6_600;
-/** Interval for an endpoint whose misses lead to no conclusion. */
+/** Interval for an endpoint that has neither accepted nor refused any handshake. */
 const SLOW_MS = 60_000;
 
 /** @returns undefined if the address may not be dialed */
-export type Dial = (peer: Peer | undefined, address: HostPort) => Promise<Result> | undefined;
+export type Dial = (
+  peer: Peer | undefined,
+  address: HostPort,
+  options?: HandshakeOptions & { readonly timeoutMs?: number },
+) => Promise<Result> | undefined;
 
 /** A handshake that has been started for a target. */
 export interface Attempt {
@@ -55,12 +63,16 @@ interface SamplerOptions {
   readonly control: Scope;
   readonly dial: Dial;
   readonly onResult: (attempt: Attempt, result: Result) => void;
+  /** Called for an attempt that was accepted after it had timed out. */
+  readonly onLate: (attempt: Attempt) => void;
 }
 
 interface Recent {
   readonly cluster: ClusterId | undefined;
   readonly startedMs: number;
   readonly result: Promise<Result>;
+  /** The attempts that use this handshake. */
+  readonly attempts: Attempt[];
 }
 
 /** Decides what is tried next, within one budget. Peers come first, then nodes, and then the namespaces share the rest equally. */
@@ -82,7 +94,7 @@ export class Sampler {
   /** @param startedCount handshakes of this tick that others have started */
   tick(peers: readonly Peer[], repeats: Repeats, startedCount: number, nowMs: number): void {
     this.#nowMs = nowMs;
-    forgetBefore(this.#recent, ({ startedMs }) => startedMs, nowMs - MAX_ROUND_MS);
+    forgetBefore(this.#recent, ({ startedMs }) => startedMs, nowMs - EXTERNAL_TURN_MS);
     forgetBefore(this.#recentPods, (startedMs) => startedMs, nowMs - this.podGapMs);
     this.#budget = REPEATS_PER_TICK - SERVICE_REPEATS;
     this.#repeat([...longestWaiting(repeats.peers), ...longestWaiting(repeats.nodes)]);
@@ -100,7 +112,7 @@ export class Sampler {
     for (const { peer, scope } of repeats) {
       if (this.#budget <= 0) return;
       const target = scope.triedMs < this.#nowMs ? scope.pick() : undefined;
-      if (target !== undefined) this.#attempt(peer, target, scope, TICK_MS / 2);
+      if (target !== undefined) this.#attempt(peer, target, scope, TICK_MS / 2, false);
     }
   }
 
@@ -120,22 +132,32 @@ export class Sampler {
     if (peers.length > 0) addIfDue(undefined, this.#options.control, 0);
     for (const peer of peers) {
       const { daemons, pods } = peer;
-      addIfDue(peer, daemons, peers.length * PEER_MS);
-      // A dead cluster has the shortest time limit, and kube-proxy needs more than a second of it.
-      if (pods.streak === undefined) addIfDue(peer, pods, peers.length * PEER_MS, TICK_MS);
-      else if (peer.isPathBroken) addIfDue(peer, pods, peers.length * PEER_MS);
+      // A dead cluster has the shortest time limit, and kube-proxy needs more than a second of it. The daemons show such a
+      // failure first. Without them, the pods have to.
+      addIfDue(
+        peer,
+        daemons,
+        peers.length * PEER_MS,
+        daemons.streak || pods.nodes.size === 0 ? MIN_TURN_MS : TICK_MS,
+      );
+      if (pods.streak === undefined) {
+        if (peer.contactLostMs !== undefined) addIfDue(peer, pods, peers.length * PEER_MS, TICK_MS);
+      } else if (peer.isPathBroken) addIfDue(peer, pods, peers.length * PEER_MS);
       // While their cluster fails, VMs keep their traffic only as long as they are seen to respond.
       if (peer.contactLostMs !== undefined || daemons.streak !== undefined)
         for (const group of peer.others) if (!group.streak) addIfDue(peer, group, peer.others.size * NODE_MS);
       for (const node of pods.nodes)
-        if (node.streak === undefined) addIfDue(peer, node, nodeCount * NODE_MS);
+        if (node.streak === undefined) addIfDue(peer, node, nodeCount * NODE_MS, REST_GAP_MS);
         else if (node.hasResponded && !peer.isPathBroken)
           addIfDue(peer, node, SILENT_NODE_TURNS * Math.max(MIN_TURN_MS, nodeCount * NODE_MS));
     }
     for (const { peer, scope } of longestWaiting(due)) {
       if (this.#budget <= 0) return;
       const target = scope.triedMs < this.#nowMs ? scope.pick() : undefined;
-      if (target !== undefined) this.#routineAttempt(peer, target, scope, TICK_MS / 2);
+      if (target === undefined) continue;
+      const isAtRest = peer === undefined || (peer.contactLostMs === undefined && !peer.isPathBroken);
+      if (isAtRest && target.pool !== peer?.daemons && this.#isTooSoon(peer, target, TICK_MS / 2)) continue;
+      this.#routineAttempt(peer, target, scope, TICK_MS / 2);
     }
   }
 
@@ -143,17 +165,21 @@ export class Sampler {
   *#turnsIn(groups: Ring<Group>): Generator<void> {
     const nowMs = this.#nowMs;
     const share = this.#options.inventory.targetCount / 1_000;
-    const roundMs = Math.min(Math.max(MIN_ROUND_MS, share * MAX_ROUND_MS), MAX_ROUND_MS);
+    const podRoundMs = Math.min(Math.max(MIN_ROUND_MS, share * MAX_ROUND_MS), MAX_ROUND_MS);
     for (const group of groups.round()) {
       const { peer, targets } = group;
       if (peer.whyUnchecked !== undefined) continue;
+      const roundMs = group.kind === "external" ? EXTERNAL_TURN_MS : podRoundMs;
       // A group can catch up with a second of missed turns. A new one starts with as many.
       let dueMs = Math.max(group.dueMs, nowMs - MIN_TURN_MS);
       while (dueMs <= nowMs) {
         const target = targets[group.turnAt]!;
         const budget = this.#budget;
-        const waitMs = target.streak === undefined ? TICK_MS : SLOW_MS;
-        if (nowMs - target.triedMs >= waitMs && !this.#routineAttempt(peer, target, target, roundMs)) break;
+        const isBlocked = target.streak?.refusals === 0 && !target.hasResponded;
+        const isSkipped = isBlocked
+          ? nowMs - target.triedMs < SLOW_MS
+          : this.#isTooSoon(peer, target, roundMs);
+        if (!isSkipped && !this.#routineAttempt(peer, target, target, roundMs)) break;
         group.turnAt = (group.turnAt + 1) % targets.length;
         dueMs += roundMs / targets.length;
         group.dueMs = Math.round(dueMs);
@@ -162,33 +188,55 @@ export class Sampler {
     }
   }
 
+  /** Whether a target needs a new handshake, and its address and port had one within {@link REST_GAP_MS}. */
+  #isTooSoon(peer: Peer | undefined, target: Target, maxAgeMs: number): boolean {
+    const startedMs = this.#recent.get(keyOf(target))?.startedMs ?? NEVER;
+    const isRecent = target.triedMs !== NEVER && this.#nowMs - startedMs < REST_GAP_MS;
+    return isRecent && this.#sharedWith(peer, target, maxAgeMs) === undefined;
+  }
+
   /** @returns false if the pod has been tried too recently */
   #routineAttempt(peer: Peer | undefined, target: Target, scope: Scope, maxAgeMs: number): boolean {
     if (this.podGapMs > 0 && this.#sharedWith(peer, target, maxAgeMs) === undefined) {
       if (this.#recentPods.has(target.host)) return false;
       this.#recentPods.set(target.host, this.#nowMs);
     }
-    this.#attempt(peer, target, scope, maxAgeMs);
+    // A load balancer chooses its backend by the source port.
+    this.#attempt(peer, target, scope, maxAgeMs, target.group?.kind !== "external");
     return true;
   }
 
   /** @param maxAgeMs a handshake for another service that is not older than this replaces a new one */
-  #attempt(peer: Peer | undefined, target: Target, scope: Scope, maxAgeMs: number): void {
+  #attempt(
+    peer: Peer | undefined,
+    target: Target,
+    scope: Scope,
+    maxAgeMs: number,
+    reusesPort: boolean,
+  ): void {
     const shared = this.#sharedWith(peer, target, maxAgeMs);
-    const recent = shared ?? (target.triedMs < this.#nowMs ? this.#start(peer, target) : undefined);
+    const recent =
+      shared ?? (target.triedMs < this.#nowMs ? this.#start(peer, target, reusesPort) : undefined);
     const startedMs = recent?.startedMs ?? this.#nowMs;
     // A miss of an address that has missed before does not count as a turn of its node or its peer.
     const wider = target.streak === undefined ? [target.pool, target.node, target.node && peer?.pods] : [];
     for (const each of [scope, target, ...wider]) if (each) each.triedMs = Math.max(each.triedMs, startedMs);
     const attempt = { peer, target, scope, startedMs, isShared: shared !== undefined };
+    recent?.attempts.push(attempt);
     void recent?.result.then((result) => this.#options.onResult(attempt, result));
   }
 
-  #start(peer: Peer | undefined, target: Target): Recent | undefined {
+  #start(peer: Peer | undefined, target: Target, reusesPort: boolean): Recent | undefined {
+    const { dial, onLate } = this.#options;
     this.#budget -= 1;
-    const result = this.#options.dial(peer, target);
+    const attempts: Attempt[] = [];
+    const result = dial(peer, target, {
+      reusesPort,
+      onLate: () => attempts.forEach(onLate),
+      ...(target.isSlow && { timeoutMs: MAX_TIMEOUT_MS }),
+    });
     if (result === undefined) return undefined;
-    const recent = { cluster: peer?.cluster, startedMs: this.#nowMs, result };
+    const recent = { cluster: peer?.cluster, startedMs: this.#nowMs, result, attempts };
     this.#recent.delete(keyOf(target));
     this.#recent.set(keyOf(target), recent);
     return recent;

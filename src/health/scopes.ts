@@ -67,6 +67,8 @@ export class Target extends Scope implements HostPort {
   node: Node | undefined = undefined;
   /** When its current run of responses began. */
   okSinceMs = NEVER;
+  /** Whether its last response came after the timeout. Its next handshakes then get the longest one. */
+  isSlow = false;
   isGone = false;
 
   constructor({ host, port }: HostPort, pool: Pool) {
@@ -83,6 +85,20 @@ export class Target extends Scope implements HostPort {
   pick(): Target {
     return this;
   }
+}
+
+/** A port of a pod at which nothing should listen: see closed-ports.ts. A refusal counts as its response. */
+export class ClosedPort extends Scope {
+  readonly pod: Target;
+  /** Whether its last handshake was accepted. */
+  isOpen = false;
+
+  constructor(pod: Target) {
+    super();
+    this.pod = pod;
+  }
+
+  pick(): undefined {}
 }
 
 /** Several addresses that take turns. */
@@ -153,6 +169,8 @@ export class Group extends Pool {
   steadyMs = NEVER;
   /** When a NetworkPolicy last seemed to refuse the check. */
   blockedMs = NEVER;
+  /** When a member last responded after all had missed. */
+  recoveredMs = NEVER;
 
   constructor(peer: Peer, service: WatchedService, portName: string, family: IpFamily) {
     super();
@@ -177,13 +195,19 @@ export class Group extends Pool {
   }
 }
 
+/** The group of an endpoint, or the scope itself if it is a group. */
+export function groupOf(scope: Scope): Group | undefined {
+  return scope instanceof Target ? scope.group : scope instanceof Group ? scope : undefined;
+}
+
 /** The pods on one node of a peer. */
 export class Node extends Pool {
   readonly name: string;
   /** Members that have not gone. The others are removed from `targets` in batches. */
   size = 0;
-  /** While it fails: when it last had a pod of a service that has admitted the check, and so could show the repair. */
+  /** Set while the node has a finding: the last time at which it had a pod whose service admits the check. */
   checkableMs: number | undefined = undefined;
+  closedPort: ClosedPort | undefined = undefined;
 
   constructor(name: string) {
     super();
@@ -225,6 +249,10 @@ export class Peer {
   readonly cluster: ClusterId;
   /** Its daemons, at the port of the path check. Empty while their addresses are not known. */
   readonly daemons = new Pool();
+  /** When the oldest handshake with a daemon started that is newer than their last response. */
+  askedMs = NEVER;
+  /** One for each daemon. */
+  closedPorts: readonly ClosedPort[] = [];
   readonly pods = new Pods();
   readonly groups = new Set<Group>();
   /** The groups of kind `other`. */
@@ -256,7 +284,15 @@ export class Peer {
   }
 
   get isPathBroken(): boolean {
-    return this.evidence === "unresponsive" || this.evidence === "silent";
+    return this.evidence === "unresponsive" || this.evidence === "lost";
+  }
+
+  /**
+   * Whether a proxy accepts handshakes in place of the peer. Only its daemons' addresses can show that: the sidecar of an
+   * exported pod also accepts at every port.
+   */
+  get isProxied(): boolean {
+    return this.closedPorts.length > 0 && this.closedPorts.every(({ isOpen }) => isOpen);
   }
 }
 

@@ -8,6 +8,7 @@ import {
   isConfirmed,
   isHiddenByPath,
   isRefusing,
+  isWhollySilent,
   missingEvidence,
   SETTLE_MS,
 } from "./conclusions.ts";
@@ -15,8 +16,8 @@ import { Findings } from "./findings.ts";
 import type { Result } from "./handshake/result.ts";
 import type { Holds } from "./holds.ts";
 import { addToNode } from "./inventory.ts";
-import { type Attempt, type Repeats, TICK_MS } from "./sampler.ts";
-import { Group, NEVER, Node, type Peer, type Scope, Target } from "./scopes.ts";
+import { type Attempt, EXTERNAL_TURN_MS, type Repeats, TICK_MS } from "./sampler.ts";
+import { Group, groupOf, NEVER, Node, type Peer, type Scope, Target } from "./scopes.ts";
 
 /** Interval for a scope whose failure is confirmed. */
 const RETRY_MS = 1_000;
@@ -24,6 +25,8 @@ const RETRY_MS = 1_000;
 const GIVE_UP_MS = 12_000;
 /** A node also gets this many attempts first, because the budget may be short while many nodes fail. */
 const GIVE_UP_MISSES = 20;
+/** An external address whose failure has no conclusion gets this many quick attempts. */
+const EXTERNAL_MISSES = 12;
 /** How long the finding of a node outlasts its last pod that can be checked. */
 const EMPTY_NODE_MS = 60_000;
 /** `okMs` of a scope that has responded only to an earlier process. */
@@ -49,16 +52,21 @@ export class Suspects {
   record({ peer, target, scope, startedMs }: Attempt, result: Result, nowMs: number): void {
     if (result === "unknown" || target.isGone) return;
     const { pool, node, streak } = target;
-    const wider = node === undefined ? [pool] : [pool, node, peer!.pods];
+    const wider: readonly Scope[] = node === undefined ? [pool] : [pool, node, peer!.pods];
     if (peer !== undefined) countLoss(peer, target, result, startedMs);
     if (result === "accepted") {
+      const hadResponded = target.hasResponded;
+      const wasSilent = pool instanceof Group && isWhollySilent(pool) && peer!.unexplained.has(pool);
       if (streak !== undefined || target.okSinceMs === NEVER) target.okSinceMs = startedMs;
       for (const each of [target, ...wider]) this.#recordResponse(peer, each, startedMs);
-      if (pool instanceof Group) this.#groupResponded(pool, target, startedMs);
+      if (!(pool instanceof Group)) return;
+      if (wasSilent && pool.streak === undefined) noteRecovery(pool, hadResponded, startedMs);
+      this.#groupResponded(pool, target, startedMs);
       return;
     }
     // An address that has missed before says nothing new about the wider scopes, unless they are in doubt or had the turn.
     const affected = wider.filter((each) => streak === undefined || each.streak || each === scope);
+    if (peer !== undefined && affected.includes(peer.pods)) shareFirstMiss(peer, startedMs);
     for (const each of [target, ...affected]) {
       // A refusal shows that packets reach the node.
       if (each === node && result === "refused") this.#recordResponse(peer, each, startedMs);
@@ -89,19 +97,18 @@ export class Suspects {
       wake(peer, scope);
     };
     for (const group of peer.groups) {
-      const findingOf = stored.forService(group.service.name);
-      if (findingOf === undefined) continue;
+      const findingsOf = stored.forService(group.service.name);
+      if (findingsOf === undefined) continue;
       for (const target of group.targets) {
         const { host: address, port, node } = target;
-        const finding = findingOf(
-          { address, family: group.family, ...(node && { node: node.name }) },
-          { name: group.portName, port },
-        );
-        if (finding === undefined) continue;
-        if (finding.cause === "refuses") this.markPortUsed(group);
-        if (node === undefined) addToNode(target, finding.node, peer);
-        if (finding.node !== undefined) continueWith(target.node!, finding);
-        else continueWith(finding.address === undefined ? group : target, finding);
+        const endpoint = { address, family: group.family, ...(node && { node: node.name }) };
+        for (const finding of findingsOf(endpoint, [{ name: group.portName, protocol: "TCP", port }])) {
+          if (finding.cause === "probeFailed") continue;
+          if (finding.cause === "refuses") this.markPortUsed(group);
+          if (target.node === undefined) addToNode(target, finding.node, peer);
+          if (finding.node !== undefined) continueWith(target.node!, finding);
+          else continueWith(finding.address === undefined ? group : target, finding);
+        }
       }
     }
   }
@@ -121,7 +128,9 @@ export class Suspects {
         this.#setFinding(peer, scope, finding, nowMs);
       }
       const isWoken = dueMs === NEVER && scope.streak === undefined && !isGone(scope, nowMs);
-      const intervalMs = isGone(scope, nowMs) ? undefined : intervalOf(scope, peer, nowMs);
+      const intervalMs = isGone(scope, nowMs)
+        ? undefined
+        : slowedForNat(scope, peer, intervalOf(scope, peer, nowMs));
       if (intervalMs === undefined) peer.suspects.delete(scope);
       else peer.suspects.set(scope, nowMs + intervalMs - TICK_MS / 2);
       if (intervalMs === undefined && !isWoken) continue;
@@ -195,10 +204,35 @@ export class Suspects {
 
   #groupResponded(group: Group, target: Target, startedMs: number): void {
     if (startedMs - target.okSinceMs >= SETTLE_MS) group.steadyMs = Math.max(group.steadyMs, startedMs);
-    const wasUnexplained = group.streak === undefined && group.peer.unexplained.delete(group);
-    if (wasUnexplained && group.blockedMs !== NEVER) group.blockedMs = startedMs;
+    const { findings, unexplained } = group.peer;
+    // After all members were silent, the report lasts until each one has responded again or has lost its traffic.
+    const isSettled = (each: Target) =>
+      each.okMs >= group.recoveredMs || findings.has(each) || findings.has(each.node!);
+    if (group.streak === undefined && unexplained.has(group) && group.sample().every(isSettled))
+      unexplained.delete(group);
     this.markPortUsed(group);
   }
+}
+
+/**
+ * A group that was silent as a whole responds again. If the member is new, a NetworkPolicy may only be late for it, so its responses
+ * are no evidence against the others at first.
+ */
+function noteRecovery(group: Group, isKnownMember: boolean, startedMs: number): void {
+  group.peer.unexplained.add(group); // Also if `retryAll` has just removed it.
+  group.recoveredMs = startedMs;
+  group.blockedMs = isKnownMember ? NEVER : startedMs;
+}
+
+/** The pods of a peer are tried only after its daemons are overdue. If they miss, too, their failure began with that of the daemons. */
+function shareFirstMiss({ pods, daemons: { streak }, timeoutMs }: Peer, startedMs: number): void {
+  if (
+    pods.streak === undefined &&
+    streak !== undefined &&
+    streak.firstMs < startedMs &&
+    startedMs - streak.firstMs <= timeoutMs
+  )
+    pods.recordMiss(streak.result, streak.firstMs, startedMs);
 }
 
 function wake(peer: Peer, scope: Scope): void {
@@ -234,7 +268,10 @@ function intervalOf(scope: Scope, peer: Peer, nowMs: number): number | undefined
   const isOpen = streak !== undefined && !isConfirmed(scope, peer);
   if (finding !== undefined) {
     if (isOpen) return TICK_MS;
-    return scope instanceof Target && !finding.isRecovering ? 2 * RETRY_MS : RETRY_MS;
+    // An overloaded pod is needed back as soon as it responds.
+    return scope instanceof Target && !finding.isRecovering && finding.cause !== "silent"
+      ? 2 * RETRY_MS
+      : RETRY_MS;
   }
   if (streak === undefined || isHiddenByPath(scope, peer)) return undefined;
   const ageMs = nowMs - streak.firstMs;
@@ -251,6 +288,15 @@ function intervalOf(scope: Scope, peer: Peer, nowMs: number): number | undefined
   return isYoung && (scope.hasResponded || !(scope instanceof Group)) ? RETRY_MS : undefined;
 }
 
+/** Each handshake with a load balancer or node port may hold one of only 64 ports of a NAT, which the clients need too. */
+function slowedForNat(scope: Scope, peer: Peer, intervalMs: number | undefined): number | undefined {
+  if (intervalMs === undefined || groupOf(scope)?.kind !== "external") return intervalMs;
+  if (scope.streak === undefined) return intervalMs; // It waits for its hold.
+  const isOpen =
+    !isConfirmed(scope, peer) || (!peer.findings.has(scope) && scope.streak.misses < EXTERNAL_MISSES);
+  return isOpen ? 3 * TICK_MS : EXTERNAL_TURN_MS;
+}
+
 function coversTarget(finding: Finding | undefined, { group }: Target): boolean {
   if (finding === undefined || finding.isRecovering) return false;
   return finding.namespace === undefined || finding.namespace === group?.namespace;
@@ -263,7 +309,7 @@ function isGone(scope: Scope, nowMs: number): boolean {
 }
 
 function namespaceOf(scope: Scope): string {
-  return (scope instanceof Target ? scope.group! : (scope as Group)).namespace;
+  return groupOf(scope)!.namespace;
 }
 
 /** A handshake was lost if its target responded before the failure was confirmed. */
@@ -271,10 +317,10 @@ function countLoss(peer: Peer, target: Target, result: Result, startedMs: number
   const add = (isLost: boolean) => {
     peer.lossRatio += (Number(isLost) - peer.lossRatio) * LOSS_WEIGHT;
   };
-  if (result === "silent" && startedMs <= target.okMs) add(true);
+  if (result === "timedOut" && startedMs <= target.okMs) add(true);
   if (result !== "accepted") return;
   const { streak, hasResponded } = target;
-  if (hasResponded && streak?.result === "silent" && streak.lastMs - streak.firstMs < SETTLE_MS)
+  if (hasResponded && streak?.result === "timedOut" && streak.lastMs - streak.firstMs < SETTLE_MS)
     for (let left = streak.misses; left > 0; left -= 1) add(true);
   add(false);
 }

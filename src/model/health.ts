@@ -1,12 +1,12 @@
 import type { ServiceName } from "./names.ts";
 import type { PathEvidence } from "./path.ts";
-import type { IpFamily } from "./record.ts";
+import type { Endpoint, EndpointPort, IpFamily } from "./record.ts";
 
 /**
  * Why the health check of this cluster leaves out ready endpoints of another one.
  * - `noRoute`: packets do not reach them.
  * - `refuses`: nothing listens at their port.
- * - `silent`: a single pod does not respond. An overloaded pod looks the same, so only some such pods are left out.
+ * - `silent`: their port times out, and packets may still reach them. An overload looks the same, so only some such pods are left out.
  * - `probeFailed`: the probes of a FailoverPolicy fail. As with `silent`, only some single endpoints are left out.
  */
 export const CAUSES = ["noRoute", "refuses", "silent", "probeFailed"] as const;
@@ -31,6 +31,24 @@ export interface Finding {
   /** `IP:port`. */
   readonly address?: string;
 }
+
+/** Whether all endpoints that one cluster has for a service pass the probes of its policy. */
+export type ProbeResult = "responsive" | "unresponsive";
+
+/** Everything that the health check tells the resolver about the endpoints that one cluster has for one service. */
+export interface ServiceHealth {
+  /** Undefined if gossip and handshakes decide. */
+  readonly probeResult?: ProbeResult | undefined;
+  /** Whether the endpoints are outside the pod network of their cluster, such as VMs, and respond while that cluster does not. */
+  readonly isIndependent?: boolean;
+  /** Lists the findings that apply to an endpoint. Undefined if none can apply to the service. */
+  readonly findingsOf?: FindingsOf | undefined;
+}
+
+export type FindingsOf = (
+  endpoint: Pick<Endpoint, "address" | "family" | "node">,
+  ports: readonly EndpointPort[],
+) => readonly Finding[];
 
 /** Whether the health check would notice a failure of the endpoints that one cluster has for one service. */
 export interface Coverage {

@@ -17,9 +17,9 @@ export type PathState = "working" | "broken" | "notVerified" | "checking" | "not
  * What the endpoints of a peer prove, whatever gossip concludes about its daemon.
  * - `responsive`: gossip has no contact with the peer, but its endpoints respond. It keeps its traffic.
  * - `unresponsive`: neither its daemons nor its pods respond, although gossip shows that it runs. The peer is demoted.
- * - `silent`: the same, while gossip receives nothing either. The peer is demoted unless `onIsolation: Freeze` applies.
+ * - `lost`: the same, while gossip receives nothing either. The peer is demoted unless `onIsolation: Freeze` applies.
  */
-export type PathEvidence = "responsive" | "unresponsive" | "silent";
+export type PathEvidence = "responsive" | "unresponsive" | "lost";
 
 /** The last attempt to connect to one address. */
 export interface PathAttempt {
@@ -37,9 +37,16 @@ export interface PathAttempt {
 export interface UnexplainedPort {
   readonly service: ServiceName;
   readonly port: string;
-  /** `silent`: they responded before, and the cause may be a NetworkPolicy. `unused`: nothing has ever listened there. */
-  readonly kind: "silent" | "unused";
+  /**
+   * - `silent`: they responded before, and the cause may be a NetworkPolicy.
+   * - `unused`: nothing has ever listened there.
+   * - `unverified`: they are a load balancer or node ports that have never responded.
+   */
+  readonly kind: "silent" | "unused" | "unverified";
 }
+
+/** A {@link PathView} has at most this many findings, and as many unexplained ports. */
+export const MAX_LISTED = 100;
 
 export interface PathView {
   readonly state: PathState;
@@ -47,7 +54,7 @@ export interface PathView {
   /** The two parts of the message, if it lists the addresses that were tried. */
   readonly summary?: string;
   readonly details?: string;
-  readonly evidence?: Exclude<PathEvidence, "silent">;
+  readonly evidence?: Exclude<PathEvidence, "lost">;
   /** The first of the endpoints, ports and nodes that have failed. */
   readonly findings?: readonly Finding[];
   readonly unexplained?: readonly UnexplainedPort[];

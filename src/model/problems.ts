@@ -188,7 +188,7 @@ export const PROBLEMS = {
   EndpointsUnreachable: warning("peers", "Ready endpoints of another cluster have failed", {
     runbook: "problems/EndpointsUnreachable",
   }),
-  EndpointsSilent: warning("services", "Endpoints no longer respond to the health check", {
+  EndpointsSilent: warning("services", "Endpoints do not respond to the health check", {
     effect: "mayFail",
     runbook: "problems/EndpointsUnreachable",
   }),

@@ -80,6 +80,8 @@ export interface ServiceRecord {
   readonly isOutsidePodNetwork?: true;
   /** The Service has `publishNotReadyAddresses`, so no check may leave out its endpoints. */
   readonly publishesNotReady?: true;
+  /** The owner of the export has turned the handshakes of the health check off. `publishesNotReady` is then absent. */
+  readonly forbidsHandshakes?: true;
   /** The term annotation of the ServiceExport. */
   readonly claim?: TermClaim;
   /** The promotion that the exporting cluster follows. If it names another primary, this export is superseded. */
@@ -143,4 +145,9 @@ export function comparePortLists(a: readonly EndpointPort[], b: readonly Endpoin
     if (order !== 0) return order;
   }
   return one.length - other.length;
+}
+
+/** Whether other clusters may send handshakes to the endpoints of an export, and leave out those that fail. */
+export function allowsHandshakes({ publishesNotReady, forbidsHandshakes }: ServiceRecord): boolean {
+  return !publishesNotReady && !forbidsHandshakes;
 }

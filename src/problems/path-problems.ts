@@ -1,7 +1,8 @@
 import type { Cause, Finding } from "../model/health.ts";
 import type { MemberView, PeerState } from "../model/member.ts";
-import type { ClusterId } from "../model/names.ts";
-import { type PathView, pathProblemCode, type UnexplainedPort } from "../model/path.ts";
+import { type ClusterId, namespaceOf } from "../model/names.ts";
+import { parseHostPort } from "../model/network/host-port.ts";
+import { MAX_LISTED, type PathView, pathProblemCode, type UnexplainedPort } from "../model/path.ts";
 import type { ProblemCode } from "../model/problems.ts";
 import { CLI_COMMAND } from "../runtime/command-names.ts";
 import { listText } from "../text/printable.ts";
@@ -23,9 +24,7 @@ export function pathProblems({ cluster, verdict, path }: MemberView): readonly P
   const failed = (path.findings ?? []).filter(({ isRecovering }) => !isRecovering);
   return [
     ...(code === undefined ? [] : [pathProblem(code, cluster, path, verdict)]),
-    ...(failed.length === 0 || path.state === "broken"
-      ? []
-      : [problemOf("EndpointsUnreachable", cluster, findingsText(cluster, failed, path))]),
+    ...(failed.length === 0 || path.state === "broken" ? [] : [findingsProblem(cluster, failed, path)]),
     ...(path.unexplained ?? []).map((each) => unexplainedProblem(cluster, each)),
   ];
 }
@@ -48,19 +47,38 @@ function pathProblem(code: ProblemCode, cluster: ClusterId, path: PathView, stat
     : problemOf(code, cluster, `${brief}. ${details}`, { brief });
 }
 
-function findingsText(cluster: ClusterId, findings: readonly Finding[], { isReportOnly }: PathView): string {
-  const isWithoutEffect = isReportOnly && findings.every(({ cause }) => cause !== "probeFailed");
+function findingsProblem(cluster: ClusterId, failed: readonly Finding[], path: PathView): Problem {
+  const isWithoutEffect = path.isReportOnly && failed.every(({ cause }) => cause !== "probeFailed");
   const effect = isWithoutEffect
     ? "They keep their traffic, because the check only reports"
     : `\`${CLI_COMMAND} explain\` shows which of them still get traffic`;
-  return `Ready endpoints of ${cluster} have failed: ${listText(findings.map(findingText), MAX_NAMED)}. ${effect}`;
+  // A pod has a finding for each of its ports and services.
+  const subjects = Map.groupBy(failed, (each) =>
+    each.address ? `${hostOf(each)} ${CAUSE_TEXTS[each.cause]}` : findingText([each]),
+  );
+  const message = `Ready endpoints of ${cluster} have failed: ${listText(Array.from(subjects.values(), findingText), MAX_NAMED)}. ${effect}`;
+  const namespaces = failed.map(({ service, namespace }) => (service ? namespaceOf(service) : namespace));
+  const areKnown = path.findings!.length < MAX_LISTED && namespaces.every((each) => each !== undefined);
+  return problemOf(
+    "EndpointsUnreachable",
+    cluster,
+    message,
+    areKnown ? { namespaces: [...new Set(namespaces)] } : {},
+  );
 }
 
-function findingText({ cause, node, service, port, address }: Finding): string {
-  if (node !== undefined) return `no pod on node ${node} responds`;
-  const what =
-    address === undefined ? `every endpoint of ${service}${portText(port)}` : `${address} of ${service}`;
-  return `${what} ${CAUSE_TEXTS[cause]}`;
+function hostOf({ address }: Finding): string | undefined {
+  return address && parseHostPort(address)?.host;
+}
+
+/** @param same findings about one node, one pod, or one port of a service */
+function findingText(same: readonly Finding[]): string {
+  const { cause, node, service, port, address } = same[0]!;
+  if (node !== undefined)
+    return `no pod on node ${node} responds${cause === "silent" ? ", which may be an overload" : ""}`;
+  if (address === undefined) return `every endpoint of ${service}${portText(port)} ${CAUSE_TEXTS[cause]}`;
+  const where = same.every((each) => each.address === address) ? address : hostOf(same[0]!);
+  return `${where} of ${service} ${CAUSE_TEXTS[cause]}`;
 }
 
 function portText(port: string | undefined): string {
@@ -68,15 +86,11 @@ function portText(port: string | undefined): string {
 }
 
 function unexplainedProblem(cluster: ClusterId, { service, port, kind }: UnexplainedPort): Problem {
-  return kind === "unused"
-    ? problemOf(
-        "PortUnused",
-        service,
-        `The endpoints in ${cluster} refuse connections${portText(port)}, and no cluster has accepted one. If clients use this port, check targetPort`,
-      )
-    : problemOf(
-        "EndpointsSilent",
-        service,
-        `The endpoints in ${cluster} no longer respond to this daemon${portText(port)}, and keep their traffic. The cause may be a NetworkPolicy that admits the clients: ${VERIFY}`,
-      );
+  const at = portText(port);
+  const messages = {
+    unused: `The endpoints in ${cluster} refuse connections${at}, and no cluster has accepted one. If clients use this port, check targetPort`,
+    silent: `The endpoints in ${cluster} no longer respond to this daemon${at}, and keep their traffic. Clients may be failing too, unless a NetworkPolicy refuses only the daemon: ${VERIFY}. With \`probe\` in a FailoverPolicy, traffic would leave them`,
+    unverified: `The external addresses of ${cluster} have never responded to this daemon${at}, and get traffic. Clients may be failing too, unless a firewall refuses only the daemon: ${VERIFY}`,
+  };
+  return problemOf(kind === "unused" ? "PortUnused" : "EndpointsSilent", service, messages[kind]);
 }

@@ -17,6 +17,8 @@ export interface Problem {
   readonly policy?: string;
   /** For a service: some of its clusters that have failed, or whose exports are refused here. Absent if there are none. */
   readonly clusters?: readonly string[];
+  /** For a cluster: the namespaces of the affected services. Absent if the problem can affect all. */
+  readonly namespaces?: readonly string[];
   /** Replaces the usual effect of the code. */
   readonly effect?: Effect;
   /** The daemon's DNS Service has no ready pod, so no change to the cluster's DNS helps. */
@@ -45,6 +47,6 @@ export function problemOf(
 }
 
 /** Whether a problem concerns a namespace, or the whole cluster. */
-export function isRelevantTo(namespace: string, { service, policy }: Problem): boolean {
-  return (service ?? policy)?.startsWith(`${namespace}/`) ?? true;
+export function isRelevantTo(namespace: string, { service, policy, namespaces }: Problem): boolean {
+  return (service ?? policy)?.startsWith(`${namespace}/`) ?? namespaces?.includes(namespace) ?? true;
 }

@@ -1,8 +1,9 @@
 /** How the load on the pods of a service changes. Causeway sees no requests, so it calculates from pods and shares. */
+import type { TierCluster } from "../model/failover.ts";
 import type { ImportedCluster, ImportedService } from "../model/imported-service.ts";
 import { isDraining } from "../model/record.ts";
 import { countPods } from "./table/compact-endpoints.ts";
-import { routesOf } from "./traffic/routes.ts";
+import { partsOf, routesOf } from "./traffic/routes.ts";
 import { sharesOf } from "./traffic/shares.ts";
 
 /** The ready pods of a cluster that receives traffic, and its part of the traffic of one client cluster, 0 to 1. */
@@ -110,4 +111,20 @@ export function loadText({ podsBefore, podsAfter, factor }: Load): string {
   const pods = `${podsBefore} ${podsBefore === 1 ? "pod" : "pods"} -> ${podsAfter}`;
   if (factor === undefined) return pods;
   return `${pods}, ${factor === 1 ? "the same" : `${factor} times the`} load on each pod`;
+}
+
+/** The load that failed or held endpoints put on the others, at the port where it is highest. Undefined if none are left out. */
+export function loadAfterFailures(imported: ImportedService): Load | undefined {
+  const loads = routesOf(imported).flatMap((route) => {
+    const count = (parts: readonly TierCluster[], key: "chosen" | "leftOut") =>
+      parts.reduce((sum, part) => sum + part[key], 0);
+    const usual = route.tiers.find(
+      ({ clusters }) => count(clusters, "chosen") + count(clusters, "leftOut") > 0,
+    );
+    const [leftOut, podsAfter] = [count(usual?.clusters ?? [], "leftOut"), count(partsOf(route), "chosen")];
+    if (leftOut === 0 || podsAfter === 0) return [];
+    const podsBefore = leftOut + count(usual!.clusters, "chosen");
+    return { podsBefore, podsAfter, factor: Math.ceil((10 * podsBefore) / podsAfter) / 10 };
+  });
+  return loads.sort((a, b) => b.factor - a.factor)[0];
 }

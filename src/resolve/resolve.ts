@@ -1,9 +1,17 @@
 import { DEFAULT_WEIGHT, type FailoverPolicy, type FailoverRules } from "../model/failover.ts";
+import type { Finding, FindingsOf, ServiceHealth } from "../model/health.ts";
 import type { ImportedCluster, ImportedEndpoint, ImportedService } from "../model/imported-service.ts";
 import { MAX_PORT_LISTS_PER_SERVICE } from "../model/limits.ts";
 import type { ClusterId, ServiceName } from "../model/names.ts";
 import { isEndpointAddress } from "../model/network/address.ts";
-import type { EndpointPort, IpFamily, Port, RefusedEndpoints, ServiceExportState } from "../model/record.ts";
+import {
+  allowsHandshakes,
+  type EndpointPort,
+  type IpFamily,
+  type Port,
+  type RefusedEndpoints,
+  type ServiceExportState,
+} from "../model/record.ts";
 import type { Labels } from "../model/selector.ts";
 import type { Promotion } from "../model/term.ts";
 import { withDefaultHolds } from "./default-hold.ts";
@@ -14,7 +22,7 @@ import { mergePorts, portMapper } from "./merge/merge-ports.ts";
 import { byPrecedence, type Exporter, toExporter } from "./merge/precedence.ts";
 import { decideTerms, promotionFor, type TermInput } from "./merge/terms.ts";
 import { type Selection, selectEndpoints } from "./outputs/select-endpoints.ts";
-import { eligibilityOf, type ProbeResult } from "./selection/cluster-eligibility.ts";
+import { eligibilityOf } from "./selection/cluster-eligibility.ts";
 import type { ClusterFacts } from "./selection/cluster-facts.ts";
 import { isOtherNetwork } from "./selection/cross-network.ts";
 import {
@@ -23,7 +31,7 @@ import {
   NO_POLICY,
   ONE_TIER,
 } from "./selection/effective-policy.ts";
-import { type FindingOf, failuresOf, isUnresponsive } from "./selection/endpoint-failures.ts";
+import { failuresOf } from "./selection/endpoint-failures.ts";
 import type { Flaps } from "./selection/flap-damping.ts";
 import { nearnessOf } from "./selection/locality.ts";
 import { isNodeLocal } from "./selection/node-local.ts";
@@ -45,13 +53,8 @@ export interface FailoverInput {
   readonly flapsOf: (cluster: ClusterId, sinceMs: number, isOutside: boolean) => readonly Flaps[];
   /** Whether the last ready pod in this cluster has failed, and none is ready yet. */
   readonly haveOwnPodsFailed?: boolean;
-  readonly probeResultOf?: (cluster: ClusterId) => ProbeResult | undefined;
-  /** Endpoints that do not respond to probes while others of the cluster do: see {@link isUnresponsive}. */
-  readonly unresponsiveEndpoints?: (cluster: ClusterId) => ReadonlySet<string>;
-  /** What the handshakes of the health check show about single endpoints; undefined if they have found nothing. */
-  readonly findingsIn?: (cluster: ClusterId) => FindingOf | undefined;
-  /** Whether the endpoints are outside the pod network of their cluster, and respond while that cluster does not. */
-  readonly isIndependent?: (cluster: ClusterId) => boolean;
+  /** Absent until the health check has started. */
+  readonly healthIn?: (cluster: ClusterId) => ServiceHealth;
   /** Since when no other cluster is reachable (wall clock, ms). Undefined if another cluster is reachable, or if none exists. */
   readonly allUnreachableSinceMs: number | undefined;
 }
@@ -82,12 +85,7 @@ export interface ResolveInput {
   readonly isOutside?: boolean;
 }
 
-interface EndpointEvidence {
-  readonly unresponsive: ReadonlySet<string>;
-  readonly findingOf: FindingOf | undefined;
-}
-
-const NO_ENDPOINTS: ReadonlySet<string> = new Set();
+const NOT_CHECKED: ServiceHealth = {};
 
 /**
  * Merges the exports of a service and selects its endpoints. The result does not depend on the order of the states.
@@ -176,17 +174,12 @@ function selectFrom(
   const { service, self, failover, nowMs, isOutside = false } = input;
   const winner = exporters[0]!.state.record;
   const policy = findPolicy(input, labels, winner.trafficDistribution);
-  const isProbed = policy.rules.probe !== undefined;
   const ordered = exporters.map(({ state }) => {
     const facts = input.factsOf(state.cluster);
-    const isOwn = state.cluster === self.cluster;
-    const unresponsive =
-      (isProbed && !isOwn && failover?.unresponsiveEndpoints?.(state.cluster)) || NO_ENDPOINTS;
-    // Outside clients take other routes than the health check.
-    const findingOf = isOwn || isOutside ? undefined : failover?.findingsIn?.(state.cluster);
-    const imported = importCluster(state, facts, self, ports, { unresponsive, findingOf });
+    const health = healthOf(state, input, policy.rules);
+    const imported = importCluster(state, facts, self, ports, health.findingsOf);
     const promotion = input.terms && promotionFor(state, followed, input.terms);
-    return { facts, promotion, imported, ...findTierAndWeight(imported, facts, policy) };
+    return { facts, health, promotion, imported, ...findTierAndWeight(imported, facts, policy) };
   });
   // A time in the future comes from a wrong clock, and must not switch the hold off.
   const { createdAtMs = 0 } = policy;
@@ -199,17 +192,19 @@ function selectFrom(
     expireAfterMs: input.expireAfterMs,
     isolatedMsSince: input.isolatedMsSince,
     recoveryDelay: policy.rules.recoveryDelay,
-    probeResultOf: (cluster: ClusterId) => (isProbed ? failover?.probeResultOf?.(cluster) : undefined),
-    isIndependent: (cluster: ClusterId) => !isOutside && failover?.isIndependent?.(cluster) === true,
     freezes: policy.rules.onIsolation === "freeze",
     ...(isFrozen && { frozenSinceMs: aloneSinceMs }),
   };
   const listCandidates = (causesHold: (flaps: Flaps) => boolean): readonly Candidate[] => {
     const flapsOf = (cluster: ClusterId) =>
       failover?.flapsOf(cluster, policySinceMs, isOutside).filter(causesHold) ?? [];
-    const withHolds = { ...rules, flapsOf };
-    return ordered.map(({ facts, promotion, imported, policyTier, weight }) => {
-      return { imported, policyTier, weight, eligibility: eligibilityOf(facts, withHolds, promotion) };
+    return ordered.map(({ facts, health, promotion, imported, policyTier, weight }) => {
+      return {
+        imported,
+        policyTier,
+        weight,
+        eligibility: eligibilityOf(facts, { ...rules, flapsOf, health }, promotion),
+      };
     });
   };
   const candidates =
@@ -226,6 +221,24 @@ function selectFrom(
     haveOwnPodsFailed: failover?.haveOwnPodsFailed ?? false,
     isNodeLocal: isNodeLocal(winner),
   });
+}
+
+/** The results of the health check that apply to the clients for which a service is resolved. */
+function healthOf(
+  { cluster, record }: ServiceExportState,
+  { self, failover, isOutside }: ResolveInput,
+  { probe }: FailoverRules,
+): ServiceHealth {
+  if (cluster === self.cluster || failover?.healthIn === undefined) return NOT_CHECKED;
+  const { probeResult, isIndependent = false, findingsOf } = failover.healthIn(cluster);
+  // Outside clients take other routes than the handshakes.
+  const usesHandshakes = !isOutside && allowsHandshakes(record);
+  const applies = ({ cause }: Finding) => (cause === "probeFailed" ? probe !== undefined : usesHandshakes);
+  return {
+    probeResult: probe && probeResult,
+    isIndependent: usesHandshakes && isIndependent,
+    findingsOf: findingsOf && ((endpoint, ports) => findingsOf(endpoint, ports).filter(applies)),
+  };
 }
 
 function findPolicy(
@@ -256,9 +269,9 @@ function importCluster(
   facts: ClusterFacts,
   self: ClusterFacts,
   ports: readonly Port[],
-  evidence: EndpointEvidence,
+  findingsOf: FindingsOf | undefined,
 ): ImportedCluster {
-  const { endpoints, refused } = importEndpoints(state, ports, evidence);
+  const { endpoints, refused } = importEndpoints(state, ports, findingsOf);
   const { cluster, record, version, countsFromMs, backingPods } = state;
   return {
     cluster,
@@ -281,7 +294,7 @@ function importCluster(
 function importEndpoints(
   state: ServiceExportState,
   merged: readonly Port[],
-  { unresponsive, findingOf }: EndpointEvidence,
+  findingsOf: FindingsOf | undefined,
 ): { readonly endpoints: readonly ImportedEndpoint[]; readonly refused: RefusedEndpoints | undefined } {
   const mapPorts = portMapper(state.record, merged);
   const lists = new Set<readonly EndpointPort[]>();
@@ -300,11 +313,8 @@ function importEndpoints(
     }
     lists.add(ports);
     const imported = { endpoint, ports, listed: endpoint.ready };
-    const hasProbeFailed = isUnresponsive(unresponsive, endpoint.address, ports);
-    const mayFail = endpoint.isNodeDown || hasProbeFailed || findingOf !== undefined;
-    const isChecked = findingOf !== undefined && !state.record.publishesNotReady;
-    const failures =
-      endpoint.ready && mayFail && failuresOf(imported, hasProbeFailed, isChecked ? findingOf : undefined);
+    const mayFail = endpoint.ready && (endpoint.isNodeDown || findingsOf !== undefined);
+    const failures = mayFail && failuresOf(imported, findingsOf?.(endpoint, ports) ?? []);
     endpoints.push(failures ? { ...imported, ...failures } : imported);
   }
   // Copy the array to save memory: V8 reserves extra space in an array that grew by `push`.

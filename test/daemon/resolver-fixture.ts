@@ -1,5 +1,4 @@
 import { Resolver } from "../../src/daemon/resolver.ts";
-import { Findings } from "../../src/health/findings.ts";
 import type { FailoverPolicy } from "../../src/model/failover.ts";
 import type { ImportedService } from "../../src/model/imported-service.ts";
 import type { MemberView, PeerState } from "../../src/model/member.ts";
@@ -55,12 +54,10 @@ export class Fixture {
       namespaceExists: () => this.hasNamespace,
     },
     health: () => ({
-      probeResultOf: (_service, cluster) => (cluster === WEST ? this.probeResult : undefined),
-      findingsOf: () => Findings.none,
-      isIndependent: () => false,
+      healthOf: (_service, cluster) => ({ probeResult: cluster === WEST ? this.probeResult : undefined }),
+      evidenceOf: () => this.pathEvidence,
     }),
     outside: { resolve: (input, exported) => resolveOutside(input, exported, OUTSIDE_RULES) },
-    pathEvidenceOf: () => this.pathEvidence,
     onResolved: (changes) => {
       this.batches.push(changes);
       this.onResolved();

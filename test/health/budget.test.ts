@@ -44,9 +44,9 @@ for (const [layout, services] of Object.entries(LAYOUTS)) {
   const zone = ({ host }: { host: string }) =>
     host.startsWith("10.2.") && Number(host.split(".")[2]) % 3 === 1;
   for (const [what, isAffected, result, withinMs] of [
-    ["a node", onNode(50), "silent", 5_400],
-    ["a zone", zone, "silent", 5_400],
-    ["the path", inWest, "silent", 5_000],
+    ["a node", onNode(50), "timedOut", 5_400],
+    ["a zone", zone, "timedOut", 5_400],
+    ["the path", inWest, "timedOut", 5_000],
     ["some pods", among(pods.filter((_, at) => at % 97 === 0)), "refused", 9_600],
   ] as const)
     test(`HealthCheck finds ${what} in time and within its budget, among 8 clusters and ${layout}`, async () => {

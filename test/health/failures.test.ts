@@ -20,7 +20,7 @@ import {
 const ALL = addressesOf(CART_PODS);
 const ON_NODE_1 = addressesOf(podsOn([1], 3));
 
-for (const result of ["silent", "rejected"] as const) {
+for (const result of ["timedOut", "rejected"] as const) {
   test(`HealthCheck leaves a node whose pods are ${result}, and returns after the hold`, async () => {
     using world = await startWorld();
     const repair = world.network.fail(onNode(1), result);
@@ -171,7 +171,7 @@ test("HealthCheck leaves a port that has always refused only if it responds in s
 for (const [result, cause] of [
   ["refused", "refuses"],
   ["rejected", "noRoute"],
-  ["silent", "silent"],
+  ["timedOut", "silent"],
 ] as const)
   test(`HealthCheck leaves a single pod that is ${result}`, async () => {
     using world = await startWorld();
@@ -229,7 +229,7 @@ for (const [what, machines, record] of [
       await world.run(NODE_MS - 1_500);
       assert.deepEqual([world.avoided(), world.avoided("bank/db")], [ALL, []]);
       // Services that refuse the check depend on this conclusion about the whole cluster.
-      assert.equal(world.check.evidenceOf(WEST), verdict === "connected" ? "unresponsive" : "silent");
+      assert.equal(world.check.evidenceOf(WEST), verdict === "connected" ? "unresponsive" : "lost");
     });
 
 // An older version does not mark these pods, so they count as a working pod network.
@@ -262,7 +262,7 @@ test("HealthCheck concludes a short outage of the whole link, so that it counts 
     world.deafSinceMs = world.clock.wall();
     const repair = world.network.fail(inWest);
     await world.run(4_000);
-    assert.equal(world.check.evidenceOf(WEST), "silent");
+    assert.equal(world.check.evidenceOf(WEST), "lost");
     repair();
     await world.run(5_000);
     assert.equal(world.check.evidenceOf(WEST), undefined);

@@ -8,7 +8,7 @@ function staysFor(world: World, ms: number, service?: string): Promise<void> {
   return world.run(ms, () => assert.deepEqual(world.avoided(service), []));
 }
 
-for (const result of ["silent", "rejected"] as const) {
+for (const result of ["timedOut", "rejected"] as const) {
   test(`HealthCheck moves nothing for an old NetworkPolicy (${result}), and says that the service is not checked`, async () => {
     using world = await startWorld((world) =>
       world.network.fail((each) => inWest(each) && !isDaemon(each), result),

@@ -1,4 +1,5 @@
-import type { Result } from "../../src/health/handshake/result.ts";
+import { CLOSED_PORT } from "../../src/health/closed-ports.ts";
+import { type HandshakeOptions, MAX_TIMEOUT_MS, type Result } from "../../src/health/handshake/result.ts";
 import type { HealthCheckOptions } from "../../src/health/health-check.ts";
 import type { Probe, ProbeOutcome } from "../../src/health/probes/probe-endpoint.ts";
 import type { HostPort } from "../../src/model/network/host-port.ts";
@@ -10,11 +11,11 @@ export const CHECK_PORT = 7301;
 /** Returns the result of a handshake that the fault affects, and undefined for any other. */
 export type Fault = (address: HostPort) => Result | undefined;
 
-/** A model of the network as the daemon's pod sees it. No packet is sent. An address accepts unless a fault affects it. */
+/** A model of the network as the daemon's pod sees it. No packet is sent. An address accepts, and the closed port refuses, unless a fault affects it. */
 export class Network {
   /** The first fault that affects a handshake decides. */
   readonly faults = new Set<Fault>();
-  readonly attempts: (HostPort & { readonly atMs: number })[] = [];
+  readonly attempts: (HostPort & { readonly atMs: number; readonly reusesPort: boolean })[] = [];
   readonly probes: (HostPort & { readonly atMs: number })[] = [];
   /** Whether the program at an address accepts connections, and never responds. */
   hangs: (address: HostPort) => boolean = () => false;
@@ -32,7 +33,7 @@ export class Network {
   }
 
   /** @returns a function that repairs the fault */
-  fail(isAffected: (address: HostPort) => boolean, result: Result = "silent"): () => void {
+  fail(isAffected: (address: HostPort) => boolean, result: Result = "timedOut"): () => void {
     const fault: Fault = (address) => (isAffected(address) ? result : undefined);
     this.faults.add(fault);
     return () => this.faults.delete(fault);
@@ -41,7 +42,7 @@ export class Network {
   get options(): Pick<HealthCheckOptions, "handshake" | "probe" | "prove" | "whyForbidden"> {
     return {
       probe: (probe) => this.#probe(probe),
-      handshake: (address, timeoutMs) => this.#handshake(address, timeoutMs),
+      handshake: (address, timeoutMs, options) => this.#handshake(address, timeoutMs, options),
       prove: async (_cluster, address) => {
         const result = this.#resultAt(address);
         if (result === "accepted") return { kind: "responded" };
@@ -51,20 +52,27 @@ export class Network {
     };
   }
 
-  async #handshake(address: HostPort, timeoutMs: number): Promise<Result> {
-    this.attempts.push({ ...address, atMs: this.#clock.now() });
+  async #handshake(
+    address: HostPort,
+    timeoutMs: number,
+    { reusesPort = false, onLate }: HandshakeOptions = {},
+  ): Promise<Result> {
+    this.attempts.push({ ...address, atMs: this.#clock.now(), reusesPort });
     const isLost = this.lossRatio > 0 && this.#random() > (1 - this.lossRatio) ** 2;
-    const result = isLost ? "silent" : this.#resultAt(address);
-    await this.#wait(result === "silent" ? timeoutMs : this.rttMs);
-    return result;
+    const result = isLost ? "timedOut" : this.#resultAt(address);
+    const isLate = this.rttMs > timeoutMs;
+    if (isLate && result === "accepted" && this.rttMs <= MAX_TIMEOUT_MS)
+      void this.#wait(this.rttMs).then(onLate);
+    await this.#wait(isLate || result === "timedOut" ? timeoutMs : this.rttMs);
+    return isLate ? "timedOut" : result;
   }
 
   /** TCP repeats lost packets, so `lossRatio` does not apply. */
   async #probe({ address: host, port, rules }: Probe): Promise<ProbeOutcome> {
     this.probes.push({ host, port, atMs: this.#clock.now() });
     const found = this.#resultAt({ host, port });
-    const result = found === "accepted" && this.hangs({ host, port }) ? "silent" : found;
-    await this.#wait(result === "silent" ? rules.timeoutMs : this.rttMs);
+    const result = found === "accepted" && this.hangs({ host, port }) ? "timedOut" : found;
+    await this.#wait(result === "timedOut" ? rules.timeoutMs : this.rttMs);
     return result === "unknown" ? undefined : result === "accepted";
   }
 
@@ -79,6 +87,6 @@ export class Network {
       const result = fault(address);
       if (result !== undefined) return result;
     }
-    return "accepted";
+    return address.port === CLOSED_PORT ? "refused" : "accepted";
   }
 }

@@ -87,7 +87,7 @@ class Cluster implements Disposable {
     const atMs = this.clock.now();
     if (this.#timeout?.atMs !== atMs) this.#timeout = { atMs, ended: this.clock.sleep(NODE_TIMEOUT_MS) };
     await this.#timeout.ended;
-    return "silent";
+    return "timedOut";
   }
 }
 
@@ -190,9 +190,19 @@ test("NodeCheck keeps a deleted node as down until its endpoints are gone", asyn
   assert.deepEqual(cluster.down, []);
 });
 
-test("NodeCheck dials nothing without exports, and no name that is not a Node", async () => {
-  using cluster = await started({ a: 3 }, ["invented"]);
-  assert.deepEqual(cluster.dialed, []);
+test("NodeCheck dials no name that is not a Node, and without exports only a few nodes twice a minute", async () => {
+  using cluster = await started({ a: 100 }, ["invented"]);
+  await cluster.clock.advance(45_000);
+  assert.equal(cluster.dialed.length, 30);
+  assert.ok(cluster.dialed.every((name) => cluster.nodes.has(name)));
+});
+
+test("NodeCheck sees that no node runs kube-proxy in a cluster that only imports", async () => {
+  using cluster = new Cluster({}, []);
+  cluster.results.set("a-0", "refused");
+  cluster.nodes = new Map([["a-0", { name: "a-0", zone: "a", address: "a-0", isReady: true }]]);
+  await cluster.clock.advance(31_000);
+  assert.equal(cluster.check.isPortOpen, false);
 });
 
 test("NodeCheck limits its connections, also while most of 5,000 nodes are silent", async () => {
@@ -282,4 +292,15 @@ test("NodeCheck leaves a node in use whose port is blocked, if only its ninth po
   cluster.fail(["a-1", "blocked"]);
   await cluster.clock.advance(100_000);
   assert.deepEqual([[...cluster.everDown], cluster.check.states.blocked], [[], ["a-1"]]);
+});
+
+test("NodeCheck ends the mark of the other of two nodes at once, if its own node may have been cut off", async () => {
+  using cluster = await started({ a: 2 });
+  cluster.isApiAvailable = false;
+  cluster.fail(["a-1"]);
+  await cluster.clock.advance(20_000);
+  cluster.isApiAvailable = true;
+  cluster.silent.clear();
+  await cluster.clock.advance(1_100);
+  assert.deepEqual(cluster.down, []);
 });

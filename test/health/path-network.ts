@@ -1,3 +1,4 @@
+import { CLOSED_PORT } from "../../src/health/closed-ports.ts";
 import type { Result } from "../../src/health/handshake/result.ts";
 import { parseServiceName, type ServiceName } from "../../src/model/names.ts";
 import type { HostPort } from "../../src/model/network/host-port.ts";
@@ -57,9 +58,9 @@ export class PathNetwork {
     const service = this.#running.get(address.host);
     const found = this.troubles.filter(({ kind, affects }) => kind !== "hang" && affects(address, service));
     const exists = !address.host.startsWith("10.2.") || this.#running.has(address.host);
+    const usual = address.port === CLOSED_PORT ? "refused" : "accepted";
     return (
-      (found.find(({ result }) => result !== "refused") ?? found[0])?.result ??
-      (exists ? "accepted" : "silent")
+      (found.find(({ result }) => result !== "refused") ?? found[0])?.result ?? (exists ? usual : "timedOut")
     );
   }
 

@@ -23,10 +23,10 @@ const ALL = addressesOf(CART_PODS);
 const ON_NODE_1 = addressesOf(podsOn([1], 3));
 
 for (const [what, isAffected, result, expected] of [
-  ["path", inWest, "silent", ALL],
-  ["node", onNode(1), "silent", ON_NODE_1],
+  ["path", inWest, "timedOut", ALL],
+  ["node", onNode(1), "timedOut", ON_NODE_1],
   ["port", among(CART_PODS), "refused", ALL],
-  ["pod", among([pod("10.2.1.1")]), "silent", ["10.2.1.1"]],
+  ["pod", among([pod("10.2.1.1")]), "timedOut", ["10.2.1.1"]],
 ] as const)
   test(`HealthCheck avoids a failed ${what} without a gap across a restart, and returns after the repair`, async () => {
     using world = await startWorld();

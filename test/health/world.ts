@@ -5,7 +5,6 @@ import { type ClusterId, parseServiceName, type ServiceName } from "../../src/mo
 import type { HostPort } from "../../src/model/network/host-port.ts";
 import type { PathView } from "../../src/model/path.ts";
 import type { Endpoint, ServiceExportState, ServiceRecord } from "../../src/model/record.ts";
-import { isUnresponsive } from "../../src/resolve/selection/endpoint-failures.ts";
 import { Packer } from "../../src/resolve/table/compact-endpoints.ts";
 import { Table } from "../../src/resolve/table/table.ts";
 import { memberView } from "../kubernetes/world.ts";
@@ -109,13 +108,9 @@ export class World implements Disposable {
     const service = parseServiceName(name);
     const { endpoints } = this.#states.get(service)!.get(cluster)!;
     const isDemoted = (this.check.evidenceOf(cluster) ?? "responsive") !== "responsive";
-    if (isDemoted && !this.check.isIndependent(service, cluster)) return addressesOf(endpoints);
-    if (this.check.probeResultOf(service, cluster) === "unresponsive") return addressesOf(endpoints);
-    const findings = this.check.findingsOf(cluster);
-    const [findingOf, probed] = [findings.forService(service), findings.unresponsiveEndpoints(service)];
-    const hasFailed = (each: Endpoint) =>
-      isUnresponsive(probed, each.address, each.ports) || each.ports.some((port) => findingOf?.(each, port));
-    return addressesOf(endpoints.filter(hasFailed));
+    const { isIndependent, probeResult, findingsOf } = this.check.healthOf(service, cluster);
+    if ((isDemoted && !isIndependent) || probeResult === "unresponsive") return addressesOf(endpoints);
+    return addressesOf(endpoints.filter((each) => findingsOf?.(each, each.ports).length));
   }
 
   /** Advances the time, and calls `observe` after each step. */

@@ -1,5 +1,6 @@
 import { EndpointSet } from "../../src/model/endpoint-set.ts";
 import { DEFAULT_RULES, type FailoverPolicy, type FailoverRules } from "../../src/model/failover.ts";
+import type { ProbeResult } from "../../src/model/health.ts";
 import type { ImportedService } from "../../src/model/imported-service.ts";
 import type { PeerState } from "../../src/model/member.ts";
 import { type ClusterId, parseClusterId, parseServiceName } from "../../src/model/names.ts";
@@ -98,11 +99,15 @@ export function resolve(states: readonly ServiceExportState[], setting: Setting 
   return imported;
 }
 
+export interface Wishes extends Partial<FailoverInput> {
+  readonly rules?: Partial<FailoverRules>;
+  readonly probeResultOf?: (cluster: ClusterId) => ProbeResult | undefined;
+  /** `IP:port` of the endpoints that fail their probes. */
+  readonly unresponsiveEndpoints?: (cluster: ClusterId) => ReadonlySet<string>;
+}
+
 /** Creates an input. If `rules` is given, the input has a policy, in which they override the default rules. */
-export function wishes({
-  rules,
-  ...more
-}: Partial<FailoverInput> & { rules?: Partial<FailoverRules> } = {}): FailoverInput {
+export function wishes({ rules, probeResultOf, unresponsiveEndpoints, ...more }: Wishes = {}): FailoverInput {
   const policy: FailoverPolicy = {
     namespace: "shop",
     name: "cart",
@@ -115,11 +120,20 @@ export function wishes({
     labels: {},
     flapsOf: () => [],
     allUnreachableSinceMs: undefined,
+    healthIn: (cluster) => ({
+      probeResult: probeResultOf?.(cluster),
+      findingsOf:
+        unresponsiveEndpoints &&
+        (({ address: host }, ports) =>
+          ports.some(({ port }) => unresponsiveEndpoints(cluster).has(formatHostPort({ host, port })))
+            ? [{ cause: "probeFailed" }]
+            : []),
+    }),
     ...more,
   };
 }
 
-/** Names endpoints that have the default port, as `FailoverInput.unresponsiveEndpoints` does. */
+/** Names endpoints that have the default port, as `Wishes.unresponsiveEndpoints` does. */
 export function atDefaultPort(addresses: readonly string[]): ReadonlySet<string> {
   return new Set(addresses.map((host) => formatHostPort({ host, port: 8080 })));
 }

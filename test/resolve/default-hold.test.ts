@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Finding } from "../../src/model/health.ts";
 import type { ClusterId } from "../../src/model/names.ts";
 import { importProblems } from "../../src/problems/service-problems.ts";
 import { explain } from "../../src/resolve/report/explain.ts";
-import type { FindingOf } from "../../src/resolve/selection/endpoint-failures.ts";
 import {
   HTTP,
   makeEndpoint,
@@ -47,10 +47,14 @@ for (const [situation, other, facts] of [
   });
 }
 
+/** A setting in which a finding applies to all endpoints of some clusters. */
+function withFinding(finding: Finding, clusters: readonly string[]) {
+  const healthIn = (cluster: string) => (clusters.includes(cluster) ? { findingsOf: () => [finding] } : {});
+  return { failover: { ...failover, healthIn } };
+}
+
 test("a cluster that flaps is not held in favour of silent pods", () => {
-  const findingsIn = (cluster: string) =>
-    cluster === NORTH ? () => ({ cause: "silent" }) as const : undefined;
-  assert.ok(reachOf(resolve([west, north], { failover: { ...failover, findingsIn } })).has(WEST));
+  assert.ok(reachOf(resolve([west, north], withFinding({ cause: "silent" }, [NORTH]))).has(WEST));
 });
 
 test("a cluster that is not held is still reported as unreachable with responding pods", () => {
@@ -63,8 +67,7 @@ test("a cluster that flaps is held although one port refuses in all clusters", (
   const states = [WEST, NORTH].map((cluster, at) =>
     makeState(cluster, { ports }, [makeEndpoint(`10.${at + 2}.0.1`, { ports })]),
   );
-  const findingOf: FindingOf = (_, port) => (port?.name === "metrics" ? { cause: "refuses" } : undefined);
-  const imported = resolve(states, { failover: { ...failover, findingsIn: () => findingOf } });
+  const imported = resolve(states, withFinding({ cause: "refuses", port: "metrics" }, [WEST, NORTH]));
   assert.deepEqual([...reachOf(imported).keys()], [NORTH]);
 });
 
@@ -74,9 +77,7 @@ for (const protocol of ["TCP", "UDP"] as const) {
     const states = [WEST, NORTH].map((cluster, at) =>
       makeState(cluster, { type: "Headless", ports }, [makeEndpoint(`10.${at + 2}.0.1`, { ports })]),
     );
-    const findingOf: FindingOf = (_, port) => (port?.name === "http" ? { cause: "refuses" } : undefined);
-    const findingsIn = (cluster: string) => (cluster === NORTH ? findingOf : undefined);
-    assert.ok(reachOf(resolve(states, { failover: { ...failover, findingsIn } })).has(WEST));
+    assert.ok(reachOf(resolve(states, withFinding({ cause: "refuses", port: "http" }, [NORTH]))).has(WEST));
   });
 }
 

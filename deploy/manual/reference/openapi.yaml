@@ -188,6 +188,7 @@ components:
         service: {type: string, description: "The export, import or attached Service that object names."}
         policy: {type: string, description: "The FailoverPolicy that object names, as namespace/name."}
         effect: {type: string, description: "frozen if onIsolation: Freeze keeps the traffic on an unreachable cluster."}
+        namespaces: {type: array, items: {type: string}, description: "For a cluster: the affected namespaces. Absent: all."}
         lacksDnsPod: {type: boolean, description: The daemon's DNS Service has no ready pod.}
         clusters: {type: array, items: {type: string}, description: "For a service: up to five of its clusters that have failed, or whose exports are refused here."}
     Self:
@@ -292,6 +293,7 @@ components:
         failover: {type: object, description: "The rule that applies, the active tier, and in choice the order of the clusters that it names."}
         traffic: {type: object, description: "Where the traffic goes, with shares and byPort as for an attached Service."}
         hasMoved: {type: boolean, description: "Traffic has left the preferred tier, or clusters or pods that have failed or are drained."}
+        load: {type: object, description: "While endpoints are left out: podsBefore, podsAfter, and the factor by which the load on each pod has grown."}
         hasStandby: {type: boolean, description: "Whether another cluster could take over, whichever cluster fails."}
         clusters:
           type: array

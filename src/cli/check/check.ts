@@ -4,6 +4,7 @@ import { type Command, defineCommand } from "../operate/command.ts";
 import { findDisagreements, policyViewOf } from "../operate/disagreements.ts";
 import { parseChoices, parsePort } from "../operate/flags.ts";
 import { type Health, worstOf } from "../operate/health.ts";
+import { withReplicaPaths } from "../operate/replica-paths.ts";
 import { type Answer, answerLines, describeUnhealthy, type Session } from "../operate/session.ts";
 import { MARKS } from "../operate/text.ts";
 import { parseChoice } from "../options.ts";
@@ -93,7 +94,7 @@ async function checkAll(
   const answers = await session.queryAll(async (daemon) => {
     const [verifyFlags, owners] = await Promise.all([findVerifyFlags([daemon]), readOwners(daemon)]);
     const commands = new CommandsToCopy(session, daemon, known, verifyFlags, owners);
-    const answer = daemon.status();
+    const answer = daemon.status().then((status) => withReplicaPaths(daemon, status));
     // `checkCluster` reports the error.
     const [status, findings] = await Promise.all([
       answer.catch(() => undefined),

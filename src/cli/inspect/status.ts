@@ -6,6 +6,7 @@ import { findDisagreements, type PolicyView, policyViewOf } from "../operate/dis
 import { parseNamespace } from "../operate/flags.ts";
 import { type Health, healthOf, worstOf } from "../operate/health.ts";
 import { whyNoNamespace } from "../operate/names.ts";
+import { withReplicaPaths } from "../operate/replica-paths.ts";
 import { type Answer, answerLines, describeUnhealthy, type Session } from "../operate/session.ts";
 import { MARKS } from "../operate/text.ts";
 import { queryDaemonOrObjects } from "./daemon-or-objects.ts";
@@ -59,7 +60,7 @@ async function readReports(session: Session, filter: StatusFilter): Promise<Repo
     async (daemon) => {
       const status = await (listsServices ? daemon.detailedStatus(namespace) : daemon.status());
       views.set(daemon.context, policyViewOf(status));
-      return reportStatus(status, filter);
+      return reportStatus(await withReplicaPaths(daemon, status), filter);
     },
     (kubectl) => {
       if (namespace !== undefined) return reportNamespace(kubectl, namespace);

@@ -57,9 +57,12 @@ export class DaemonClient implements AsyncDisposable {
     return this.#options.namespace;
   }
 
-  /** Returns the status without the clusters and the traffic of imports, which are most of it in a large clusterset. */
-  status(): Promise<StatusDocument> {
-    return this.#readStatus("/status?detailsFor=");
+  /**
+   * Returns the status without the clusters and the traffic of imports, which are most of it in a large clusterset.
+   * @param replica default: any that answers
+   */
+  status(replica?: Replica): Promise<StatusDocument> {
+    return this.#readStatus("/status?detailsFor=", replica);
   }
 
   /** Returns the status with the clusters and the traffic of all imports, or at least of those in one namespace. */
@@ -67,8 +70,10 @@ export class DaemonClient implements AsyncDisposable {
     return this.#readStatus(namespace === undefined ? "/status" : `/status?detailsFor=${namespace}`);
   }
 
-  async #readStatus(path: string): Promise<StatusDocument> {
-    const status = parseResponse(await this.get(path)) as StatusDocument | null;
+  async #readStatus(path: string, replica?: Replica): Promise<StatusDocument> {
+    const status = parseResponse(
+      await (replica ? this.getFrom(replica, path) : this.get(path)),
+    ) as StatusDocument | null;
     if (status?.schema === SUPPORTED_SCHEMA) return withProblemFields(status);
     throw new DaemonError(
       "API_REFUSED",

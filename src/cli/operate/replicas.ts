@@ -8,6 +8,7 @@ import { countText } from "./text.ts";
 export interface Replica {
   /** Name of the pod. */
   readonly name: string;
+  readonly node?: string | undefined;
   /** Base URL of a daemon that runs on this machine and not in a pod, as in the demo. */
   readonly origin?: string;
   /** Why the pod is not ready, such as `CrashLoopBackOff`. */
@@ -31,6 +32,7 @@ interface ContainerState {
 
 export interface Pod extends KubeObject {
   readonly spec: {
+    readonly nodeName?: string;
     readonly containers: readonly {
       readonly name: string;
       readonly image: string;
@@ -92,6 +94,7 @@ export function replicaOf({ metadata, spec, status }: Pod, containerName = DAEMO
     status?.conditions?.find(({ type }) => type === "PodScheduled")?.message;
   return {
     name: metadata.name,
+    node: spec.nodeName,
     isRunning,
     failure,
     exceededLimit,

@@ -5,6 +5,7 @@ import { isPlatformNamespace } from "../../model/names.ts";
 import { isEndpointAddress } from "../../model/network/address.ts";
 import type { OwnPod } from "../../model/node.ts";
 import type { IpFamily } from "../../model/record.ts";
+import { SERVICE_NAME_LABEL } from "../../model/well-known-labels.ts";
 
 const MAX_PODS = 8;
 /** Maximum number of slices that are read. Those of the platform are the oldest, and so among the first. */
@@ -18,13 +19,16 @@ const DNS_PORT = 53;
  * @param ownNamespace is left out, because such a policy may allow the daemon's replicas
  */
 export function pickControlPods(
-  { slices, nodes }: Pick<Informers, "slices" | "nodes">,
+  { slices, nodes, exports }: Pick<Informers, "slices" | "nodes" | "exports">,
   ownNamespace: string,
   families: readonly IpFamily[],
 ): readonly OwnPod[] {
   const selected = Iterator.from(slices.values())
     .filter((slice) => isOfSelectedPods(slice) && slice.meta.namespace !== ownNamespace)
-    .take(MAX_SLICES);
+    .take(MAX_SLICES)
+    .filter(
+      ({ meta }) => !exports.get(`${meta.namespace}/${meta.labels[SERVICE_NAME_LABEL]}`)?.forbidsHandshakes,
+    );
   const byPlace = new Map<string, OwnPod & { readonly rank: number }>();
   const counts = new Map<string, number>();
   for (const { meta, ports, endpoints } of selected) {

@@ -392,7 +392,6 @@ export class Pipeline {
       terms: kubernetes.terms,
       health: () => this.health?.check,
       ...(outside && { outside: outside.resolverFor(replica.namespace, this.grants) }),
-      pathEvidenceOf: (cluster) => this.health?.check.evidenceOf(cluster),
       onResolved: (changes, before) => this.#onResolved(changes, before),
     });
   }

@@ -7,6 +7,7 @@ import { formatHostPort, type HostPort } from "../../model/network/host-port.ts"
 import { MODULE_EXTENSION } from "../../runtime/command-names.ts";
 import {
   type Handshake,
+  MAX_TIMEOUT_MS,
   type Result,
   resultOfError,
   type ThreadRequest,
@@ -19,6 +20,8 @@ export const MAX_LATE_CLOSES = 50;
 interface Pending {
   readonly address: HostPort;
   readonly resolve: (result: Result) => void;
+  readonly onLate: (() => void) | undefined;
+  hasTimedOut: boolean;
 }
 
 /** Handshakes that the other side's program never sees: see {@link HalfOpenSockets}. A thread of their own performs them. */
@@ -55,12 +58,14 @@ export class Handshakes implements AsyncDisposable {
   }
 
   /** The address must be an IP address. */
-  readonly attempt: Handshake = (address, timeoutMs) => {
+  readonly attempt: Handshake = (address, timeoutMs, { reusesPort = false, onLate } = {}) => {
     if (this.#isClosed || this.isUsedUp(address)) return Promise.resolve("unknown");
     const id = this.#nextId++;
     if (this.#requests.length === 0) queueMicrotask(() => this.#send());
-    this.#requests.push([id, ipaddr.parse(address.host).toByteArray(), address.port, timeoutMs]);
-    return new Promise((resolve) => this.#pending.set(id, { address, resolve }));
+    const waitMs = onLate === undefined ? timeoutMs : Math.max(timeoutMs, MAX_TIMEOUT_MS);
+    const bytes = ipaddr.parse(address.host).toByteArray();
+    this.#requests.push([id, bytes, address.port, timeoutMs, waitMs, reusesPort]);
+    return new Promise((resolve) => this.#pending.set(id, { address, resolve, onLate, hasTimedOut: false }));
   };
 
   /** Whether an address has reached {@link MAX_LATE_CLOSES}. */
@@ -82,10 +87,13 @@ export class Handshakes implements AsyncDisposable {
   }
 
   #finish(results: readonly ThreadResult[]): void {
-    for (const [id, result, isLate] of results) {
-      const { address, resolve } = this.#pending.get(id)!;
-      this.#pending.delete(id);
-      if (isLate && !this.#ownPorts.includes(address.port)) {
+    for (const [id, result, mayHaveCompleted, isOpen] of results) {
+      const pending = this.#pending.get(id)!;
+      const { address, resolve } = pending;
+      if (pending.hasTimedOut && result === "accepted") pending.onLate?.();
+      if (isOpen) pending.hasTimedOut = true;
+      else this.#pending.delete(id);
+      if (mayHaveCompleted && !this.#ownPorts.includes(address.port)) {
         const key = formatHostPort(address);
         this.#lateCloses.set(key, (this.#lateCloses.get(key) ?? 0) + 1);
       }
@@ -104,7 +112,7 @@ export const completeHandshake: Handshake = ({ host, port }, timeoutMs) =>
       socket.destroy();
     };
     // After a pause of the process, timers fire before sockets are read. `setImmediate` lets a waiting response come first.
-    const timer = setTimeout(() => setImmediate(finish, "silent"), timeoutMs);
+    const timer = setTimeout(() => setImmediate(finish, "timedOut"), timeoutMs);
     socket.once("connect", () => {
       socket.resetAndDestroy(); // After a normal close, conntrack would keep an entry for two minutes on both nodes.
       finish("accepted");

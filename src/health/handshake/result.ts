@@ -4,20 +4,30 @@ import type { HostPort } from "../../model/network/host-port.ts";
  * - `accepted`: a program listens.
  * - `refused`: the host answered with RST, so nothing listens.
  * - `rejected`: ICMP or a local rule ended the attempt. The cause is a firewall, a missing route or a missing host.
- * - `silent`: no response within the timeout.
+ * - `timedOut`: no response within the timeout.
  * - `unknown`: the attempt failed for a reason in this process. It is never evidence.
  */
-export const RESULTS = ["accepted", "refused", "rejected", "silent", "unknown"] as const;
+export const RESULTS = ["accepted", "refused", "rejected", "timedOut", "unknown"] as const;
 export type Result = (typeof RESULTS)[number];
 
+/** No handshake waits longer than this. */
+export const MAX_TIMEOUT_MS = 2_000;
+
+export interface HandshakeOptions {
+  /** Sends it from one of a few fixed source ports, so that it adds no flow to connection tracking, NAT and flow logs. */
+  readonly reusesPort?: boolean;
+  /** Called if a handshake that has timed out is still accepted within {@link MAX_TIMEOUT_MS}. */
+  readonly onLate?: () => void;
+}
+
 /** Tries one TCP handshake. Never rejects. */
-export type Handshake = (address: HostPort, timeoutMs: number) => Promise<Result>;
+export type Handshake = (address: HostPort, timeoutMs: number, options?: HandshakeOptions) => Promise<Result>;
 
 export const RESULT_TEXTS: Readonly<Record<Result, string>> = {
   accepted: "responded",
   refused: "connection refused",
   rejected: "no route to host, or rejected by a firewall",
-  silent: "connection timed out",
+  timedOut: "connection timed out",
   unknown: "not tried",
 };
 
@@ -38,18 +48,23 @@ export function isOwnError(code: string | undefined): boolean {
 
 export function resultOfError(code: string | undefined): Result {
   if (isOwnError(code)) return "unknown";
-  if (code === "ETIMEDOUT") return "silent";
+  if (code === "ETIMEDOUT") return "timedOut";
   return code === "ECONNREFUSED" || code === "ECONNRESET" ? "refused" : "rejected";
 }
 
-/** One handshake for the thread. `address` has 4 or 16 bytes. */
+/** One handshake for the thread. `address` has 4 or 16 bytes. The socket stays open for `waitMs`, also after the timeout. */
 export type ThreadRequest = readonly [
   id: number,
   address: readonly number[],
   port: number,
   timeoutMs: number,
+  waitMs?: number,
+  reusesPort?: boolean,
 ];
-/** `isLate`: the thread was paused, so the kernel may have completed the handshake. */
-export type ThreadResult = readonly [id: number, result: Result, isLate: boolean];
+/**
+ * - `mayHaveCompleted`: the thread was paused, so the server may have seen a connection.
+ * - `isOpen`: the handshake has timed out, and its socket still waits. A second result follows.
+ */
+export type ThreadResult = readonly [id: number, result: Result, mayHaveCompleted: boolean, isOpen?: true];
 /** The first message of the thread is whether it works. All others are results. */
 export type FromThread = boolean | readonly ThreadResult[];

@@ -5,12 +5,15 @@ import { type Result, resultOfError, type ThreadRequest, type ThreadResult } fro
 const AF_INET = 2;
 const AF_INET6 = 10;
 const NONBLOCKING_STREAM = 0x1 | 0x800 | 0x80000; // SOCK_STREAM, SOCK_NONBLOCK, SOCK_CLOEXEC
+const SO_REUSEADDR = [1, 2] as const;
 const SO_ERROR = [1, 4] as const;
 const SO_LINGER = [1, 13] as const;
+const TCP_INFO = [6, 11] as const;
+/** Index of `tcpi_segs_in` in `struct tcp_info`, as 32-bit words. It exists since Linux 4.2. */
+const SEGMENTS_IN = 35;
 const TCP_QUICKACK = [6, 12] as const;
 const IP_RECVERR = [0, 11] as const;
 const IPV6_RECVERR = [41, 25] as const;
-const FROM_ERROR_QUEUE = 0x2000 | 0x40; // MSG_ERRQUEUE, MSG_DONTWAIT
 const POLLIN = 1;
 const POLLOUT = 4;
 const POLLERR = 8;
@@ -23,11 +26,17 @@ const MAX_OPEN = 2_048;
 const LATE_MS = 180;
 /** Number of handshakes that start before the open ones are looked at again. */
 const START_BATCH = 16;
+/** Number of fixed source ports. Routers choose among paths by the port, so a single one would always test the same path. */
+const SOURCE_PORTS = 4;
 
 interface Open {
   readonly id: number;
   readonly fd: number;
-  readonly deadlineMs: number;
+  /** The fixed source port and the destination. Undefined for another source port. */
+  readonly flow: string | undefined;
+  /** Infinity after the timeout has been reported. */
+  timeoutAtMs: number;
+  readonly closeAtMs: number;
   /** When the socket was last seen without a response. */
   watchedMs: number;
 }
@@ -46,6 +55,9 @@ export class HalfOpenSockets {
   readonly #value = new Int32Array(2);
   readonly #size = new Int32Array(1);
   readonly #polled = new Int32Array(2 * MAX_OPEN);
+  readonly #info = new Int32Array(SEGMENTS_IN + 1);
+  /** The fixed source ports, in the order of their next turns. An idle socket reserves each for this process. */
+  readonly #sources: { readonly fd: number; readonly port: number }[];
   #open: Open[] = [];
   #results: ThreadResult[] = [];
 
@@ -53,6 +65,12 @@ export class HalfOpenSockets {
   constructor(ffi: Ffi) {
     this.#ffi = ffi;
     this.#libc = openLibc(ffi);
+    this.#sources = Array.from({ length: SOURCE_PORTS }, () => {
+      const fd = this.#libc.socket(AF_INET, NONBLOCKING_STREAM, 0);
+      const port = this.#bind(fd, [0, 0, 0, 0], 0);
+      this.#setOption(fd, SO_REUSEADDR, 1);
+      return { fd, port };
+    });
   }
 
   get isIdle(): boolean {
@@ -79,15 +97,12 @@ export class HalfOpenSockets {
     const loopback = [127, 0, 0, 1];
     const fd = libc.socket(AF_INET, NONBLOCKING_STREAM, 0);
     try {
-      const size = this.#setAddress(loopback, 0);
-      const address = this.#pointerTo(this.#address);
-      if (libc.bind(fd, address, size) !== 0 || libc.listen(fd, 8) !== 0) return false;
-      this.#size[0] = size;
-      libc.getsockname(fd, address, this.#pointerTo(this.#size));
-      this.start([[0, loopback, this.#address.readUInt16BE(2), 1_000]]);
+      const port = this.#bind(fd, loopback, 0);
+      if (port === 0 || libc.listen(fd, 8) !== 0) return false;
+      this.start([[0, loopback, port, 1_000]]);
       while (!this.isIdle) this.#poll(10);
-      const [, result, isLate] = this.#results.pop()!;
-      if (isLate) return this.selfTest();
+      const [, result, mayHaveCompleted] = this.#results.pop()!;
+      if (mayHaveCompleted) return this.selfTest();
       this.#polled.set([fd, POLLIN]);
       return result === "accepted" && libc.poll(this.#pointerTo(this.#polled), 1n, 20) === 0;
     } finally {
@@ -96,11 +111,13 @@ export class HalfOpenSockets {
   }
 
   closeAll(): void {
-    for (const { fd } of this.#open.splice(0)) this.#libc.close(fd);
+    for (const { fd } of [...this.#open.splice(0), ...this.#sources.splice(0)]) this.#libc.close(fd);
   }
 
   /** @returns undefined if the handshake has started */
-  #connect([id, address, port, timeoutMs]: ThreadRequest): Result | undefined {
+  #connect([id, address, port, timeoutMs, waitMs = timeoutMs, reusesPort]: ThreadRequest):
+    | Result
+    | undefined {
     const libc = this.#libc;
     const isV4 = address.length === 4;
     if (this.#open.length >= MAX_OPEN) return "unknown";
@@ -113,18 +130,47 @@ export class HalfOpenSockets {
     const startedMs = performance.now();
     let result: Result = "unknown";
     if (isPrepared) {
+      const flow = reusesPort ? this.#bindSource(fd, address, port) : undefined;
       const size = this.#setAddress(address, port);
       const hasFailed = libc.connect(fd, this.#pointerTo(this.#address), size) !== 0;
       const errno = hasFailed ? this.#ffi.getInt32(libc.__errno_location()) : EINPROGRESS;
       // A garbage collection can overwrite errno before it is read.
       if (errno === EINPROGRESS || this.#hasStarted(fd)) {
-        this.#open.push({ id, fd, deadlineMs: startedMs + timeoutMs, watchedMs: startedMs });
+        this.#open.push({
+          id,
+          fd,
+          flow,
+          timeoutAtMs: startedMs + timeoutMs,
+          closeAtMs: startedMs + waitMs,
+          watchedMs: startedMs,
+        });
         return undefined;
       }
       if (errno > 0) result = resultOfError(getSystemErrorName(-errno));
     }
     libc.close(fd);
     return result;
+  }
+
+  /** @returns the flow; undefined if each fixed port has an open handshake with this destination, so that the kernel chooses one */
+  #bindSource(fd: number, address: readonly number[], port: number): string | undefined {
+    this.#sources.push(this.#sources.shift()!);
+    const flowFrom = (source: number) => `${source} ${address.join()} ${port}`;
+    const free = this.#sources.find((source) =>
+      this.#open.every(({ flow }) => flow !== flowFrom(source.port)),
+    );
+    if (free === undefined || !this.#setOption(fd, SO_REUSEADDR, 1)) return undefined;
+    const anyAddress = address.map(() => 0);
+    return this.#bind(fd, anyAddress, free.port) === 0 ? undefined : flowFrom(free.port);
+  }
+
+  /** @returns the port of the socket; 0 if it could not be bound */
+  #bind(fd: number, address: readonly number[], port: number): number {
+    this.#size[0] = this.#setAddress(address, port);
+    const pointer = this.#pointerTo(this.#address);
+    if (this.#libc.bind(fd, pointer, this.#size[0]) !== 0) return 0;
+    if (port === 0) this.#libc.getsockname(fd, pointer, this.#pointerTo(this.#size));
+    return this.#address.readUInt16BE(2);
   }
 
   /** A socket whose handshake has not started reports a hang-up without an error. */
@@ -145,20 +191,19 @@ export class HalfOpenSockets {
     if (this.#libc.poll(this.#pointerTo(this.#polled), BigInt(open.length), waitMs) < 0) return;
     this.#open = open.filter((each, at) => {
       const hasEvent = this.#polled[2 * at + 1]! >>> 16 !== 0;
-      if (!hasEvent && polledMs < each.deadlineMs) {
-        each.watchedMs = polledMs;
-        return true;
+      const staysOpen = !hasEvent && polledMs < each.closeAtMs;
+      const result = hasEvent ? this.#resultOf(each.fd) : "timedOut";
+      if (!staysOpen) this.#libc.close(each.fd);
+      const wasPaused = performance.now() - each.watchedMs >= LATE_MS;
+      // A paused virtual machine also loses packets, so a timeout during a pause is no evidence.
+      const reported = wasPaused && !hasEvent ? "unknown" : result;
+      if (!staysOpen) this.#results.push([each.id, reported, wasPaused && result === "accepted"]);
+      else if (polledMs >= each.timeoutAtMs) {
+        this.#results.push([each.id, reported, false, true]);
+        each.timeoutAtMs = Number.POSITIVE_INFINITY;
       }
-      const result = hasEvent ? this.#resultOf(each.fd) : "silent";
-      this.#libc.close(each.fd);
-      const isLate = performance.now() - each.watchedMs >= LATE_MS;
-      // A paused virtual machine also loses packets, so silence during a pause is no evidence.
-      this.#results.push([
-        each.id,
-        isLate && !hasEvent ? "unknown" : result,
-        isLate && result === "accepted",
-      ]);
-      return false;
+      each.watchedMs = polledMs;
+      return staysOpen;
     });
   }
 
@@ -169,10 +214,11 @@ export class HalfOpenSockets {
     const errno = this.#value[0]!;
     if (errno === 0) return "accepted";
     const result = resultOfError(getSystemErrorName(-errno));
-    // "Port unreachable" also gives ECONNREFUSED, but only ICMP leaves a message in the error queue.
-    return result === "refused" && this.#libc.recv(fd, value, 1n, FROM_ERROR_QUEUE) >= 0n
-      ? "rejected"
-      : result;
+    if (result !== "refused") return result;
+    // ICMP's "port unreachable" also gives ECONNREFUSED, but only an RST counts as a received segment.
+    this.#size[0] = this.#info.fill(0).byteLength;
+    this.#libc.getsockopt(fd, ...TCP_INFO, this.#pointerTo(this.#info), this.#pointerTo(this.#size));
+    return this.#info[SEGMENTS_IN] === 0 ? "rejected" : "refused";
   }
 
   #setOption(fd: number, option: readonly [number, number], value: number, size = 4): boolean {
@@ -203,7 +249,6 @@ function openLibc(ffi: Ffi) {
     bind: { arguments: ["i32", "pointer", "u32"], return: "i32" },
     listen: { arguments: ["i32", "i32"], return: "i32" },
     connect: { arguments: ["i32", "pointer", "u32"], return: "i32" },
-    recv: { arguments: ["i32", "pointer", "u64", "i32"], return: "i64" },
     poll: { arguments: ["pointer", "u64", "i32"], return: "i32" },
     close: { arguments: ["i32"], return: "i32" },
     __errno_location: { arguments: [], return: "pointer" },

@@ -14,7 +14,9 @@ async function openSockets(): Promise<HalfOpenSockets | undefined> {
   if (process.platform !== "linux" || (process.arch !== "x64" && process.arch !== "arm64")) return undefined;
   try {
     const sockets = new HalfOpenSockets(await import("node:ffi"));
-    return sockets.selfTest() ? sockets : undefined;
+    if (sockets.selfTest()) return sockets;
+    sockets.closeAll();
+    return undefined;
   } catch {
     return undefined; // The module or a function does not exist.
   }

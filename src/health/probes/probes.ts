@@ -31,6 +31,9 @@ export interface ProbesOptions {
   readonly onServicesChanged: (services: Iterable<ServiceName>) => void;
 }
 
+/** Whether successful probes may keep the traffic in a cluster that gossip has lost. */
+type MayVouch = (cluster: ClusterId, rules: ProbeRules) => boolean;
+
 interface ProbedNode {
   readonly endpoints: Set<ProbedEndpoint>;
   /** When a miss last caused probes of all of them. */
@@ -48,7 +51,7 @@ export class Probes implements Disposable {
   readonly rounds = { answered: 0, silent: 0 };
   readonly #options: ProbesOptions;
   readonly #holds: Holds;
-  readonly #isPathBroken: (cluster: ClusterId) => boolean;
+  readonly #mayVouch: MayVouch;
   readonly #time: RunningTime;
   readonly #peers = new Map<ClusterId, ProbedPeer>();
   readonly #groupLimit = new SharedLimit(MAX_GROUPS);
@@ -59,10 +62,10 @@ export class Probes implements Disposable {
   /** Since when gossip has no contact with each peer that has not announced a restart. */
   #lostMs: ReadonlyMap<ClusterId, number> = new Map();
 
-  constructor(options: ProbesOptions, holds: Holds, isPathBroken: (cluster: ClusterId) => boolean) {
+  constructor(options: ProbesOptions, holds: Holds, mayVouch: MayVouch) {
     this.#options = options;
     this.#holds = holds;
-    this.#isPathBroken = isPathBroken;
+    this.#mayVouch = mayVouch;
     this.#time = new RunningTime(options.clock);
   }
 
@@ -160,8 +163,7 @@ export class Probes implements Disposable {
       const oldestMs = nowMs - rules.failures * rules.intervalMs - rules.timeoutMs - TICK_MS;
       const lostMs = this.#lostMs.get(cluster);
       const hasSucceeded = lostMs !== undefined && okMs >= Math.max(lostMs, oldestMs);
-      // Probes are slower than handshakes, and must not keep traffic in a cluster that these have given up.
-      const isResponsive = hasSucceeded && finding === undefined && !this.#isPathBroken(cluster);
+      const isResponsive = hasSucceeded && finding === undefined && this.#mayVouch(cluster, rules);
       if (isResponsive !== group.isResponsiveWhileLost) changed.push(group.service);
       group.isResponsiveWhileLost = isResponsive;
     }

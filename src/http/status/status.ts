@@ -7,6 +7,7 @@ import { primaryOf } from "../../model/term.ts";
 import type { ImportFacts, SeedFacts, StatusFacts } from "../../problems/facts.ts";
 import { findProblems } from "../../problems/find-problems.ts";
 import { importProblems } from "../../problems/service-problems.ts";
+import { loadAfterFailures } from "../../resolve/load.ts";
 import { choiceOf } from "../../resolve/report/policy-choice.ts";
 import { serviceText } from "../../resolve/report/policy-status.ts";
 import { hasStandby } from "../../resolve/report/standby.ts";
@@ -150,7 +151,8 @@ export function showImport(
     primary: primaryOf(imported.terms?.followed),
     failover: imported.failover && showFailover(imported, imported.failover),
     traffic: hasDetails && imported.namespaceExists ? trafficOf(imported) : undefined,
-    hasMoved: (imported.namespaceExists && hasMoved(imported)) || undefined,
+    ...(imported.namespaceExists &&
+      hasMoved(imported) && { hasMoved: true, load: loadAfterFailures(imported) }),
     hasStandby: hasDetails && imported.namespaceExists ? hasStandby(imported) : undefined,
     clusters: hasDetails ? imported.clusters.map(showCluster) : [],
     outside: imported.outside,

@@ -11,6 +11,9 @@ const TYPE = "PodsReachable";
 /** Replaces the reason `Broken` if the endpoints prove the failure, and the cluster is demoted. */
 const UNRESPONSIVE = "Unresponsive";
 
+/** The stored name of the evidence `lost`. */
+const STORED_LOST = "silent";
+
 const BY_STATE = {
   working: { status: "True", reason: "Working" },
   broken: { status: "False", reason: "Broken" },
@@ -39,13 +42,13 @@ function readHealth(member: ClusterSetMemberObject): StoredHealth {
   // Older versions write only the condition, and leave a `health` that they find unchanged.
   const isBroken =
     condition?.reason === UNRESPONSIVE ||
-    (condition?.status !== "True" && (evidence === "unresponsive" || evidence === "silent"));
+    (condition?.status !== "True" && (evidence === "unresponsive" || evidence === STORED_LOST));
   return {
     hasWorked:
       hasWorked === true || (hasWorked === undefined && (condition?.status ?? "Unknown") !== "Unknown"),
     hasControl: hasControl === true,
     ...(evidence === "responsive" && { evidence }),
-    ...(isBroken && { evidence: evidence === "silent" ? "silent" : "unresponsive" }),
+    ...(isBroken && { evidence: evidence === STORED_LOST ? "lost" : "unresponsive" }),
     ...(Array.isArray(findings) && { findings: findings.slice(0, MAX_STORED_FINDINGS).flatMap(readFinding) }),
   };
 }
@@ -71,7 +74,11 @@ function readFinding(value: unknown): Finding | readonly never[] {
 }
 
 export function healthJson({ findings = [], ...rest }: StoredHealth): JsonObject {
-  return { ...rest, findings: findings.map((finding) => ({ ...finding })) };
+  return {
+    ...rest,
+    ...(rest.evidence === "lost" && { evidence: STORED_LOST }),
+    findings: findings.map((finding) => ({ ...finding })),
+  };
 }
 
 /** @returns undefined unless the condition reports a broken path */

@@ -160,6 +160,7 @@ function readFields(values: JsonObject, service: ServiceName): ServiceRecord | s
     ...(externalAddresses === undefined ? {} : { externalAddresses }),
     ...(values.isOutsidePodNetwork === true && { isOutsidePodNetwork: true }),
     ...(values.publishesNotReady === true && { publishesNotReady: true }),
+    ...(values.forbidsHandshakes === true && { forbidsHandshakes: true }),
   };
 }
 

@@ -9,6 +9,7 @@ import {
   COPIED_NODE_ANNOTATION,
   EXTERNAL_ADDRESSES_ANNOTATION,
   EXTERNAL_PORTS_ANNOTATION,
+  HANDSHAKES_ANNOTATION,
   OVN_PRIMARY_NETWORK_LABEL,
   SERVICE_NAME_LABEL,
   SLICE_MANAGED_BY,
@@ -173,8 +174,14 @@ export function decodeServiceExport(raw: unknown, intern: StringInterner): Servi
     malformed.push(
       `Annotation ${TERM_ANNOTATION} is ignored: it must be ${TERM_SYNTAX}: got ${quoteValue(text(term), 40)}`,
     );
+  const handshakes = annotations[HANDSHAKES_ANNOTATION] ?? "on";
+  if (handshakes !== "on" && handshakes !== "off")
+    malformed.push(
+      `Annotation ${HANDSHAKES_ANNOTATION} is ignored: it must be "on" or "off": got ${quoteValue(text(handshakes), 40)}`,
+    );
   return {
     meta,
+    ...(handshakes === "off" && { forbidsHandshakes: true }),
     ...optional("claim", claim),
     ...(addresses !== undefined && { declared: { addresses, ...optional("ports", ports) } }),
     exportedLabels: stringMap(fields(spec).exportedLabels),

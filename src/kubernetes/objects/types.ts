@@ -129,6 +129,7 @@ export interface ServiceExportObject {
   /** The term annotation, if it is valid. */
   readonly claim?: TermClaim;
   readonly declared?: DeclaredAddresses;
+  readonly forbidsHandshakes?: true;
   /** One error message for each field that has the wrong type. */
   readonly malformed: readonly string[];
   readonly conditions: readonly Condition[];

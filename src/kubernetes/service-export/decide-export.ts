@@ -91,6 +91,7 @@ export function decideExport(input: ExportInput): ExportDecision {
     ...(externalAddresses === undefined
       ? {}
       : { externalAddresses: withoutLongProtocols(externalAddresses) }),
+    ...(exported.forbidsHandshakes && { forbidsHandshakes: true }),
     ...(exported.claim && { claim: exported.claim }),
     ...(input.followed && { followed: input.followed }),
   };

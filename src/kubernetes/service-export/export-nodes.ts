@@ -71,7 +71,7 @@ export class ExportNodes {
     // With `publishNotReadyAddresses`, the owner wants the endpoints of dead nodes, too: Kubernetes never withdraws them.
     if (this.#informers.services.get(record.service)?.target?.publishNotReadyAddresses) {
       this.forget(record.service);
-      return { ...state, record: { ...record, publishesNotReady: true } };
+      return record.forbidsHandshakes ? state : { ...state, record: { ...record, publishesNotReady: true } };
     }
     this.#states.set(record.service, state);
     this.#areNamesOutdated = true;
@@ -122,7 +122,7 @@ export class ExportNodes {
 function indexPods(states: Iterable<ServiceExportState>): ReadonlyMap<string, readonly PodOnNode[]> {
   const byNode = new Map<string, PodOnNode[]>();
   for (const { record, endpoints } of states) {
-    if (record.isOutsidePodNetwork) continue;
+    if (record.isOutsidePodNetwork || record.forbidsHandshakes) continue;
     const namespace = namespaceOf(record.service);
     const pods = endpoints.flatMap((endpoint): OwnPod[] => {
       const { address: host, node, ready, ports } = endpoint;

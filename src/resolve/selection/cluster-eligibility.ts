@@ -1,13 +1,11 @@
 import type { RecoveryDelay } from "../../model/failover.ts";
+import type { ServiceHealth } from "../../model/health.ts";
 import type { Eligibility, EndpointRole } from "../../model/imported-service.ts";
 import { isReachable } from "../../model/member.ts";
 import type { ClusterId } from "../../model/names.ts";
 import { type Promotion, primaryOf } from "../../model/term.ts";
 import { type ClusterFacts, effectivePeerState } from "./cluster-facts.ts";
 import { type Flaps, recoveryEndMs } from "./flap-damping.ts";
-
-/** Whether the endpoints of a cluster respond to probes. */
-export type ProbeResult = Extract<Eligibility["kind"], "responsive" | "unresponsive">;
 
 /** All times are wall clock, ms. */
 interface EligibilityRules {
@@ -18,10 +16,7 @@ interface EligibilityRules {
   readonly isolatedMsSince: (sinceMs: number) => number;
   readonly recoveryDelay: RecoveryDelay;
   readonly flapsOf: (cluster: ClusterId) => readonly Flaps[];
-  /** Result of probing the cluster's endpoints; undefined if they are not probed. */
-  readonly probeResultOf: (cluster: ClusterId) => ProbeResult | undefined;
-  /** Whether its endpoints are outside its pod network, and respond. Evidence about the cluster then does not apply to them. */
-  readonly isIndependent?: (cluster: ClusterId) => boolean;
+  readonly health?: ServiceHealth;
   /** Whether the policy has `onIsolation: Freeze`. */
   readonly freezes?: boolean;
   /** When this cluster lost its last reachable peer. Present only with `onIsolation: Freeze`, which leaves traffic unchanged. */
@@ -48,10 +43,10 @@ export function eligibilityOf(
 function checkReachability(facts: ClusterFacts, rules: EligibilityRules): Eligibility {
   const { cluster, sinceMs } = facts;
   const isSelf = cluster === rules.self;
-  const pathEvidence = !isSelf && rules.isIndependent?.(cluster) ? "responsive" : facts.pathEvidence;
+  const { probeResult: probed, isIndependent } = rules.health ?? {};
+  const pathEvidence = isIndependent ? "responsive" : facts.pathEvidence;
   // If gossip is silent too, it is about to decide whether this cluster is isolated.
-  const isPathBroken = pathEvidence === "unresponsive" || (pathEvidence === "silent" && !rules.freezes);
-  const probed = isSelf ? undefined : rules.probeResultOf(cluster);
+  const isPathBroken = pathEvidence === "unresponsive" || (pathEvidence === "lost" && !rules.freezes);
   const restricted = facts.restriction && ({ isRestricted: true } as const);
   if (isSelf || isReachable(effectivePeerState(facts)))
     return probed === "unresponsive" || isPathBroken

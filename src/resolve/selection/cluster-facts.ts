@@ -43,5 +43,5 @@ export function effectivePeerState({
 /** Returns the facts that apply to clients outside the clusters, which do not use the path from this cluster. */
 export function seenFromOutside(facts: ClusterFacts): ClusterFacts {
   const { isOnlyPathBroken, pathEvidence: _, ...rest } = facts;
-  return isOnlyPathBroken || facts.pathEvidence === "silent" ? rest : facts;
+  return isOnlyPathBroken || facts.pathEvidence === "lost" ? rest : facts;
 }

@@ -146,7 +146,7 @@ export class ClusterTracker {
   #pathEvidenceOf(cluster: ClusterId, state: PeerState): PathEvidence | undefined {
     const evidence = this.#options.pathEvidenceOf?.(cluster);
     if (isReachable(state)) return evidence === "responsive" ? undefined : evidence;
-    if (evidence === "silent") return undefined;
+    if (evidence === "lost") return undefined;
     const before = this.#facts.get(cluster);
     const wasKnown =
       before === undefined ? this.#hadPathBrokenFirst(cluster) : evidence === before.pathEvidence;

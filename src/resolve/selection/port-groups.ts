@@ -141,9 +141,9 @@ function substituteAmong(endpoints: readonly ImportedEndpoint[], port: string | 
 /**
  * Leaves out endpoints:
  * - Those that have failed, if any other endpoint can take their traffic.
- * - Those that wait for their hold, if one that works can.
- * - Those that are silent or fail probes. They may only be overloaded, so at most `maxLeftOutRatio` of the remaining endpoints are
- *   left out, and never all.
+ * - Those that are silent, fail probes or wait for their hold. They may only be overloaded, and leaving them out would overload
+ *   the others. So at most `maxLeftOutRatio` of the remaining endpoints are left out, and never all.
+ * - If all remaining endpoints wait for their hold: all of them if another cluster works, and otherwise none.
  * @see envoyproxy/envoy api/envoy/config/cluster/v3/outlier_detection.proto, max_ejection_percent
  */
 function createPool(
@@ -161,11 +161,13 @@ function createPool(
     failures.flatMap((each) => byFailure.get(each) ?? []);
   const [failed, held] = [having("nodeDown", "noRoute", "refuses"), having("recovering")];
   const isFailedUsed = failed.length === ready.length && findSubstitute() === "none";
-  const isHeldUsed = !byFailure.has(undefined) && findSubstitute() !== "working";
-  const uncapped = [...(isFailedUsed ? [] : failed), ...(isHeldUsed ? [] : held)];
-  const rest = ready.length - uncapped.length;
+  const rest = ready.length - failed.length;
   const maxCount = Math.max(0, Math.min(Math.ceil(rest * maxLeftOutRatio), rest - 1));
-  const leftOut = [...uncapped, ...having("probeFailed", "silent").slice(0, maxCount)];
+  const limited =
+    held.length < rest
+      ? having("probeFailed", "silent", "recovering").slice(0, maxCount)
+      : held.filter(() => findSubstitute() === "working");
+  const leftOut = [...(isFailedUsed ? [] : failed), ...limited];
   const excluded = new Set(leftOut);
   const isInUse = (each: ImportedEndpoint) => !excluded.has(each);
   return {

@@ -1716,7 +1716,7 @@ export declare type ServicePayload = Message<"causeway.gossip.v1.ServicePayload"
   outsidePodNetwork: boolean;
 
   /**
-   * spec.publishNotReadyAddresses.
+   * spec.publishNotReadyAddresses. It is also set with `handshakes_off`, because it stops the handshakes of version 0.3.0.
    *
    * @generated from field: bool publishes_not_ready = 15;
    */
@@ -1735,6 +1735,13 @@ export declare type ServicePayload = Message<"causeway.gossip.v1.ServicePayload"
    * @generated from field: causeway.gossip.v1.Promotion newer_followed = 17;
    */
   newerFollowed?: Promotion | undefined;
+
+  /**
+   * The ServiceExport has the annotation `causeway.dev/handshakes: "off"`.
+   *
+   * @generated from field: bool handshakes_off = 18;
+   */
+  handshakesOff: boolean;
 };
 
 /**

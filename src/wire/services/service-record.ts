@@ -6,7 +6,7 @@ import {
   MAX_EXPORTED_LABEL_BYTES,
 } from "../../model/limits.ts";
 import { byText, type ServiceName } from "../../model/names.ts";
-import type { IpFamily, ServiceRecord } from "../../model/record.ts";
+import { allowsHandshakes, type IpFamily, type ServiceRecord } from "../../model/record.ts";
 import { isLabelValue, isQualifiedName } from "../../text/label-syntax.ts";
 import {
   checkCount,
@@ -54,7 +54,8 @@ export function encodeService(record: ServiceRecord): Uint8Array {
         family === "IPv4" ? WireIpFamily.IPV4 : WireIpFamily.IPV6,
       ),
       outsidePodNetwork: record.isOutsidePodNetwork === true,
-      publishesNotReady: record.publishesNotReady === true,
+      publishesNotReady: !allowsHandshakes(record),
+      handshakesOff: record.forbidsHandshakes === true,
       labels: pairsToWire(record.labels),
       annotations: pairsToWire(record.annotations),
       ...(record.externalAddresses !== undefined && {
@@ -115,7 +116,8 @@ function fromWire(
     ...(wire.affinityTimeoutSeconds !== 0 && { sessionAffinityTimeoutSeconds: wire.affinityTimeoutSeconds }),
     ...(wire.trafficDistribution !== "" && { trafficDistribution: wire.trafficDistribution }),
     ...(wire.outsidePodNetwork && { isOutsidePodNetwork: true as const }),
-    ...(wire.publishesNotReady && { publishesNotReady: true as const }),
+    ...(wire.publishesNotReady && !wire.handshakesOff && { publishesNotReady: true as const }),
+    ...(wire.handshakesOff && { forbidsHandshakes: true as const }),
     ...(wire.entrances !== undefined && {
       externalAddresses: externalAddressesFromWire(invalid, wire.entrances),
     }),

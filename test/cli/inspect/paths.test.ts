@@ -6,7 +6,7 @@ import { notChecked, type PathView } from "../../../src/model/path.ts";
 import { facts, member } from "../../http/facts.ts";
 import { CART, makeEndpoint, makeState, resolve, WEST } from "../../resolve/builders.ts";
 import { expectCommand } from "../operate/expect-command.ts";
-import { fakeCluster } from "../operate/fake-cluster.ts";
+import { fakeCluster, readyPod } from "../operate/fake-cluster.ts";
 
 const BROKEN: PathView = { state: "broken", message: "No longer reached", servicesInUse: 1, tried: [] };
 
@@ -55,4 +55,47 @@ test("status names a restarting peer, and warns once its pods have stopped", asy
   }
   await using _ = await clusterWith({ ...BROKEN, evidence: "unresponsive", servicesInUse: 0 }, "restarting");
   await expectCommand("status", 1, /! UnusedPathBroken west.*only a last resort/);
+});
+
+const WORKING: PathView = { state: "working", message: "", servicesInUse: 1, tried: [] };
+
+test("status is critical if only the node of a follower has lost its path, and names that node", async () => {
+  const replicaFacts = (name: string, sibling: string, path: PathView) => {
+    const all = factsWith(path);
+    const siblings = [{ replica: sibling, softwareVersion: "" }];
+    return { ...all, self: { ...all.self, replica: { ...all.self.replica, name, siblings } } };
+  };
+  await using cluster = await fakeCluster({
+    leader: { status: () => replicaFacts("leader", "follower", WORKING) },
+    follower: { status: () => replicaFacts("follower", "leader", BROKEN) },
+  });
+  const items = [readyPod("leader"), readyPod("follower")].map((pod, at) => ({
+    ...pod,
+    spec: { ...pod.spec, nodeName: `node-${at}` },
+  }));
+  cluster.answer("labelSelector", { items });
+  await expectCommand("status", 2, /✗ PathBroken west: .*Checked from node node-1$/m);
+  await expectCommand("status -n shop", 2, /PathBroken/);
+});
+
+test("status names a failed pod once, and ignores it for another namespace", async () => {
+  const findings = ["10.2.0.1", "10.2.0.2"].flatMap((host) =>
+    [1, 2, 3, 4, 5, 6].map(
+      (port) => ({ cause: "silent", service: CART, address: `${host}:${port}` }) as const,
+    ),
+  );
+  await using _ = await clusterWith({ ...WORKING, findings });
+  const text = /failed: 10.2.0.1 of shop\/cart does not respond, 10.2.0.2 of shop\/cart does not respond\./;
+  await expectCommand("status -n shop", 1, text);
+  await expectCommand("status -n blog", 0);
+});
+
+test("status warns that clients of silent endpoints may be failing, and names what helps", async () => {
+  for (const [kind, text] of [
+    ["silent", /Clients may be failing.*NetworkPolicy.*causeway verify.*`probe`/],
+    ["unverified", /never responded.*Clients may be failing.*causeway verify/],
+  ] as const) {
+    await using _ = await clusterWith({ ...WORKING, unexplained: [{ service: CART, port: "http", kind }] });
+    await expectCommand("status", 1, /Requests from east to shop\/cart may fail/, text);
+  }
 });

@@ -80,7 +80,7 @@ export function podWith(container: object, name = "causeway"): object {
   };
 }
 
-export function readyPod(name: string): object {
+export function readyPod(name: string) {
   return {
     metadata: { name },
     spec: { containers: [{ name: "causeway", ports: [{ name: "gossip" }] }] },

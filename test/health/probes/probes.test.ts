@@ -74,7 +74,7 @@ for (const [name, options] of Object.entries(SETTINGS))
       using world = await start(options);
       world.network.hangs = inWest;
       await world.run(SERVICE_MS);
-      const isLeft = () => assert.equal(world.check.probeResultOf(CART, WEST), "unresponsive");
+      const isLeft = () => assert.equal(world.check.healthOf(CART, WEST).probeResult, "unresponsive");
       world.restart();
       isLeft();
       await world.run(20_000, isLeft);
@@ -188,7 +188,10 @@ test("a probe names the port of endpoints that share an address", async () => {
   exportProbed(world, "shop/cart", endpoints);
   world.network.hangs = ({ port }) => port === 8080;
   await world.run(POD_MS);
-  assert.deepEqual([...world.check.findingsOf(WEST).unresponsiveEndpoints(CART)], ["10.2.1.1:8080"]);
+  assert.deepEqual(
+    world.check.findingsOf(WEST).ofProbes.list.map(({ address }) => address),
+    ["10.2.1.1:8080"],
+  );
 });
 
 test("after a miss, all services are probed on that node, without waiting for their turns", async () => {
@@ -266,7 +269,7 @@ test("short stalls of the process do not hide a failure", async () => {
     await world.run(8_000);
     stalledMs += 800;
   }
-  assert.equal(world.check.probeResultOf(CART, WEST), "unresponsive");
+  assert.equal(world.check.healthOf(CART, WEST).probeResult, "unresponsive");
 });
 
 test("the rounds of many services stay spread over the interval after a restart and a suspicion", async () => {
@@ -306,7 +309,7 @@ describe("probes of a cluster that gossip has lost", () => {
     world.network.fail(among(CART_PODS));
     world.setPeer(WEST, "suspect");
     const results = () =>
-      [CART, parseServiceName("bank/db")].map((each) => world.check.probeResultOf(each, WEST));
+      [CART, parseServiceName("bank/db")].map((each) => world.check.healthOf(each, WEST).probeResult);
     assert.deepEqual(results(), [undefined, undefined]);
     await world.run(1);
     assert.deepEqual(results(), [undefined, "responsive"]);
@@ -332,18 +335,18 @@ describe("probes of a cluster that gossip has lost", () => {
     await world.run(200);
     exportProbed(world, "shop/cart", CART_PODS, { port: "missing" });
     await world.run(200);
-    assert.deepEqual([changed, world.check.probeResultOf(CART, WEST)], [[CART, CART], undefined]);
+    assert.deepEqual([changed, world.check.healthOf(CART, WEST).probeResult], [[CART, CART], undefined]);
   });
 
   test("do not delay the conclusion from handshakes", async () => {
     using world = await start({}, { intervalMs: 60_000 });
     world.setPeer(WEST, "unreachable");
     await world.run(5_000);
-    assert.equal(world.check.probeResultOf(CART, WEST), "responsive");
+    assert.equal(world.check.healthOf(CART, WEST).probeResult, "responsive");
     world.network.fail(inWest);
     await world.run(3_000);
     assert.deepEqual(
-      [world.check.probeResultOf(CART, WEST), world.avoided()],
+      [world.check.healthOf(CART, WEST).probeResult, world.avoided()],
       [undefined, addressesOf(CART_PODS)],
     );
   });
@@ -353,7 +356,7 @@ describe("probes of a cluster that gossip has lost", () => {
     world.setPeer(WEST, "unreachable");
     await world.run(200);
     world.network.fail(inWest, "unknown");
-    const keptMs = await timeUntil(world, () => world.check.probeResultOf(CART, WEST) === undefined);
+    const keptMs = await timeUntil(world, () => world.check.healthOf(CART, WEST).probeResult === undefined);
     assert.ok(keptMs >= 15_000 && keptMs <= 17_000, String(keptMs));
   });
 
@@ -364,6 +367,6 @@ describe("probes of a cluster that gossip has lost", () => {
     const now = world.clock.now.bind(world.clock);
     world.clock.now = () => now() + 60_000;
     world.network.rttMs = 500;
-    await world.run(20_000, () => assert.equal(world.check.probeResultOf(CART, WEST), "responsive"));
+    await world.run(20_000, () => assert.equal(world.check.healthOf(CART, WEST).probeResult, "responsive"));
   });
 });

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseServiceName } from "../../../src/model/names.ts";
+import { fields } from "../../../src/text/json.ts";
 import { CART, EAST, makeEndpoint, makeState } from "../../resolve/builders.ts";
 import { EXPORTS, SLICES, World } from "../world.ts";
 
@@ -74,4 +75,22 @@ test("ExportNodes.podsOn offers the pods of nine namespaces, because NetworkPoli
     nodes.mark(makeState(EAST, { service: parseServiceName(`team-${team}/web`) }, pods));
   }
   assert.equal(nodes.podsOn("node-3").length, 9);
+});
+
+test("an export with handshakes off tells its importers, and offers no pod to the node check", async () => {
+  await using world = await exporting();
+  const annotate = async (value: string) => {
+    world.api.edit(EXPORTS, CART, (object) => {
+      object.metadata = { ...fields(object.metadata), annotations: { "causeway.dev/handshakes": value } };
+    });
+    await world.settle();
+    return world.states.get(EAST)!.get(CART)!.record.forbidsHandshakes;
+  };
+  assert.equal(await annotate("off"), true);
+  assert.deepEqual((await publishedWith(world, "node-2")).marked, ["10.1.0.2 true"]);
+  assert.equal(await annotate("false"), undefined);
+  assert.match(JSON.stringify(world.api.get(EXPORTS, CART)?.status), /handshakes is ignored: it must be/);
+  const { nodes } = world.controllers.exports;
+  nodes.mark(makeState(EAST, { forbidsHandshakes: true }, [makeEndpoint("10.1.3.1", { node: "node-3" })]));
+  assert.deepEqual(nodes.podsOn("node-3"), []);
 });

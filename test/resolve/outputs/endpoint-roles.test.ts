@@ -3,7 +3,6 @@ import { test } from "node:test";
 import type { FailoverRules } from "../../../src/model/failover.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
 import { planSlices } from "../../../src/resolve/outputs/plan-slices.ts";
-import type { FailoverInput } from "../../../src/resolve/resolve.ts";
 import type { ClusterFacts } from "../../../src/resolve/selection/cluster-facts.ts";
 import {
   atDefaultPort,
@@ -17,6 +16,7 @@ import {
   NOW_MS,
   resolve,
   WEST,
+  type Wishes,
   wishes,
 } from "../builders.ts";
 
@@ -33,7 +33,7 @@ interface Case {
   readonly ready: Readonly<Record<"east" | "west" | "north", readonly [ready: number, total: number]>>;
   readonly rules?: Partial<FailoverRules>;
   readonly facts?: Partial<Record<"east" | "west" | "north", Partial<ClusterFacts>>>;
-  readonly input?: Partial<FailoverInput>;
+  readonly input?: Wishes;
   /** Number of selected endpoints and of reserve endpoints in each cluster: `east 2+0, west 0+2, north 0+0`. */
   readonly expect: string;
 }

@@ -39,7 +39,6 @@ const rules = {
   isolatedMsSince: () => 0,
   recoveryDelay: { initialMs: 0, maxMs: 0 },
   flapsOf: () => [],
-  probeResultOf: () => undefined,
 };
 
 const ELIGIBILITIES: readonly {

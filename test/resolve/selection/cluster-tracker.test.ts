@@ -208,7 +208,6 @@ function eligibilities(
       isolatedMsSince: () => 0,
       recoveryDelay: { initialMs: 5_000, maxMs: 5_000 },
       flapsOf: (cluster) => [tracker.flapsOf(cluster, NOW_MS) ?? []].flat(),
-      probeResultOf: () => undefined,
       ...(isFrozen && { frozenSinceMs: NOW_MS }),
     }).kind;
   });

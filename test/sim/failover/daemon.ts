@@ -8,6 +8,7 @@ import type { ClusterWarning } from "../../../src/kubernetes/informer/other-cont
 import { Kubernetes } from "../../../src/kubernetes/kubernetes.ts";
 import type { DataPlane } from "../../../src/model/data-plane.ts";
 import type { FailoverPolicy } from "../../../src/model/failover.ts";
+import type { ProbeResult } from "../../../src/model/health.ts";
 import type { MemberPolicy, MemberView } from "../../../src/model/member.ts";
 import type { ClusterId, ServiceName } from "../../../src/model/names.ts";
 import { formatHostPort } from "../../../src/model/network/host-port.ts";
@@ -15,7 +16,6 @@ import type { PathEvidence, PathView } from "../../../src/model/path.ts";
 import type { ServiceExportState } from "../../../src/model/record.ts";
 import { resolveOutside } from "../../../src/resolve/outside.ts";
 import type { AttachmentReport } from "../../../src/resolve/report/attachment-report.ts";
-import type { ProbeResult } from "../../../src/resolve/selection/cluster-eligibility.ts";
 import { hasLosses } from "../../../src/resolve/table/lost-endpoints.ts";
 import { Table } from "../../../src/resolve/table/table.ts";
 import type { Clock } from "../../../src/runtime/clock.ts";
@@ -257,11 +257,12 @@ export class FailoverDaemon implements AsyncDisposable {
       outside: { resolve: (input, exported) => resolveOutside(input, exported, OUTSIDE_RULES) },
       health: () =>
         this.#health ?? {
-          probeResultOf: (_service, cluster) => this.#probeResults.get(cluster)?.result,
-          findingsOf: (cluster) => this.#failedProbesIn(cluster),
-          isIndependent: () => false,
+          healthOf: (service, cluster) => ({
+            probeResult: this.#probeResults.get(cluster)?.result,
+            findingsOf: this.#failedProbesIn(cluster).forService(service),
+          }),
+          evidenceOf: (cluster) => this.#probeResults.get(cluster)?.path,
         },
-      pathEvidenceOf: (cluster) => this.#health?.evidenceOf(cluster) ?? this.#probeResults.get(cluster)?.path,
       onResolved: (changes, before) => {
         this.batches += 1;
         const withLostEndpoints = [...changes].filter(([service, after]) => {

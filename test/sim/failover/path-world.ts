@@ -8,7 +8,7 @@ import { ATTACH_ANNOTATION } from "../../../src/model/well-known-labels.ts";
 import type { Random } from "../../../src/runtime/random.ts";
 import { CHECK_PORT, Network } from "../../health/network.ts";
 import { NODES, nodeOf, PATH_SERVICES, PathNetwork, type Trouble } from "../../health/path-network.ts";
-import { CRDS, memberView } from "../../kubernetes/world.ts";
+import { CRDS } from "../../kubernetes/world.ts";
 import { CART, EAST, HTTP, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 import { between, pick, seededRandom } from "../world/random.ts";
@@ -20,6 +20,7 @@ import type { FaultKind, Truth } from "./judge/truth.ts";
 import { JudgeError } from "./judge-scene.ts";
 import { OutputReader } from "./outputs.ts";
 import { PROBE } from "./settings.ts";
+import { type Contact, finish, membersOf, PLACE } from "./west.ts";
 
 const STEP_MS = 500;
 /** The times of the manual, less half a second for kube-proxy. */
@@ -29,7 +30,6 @@ const ENDPOINT_MS = 9_500;
 const SETTLED_MS = 25_000;
 /** Enough for the longest hold, and for the next attempt at endpoints that a NetworkPolicy had blocked. */
 const RETURN_MS = 80_000;
-const PLACE = { region: "eu", zone: "eu-a", network: "near" };
 /** It prefers west. */
 const POLICY: FailoverPolicy = {
   namespace: "shop",
@@ -63,7 +63,7 @@ export class PathWorld implements AsyncDisposable {
   readonly #policy: FailoverPolicy | undefined;
   /** The NetworkPolicies that are older than the daemon. */
   readonly #oldPolicies: readonly Trouble[];
-  #peer: { readonly verdict: PeerState; readonly sinceMs: number } = { verdict: "connected", sinceMs: 0 };
+  #peer: Contact = { verdict: "connected", sinceMs: 0 };
   /** Whether the check may by now take working pods for failed ones: see {@link PathWorld.#isAmbiguous}. */
   #mayAvoidWorking = false;
   #daemon: FailoverDaemon | undefined;
@@ -124,7 +124,7 @@ export class PathWorld implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#finish(this.#daemon?.[Symbol.asyncDispose]());
+    await finish(this.#clock, this.#daemon?.[Symbol.asyncDispose]());
     this.#cluster.close();
   }
 
@@ -133,16 +133,16 @@ export class PathWorld implements AsyncDisposable {
     const service = pick(random, PATH_SERVICES);
     const node = pick(random, NODES);
     const { address } = pick(random, this.#west.pods.get(service)!);
-    const dropped = (): Result => pick(random, ["silent", "silent", "rejected"]);
+    const dropped = (): Result => pick(random, ["timedOut", "timedOut", "rejected"]);
     const add = (kind: Trouble["kind"], what: string, result: Result, affects: Trouble["affects"]) =>
       this.#add({ kind, title: `${what}: ${result}`, result, affects });
     const inWest = (host: string) => host.startsWith("10.2.");
     const breakPath = () => add("path", "the path", dropped(), ({ host }) => inWest(host));
     const breakNode = (at: number) =>
       add("node", `node ${at}`, dropped(), ({ host }) => inWest(host) && nodeOf(host) === at);
-    const stopDaemons = () => add("daemon", "the daemons", "silent", ({ port }) => port === CHECK_PORT);
+    const stopDaemons = () => add("daemon", "the daemons", "timedOut", ({ port }) => port === CHECK_PORT);
     const hang = (what: string, affects: Trouble["affects"]) =>
-      add("hang", `${what} hangs`, "silent", affects);
+      add("hang", `${what} hangs`, "timedOut", affects);
     if (this.#isProbed(CART) && random() < 0.4) {
       const pod = pick(random, this.#west.pods.get(CART)!).address;
       if (random() < 0.5) hang(CART, (_, of) => of === CART);
@@ -158,7 +158,7 @@ export class PathWorld implements AsyncDisposable {
         add(
           "pod",
           `pod ${address}`,
-          pick(random, ["refused", "silent", "rejected"]),
+          pick(random, ["refused", "timedOut", "rejected"]),
           ({ host }) => host === address,
         ),
       async () => {
@@ -191,7 +191,7 @@ export class PathWorld implements AsyncDisposable {
   }
 
   #policyFor(service: ServiceName): Trouble {
-    const result = pick<Result>(this.#random, ["silent", "rejected"]);
+    const result = pick<Result>(this.#random, ["timedOut", "rejected"]);
     return {
       kind: "policy",
       title: `a NetworkPolicy of ${service}: ${result}`,
@@ -244,19 +244,8 @@ export class PathWorld implements AsyncDisposable {
   }
 
   #publish(): void {
-    const common = {
-      instanceUid: "",
-      addresses: [],
-      softwareVersion: "",
-      state: "alive",
-      drainSeconds: 0,
-      ...PLACE,
-    } as const;
-    const checkAddresses = this.#west.daemons.map((host) => `${host}:${CHECK_PORT}`);
-    const record = { ...common, cluster: WEST, checkAddresses };
-    const west = memberView(WEST, { ...this.#peer, record, rttMs: this.#network.rttMs });
-    const east = memberView(EAST, { record: { ...common, cluster: EAST } });
-    this.#daemon?.setMembers([east, west], this.#peer.verdict === "unreachable");
+    const members = membersOf(this.#peer, this.#west.daemons, this.#network.rttMs);
+    this.#daemon?.setMembers(members, this.#peer.verdict === "unreachable");
     const states = Array.from(this.#west.pods, ([service, pods]) =>
       makeState(WEST, { service, ports: [HTTP] }, pods),
     );
@@ -265,7 +254,7 @@ export class PathWorld implements AsyncDisposable {
 
   async #restartOwnDaemon(): Promise<void> {
     this.steps.push("the daemon of east starts");
-    await this.#finish(this.#daemon?.[Symbol.asyncDispose]());
+    await finish(this.#clock, this.#daemon?.[Symbol.asyncDispose]());
     this.#daemon = new FailoverDaemon({
       self: EAST,
       client: this.#cluster.client,
@@ -280,13 +269,8 @@ export class PathWorld implements AsyncDisposable {
       },
       network: this.#network.options,
     });
-    await this.#finish(this.#daemon.begin());
+    await finish(this.#clock, this.#daemon.begin());
     this.#publish();
-  }
-
-  async #finish(work: Promise<void> | undefined): Promise<void> {
-    const finished = Promise.resolve(work).then(() => true);
-    while (!(await Promise.race([finished, this.#clock.advance(100).then(() => false)])));
   }
 
   // The following methods check the rules.
@@ -375,7 +359,7 @@ export class PathWorld implements AsyncDisposable {
     const isPortUsed = hasSibling || this.#cluster.podsOf(service).length > 0;
     if (west.resultAt(pod) === "refused") return isPortUsed ? "serviceFailed" : "unnoticed";
     if (!hasSibling) return "unnoticed";
-    const silent = west.pods.get(service)!.filter((each) => west.resultAt(each) === "silent");
+    const silent = west.pods.get(service)!.filter((each) => west.resultAt(each) === "timedOut");
     const isOnFailedNode = west.troublesOf(service, pod).some(({ kind }) => kind === "node");
     return isOnFailedNode || silent.length <= 1 ? "nodeDown" : "unnoticed";
   }

@@ -1,0 +1,63 @@
+import assert from "node:assert/strict";
+import { mkdtempDisposableSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { after, test } from "node:test";
+import type { Result } from "../../src/health/handshake/result.ts";
+import * as stored from "../../src/kubernetes/clusterset-member/stored-health.ts";
+import type { ClusterSetMemberObject } from "../../src/kubernetes/objects/types.ts";
+import * as records from "../../src/wire/services/service-record.ts";
+import * as worlds from "../health/world.ts";
+import { CART, EAST, makeState, WEST } from "../resolve/builders.ts";
+import { extractRelease, whyNoRelease } from "./source.ts";
+
+const { among, CART_PODS, ENDPOINT_MS, inWest, onNode, pod } = worlds;
+const skip = whyNoRelease();
+const folder = mkdtempDisposableSync(`${tmpdir()}/causeway-released-`);
+after(() => folder.remove());
+if (!skip) extractRelease(folder.path, "b0b75b67", ["test"]);
+const importOld = async <Module>(path: string) => (await import(`${folder.path}/${path}`)) as Module;
+
+for (const [what, isAffected, result, isDeaf] of [
+  ["a broken path", inWest, "timedOut", false],
+  ["a lost link", inWest, "timedOut", true],
+  ["a failed node", onNode(1), "timedOut", false],
+  ["a port that refuses", among(CART_PODS), "refused", false],
+  ["a silent pod", among([pod("10.2.1.1")]), "timedOut", false],
+] as const)
+  test(`traffic stays away from ${what} that version 0.3.0 has stored, until the repair`, {
+    skip,
+  }, async () => {
+    const { startWorld } = await importOld<typeof worlds>("test/health/world.ts");
+    const { healthJson } = await importOld<typeof stored>(
+      "src/kubernetes/clusterset-member/stored-health.ts",
+    );
+    using old = await startWorld();
+    if (isDeaf) old.deafSinceMs = old.clock.wall();
+    old.network.fail(isAffected, (result === "timedOut" ? "silent" : result) as Result);
+    await old.run(ENDPOINT_MS);
+    assert.notDeepEqual(old.avoided(), []);
+    const status = JSON.parse(JSON.stringify({ health: healthJson(old.stored.get(WEST)!) }));
+
+    using world = new worlds.World();
+    world.export("shop/cart", CART_PODS);
+    const repair = world.network.fail(isAffected, result);
+    world.stored.set(WEST, stored.readStoredHealth({ status } as ClusterSetMemberObject));
+    assert.deepEqual(stored.healthJson(world.stored.get(WEST)!), status.health, "nothing is lost");
+    world.restart();
+    await world.run(20_000, () => assert.deepEqual(world.avoided(), old.avoided()));
+    repair();
+    await world.run(12_000);
+    assert.deepEqual(world.avoided(), []);
+  });
+
+test("version 0.3.0 sends no handshakes to an export that forbids them", { skip }, async () => {
+  const { decodeService } = await importOld<typeof records>("src/wire/services/service-record.ts");
+  const { startWorld } = await importOld<typeof worlds>("test/health/world.ts");
+  const { record: exported } = makeState(EAST, { forbidsHandshakes: true }, []);
+  const payload = records.encodeService(exported);
+  assert.deepEqual(records.decodeService(payload, CART), exported);
+  using old = await startWorld((world) =>
+    world.export("shop/cart", CART_PODS, { record: decodeService(payload, CART) }),
+  );
+  assert.deepEqual(old.network.attempts.filter(among(CART_PODS)), []);
+});
