@@ -1,6 +1,7 @@
 import { DATA_PLANES, type DataPlane } from "../../../src/model/data-plane.ts";
 import { SLICE_MS } from "../../../src/runtime/event-loop.ts";
 import { CLIENT_STEPS, ClientWorld } from "./client-world.ts";
+import { type CreateDaemon, compareLosses } from "./load-world.ts";
 import { PathWorld } from "./path-world.ts";
 import { TermWorld } from "./terms/term-world.ts";
 import { playTwoNetworks } from "./two-networks.ts";
@@ -24,6 +25,7 @@ export async function playFailover(seed: number, dataPlane: DataPlane = dataPlan
   await playDataPlane(seed, dataPlane);
   await playPaths(seed);
   if (seed % 3 === 0) await playProbes(seed);
+  await playLoad(seed);
   await playTerms(seed);
   await playTwoNetworks(seed);
 }
@@ -52,6 +54,11 @@ export async function playPaths(seed: number): Promise<void> {
 export async function playProbes(seed: number): Promise<void> {
   using _ = replaceRealTime(seed);
   await play(seed, new PathWorld(`probes ${seed}`, true), PATH_STEPS);
+}
+
+export async function playLoad(seed: number, createDaemon?: CreateDaemon): Promise<void> {
+  using _ = replaceRealTime(seed);
+  await compareLosses(`load ${seed}`, createDaemon);
 }
 
 export async function playTerms(seed: number): Promise<void> {

@@ -1,0 +1,219 @@
+import { CLOSED_PORT } from "../../../src/health/closed-ports.ts";
+import type { Result } from "../../../src/health/handshake/result.ts";
+import type { PeerState } from "../../../src/model/member.ts";
+import { parseServiceName } from "../../../src/model/names.ts";
+import type { HostPort } from "../../../src/model/network/host-port.ts";
+import type { Random } from "../../../src/runtime/random.ts";
+import { CHECK_PORT, Network } from "../../health/network.ts";
+import { nodeOf } from "../../health/path-network.ts";
+import { CART, EAST, HTTP, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
+import { VirtualClock } from "../../support/virtual-clock.ts";
+import { between, pick, seededRandom } from "../world/random.ts";
+import { FailoverCluster } from "./cluster.ts";
+import { FailoverDaemon, type FailoverDaemonOptions } from "./daemon.ts";
+import { judgeLosses, type Losses } from "./judge/losses.ts";
+import { type Contact, finish, membersOf, PLACE } from "./west.ts";
+
+const STEP_MS = 100;
+const SETTLED_MS = 35_000;
+/** The connections of this time are compared. */
+const INCIDENT_MS = 45_000;
+/** Connections that a pod serves per second. */
+const CAPACITY = 10;
+const DAEMONS = ["10.2.0.101", "10.2.1.102"];
+/** Another tenant, whose pods are idle. */
+const NEIGHBOUR = parseServiceName("blog/web");
+
+export const INCIDENTS = ["stall", "repeatedStall", "deadNode", "deadCluster", "longRoundTrip"] as const;
+export type Incident = (typeof INCIDENTS)[number];
+export type CreateDaemon = (options: FailoverDaemonOptions) => FailoverDaemon;
+
+/** Everything that is random about an incident, so that both runs get the same. */
+interface Plan {
+  readonly incident: Incident;
+  /** The pods of shop/cart. Addresses are `10.CLUSTER.NODE.NUMBER`. */
+  readonly west: readonly string[];
+  readonly east: readonly string[];
+  readonly neighbours: readonly string[];
+  /** The pods that stall, or whose first one is on the node that dies. */
+  readonly affected: readonly string[];
+  readonly durationMs: number;
+  /** The clients' connections, as a share of what all pods can serve. */
+  readonly load: number;
+  /** Connections that can wait for a pod. Its kernel drops further SYNs. */
+  readonly backlog: number;
+  /** Whether a NetworkPolicy admits the daemon only at the port of the service. */
+  readonly dropsClosedPorts: boolean;
+  /** Whether a proxy near the daemon accepts every handshake with west. */
+  readonly hasProxy: boolean;
+}
+
+/**
+ * Plays one incident under load twice, with and without the health check, and compares what the clients lose.
+ * @throws Error if the check has made it worse
+ */
+export async function compareLosses(
+  seed: string,
+  createDaemon: CreateDaemon = (options) => new FailoverDaemon(options),
+): Promise<void> {
+  const plan = planOf(seededRandom(seed));
+  const play = async (hasCheck: boolean) => {
+    await using world = new LoadWorld(seed, plan, hasCheck, createDaemon);
+    return await world.play();
+  };
+  const harm = judgeLosses(await play(true), await play(false));
+  if (harm !== undefined) throw new Error(`${seed}: ${harm}\n${JSON.stringify(plan)}`);
+}
+
+function planOf(random: Random): Plan {
+  const incident = pick(random, INCIDENTS);
+  const nodeCount = between(random, 2, 6);
+  const west = Array.from({ length: between(random, 2, 8) }, (_, at) => `10.2.${at % nodeCount}.${at + 1}`);
+  const eastCount = incident === "deadCluster" || random() < 0.3 ? between(random, 1, 6) : 0;
+  return {
+    incident,
+    west,
+    east: Array.from({ length: eastCount }, (_, at) => `10.1.0.${at + 1}`),
+    neighbours: Array.from({ length: nodeCount }, (_, at) => `10.2.${at}.50`).filter(() => random() < 0.3),
+    affected: west.slice(-between(random, 1, west.length)),
+    durationMs: between(random, 3_000, 12_000),
+    load: between(random, 50, 90) / 100,
+    backlog: pick(random, [2, 5, 16]),
+    dropsClosedPorts: random() < 0.3,
+    hasProxy: random() < (incident === "deadCluster" ? 0.5 : 0.1),
+  };
+}
+
+/** The real health check, resolver and controllers of east, and clients that spread their connections as kube-proxy does. */
+class LoadWorld implements AsyncDisposable {
+  readonly #plan: Plan;
+  readonly #random: Random;
+  readonly #clock = new VirtualClock();
+  readonly #cluster = new FailoverCluster(this.#clock, [{ ...HTTP, targetPort: 8080 }]);
+  readonly #network: Network;
+  readonly #daemon: FailoverDaemon;
+  /** For each pod: the connections in its backlog, and the share of its SYNs that it has just dropped. */
+  readonly #queues = new Map<string, { waiting: number; droppedRatio: number }>();
+  #contact: Contact = { verdict: "connected", sinceMs: 0 };
+  #stalled: readonly string[] = [];
+  #isDead: (host: string) => boolean = () => false;
+  #losses = { opened: 0, lost: 0 };
+
+  constructor(seed: string, plan: Plan, hasCheck: boolean, createDaemon: CreateDaemon) {
+    this.#plan = plan;
+    this.#random = seededRandom(`${seed} packets`);
+    this.#network = new Network(this.#clock, this.#random);
+    this.#network.faults.add((address) => this.#resultAt(address));
+    const { options } = this.#network;
+    const prove: typeof options.prove = async (cluster, address) =>
+      this.#isDead(address.host) ? { kind: "failed", error: "no proof" } : options.prove(cluster, address);
+    this.#daemon = createDaemon({
+      self: EAST,
+      client: this.#cluster.client,
+      clock: this.#clock,
+      random: seededRandom(`${seed} daemon`),
+      expireAfterMs: 900_000,
+      place: PLACE,
+      userPolicies: { policies: () => [], memberPolicyOf: () => ({ pinned: false, revoked: false }) },
+      ...(hasCheck && { network: { ...options, prove } }),
+    });
+  }
+
+  async play(): Promise<Losses> {
+    this.#cluster.api.put("namespaces", { metadata: { name: "blog" } });
+    this.#cluster.serve(CART, false);
+    this.#cluster.setPods(
+      CART,
+      this.#plan.east.map((address) => makeEndpoint(address)),
+    );
+    await finish(this.#clock, this.#daemon.begin());
+    this.#publish();
+    await this.#clock.advance(SETTLED_MS);
+    const endMs = this.#clock.now() + INCIDENT_MS;
+    await this.#run(1_000);
+    await this.#stage(this.#plan);
+    await this.#run(endMs - this.#clock.now());
+    return this.#losses;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await finish(this.#clock, this.#daemon[Symbol.asyncDispose]());
+    this.#cluster.close();
+  }
+
+  async #stage({ incident, affected, durationMs }: Plan): Promise<void> {
+    if (incident === "stall" || incident === "repeatedStall") {
+      for (let left = incident === "stall" ? 1 : 2; left > 0; left -= 1) {
+        this.#stalled = affected;
+        await this.#run(durationMs);
+        this.#stalled = [];
+        await this.#run(8_000);
+      }
+    } else if (incident === "deadNode") {
+      this.#isDead = (host) => host.startsWith("10.2.") && nodeOf(host) === nodeOf(affected[0]!);
+    } else if (incident === "deadCluster") {
+      this.#isDead = (host) => host.startsWith("10.2.");
+      await this.#run(1_000);
+      this.#setContact("suspect");
+      await this.#run(1_500);
+      this.#setContact("unreachable");
+    } else {
+      this.#network.rttMs = 600;
+      await this.#run(durationMs); // Gossip averages the round trips.
+      this.#publish();
+    }
+  }
+
+  #setContact(verdict: PeerState): void {
+    this.#contact = { verdict, sinceMs: this.#clock.wall() };
+    this.#publish();
+  }
+
+  #publish(): void {
+    const members = membersOf(this.#contact, DAEMONS, this.#network.rttMs);
+    this.#daemon.setMembers(members, this.#contact.verdict === "unreachable");
+    const stateOf = (service: typeof CART, addresses: readonly string[]) =>
+      makeState(
+        WEST,
+        { service, ports: [HTTP] },
+        addresses.map((address) => makeEndpoint(address, { node: `node-${nodeOf(address)}` })),
+      );
+    this.#daemon.setExports(WEST, [
+      stateOf(CART, this.#plan.west),
+      stateOf(NEIGHBOUR, this.#plan.neighbours),
+    ]);
+  }
+
+  #resultAt({ host, port }: HostPort): Result | undefined {
+    if (this.#plan.hasProxy && host.startsWith("10.2.")) return "accepted";
+    if (this.#isDead(host)) return "timedOut";
+    if (port === CHECK_PORT) return undefined;
+    const isDropped =
+      port === CLOSED_PORT
+        ? this.#plan.dropsClosedPorts && this.#plan.west.includes(host)
+        : this.#random() < (this.#queues.get(host)?.droppedRatio ?? 0);
+    return isDropped ? "timedOut" : undefined;
+  }
+
+  async #run(forMs: number): Promise<void> {
+    const { west, east, load, backlog } = this.#plan;
+    const pods = [...west, ...east];
+    const perStep = (CAPACITY * STEP_MS) / 1_000;
+    for (let leftMs = forMs; leftMs > 0; leftMs -= STEP_MS) {
+      await this.#clock.advance(STEP_MS);
+      const reached = this.#cluster.reached(CART, HTTP.name);
+      const opened = load * pods.length * perStep;
+      this.#losses.opened += opened;
+      if (reached.length === 0) this.#losses.lost += opened;
+      for (const pod of pods) {
+        const arrived = reached.includes(pod) ? opened / reached.length : 0;
+        const isStopped = this.#stalled.includes(pod) || this.#isDead(pod);
+        const wanted = (this.#queues.get(pod)?.waiting ?? 0) + arrived - (isStopped ? 0 : perStep);
+        const dropped = this.#isDead(pod) ? arrived : Math.max(0, wanted - backlog);
+        const droppedRatio = isStopped && wanted >= backlog ? 1 : dropped && dropped / arrived;
+        this.#queues.set(pod, { waiting: Math.min(Math.max(0, wanted), backlog), droppedRatio });
+        this.#losses.lost += dropped;
+      }
+    }
+  }
+}
