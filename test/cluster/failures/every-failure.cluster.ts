@@ -9,9 +9,11 @@ import { openClusters } from "../support/test-cluster.ts";
 import { CLUSTER_CASES, THIRD_CLUSTER_CASES } from "./staged/cluster-cases.ts";
 import { Clusterset } from "./staged/clusterset.ts";
 import { BLOCKED_DAEMON, DAEMON_CASES, FLAPPING_LINK } from "./staged/daemon-cases.ts";
+import { HARM_CASES } from "./staged/harm-cases.ts";
 import { MARIADB } from "./staged/mariadb-case.ts";
 import { DAEMON_OUTAGE, NODE_CASES } from "./staged/node-cases.ts";
 import { HANGING_PROGRAMS } from "./staged/probe-case.ts";
+import { REPORT_CASES } from "./staged/report-cases.ts";
 import { formatTable, type Result, staleEntryLines, summaryOf } from "./staged/results.ts";
 import {
   NETWORK_POLICIES,
@@ -31,6 +33,8 @@ const STEPS: readonly (Case | Group)[] = [
   DAEMON_OUTAGE,
   ...SERVICE_FAILURES,
   HANGING_PROGRAMS,
+  ...REPORT_CASES,
+  ...HARM_CASES,
   NETWORK_POLICIES,
   SERVICE_CHANGES,
   ROLLOUT,

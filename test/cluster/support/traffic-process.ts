@@ -1,7 +1,7 @@
 /**
  * A client that sends requests continuously from the network namespace of a node, or from a pod. traffic.ts starts it.
  *
- * Usage: node traffic-process.ts KIND=HOST … where KIND is tcp, udp, flow, name or http.
+ * Usage: node traffic-process.ts [--every-ms MS] [--timeout-ms MS] KIND=HOST … where KIND is tcp, udp, flow, name or http.
  *
  * It prints a line for each request: the start time (ms since 1970), the index of the target, the pod that answered or `-`, and for
  * a TCP connection its source port.
@@ -11,11 +11,16 @@ import { Resolver } from "node:dns/promises";
 import { once } from "node:events";
 import { connect } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
+import { parseArgs } from "node:util";
 
 const PORT = 42;
-const EVERY_MS = 50;
+const { values, positionals } = parseArgs({
+  options: { "every-ms": { type: "string" }, "timeout-ms": { type: "string" } },
+  allowPositionals: true,
+});
+const EVERY_MS = Number(values["every-ms"] ?? 50);
 /** A request without an answer in this time counts as lost. */
-const TIMEOUT_MS = 1_000;
+const TIMEOUT_MS = Number(values["timeout-ms"] ?? 1_000);
 
 const resolver = new Resolver({ timeout: TIMEOUT_MS, tries: 1 });
 
@@ -93,7 +98,7 @@ async function keepSending(target: number, kind: string, send: Send): Promise<vo
 }
 
 await Promise.all(
-  process.argv.slice(2).map((text, at) => {
+  positionals.map((text, at) => {
     const [kind = "", host = ""] = text.split("=");
     return keepSending(at, kind, senderOf(kind, host));
   }),

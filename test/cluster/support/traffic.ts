@@ -15,6 +15,12 @@ export interface Request {
   readonly sourcePort: number;
 }
 
+/** Replaces the default of a request every 50 ms, which is lost after a second. */
+export interface Pace {
+  readonly everyMs: number;
+  readonly timeoutMs: number;
+}
+
 /** Results of the requests in a period. */
 export interface TrafficStats {
   readonly sent: number;
@@ -44,9 +50,11 @@ export class Traffic implements Disposable {
     from: TestCluster,
     targets: Readonly<Record<string, string>>,
     where: number | { readonly namespace: string; readonly pod: string } = 0,
+    pace?: Pace,
   ) {
     this.targets = Object.keys(targets);
-    const program = [process.execPath, PROGRAM, ...Object.values(targets)];
+    const flags = pace ? [`--every-ms=${pace.everyMs}`, `--timeout-ms=${pace.timeoutMs}`] : [];
+    const program = [process.execPath, PROGRAM, ...flags, ...Object.values(targets)];
     this.#child =
       typeof where === "number"
         ? spawn(

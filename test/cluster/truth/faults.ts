@@ -304,12 +304,15 @@ export function addRule(
 }
 
 export function loseRoute({ client, undo }: Scene, range: string): Promise<void> {
-  return onNodes(
-    client.facts.nodes,
-    `ip rule add to ${range} unreachable`,
-    `ip rule del to ${range} unreachable`,
-    undo,
-  );
+  return loseRouteOn(client.facts.nodes, range, undo);
+}
+
+export function loseRouteOn(
+  nodes: readonly NodeFacts[],
+  range: string,
+  undo: AsyncDisposableStack,
+): Promise<void> {
+  return onNodes(nodes, `ip rule add to ${range} unreachable`, `ip rule del to ${range} unreachable`, undo);
 }
 
 async function create(

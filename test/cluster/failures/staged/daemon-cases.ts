@@ -119,7 +119,7 @@ export const FLAPPING_LINK: Case = {
 };
 
 /** Matches new connections of the pods in the client's cluster, except those of the client itself. */
-function fromDaemons({ client, shop }: Stage): string {
+export function fromDaemons({ client, shop }: Stage): string {
   const { address } = shop.clientPod;
   return `-s ${client.facts.podCidrs[0]} -m iprange ! --src-range ${address}-${address} -p tcp --syn`;
 }

@@ -213,7 +213,7 @@ function newPolicy(name: string, action: "DROP" | "REJECT"): Case {
 }
 
 /** Adds the rules that a CNI derives from a NetworkPolicy. */
-async function admitOnlyClient(
+export async function admitOnlyClient(
   { undo }: Stage,
   shop: Shop,
   pods: readonly Pod[],

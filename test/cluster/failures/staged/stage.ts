@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { TestCluster } from "../../support/test-cluster.ts";
+import type { TrafficStats } from "../../support/traffic.ts";
 import type { Clusterset } from "./clusterset.ts";
 import { until } from "./pods.ts";
 import { causedByCauseway, lastLostMs, type Result, seconds } from "./results.ts";
@@ -189,6 +190,33 @@ export class Stage {
     const { sinceMs } = await this.#observe(change, services);
     this.#failedShops.add(shop);
     return new Map(services.map((service) => [service, timesAway(shop.routesOf(service, sinceMs))]));
+  }
+
+  /** The checked service may lose what the control loses, and 2 % of all its connections. */
+  expectNoHarm({ checked, control }: Readonly<Record<"checked" | "control", TrafficStats>>): void {
+    const text = `lost ${checked.lost} of ${checked.sent} connections, and the control ${control.lost} of ${control.sent}`;
+    this.notes.push(text);
+    assert.ok(checked.sent > 0 && control.lost < control.sent, text);
+    if (this.#isTimed && checked.lost > control.lost + 0.02 * checked.sent) this.#misses.push(text);
+  }
+
+  /** Waits until `check` no longer throws. */
+  async expectWithin(what: string, limitSeconds: number, check: () => unknown): Promise<void> {
+    const sinceMs = Date.now();
+    await until(what, check, limitSeconds * 1_000 + OVERTIME_MS[this.#isTimed ? "timed" : "untimed"]);
+    const text = `waited ${seconds(Date.now() - sinceMs)} s for ${what}, of at most ${limitSeconds} s`;
+    this.notes.push(text);
+    if (this.#isTimed && Date.now() - sinceMs > limitSeconds * 1_000) this.#misses.push(text);
+  }
+
+  /** Waits until `status` has this exit status and output. */
+  expectStatus(exitStatus: number, output: RegExp, cluster = this.client): Promise<void> {
+    return this.expectWithin("status", STATUS_LIMIT_MS / 1_000, async () => {
+      const result = await this.set.command(cluster, "status");
+      if (result.exitStatus === exitStatus && output.test(result.output)) return;
+      await sleep(1_000); // The command needs much CPU time.
+      assert.fail(`exit status ${result.exitStatus}\n${result.output}`);
+    });
   }
 
   async #observe(change: Change, judged: readonly ServiceKind[]): Promise<Result> {
