@@ -15,23 +15,26 @@ import {
   Target,
 } from "./scopes.ts";
 
-// The conclusions of deploy/manual/how-it-decides.md: blame the smallest thing that explains the results. Silence alone may be a
-// NetworkPolicy that admits the clients, so each conclusion also needs a response that such a policy would have prevented.
+// The conclusions of deploy/manual/checks.md, in the words of scopes.ts. A NetworkPolicy can silence pods for this daemon while
+// their clients work. So a conclusion from silence also needs a response that such a policy would have prevented.
 
-/** A failure is confirmed when all attempts of this time have missed, and at least {@link MIN_MISSES}. */
+/** A streak is confirmed when it has lasted this long, and has at least {@link MIN_MISSES}. */
 export const CONFIRM_MS = 2_000;
 /** Each handshake with a load balancer reaches another backend, so it takes more of them to show that all have failed. */
 const CONFIRM_EXTERNAL_MS = 5_000;
 const MIN_MISSES = 9;
-/** A lossy path needs so many misses that chance explains them once in 10^8 times, up to this number. */
+/** On a path that loses packets, a streak needs more misses: as many as occur by chance once in 10^8 times, but at most these. */
 const MAX_MISSES = 30;
-/** A new NetworkPolicy reaches the nodes one by one, and may leave a new pod open at first. Responses count after this time. */
+/**
+ * A new NetworkPolicy reaches the nodes one by one, so some pods still respond after others have fallen silent. A response is
+ * evidence against a streak only if it comes this long after the streak began.
+ */
 export const SETTLE_MS = 2_000;
 /** Failures that begin within this time of each other are taken to have one cause. */
 const SAME_TIME_MS = 10_000;
-/** A daemon that has returned at a new address may have to wait for the Lease before it can publish that address. */
+/** A restarted daemon has a new address, and needs the Lease to publish it. For this long, silence at its old one proves nothing. */
 export const NEW_ADDRESS_MS = 20_000;
-/** A response this long before gossip lost contact shows that the pods have outlived their daemon, until one of them misses. */
+/** When gossip loses a peer, its pods count as alive if one responded within this time before, and none has missed since. */
 const RECENT_MS = REST_GAP_MS + 400;
 /** After this time without contact, the endpoints that a peer has published are too old to be used. */
 export const MAX_OUTAGE_MS = 900_000;
@@ -56,8 +59,8 @@ export function isRefusing({ streak }: Scope): boolean {
 }
 
 /**
- * Explains the confirmed failure of an endpoint, a group or a node.
- * @param before its current finding. It stays until the results contradict it, so it outlasts the pods that gave the evidence
+ * Decides whether the confirmed failure of an endpoint, a group or a node moves traffic.
+ * @param before its current finding. Keeping a finding needs less evidence than making one
  * @returns undefined if traffic stays
  */
 export function explainFailure(
@@ -73,8 +76,10 @@ export function explainFailure(
 
 function explainEndpoint(target: Target, group: Group, before: Finding | undefined): Finding | undefined {
   const endpoint = { ...selectorOf(group), address: formatHostPort(target) };
+  // A port that has never accepted in any cluster may be unused. A load balancer's firewall may refuse only the daemon.
   if (isRefusing(target) && (group.kind !== "external" || group.hasResponded))
     return group.isPortUsed ? { cause: "refuses", ...endpoint } : undefined;
+  // A new finding needs other members that respond. It lasts until all members are silent.
   const isSingledOut = before ? !isWhollySilent(group) : respondsDespite(group, target.streak!);
   if (!isSingledOut) return undefined;
   const mayBeOverloaded =
@@ -83,8 +88,8 @@ function explainEndpoint(target: Target, group: Group, before: Finding | undefin
 }
 
 /**
- * A full backlog causes timeouts, and never an ICMP error. And a cluster without a daemon cannot withdraw its dead pods, so there
- * a timeout is taken for a dead pod.
+ * A full backlog causes timeouts, and never an ICMP error. In a cluster that has lost its daemon or its path, a timeout is taken
+ * for a dead pod, because no daemon would withdraw that pod.
  */
 function canBeOverload({ streak }: Scope, { contactLostMs, isPathBroken }: Peer): boolean {
   return streak!.result === "timedOut" && contactLostMs === undefined && !isPathBroken;
@@ -96,13 +101,14 @@ function explainGroup(group: Group, control: Control, before: Finding | undefine
   if (isRefusing(group)) return group.isPortUsed ? { cause: "refuses", ...selectorOf(group) } : undefined;
   const finding = { cause: "noRoute", ...selectorOf(group) } as const;
   const { peer, streak, hasResponded } = group;
-  // Timeouts on a failed node can outnumber the refusals, and do not show that the port is repaired.
+  // If a node fails while the port refuses, its timeouts can outnumber the refusals. The port is still wrong.
   if (before?.cause === "refuses" && streak!.lastMs - streak!.refusedMs <= SAME_TIME_MS)
     return { ...finding, cause: "refuses" };
   if (!hasResponded || !isOwnNetworkWorking(control, peer, streak!)) return undefined;
-  // No NetworkPolicy can tell this daemon from its clients behind a load balancer or a node port.
+  // Behind a load balancer or a node port, a NetworkPolicy cannot tell this daemon from the clients. So the clients fail too.
   if (group.kind === "external") return finding;
-  // The group has failed together with the peer's daemons, or after their end, while pods of other services respond.
+  // All pods of the group are silent, which a NetworkPolicy of their namespace would explain. It would not explain that the peer's
+  // daemons have failed too. If no pod of any service responds, `explainPath` decides instead.
   const daemons = peer.daemons.streak;
   const isWithDaemons =
     peer.state === "unreachable" || peer.state === "restarting"
@@ -111,17 +117,21 @@ function explainGroup(group: Group, control: Control, before: Finding | undefine
         peer.hasWorked &&
         isConfirmed(peer.daemons, peer) &&
         Math.abs(streak!.firstMs - daemons!.firstMs) <= SAME_TIME_MS;
-  const isStill = before?.cause === "noRoute" && (daemons !== undefined || peer.contactLostMs !== undefined);
-  return isStill || (isWithDaemons && respondsSince(peer.pods, streak!)) ? finding : undefined;
+  const continues =
+    before?.cause === "noRoute" && (daemons !== undefined || peer.contactLostMs !== undefined);
+  return continues || (isWithDaemons && respondsSince(peer.pods, streak!)) ? finding : undefined;
 }
 
-/** The pods of one namespace are evidence only about that namespace, so that no tenant can move the traffic of another one. */
+/**
+ * All checked pods of a node are silent. If they belong to several namespaces, the finding applies to all pods on the node. If they
+ * belong to one, it applies only to that namespace, so that no tenant can move the traffic of another one.
+ */
 function explainNode(node: Node, peer: Peer, before: Finding | undefined): Finding | undefined {
   const streak = node.streak!;
   const missed = node.sample().filter((each) => each.streak !== undefined && !isRefusing(each));
-  // These services respond on other nodes.
+  // The silent pods whose service responds on other nodes.
   const compared = missed.filter(({ group }) => respondsDespite(group!, streak));
-  // These have no pod on a node that responds, and have fallen silent together.
+  // The silent pods whose service is only on silent nodes. They count if they responded before, and other pods of the peer still do.
   const alone = missed.filter(
     (each) =>
       each.hasResponded &&
@@ -135,6 +145,7 @@ function explainNode(node: Node, peer: Peer, before: Finding | undefined): Findi
   const cause = causeOfNode(node, peer, before, namespaces.size);
   const finding = { cause, node: node.name, ...(before?.pods && { pods: before.pods }) } as const;
   if (namespaces.size > 1) return finding;
+  // A finding ends if the services of these pods are silent on other nodes too: a NetworkPolicy is then more likely.
   const isContradicted =
     missed.length > 0 &&
     missed.every(({ group }) =>
@@ -145,7 +156,10 @@ function explainNode(node: Node, peer: Peer, before: Finding | undefined): Findi
   return compared.length > 0 ? { ...finding, namespace: compared[0]!.group!.namespace } : undefined;
 }
 
-/** Decides whether the pods of a node may only be overloaded. The limit on silent pods then applies to them. */
+/**
+ * Returns `silent` if the pods of a node may only be overloaded, so that the resolver leaves out only some. A closed port decides.
+ * Without a result from it, an overload is assumed unless several namespaces are silent.
+ */
 function causeOfNode(node: Node, peer: Peer, before: Finding | undefined, namespaceCount: number): Cause {
   const reach = reachOf(node);
   if (reach !== "unknown") return reach === "reachable" ? "silent" : "noRoute";
@@ -154,7 +168,7 @@ function causeOfNode(node: Node, peer: Peer, before: Finding | undefined, namesp
     : "noRoute";
 }
 
-/** The scopes whose responses {@link explainFailure} still lacks. */
+/** The scopes to try next, because a response from them would let {@link explainFailure} conclude. */
 export function missingEvidence(scope: Scope, peer: Peer): readonly Scope[] {
   const { streak } = scope;
   if (streak === undefined) return [];
@@ -166,7 +180,10 @@ export function missingEvidence(scope: Scope, peer: Peer): readonly Scope[] {
   return [...byNamespace.values().take(2), ...(lacksPods ? [peer.pods] : [])];
 }
 
-/** Whether other members of a group have gone on responding during a streak, which shows that no policy refuses the check. */
+/**
+ * Whether a member of a group still responds well after a streak began, which shows that no NetworkPolicy refuses the check. If the
+ * whole group was silent a moment ago, the member may be a new pod that such a policy has not reached yet, so it does not count.
+ */
 function respondsDespite(group: Group, { firstMs }: Streak): boolean {
   return (
     group.streak === undefined &&
@@ -174,12 +191,12 @@ function respondsDespite(group: Group, { firstMs }: Streak): boolean {
   );
 }
 
-/** Whether no member of a group responds or refuses any more. A finding that rested on those responses then ends. */
+/** Whether no member of a group responds or refuses any more. */
 export function isWhollySilent(group: Group): boolean {
   return isConfirmed(group, group.peer) && !isRefusing(group);
 }
 
-/** Whether a group has fallen silent also where nothing else explains it. The results then no longer single out `blamed`. */
+/** Whether all members of a group are silent, including one that is neither on the blamed node nor covered by another finding. */
 function isSilentBeside(group: Group, blamed: Scope): boolean {
   const { findings } = group.peer;
   const isExplained = (each: Target) =>
@@ -195,7 +212,10 @@ function selectorOf({ service, portName, family }: Group): Pick<Finding, "servic
   return { service: service.name, port: portName, family };
 }
 
-/** False while the control pods may have failed together with a streak. */
+/**
+ * Whether this daemon's own network can be ruled out as the cause of a streak: the control pods have responded since, or were
+ * silent long before. If there are no control pods that ever responded, the network is assumed to work.
+ */
 export function isOwnNetworkWorking(control: Control, peer: Peer, streak: Streak): boolean {
   if (!control.hasResponded && !peer.hadControl) return true;
   if (control.targets.length === 0 || respondsSince(control, streak)) return true;
@@ -208,15 +228,15 @@ export function isOwnFault(peer: Peer, control: Control): boolean {
   return streak !== undefined && isConfirmed(control, peer) && !isOwnNetworkWorking(control, peer, streak);
 }
 
-/** Behind a broken path, silence proves nothing. The exception is a service that keeps its traffic because its VMs respond. */
+/** While the path to a peer is broken, its silent pods get no findings. VMs are judged as usual while some of their group respond. */
 export function isHiddenByPath(scope: Scope, peer: Peer): boolean {
   const group = groupOf(scope);
   return peer.isPathBroken && !(group?.kind === "other" && !isConfirmed(group, peer));
 }
 
 /**
- * Whether the next process may blame this side if it finds both the control pods and the peer silent. It cannot see which was
- * silent first, so it must not if the path is known to be broken, or has worked without the control pods.
+ * Stored for a restart. If true, a new daemon that reaches neither the peer nor the control pods assumes that its own network has
+ * failed, and moves no traffic. It is false if the path is already broken, or if the peer responded while the control pods did not.
  */
 export function hasControl(control: Control, peer: Peer): boolean {
   if (peer.isPathBroken || (!control.hasResponded && !peer.hadControl)) return false;
@@ -224,7 +244,7 @@ export function hasControl(control: Control, peer: Peer): boolean {
   return control.streak === undefined || okMs < control.streak.firstMs + SAME_TIME_MS;
 }
 
-/** The misses since which nothing of a peer responds; undefined while its daemons do. */
+/** The later of the streaks of a peer's daemons and its pods. Undefined while the daemons respond. */
 export function lastStreakOf({ daemons, pods }: Peer): Streak | undefined {
   const { streak } = daemons;
   return streak && pods.hasResponded && pods.streak && pods.streak.firstMs > streak.firstMs
@@ -243,7 +263,8 @@ export function arePodsReached({ pods: { streak }, daemons, timeoutMs }: Peer): 
 }
 
 /**
- * What the daemons and pods of a peer prove about the path to it.
+ * What the daemons and pods of a peer prove about the path to it: see {@link PathEvidence}.
+ * @returns undefined if gossip alone decides
  * @param isHeardSince whether gossip has received something from the peer since a time
  */
 export function explainPath(
@@ -277,16 +298,18 @@ function showsBrokenPath(peer: Peer, control: Control, nowMs: number): boolean {
   const { daemons, pods, contactLostMs, state } = peer;
   const responds = (scope: Scope) => scope.hasResponded && scope.streak === undefined;
   const hasPods = pods.nodes.size > 0 && !pods.areUsedUp;
-  // A daemon that is shutting down responds for some seconds, but no longer withdraws endpoints.
+  // Any response ends a broken path. A daemon that is shutting down does not count: it may outlast its pods by some seconds.
   if ((hasPods && responds(pods)) || (state !== "restarting" && responds(daemons))) return false;
   const streak = contactLostMs === undefined ? lastStreakOf(peer) : pods.streak;
   const mayBeOwnFault = streak !== undefined && !isOwnNetworkWorking(control, peer, streak);
+  // Without a response, a broken path stays broken, unless the control pods turn out to have failed with it.
   if (peer.isPathBroken) return !(mayBeOwnFault && isConfirmed(control, peer));
   if (streak === undefined || mayBeOwnFault || (hasPods && !isConfirmed(pods, peer))) return false;
+  // Pods that were silent long before the daemons failed are behind a NetworkPolicy, and are no evidence.
   const sinceMs = contactLostMs ?? daemons.streak!.firstMs;
   const havePodsFailed = hasPods && pods.hasResponded && pods.streak!.firstMs >= sinceMs - SAME_TIME_MS;
   if (contactLostMs !== undefined) return havePodsFailed;
   if (!peer.hasWorked || !isConfirmed(daemons, peer) || arePodsReached(peer)) return false;
-  // Without pods that admit the check, the daemons alone decide. Gossip shows that they run.
+  // Gossip shows that the daemons run. So if no pod admits the check, their silence alone proves a broken path.
   return havePodsFailed || (!isRefusing(daemons) && nowMs - peer.returnedMs >= NEW_ADDRESS_MS);
 }

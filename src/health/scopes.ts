@@ -7,7 +7,14 @@ import type { IpFamily } from "../model/record.ts";
 import type { Result } from "./handshake/result.ts";
 import { Ring } from "./ring.ts";
 
-// What the health check knows. All times are monotonic and whole numbers, which V8 stores without an allocation.
+// What the health check knows. The words of this folder:
+// - response: a handshake was accepted. A refusal also counts for a node, a closed port and a control pod, which only have to be reached.
+// - miss: any other result, except `unknown`. A streak is the misses since the last response.
+// - silent: the misses are timeouts or ICMP errors, and not refusals.
+// - confirmed: the streak is long enough to be no packet loss. That alone moves no traffic.
+// - finding: a confirmed failure of an endpoint, a group or a node that has enough evidence to move traffic.
+// - evidence of a path: the same for a whole peer.
+// All times are monotonic and whole numbers, which V8 stores without an allocation.
 
 export const NEVER = -1_000_000_000;
 /** Maximum number of members that one decision looks at, so that its cost does not depend on what tenants export. */

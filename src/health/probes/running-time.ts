@@ -1,7 +1,7 @@
 import type { Clock } from "../../runtime/clock.ts";
 import { TICK_MS } from "../sampler.ts";
 
-/** The rest of a longer gap between two ticks is a pause of this process. */
+/** If two ticks are further apart than this, the process was paused. The excess does not count as running time. */
 const MAX_GAP_MS = 2 * TICK_MS;
 
 /** A monotonic clock that stands still while this process is paused or lacks CPU time. */

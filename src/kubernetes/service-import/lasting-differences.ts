@@ -15,7 +15,7 @@ const BACKLOG_MS = 1_000;
 /** Maximum number of differences of one service that are tracked. */
 const MAX_DIFFERENCES = 100;
 
-interface Finding {
+interface Observation {
   /** Monotonic time at which each difference was first seen. */
   readonly sinceMs: ReadonlyMap<string, number>;
   readonly warning: ClusterWarning | undefined;
@@ -34,7 +34,7 @@ export class LastingDifferences implements Disposable {
   readonly #objectOf: (service: ServiceName) => string;
   /** The services to compare, in the order of their times. */
   readonly #due = new Map<ServiceName, { readonly atMs: number; compare: Compare }>();
-  readonly #findings = new Map<ServiceName, Finding>();
+  readonly #observations = new Map<ServiceName, Observation>();
   #timer: Disposable | undefined;
   #successCount = 0;
   #isClosed = false;
@@ -61,12 +61,12 @@ export class LastingDifferences implements Disposable {
 
   forget(service: ServiceName): void {
     this.#due.delete(service);
-    this.#findings.delete(service);
+    this.#observations.delete(service);
   }
 
   warnings(): readonly ClusterWarning[] {
     if (!this.#context.isLeader()) return [];
-    return [...this.#findings.values()].flatMap(({ warning }) => warning ?? []);
+    return [...this.#observations.values()].flatMap(({ warning }) => warning ?? []);
   }
 
   [Symbol.dispose](): void {
@@ -109,11 +109,11 @@ export class LastingDifferences implements Disposable {
       .sort(([, a], [, b]) => Number(b.isHarmful) - Number(a.isHarmful))
       .slice(0, MAX_DIFFERENCES);
     if (differences.length === 0) {
-      this.#findings.delete(service);
+      this.#observations.delete(service);
       return;
     }
     const nowMs = this.#context.clock.now();
-    const before = this.#findings.get(service)?.sinceMs;
+    const before = this.#observations.get(service)?.sinceMs;
     const sinceMs = new Map(differences.map(([each]) => [each, before?.get(each) ?? nowMs]));
     const lasting = differences.filter(([each]) => nowMs - sinceMs.get(each)! >= LASTING_MS);
     const first = lasting[0]?.[1];
@@ -123,7 +123,7 @@ export class LastingDifferences implements Disposable {
       service,
       message: `The objects in Kubernetes differ from the plan: ${first.message}. Look for another controller or an admission webhook that changes or refuses them`,
     };
-    this.#findings.set(service, { sinceMs, warning });
+    this.#observations.set(service, { sinceMs, warning });
     if (lasting.length < differences.length) this.schedule(service, compare);
   }
 }
