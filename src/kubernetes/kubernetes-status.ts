@@ -1,7 +1,8 @@
-import { isProblemCode, type ProblemCode } from "../model/problems.ts";
+import { isProblemCode } from "../model/problems.ts";
+import type { KindFacts, PolicyFacts, QueueFacts, RetainedSummary } from "../problems/facts.ts";
 import type { ControllerManager } from "./controller-manager.ts";
-import type { RetainedKinds, RetainedSummary } from "./crd-removal/retained-kinds.ts";
-import type { InformerState, Lister } from "./informer/lister.ts";
+import type { RetainedKinds } from "./crd-removal/retained-kinds.ts";
+import type { Lister } from "./informer/lister.ts";
 import type { WatchStats } from "./informer/watch-stats.ts";
 import { resourceName } from "./objects/resources.ts";
 import type { Condition, FailoverPolicyObject } from "./objects/types.ts";
@@ -10,30 +11,15 @@ import type { EventRecorder } from "./reconcile/event-recorder.ts";
 
 export interface KubernetesStatus {
   readonly kinds: readonly KindStatus[];
-  readonly queues: readonly QueueStatus[];
+  readonly queues: readonly QueueFacts[];
   /** Number of writes by `verb resource code`. */
   readonly writes: ReadonlyMap<string, number>;
   readonly droppedEvents: number;
 }
 
-interface KindStatus {
-  readonly kind: string;
-  readonly state: InformerState;
-  /** Whether the daemon works without this kind. */
-  readonly optional: boolean;
-  readonly objects: number;
-  /** Objects that were deleted together with their CRD, and that the daemon still uses. */
+interface KindStatus extends Pick<KindFacts, "kind" | "state" | "optional" | "objects"> {
   readonly held: RetainedSummary;
   readonly stats: WatchStats;
-}
-
-interface QueueStatus {
-  readonly name: string;
-  readonly depth: number;
-  readonly oldestAgeMs: number;
-  readonly runs: number;
-  readonly retries: number;
-  readonly refusals: number;
 }
 
 export function kubernetesStatus(
@@ -54,8 +40,10 @@ export function kubernetesStatus(
     queues: Object.entries(controllers?.queues ?? {}).map(([name, { depth, oldestAgeMs, stats }]) => ({
       name,
       depth,
-      oldestAgeMs,
-      ...stats,
+      oldestSeconds: oldestAgeMs / 1_000,
+      runs: stats.runs,
+      retries: stats.retries,
+      refusals: stats.refusals,
     })),
     writes: writer.counts,
     droppedEvents: recorder.dropped,
@@ -63,33 +51,16 @@ export function kubernetesStatus(
 }
 
 /** Counts and warnings of the FailoverPolicies, taken from their status conditions. */
-export interface PolicyCounts {
-  /** Policies that apply to at least one service. */
-  readonly inEffect: number;
-  readonly idle: number;
-  /** Why a policy is rejected, or which part of it has no effect. */
-  readonly warnings: readonly PolicyWarning[];
-}
-
-interface PolicyWarning {
-  /** `<namespace>/<name>` */
-  readonly policy: string;
-  readonly reason: ProblemCode;
-  readonly message: string;
-}
-
-export function countPolicies(policies: Lister<FailoverPolicyObject>): PolicyCounts {
+export function countPolicies(policies: Lister<FailoverPolicyObject>): Required<PolicyFacts> {
   const isInEffect = ({ type, status }: Condition) => type === "InEffect" && status === "True";
   const all = [...policies.values()];
   const inEffect = all.filter(({ conditions }) => conditions.some(isInEffect)).length;
   return { inEffect, idle: all.length - inEffect, warnings: all.flatMap(warningsOf) };
 }
 
-function warningsOf({
-  meta: { namespace, name },
-  conditions,
-}: FailoverPolicyObject): readonly PolicyWarning[] {
+function warningsOf({ meta, conditions }: FailoverPolicyObject): NonNullable<PolicyFacts["warnings"]> {
+  const policy = `${meta.namespace}/${meta.name}`;
   return conditions.flatMap(({ type, reason, message }) =>
-    type === "Accepted" && isProblemCode(reason) ? { policy: `${namespace}/${name}`, reason, message } : [],
+    type === "Accepted" && isProblemCode(reason) ? { policy, reason, message } : [],
   );
 }

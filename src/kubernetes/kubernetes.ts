@@ -9,6 +9,7 @@ import type { ClusterId, ServiceName } from "../model/names.ts";
 import { formatHostPort } from "../model/network/host-port.ts";
 import type { IpFamily, ServiceExportState } from "../model/record.ts";
 import type { Labels } from "../model/selector.ts";
+import type { ObjectFacts } from "../problems/facts.ts";
 import type { TermProgress } from "../resolve/report/term-report.ts";
 import type { Clock } from "../runtime/clock.ts";
 import type { Random } from "../runtime/random.ts";
@@ -29,7 +30,6 @@ import type { WatchLimits } from "./informer/watch-limits.ts";
 import { type KubernetesStatus, kubernetesStatus } from "./kubernetes-status.ts";
 import { addressesIn, servingAddressesIn } from "./leader-election/replica-addresses.ts";
 import { keyOf } from "./objects/resources.ts";
-import type { Condition } from "./objects/types.ts";
 import { ConcurrencyLimiter } from "./reconcile/concurrency-limiter.ts";
 import type { ApiContext, Sources } from "./reconcile/controller-context.ts";
 import { EventRecorder, type EventTarget } from "./reconcile/event-recorder.ts";
@@ -66,14 +66,6 @@ export interface KubernetesOptions extends OptionalObjects, PodRangeOptions, Dat
 
 /** The Service to which other clusters connect. */
 const GOSSIP_SERVICE = "causeway-gossip";
-
-/** The objects of an import in the Kubernetes API. */
-interface ImportObjects {
-  readonly derivedService?: string;
-  /** Names of its EndpointSlices. */
-  readonly slices: readonly string[];
-  readonly conditions: readonly Condition[];
-}
 
 /** This cluster's Kubernetes API: caches of the objects that the daemon reads, and the controllers that write. */
 export class Kubernetes implements AsyncDisposable {
@@ -271,7 +263,7 @@ export class Kubernetes implements AsyncDisposable {
     return this.controllers;
   }
 
-  objectsOf(service: ServiceName): ImportObjects {
+  objectsOf(service: ServiceName): ObjectFacts {
     const { services, imports, sliceIndex } = this.informers;
     const derived = services.get(derivedKey(service));
     return {

@@ -10,6 +10,7 @@ import type { AttachmentReport } from "../resolve/report/attachment-report.ts";
 import type { PolicyWarning } from "../resolve/report/policy-warnings.ts";
 import type { DnsOmissionFacts } from "./dns-problems.ts";
 import type { OutsideFacts } from "./outside-problems.ts";
+import type { Problem } from "./problem.ts";
 
 /** State of the daemon's components, gathered for each request. Several properties have the names of fields in /status. */
 export interface StatusFacts {
@@ -40,12 +41,7 @@ export interface StatusFacts {
   /** Settings of the default failover policy that have no effect. */
   readonly defaultPolicyWarnings: readonly PolicyWarning[];
   /** Problems with objects of this cluster, such as those of another multi-cluster controller. */
-  readonly clusterWarnings?: readonly {
-    readonly reason: ProblemCode;
-    readonly object: string;
-    readonly message: string;
-    readonly service?: ServiceName;
-  }[];
+  readonly clusterWarnings?: readonly ClusterWarning[];
   readonly dns: DnsFacts;
   /** Absent if this daemon serves no zone for outside clients. */
   readonly outside?: OutsideFacts;
@@ -53,6 +49,10 @@ export interface StatusFacts {
   readonly xds?: XdsFacts;
   readonly api: ApiFacts;
   readonly nowMs: number;
+}
+
+export interface ClusterWarning extends Pick<Problem, "object" | "message" | "service"> {
+  readonly reason: ProblemCode;
 }
 
 export interface SeedFacts {
@@ -214,13 +214,7 @@ export interface KindFacts {
   readonly optional: boolean;
   readonly objects: number;
   /** Objects that were deleted together with their CRD, and that the daemon still uses; absent if there are none. */
-  readonly held?: {
-    readonly count: number;
-    /** Whether the daemon creates these objects again when the CRD is back. */
-    readonly remade?: true;
-    /** When the daemon stops using these objects; absent until the CRD is back. */
-    readonly endsAtMs?: number;
-  };
+  readonly held?: RetainedSummary;
   /** The last detected fault of the watch, such as a missed event. */
   readonly lastFault?: { readonly message: string; readonly atMs: number };
   /** API version in use. */
@@ -229,6 +223,14 @@ export interface KindFacts {
   readonly lastHeardSeconds?: number;
   readonly restarts: number;
   readonly problem?: string;
+}
+
+export interface RetainedSummary {
+  readonly count: number;
+  /** Whether the daemon creates these objects again when the CRD is back. */
+  readonly remade?: true;
+  /** When the daemon stops using the first of these objects (wall clock); absent until the CRD is back. */
+  readonly endsAtMs?: number;
 }
 
 export interface QueueFacts {

@@ -50,12 +50,16 @@ function effectOf({ code, effect }: Problem): Effect | undefined {
 
 /** For example `Traffic of shop/cart has moved`. */
 export function movedText(services: readonly string[]): string {
-  return `Traffic of ${objectsText(services.map((object) => ({ object })))} has moved`;
+  return `Traffic of ${namesText(services)} has moved`;
+}
+
+export function objectsText(problems: readonly Problem[]): string {
+  return namesText(problems.map(({ object }) => object));
 }
 
 /** For example `east, north, south and 2 more`. */
-export function objectsText(problems: readonly Pick<Problem, "object">[]): string {
-  const names = [...new Set(problems.map(({ object }) => object))].sort(byText);
+export function namesText(all: readonly string[]): string {
+  const names = [...new Set(all)].sort(byText);
   const more = names.length > MAX_NAMED ? [`${(names.length - MAX_NAMED).toLocaleString("en")} more`] : [];
   return new Intl.ListFormat("en-GB").format([...names.slice(0, MAX_NAMED), ...more]);
 }

@@ -2,15 +2,10 @@ import { CRD_REMOVAL_GRACE_MS } from "../model/limits.ts";
 import { isRecent } from "../model/member.ts";
 import { showTime } from "../runtime/format-time.ts";
 import type { KindFacts } from "./facts.ts";
-
 import { type Problem, problemOf } from "./problem.ts";
 
 export function kindProblems(kind: KindFacts, isAvailable: boolean, nowMs: number): readonly Problem[] {
-  return [
-    ...stateProblems(kind, isAvailable),
-    ...retentionProblems(kind),
-    ...watchFaultProblems(kind, nowMs),
-  ];
+  return [...stateProblems(kind, isAvailable), ...retentionProblems(kind), ...faultProblems(kind, nowMs)];
 }
 
 function retentionProblems({ kind, held }: KindFacts): readonly Problem[] {
@@ -52,7 +47,7 @@ function watchProblems({ kind, problem }: KindFacts): readonly Problem[] {
   return [problemOf("KindNotWatched", kind, message)];
 }
 
-function watchFaultProblems({ kind, lastFault }: KindFacts, nowMs: number): readonly Problem[] {
+function faultProblems({ kind, lastFault }: KindFacts, nowMs: number): readonly Problem[] {
   if (lastFault === undefined || !isRecent(lastFault.atMs, nowMs)) return [];
   const message = `A watch of the Kubernetes API failed at ${showTime(lastFault.atMs)}: ${lastFault.message}`;
   return [problemOf("WatchUnreliable", kind, message)];

@@ -2,7 +2,6 @@ import { isRecent } from "../model/member.ts";
 import type { ProblemCode } from "../model/problems.ts";
 import { showTime } from "../runtime/format-time.ts";
 import type { StatusFacts } from "./facts.ts";
-
 import { type Problem, problemOf } from "./problem.ts";
 
 const DAY_MS = 86_400_000;
@@ -53,20 +52,18 @@ export function findOwnProblems({ self, members, dns, api, nowMs }: OwnFacts): r
     );
   }
   const own = members.find((each) => each.self);
+  const undo = `kubectl patch csm ${self.cluster} --type merge -p '{"spec":{"leave":null}}'`;
   const state = own?.record?.state ?? "alive";
-  if (state !== "alive") {
-    const undo = `kubectl patch csm ${self.cluster} --type merge -p '{"spec":{"leave":null}}'`;
-    if (state === "left")
-      add(
-        "ClusterLeft",
-        `This cluster has left the clusterset, and no other cluster imports its exports. To join again: ${undo}`,
-      );
-    else
-      add(
-        "ClusterLeaving",
-        `This cluster is leaving the clusterset, and other clusters will stop importing its exports. To stay: ${undo}`,
-      );
-  }
+  if (state === "left")
+    add(
+      "ClusterLeft",
+      `This cluster has left the clusterset, and no other cluster imports its exports. To join again: ${undo}`,
+    );
+  else if (state !== "alive")
+    add(
+      "ClusterLeaving",
+      `This cluster is leaving the clusterset, and other clusters will stop importing its exports. To stay: ${undo}`,
+    );
   const { holder, cause, sinceMs, isCandidate = true } = self.replica;
   const isElectionOverdue = (isCandidate || !isStarting) && nowMs - sinceMs > ELECTION_TIMEOUT_MS;
   if (holder === undefined && api.available && isElectionOverdue) {

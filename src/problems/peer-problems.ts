@@ -10,7 +10,6 @@ import { kindOf } from "../model/problems.ts";
 import { showTime } from "../runtime/format-time.ts";
 import { UNVERIFIED_CLUSTER } from "./causes.ts";
 import type { SeedFacts, StatusFacts } from "./facts.ts";
-
 import { type Problem, problemOf } from "./problem.ts";
 
 const SILENT: ReadonlySet<PeerState> = new Set(["suspect", "unreachable"]);

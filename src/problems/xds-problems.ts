@@ -2,7 +2,6 @@ import { isRecent } from "../model/member.ts";
 import type { XdsFacts } from "../model/network/xds.ts";
 import type { ProblemCode } from "../model/problems.ts";
 import { showTime } from "../runtime/format-time.ts";
-
 import { type Problem, problemOf } from "./problem.ts";
 
 export function xdsProblems(xds: XdsFacts | undefined, nowMs: number): readonly Problem[] {

@@ -299,14 +299,7 @@ function gatherApi({ client, kubernetes }: Started): ApiFacts {
       ...(stats.fault && { lastFault: stats.fault }),
       ...(stats.problem !== undefined && { problem: stats.problem }),
     })),
-    queues: (status?.queues ?? []).map(({ name, depth, oldestAgeMs, runs, retries, refusals }) => ({
-      name,
-      depth,
-      oldestSeconds: oldestAgeMs / 1_000,
-      runs,
-      retries,
-      refusals,
-    })),
+    queues: status?.queues ?? [],
     writes: [...(status?.writes.values() ?? [])].reduce((sum, count) => sum + count, 0),
     droppedEvents: status?.droppedEvents ?? 0,
   };

@@ -1,6 +1,7 @@
 import type { ImportedService } from "../../model/imported-service.ts";
 import { namespaceOf, parseServiceName, type ServiceName } from "../../model/names.ts";
 import { reverseName } from "../../model/network/reverse-zones.ts";
+import type { DnsOmissionFacts } from "../../problems/dns-problems.ts";
 import { wireName, type Zone } from "../message/name.ts";
 import { clustersetContent } from "./answers.ts";
 import { compileName, compileReverseName, inZone } from "./compile-answers.ts";
@@ -20,16 +21,7 @@ export interface CatalogSettings {
 /** Reverse names point into this zone, if the server has it. */
 const STANDARD_ZONE = "clusterset.local";
 
-/** Records of a service that DNS does not serve. */
-export interface DnsOmission {
-  readonly service: ServiceName;
-  /** Number of records omitted because of a limit or an invalid name. */
-  readonly recordCount: number;
-  /** How many of these are omitted because a name is too long for DNS. */
-  readonly longNameCount: number;
-  /** Whether names of the service are missing because the DNS table is full. */
-  readonly isTableFull: boolean;
-}
+export type DnsOmission = Required<DnsOmissionFacts>;
 
 type Omitted = Pick<DnsOmission, "recordCount" | "longNameCount">;
 

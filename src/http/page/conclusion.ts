@@ -1,4 +1,4 @@
-import { objectsText } from "../../problems/incident-text.ts";
+import { namesText } from "../../problems/incident-text.ts";
 import type { View } from "./views.ts";
 
 type Witness = Pick<View, "context" | "cluster" | "peers">;
@@ -19,19 +19,19 @@ export function concludeFor(own: Witness, views: readonly Witness[]): string | u
   const connected = others.flatMap(({ cluster }) => (witnessesOf(cluster!).length > 0 ? cluster! : []));
   if (connected.length > 1 && witnessesOf(own.cluster).length === 0)
     return `${own.cluster} is cut off: ${namesText(connected)} reach each other, but not ${own.cluster}.`;
-  const byFinding = Map.groupBy(silent, (peer) => {
+  const byState = Map.groupBy(silent, (peer) => {
     if (witnessesOf(peer).length > 0) return "split";
     if (others.some(({ cluster }) => cluster === peer)) return "running";
     return views.some(({ cluster, context }) => cluster === undefined && context === peer)
       ? "down"
       : "unseen";
   });
-  const sentences = [...byFinding].flatMap(([finding, peers]) => {
+  const sentences = [...byState].flatMap(([state, peers]) => {
     const [names, is] = [namesText(peers), peers.length === 1 ? "is" : "are"];
-    if (finding === "split")
+    if (state === "split")
       return `The network between ${own.cluster} and ${names} has failed: other clusters still reach ${names}.`;
-    if (finding === "running") return `${names} ${is} running, but cut off from the other clusters.`;
-    if (finding === "down")
+    if (state === "running") return `${names} ${is} running, but cut off from the other clusters.`;
+    if (state === "down")
       return `${names} ${is} down: no daemon there answers the other clusters or this page.`;
     return others.length === 0 ? [] : `${names} ${is} down or cut off: no other cluster has contact either.`;
   });
@@ -42,8 +42,4 @@ function reaches({ peers }: Witness, target: string): boolean {
   return peers.some(
     ({ cluster, verdict }) => cluster === target && (verdict === "connected" || verdict === "relayed"),
   );
-}
-
-function namesText(names: readonly string[]): string {
-  return objectsText(names.map((object) => ({ object })));
 }

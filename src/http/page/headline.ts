@@ -1,6 +1,6 @@
 import { kindOf, type Severity } from "../../model/problems.ts";
 import type { Incident } from "../../problems/causes.ts";
-import { listEffects, movedText, objectsText } from "../../problems/incident-text.ts";
+import { listEffects, movedText, namesText, objectsText } from "../../problems/incident-text.ts";
 import type { showPeers, showSelf } from "../status/status.ts";
 
 export type Level = Severity | "ok" | "unknown";
@@ -66,7 +66,7 @@ function listNotes({ self, peers, incidents, services }: HeadlineFacts): readonl
     members.length === 0
       ? []
       : [
-          `${objectsText(members.map(({ cluster }) => ({ object: cluster })))} ${members.length === 1 ? "is" : "are"} ${state}.`,
+          `${namesText(members.map(({ cluster }) => cluster))} ${members.length === 1 ? "is" : "are"} ${state}.`,
         ];
   const restricted = (kind: string) =>
     [self, ...peers].filter(({ restriction }) => restriction?.kind === kind);

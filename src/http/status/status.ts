@@ -2,6 +2,7 @@ import type { Failover } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
 import type { DialProblem, MemberView, Refusal } from "../../model/member.ts";
 import { byText } from "../../model/names.ts";
+import type { XdsFacts } from "../../model/network/xds.ts";
 import type { PathView } from "../../model/path.ts";
 import { primaryOf } from "../../model/term.ts";
 import type { ImportFacts, SeedFacts, StatusFacts } from "../../problems/facts.ts";
@@ -15,7 +16,6 @@ import { hasMoved, trafficOf } from "../../resolve/report/traffic.ts";
 import { countPods } from "../../resolve/table/compact-endpoints.ts";
 import { eligibilityText } from "../../resolve/traffic/failover-text.ts";
 import { showTime } from "../../runtime/format-time.ts";
-import { showXds } from "./xds-status.ts";
 
 /** Version of the JSON document. New fields may be added to a version. Any other change needs a new version. */
 export const STATUS_SCHEMA = "causeway.dev/status/v1";
@@ -120,7 +120,20 @@ function showMember(member: MemberView) {
 }
 
 function showPath({ tried, summary: _summary, details: _details, ...rest }: PathView) {
-  return { ...rest, tried: tried.map(({ atMs, ...attempt }) => ({ ...attempt, at: showTime(atMs) })) };
+  return { ...rest, tried: tried.map(showEvent) };
+}
+
+function showXds({ clients, lastRefusal, ...rest }: XdsFacts) {
+  const shown = clients.map(({ sinceMs, rejection, ...client }) => ({
+    ...client,
+    since: showTime(sinceMs),
+    rejection: rejection && showEvent(rejection),
+  }));
+  return { ...rest, clients: shown, lastRefusal: lastRefusal && showEvent(lastRefusal) };
+}
+
+function showEvent<Event extends { readonly atMs: number }>({ atMs, ...rest }: Event) {
+  return { ...rest, at: showTime(atMs) };
 }
 
 function showSeed({ address, cluster, problem }: SeedFacts) {

@@ -1,8 +1,8 @@
 import { type AttachedService, MAX_ATTACHED_PER_IMPORT } from "../../model/attached-service.ts";
 import { isServiceName, nameOf, type ServiceName } from "../../model/names.ts";
 import { type Attachment, attachImport, notAttached } from "../../resolve/attach/attach-import.ts";
-import { reportAttachment } from "../../resolve/attach/report-attachment.ts";
 import type { AttachmentReport } from "../../resolve/report/attachment-report.ts";
+import { reportAttachment } from "../../resolve/report/report-attachment.ts";
 import type { RetainedObjects } from "../crd-removal/retained-objects.ts";
 import { isOfSelectedPods } from "../informer/slice-owner.ts";
 import { reachedIn } from "../objects/reached-endpoints.ts";

@@ -1,3 +1,4 @@
+import type { RetainedSummary } from "../../problems/facts.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import type { Crds } from "../informer/crds.ts";
 import type { Informers } from "../informer/informers.ts";
@@ -6,15 +7,6 @@ import type { ClusterSetMemberObject, FailoverPolicyObject } from "../objects/ty
 import type { GroupedLog } from "../reconcile/grouped-log.ts";
 import { CHECK_MS, RemovalGuard, type RemovalResult, type Retained, removalCause } from "./removal-guard.ts";
 import { RetainedObjects } from "./retained-objects.ts";
-
-/** Retained objects of one kind, for `/status`. */
-export interface RetainedSummary {
-  readonly count: number;
-  /** Whether the daemon itself creates the objects again when the CRD is installed again. */
-  readonly remade?: true;
-  /** Earliest end of a grace period, wall clock. Absent while there is no CRD. */
-  readonly endsAtMs?: number;
-}
 
 interface RetainedKindsOptions {
   readonly informers: Informers;

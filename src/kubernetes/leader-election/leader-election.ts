@@ -1,5 +1,6 @@
 import type { Logger } from "pino";
 import { DaemonError } from "../../model/errors.ts";
+import type { ReplicaFacts } from "../../problems/facts.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import type { Random } from "../../runtime/random.ts";
 import type { JsonObject } from "../../text/json.ts";
@@ -41,14 +42,7 @@ interface LeaderElectorOptions {
   readonly onChange: () => void;
 }
 
-export interface LeaderStatus {
-  /** Name of the leader; undefined when there is none or it is unknown. */
-  readonly holder?: string;
-  /** The reason for the present state, in one sentence. */
-  readonly cause: string;
-  /** Wall clock. */
-  readonly sinceMs: number;
-}
+export type LeaderStatus = Pick<ReplicaFacts, "holder" | "cause" | "sinceMs">;
 
 const RENEWED_TOO_LATE = "The leader could not renew the Lease in time";
 /** Maximum time to wait for the response to a renewal of the Lease. */

@@ -1,6 +1,7 @@
 import type { MemberView } from "../../model/member.ts";
 import { isServiceName, type ServiceName } from "../../model/names.ts";
 import type { ProblemCodes } from "../../model/problems.ts";
+import type { ExportFacts } from "../../problems/facts.ts";
 import { conflictCondition } from "../../resolve/outputs/desired-import-and-service.ts";
 import { exportedEndpointsCondition } from "../../resolve/report/endpoints-condition.ts";
 import type { Retained } from "../crd-removal/removal-guard.ts";
@@ -21,22 +22,8 @@ import { ImportedConditions } from "./imported-conditions.ts";
 import type { ServiceExportController } from "./service-export-controller.ts";
 
 /** One exported service in the status document. */
-export interface ExportFact {
-  readonly service: ServiceName;
-  readonly valid: boolean;
-  readonly conflict: boolean;
-  /** Whether the service stays exported although its ServiceExport was deleted together with the CRD. */
-  readonly held: boolean;
-  /** Wall-clock time in ms at which the service is withdrawn if no ServiceExport was applied again. Absent without the CRD. */
-  readonly heldUntilMs?: number;
-  /** Why the service is not exported, or the reason of its conflict; else empty. */
-  readonly reason: ProblemCodes | "";
-  readonly message: string;
-  /** Whether the leader has signed the record, so that peers can receive it. */
-  readonly published: boolean;
-  /** The condition `Imported` of the ServiceExport. */
-  readonly imported?: Pick<Condition, "status" | "reason" | "message">;
-}
+/** Gossip adds the acknowledgements. */
+type ExportFact = Omit<ExportFacts, "ackedBy" | "peers">;
 
 /**
  * Maximum delay of the first status write while the leader has not signed the export's record. Signing usually takes

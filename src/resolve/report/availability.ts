@@ -8,9 +8,7 @@ import { isUsed, routesOf } from "../traffic/routes.ts";
 const MAX_NAMED = 5;
 
 /** `terminating`: no endpoint is ready, so kube-proxy uses terminating endpoints that still serve (KEP-1669). */
-type Availability = "ready" | "terminating" | "nothing";
-
-export function availabilityOf(imported: ImportedService): Availability {
+export function availabilityOf(imported: ImportedService): "ready" | "terminating" | "nothing" {
   const used = routesOf(imported).filter(isUsed);
   if (used.length === 0) return "nothing";
   return used.every(isTerminating) ? "terminating" : "ready";

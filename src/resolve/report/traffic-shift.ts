@@ -37,13 +37,10 @@ export function findShift(before: ImportedService, after: ImportedService): Shif
     return wasServed
       ? { direction: "nothing", from: routeText(before), to: NOTHING, cause: whyNotServed(after) }
       : undefined;
-  if (!wasServed)
-    return {
-      direction: "back",
-      from: NOTHING,
-      to: routeText(after),
-      cause: causeOf(after) || "endpoints are ready",
-    };
+  if (!wasServed) {
+    const cause = causeOf(after) || "endpoints are ready";
+    return { direction: "back", from: NOTHING, to: routeText(after), cause };
+  }
   if (isRelearnedAfterRestart(before, after)) return undefined;
   const [was, is] = [before, after].map((imported) => ({ imported, routes: routesOf(imported) }));
   return findShiftByPolicy(was!, is!) ?? findShiftByPort(was!, is!);
@@ -73,13 +70,13 @@ function outlineOf(imported: ImportedService): string {
 function findShiftByPolicy(before: Moment, after: Moment): Shift | undefined {
   const changes = findPolicyChanges(before.imported, after.imported);
   if (changes.length === 0) return undefined;
-  const [was, is] = [usedClusters(before.routes), usedClusters(after.routes)];
+  const [was, is] = [usedBy(...before.routes), usedBy(...after.routes)];
   if (isSameSet(was, is)) return undefined;
-  const route = firstUsed(after.routes);
+  const route = after.routes.find(isUsed);
   const causes = [...changes.map(({ text }) => text), ...(route ? listCauses(after.imported, route) : [])];
   return {
     direction: directionOf(changes) ?? compareDistance(after.imported, was, is),
-    from: textOf(firstUsed(before.routes)),
+    from: textOf(before.routes.find(isUsed)),
     to: textOf(route),
     cause: [...new Set(causes)].join("; "),
   };
@@ -140,12 +137,8 @@ function findShiftByPort(before: Moment, after: Moment): Shift | undefined {
     const [from, to] = [textOf(old), textOf(route)];
     if (route === undefined || route.active.kind === "none") {
       if (old === undefined || old.active.kind === "none") continue;
-      return {
-        direction: "nothing",
-        from,
-        to: NOTHING,
-        cause: `no cluster has a ready endpoint for port ${port}`,
-      };
+      const cause = `no cluster has a ready endpoint for port ${port}`;
+      return { direction: "nothing", from, to: NOTHING, cause };
     }
     const isOtherTier = old === undefined || rankOf(old.active) !== rankOf(route.active);
     if (isOtherTier ? !isSameUse(old, route) : isReordered && usedBy(old).isDisjointFrom(usedBy(route)))
@@ -220,8 +213,10 @@ function whyReturned(before: Moment, after: Moment, clusters: readonly ClusterId
     return was?.because === "belowMinReady" ? (is?.ready ?? 0) > was.ready : !WORKING.has(was?.because);
   });
   const [first] = clusters;
-  if (recovered.length > 0 || first === undefined) return recoveredText(recovered);
-  const [lost] = usedClusters(before.routes).difference(usedClusters(after.routes));
+  if (first === undefined) return RECOVERED;
+  if (recovered.length > 0)
+    return `${recovered.join(", ")} ${recovered.length === 1 ? "has" : "have"} recovered`;
+  const [lost] = usedBy(...before.routes).difference(usedBy(...after.routes));
   const part = lost && partOf(after.routes, lost);
   if (part && !WORKING.has(part.because)) return reasonText(after.imported, part);
   const share = percentText(partOf(after.routes, first)?.meantRatio ?? 0);
@@ -230,21 +225,16 @@ function whyReturned(before: Moment, after: Moment, clusters: readonly ClusterId
 
 const WORKING: ReadonlySet<Reason | undefined> = new Set(["preferred", "othersPreferred", "shareTooSmall"]);
 
-function recoveredText(clusters: readonly ClusterId[]): string {
-  if (clusters.length === 0) return RECOVERED;
-  return `${clusters.join(", ")} ${clusters.length === 1 ? "has" : "have"} recovered`;
-}
-
 /** Clusters of the active tier that receive traffic for a port, in any IP family. */
 function receiversOf(routes: readonly TrafficRoute[], port: string | undefined): ReadonlySet<ClusterId> {
   const best = rankOf(nearestRoute(routes, port)?.active);
   const nearest = routes.filter((route) => hasPort(route, port) && rankOf(route.active) === best);
-  return usedClusters(
-    nearest.map(({ active, tiers, ...route }) => {
-      const inUse = tiers.filter(({ index }) => active.kind !== "tier" || active.index === index);
-      return { ...route, active, tiers: inUse };
-    }),
-  );
+  const inActiveTier = ({ active, tiers, ...route }: TrafficRoute) => ({
+    ...route,
+    active,
+    tiers: tiers.filter(({ index }) => active.kind !== "tier" || active.index === index),
+  });
+  return usedBy(...nearest.map(inActiveTier));
 }
 
 /** Whether both routes use the same clusters. Always false if a route falls back to unreachable or restricted clusters. */
@@ -260,11 +250,7 @@ function isSameSet(a: ReadonlySet<ClusterId>, b: ReadonlySet<ClusterId>): boolea
   return a.size === b.size && a.isSubsetOf(b);
 }
 
-function usedBy(route: TrafficRoute): ReadonlySet<ClusterId> {
-  return usedClusters([route]);
-}
-
-function usedClusters(routes: readonly TrafficRoute[]): ReadonlySet<ClusterId> {
+function usedBy(...routes: readonly TrafficRoute[]): ReadonlySet<ClusterId> {
   const clusters = routes.flatMap(partsOf);
   return new Set(clusters.flatMap(({ cluster, reachedRatio }) => (reachedRatio > 0 ? cluster : [])));
 }
@@ -313,14 +299,10 @@ function textOf(route: TrafficRoute | undefined): string {
 }
 
 function routeText(imported: ImportedService): string {
-  return textOf(firstUsed(routesOf(imported)));
+  return textOf(routesOf(imported).find(isUsed));
 }
 
 function causeOf(imported: ImportedService): string {
-  const route = firstUsed(routesOf(imported));
+  const route = routesOf(imported).find(isUsed);
   return route === undefined ? "" : causeText(imported, route);
-}
-
-function firstUsed(routes: readonly TrafficRoute[]): TrafficRoute | undefined {
-  return routes.find(isUsed);
 }

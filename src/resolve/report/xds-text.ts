@@ -1,13 +1,11 @@
 import type { ExplainedTarget } from "../../model/network/xds.ts";
+import { splitText } from "../traffic/shares.ts";
 
 /** For example `gRPC calls to xds:///… go to east 95 %, west 5 %; reserve: north`. */
 export function targetText({ target, priorities, because }: ExplainedTarget): string {
   if (priorities.length === 0) return `gRPC calls to ${target} fail: ${because ?? "no endpoint is usable"}`;
-  const parts = priorities.map(({ use, clusters }) => {
-    const shares = clusters.map(({ cluster, percent }) =>
-      clusters.length === 1 ? cluster : `${cluster} ${percent} %`,
-    );
-    return `${use === "chosen" ? "" : `${use}: `}${shares.join(", ")}`;
-  });
+  const parts = priorities.map(
+    ({ use, clusters }) => (use === "chosen" ? "" : `${use}: `) + splitText({ shares: clusters }),
+  );
   return `gRPC calls to ${target} go to ${parts.join("; ")}`;
 }

@@ -1,1 +1,0 @@
-export type { OutsideFacts } from "../../problems/outside-problems.ts";

@@ -1,2 +1,0 @@
-// oxlint-disable-next-line no-restricted-imports
-export { reportAttachment } from "../report/report-attachment.ts";
