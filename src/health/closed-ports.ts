@@ -1,10 +1,8 @@
 // A pod's kernel refuses a handshake at a closed port, also while the backlog of another port is full. So a closed port tells an
-// overloaded pod from an unreachable one. And if it accepts a handshake, a proxy is answering.
+// overloaded pod from an unreachable one. And if a closed port accepts at all daemons of a peer, a proxy is answering.
 import type { Dial } from "./sampler.ts";
-import { ClosedPort, type Node, type Peer } from "./scopes.ts";
+import { CLOSED_PORT, ClosedPort, type Node, type Peer } from "./scopes.ts";
 
-/** IANA has not assigned this port, and only root may listen on it. */
-export const CLOSED_PORT = 4;
 /** Interval at rest. Among many nodes, each one adds `PER_NODE_MS`. */
 const REST_MS = 30_000;
 const PER_NODE_MS = 200;
@@ -48,7 +46,7 @@ export function tryClosedPorts(peers: readonly Peer[], dial: Dial, podGapMs: num
   ];
   for (const { peer, port, isUrgent } of turns) {
     port.triedMs = nowMs;
-    void dial(peer, { host: port.pod.host, port: CLOSED_PORT }, { reusesPort: !isUrgent })?.then((result) => {
+    void dial(peer, { host: port.pod.host, port: port.number }, { reusesPort: !isUrgent })?.then((result) => {
       if (result === "unknown") return;
       port.isOpen = result === "accepted";
       if (port.isOpen || result === "refused") port.recordResponse(nowMs);
@@ -59,10 +57,16 @@ export function tryClosedPorts(peers: readonly Peer[], dial: Dial, podGapMs: num
 }
 
 function* listDue(peer: Peer, restMs: number, nowMs: number): Generator<Turn> {
-  // A proxy matters only while the peer's pods have to show that they have outlived their daemon.
+  // Without gossip, a proxy could keep the traffic on a dead cluster. It may take only some ports, so the daemons are then
+  // tried at the port at which a pod has just accepted.
   const isLost = peer.contactLostMs !== undefined;
-  for (const port of peer.closedPorts)
-    if (nowMs - port.triedMs >= (isLost ? RETRY_MS : restMs)) yield { peer, port, isUrgent: isLost };
+  const number = (isLost && peer.pods.acceptedPort) || CLOSED_PORT;
+  const hasFailed = isLost || peer.daemons.streak !== undefined;
+  for (const port of peer.closedPorts) {
+    if (nowMs - port.triedMs < (hasFailed || number !== port.number ? RETRY_MS : restMs)) continue;
+    port.number = number;
+    yield { peer, port, isUrgent: hasFailed };
+  }
   for (const node of peer.isPathBroken ? [] : peer.pods.nodes) {
     const isUrgent = node.streak !== undefined;
     if (isUrgent ? !peer.suspects.has(node) : !node.hasResponded) continue;
@@ -78,7 +82,8 @@ function* listDue(peer: Peer, restMs: number, nowMs: number): Generator<Turn> {
 function intervalOf(node: Node, port: ClosedPort, restMs: number): number {
   if (node.streak === undefined) return isInDoubt(port) ? RETRY_MS : restMs;
   const hasResult = port.okMs >= node.streak.firstMs || (port.streak?.misses ?? 0) >= MISSES;
-  return hasResult && !isInDoubt(port) ? RETRY_MS : REPEAT_MS;
+  // Tenants can invent failed nodes, so the retries must not use up the budget.
+  return hasResult && !isInDoubt(port) ? Math.max(RETRY_MS, restMs / 16) : REPEAT_MS;
 }
 
 function isInDoubt({ hasResponded, streak }: ClosedPort): boolean {

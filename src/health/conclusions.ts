@@ -76,23 +76,26 @@ export function explainFailure(
 
 function explainEndpoint(target: Target, group: Group, before: Finding | undefined): Finding | undefined {
   const endpoint = { ...selectorOf(group), address: formatHostPort(target) };
-  // A port that has never accepted in any cluster may be unused. A load balancer's firewall may refuse only the daemon.
+  // If no address of a load balancer has ever accepted, its firewall may block only this daemon, so refusals prove nothing.
   if (isRefusing(target) && (group.kind !== "external" || group.hasResponded))
+    // A port that has never accepted in any cluster may just be unused.
     return group.isPortUsed ? { cause: "refuses", ...endpoint } : undefined;
-  // A new finding needs other members that respond. It lasts until all members are silent.
+  // If all endpoints are silent, a NetworkPolicy may be the cause. So a finding starts only while another endpoint responds,
+  // and ends when none does.
   const isSingledOut = before ? !isWhollySilent(group) : respondsDespite(group, target.streak!);
   if (!isSingledOut) return undefined;
-  const mayBeOverloaded =
-    before?.cause !== "noRoute" && group.kind !== "external" && canBeOverload(target, group.peer);
+  // A restarted daemon has no contact yet, and keeps the cause that it has stored.
+  const isKnownDead = before?.cause === "noRoute" && group.peer.contactLostMs !== undefined;
+  const mayBeOverloaded = !isKnownDead && group.kind !== "external" && canBeOverload(target, group.peer);
   return { cause: mayBeOverloaded ? "silent" : "noRoute", ...endpoint };
 }
 
 /**
- * A full backlog causes timeouts, and never an ICMP error. In a cluster that has lost its daemon or its path, a timeout is taken
- * for a dead pod, because no daemon would withdraw that pod.
+ * A full backlog causes timeouts, and never an ICMP error. An unreachable cluster cannot withdraw its dead pods, so a timeout there
+ * is taken for a dead pod, and has no limit.
  */
-function canBeOverload({ streak }: Scope, { contactLostMs, isPathBroken }: Peer): boolean {
-  return streak!.result === "timedOut" && contactLostMs === undefined && !isPathBroken;
+function canBeOverload({ streak }: Scope, { state, isPathBroken }: Peer): boolean {
+  return !streak!.wasRejected && state !== "unreachable" && !isPathBroken;
 }
 
 function explainGroup(group: Group, control: Control, before: Finding | undefined): Finding | undefined {
@@ -104,11 +107,11 @@ function explainGroup(group: Group, control: Control, before: Finding | undefine
   // If a node fails while the port refuses, its timeouts can outnumber the refusals. The port is still wrong.
   if (before?.cause === "refuses" && streak!.lastMs - streak!.refusedMs <= SAME_TIME_MS)
     return { ...finding, cause: "refuses" };
-  if (!hasResponded || !isOwnNetworkWorking(control, peer, streak!)) return undefined;
+  if (!hasResponded || !isOwnFaultUnlikely(control, peer, streak!)) return undefined;
   // Behind a load balancer or a node port, a NetworkPolicy cannot tell this daemon from the clients. So the clients fail too.
   if (group.kind === "external") return finding;
   // All pods of the group are silent, which a NetworkPolicy of their namespace would explain. It would not explain that the peer's
-  // daemons have failed too. If no pod of any service responds, `explainPath` decides instead.
+  // daemons have failed too. So traffic moves only if those failed at about the same time, and pods of other services respond.
   const daemons = peer.daemons.streak;
   const isWithDaemons =
     peer.state === "unreachable" || peer.state === "restarting"
@@ -130,18 +133,20 @@ function explainNode(node: Node, peer: Peer, before: Finding | undefined): Findi
   const streak = node.streak!;
   const missed = node.sample().filter((each) => each.streak !== undefined && !isRefusing(each));
   // The silent pods whose service responds on other nodes.
-  const compared = missed.filter(({ group }) => respondsDespite(group!, streak));
+  const withResponseElsewhere = missed.filter(({ group }) => respondsDespite(group!, streak));
   // The silent pods whose service is only on silent nodes. They count if they responded before, and other pods of the peer still do.
-  const alone = missed.filter(
+  const onlyOnSilentNodes = missed.filter(
     (each) =>
       each.hasResponded &&
       each.streak!.firstMs >= streak.firstMs &&
       each.group!.sample().every((other) => other.node?.streak !== undefined) &&
       respondsSince(peer.pods, streak),
   );
-  const namespaces = new Set([...compared, ...alone].map(({ group }) => group!.namespace));
+  const namespaces = new Set(
+    [...withResponseElsewhere, ...onlyOnSilentNodes].map(({ group }) => group!.namespace),
+  );
   // The pods that gave the first evidence may have left the node.
-  if (before?.namespace !== undefined && compared.length > 0) namespaces.add(before.namespace);
+  if (before?.namespace !== undefined && withResponseElsewhere.length > 0) namespaces.add(before.namespace);
   const cause = causeOfNode(node, peer, before, namespaces.size);
   const finding = { cause, node: node.name, ...(before?.pods && { pods: before.pods }) } as const;
   if (namespaces.size > 1) return finding;
@@ -153,12 +158,14 @@ function explainNode(node: Node, peer: Peer, before: Finding | undefined): Findi
     );
   if (before !== undefined && !isContradicted)
     return { ...finding, ...(before.namespace !== undefined && { namespace: before.namespace }) };
-  return compared.length > 0 ? { ...finding, namespace: compared[0]!.group!.namespace } : undefined;
+  return withResponseElsewhere.length > 0
+    ? { ...finding, namespace: withResponseElsewhere[0]!.group!.namespace }
+    : undefined;
 }
 
 /**
- * Returns `silent` if the pods of a node may only be overloaded, so that the resolver leaves out only some. A closed port decides.
- * Without a result from it, an overload is assumed unless several namespaces are silent.
+ * If a closed port on the node still refuses, its pods may only be overloaded: the cause is `silent`, and only some are left out.
+ * If that port has stopped responding, the route is lost. If it never responded, several silent namespaces show a lost route.
  */
 function causeOfNode(node: Node, peer: Peer, before: Finding | undefined, namespaceCount: number): Cause {
   const reach = reachOf(node);
@@ -213,19 +220,21 @@ function selectorOf({ service, portName, family }: Group): Pick<Finding, "servic
 }
 
 /**
- * Whether this daemon's own network can be ruled out as the cause of a streak: the control pods have responded since, or were
- * silent long before. If there are no control pods that ever responded, the network is assumed to work.
+ * An egress policy around this daemon silences the control pods together with a peer. That is unlikely if the control pods have
+ * responded since the streak began, or fell silent long before it. Without control pods that ever responded, it cannot be seen.
  */
-export function isOwnNetworkWorking(control: Control, peer: Peer, streak: Streak): boolean {
+export function isOwnFaultUnlikely(control: Control, peer: Peer, streak: Streak): boolean {
   if (!control.hasResponded && !peer.hadControl) return true;
   if (control.targets.length === 0 || respondsSince(control, streak)) return true;
+  // After a restart, the order of the failures is unknown until something has responded.
+  if (![control, peer.daemons, peer.pods].some(({ hasResponded }) => hasResponded)) return false;
   return control.streak !== undefined && control.streak.firstMs < streak.firstMs - SAME_TIME_MS;
 }
 
 /** Whether a peer has fallen silent together with the control pods. */
 export function isOwnFault(peer: Peer, control: Control): boolean {
   const streak = lastStreakOf(peer);
-  return streak !== undefined && isConfirmed(control, peer) && !isOwnNetworkWorking(control, peer, streak);
+  return streak !== undefined && isConfirmed(control, peer) && !isOwnFaultUnlikely(control, peer, streak);
 }
 
 /** While the path to a peer is broken, its silent pods get no findings. VMs are judged as usual while some of their group respond. */
@@ -235,8 +244,8 @@ export function isHiddenByPath(scope: Scope, peer: Peer): boolean {
 }
 
 /**
- * Stored for a restart. If true, a new daemon that reaches neither the peer nor the control pods assumes that its own network has
- * failed, and moves no traffic. It is false if the path is already broken, or if the peer responded while the control pods did not.
+ * A restarted daemon that reaches neither a peer nor the control pods cannot tell which side has failed. If this flag was stored,
+ * it blames its own side, and moves no traffic. It is false if the path is already broken, or worked without the control pods.
  */
 export function hasControl(control: Control, peer: Peer): boolean {
   if (peer.isPathBroken || (!control.hasResponded && !peer.hadControl)) return false;
@@ -287,13 +296,17 @@ export function explainPath(
   return state === "connected" && isHeardSince(sinceMs + SETTLE_MS / 2) ? "unresponsive" : "lost";
 }
 
-/** Whether a scope responds although gossip has lost contact with the peer. */
+/** Whether a scope responds although gossip has lost contact with the peer. That counts for at most {@link MAX_OUTAGE_MS}. */
 export function outlivesDaemon(scope: Scope, peer: Peer, nowMs: number): boolean {
   const { contactLostMs = nowMs } = peer;
   if (nowMs - contactLostMs >= MAX_OUTAGE_MS || isConfirmed(scope, peer)) return false;
   return scope.okMs >= contactLostMs - (scope.streak === undefined ? RECENT_MS : 0);
 }
 
+/**
+ * While gossip has contact, a path is broken if the daemons and all checked pods have fallen silent. Without contact, the daemons
+ * are expected to be silent, so the pods decide. In both cases, the control pods must not have failed with them.
+ */
 function showsBrokenPath(peer: Peer, control: Control, nowMs: number): boolean {
   const { daemons, pods, contactLostMs, state } = peer;
   const responds = (scope: Scope) => scope.hasResponded && scope.streak === undefined;
@@ -301,7 +314,7 @@ function showsBrokenPath(peer: Peer, control: Control, nowMs: number): boolean {
   // Any response ends a broken path. A daemon that is shutting down does not count: it may outlast its pods by some seconds.
   if ((hasPods && responds(pods)) || (state !== "restarting" && responds(daemons))) return false;
   const streak = contactLostMs === undefined ? lastStreakOf(peer) : pods.streak;
-  const mayBeOwnFault = streak !== undefined && !isOwnNetworkWorking(control, peer, streak);
+  const mayBeOwnFault = streak !== undefined && !isOwnFaultUnlikely(control, peer, streak);
   // Without a response, a broken path stays broken, unless the control pods turn out to have failed with it.
   if (peer.isPathBroken) return !(mayBeOwnFault && isConfirmed(control, peer));
   if (streak === undefined || mayBeOwnFault || (hasPods && !isConfirmed(pods, peer))) return false;
@@ -310,6 +323,6 @@ function showsBrokenPath(peer: Peer, control: Control, nowMs: number): boolean {
   const havePodsFailed = hasPods && pods.hasResponded && pods.streak!.firstMs >= sinceMs - SAME_TIME_MS;
   if (contactLostMs !== undefined) return havePodsFailed;
   if (!peer.hasWorked || !isConfirmed(daemons, peer) || arePodsReached(peer)) return false;
-  // Gossip shows that the daemons run. So if no pod admits the check, their silence alone proves a broken path.
+  // If the pods were always blocked, only the daemons can show the path. Gossip says that they run, so silence means it is broken.
   return havePodsFailed || (!isRefusing(daemons) && nowMs - peer.returnedMs >= NEW_ADDRESS_MS);
 }

@@ -6,7 +6,7 @@ import type { Clock } from "../runtime/clock.ts";
 import { tryClosedPorts } from "./closed-ports.ts";
 import { explainPath, isConfirmed, isOwnFault } from "./conclusions.ts";
 import { DaemonProofs, type Prove } from "./daemon-proofs.ts";
-import type { Handshake, Result } from "./handshake/result.ts";
+import { BEFORE_SECOND_SYN_MS, type Handshake, MAX_TIMEOUT_MS, type Result } from "./handshake/result.ts";
 import type { Holds } from "./holds.ts";
 import type { Inventory } from "./inventory.ts";
 import { type Attempt, type Dial, REST_GAP_MS, type Repeats, Sampler } from "./sampler.ts";
@@ -88,7 +88,7 @@ export class HandshakeCheck {
       if (peer.askedMs <= peer.daemons.okMs) peer.askedMs = peer.daemons.triedMs;
       this.concludePath(peer, nowMs);
       if (this.#suspects.review(peer, repeats, nowMs)) changed.add(peer);
-      this.#askAround(peer, repeats, nowMs);
+      this.#queuePathChecks(peer, repeats, nowMs);
     }
     const startedCount =
       Number(this.proofs.tick(peers, nowMs)) +
@@ -123,7 +123,7 @@ export class HandshakeCheck {
   }
 
   /** After a miss of a peer's daemons or pods, tries both and the control pods. */
-  #askAround(peer: Peer, { peers: repeats }: Repeats, nowMs: number): void {
+  #queuePathChecks(peer: Peer, { peers: repeats }: Repeats, nowMs: number): void {
     const { daemons, pods, contactLostMs } = peer;
     const open = [daemons, pods].filter((each) => each.streak !== undefined && !isConfirmed(each, peer));
     const isInDoubt = open.some(({ streak }) => streak!.misses > 1);
@@ -145,20 +145,24 @@ export class HandshakeCheck {
   readonly #dial: Dial = (peer, address, options) => {
     const { whyForbidden, handshake } = this.#options;
     if (whyForbidden(peer?.cluster, address) !== undefined) return undefined;
-    const timeoutMs = options?.timeoutMs ?? peer?.timeoutMs ?? OWN_TIMEOUT_MS;
+    const usualMs = peer?.isSlow ? MAX_TIMEOUT_MS : (peer?.timeoutMs ?? OWN_TIMEOUT_MS);
+    const timeoutMs = Math.max(usualMs, options?.isSlow ? BEFORE_SECOND_SYN_MS : 0);
     return handshake({ host: address.host, port: address.port }, timeoutMs, options);
   };
 
-  /** The round trip has become longer than the timeout, or TCP has repeated a lost packet. */
+  /** A response has come after its timeout. The round trip has grown, or TCP has repeated a lost SYN. */
   #recordLate(attempt: Attempt): void {
-    if (attempt.peer === undefined) this.#recordControl(attempt, "accepted");
+    const { peer, target } = attempt;
+    if (peer === undefined) this.#recordControl(attempt, "accepted");
     else this.#suspects.record(attempt, "accepted", this.#nowMs);
-    attempt.target.isSlow = true;
+    const wasSlow = peer?.isSlow;
+    target.isSlow = true;
+    if (peer?.isSlow && !wasSlow) forgetMisses(peer);
   }
 
   #record(attempt: Attempt, result: Result): void {
     const { peer, target, isShared, startedMs } = attempt;
-    target.isSlow &&= result === "accepted" && this.#nowMs - startedMs >= peer!.timeoutMs;
+    if (result === "accepted" && this.#nowMs - startedMs < peer!.timeoutMs) target.isSlow = false;
     this.#suspects.record(attempt, result, this.#nowMs);
     if (result === "unknown" || isShared) return;
     this.counts[target.group ? "endpoint" : "daemon"][result === "accepted" ? "responded" : "failed"] += 1;
@@ -194,8 +198,8 @@ export class HandshakeCheck {
 }
 
 /** Whether a daemon should have responded by now. Waiting for the timeout before the pods are tried would delay a failover. */
-function areDaemonsOverdue({ daemons, askedMs, timeoutMs }: Peer, nowMs: number): boolean {
-  if ((daemons.streak?.misses ?? 0) > 1 || daemons.targets.some(({ isSlow }) => isSlow)) return false;
+function areDaemonsOverdue({ daemons, askedMs, timeoutMs, isSlow }: Peer, nowMs: number): boolean {
+  if ((daemons.streak?.misses ?? 0) > 1 || isSlow) return false;
   // A timeout allows for the round trip and 400 ms more.
   const waitedMs = nowMs - askedMs;
   return askedMs > daemons.okMs && waitedMs >= timeoutMs - 400 && waitedMs < 2 * timeoutMs;

@@ -95,6 +95,7 @@ export class NodeCheck implements Disposable {
   #isInconclusive = false;
   /** The control pods that have responded. */
   #controls: ReadonlySet<string> = new Set();
+  #controlsTriedMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: NodeCheckOptions) {
     this.#options = options;
@@ -196,7 +197,7 @@ export class NodeCheck implements Disposable {
         ),
       ),
       Promise.all(asked.map((tracked) => this.#tryPods(tracked, startedMs))),
-      areAllSampled && all.length <= MAX_SMALL_CLUSTER ? this.#tryControls() : [],
+      areAllSampled && all.length <= MAX_SMALL_CLUSTER ? this.#tryControls(startedMs) : [],
     ]);
     const checked = all.filter((tracked, at) => {
       const result = results[at];
@@ -249,8 +250,11 @@ export class NodeCheck implements Disposable {
   }
 
   /** @returns the control pods that have fallen silent; none if any control pod responds */
-  async #tryControls(): Promise<readonly OwnPod[]> {
+  async #tryControls(nowMs: number): Promise<readonly OwnPod[]> {
+    // At rest, the check only has to learn which of them respond.
+    if (!this.#isAlert && nowMs - this.#controlsTriedMs < SLOW_INTERVAL_MS) return [];
     const pods = this.#options.controlPods();
+    if (pods.length > 0) this.#controlsTriedMs = nowMs;
     const results = await Promise.all(pods.map((pod) => this.#try(pod)));
     const known = pods.filter(
       (pod, at) => results[at] === "accepted" || this.#controls.has(formatHostPort(pod)),

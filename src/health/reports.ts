@@ -16,7 +16,7 @@ import {
   type Control,
   isConfirmed,
   isOwnFault,
-  isOwnNetworkWorking,
+  isOwnFaultUnlikely,
   isRefusing,
   lastStreakOf,
   NEW_ADDRESS_MS,
@@ -80,7 +80,7 @@ function isBrokenUnproven(peer: Peer, { control, nowMs }: ReportFacts): boolean 
   if (!hasWorked || contactLostMs !== undefined || nowMs - returnedMs < NEW_ADDRESS_MS) return false;
   if (daemons.streak === undefined || spanOf(daemons.streak) < UNPROVEN_SILENCE_MS) return false;
   if (arePodsReached(peer) || (pods.hasResponded && !isConfirmed(pods, peer))) return false;
-  return isOwnNetworkWorking(control, peer, lastStreakOf(peer)!);
+  return isOwnFaultUnlikely(control, peer, lastStreakOf(peer)!);
 }
 
 function whyNotChecked({ peer, control, whyOff }: ReportFacts): string | undefined {

@@ -1,6 +1,11 @@
 import type { ClusterId } from "../model/names.ts";
 import type { HostPort } from "../model/network/host-port.ts";
-import { type HandshakeOptions, MAX_TIMEOUT_MS, type Result } from "./handshake/result.ts";
+import {
+  BEFORE_SECOND_SYN_MS,
+  type HandshakeOptions,
+  MAX_TIMEOUT_MS,
+  type Result,
+} from "./handshake/result.ts";
 import type { Inventory } from "./inventory.ts";
 import { interleave, type Ring } from "./ring.ts";
 import { type Group, NEVER, type Peer, type Scope, type Target } from "./scopes.ts";
@@ -31,7 +36,7 @@ const SLOW_MS = 60_000;
 export type Dial = (
   peer: Peer | undefined,
   address: HostPort,
-  options?: HandshakeOptions & { readonly timeoutMs?: number },
+  options?: HandshakeOptions & { readonly isSlow?: boolean },
 ) => Promise<Result> | undefined;
 
 /** A handshake that has been started for a target. */
@@ -227,14 +232,12 @@ export class Sampler {
   }
 
   #start(peer: Peer | undefined, target: Target, reusesPort: boolean): Recent | undefined {
-    const { dial, onLate } = this.#options;
     this.#budget -= 1;
     const attempts: Attempt[] = [];
-    const result = dial(peer, target, {
-      reusesPort,
-      onLate: () => attempts.forEach(onLate),
-      ...(target.isSlow && { timeoutMs: MAX_TIMEOUT_MS }),
-    });
+    // A completed handshake does no harm to a daemon. So daemons wait longest, and show that a round trip has become very long.
+    const waitMs = target.pool === peer?.daemons ? MAX_TIMEOUT_MS : BEFORE_SECOND_SYN_MS;
+    const onLate = () => attempts.forEach(this.#options.onLate);
+    const result = this.#options.dial(peer, target, { reusesPort, waitMs, onLate, isSlow: target.isSlow });
     if (result === undefined) return undefined;
     const recent = { cluster: peer?.cluster, startedMs: this.#nowMs, result, attempts };
     this.#recent.delete(keyOf(target));

@@ -12,6 +12,7 @@ import { Ring } from "./ring.ts";
 // - miss: any other result, except `unknown`. A streak is the misses since the last response.
 // - silent: the misses are timeouts or ICMP errors, and not refusals.
 // - confirmed: the streak is long enough to be no packet loss. That alone moves no traffic.
+// - cause `silent`: silence without proof of a lost route. It may be an overload, so only some such endpoints are left out.
 // - finding: a confirmed failure of an endpoint, a group or a node that has enough evidence to move traffic.
 // - evidence of a path: the same for a whole peer.
 // All times are monotonic and whole numbers, which V8 stores without an allocation.
@@ -28,7 +29,9 @@ export interface Streak {
   misses: number;
   /** The misses that were refusals by RST. */
   refusals: number;
-  /** When the last of these ended. */
+  /** Whether one of the misses was an ICMP error. */
+  wasRejected: boolean;
+  /** When the last refusal ended. */
   refusedMs: number;
   result: Result;
 }
@@ -55,10 +58,19 @@ export abstract class Scope {
 
   recordMiss(result: Result, startedMs: number, nowMs: number): void {
     if (startedMs <= this.okMs) return; // Attempts overlap, and a later one has succeeded.
-    this.streak ??= { firstMs: startedMs, lastMs: nowMs, misses: 0, refusals: 0, refusedMs: NEVER, result };
+    this.streak ??= {
+      firstMs: startedMs,
+      lastMs: nowMs,
+      misses: 0,
+      refusals: 0,
+      wasRejected: false,
+      refusedMs: NEVER,
+      result,
+    };
     this.streak.lastMs = nowMs;
     this.streak.misses += 1;
     this.streak.result = result;
+    this.streak.wasRejected ||= result === "rejected";
     if (result !== "refused") return;
     this.streak.refusals += 1;
     this.streak.refusedMs = nowMs;
@@ -74,7 +86,7 @@ export class Target extends Scope implements HostPort {
   node: Node | undefined = undefined;
   /** When its current run of responses began. */
   okSinceMs = NEVER;
-  /** Whether its last response came after the timeout. Its next handshakes then get the longest one. */
+  /** Whether its last response came after the timeout. Its next handshakes then get a longer one. */
   isSlow = false;
   isGone = false;
 
@@ -94,9 +106,13 @@ export class Target extends Scope implements HostPort {
   }
 }
 
+/** IANA has not assigned this port, and only root may listen on it. */
+export const CLOSED_PORT = 4;
+
 /** A port of a pod at which nothing should listen: see closed-ports.ts. A refusal counts as its response. */
 export class ClosedPort extends Scope {
   readonly pod: Target;
+  number = CLOSED_PORT;
   /** Whether its last handshake was accepted. */
   isOpen = false;
 
@@ -174,7 +190,7 @@ export class Group extends Pool {
   dueMs = NEVER;
   /** When a member last responded that had been responding for some time. */
   steadyMs = NEVER;
-  /** When a NetworkPolicy last seemed to refuse the check. */
+  /** When all members were last found silent without an explanation, as under a NetworkPolicy. */
   blockedMs = NEVER;
   /** When a member last responded after all had missed. */
   recoveredMs = NEVER;
@@ -241,6 +257,8 @@ export class Pods extends Scope {
   readonly nodes = new Ring<Node>();
   /** Whether pods have responded, and none may be tried any more. */
   areUsedUp = false;
+  /** The port of the last accepted handshake. */
+  acceptedPort: number | undefined;
 
   pick(): Target | undefined {
     let node: Node | undefined;
@@ -281,6 +299,7 @@ export class Peer {
   timeoutMs = 1_000;
   /** Recent share of the handshakes that were lost although their target works. */
   lossRatio = 0;
+  /** Whether a daemon of the peer has ever proved its identity at its pod address. */
   hasWorked = false;
   /** `StoredHealth.hasControl`, as an earlier process has stored it. */
   hadControl = false;
@@ -288,6 +307,11 @@ export class Peer {
 
   constructor(cluster: ClusterId) {
     this.cluster = cluster;
+  }
+
+  /** Whether the round trip has outgrown `timeoutMs`, which gossip corrects only later. */
+  get isSlow(): boolean {
+    return this.daemons.targets.length > 0 && this.daemons.targets.every(({ isSlow }) => isSlow);
   }
 
   get isPathBroken(): boolean {

@@ -59,6 +59,7 @@ export class Suspects {
       const wasSilent = pool instanceof Group && isWhollySilent(pool) && peer!.unexplained.has(pool);
       if (streak !== undefined || target.okSinceMs === NEVER) target.okSinceMs = startedMs;
       for (const each of [target, ...wider]) this.#recordResponse(peer, each, startedMs);
+      if (node !== undefined) peer!.pods.acceptedPort = target.port;
       if (!(pool instanceof Group)) return;
       if (wasSilent && pool.streak === undefined) noteRecovery(pool, hadResponded, startedMs);
       this.#groupResponded(pool, target, startedMs);
@@ -133,7 +134,9 @@ export class Suspects {
         : slowedForNat(scope, peer, intervalOf(scope, peer, nowMs));
       if (intervalMs === undefined) peer.suspects.delete(scope);
       else peer.suspects.set(scope, nowMs + intervalMs - TICK_MS / 2);
-      if (intervalMs === undefined && !isWoken) continue;
+      // A load balancer in its hold has only its routine turns: see `slowedForNat`.
+      if (!isWoken && (intervalMs === undefined || (!scope.streak && groupOf(scope)?.kind === "external")))
+        continue;
       const lane =
         scope instanceof Node ? repeats.nodes : repeats.byNamespace.getOrInsert(namespaceOf(scope), []);
       lane.push({ peer, scope });
@@ -148,7 +151,7 @@ export class Suspects {
     if (!isConfirmed(scope, peer) || isHiddenByPath(scope, peer)) return before;
     if (scope instanceof Node && before !== undefined) {
       if (scope.sample().some(({ group }) => group!.hasResponded)) scope.checkableMs = nowMs;
-      // The pods that are left have always refused the check, so they would never show the repair.
+      // The pods that are left have never accepted a handshake, so they would never show the repair.
       if (nowMs - (scope.checkableMs ?? nowMs) >= EMPTY_NODE_MS) return undefined;
     }
     const finding = explainFailure(scope, peer, this.#options.control, before);

@@ -8,7 +8,7 @@ import type { Labels } from "./selector.ts";
 /**
  * What this cluster has concluded about another cluster.
  * - `unknown`: this daemon has no evidence since its start. The state from before the start stays in effect.
- * - `connected`, `relayed`, `restarting`, `suspect`: no effect on traffic.
+ * - `connected`, `relayed`, `restarting`, `suspect`: no effect on traffic by themselves.
  * - `unreachable`: its endpoints are used last, and expire after `failover.expireAfterSeconds`.
  * - `left`: the cluster left the clusterset; its exports are not used. `revoked`: an admin excluded it, with immediate effect.
  */

@@ -58,3 +58,33 @@ for (const result of ["timedOut", "refused", "rejected"] as const)
         assert.deepEqual([world.avoided(), world.west.unexplained?.[0]?.kind], expected),
       );
     });
+
+test("HealthCheck vouches for no dead cluster behind a proxy that takes only the port of a service", async () => {
+  using world = await startWorld((world) => world.network.fail(({ port }) => port === 8080, "accepted"));
+  world.network.fail(inWest);
+  await world.run(1_000);
+  world.setPeer(WEST, "suspect");
+  await world.run(1_500);
+  world.setPeer(WEST, "unreachable");
+  await world.run(1_000);
+  await world.run(30_000, () => assert.notEqual(world.check.evidenceOf(WEST), "responsive"));
+});
+
+test("HealthCheck finds a broken path in time although the peer's daemons have a sidecar", async () => {
+  using world = await startWorld((world) => world.network.fail(onNode(0), "accepted"));
+  world.network.faults.clear();
+  world.network.fail(inWest);
+  await world.run(NODE_MS);
+  assert.equal(world.check.evidenceOf(WEST), "unresponsive");
+});
+
+test("HealthCheck blames an egress policy after a restart, also if the peer's addresses arrive late", async () => {
+  using world = await startWorld();
+  world.network.fail(() => true);
+  await world.run(20_000);
+  world.setPeer(WEST, "unknown", { checkAddresses: [] });
+  world.restart();
+  await world.run(15_000);
+  world.setPeer(WEST, "connected");
+  await world.run(40_000, () => assert.deepEqual(world.avoided(), []));
+});

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CLOSED_PORT } from "../../src/health/closed-ports.ts";
+import { CLOSED_PORT } from "../../src/health/scopes.ts";
 import type { HostPort } from "../../src/model/network/host-port.ts";
 import { CART, makeEndpoint, WEST } from "../resolve/builders.ts";
 import { among, CART_PODS, inWest, isDaemon, podsOn, startWorld, type World } from "./world.ts";
@@ -64,6 +64,22 @@ for (const isFailing of [false, true])
     // A NAT keeps a port for up to two minutes, and has 64 for a node and a destination.
     assert.ok(mostWithin(world, 120_000, among(addresses)) <= (isFailing ? 32 : 18));
   });
+
+test("HealthCheck gives a load balancer in its hold only its routine turns", async () => {
+  const addresses = ["192.0.2.1", "192.0.2.2"].map((each) => makeEndpoint(each));
+  const isFirst = among(addresses.slice(0, 1));
+  using world = await startWorld((world) => {
+    world.setPeer(WEST, "connected", { network: "far" });
+    world.export("shop/cart", addresses, { state: { backingPods: { ready: 3, total: 3 } } });
+  });
+  for (let outage = 0; outage < 4; outage += 1) {
+    const repair = world.network.fail(isFirst);
+    await world.run(16_000);
+    repair();
+    await world.run(40_000);
+  }
+  assert.ok(mostWithin(world, 120_000, isFirst) < 64);
+});
 
 test("HealthCheck sends nothing to an export that forbids handshakes, and drops its findings", async () => {
   using world = await startWorld();

@@ -96,9 +96,9 @@ test("Handshakes that reuse their ports are four flows, and others are one each"
 
 test("Handshakes report a response that comes after the timeout", { skip }, async (t) => {
   const lines = await runIsolated(
-    "iptables -A INPUT -p tcp --syn -m statistic --mode nth --every 2 --packet 0 -j DROP",
+    "iptables -A INPUT -p tcp --dport 4 --syn -m statistic --mode nth --every 2 --packet 0 -j DROP",
     `const late = Promise.withResolvers();
-    console.log(await handshakes.attempt({ host: "127.0.0.1", port: 4 }, 50, { onLate: late.resolve }));
+    console.log(await handshakes.attempt({ host: "127.0.0.1", port: 4 }, 50, { waitMs: 60000, onLate: late.resolve }));
     await late.promise;
     console.log("late");`,
   );

@@ -1,7 +1,7 @@
-import { CLOSED_PORT } from "../../src/health/closed-ports.ts";
-import { type HandshakeOptions, MAX_TIMEOUT_MS, type Result } from "../../src/health/handshake/result.ts";
+import type { HandshakeOptions, Result } from "../../src/health/handshake/result.ts";
 import type { HealthCheckOptions } from "../../src/health/health-check.ts";
 import type { Probe, ProbeOutcome } from "../../src/health/probes/probe-endpoint.ts";
+import { CLOSED_PORT } from "../../src/health/scopes.ts";
 import type { HostPort } from "../../src/model/network/host-port.ts";
 import type { Clock } from "../../src/runtime/clock.ts";
 import type { Random } from "../../src/runtime/random.ts";
@@ -22,6 +22,8 @@ export class Network {
   /** The share of the packets that is lost in each direction. */
   lossRatio = 0;
   rttMs = 0;
+  /** The addresses of daemons, which listen at no other port. */
+  readonly #daemons = new Set<string>();
   readonly #clock: Clock;
   readonly #random: Random;
   /** Handshakes that end at the same time share one timer, because each timer of the virtual clock is slow. */
@@ -55,14 +57,13 @@ export class Network {
   async #handshake(
     address: HostPort,
     timeoutMs: number,
-    { reusesPort = false, onLate }: HandshakeOptions = {},
+    { reusesPort = false, waitMs = 0, onLate }: HandshakeOptions = {},
   ): Promise<Result> {
     this.attempts.push({ ...address, atMs: this.#clock.now(), reusesPort });
     const isLost = this.lossRatio > 0 && this.#random() > (1 - this.lossRatio) ** 2;
     const result = isLost ? "timedOut" : this.#resultAt(address);
     const isLate = this.rttMs > timeoutMs;
-    if (isLate && result === "accepted" && this.rttMs <= MAX_TIMEOUT_MS)
-      void this.#wait(this.rttMs).then(onLate);
+    if (isLate && result === "accepted" && this.rttMs <= waitMs) void this.#wait(this.rttMs).then(onLate);
     await this.#wait(isLate || result === "timedOut" ? timeoutMs : this.rttMs);
     return isLate ? "timedOut" : result;
   }
@@ -83,10 +84,12 @@ export class Network {
   }
 
   #resultAt(address: HostPort): Result {
+    if (address.port === CHECK_PORT) this.#daemons.add(address.host);
     for (const fault of this.faults) {
       const result = fault(address);
       if (result !== undefined) return result;
     }
-    return address.port === CLOSED_PORT ? "refused" : "accepted";
+    if (address.port === CHECK_PORT) return "accepted";
+    return address.port === CLOSED_PORT || this.#daemons.has(address.host) ? "refused" : "accepted";
   }
 }

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CLOSED_PORT } from "../../src/health/closed-ports.ts";
+import { CLOSED_PORT } from "../../src/health/scopes.ts";
 import type { HostPort } from "../../src/model/network/host-port.ts";
+import { WEST } from "../resolve/builders.ts";
 import { among, ENDPOINT_MS, NODE_MS, onNode, podsOn, startWorld, type World } from "./world.ts";
 
 const PODS = podsOn([1, 2, 3, 4], 1);
@@ -76,3 +77,21 @@ test("HealthCheck ends findings that rest on the pods of a service when those po
   await world.run(ENDPOINT_MS);
   await world.run(70_000, () => assert.deepEqual(world.avoided(), []));
 });
+
+for (const state of ["suspect", "restarting", "unreachable"] as const)
+  test(`HealthCheck limits silent pods again after their cluster was ${state}`, async () => {
+    using world = await startWorld((world) => {
+      world.export("shop/cart", PODS);
+      world.export("blog/web", podsOn([1, 2, 3, 4], 1, 50));
+    });
+    world.network.fail(isStalled);
+    await world.run(ENDPOINT_MS);
+    world.setPeer(WEST, state);
+    await world.run(3_000);
+    world.setPeer(WEST, "connected");
+    await world.run(3_000);
+    assert.deepEqual(
+      world.west.findings?.map(({ cause }) => cause),
+      ["silent", "silent", "silent"],
+    );
+  });

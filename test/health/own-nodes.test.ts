@@ -304,3 +304,10 @@ test("NodeCheck ends the mark of the other of two nodes at once, if its own node
   await cluster.clock.advance(1_100);
   assert.deepEqual(cluster.down, []);
 });
+
+test("NodeCheck tries the control pods of a small cluster twice a minute at rest", async () => {
+  using cluster = new Cluster({ a: 2 });
+  cluster.hasPods = true;
+  await cluster.clock.advance(59_000);
+  assert.equal(cluster.dialed.filter((name) => name === "pod on a-1").length, 2);
+});

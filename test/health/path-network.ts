@@ -1,5 +1,5 @@
-import { CLOSED_PORT } from "../../src/health/closed-ports.ts";
 import type { Result } from "../../src/health/handshake/result.ts";
+import { CLOSED_PORT } from "../../src/health/scopes.ts";
 import { parseServiceName, type ServiceName } from "../../src/model/names.ts";
 import type { HostPort } from "../../src/model/network/host-port.ts";
 import type { Endpoint } from "../../src/model/record.ts";
@@ -58,7 +58,10 @@ export class PathNetwork {
     const service = this.#running.get(address.host);
     const found = this.troubles.filter(({ kind, affects }) => kind !== "hang" && affects(address, service));
     const exists = !address.host.startsWith("10.2.") || this.#running.has(address.host);
-    const usual = address.port === CLOSED_PORT ? "refused" : "accepted";
+    const usual =
+      address.port === CLOSED_PORT || (this.daemons.includes(address.host) && address.port !== CHECK_PORT)
+        ? "refused"
+        : "accepted";
     return (
       (found.find(({ result }) => result !== "refused") ?? found[0])?.result ?? (exists ? usual : "timedOut")
     );

@@ -1,6 +1,7 @@
 import type { StatusDocument } from "../../http/status/status-text.ts";
+import { messageOf } from "../../model/errors.ts";
 import { bySeverity } from "../../model/problems.ts";
-import type { Problem } from "../../problems/problem.ts";
+import { type Problem, problemOf } from "../../problems/problem.ts";
 import type { DaemonClient } from "./daemon-client.ts";
 import { findReplicas } from "./replicas.ts";
 
@@ -15,23 +16,34 @@ export async function withReplicaPaths(
   const { name: own, siblings } = status.self.replica;
   if (siblings.length === 0 && !status.problems.some(isBrokenPath)) return status;
   const replicas = await findReplicas(daemon.kubectl, daemon.namespace).catch(() => []);
+  const unasked: Problem[] = [];
   const found = await Promise.all(
     [own, ...siblings.map(({ replica }) => replica)].map(async (name) => {
       const replica = replicas.find((each) => each.name === name);
-      // The status reports a replica that is down in other ways.
-      const seen = name === own ? status : replica && (await daemon.status(replica).catch(() => undefined));
       const where = replica?.node === undefined ? `replica ${name}` : `node ${replica.node}`;
-      return (seen?.problems ?? []).filter(isBrokenPath).map((problem) => ({ problem, where }));
+      const warn = (error: unknown): undefined => {
+        const message = `The paths from ${where} are unknown, because its replica does not answer (${messageOf(error)})`;
+        unasked.push(problemOf("PathNotVerified", status.self.cluster, message));
+      };
+      const isRunning = replica !== undefined && replica.notReady === undefined && !replica.isTerminating;
+      const seen = name === own ? status : isRunning ? await daemon.status(replica).catch(warn) : undefined;
+      // A follower also reports a path that only the leader has lost.
+      const hasMissed = (peer: string) =>
+        seen!.peers.some(({ cluster, path }) => cluster === peer && path?.tried.some(({ error }) => error));
+      return (seen?.problems ?? [])
+        .filter(isBrokenPath)
+        .map((problem) => ({ problem, where: hasMissed(problem.object) ? [where] : [] }));
     }),
   );
   const paths = Array.from(Map.groupBy(found.flat(), ({ problem }) => problem.object).values(), (same) => {
     const { problem } = same[0]!;
-    const seenFrom = `Checked from ${[...new Set(same.map(({ where }) => where))].join(" and ")}`;
-    const brief = problem.brief && { brief: `${problem.brief}. ${seenFrom}` };
-    return { ...problem, message: `${problem.message}. ${seenFrom}`, ...brief };
+    const places = [...new Set(same.flatMap(({ where }) => where))];
+    const seenFrom = places.length === 0 ? "" : `. Checked from ${places.join(" and ")}`;
+    const brief = problem.brief && { brief: problem.brief + seenFrom };
+    return { ...problem, message: problem.message + seenFrom, ...brief };
   });
   const others = status.problems.filter((each) => !isBrokenPath(each));
-  return { ...status, problems: [...paths, ...others].sort(bySeverity) };
+  return { ...status, problems: [...paths, ...others, ...unasked].sort(bySeverity) };
 }
 
 function isBrokenPath({ code }: Problem): boolean {

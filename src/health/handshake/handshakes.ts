@@ -7,7 +7,6 @@ import { formatHostPort, type HostPort } from "../../model/network/host-port.ts"
 import { MODULE_EXTENSION } from "../../runtime/command-names.ts";
 import {
   type Handshake,
-  MAX_TIMEOUT_MS,
   type Result,
   resultOfError,
   type ThreadRequest,
@@ -30,7 +29,7 @@ export class Handshakes implements AsyncDisposable {
   readonly #ownPorts: readonly number[];
   readonly #exited: Promise<unknown>;
   readonly #pending = new Map<number, Pending>();
-  /** For each address and port, the handshakes that a pause of the whole process may have completed. */
+  /** For each address and port, the handshakes that the kernel may have completed. */
   readonly #lateCloses = new LRUCache<string, number>({ maxSize: 10_000, sizeCalculation: () => 1 });
   #requests: ThreadRequest[] = [];
   #nextId = 0;
@@ -58,13 +57,12 @@ export class Handshakes implements AsyncDisposable {
   }
 
   /** The address must be an IP address. */
-  readonly attempt: Handshake = (address, timeoutMs, { reusesPort = false, onLate } = {}) => {
+  readonly attempt: Handshake = (address, timeoutMs, { reusesPort = false, waitMs = 0, onLate } = {}) => {
     if (this.#isClosed || this.isUsedUp(address)) return Promise.resolve("unknown");
     const id = this.#nextId++;
     if (this.#requests.length === 0) queueMicrotask(() => this.#send());
-    const waitMs = onLate === undefined ? timeoutMs : Math.max(timeoutMs, MAX_TIMEOUT_MS);
     const bytes = ipaddr.parse(address.host).toByteArray();
-    this.#requests.push([id, bytes, address.port, timeoutMs, waitMs, reusesPort]);
+    this.#requests.push([id, bytes, address.port, timeoutMs, Math.max(timeoutMs, waitMs), reusesPort]);
     return new Promise((resolve) => this.#pending.set(id, { address, resolve, onLate, hasTimedOut: false }));
   };
 

@@ -13,10 +13,15 @@ export type Result = (typeof RESULTS)[number];
 /** No handshake waits longer than this. */
 export const MAX_TIMEOUT_MS = 2_000;
 
+/** TCP repeats a SYN after a second. If the answers to both arrive together, the kernel completes the handshake. */
+export const BEFORE_SECOND_SYN_MS = 900;
+
 export interface HandshakeOptions {
   /** Sends it from one of a few fixed source ports, so that it adds no flow to connection tracking, NAT and flow logs. */
   readonly reusesPort?: boolean;
-  /** Called if a handshake that has timed out is still accepted within {@link MAX_TIMEOUT_MS}. */
+  /** Keeps the socket open for this long, also after the timeout. */
+  readonly waitMs?: number;
+  /** Called if a handshake that has timed out is still accepted within `waitMs`. */
   readonly onLate?: () => void;
 }
 
@@ -62,7 +67,7 @@ export type ThreadRequest = readonly [
   reusesPort?: boolean,
 ];
 /**
- * - `mayHaveCompleted`: the thread was paused, so the server may have seen a connection.
+ * - `mayHaveCompleted`: the thread was paused, or two answers arrived together. So the server may have seen a connection.
  * - `isOpen`: the handshake has timed out, and its socket still waits. A second result follows.
  */
 export type ThreadResult = readonly [id: number, result: Result, mayHaveCompleted: boolean, isOpen?: true];

@@ -193,11 +193,13 @@ export class HalfOpenSockets {
       const hasEvent = this.#polled[2 * at + 1]! >>> 16 !== 0;
       const staysOpen = !hasEvent && polledMs < each.closeAtMs;
       const result = hasEvent ? this.#resultOf(each.fd) : "timedOut";
+      const wasRepeated = result === "accepted" && this.#countSegments(each.fd) > 1;
       if (!staysOpen) this.#libc.close(each.fd);
       const wasPaused = performance.now() - each.watchedMs >= LATE_MS;
       // A paused virtual machine also loses packets, so a timeout during a pause is no evidence.
       const reported = wasPaused && !hasEvent ? "unknown" : result;
-      if (!staysOpen) this.#results.push([each.id, reported, wasPaused && result === "accepted"]);
+      if (!staysOpen)
+        this.#results.push([each.id, reported, wasRepeated || (wasPaused && result === "accepted")]);
       else if (polledMs >= each.timeoutAtMs) {
         this.#results.push([each.id, reported, false, true]);
         each.timeoutAtMs = Number.POSITIVE_INFINITY;
@@ -216,9 +218,14 @@ export class HalfOpenSockets {
     const result = resultOfError(getSystemErrorName(-errno));
     if (result !== "refused") return result;
     // ICMP's "port unreachable" also gives ECONNREFUSED, but only an RST counts as a received segment.
+    return this.#countSegments(fd) === 0 ? "rejected" : "refused";
+  }
+
+  /** The number of TCP segments that a socket has received. */
+  #countSegments(fd: number): number {
     this.#size[0] = this.#info.fill(0).byteLength;
     this.#libc.getsockopt(fd, ...TCP_INFO, this.#pointerTo(this.#info), this.#pointerTo(this.#size));
-    return this.#info[SEGMENTS_IN] === 0 ? "rejected" : "refused";
+    return this.#info[SEGMENTS_IN]!;
   }
 
   #setOption(fd: number, option: readonly [number, number], value: number, size = 4): boolean {

@@ -69,7 +69,11 @@ export class ExportNodes {
     const { record, endpoints } = state;
     this.#pods = undefined;
     // With `publishNotReadyAddresses`, the owner wants the endpoints of dead nodes, too: Kubernetes never withdraws them.
-    if (this.#informers.services.get(record.service)?.target?.publishNotReadyAddresses) {
+    // Without handshakes, its pods could not show that only a firewall silences their node.
+    if (
+      record.forbidsHandshakes ||
+      this.#informers.services.get(record.service)?.target?.publishNotReadyAddresses
+    ) {
       this.forget(record.service);
       return record.forbidsHandshakes ? state : { ...state, record: { ...record, publishesNotReady: true } };
     }
@@ -122,7 +126,7 @@ export class ExportNodes {
 function indexPods(states: Iterable<ServiceExportState>): ReadonlyMap<string, readonly PodOnNode[]> {
   const byNode = new Map<string, PodOnNode[]>();
   for (const { record, endpoints } of states) {
-    if (record.isOutsidePodNetwork || record.forbidsHandshakes) continue;
+    if (record.isOutsidePodNetwork) continue;
     const namespace = namespaceOf(record.service);
     const pods = endpoints.flatMap((endpoint): OwnPod[] => {
       const { address: host, node, ready, ports } = endpoint;

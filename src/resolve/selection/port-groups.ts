@@ -142,7 +142,7 @@ function substituteAmong(endpoints: readonly ImportedEndpoint[], port: string | 
  * Leaves out endpoints:
  * - Those that have failed, if any other endpoint can take their traffic.
  * - Those that are silent, fail probes or wait for their hold. They may only be overloaded, and leaving them out would overload
- *   the others. So at most `maxLeftOutRatio` of the remaining endpoints are left out, and never all.
+ *   the others. So at most `maxLeftOutRatio` of the remaining endpoints are left out, rounded up, and never all.
  * - If all remaining endpoints wait for their hold: all of them if another cluster works, and otherwise none.
  * @see envoyproxy/envoy api/envoy/config/cluster/v3/outlier_detection.proto, max_ejection_percent
  */

@@ -59,23 +59,42 @@ test("status names a restarting peer, and warns once its pods have stopped", asy
 
 const WORKING: PathView = { state: "working", message: "", servicesInUse: 1, tried: [] };
 
-test("status is critical if only the node of a follower has lost its path, and names that node", async () => {
-  const replicaFacts = (name: string, sibling: string, path: PathView) => {
-    const all = factsWith(path);
-    const siblings = [{ replica: sibling, softwareVersion: "" }];
-    return { ...all, self: { ...all.self, replica: { ...all.self.replica, name, siblings } } };
+const MISSED: PathView = { ...BROKEN, tried: [{ address: "10.2.0.1:80", error: "timed out", atMs: 0 }] };
+
+/** A leader on node-0 and a follower on node-1. A replica without a path does not answer. */
+async function replicasWith(...paths: readonly (PathView | undefined)[]) {
+  const names = ["leader", "follower"];
+  const sourcesOf = (name: string, at: number) => {
+    const all = paths[at] && factsWith(paths[at]);
+    const siblings = [{ replica: names[1 - at]!, softwareVersion: "" }];
+    return (
+      all && {
+        status: () => ({ ...all, self: { ...all.self, replica: { ...all.self.replica, name, siblings } } }),
+      }
+    );
   };
-  await using cluster = await fakeCluster({
-    leader: { status: () => replicaFacts("leader", "follower", WORKING) },
-    follower: { status: () => replicaFacts("follower", "leader", BROKEN) },
-  });
-  const items = [readyPod("leader"), readyPod("follower")].map((pod, at) => ({
-    ...pod,
-    spec: { ...pod.spec, nodeName: `node-${at}` },
-  }));
+  const cluster = await fakeCluster(Object.fromEntries(names.map((name, at) => [name, sourcesOf(name, at)])));
+  const items = names
+    .map(readyPod)
+    .map((pod, at) => ({ ...pod, spec: { ...pod.spec, nodeName: `node-${at}` } }));
   cluster.answer("labelSelector", { items });
+  return cluster;
+}
+
+test("status is critical if only the node of a follower has lost its path, and names that node", async () => {
+  await using _ = await replicasWith(WORKING, MISSED);
   await expectCommand("status", 2, /✗ PathBroken west: .*Checked from node node-1$/m);
   await expectCommand("status -n shop", 2, /PathBroken/);
+});
+
+test("status does not name a follower that only repeats the leader's result", async () => {
+  await using _ = await replicasWith(MISSED, BROKEN);
+  await expectCommand("status", 2, /Checked from node node-0$/m);
+});
+
+test("status warns if a ready replica cannot be asked for its paths", async () => {
+  await using _ = await replicasWith(WORKING, undefined);
+  await expectCommand("status", 1, /The paths from node node-1 are unknown/);
 });
 
 test("status names a failed pod once, and ignores it for another namespace", async () => {

@@ -77,7 +77,7 @@ test("ExportNodes.podsOn offers the pods of nine namespaces, because NetworkPoli
   assert.equal(nodes.podsOn("node-3").length, 9);
 });
 
-test("an export with handshakes off tells its importers, and offers no pod to the node check", async () => {
+test("an export with handshakes off tells its importers, and is left out of the node check", async () => {
   await using world = await exporting();
   const annotate = async (value: string) => {
     world.api.edit(EXPORTS, CART, (object) => {
@@ -87,7 +87,7 @@ test("an export with handshakes off tells its importers, and offers no pod to th
     return world.states.get(EAST)!.get(CART)!.record.forbidsHandshakes;
   };
   assert.equal(await annotate("off"), true);
-  assert.deepEqual((await publishedWith(world, "node-2")).marked, ["10.1.0.2 true"]);
+  assert.deepEqual((await publishedWith(world, "node-2")).marked, []);
   assert.equal(await annotate("false"), undefined);
   assert.match(JSON.stringify(world.api.get(EXPORTS, CART)?.status), /handshakes is ignored: it must be/);
   const { nodes } = world.controllers.exports;

@@ -1,5 +1,5 @@
-import { CLOSED_PORT } from "../../../src/health/closed-ports.ts";
 import type { Result } from "../../../src/health/handshake/result.ts";
+import { CLOSED_PORT } from "../../../src/health/scopes.ts";
 import type { PeerState } from "../../../src/model/member.ts";
 import { parseServiceName } from "../../../src/model/names.ts";
 import type { HostPort } from "../../../src/model/network/host-port.ts";
