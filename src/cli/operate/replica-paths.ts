@@ -16,17 +16,20 @@ export async function withReplicaPaths(
   const { name: own, siblings } = status.self.replica;
   if (siblings.length === 0 && !status.problems.some(isBrokenPath)) return status;
   const replicas = await findReplicas(daemon.kubectl, daemon.namespace).catch(() => []);
+  const running = replicas.filter(
+    ({ name, notReady, isTerminating }) => name !== own && !notReady && !isTerminating,
+  );
+  // Kubernetes reports a replica on a dead node as ready for a minute, and a request to it would hang.
+  const others = running.length <= siblings.length ? running : [];
   const unasked: Problem[] = [];
   const found = await Promise.all(
-    [own, ...siblings.map(({ replica }) => replica)].map(async (name) => {
-      const replica = replicas.find((each) => each.name === name);
-      const where = replica?.node === undefined ? `replica ${name}` : `node ${replica.node}`;
+    [replicas.find(({ name }) => name === own), ...others].map(async (replica, at) => {
+      const where = replica?.node === undefined ? `replica ${replica?.name ?? own}` : `node ${replica.node}`;
       const warn = (error: unknown): undefined => {
         const message = `The paths from ${where} are unknown, because its replica does not answer (${messageOf(error)})`;
         unasked.push(problemOf("PathNotVerified", status.self.cluster, message));
       };
-      const isRunning = replica !== undefined && replica.notReady === undefined && !replica.isTerminating;
-      const seen = name === own ? status : isRunning ? await daemon.status(replica).catch(warn) : undefined;
+      const seen = at === 0 ? status : await daemon.status(replica).catch(warn);
       // A follower also reports a path that only the leader has lost.
       const hasMissed = (peer: string) =>
         seen!.peers.some(({ cluster, path }) => cluster === peer && path?.tried.some(({ error }) => error));
@@ -42,8 +45,8 @@ export async function withReplicaPaths(
     const brief = problem.brief && { brief: problem.brief + seenFrom };
     return { ...problem, message: problem.message + seenFrom, ...brief };
   });
-  const others = status.problems.filter((each) => !isBrokenPath(each));
-  return { ...status, problems: [...paths, ...others, ...unasked].sort(bySeverity) };
+  const rest = status.problems.filter((each) => !isBrokenPath(each));
+  return { ...status, problems: [...paths, ...rest, ...unasked].sort(bySeverity) };
 }
 
 function isBrokenPath({ code }: Problem): boolean {

@@ -66,7 +66,7 @@ async function replicasWith(...paths: readonly (PathView | undefined)[]) {
   const names = ["leader", "follower"];
   const sourcesOf = (name: string, at: number) => {
     const all = paths[at] && factsWith(paths[at]);
-    const siblings = [{ replica: names[1 - at]!, softwareVersion: "" }];
+    const siblings = [{ replica: "process id", softwareVersion: "" }];
     return (
       all && {
         status: () => ({ ...all, self: { ...all.self, replica: { ...all.self.replica, name, siblings } } }),

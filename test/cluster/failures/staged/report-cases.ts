@@ -73,7 +73,10 @@ export const REPORT_CASES: readonly Case[] = [
     name: "a pod with a TCP and a UDP port is cut off",
     async run(stage) {
       const ports = [PORT, { ...PORT, name: "udp", protocol: "UDP" }];
-      const shop = await openSmallShop(stage, "udp", { services: [NO_STANDBY], serviceSpec: { ports } });
+      const shop = await openSmallShop(stage, "udp", {
+        services: [ACTIVE_PASSIVE, NO_STANDBY],
+        serviceSpec: { ports },
+      });
       const ip = (await shop.client.serviceImport(shop.namespace, NO_STANDBY.name))!.spec.ips![0];
       using udp = new Traffic(
         shop.client,
@@ -88,14 +91,14 @@ export const REPORT_CASES: readonly Case[] = [
         const { lost, lastLostMs } = udp.stats("udp", sinceMs);
         assert.ok(lost > 0 && udp.since(sinceMs + lastLostMs + quietMs - CLIENT_TIMEOUT_MS).length > 0);
       });
-      await stage.expectStatus(1, /Traffic of udp\/no-standby has moved/);
+      await stage.expectStatus(1, /Traffic of .*udp\/no-standby has moved/);
     },
   },
 ];
 
 async function openFourPods(stage: Stage, namespace: string): Promise<Shop> {
   const { nodes } = stage.server.facts;
-  const shop = await openSmallShop(stage, namespace, { services: [NO_STANDBY, ACTIVE_PASSIVE], nodes });
+  const shop = await openSmallShop(stage, namespace, { services: [ACTIVE_PASSIVE, NO_STANDBY], nodes });
   await sleep(FIRST_CHECKS_MS);
   return shop;
 }
