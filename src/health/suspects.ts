@@ -23,6 +23,8 @@ import { Group, groupOf, NEVER, Node, type Peer, type Scope, Target } from "./sc
 const RETRY_MS = 1_000;
 /** If a confirmed failure has no conclusion this long after it began, only the routine turns are left. */
 const GIVE_UP_MS = 12_000;
+/** Most stalls of a program end within this time. */
+const STALL_MS = 30_000;
 /** A node also gets this many attempts first, because the budget may be short while many nodes fail. */
 const GIVE_UP_MISSES = 20;
 /** An external address whose failure has no conclusion gets this many quick attempts. */
@@ -271,7 +273,9 @@ function intervalOf(scope: Scope, peer: Peer, nowMs: number): number | undefined
   const isOpen = streak !== undefined && !isConfirmed(scope, peer);
   if (finding !== undefined) {
     if (isOpen) return TICK_MS;
-    // An overloaded pod is needed back as soon as it responds.
+    // While a stalled pod is left out, the others may overflow. So it is needed back as soon as it responds.
+    if (finding.cause === "silent" && streak !== undefined && nowMs - streak.firstMs < STALL_MS)
+      return 2 * TICK_MS;
     return scope instanceof Target && !finding.isRecovering && finding.cause !== "silent"
       ? 2 * RETRY_MS
       : RETRY_MS;

@@ -33,14 +33,14 @@ for (const [situation, hasPolicy, hasNeighbour, isAffected, cause] of [
     await world.run(20_000, () => assert.deepEqual(causesIn(world), [cause]));
   });
 
-test("HealthCheck returns a pod within 2 s after it has caught up, however often it stalls", async () => {
+test("HealthCheck returns a pod within 0.8 s after it has caught up, however often it stalls", async () => {
   using world = await startWorld((world) => world.export("shop/cart", PODS));
   for (let stall = 0; stall < 3; stall += 1) {
     const resume = world.network.fail(isStalled);
     await world.run(8_000);
     assert.notDeepEqual(world.avoided(), []);
     resume();
-    await world.run(2_000);
+    await world.run(800);
     await world.run(5_000, () => assert.deepEqual(world.avoided(), []));
   }
 });

@@ -17,7 +17,7 @@ import { CHECKED, Trial } from "./trial.ts";
 // Situations in which a health check can be worse than none. Each is compared with a control that gets no handshakes.
 
 /** The connections of this time are compared. */
-const COMPARED_MS = 45_000;
+const COMPARED_MS = 60_000;
 const TIMEOUT_MS = 3_000;
 const LIMITED_POD = withoutTimeWait(`exec ${process.execPath} ${import.meta.dirname}/limited-server.ts`);
 /** kube-proxy's health port, which accepts every connection. */
@@ -37,7 +37,7 @@ const CONNECTION_LIMITS: Group = {
           pace: { everyMs: 500, timeoutMs: TIMEOUT_MS },
           prepare: (pod) => addSynRule(stage, pod, `${limit} --hashlimit-name ${pod.name.slice(-8)} -j DROP`),
         });
-        stage.expectNoHarm(await trial.measure(() => sleep(2 * COMPARED_MS)));
+        stage.expectNoHarm(await trial.measure(() => sleep(COMPARED_MS)));
       },
     },
     {
@@ -57,7 +57,7 @@ const CONNECTION_LIMITS: Group = {
             );
           },
         });
-        stage.expectNoHarm(await trial.measure(() => sleep(2 * COMPARED_MS)));
+        stage.expectNoHarm(await trial.measure(() => sleep(COMPARED_MS)));
         const { output } = await stage.set.command(stage.client, `explain ssh/${CHECKED}`);
         assert.match(output, /not checked.*causeway.dev\/handshakes/s);
       },
