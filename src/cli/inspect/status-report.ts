@@ -4,6 +4,7 @@ import { notChecked, PATH_TEXTS, type PathView } from "../../model/path.ts";
 import { foldProblems, type Incident, UNVERIFIED_CLUSTER } from "../../problems/causes.ts";
 import { listEffects, movedText, nextStepOf, objectsText } from "../../problems/incident-text.ts";
 import { isRelevantTo } from "../../problems/problem.ts";
+import { type Load, loadText } from "../../resolve/load.ts";
 import { attachmentCells } from "../../resolve/report/attachment-report.ts";
 import { splitText } from "../../resolve/traffic/shares.ts";
 import { isMember } from "../operate/clusterset.ts";
@@ -28,6 +29,8 @@ export interface StatusReport
   readonly imported: number;
   /** The imports whose traffic has left some clusters or pods. */
   readonly moved: readonly string[];
+  /** The imports with endpoints that are left out, the highest load first. */
+  readonly loads: readonly (Load & { readonly service: string })[];
 }
 
 export interface StatusFilter {
@@ -59,6 +62,9 @@ export function reportStatus(
     exported: exports.filter(({ valid }) => valid).length,
     imported: imports.filter(({ namespaceExists }) => namespaceExists).length,
     moved: imports.flatMap(({ service, hasMoved }) => (hasMoved ? service : [])),
+    loads: imports
+      .flatMap(({ service, load }) => (load ? { service, ...load } : []))
+      .sort((a, b) => b.factor! - a.factor!),
     problems,
     self: status.self,
     podRanges: status.podRanges,
@@ -123,6 +129,11 @@ export function statusLines(
           "",
           `  ${self.cluster} (${origin}): ${counts}`,
         ]),
+    ...shorten(
+      report.loads.map((load) => `- ${load.service}: ${loadText(load)}`),
+      session.output.isWide,
+      MAX_PROBLEMS_PER_CODE,
+    ).map((line) => `  ${line}`),
     ...[self, ...peers].flatMap(({ cluster, restriction }) =>
       restriction ? `  - ${cluster} ${restrictionText(restriction)}` : [],
     ),
@@ -212,7 +223,7 @@ function exportRows({ exports = [] }: StatusReport): readonly string[][] {
       service,
       reason || "exported",
       `${ackedBy}/${peers}`,
-      imported?.message.replace(/^Imported /, "") || "-",
+      imported?.message || "-",
     ]),
   ];
 }

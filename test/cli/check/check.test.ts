@@ -92,7 +92,7 @@ test("check does not count an acknowledged export as imported", async () => {
     /- Services: 0 of 1 export reported as imported/,
     /shop\/cart: .*not granted/,
   );
-  await expectCommand("status --services", 0, /1\/1 +by 1 of 2 clusters; west: /);
+  await expectCommand("status --services", 0, /1\/1 +Imported by 1 of 2 clusters; west: /);
 });
 
 test("check names the context of a silent peer only if it is known, and advises join if the peer has moved", async () => {

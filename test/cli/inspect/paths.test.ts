@@ -3,8 +3,9 @@ import { test } from "node:test";
 import { buildOverview } from "../../../src/http/page/overview.ts";
 import type { PeerState } from "../../../src/model/member.ts";
 import { notChecked, type PathView } from "../../../src/model/path.ts";
+import type { Endpoint } from "../../../src/model/record.ts";
 import { facts, member } from "../../http/facts.ts";
-import { CART, makeEndpoint, makeState, resolve, WEST } from "../../resolve/builders.ts";
+import { CART, makeEndpoint, makeState, resolve, WEST, wishes } from "../../resolve/builders.ts";
 import { expectCommand } from "../operate/expect-command.ts";
 import { fakeCluster, readyPod } from "../operate/fake-cluster.ts";
 
@@ -117,4 +118,15 @@ test("status warns that clients of silent endpoints may be failing, and names wh
     await using _ = await clusterWith({ ...WORKING, unexplained: [{ service: CART, port: "http", kind }] });
     await expectCommand("status", 1, /Requests from east to shop\/cart may fail/, text);
   }
+});
+
+test("status gives the load on the pods that remain", async () => {
+  const pods = [1, 2, 3, 4].map((at) => makeEndpoint(`10.2.0.${at}`));
+  const findingsOf = ({ address }: Pick<Endpoint, "address">) =>
+    address < "10.2.0.3" ? [{ cause: "noRoute" } as const] : [];
+  const imported = resolve([makeState(WEST, {}, pods)], {
+    failover: wishes({ healthIn: () => ({ findingsOf }) }),
+  });
+  await using _ = await fakeCluster({ leader: { status: () => facts({ imports: [{ imported }] }) } });
+  await expectCommand("status", 0, /shop\/cart: 4 pods -> 2, 2 times the load on each pod/);
 });
