@@ -4,10 +4,14 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { reconfigure } from "../situations/reconfigure.ts";
+import type { KubeObject } from "../support/api-client.ts";
 import { writes } from "../support/audit.ts";
-import { HELLO } from "../support/hello.ts";
+import { HELLO, helloService } from "../support/hello.ts";
+import type { Service } from "../support/objects.ts";
 import { Scene } from "../support/scene.ts";
 import { openClusters } from "../support/test-cluster.ts";
+import { needsKubernetes } from "../support/versions.ts";
 
 const { clusters } = openClusters();
 const [exporter, importer] = [clusters[0]!, clusters.at(-1)!];
@@ -114,6 +118,68 @@ test("a namespace that is created later gets the import", async () => {
   await scene.imported(importer, ({ spec }) => (spec.ips?.length ?? 0) > 0);
   await scene.slices(importer, exporter, 1);
 });
+
+test("copies of an import in another namespace are deleted, and the original stays", async () => {
+  await using scene = await Scene.open(clusters);
+  await using other = await Scene.open([importer]);
+  const { ips, addresses } = await exportHello(scene);
+  const kinds = ["services", "serviceimports", "endpointslices"] as const;
+  for (const kind of kinds) {
+    for (const { metadata, ...rest } of await importer.api.list<Partial<Service> & KubeObject>(
+      scene.path(kind),
+    )) {
+      const { name, labels = {}, annotations = {} } = metadata;
+      const spec = rest.spec && { ...rest.spec, clusterIP: undefined, clusterIPs: undefined };
+      await importer.create(other.path(kind), { ...rest, metadata: { name, labels, annotations }, spec });
+    }
+  }
+  await other.within(RESTORED_WITHIN_MS, "the copies to be deleted", async () => {
+    const left = await Promise.all(kinds.map((kind) => importer.api.list(other.path(kind))));
+    return left.flat().length === 0 || undefined;
+  });
+  await scene.connected(importer, `pod ip ${addresses[0]}`, ips[0]!);
+});
+
+test(
+  "with generatedMetadata, an import works where a policy requires a label",
+  needsKubernetes("1.30"),
+  async () => {
+    await using scene = await Scene.open(clusters);
+    await using _policy = await requireTeamLabel(scene);
+    await using _settings = await reconfigure(importer, {
+      generatedMetadata: { labels: { team: "platform" } },
+    });
+    const { ips, addresses } = await exportHello(scene);
+    await scene.connected(importer, `pod ip ${addresses[0]}`, ips[0]!);
+  },
+);
+
+/** Makes the importer refuse each Service, EndpointSlice and ServiceImport in the scene's namespace that lacks the label `team`. */
+async function requireTeamLabel(scene: Scene): Promise<AsyncDisposable> {
+  const { namespace: name } = scene;
+  const group = "/apis/admissionregistration.k8s.io/v1";
+  const resources = ["services", "endpointslices", "serviceimports"];
+  const matchConstraints = {
+    namespaceSelector: { matchLabels: { "kubernetes.io/metadata.name": name } },
+    resourceRules: [{ apiGroups: ["*"], apiVersions: ["*"], operations: ["CREATE", "UPDATE"], resources }],
+  };
+  const validations = [{ expression: "'team' in object.metadata.labels" }];
+  const specs = Object.entries({
+    validatingadmissionpolicies: { matchConstraints, validations },
+    validatingadmissionpolicybindings: { policyName: name, validationActions: ["Deny"] },
+  });
+  const parts = new AsyncDisposableStack();
+  for (const [kind, spec] of specs) {
+    await importer.create(`${group}/${kind}`, { metadata: { name }, spec });
+    parts.defer(() => importer.api.delete(`${group}/${kind}/${name}`));
+  }
+  await scene.within(20_000, "the policy to be enforced", () =>
+    assert
+      .rejects(importer.create(`${scene.path("services")}?dryRun=All`, helloService()), /team/)
+      .then(() => true),
+  );
+  return parts;
+}
 
 test("a daemon that restarts without changes writes only ClusterSetMembers and its Lease", async () => {
   await using scene = await Scene.open(clusters);
