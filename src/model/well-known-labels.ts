@@ -70,6 +70,8 @@ export const EXTERNAL_PORTS_ANNOTATION = "causeway.dev/external-ports";
 export const HANDSHAKES_ANNOTATION = "causeway.dev/handshakes";
 /** On a user's Service: the name of the import whose endpoints the Service shall get. */
 export const ATTACH_ANNOTATION = "causeway.dev/attach";
+/** On a namespace that the admission policy protects: the Services that may be attached, separated by commas. */
+export const ATTACHABLE_ANNOTATION = "causeway.dev/attachable";
 /** On an attached Service: the clusters whose endpoints it may get, separated by commas. */
 export const ATTACH_CLUSTERS_ANNOTATION = "causeway.dev/attach-clusters";
 /** On an attached Service: `true` if only clients in the cluster need to fail over, and not those of its load balancer. */

@@ -4,6 +4,7 @@ import { isAddressRange } from "../../model/network/ranges.ts";
 import { readFailoverPolicy } from "../../model/read-failover.ts";
 import { parseTermClaim, TERM_SYNTAX } from "../../model/term.ts";
 import {
+  ATTACHABLE_ANNOTATION,
   ATTACHED_CLUSTER_LABEL,
   CILIUM_SCHEMA_LABEL,
   COPIED_NODE_ANNOTATION,
@@ -211,7 +212,12 @@ export function decodeServiceImport(raw: unknown, intern: StringInterner): Servi
 export function decodeNamespace(raw: unknown, intern: StringInterner): NamespaceObject | undefined {
   const meta = decodeMeta(raw, intern, [OVN_PRIMARY_NETWORK_LABEL]);
   if (meta === undefined) return undefined;
-  return { meta, terminating: meta.deleting || fields(fields(raw).status).phase === "Terminating" };
+  const annotations = fields(fields(fields(raw).metadata).annotations);
+  return {
+    meta,
+    terminating: meta.deleting || fields(fields(raw).status).phase === "Terminating",
+    ...optional("attachable", textOrNone(annotations[ATTACHABLE_ANNOTATION])),
+  };
 }
 
 export function decodeNode(raw: unknown, intern: StringInterner): NodeObject | undefined {

@@ -151,6 +151,8 @@ export interface NamespaceObject {
   readonly meta: ObjectMeta;
   /** The API server rejects new objects in a namespace that terminates. */
   readonly terminating: boolean;
+  /** The Services that the admission policy lets the daemon attach. It is cached so that a change causes an event. */
+  readonly attachable?: string;
 }
 
 export interface NodeObject {

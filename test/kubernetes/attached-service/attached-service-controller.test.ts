@@ -566,3 +566,24 @@ test("a Service with GKE's groups keeps added endpoints for as long as they have
   await world.settle();
   assert.deepEqual(addedTo(world, "cart"), []);
 });
+
+test("AttachedServiceController repeats a refused write as soon as the namespace changes", async () => {
+  await using world = await importing();
+  const countAttached = () =>
+    world.api
+      .keys(SLICES)
+      .filter((key) => "causeway.dev/attached-cluster" in labelsOf(world.api.get(SLICES, key))).length;
+  world.api.fault = ({ verb, resource }) =>
+    verb === "create" && resource === SLICES
+      ? status(403, "Forbidden", "Service front is protected")
+      : undefined;
+  putService(world, "front", { [ATTACH]: "cart" });
+  await world.settle();
+  assert.equal(countAttached(), 0);
+  world.api.fault = () => undefined;
+  world.api.put("namespaces", {
+    metadata: { name: "shop", annotations: { "causeway.dev/attachable": "front" } },
+  });
+  await world.settle();
+  assert.equal(countAttached(), 2);
+});
