@@ -1,3 +1,4 @@
+import { findDuplicates } from "../model/duplicate-endpoints.ts";
 import { DEFAULT_WEIGHT, type FailoverPolicy, type FailoverRules } from "../model/failover.ts";
 import type { Finding, FindingsOf, ServiceHealth } from "../model/health.ts";
 import type { ImportedCluster, ImportedEndpoint, ImportedService } from "../model/imported-service.ts";
@@ -300,7 +301,10 @@ function importEndpoints(
   const lists = new Set<readonly EndpointPort[]>();
   const endpoints: ImportedEndpoint[] = [];
   let { refused } = state;
+  const podOf = findDuplicates(state.endpoints);
+  const duplicatesOf = Map.groupBy(podOf.keys(), (duplicate) => podOf.get(duplicate));
   for (const endpoint of state.endpoints) {
+    if (podOf.has(endpoint)) continue;
     const ports = mapPorts(endpoint.ports);
     const fits = lists.has(ports) || lists.size < MAX_PORT_LISTS_PER_SERVICE;
     if (!fits || !isEndpointAddress(endpoint)) {
@@ -312,7 +316,10 @@ function importEndpoints(
       continue;
     }
     lists.add(ports);
-    const imported = { endpoint, ports, listed: endpoint.ready };
+    const duplicates = duplicatesOf
+      .get(endpoint)
+      ?.map((each) => ({ endpoint: each, ports: mapPorts(each.ports) }));
+    const imported = { endpoint, ports, listed: endpoint.ready, ...(duplicates && { duplicates }) };
     const mayFail = endpoint.ready && (endpoint.isNodeDown || findingsOf !== undefined);
     const failures = mayFail && failuresOf(imported, findingsOf?.(endpoint, ports) ?? []);
     endpoints.push(failures ? { ...imported, ...failures } : imported);

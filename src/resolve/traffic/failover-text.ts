@@ -108,7 +108,7 @@ function explainPanic(imported: ImportedService, { clusters }: TierState): reado
 
 /** Returns a message for each cluster that ranks above the clusters in use but has no endpoints. `route.tiers` omits these. */
 function listEmptyClusters(
-  { clusters, failover }: ImportedService,
+  { clusters, failover, conflicts }: ImportedService,
   { active, tiers }: TrafficRoute,
 ): readonly string[] {
   const limit = active.kind === "tier" ? active.index : Number.POSITIVE_INFINITY;
@@ -117,14 +117,22 @@ function listEmptyClusters(
     const { cluster, policyTier = failover === undefined ? ONE_TIER : undefined } = exporter;
     if (isExcluded(exporter.eligibility)) return [];
     return policyTier !== undefined && policyTier.index < limit && !present.has(cluster)
-      ? `${withTier(cluster, policyTier.title)} ${emptyText(exporter)}`
+      ? `${withTier(cluster, policyTier.title)} ${emptyText(exporter, conflicts)}`
       : [];
   });
 }
 
 /** Why no endpoint of a cluster can be used, for example `has only terminating endpoints`. */
-export function emptyText({ refused, endpoints }: Pick<ImportedCluster, "refused" | "endpoints">): string {
-  if (endpoints.some(({ endpoint }) => endpoint.terminating)) return "has only terminating endpoints";
+export function emptyText(
+  { refused, endpoints }: Pick<ImportedCluster, "refused" | "endpoints">,
+  conflicts: ImportedService["conflicts"] = [],
+): string {
+  const present = endpoints.filter(({ endpoint }) => endpoint.ready || !endpoint.terminating);
+  const hasConflict = conflicts.some(({ reason }) => reason === "PortConflict");
+  if (hasConflict && present.some(({ endpoint, ports }) => ports.length === 0 && endpoint.ports.length > 0))
+    return "has endpoints, but their port has lost a conflict with an older export";
+  if (present.length > 0) return "has endpoints, but not for this port or IP family";
+  if (endpoints.length > 0) return "has only terminating endpoints";
   if (refused === undefined) return "has no endpoints";
   const { count, example } = refused;
   const what = count === 1 ? "an endpoint" : `${count} endpoints`;
