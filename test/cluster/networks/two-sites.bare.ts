@@ -35,6 +35,11 @@ const clients = new Map<TestCluster, readonly string[]>();
 let tunnels: readonly TunnelNode[];
 
 before(async () => {
+  assert.equal(
+    east.facts.nodes[0]!.pidFile,
+    undefined,
+    "The clients need the programs of this machine: use --nodes stand-in",
+  );
   assert.deepEqual(
     [east.facts.podCidrs, east.facts.serviceCidrs],
     [west.facts.podCidrs, west.facts.serviceCidrs],
