@@ -24,7 +24,8 @@ export function auditEvents(cluster: TestCluster, sinceMs = 0): readonly AuditEv
   const lines = readFileSync(join(cluster.facts.folder, "audit.log"), "utf8").trimEnd().split("\n");
   return lines
     .map((line) => JSON.parse(line) as AuditEvent)
-    .filter((event) => Date.parse(event.requestReceivedTimestamp) >= sinceMs);
+    .filter((event) => Date.parse(event.requestReceivedTimestamp) >= sinceMs)
+    .filter(({ requestURI }) => !requestURI.includes("dryRun=")); // Tests send these with the daemon's token.
 }
 
 /** Write requests of the daemon, such as `update clustersetmembers/status east`. */
