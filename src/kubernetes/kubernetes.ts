@@ -285,6 +285,7 @@ export class Kubernetes implements AsyncDisposable {
   warnings(): readonly ClusterWarning[] {
     return [
       ...this.#otherControllers.warnings(),
+      ...this.#context.writer.editConflicts.warnings(),
       ...this.terms.warnings(),
       ...(this.controllers?.imports.deletions.warnings() ?? []),
       ...(this.controllers?.imports.sliceCheck.warnings() ?? []),

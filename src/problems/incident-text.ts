@@ -88,6 +88,7 @@ const ADVICE: Partial<Record<string, string>> = {
   ImportWithdrawn: "bring back its export or its cluster, or move its clients",
   ImportRefused: "remove the cause of the refusal",
   WrongEndpoints: "stop the controller or webhook that changes these objects",
+  Contested: "stop the controller that changes this object",
   PoliciesDisagree: "apply the same FailoverPolicy in every cluster",
   ApiUnavailable: "repair the API server, and do not restart the daemon",
 } satisfies Partial<Record<ProblemCode, string>>;

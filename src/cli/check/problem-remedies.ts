@@ -48,6 +48,8 @@ function serviceRemedy(code: string, service: ServiceName, commands: CommandsToC
       return { next: commands.kubectl("-n", namespaceOf(service), "get", "serviceexports") };
     case "PoliciesDisagree":
       return { next: commands.kubectl("-n", namespaceOf(service), "get", "failoverpolicies", "-o", "yaml") };
+    case "Contested":
+      return { next: `${onObject("get", "serviceimport")} -o yaml --show-managed-fields` };
     case "ObjectDeleted":
       return { next: commands.logs };
     case "ImportRefused":
@@ -113,11 +115,15 @@ function ownRemedy(
     case "ObjectsHeld":
     case "RevocationsLost":
     case "KindForbidden":
+    case "GossipServiceMissing":
       return commands.reinstall;
+    case "CaKeyLost":
+      return { repair: commands.operate("rotate-ca") };
     case "CertificateExpires":
     case "CertificateProblem":
       return { repair: commands.operate("certificate", "--renew") };
     case "DnsSelfCheckFailed":
+    case "ConfigChanged":
       return commands.restart;
     case "ClusterDnsNotForwarding":
     case "ClusterDnsNotVerified":

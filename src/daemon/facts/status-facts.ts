@@ -24,6 +24,7 @@ import { Table } from "../../resolve/table/table.ts";
 import { systemClock } from "../../runtime/clock.ts";
 import { VERSION } from "../version.ts";
 import { findCaExpiry } from "./ca-expiry.ts";
+import { findInstallationWarnings } from "./installation-warnings.ts";
 import type { Started } from "./started.ts";
 
 /** Problems of this daemon itself, not of its peers or services. */
@@ -105,12 +106,14 @@ function whyDnsServiceFails({ kubernetes, replica }: Started): string | undefine
   return isEmpty ? `Service ${replica?.namespace}/causeway-dns selects no ready pod` : undefined;
 }
 
-function findClusterWarnings({ config, cluster, kubernetes, pipeline }: Started): readonly ClusterWarning[] {
+function findClusterWarnings(started: Started): readonly ClusterWarning[] {
+  const { config, cluster, kubernetes, pipeline } = started;
   if (cluster === undefined || !kubernetes?.isSynced) return [];
   const isIdFromProperty = config.clusterId === "";
   const checksProxyPort = config.checks.portOnNodes === KUBE_PROXY_HEALTH_PORT;
   return [
     ...(isIdFromProperty ? clusterIdWarnings(cluster, kubernetes.local) : []),
+    ...findInstallationWarnings(started, cluster),
     ...kubernetes.warnings(),
     ...kubernetes.local.dataPlane.warnings(checksProxyPort ? pipeline?.nodeCheck?.isPortOpen : undefined),
   ];

@@ -15,6 +15,7 @@ import {
   resourceName,
 } from "../objects/resources.ts";
 import type { ConcurrencyLimiter } from "./concurrency-limiter.ts";
+import { EditConflicts } from "./edit-conflicts.ts";
 import { EditWarThrottle, REPEAT_INTERVAL_MS } from "./edit-war-throttle.ts";
 import type { EventTarget } from "./event-recorder.ts";
 import { Expectations } from "./expectations.ts";
@@ -68,6 +69,7 @@ const METHODS = { create: "POST", update: "PUT", patch: "PATCH", delete: "DELETE
 /** Writes objects to one API server. It does not retry a write, because the work queues do that. */
 export class ObjectWriter {
   readonly generated: GeneratedMetadata;
+  readonly editConflicts: EditConflicts;
   readonly #options: ObjectWriterOptions;
   readonly #expectations: Expectations;
   readonly #throttle: EditWarThrottle;
@@ -78,6 +80,7 @@ export class ObjectWriter {
     this.#options = options;
     this.generated = new GeneratedMetadata(options.metadata);
     this.#expectations = new Expectations(options.clock);
+    this.editConflicts = new EditConflicts(options.clock);
     this.#throttle = new EditWarThrottle(options.clock);
   }
 
@@ -237,6 +240,7 @@ export class ObjectWriter {
     const message =
       `Another client changes this object each time after Causeway has written it. Causeway now writes it every ${REPEAT_INTERVAL_MS / 1_000} s. ` +
       `To find the client: kubectl get ${resourceName(kind)} ${name}${option} -o yaml --show-managed-fields`;
+    this.editConflicts.record(kind, key, message);
     if (check === "newly throttled") {
       const uid = text(fields(fields(body).metadata).uid);
       const object = { kind: kind.kind, ...(namespace !== undefined && { namespace }), name, uid };

@@ -32,7 +32,7 @@ function createWriterInEditWar() {
       { metadata: NAME, spec, status: { conditions: [{ lastTransitionTime }] } },
       { uid: "u1", resourceVersion: String(2 * sent.length + 1) },
     );
-  return { replace, clock, sent, reports };
+  return { replace, clock, sent, reports, writer };
 }
 
 test("EditWarThrottle allows ten repeated writes at once, then one in 30 s", async () => {
@@ -72,4 +72,18 @@ test("EditWarThrottle allows repeated writes again after an edit war has ended",
   for (let edit = 0; edit < 10; edit += 1) assert.equal((await replace({ port: 80 })).kind, "written");
   assert.equal((await replace({ port: 80 })).kind, "editConflict");
   assert.equal(reports.length, 2, "a second edit war is reported as well");
+});
+
+test("EditConflicts reports an object for as long as its writes are undone, and at most 20 objects", async () => {
+  const { replace, clock, writer } = createWriterInEditWar();
+  const reported = () => writer.editConflicts.warnings().map(({ object, service }) => [object, service]);
+  for (let minute = 0; minute < 10; minute += 1) {
+    while ((await replace({ port: 80 })).kind === "written");
+    await clock.advance(MINUTE_MS);
+    assert.deepEqual(reported(), [["ServiceImport shop/cart", "shop/cart"]]);
+  }
+  await clock.advance(MINUTE_MS);
+  assert.deepEqual(reported(), []);
+  for (let at = 0; at < 100; at += 1) writer.editConflicts.record(SERVICE_IMPORTS, `shop/a${at}`, "");
+  assert.equal(reported().length, 20);
 });
