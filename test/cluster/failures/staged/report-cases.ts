@@ -35,10 +35,15 @@ export const REPORT_CASES: readonly Case[] = [
         await stage.expectStatus(1, /EndpointsSilent one-recovers/);
         await sleep(OBSERVED_MS); // Only the routine turns are left.
       }
-      await Promise.all([
-        stage.expectWithin("traffic to leave the others", 10, () => shop.assertLeft(isAmong(others))),
-        stage.set.status().then(({ exitStatus }) => assert.equal(exitStatus, 1)),
+      // Other pods on their nodes respond, so the limit on silent pods keeps one of the three in use.
+      const hasLeft = () => assert.equal(shop.routesOf(NO_STANDBY)[0].inUse.length, 2);
+      const [{ exitStatus }] = await Promise.all([
+        stage.set.status(),
+        stage.expectWithin("traffic to leave", 10, hasLeft),
       ]);
+      assert.notEqual(exitStatus, 0);
+      assert.ok(shop.routesOf(NO_STANDBY)[0].inUse.includes(first!.address));
+      await stage.expectStatus(2, /FailedEndpointsInUse .*one-recovers/);
     },
   },
   {
