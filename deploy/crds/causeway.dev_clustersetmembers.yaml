@@ -618,10 +618,9 @@ spec:
                   maxLength: 253
                 terms:
                   description: >-
-                    Only for this cluster: the highest term of each promoted service. The daemon never returns to a lower
-                    one, unless a cluster that the entry names is revoked.
+                    Only for this cluster: the highest term of each promoted service. The daemon never returns to a lower one.
                   type: array
-                  maxItems: 1000
+                  maxItems: 3000
                   x-kubernetes-list-type: atomic
                   items:
                     description: The term of one service.
@@ -648,13 +647,71 @@ spec:
                         description: The term has no primary, so all exports are used.
                         type: boolean
                       via:
-                        description: Clusters through whose exports the term was learned, if not from that cluster itself.
+                        description: Clusters through which the term was learned, if not from that cluster itself.
                         type: array
                         maxItems: 3
                         x-kubernetes-list-type: atomic
                         items:
                           type: string
                           maxLength: 63
+                      instanceUid:
+                        description: Its installation.
+                        type: string
+                        maxLength: 64
+                      sinceMs:
+                        description: Unix time of the promotion.
+                        type: integer
+                        format: int64
+                      consent:
+                        description: The export that consented.
+                        type: object
+                        properties:
+                          cluster:
+                            description: Its cluster.
+                            type: string
+                            maxLength: 63
+                          exportedAtMs:
+                            description: Its creation, in Unix time.
+                            type: integer
+                            format: int64
+                      unusedHours:
+                        description: Time without any export.
+                        type: integer
+                ignoredTerms:
+                  description: Annotations of own exports that stay ignored.
+                  type: array
+                  maxItems: 3000
+                  x-kubernetes-list-type: atomic
+                  items:
+                    description: One annotation.
+                    type: object
+                    required:
+                      - service
+                      - term
+                    properties:
+                      service:
+                        description: Namespace and name.
+                        type: string
+                        maxLength: 127
+                      term:
+                        description: Its term.
+                        type: integer
+                        format: int64
+                        minimum: 1
+                      cleared:
+                        description: It names no primary.
+                        type: boolean
+                      sinceMs:
+                        description: When it was set, in Unix time.
+                        type: integer
+                        format: int64
+                      awaits:
+                        description: The cluster whose consent is missing.
+                        type: string
+                        maxLength: 63
+                      unusedHours:
+                        description: Time without any export.
+                        type: integer
                 leavingSince:
                   description: "Only for this cluster: when it began to leave the clusterset because of spec.leave."
                   type: string

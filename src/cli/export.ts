@@ -1,7 +1,7 @@
 import { closestName } from "../config/suggest.ts";
 import { apiVersionOf, resourceName, SERVICE_EXPORTS } from "../kubernetes/objects/resources.ts";
 import { isDnsLabel, isPlatformNamespace, isServiceName, nameOf, namespaceOf } from "../model/names.ts";
-import { ATTACH_ANNOTATION, MANAGED_BY_LABEL } from "../model/well-known-labels.ts";
+import { ATTACH_ANNOTATION, MANAGED_BY_LABEL, TERM_ANNOTATION } from "../model/well-known-labels.ts";
 import { NAMESPACE } from "../setup/deploy-files.ts";
 import type { KubeObject } from "../setup/object-types.ts";
 import { usageError } from "../setup/usage-error.ts";
@@ -201,10 +201,13 @@ function exportOf({ metadata: { name, namespace = "" } }: KubeObject, apiVersion
   return { apiVersion, kind: "ServiceExport", metadata: { name, namespace } };
 }
 
-/** Keeps what users have set on an existing ServiceExport: applying a manifest without these fields would remove them. */
+/**
+ * Keeps what users have set on an existing ServiceExport: applying a manifest without these fields would remove them. The term is
+ * left out, because it belongs to one cluster and changes with each promotion.
+ */
 function toManifest({ apiVersion, kind, metadata, spec }: KubeObject): KubeObject {
   const { name, namespace = "", labels } = metadata;
-  const annotations = omit(metadata.annotations, [LAST_APPLIED]);
+  const annotations = omit(metadata.annotations, [LAST_APPLIED, TERM_ANNOTATION]);
   const hasFields = (value: unknown) => Object.keys(fields(value)).length > 0;
   return {
     apiVersion,

@@ -1,5 +1,4 @@
 import type { HealthCheck } from "../health/health-check.ts";
-import type { FollowedTerms } from "../kubernetes/clusterset-member/followed-terms.ts";
 import type { Kubernetes } from "../kubernetes/kubernetes.ts";
 import type { AttachedService } from "../model/attached-service.ts";
 import type { FailoverRules } from "../model/failover.ts";
@@ -7,6 +6,7 @@ import type { ImportedService } from "../model/imported-service.ts";
 import { isReachable, type MemberView } from "../model/member.ts";
 import { type ClusterId, namespaceOf, type ServiceName } from "../model/names.ts";
 import type { ServiceExportState } from "../model/record.ts";
+import { decideTerms } from "../resolve/merge/terms.ts";
 import { type FailoverInput, type ResolveInput, resolveService } from "../resolve/resolve.ts";
 import type { ClusterFacts } from "../resolve/selection/cluster-facts.ts";
 import { ClusterTracker, type RestoredFacts } from "../resolve/selection/cluster-tracker.ts";
@@ -32,6 +32,7 @@ import { Timers } from "../runtime/timers.ts";
 import type { Store } from "../store/store.ts";
 import type { ImportGrants } from "../trust/import-grants.ts";
 import type { OutsideResolver } from "./outside-zone.ts";
+import type { TermExchange } from "./pipeline/term-exchange.ts";
 import { isOnlySuspected, PreparedDemotion, SUSPICION_DELAY_MS } from "./prepared-demotion.ts";
 import { ResolveRateLimiter } from "./resolve-rate-limiter.ts";
 
@@ -54,7 +55,7 @@ interface ResolverOptions {
     "policyOf" | "failoverIn" | "labelsOf" | "clusterIpsOf" | "familiesInUse" | "namespaceExists"
   >;
   /** If absent, terms are ignored. */
-  readonly terms?: Pick<FollowedTerms, "inputOf" | "follow">;
+  readonly terms?: Pick<TermExchange, "inputOf" | "follow">;
   /** Returns undefined until the check has started. Call {@link Resolver.membersChanged} after its evidence has changed. */
   readonly health?: () => Pick<HealthCheck, "evidenceOf" | "healthOf"> | undefined;
   /** Absent if this daemon serves no zone for outside clients. */
@@ -271,9 +272,11 @@ export class Resolver implements Disposable {
       input.states.reduce((sum, { endpoints }) => sum + endpoints.length, 0),
     );
     const resolved = resolveService(input);
+    // A cluster learns of promotions also while the service has no export.
+    const terms = resolved === undefined ? input.terms && decideTerms([], input.terms) : resolved.terms;
+    this.#options.terms?.follow(service, terms, resolved !== undefined);
     if (resolved === undefined) return undefined;
     if (assumed === undefined) this.#podFailures.settle(resolved, states);
-    this.#options.terms?.follow(service, resolved.terms?.followed);
     const outside = this.#options.outside?.resolve(input, this.#options.store.statesOf(service));
     return this.#packer.pack(outside ? { ...resolved, outside } : resolved, this.#table.get(service));
   }

@@ -6,7 +6,7 @@ import type { Kubernetes } from "./kubernetes.ts";
 /** A change in the Kubernetes API after which other parts of the daemon have to compute something again. */
 export type ClusterChange =
   | { readonly kind: "clusterIps"; readonly service: ServiceName }
-  /** The term that this cluster follows has changed, or can be recorded now. */
+  /** What this cluster remembers about the terms of a service has changed. */
   | { readonly kind: "term"; readonly service: ServiceName }
   /** A namespace was created or deleted, or is terminating. */
   | { readonly kind: "namespace"; readonly namespace: string }

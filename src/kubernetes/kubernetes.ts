@@ -287,6 +287,7 @@ export class Kubernetes implements AsyncDisposable {
       ...this.#otherControllers.warnings(),
       ...this.#context.writer.editConflicts.warnings(),
       ...this.terms.warnings(),
+      ...(this.controllers?.exportStatus.warnings() ?? []),
       ...(this.controllers?.imports.deletions.warnings() ?? []),
       ...(this.controllers?.imports.sliceCheck.warnings() ?? []),
       ...(this.controllers?.attached.warnings() ?? []),

@@ -112,8 +112,13 @@ export type Eligibility =
   | { readonly kind: "recovering"; readonly untilMs: number; readonly flapCount: number }
   /** The cluster is not unreachable, but its endpoints do not respond to probes or to the path check. */
   | { readonly kind: "unresponsive"; readonly isRestricted?: true }
-  /** Another cluster was promoted. The endpoints are not even a last resort. */
-  | { readonly kind: "notPrimary"; readonly primary: ClusterId; readonly term: number }
+  /** Another installation was promoted, or the primary is lost. The endpoints are not even a last resort. */
+  | {
+      readonly kind: "notPrimary";
+      readonly primary: ClusterId;
+      readonly term: number;
+      readonly isLost?: true;
+    }
   /** `isFrozen`: the cluster would be `frozen` without its drain or maintenance. */
   | (LocalRestriction & { readonly isFrozen?: true });
 

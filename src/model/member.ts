@@ -44,6 +44,8 @@ export interface MemberRecord {
   readonly reportsImports?: boolean;
   /** Whether the cluster uses only the primary of a service with a term. Absent for versions that ignore terms. */
   readonly followsTerms?: boolean;
+  /** Whether the cluster reports the promotions that it follows, also without an export. Absent for versions that cannot. */
+  readonly reportsTerms?: boolean;
 }
 
 /** An admin's request that traffic avoids a cluster, although it stays a member. */

@@ -116,6 +116,9 @@ export const PROBLEMS = {
     condition: "Granted",
     endsWith: "exports",
   }),
+  SecondPrimary: critical("services", "Some clients do not use the primary", "problems/TermTied", {
+    effect: "divided",
+  }),
   TermTied: critical("services", "Two exports claim to be the primary", "problems/TermTied", {
     effect: "mayFail",
   }),
@@ -246,6 +249,7 @@ export const PROBLEMS = {
   // Promoted services.
   TermLowered: warning("services", "The term of the primary's export was lowered"),
   TermIgnored: warning("services", "The term of an export is ignored"),
+  NotConsented: warning("services", "An export is a standby without its consent"),
   TermNotStored: warning("services", "A term is not stored"),
 
   // Attached Services.

@@ -1,25 +1,65 @@
 import { byText, type ClusterId } from "./names.ts";
 
-/** The highest term that the annotation can express. It is exact as a JavaScript number. */
-export const MAX_TERM = 999_999_999_999_999;
-/** How far a term may exceed the one that a cluster follows. Otherwise one wrong number could leave no higher term. */
+/** The highest term that records and annotations can express. {@link highestTermAt} stays far below it. */
+export const MAX_TERM = Number.MAX_SAFE_INTEGER;
+/** The highest term that version 0.3.0 can read. */
+export const MAX_SHORT_TERM = 999_999_999_999_999;
+/** How far a term may exceed the one that a cluster follows, unless two members report it. */
 export const MAX_TERM_JUMP = 1_000;
 /** Maximum length of {@link Promotion.via}. */
 export const MAX_WITNESSES = 3;
+/** Maximum number of services whose terms a cluster stores and reports. It is also in the CRD of ClusterSetMember. */
+export const MAX_STORED_TERMS = 3_000;
 
-/** The term annotation of an export. Term 0 claims nothing: it only consents to terms for the service. */
+/** The highest term that a cluster accepts. The limit rises with the wall clock, so that every term can be exceeded. */
+export function highestTermAt(nowMs: number): number {
+  return MAX_SHORT_TERM + nowMs;
+}
+
+/**
+ * The term annotation of an export. It is a request to the daemon of its own cluster, which turns it into a {@link Promotion} or
+ * ignores it. Term 0 requests nothing: it only consents to promotions.
+ */
 export interface TermClaim {
   readonly term: number;
   /** The term has no primary, so all exports are used again. */
   readonly isCleared?: true;
 }
 
-/** A term of 1 or more that a cluster has accepted. */
+/** An accepted claim. Clusters pass promotions on, and each follows the highest one by {@link comparePromotions}. */
 export interface Promotion extends TermClaim {
   /** The cluster whose export claimed the term. It is the primary, unless the term is cleared. */
   readonly cluster: ClusterId;
-  /** Clusters through whose exports the term was learned, if not from `cluster` itself. Revoking one of them voids it, too. */
+  /** The installation of that cluster. Absent in a promotion from version 0.3.0, until the receiver adds it. */
+  readonly instanceUid?: string;
+  /** When the claim was accepted (wall clock). Absent like `instanceUid`. */
+  readonly sinceMs?: number;
+  /** Clusters through which the promotion was learned, if not from `cluster` itself. */
   readonly via?: readonly ClusterId[];
+}
+
+/** The oldest export of a service at the time when a cluster began to follow its terms. */
+export interface Consent {
+  readonly cluster: ClusterId;
+  readonly exportedAtMs: number;
+}
+
+/** What a cluster tells the others about the terms of a service. */
+export interface TermReport {
+  readonly followed: Promotion;
+  readonly consent?: Consent;
+}
+
+/** A claim of this cluster's export that was not accepted. It is remembered so that it cannot take effect by accident later. */
+export interface IgnoredClaim extends TermClaim {
+  readonly sinceMs: number;
+  /** The cluster of the oldest export, whose consent was missing. Absent if the term was too high. */
+  readonly awaits?: ClusterId;
+}
+
+/** What a cluster remembers about the terms of a service. */
+export interface KnownTerms extends Partial<TermReport> {
+  readonly ignored?: IgnoredClaim;
 }
 
 /** The term annotation of one cluster's export, as this cluster judges it. */
@@ -31,26 +71,48 @@ export interface JudgedClaim extends TermClaim {
    * - `superseded`: another cluster has a higher term.
    * - `lowered`: the export had a higher term before. The term is 0 if the annotation was removed.
    * - `tied`: another export has the same term, and has won.
-   * - `noConsent`: ignored, because the oldest export has no term.
+   * - `noConsent`: ignored, because the oldest export does not consent.
    * - `tooHigh`: ignored, because of {@link MAX_TERM_JUMP}.
+   * - `ignored`: ignored, because one of these two reasons applied when it was set.
    */
-  readonly state: "consent" | "current" | "superseded" | "lowered" | "tied" | "noConsent" | "tooHigh";
+  readonly state:
+    | "consent"
+    | "current"
+    | "superseded"
+    | "lowered"
+    | "tied"
+    | "noConsent"
+    | "tooHigh"
+    | "ignored";
 }
 
-/** What the terms of a service mean for this cluster. */
-export interface Terms {
-  /** Absent until the first promotion. */
+/** Why a promotion leads to no export. `revoked` names the primary, or a cluster in {@link Promotion.via}. */
+export type PrimaryLoss =
+  | { readonly kind: "revoked"; readonly cluster: ClusterId }
+  | { readonly kind: "rebuilt" | "noExport" };
+
+/** A reachable member whose clients use another primary than those of this cluster, or none. */
+export interface Dissenter {
+  readonly cluster: ClusterId;
   readonly followed?: Promotion;
-  readonly claims: readonly JudgedClaim[];
 }
 
-export const TERM_SYNTAX = 'a whole number of up to 15 digits, such as "2", or "2:cleared"';
+/** What the terms of a service mean for this cluster. `followed` is absent until the first promotion. */
+export interface Terms extends KnownTerms {
+  readonly loss?: PrimaryLoss;
+  readonly claims: readonly JudgedClaim[];
+  readonly dissenters: readonly Dissenter[];
+  /** Members whose version ignores terms. Empty unless the service has a primary. */
+  readonly outdated: readonly ClusterId[];
+}
+
+export const TERM_SYNTAX = 'a whole number, such as "2", or "2:cleared"';
 
 /** @returns undefined unless the text has the {@link TERM_SYNTAX} */
 export function parseTermClaim(text: string): TermClaim | undefined {
-  const [, digits, cleared] = /^(\d{1,15})(:cleared)?$/.exec(text) ?? [];
-  if (digits === undefined) return undefined;
+  const [, digits, cleared] = /^(\d{1,16})(:cleared)?$/.exec(text) ?? [];
   const term = Number(digits);
+  if (!Number.isSafeInteger(term)) return undefined;
   return cleared === undefined || term === 0 ? { term } : { term, isCleared: true };
 }
 
@@ -58,21 +120,30 @@ export function formatTermClaim({ term, isCleared }: TermClaim): string {
   return isCleared ? `${term}:cleared` : String(term);
 }
 
+export function isSameClaim(a: TermClaim | undefined, b: TermClaim | undefined): boolean {
+  return a?.term === b?.term && a?.isCleared === b?.isCleared;
+}
+
 export function primaryOf(promotion: Promotion | undefined): ClusterId | undefined {
   return promotion?.isCleared ? undefined : promotion?.cluster;
 }
 
-/** Orders promotions from the losing to the winning one. For equal terms, a primary wins over none, and then the smaller cluster id. */
-export function comparePromotions(a: Promotion, b: Promotion): number {
-  return (
-    a.term - b.term || Number(b.isCleared ?? 0) - Number(a.isCleared ?? 0) || byText(b.cluster, a.cluster)
-  );
+/** Whether a promotion was made by another installation of its cluster than this one. */
+export function isOfOtherInstance({ instanceUid }: Promotion, other: string | undefined): boolean {
+  return instanceUid !== undefined && other !== undefined && instanceUid !== other;
 }
 
-/** Whether a promotion depends on the word of a revoked cluster. */
-export function isVoid(
-  { cluster, via = [] }: Promotion,
-  isRevoked: (cluster: ClusterId) => boolean,
-): boolean {
-  return isRevoked(cluster) || via.some((witness) => isRevoked(witness));
+/**
+ * Orders promotions from the losing to the winning one. For equal terms, a primary wins over none, and then the earlier promotion:
+ * a copy of a manifest is always later than the original.
+ */
+export function comparePromotions(a: Promotion, b: Promotion): number {
+  return (
+    a.term - b.term ||
+    Number(b.isCleared ?? 0) - Number(a.isCleared ?? 0) ||
+    (b.sinceMs ?? Number.MAX_VALUE) - (a.sinceMs ?? Number.MAX_VALUE) ||
+    byText(b.cluster, a.cluster) ||
+    Number(a.instanceUid !== undefined) - Number(b.instanceUid !== undefined) ||
+    byText(b.instanceUid ?? "", a.instanceUid ?? "")
+  );
 }

@@ -89,6 +89,7 @@ const ADVICE: Partial<Record<string, string>> = {
   ImportRefused: "remove the cause of the refusal",
   WrongEndpoints: "stop the controller or webhook that changes these objects",
   Contested: "stop the controller that changes this object",
+  SecondPrimary: "stop writes to the cluster that is not the primary",
   PoliciesDisagree: "apply the same FailoverPolicy in every cluster",
   ApiUnavailable: "repair the API server, and do not restart the daemon",
 } satisfies Partial<Record<ProblemCode, string>>;

@@ -1,9 +1,10 @@
 import type { MemberView } from "../model/member.ts";
+import { primaryOf } from "../model/term.ts";
 import { endpointsCondition } from "../resolve/report/endpoints-condition.ts";
 import { findFailedInUse, usesOnlyFailedEndpoints } from "../resolve/report/failed-in-use.ts";
 import { publicAddressWarning } from "../resolve/report/public-address.ts";
 import { shareWarning } from "../resolve/report/share-warning.ts";
-import { termProblems } from "../resolve/report/term-report.ts";
+import { promotionAdvice, termProblems } from "../resolve/report/term-report.ts";
 import { partsOf, routesOf } from "../resolve/traffic/routes.ts";
 import { showTime } from "../runtime/format-time.ts";
 import { listText } from "../text/printable.ts";
@@ -46,8 +47,12 @@ function inClusterProblems({ imported, refusal }: ImportFacts): readonly Problem
   const { problem } = imported;
   if (problem !== undefined) return [problemOf(problem.reason, object, problem.message)];
   const { reason, message } = endpointsCondition(imported);
-  if ((reason === "LastResort" || reason === "OnlyTerminating") && usesOnlyFailedEndpoints(imported))
-    return [problemOf("NoReachableEndpoint", object, message, { clusters: listCausingClusters(imported) })];
+  if ((reason === "LastResort" || reason === "OnlyTerminating") && usesOnlyFailedEndpoints(imported)) {
+    const advice = primaryOf(imported.terms?.followed) === undefined ? "" : `. ${promotionAdvice(object)}`;
+    return [
+      problemOf("NoReachableEndpoint", object, message + advice, { clusters: listCausingClusters(imported) }),
+    ];
+  }
   const found = findFailedInUse(imported) ?? (reason === "EndpointsReady" ? undefined : { reason, message });
   if (found === undefined) return shareProblems(imported);
   const effect = "effect" in found && { effect: found.effect };

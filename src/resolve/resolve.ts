@@ -14,14 +14,16 @@ import {
   type ServiceExportState,
 } from "../model/record.ts";
 import type { Labels } from "../model/selector.ts";
-import type { Promotion } from "../model/term.ts";
+import type { Terms } from "../model/term.ts";
 import { withDefaultHolds } from "./default-hold.ts";
 import { findConflicts } from "./merge/conflicts.ts";
 import { isApplicableKey } from "./merge/exportable-metadata.ts";
 import { mergeFamilies } from "./merge/ip-families.ts";
 import { mergePorts, portMapper } from "./merge/merge-ports.ts";
 import { byPrecedence, type Exporter, toExporter } from "./merge/precedence.ts";
-import { decideTerms, promotionFor, type TermInput } from "./merge/terms.ts";
+import { findExclusion } from "./merge/term-findings.ts";
+import type { TermInput } from "./merge/term-view.ts";
+import { decideTerms } from "./merge/terms.ts";
 import { type Selection, selectEndpoints } from "./outputs/select-endpoints.ts";
 import { eligibilityOf } from "./selection/cluster-eligibility.ts";
 import type { ClusterFacts } from "./selection/cluster-facts.ts";
@@ -105,13 +107,8 @@ export function resolveService(input: ResolveInput): ImportedService | undefined
     input.familiesInUse,
   );
   const labels = winner.labels.filter(([key]) => isApplicableKey(key));
-  const terms =
-    input.terms &&
-    decideTerms(
-      exporters.map(({ state }) => state),
-      input.terms,
-    );
-  const { clusters, failover } = selectFrom(input, exporters, { ports, labels, ipFamilies }, terms?.followed);
+  const terms = input.terms && decideTerms(exporters, input.terms);
+  const { clusters, failover } = selectFrom(input, exporters, { ports, labels, ipFamilies }, terms);
   const obstacle = input.namespaceExists ? (problem ?? networkProblem(input, clusters)) : undefined;
   const { sessionAffinityTimeoutSeconds, trafficDistribution } = winner;
   return {
@@ -170,7 +167,7 @@ function selectFrom(
   input: ResolveInput,
   exporters: readonly Exporter[],
   { ports, labels, ipFamilies }: Pick<ImportedService, "ports" | "labels" | "ipFamilies">,
-  followed: Promotion | undefined,
+  terms: Terms | undefined,
 ): Selection {
   const { service, self, failover, nowMs, isOutside = false } = input;
   const winner = exporters[0]!.state.record;
@@ -179,8 +176,8 @@ function selectFrom(
     const facts = input.factsOf(state.cluster);
     const health = healthOf(state, input, policy.rules);
     const imported = importCluster(state, facts, self, ports, health.findingsOf);
-    const promotion = input.terms && promotionFor(state, followed, input.terms);
-    return { facts, health, promotion, imported, ...findTierAndWeight(imported, facts, policy) };
+    const exclusion = input.terms && findExclusion(state, terms);
+    return { facts, health, exclusion, imported, ...findTierAndWeight(imported, facts, policy) };
   });
   // A time in the future comes from a wrong clock, and must not switch the hold off.
   const { createdAtMs = 0 } = policy;
@@ -199,12 +196,12 @@ function selectFrom(
   const listCandidates = (causesHold: (flaps: Flaps) => boolean): readonly Candidate[] => {
     const flapsOf = (cluster: ClusterId) =>
       failover?.flapsOf(cluster, policySinceMs, isOutside).filter(causesHold) ?? [];
-    return ordered.map(({ facts, health, promotion, imported, policyTier, weight }) => {
+    return ordered.map(({ facts, health, exclusion, imported, policyTier, weight }) => {
       return {
         imported,
         policyTier,
         weight,
-        eligibility: eligibilityOf(facts, { ...rules, flapsOf, health }, promotion),
+        eligibility: exclusion ?? eligibilityOf(facts, { ...rules, flapsOf, health }),
       };
     });
   };

@@ -17,6 +17,8 @@ export interface PromotionForecast extends Forecast {
   readonly hasReadyEndpoint: boolean;
   /** Attached Services whose own pods would keep their traffic, although they are not in the primary. */
   readonly keepingOwnPods: readonly ServiceName[];
+  /** Attached Services that would lose all endpoints, because they exclude the primary. Absent in version 0.3.0. */
+  readonly cutOff?: readonly ServiceName[];
 }
 
 /**
@@ -32,11 +34,11 @@ export function forecastPromotion(
 ): PromotionForecast {
   const { service } = before;
   const self = input.self.cluster;
-  const known: Promotion = { term: MAX_TERM, ...(to ? { cluster: to } : { cluster: self, isCleared: true }) };
-  const after = resolveService({
-    ...input,
-    terms: { known, isRevoked: () => false, hasSynced: () => false },
-  });
+  const followed: Promotion = {
+    term: MAX_TERM,
+    ...(to ? { cluster: to } : { cluster: self, isCleared: true }),
+  };
+  const after = resolveService({ ...input, terms: input.terms && { ...input.terms, known: { followed } } });
   const keeping = services.filter(
     ({ ownEndpoints = [] }) => to !== undefined && to !== self && ownEndpoints.length > 0,
   );
@@ -46,12 +48,14 @@ export function forecastPromotion(
     const consequence = compare(view, attachImport(each, after, self).view, true);
     return { service: each.service, import: service, ...consequence, losesOwnPods: false };
   });
+  const hasReadyEndpoint = after !== undefined && availabilityOf(after) === "ready";
   return {
     promote: service,
     ...(to !== undefined && { to }),
     without: [],
     ...forecastOf(new Map([[service, compare(before, after, true)]]), attached),
-    hasReadyEndpoint: after !== undefined && availabilityOf(after) === "ready",
+    hasReadyEndpoint,
+    cutOff: attached.flatMap((each) => (hasReadyEndpoint && each.kind === "nothing" ? each.service : [])),
     keepingOwnPods: keeping.map((each) => each.service),
   };
 }

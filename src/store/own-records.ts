@@ -2,18 +2,28 @@ import type { ImportReport } from "../model/import-report.ts";
 import type { MemberRecord } from "../model/member.ts";
 import type { ServiceName } from "../model/names.ts";
 import type { ServiceExportState, Version } from "../model/record.ts";
+import type { TermReport } from "../model/term.ts";
 import { type BinaryText, toBinary } from "../wire/binary.ts";
 import type { WireRecord } from "../wire/frames.ts";
-import { endpointsKey, IMPORTS_KEY, type KeyBinary, memberKey, parseKey, serviceKey } from "../wire/keys.ts";
+import {
+  endpointsKey,
+  IMPORTS_KEY,
+  type KeyBinary,
+  memberKey,
+  parseKey,
+  serviceKey,
+  TERMS_KEYS,
+} from "../wire/keys.ts";
 import { encodeMember } from "../wire/member-record.ts";
 import { encodeEndpoints } from "../wire/services/endpoints-record.ts";
 import { encodeImports } from "../wire/services/imports-record.ts";
 import { encodeService } from "../wire/services/service-record.ts";
+import { encodeTerms } from "../wire/services/terms-record.ts";
 import { type LogRecord, logRecord, type RecordChange } from "./hash-tree.ts";
 
-/** Payloads by key: all records of one service, the member record, or the import report. */
+/** Payloads by key: all records of one service, the member record, the import report, or the term report. */
 type Group = ReadonlyMap<KeyBinary, BinaryText>;
-type GroupName = ServiceName | "member" | "imports";
+type GroupName = ServiceName | "member" | "imports" | "terms";
 
 const EMPTY: Group = new Map();
 
@@ -48,6 +58,13 @@ export class OwnRecords {
     if (report === undefined) this.#wanted.delete("imports");
     else this.#wanted.set("imports", new Map([[IMPORTS_KEY, toBinary(encodeImports(report))]]));
     this.#updateDirty("imports");
+  }
+
+  setTermReports(reports: ReadonlyMap<ServiceName, TermReport>): void {
+    this.#setWanted(
+      "terms",
+      new Map(encodeTerms(reports).map((payload, at) => [TERMS_KEYS[at]!, toBinary(payload)])),
+    );
   }
 
   /** Call it when another replica has changed the log. @returns the changed services */
@@ -123,7 +140,7 @@ export class OwnRecords {
 }
 
 function isService(name: GroupName): name is ServiceName {
-  return name !== "member" && name !== "imports";
+  return name !== "member" && name !== "imports" && name !== "terms";
 }
 
 /** @throws DaemonError RECORD_INVALID if peers would refuse a record */
@@ -159,6 +176,6 @@ function isSame(a: Group, b: Group): boolean {
 /** @returns undefined for a record of an unknown kind, which a newer replica wrote. Such records stay in the log */
 function groupOf(key: KeyBinary): GroupName | undefined {
   const parsed = parseKey(key);
-  if (parsed.kind === "member" || parsed.kind === "imports") return parsed.kind;
-  return parsed.kind === "unknown" ? undefined : parsed.service;
+  if ("service" in parsed) return parsed.service;
+  return parsed.kind === "unknown" ? undefined : parsed.kind;
 }

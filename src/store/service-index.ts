@@ -142,7 +142,7 @@ export class ServiceIndex {
     try {
       const parsed = parseKey(record.key);
       if (parsed.kind === "member") return checkMember(parsed.cluster, origin, record);
-      if (parsed.kind === "imports" || parsed.kind === "unknown") return undefined;
+      if (!("service" in parsed)) return undefined;
       const key = { ...parsed, service: this.#names.intern(parsed.service, parsed.service) };
       const services = this.#originOf(origin);
       const bytesBefore = services.sizeBytes;
@@ -195,6 +195,10 @@ export class ServiceIndex {
       this.#exporters.set(service, [...exporters, origin].toSorted(byText));
     }
     this.#memory.addExports(SERVICE_BYTES * (this.#exporters.size - countBefore));
+    this.markChanged(service);
+  }
+
+  markChanged(service: ServiceName): void {
     const isFirst = this.#changed.size === 0;
     this.#changed.add(service);
     if (isFirst) this.onChanged?.();

@@ -3,6 +3,7 @@ import type { ImportReport } from "../model/import-report.ts";
 import type { HeadMark, HeadProof, MemberRecord, Withheld } from "../model/member.ts";
 import type { ClusterId, ServiceName } from "../model/names.ts";
 import type { ServiceExportState, Version } from "../model/record.ts";
+import type { TermReport } from "../model/term.ts";
 import { toBytes } from "../wire/binary.ts";
 import type { Head, VerifiedHead } from "../wire/heads.ts";
 import { hashKey, memberKey } from "../wire/keys.ts";
@@ -17,6 +18,7 @@ import { type ImportedObjects, MemoryBudget, NO_OBJECTS } from "./memory-budget.
 import type { IndexQuota } from "./origin-services.ts";
 import { OwnExports } from "./own-exports.ts";
 import { type IndexListener, ServiceIndex } from "./service-index.ts";
+import { hasSameTerms, TermReports } from "./term-reports.ts";
 
 export interface StoreLimits extends LogQuota, IndexQuota {
   /** The memory for logs, and for all that the daemon creates from them. See {@link MemoryBudget}. */
@@ -50,6 +52,7 @@ export class Store {
   readonly self: ClusterId;
   readonly limits: StoreLimits;
   readonly memory: MemoryBudget;
+  readonly termReports = new TermReports();
   readonly #index: ServiceIndex;
   readonly #indexer: Indexer;
   readonly #own: OwnExports;
@@ -174,6 +177,11 @@ export class Store {
     if (this.hasUnflushed) this.#own.onPublished();
   }
 
+  setTermReports(reports: ReadonlyMap<ServiceName, TermReport>): void {
+    this.#own.records.setTermReports(reports);
+    if (this.hasUnflushed) this.#own.onPublished();
+  }
+
   /**
    * Call it when all exports of this cluster have been published since the start. Removes restored exports that were not
    * published again.
@@ -295,7 +303,9 @@ export class Store {
       refused,
     });
     const member = hashKey(memberKey(origin));
-    return before.get(member)?.payload !== state.tree.get(member)?.payload;
+    const hasMemberChanged = before.get(member)?.payload !== state.tree.get(member)?.payload;
+    if (hasMemberChanged || !hasSameTerms(before, state.tree)) this.#readTerms(origin);
+    return hasMemberChanged;
   }
 
   /**
@@ -382,6 +392,13 @@ export class Store {
     this.#tooLarge.delete(origin);
     this.#indexer.backlog.forget(origin);
     this.#index.forget(origin);
+    this.#readTerms(origin);
+  }
+
+  /** After a downgrade, the older version leaves the last report in the log. */
+  #readTerms(origin: ClusterId): void {
+    const tree = this.memberRecordOf(origin)?.reportsTerms ? this.logOf(origin)?.tree : undefined;
+    for (const service of this.termReports.update(origin, tree)) this.#index.markChanged(service);
   }
 
   #storedOf(origin: ClusterId): LogState | undefined {

@@ -141,6 +141,10 @@ export class ImportGrants {
     return problem === IN_POD_RANGE ? undefined : problem;
   }
 
+  isNamespaceGranted(cluster: ClusterId, namespace: string): boolean {
+    return this.#namespaceProblem(namespace, this.#rulesOf(cluster)) === undefined;
+  }
+
   /** To be called when the grants of a ClusterSetMember change. */
   changed(): void {
     this.#rules.clear();

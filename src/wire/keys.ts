@@ -12,7 +12,7 @@ import { quoteValue } from "../text/printable.ts";
 import { type BinaryText, sha256, toBytes } from "./binary.ts";
 
 /** Kinds of records that this version supports. Records of other kinds are stored and forwarded unchanged. */
-const KIND = { member: 1, service: 2, endpoints: 3, imports: 4 } as const;
+const KIND = { member: 1, service: 2, endpoints: 3, imports: 4, terms: 5 } as const;
 
 /** An encoded key: the kind in one byte, then namespace, name and shard. These three have a length prefix of two bytes each. */
 export type KeyBinary = BinaryText;
@@ -21,7 +21,7 @@ export type RecordKey =
   | { readonly kind: "member"; readonly cluster: string }
   | { readonly kind: "service"; readonly service: ServiceName }
   | { readonly kind: "endpoints"; readonly service: ServiceName; readonly shard: string }
-  | { readonly kind: "imports" }
+  | { readonly kind: "imports" | "terms" }
   | { readonly kind: "unknown"; readonly number: number };
 
 /** Size limits for keys of all kinds, including kinds that later versions add. */
@@ -32,6 +32,11 @@ const SHARD = /^[01]{0,64}$/;
 
 /** The key of the one record in which a cluster reports its imports. */
 export const IMPORTS_KEY: KeyBinary = keyBinary(KIND.imports, "", "", "");
+
+/** The keys of the records in which a cluster reports its terms. Their number is fixed, so that other members cannot fill its log. */
+export const TERMS_KEYS: readonly KeyBinary[] = Array.from({ length: 8 }, (_, at) =>
+  keyBinary(KIND.terms, "", "", String(at)),
+);
 
 export function memberKey(cluster: ClusterId): KeyBinary {
   return keyBinary(KIND.member, "", cluster, "");
@@ -63,6 +68,7 @@ export function parseKey(key: KeyBinary): RecordKey {
       if (!SHARD.test(shard)) throw invalid(key, "a shard of at most 64 digits 0 and 1");
       return { kind: "endpoints", service: parseService(key, namespace, name), shard };
     default:
+      if (TERMS_KEYS.includes(key)) return { kind: "terms" };
       return key === IMPORTS_KEY ? { kind: "imports" } : { kind: "unknown", number };
   }
 }

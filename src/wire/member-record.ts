@@ -71,6 +71,7 @@ export function decodeMember(payload: Uint8Array, cluster: ClusterId): MemberRec
     ...(wire.weight !== undefined && { weight: wire.weight }),
     ...(wire.reportsImports && { reportsImports: true }),
     ...(wire.followsTerms && { followsTerms: true }),
+    ...(wire.reportsTerms && { reportsTerms: true }),
     ...(wire.duty && { duty: decodeDuty(invalid, wire.duty) }),
     ...(wire.checkAddresses.length > 0 && { checkAddresses: wire.checkAddresses }),
   };

@@ -72,8 +72,8 @@ function fieldTables(rows: readonly string[][], common: readonly string[]): stri
   );
 }
 
-/** Label selectors and conditions have the fields that they have everywhere in Kubernetes. */
-const STANDARD_FIELDS: ReadonlySet<string> = new Set(["selector", "conditions"]);
+/** Label selectors and conditions have the fields that they have everywhere in Kubernetes. Only the daemon reads the others. */
+const UNLISTED_CONTENTS: ReadonlySet<string> = new Set(["selector", "conditions", "consent", "ignoredTerms"]);
 
 function fieldRows({ properties = {}, required = [] }: Schema, prefix: string): readonly string[][] {
   return Object.entries(properties).flatMap(([name, field]) => {
@@ -83,7 +83,7 @@ function fieldRows({ properties = {}, required = [] }: Schema, prefix: string): 
       required.includes(name) ? "required" : defaultOf(field),
       escapeText(field.description ?? ""),
     ];
-    if (STANDARD_FIELDS.has(name)) return [row];
+    if (UNLISTED_CONTENTS.has(name)) return [row];
     return [row, ...fieldRows(field.items ?? field, `${prefix}${name}${field.items ? "[]" : ""}.`)];
   });
 }

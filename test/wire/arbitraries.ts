@@ -79,11 +79,16 @@ const externalAddresses: fc.Arbitrary<ExternalAddresses> = record({
 });
 
 const cleared = fc.constantFrom(undefined, true as const);
-const claim = record({ term: fc.integer({ min: 0, max: MAX_TERM }), isCleared: cleared }).map(defined);
+const claim = record({
+  term: fc.oneof(fc.nat(3), fc.integer({ min: 0, max: MAX_TERM })),
+  isCleared: cleared,
+}).map(defined);
 const promotion = record({
-  term: fc.integer({ min: 1, max: MAX_TERM }),
+  term: fc.oneof(fc.constant(2), fc.integer({ min: 1, max: MAX_TERM })),
   isCleared: cleared,
   cluster: clusterId,
+  instanceUid: fc.option(fc.uuid(), { nil: undefined }),
+  sinceMs: fc.option(fc.maxSafeNat(), { nil: undefined }),
   via: fc.option(fc.array(clusterId, { minLength: 1, maxLength: MAX_WITNESSES }), { nil: undefined }),
 }).map(defined);
 
@@ -130,6 +135,7 @@ export const memberRecord: fc.Arbitrary<MemberRecord> = record({
   softwareVersion: fc.stringMatching(/^[ -~]{0,20}$/),
   checkAddresses: optional(fc.subarray(["10.1.0.7:7301", "[fd00::7]:7301"], { minLength: 1 })),
   followsTerms: optional(fc.constant(true)),
+  reportsTerms: optional(fc.constant(true)),
   weight: optional(fc.integer({ min: 0, max: 1_000 })),
   duty: optional(
     record({

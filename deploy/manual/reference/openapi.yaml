@@ -536,6 +536,16 @@ components:
           properties:
             term: {type: integer, description: The term that this cluster follows; 0 before the first promotion.}
             primary: {type: string}
+            loss: {type: string, enum: [revoked, rebuilt, noExport], description: Why clients cannot use the primary.}
+            dissenters:
+              type: array
+              description: Reachable members whose clients have another primary, or none.
+              items:
+                type: object
+                properties:
+                  cluster: {type: string}
+                  term: {type: integer}
+                  primary: {type: string}
             stored: {type: boolean, description: Whether the term survives a restart.}
             applied: {type: boolean, description: Whether the EndpointSlices lead only to the planned endpoints.}
             claims:
@@ -547,7 +557,7 @@ components:
                   cluster: {type: string}
                   term: {type: integer}
                   cleared: {type: boolean}
-                  state: {type: string, enum: [consent, current, superseded, lowered, tied, noConsent, tooHigh]}
+                  state: {type: string, enum: [consent, current, superseded, lowered, tied, noConsent, tooHigh, ignored]}
         attached: {type: array, description: The Services that are attached to the import or have its name., items: {$ref: "#/components/schemas/AttachedService"}}
         passedOver: {type: array, description: Rules with a lower precedence., items: {type: string}}
         places:
@@ -619,10 +629,11 @@ components:
       required: [without, services, nothing, lastResort, moved]
       properties:
         without: {type: array, items: {type: string}}
-        promote: {type: string, description: "This field and the next three exist only for a promotion."}
+        promote: {type: string, description: "This field and the next four exist only for a promotion."}
         to: {type: string}
         hasReadyEndpoint: {type: boolean, description: Whether clients in this cluster could use a ready endpoint afterwards.}
         keepingOwnPods: {type: array, description: Attached Services whose own pods would keep their traffic., items: {type: string}}
+        cutOff: {type: array, description: "Attached Services that would lose all endpoints, because they exclude the primary.", items: {type: string}}
         services: {type: integer}
         nothing:
           type: array

@@ -1,7 +1,5 @@
 import { DaemonError } from "../../model/errors.ts";
-import { nameOf, namespaceOf, parseClusterId, type ServiceName } from "../../model/names.ts";
-import { TERM_ANNOTATION } from "../../model/well-known-labels.ts";
-import type { Explanation } from "../../resolve/report/explain.ts";
+import { parseClusterId, type ServiceName } from "../../model/names.ts";
 import { type PromotionForecast, promotionForecastText } from "../../resolve/what-if-promoted.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { escapeStrings } from "../../text/safe-text.ts";
@@ -11,22 +9,24 @@ import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.
 import { type DaemonClient, parseResponse } from "../operate/daemon-client.ts";
 import { type Health, worstOf } from "../operate/health.ts";
 import { listServices, resolveService, withServiceSuggestion } from "../operate/names.ts";
-import { type Answer, answerLines, oneLine, type Session } from "../operate/session.ts";
+import { type Answer, answerLines, oneLine } from "../operate/session.ts";
 import { MARKS } from "../operate/text.ts";
 import { LOAD_HELP, LOAD_OPTIONS, parseMaxLoad, whyTooMuchLoad } from "./load-limit.ts";
-import { highestTerm, type PromotionPlan, planPromotion, type Site } from "./promotion-plan.ts";
+import { type PromotionPlan, planPromotion, type Site } from "./promotion-plan.ts";
+import { readExplanation, writePromotion } from "./promotion-steps.ts";
 
 const HELP = `Makes one cluster the primary of a service: clients in all clusters use only its endpoints, until the next promotion.
 It predicts the effect in each context, raises the term of the primary's export, and confirms that each context follows.
-The first promotion also needs the context of the oldest export. Open connections stay, so a database needs its own fencing.
+For the present primary, it only confirms. The first promotion also needs the context of the oldest export.
+Open connections stay, so a database needs its own fencing.
 
 Usage: causeway promote NAMESPACE/NAME --to CLUSTER [OPTION …]
        causeway promote NAMESPACE/NAME --clear [OPTION …]
 
   --to CLUSTER             the new primary; its context must be given
-  --clear                  end the promotion: clients use all exports again
-  --force                  promote although the new primary has no ready endpoint, a cluster's version ignores terms, or an
-                           attached Service in another cluster has pods of its own
+  --clear                  end the promotion and the consent of the contexts: clients use all exports again
+  --force                  proceed although the new primary has no ready endpoint, a cluster cannot follow the term, or an
+                           attached Service keeps its own pods or loses all endpoints
 ${LOAD_HELP}
   --dry-run                only predict`;
 
@@ -81,8 +81,16 @@ export const command: Command = defineCommand({
     };
     const plan = planPromotion(service, to, sites);
     const { term, obstacles } = plan;
-    if (to === undefined && highestTerm(sites) === 0)
-      return report("ok", {}, [`${service} has no term in these contexts, so there is nothing to clear.`]);
+    if (plan.isCleared && plan.isRepeated) {
+      const changed = values["dry-run"] ? [] : await writePromotion(session, service, plan);
+      const failed = answers.flatMap(({ context, error }) =>
+        error === undefined ? [] : `${MARKS.warning} ${context}: not reached: ${error}`,
+      );
+      return report(failed.length > 0 ? "warning" : "ok", { term, changed }, [
+        `${service} has no primary in these contexts, so there is nothing to clear.`,
+        ...failed,
+      ]);
+    }
     const isRefused = obstacles.length > 0 && !values.force;
     const overload = await whyTooMuchLoad(session, forecasts, {
       maxLoad,
@@ -90,7 +98,9 @@ export const command: Command = defineCommand({
       question: to === undefined ? "Clear the term anyway?" : `Promote ${to} anyway?`,
     });
     if (isRefused || overload !== undefined || values["dry-run"]) {
-      const why = overload ?? (isRefused ? "--force promotes it anyway" : "this is a dry run");
+      const why =
+        overload ??
+        (isRefused ? `--force ${plan.isCleared ? "clears" : "promotes"} it anyway` : "this is a dry run");
       const isUncertain = overload !== undefined || sites.length < answers.length;
       return report(obstacles.length > 0 ? "critical" : isUncertain ? "warning" : "ok", { obstacles }, [
         ...obstacles.map((obstacle) => `${MARKS.critical} ${obstacle}`),
@@ -98,9 +108,10 @@ export const command: Command = defineCommand({
       ]);
     }
 
-    const changed = await writeTerm(session, service, plan);
+    const changed = await writePromotion(session, service, plan);
+    if (plan.isRepeated) output.progress(`${to} is the primary already, so term ${term} stays.`);
     const clusters = await session.waitFor(
-      () => Promise.all(answers.map((answer) => confirm(answer, service, plan, to))),
+      () => Promise.all(answers.map((answer) => confirm(answer, service, plan, sites))),
       (all) => {
         const pending = all.flatMap(({ context, isPending }) => (isPending ? context : []));
         return pending.length === 0 ? undefined : `${pending.join(", ")} to follow term ${term}`;
@@ -148,14 +159,6 @@ async function readSite(
   };
 }
 
-/** @returns undefined if the cluster does not import the service */
-async function readExplanation(daemon: DaemonClient, service: ServiceName): Promise<Explanation | undefined> {
-  const response = await daemon.get(`/explain/${service}`);
-  const explanation = response.status === 404 ? undefined : (parseResponse(response) as Explanation);
-  // An attached Service of this name has the type ClusterIP.
-  return explanation?.type === "ClusterIP" ? undefined : explanation;
-}
-
 /** The forecasts of the daemons that have one, and the errors of those that do not answer. The loads count all their clients. */
 function listForecasts(answers: readonly Answer<Site>[]): readonly Answer<ForecastReport>[] {
   return countAllClients<ForecastReport>(
@@ -172,49 +175,18 @@ function forecastLines({
 }: ForecastReport & { readonly context: string }): readonly string[] {
   const [summary, ...details] = promotionForecastText(escapeStrings(forecast)).trimEnd().split("\n");
   const isSafe = forecast.lastResort.length + forecast.keepingOwnPods.length === 0 && !isOverloaded(forecast);
-  const health = forecast.hasReadyEndpoint ? (isSafe ? "ok" : "warning") : "critical";
+  const isServed = forecast.hasReadyEndpoint && (forecast.cutOff ?? []).length === 0;
+  const health = isServed ? (isSafe ? "ok" : "warning") : "critical";
   return [`${MARKS[health]} ${context}: ${summary}`, ...details.map((line) => `  ${line}`)];
-}
-
-/** @returns the contexts that were changed */
-async function writeTerm(
-  session: Session,
-  service: ServiceName,
-  { holder, annotation, consenting, term }: PromotionPlan<ReachedSite>,
-): Promise<readonly string[]> {
-  const annotate = async ({ context, daemon }: ReachedSite, value: string) => {
-    const object = [
-      "serviceexports.multicluster.x-k8s.io",
-      nameOf(service),
-      `--namespace=${namespaceOf(service)}`,
-    ];
-    await daemon.kubectl.run(["annotate", "--overwrite", ...object, `${TERM_ANNOTATION}=${value}`]);
-    session.output.progress(`Set ${TERM_ANNOTATION}=${value} on the ServiceExport in ${context}.`);
-  };
-  await annotate(holder, annotation);
-  if (consenting === undefined) return [holder.context];
-  // The consent makes all claims count. Until the new one has arrived, that of another cluster could win.
-  const hasArrived = async () => {
-    const claims = (await readExplanation(consenting.daemon, service))?.terms?.claims ?? [];
-    return claims.some((claim) => claim.cluster === holder.id && claim.term === term);
-  };
-  const missing = `${consenting.context} to receive term ${term}`;
-  if (!(await session.waitFor(hasArrived, (isThere) => (isThere ? undefined : missing)))) {
-    session.output.progress(
-      `${consenting.context} has not received term ${term}, so its export does not consent yet. Repeat promote once it has contact with ${holder.id}.`,
-    );
-    return [holder.context];
-  }
-  await annotate(consenting, "0");
-  return [holder.context, consenting.context];
 }
 
 async function confirm(
   site: Answer<ReachedSite>,
   service: ServiceName,
-  { term, holder }: PromotionPlan<ReachedSite>,
-  to: string | undefined,
+  { term, holder, isCleared }: PromotionPlan<ReachedSite>,
+  sites: readonly Site[],
 ): Promise<Confirmation> {
+  const to = isCleared ? undefined : holder.id;
   const { context } = site;
   const final = (health: Health, message: string) => ({ context, health, message, isPending: false });
   const pending = (message: string) => ({
@@ -228,6 +200,8 @@ async function confirm(
     const explanation = await readExplanation(site.daemon, service);
     const terms = explanation?.terms;
     if (terms === undefined || terms.term < term) {
+      if (to === undefined && terms?.primary === undefined && site.explanation.terms?.primary === undefined)
+        return final("ok", "has no primary: clients use all exports");
       const peer = explanation?.clusters.find(({ cluster }) => cluster === holder.id);
       if (peer?.verdict === "unreachable")
         return final("warning", `not confirmed: it has no contact with ${holder.id}`);
@@ -237,8 +211,11 @@ async function confirm(
       terms.primary === undefined ? "clients use all exports" : `clients use only ${terms.primary}`;
     if (terms.primary !== to || terms.claims.some(({ state }) => state === "tied"))
       return final("critical", `another promotion has set term ${terms.term}: ${effect}`);
+    if (terms.loss !== undefined) return pending(`its clients cannot use ${to}: see explain`);
     if (!terms.stored) return pending(`term ${terms.term} is not stored in its ClusterSetMember`);
     if (!terms.applied) return pending("its EndpointSlices still lead to other endpoints");
+    const behind = terms.dissenters?.find(({ cluster }) => sites.some(({ id }) => id === cluster));
+    if (behind !== undefined) return pending(`${behind.cluster} still reports term ${behind.term} to it`);
     return final("ok", `follows term ${terms.term}: ${effect}`);
   } catch (error) {
     return pending(oneLine(error));

@@ -2,10 +2,11 @@
 import { unknownNameText } from "../../config/suggest.ts";
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import type { ServiceName } from "../../model/names.ts";
-import { formatTermClaim, MAX_TERM_JUMP } from "../../model/term.ts";
+import { formatTermClaim, MAX_SHORT_TERM, MAX_TERM_JUMP } from "../../model/term.ts";
 import { TERM_ANNOTATION } from "../../model/well-known-labels.ts";
 import { attachedObject } from "../../resolve/report/attachment-report.ts";
 import type { Explanation } from "../../resolve/report/explain.ts";
+import type { ExplainedTerms } from "../../resolve/report/term-report.ts";
 import type { PromotionForecast } from "../../resolve/what-if-promoted.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { isMember } from "../operate/clusterset.ts";
@@ -27,11 +28,19 @@ export interface Site {
 
 export interface PromotionPlan<S extends Site> {
   readonly term: number;
+  readonly isCleared: boolean;
+  /** Whether the clusters have this result already, so that the term stays. */
+  readonly isRepeated: boolean;
   /** The cluster whose export gets the term. */
   readonly holder: S;
-  readonly annotation: string;
-  /** The cluster of the oldest export, if it must consent first. */
+  /** Undefined if the holder's export stays as it is. */
+  readonly annotation: string | undefined;
+  /** The cluster of the oldest export, if the term needs its consent. */
   readonly consenting: S | undefined;
+  /** Other clusters whose exports get term 0, or lose it if the term is cleared. */
+  readonly standbys: readonly S[];
+  /** Clusters that would ignore the term, because they have missed its consent or the terms before it. It is written into their ClusterSetMembers. */
+  readonly lagging: readonly S[];
   /** Reasons why the promotion needs `--force`. */
   readonly obstacles: readonly string[];
 }
@@ -45,25 +54,101 @@ export function planPromotion<S extends Site>(
   to: string | undefined,
   sites: readonly S[],
 ): PromotionPlan<S> {
-  const holder = to === undefined ? findClearer(service, sites) : findPrimary(service, to, sites);
-  const term = nextTerm(holder, sites);
+  if (to === undefined) return planClearing(service, sites);
+  const holder = findPrimary(service, to, sites);
+  const isRepeated = isPrimaryEverywhere(holder, sites);
+  const term = isRepeated ? highestTerm(sites) : nextTerm(sites);
+  const annotation = isRepeated && ownClaim(holder)?.state === "current" ? undefined : String(term);
+  const consenting = findConsenting(service, holder, sites);
+  const standbys = listExporters(sites).filter(
+    (site) => site !== holder && site !== consenting && lacksAnnotation(site),
+  );
+  const lagging = listLagging(term, holder, consenting, sites);
+  const obstacles = [
+    ...listObstacles(holder, sites),
+    ...listTermObstacles(term, lagging, sites),
+    ...listRivals(term, holder, sites),
+  ];
+  return { term, isCleared: false, isRepeated, holder, annotation, consenting, standbys, lagging, obstacles };
+}
+
+function planClearing<S extends Site>(service: ServiceName, sites: readonly S[]): PromotionPlan<S> {
+  const holder = findClearer(service, sites);
+  const standbys = listExporters(sites).filter((site) => ownClaim(site)?.state === "consent");
+  const common = { isCleared: true, holder, consenting: undefined };
+  if (!hasAnyPrimary(sites))
+    return {
+      ...common,
+      term: highestTerm(sites),
+      isRepeated: true,
+      annotation: undefined,
+      standbys,
+      lagging: [],
+      obstacles: [],
+    };
+  const term = nextTerm(sites);
+  const lagging = listLagging(term, holder, undefined, sites);
   return {
+    ...common,
     term,
-    holder,
-    annotation: formatTermClaim(to === undefined ? { term, isCleared: true } : { term }),
-    consenting:
-      to === undefined && highestTerm(sites) === 0 ? undefined : findConsenting(service, holder, sites),
-    obstacles: to === undefined ? [] : listObstacles(holder, sites),
+    isRepeated: false,
+    annotation: formatTermClaim({ term, isCleared: true }),
+    standbys: standbys.filter((site) => site !== holder),
+    lagging,
+    obstacles: listTermObstacles(term, lagging, sites),
   };
 }
 
-/** The highest term that one of the clusters follows; 0 before the first promotion. */
-export function highestTerm(sites: readonly Site[]): number {
-  return Math.max(0, ...sites.map(({ explanation }) => explanation?.terms?.term ?? 0));
+/** Whether a cluster runs the first version that has terms, whose rules differ. */
+export function isFirstTermVersion({ version }: Pick<Site, "version">): boolean {
+  return version === "0.3.0";
+}
+
+function termOf({ explanation }: Site): number {
+  return explanation?.terms?.term ?? 0;
+}
+
+function highestTerm(sites: readonly Site[]): number {
+  return Math.max(0, ...sites.map(termOf));
+}
+
+function listTerms(sites: readonly Site[]): readonly ExplainedTerms[] {
+  return sites.flatMap(({ explanation }) => explanation?.terms ?? []);
+}
+
+function ownClaim({ id, explanation }: Site): ExplainedTerms["claims"][number] | undefined {
+  return explanation?.terms?.claims.find(({ cluster }) => cluster === id);
+}
+
+function lacksAnnotation(site: Site): boolean {
+  const claim = ownClaim(site);
+  return claim === undefined || (claim.term === 0 && claim.state === "lowered");
 }
 
 function exportsService({ id, explanation }: Site): boolean {
   return explanation?.clusters.some(({ cluster }) => cluster === id) ?? false;
+}
+
+function listExporters<S extends Site>(sites: readonly S[]): readonly S[] {
+  return sites.filter((site) => site.followsTerms && exportsService(site));
+}
+
+function hasAnyPrimary(sites: readonly Site[]): boolean {
+  return listTerms(sites).some((terms) =>
+    [terms, ...(terms.dissenters ?? [])].some(({ primary }) => primary !== undefined),
+  );
+}
+
+/** Whether the highest term that the contexts know of is that of this installation, and of no other. */
+function isPrimaryEverywhere(holder: Site, sites: readonly Site[]): boolean {
+  const term = termOf(holder);
+  const isOther = (each: Pick<ExplainedTerms, "term" | "primary">) =>
+    each.term > term || (each.term === term && each.primary !== holder.id);
+  const contradicts = (terms: ExplainedTerms) =>
+    isOther(terms) ||
+    terms.dissenters?.some((each) => isOther(each) && each.term < term + MAX_TERM_JUMP) ||
+    (terms.term === term && (terms.loss === "rebuilt" || terms.claims.some(({ state }) => state === "tied")));
+  return term > 0 && !listTerms(sites).some(contradicts);
 }
 
 function findPrimary<S extends Site>(service: ServiceName, to: string, sites: readonly S[]): S {
@@ -82,58 +167,89 @@ function findPrimary<S extends Site>(service: ServiceName, to: string, sites: re
   return site;
 }
 
-/** Any exporter can clear the term. The primary is preferred, because it has the annotation already. */
+/** Any exporter with a primary can clear the term. The primary itself is preferred, because it has the annotation already. */
 function findClearer<S extends Site>(service: ServiceName, sites: readonly S[]): S {
-  const exporters = sites.filter((site) => site.followsTerms && exportsService(site));
-  const site = exporters.find(({ id, explanation }) => explanation?.terms?.primary === id) ?? exporters[0];
+  const exporters = listExporters(sites);
+  const primaryIn = ({ explanation }: Site) => explanation?.terms?.primary;
+  const site =
+    exporters.find((each) => primaryIn(each) === each.id) ??
+    exporters.find((each) => primaryIn(each) !== undefined) ??
+    exporters[0];
   if (site === undefined)
     throw usageError(`To clear the term, give the context of a cluster that exports ${service}`);
   return site;
 }
 
-/**
- * Exceeds the terms that are followed, and the claims that would count after a consent. A claim that is ignored as too high cannot
- * be exceeded, so it must not come into reach.
- */
-function nextTerm(holder: Site, sites: readonly Site[]): number {
-  const claims = sites
-    .flatMap(({ explanation }) => explanation?.terms?.claims ?? [])
-    .toSorted((a, b) => a.term - b.term);
-  let highest = highestTerm(sites);
-  for (const { cluster, term } of claims) {
-    // The claim of the holder is replaced, so it is no step on the way to the next term.
-    const maxJump = cluster === holder.id ? MAX_TERM_JUMP - 1 : MAX_TERM_JUMP;
-    if (term <= highest + maxJump) highest = Math.max(highest, term);
-  }
-  const next = highest + 1;
-  const rival = claims.find(({ cluster, term }) => cluster !== holder.id && term === next + MAX_TERM_JUMP);
-  if (rival !== undefined)
-    throw usageError(
-      `The ignored term ${rival.term} of ${rival.cluster} would count after this promotion: remove the annotation ${TERM_ANNOTATION} from its export first`,
-    );
-  return next;
+/** Exceeds the terms that the contexts follow, and those of other members and exports as far as that is no jump. */
+function nextTerm(sites: readonly Site[]): number {
+  const highest = highestTerm(sites);
+  const others = listTerms(sites).flatMap(({ claims, dissenters = [] }) => [...claims, ...dissenters]);
+  return (
+    1 +
+    others.reduce((max, { term }) => (term < highest + MAX_TERM_JUMP ? Math.max(max, term) : max), highest)
+  );
 }
 
-/** The first promotion requires the consent. Later, only a member that has joined with the oldest export can lack it. */
+/** A cluster without a primary needs the consent of the oldest export. That is the case before the first term, or after a restore. */
 function findConsenting<S extends Site>(service: ServiceName, holder: S, sites: readonly S[]): S | undefined {
-  const isFirst = highestTerm(sites) === 0;
-  const [oldest] = (isFirst ? [holder] : sites).flatMap((site) => awaitedConsent(site, holder) ?? []);
-  if (oldest === undefined) return undefined;
+  const given = sites.find((site) => site !== holder && awaitedConsent(site) === site.id);
+  const isFirst = listTerms(sites).every(({ primary }) => primary === undefined);
+  const oldest = isFirst ? awaitedConsent(holder) : undefined;
+  if (oldest === undefined || oldest === holder.id) return given;
   const site = sites.find(({ id }) => id === oldest);
-  if (!isFirst) return site && awaitedConsent(site, holder) === oldest ? site : undefined;
   const needs = `The first promotion of ${service} needs ${oldest}, which has the oldest export`;
   if (site === undefined) throw usageError(`${needs}: give its context, and its daemon must answer`);
   if (!site.followsTerms) throw usageError(`${needs}: upgrade it from version ${site.version}`);
   return site;
 }
 
-/** @returns the cluster of the oldest export, if a site would ignore the holder's term because that export has none */
-function awaitedConsent({ followsTerms, explanation }: Site, holder: Site): string | undefined {
-  if (!followsTerms || explanation === undefined) return undefined;
-  const { clusters, terms: { term = 0, claims = [] } = {} } = explanation;
-  const oldest = clusters[0]!.cluster;
-  const hasConsent = term > 0 || oldest === holder.id || claims.some(({ cluster }) => cluster === oldest);
-  return hasConsent ? undefined : oldest;
+/** @returns the cluster of the oldest export, if a site has no primary and that export lacks term 0 */
+function awaitedConsent({ followsTerms, explanation }: Site): string | undefined {
+  if (!followsTerms || explanation === undefined || explanation.terms?.primary !== undefined)
+    return undefined;
+  const oldest = explanation.clusters[0]!.cluster;
+  const claim = explanation.terms?.claims.find(({ cluster }) => cluster === oldest);
+  return claim?.state === "consent" ? undefined : oldest;
+}
+
+function listLagging<S extends Site>(
+  term: number,
+  holder: S,
+  consenting: S | undefined,
+  sites: readonly S[],
+): readonly S[] {
+  const lacksConsent = ![undefined, holder.id, consenting?.id].includes(awaitedConsent(holder));
+  const isJump = (site: S) =>
+    site.followsTerms && site.explanation !== undefined && term > termOf(site) + MAX_TERM_JUMP;
+  return sites.filter((site) => isJump(site) || (site === holder && lacksConsent));
+}
+
+function listTermObstacles(
+  term: number,
+  lagging: readonly Site[],
+  sites: readonly Site[],
+): readonly string[] {
+  const unable = term > MAX_SHORT_TERM ? listMembers(sites).filter(isFirstTermVersion) : [];
+  return [
+    ...lagging.map((site) => `${site.id} follows term ${termOf(site)}, and would ignore term ${term}`),
+    ...unable.map(({ id, version }) => `${id} runs version ${version}, which cannot read term ${term}`),
+  ];
+}
+
+/** Higher claims that could take effect after the promotion: with its consent, or because version 0.3.0 does not remember them. */
+function listRivals(term: number, holder: Site, sites: readonly Site[]): readonly string[] {
+  const forgetful = new Set(
+    listMembers(sites).flatMap((member) => (isFirstTermVersion(member) ? member.id : [])),
+  );
+  const rivals = listTerms(sites)
+    .flatMap(({ claims }) => claims)
+    .filter((claim) => claim.cluster !== holder.id && claim.term > term && claim.term <= term + MAX_TERM_JUMP)
+    .filter(({ cluster, state }) => state === "noConsent" || forgetful.has(cluster))
+    .map(
+      (claim) =>
+        `the ignored term ${claim.term} of ${claim.cluster} would count: remove its annotation ${TERM_ANNOTATION}`,
+    );
+  return [...new Set(rivals)];
 }
 
 function listObstacles(primary: Site, sites: readonly Site[]): readonly string[] {
@@ -149,20 +265,26 @@ function listObstacles(primary: Site, sites: readonly Site[]): readonly string[]
           `the attached ${attachedObject(service)} in ${id} keeps its own pods until you stop them`,
       ),
     );
-  const outdated = Array.from(listOutdated(sites), ([id, version]) => {
-    return `${id} runs version ${version}, which ignores terms and uses all exports`;
-  });
-  return [...noEndpoint, ...outdated, ...keepingPods];
+  const cutOff = sites.flatMap(({ id, forecast }) =>
+    (forecast?.cutOff ?? []).map(
+      (service) =>
+        `the attached ${attachedObject(service)} in ${id} would have no endpoints, because it excludes ${primary.id}`,
+    ),
+  );
+  const outdated = listMembers(sites)
+    .filter(({ followsTerms }) => !followsTerms)
+    .map(({ id, version }) => `${id} runs version ${version}, which ignores terms and uses all exports`);
+  return [...noEndpoint, ...outdated, ...keepingPods, ...cutOff];
 }
 
-/** The versions of the members that ignore terms. A peer without a version has not connected since the daemon started. */
-function listOutdated(sites: readonly Site[]): ReadonlyMap<string, string> {
+/** The members whose versions are known. A peer without a version has not connected since the daemon started. */
+function listMembers(
+  sites: readonly Site[],
+): readonly (Pick<Member, "version" | "followsTerms"> & Pick<Site, "id">)[] {
   const peers = sites
     .filter(({ followsTerms }) => followsTerms)
     .flatMap(({ peers }) => peers)
     .filter((peer) => isMember(peer) && peer.version !== "")
     .map(({ cluster, ...peer }) => ({ ...peer, id: cluster }));
-  return new Map(
-    [...peers, ...sites].flatMap(({ id, version, followsTerms }) => (followsTerms ? [] : [[id, version]])),
-  );
+  return [...new Map([...peers, ...sites].map((member) => [member.id, member])).values()];
 }

@@ -140,6 +140,7 @@ function exportProblems(view: ObjectView): readonly ObjectProblem[] {
   return problemsOf("ServiceExport", view, ({ type, status, reason }) => {
     if (!isReady) return type === (isRefused ? "Valid" : "Ready") ? "warning" : undefined;
     if (type === "Conflict") return status === "True" ? kindOf(reason).severity : undefined;
+    if (type === "Primary") return reason === "NotConsented" ? PROBLEMS.NotConsented.severity : undefined;
     if (status === "True" || (type !== "Imported" && type !== "EndpointsAvailable")) return undefined;
     return status === "False" ? "warning" : "info";
   });

@@ -51,7 +51,7 @@ export const command: Command = defineCommand({
   },
 });
 
-/** Reads the status of each context, and adds the services on which their policies disagree. */
+/** Reads the status of each context, and adds the services on which they disagree. */
 async function readReports(session: Session, filter: StatusFilter): Promise<Reports> {
   const { namespace, listsServices } = filter;
   const views = new Map<string, PolicyView>();

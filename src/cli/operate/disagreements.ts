@@ -1,4 +1,4 @@
-/** Each cluster applies its own FailoverPolicies. Only a command with several contexts can see that they contradict each other. */
+/** Finds what only a command with several contexts can see: FailoverPolicies that contradict each other, and different primaries. */
 
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import { type Problem, problemOf } from "../../problems/problem.ts";
@@ -14,9 +14,13 @@ export interface PolicyView {
   readonly members: ReadonlySet<string>;
   /** By service. Services whose policy prefers the nearest clusters are absent: they differ on purpose. */
   readonly choices: ReadonlyMap<string, PolicyChoice | "none">;
+  /** The primary of each imported service; undefined if it has none. */
+  readonly primaries: ReadonlyMap<string, string | undefined>;
+  /** The services for which the daemon itself reports a second primary. */
+  readonly reported: ReadonlySet<string>;
 }
 
-export function policyViewOf({ self, peers, imports }: StatusDocument): PolicyView {
+export function policyViewOf({ self, peers, imports, problems }: StatusDocument): PolicyView {
   const choices = imports.flatMap(({ service, namespaceExists, failover, primary }) => {
     // A promotion decides for all clusters, whatever their policies prefer.
     if (primary !== undefined) return [];
@@ -27,12 +31,36 @@ export function policyViewOf({ self, peers, imports }: StatusDocument): PolicyVi
     cluster: self.cluster,
     members: new Set([self, ...peers].map(({ cluster }) => cluster)),
     choices: new Map(choices),
+    primaries: new Map(
+      imports.filter((each) => each.namespaceExists).map(({ service, primary }) => [service, primary]),
+    ),
+    reported: new Set(problems.flatMap(({ code, object }) => (code === "SecondPrimary" ? object : []))),
   };
 }
 
-/** @returns a problem for each service of `own` on which the clusters disagree, if one of them has an ActivePassive policy */
+/** @returns a problem for each service of `own` on which the clusters disagree */
 export function findDisagreements(own: PolicyView, all: readonly PolicyView[]): readonly Problem[] {
   const views = all.filter(({ cluster, members }) => own.members.has(cluster) && members.has(own.cluster));
+  return [...comparePrimaries(own, views), ...comparePolicies(own, views)];
+}
+
+/** The daemons cannot compare their primaries while they have no contact. */
+function comparePrimaries(own: PolicyView, views: readonly PolicyView[]): readonly Problem[] {
+  return [...own.primaries.keys()].flatMap((service) => {
+    const importers = views.filter(({ primaries }) => primaries.has(service));
+    const groups = Map.groupBy(importers, ({ primaries }) => primaries.get(service) ?? "all exports");
+    if (groups.size < 2 || own.reported.has(service)) return [];
+    const parts = Array.from(groups, ([used, same]) => `clients in ${listClusters(same)} use ${used}`);
+    return problemOf("SecondPrimary", service, `The clusters disagree on its primary: ${parts.join("; ")}`);
+  });
+}
+
+function listClusters(views: readonly Pick<PolicyView, "cluster">[]): string {
+  return listText([...new Set(views.map(({ cluster }) => cluster))], MAX_NAMED);
+}
+
+/** Compares the policies of a service if one of them is ActivePassive. */
+function comparePolicies(own: PolicyView, views: readonly PolicyView[]): readonly Problem[] {
   return [...own.choices.keys()].flatMap((service): readonly Problem[] => {
     const found = views.flatMap(({ cluster, choices }) => {
       const choice = choices.get(service);
@@ -45,11 +73,7 @@ export function findDisagreements(own: PolicyView, all: readonly PolicyView[]): 
     const groups = Map.groupBy(found, ({ choice }) =>
       choice === "none" ? "there is no policy" : describe(choice),
     );
-    const parts = Array.from(
-      groups,
-      ([text, same]) =>
-        `in ${listText([...new Set(same.map(({ cluster }) => cluster))], MAX_NAMED)}, ${text}`,
-    );
+    const parts = Array.from(groups, ([text, same]) => `in ${listClusters(same)}, ${text}`);
     const message = `The clusters disagree on its active cluster: ${parts.join("; ")}`;
     return [problemOf("PoliciesDisagree", service, message)];
   });

@@ -42,6 +42,7 @@ import {
 import { openXds } from "./open-xds.ts";
 import { RestoredClusters } from "./restored-clusters.ts";
 import { SyncedClusters } from "./synced-clusters.ts";
+import { TermExchange } from "./term-exchange.ts";
 import { readTranslations, withTranslatedDaemons } from "./translations.ts";
 
 /** How long peers wait for this daemon to restart. They stop waiting earlier if the pods of this cluster stop responding. */
@@ -79,6 +80,7 @@ export class Pipeline {
   readonly #resolutionLog: ResolutionLog;
   readonly #restored: RestoredClusters;
   readonly #importReporter: ImportReporter;
+  readonly #terms: TermExchange;
   // `start` opens these parts in this order. Events can arrive before it has finished.
   health: HealthChecks | undefined;
   /** Stays undefined if xDS is off. */
@@ -112,6 +114,14 @@ export class Pipeline {
       this.grants.translations,
       log,
     );
+    const [store, syncedClusters] = [this.#store, this.#syncedClusters];
+    this.#terms = new TermExchange({
+      clock: systemClock,
+      kubernetes,
+      store,
+      grants: this.grants,
+      syncedClusters,
+    });
     this.resolver = this.#createResolver();
     this.withdrawnImports = new WithdrawnImports(
       options.dns,
@@ -145,6 +155,7 @@ export class Pipeline {
     stack.use(this.#resolutionLog);
     stack.use(this.resolver);
     stack.use(this.#importReporter);
+    stack.use(this.#terms);
     // The health check starts first. Peers check this pod as soon as it is ready, and the resolver needs the stored results.
     const health = await openHealthChecks(
       {
@@ -297,6 +308,7 @@ export class Pipeline {
     this.gossip?.handle({ kind: "complete" });
     this.#controllers?.imports.enqueueAll();
     this.#importReporter.schedule();
+    this.#onMembersChanged(); // This cluster has synced now, for which a first term waits.
   }
 
   #onRecordsChanged(): void {
@@ -359,6 +371,7 @@ export class Pipeline {
     this.resolver.enqueue(this.grants.takeFreed());
     this.#importReporter.membersChanged(members);
     if (this.#syncedClusters.update(members, systemClock.now())) this.#controllers?.imports.enqueueAll();
+    this.resolver.enqueue(this.#terms.membersChanged(members));
     void this.#options.outside?.membersChanged(members, this.#syncedClusters, this.resolver);
     this.#updateMemberObjects();
   }
@@ -389,7 +402,7 @@ export class Pipeline {
       store: this.#store,
       grants: this.grants,
       kubernetes,
-      terms: kubernetes.terms,
+      terms: this.#terms,
       health: () => this.health?.check,
       ...(outside && { outside: outside.resolverFor(replica.namespace, this.grants) }),
       onResolved: (changes, before) => this.#onResolved(changes, before),

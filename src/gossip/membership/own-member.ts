@@ -79,6 +79,7 @@ export class OwnMember {
       softwareVersion,
       reportsImports: true,
       followsTerms: true,
+      reportsTerms: true,
       ...(weight !== undefined && { weight }),
       ...(isRestricted && { duty }),
       ...(checkAddresses.length > 0 && { checkAddresses }),

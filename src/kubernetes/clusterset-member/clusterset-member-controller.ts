@@ -77,7 +77,6 @@ export class ClusterSetMemberController {
   }
 
   membersChanged(members: readonly MemberView[]): void {
-    this.#terms.membersChanged(members, this.#context.syncedClusters);
     this.#members = new Map(members.map((member) => [member.cluster, member]));
     for (const times of [this.#lastWriteMs, this.#turnAtMs])
       for (const key of times.keys()) if (!this.#members.has(key)) times.delete(key);
@@ -189,12 +188,7 @@ export class ClusterSetMemberController {
   #statusOf(member: MemberView, object: ClusterSetMemberObject): JsonObject {
     const nowMs = this.#context.clock.wall();
     const status = memberStatus(this.#withAllowedVerdict(member), object.status, nowMs, object);
-    return pruneFields(member.self ? this.#withTerms(status) : status, this.#schema?.status);
-  }
-
-  #withTerms(status: JsonObject): JsonObject {
-    const terms = this.#terms.toStore((service) => this.#context.store.statesOf(service).length > 0);
-    return terms.length === 0 && status.terms === undefined ? status : { ...status, terms };
+    return pruneFields(member.self ? this.#terms.addTo(status) : status, this.#schema?.status);
   }
 
   #notJoined(object: ClusterSetMemberObject): JsonObject {

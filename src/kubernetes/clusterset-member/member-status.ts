@@ -115,6 +115,7 @@ export const URGENT_FIELDS = [
   "trustBundle",
   "health",
   "terms",
+  "ignoredTerms",
 ] as const;
 
 /**

@@ -1,57 +1,105 @@
-import { byText, isClusterId, isServiceName, namespaceOf, type ServiceName } from "../../model/names.ts";
-import { MAX_TERM, MAX_WITNESSES, type Promotion } from "../../model/term.ts";
+/** The fields `status.terms` and `status.ignoredTerms` of this cluster's ClusterSetMember. */
+import { byText, isClusterId, isServiceName, type ServiceName } from "../../model/names.ts";
+import {
+  comparePromotions,
+  type IgnoredClaim,
+  type KnownTerms,
+  MAX_STORED_TERMS,
+  MAX_TERM,
+  MAX_WITNESSES,
+  type TermClaim,
+  type TermReport,
+} from "../../model/term.ts";
 import { fields, integer, items, type JsonObject, type JsonValue, text } from "../../text/json.ts";
+import { INSTANCE_UID } from "../../wire/member-record.ts";
 
-/** The first limit is also in the CRD. The second keeps one tenant from using up the first. */
-export const MAX_STORED_TERMS = 1_000;
-export const MAX_STORED_TERMS_PER_NAMESPACE = 100;
+const HOUR_MS = 3_600_000;
 
-export type PromotionsByService = ReadonlyMap<ServiceName, Promotion>;
+export interface TermEntry {
+  readonly known: KnownTerms;
+  /** How long the service has been without any export while all members were connected. It is stored in whole hours. */
+  readonly unusedMs: number;
+}
 
-/** Reads `status.terms` of this cluster's ClusterSetMember. Invalid entries are ignored. */
-export function readStoredTerms(value: JsonValue | undefined): PromotionsByService {
-  const stored = new Map<ServiceName, Promotion>();
-  for (const entry of items(value).slice(0, MAX_STORED_TERMS).map(fields)) {
-    const [service, cluster] = [text(entry.service), text(entry.cluster)];
-    const term = integer(entry.term, 1, MAX_TERM);
-    if (!isServiceName(service) || !isClusterId(cluster) || term === undefined) continue;
-    const via = items(entry.via).map(text).filter(isClusterId).slice(0, MAX_WITNESSES);
-    stored.set(service, {
-      term,
-      ...(entry.cleared === true && { isCleared: true }),
-      cluster,
-      ...(via.length > 0 && { via }),
-    });
+export type TermEntries = ReadonlyMap<ServiceName, TermEntry>;
+
+/** Invalid items are ignored. If a service has several promotions, the highest counts: `promote --force` appends one. */
+export function readStoredTerms({ terms, ignoredTerms }: JsonObject): TermEntries {
+  const stored = new Map<ServiceName, TermEntry>();
+  const add = (service: ServiceName, item: JsonObject, known: KnownTerms) => {
+    const unusedMs = (count(item.unusedHours) ?? 0) * HOUR_MS;
+    stored.set(service, { known: { ...stored.get(service)?.known, ...known }, unusedMs });
+  };
+  for (const { service, item, claim } of readItems(terms)) {
+    const report = readReport(item, claim);
+    const other = stored.get(service)?.known.followed;
+    if (report && (other === undefined || comparePromotions(report.followed, other) > 0))
+      add(service, item, report);
   }
+  for (const { service, item, claim } of readItems(ignoredTerms))
+    add(service, item, { ignored: readIgnored(item, claim) });
   return stored;
 }
 
-export function storedTermsJson(terms: PromotionsByService): readonly JsonObject[] {
-  return [...terms]
-    .sort(([a], [b]) => byText(a, b))
-    .map(([service, { term, cluster, isCleared, via }]) => {
-      return { service, term, cluster, ...(isCleared && { cleared: true }), ...(via && { via }) };
+export function storedTermsJson(
+  entries: TermEntries,
+): Record<"terms" | "ignoredTerms", readonly JsonObject[]> {
+  const [terms, ignoredTerms]: [JsonObject[], JsonObject[]] = [[], []];
+  for (const [service, { known, unusedMs }] of [...entries].sort(([a], [b]) => byText(a, b))) {
+    const unusedHours = Math.floor(unusedMs / HOUR_MS);
+    const toItem = ({ isCleared, ...rest }: TermClaim): JsonObject => {
+      return {
+        service,
+        ...rest,
+        ...(isCleared && { cleared: true }),
+        ...(unusedHours > 0 && { unusedHours }),
+      };
+    };
+    const { followed, consent, ignored } = known;
+    if (followed) terms.push({ ...toItem(followed), ...(consent && { consent: { ...consent } }) });
+    if (ignored) ignoredTerms.push(toItem(ignored));
+  }
+  return { terms, ignoredTerms };
+}
+
+function readItems(
+  list: JsonValue | undefined,
+): readonly { service: ServiceName; item: JsonObject; claim: TermClaim }[] {
+  return items(list)
+    .slice(0, MAX_STORED_TERMS)
+    .map(fields)
+    .flatMap((item) => {
+      const [service, term] = [text(item.service), integer(item.term, 1, MAX_TERM)];
+      if (!isServiceName(service) || term === undefined) return [];
+      return { service, item, claim: item.cleared === true ? { term, isCleared: true } : { term } };
     });
 }
 
-/**
- * Selects the terms that fit into the limits. A service that is stored and exported keeps its place. A service that no cluster
- * exports keeps its place until an exported one needs it.
- */
-export function selectTermsToStore(
-  followed: PromotionsByService,
-  stored: PromotionsByService,
-  isExported: (service: ServiceName) => boolean,
-): PromotionsByService {
-  const rankOf = (service: ServiceName) => (isExported(service) ? 0 : 2) + (stored.has(service) ? 0 : 1);
-  const ranked = Array.from(followed.keys(), (service) => ({ service, rank: rankOf(service) }));
-  const counts = new Map<string, number>();
-  const selected = new Map<ServiceName, Promotion>();
-  for (const { service } of ranked.sort((a, b) => a.rank - b.rank || byText(a.service, b.service))) {
-    const count = counts.get(namespaceOf(service)) ?? 0;
-    if (count === MAX_STORED_TERMS_PER_NAMESPACE || selected.size === MAX_STORED_TERMS) continue;
-    counts.set(namespaceOf(service), count + 1);
-    selected.set(service, followed.get(service)!);
-  }
-  return selected;
+function readReport(item: JsonObject, claim: TermClaim): TermReport | undefined {
+  const [cluster, instanceUid, sinceMs] = [text(item.cluster), text(item.instanceUid), count(item.sinceMs)];
+  if (!isClusterId(cluster)) return undefined;
+  const via = items(item.via).map(text).filter(isClusterId).slice(0, MAX_WITNESSES);
+  const followed = {
+    ...claim,
+    cluster,
+    ...(INSTANCE_UID.test(instanceUid) && { instanceUid }),
+    ...(sinceMs !== undefined && { sinceMs }),
+    ...(via.length > 0 && { via }),
+  };
+  const [oldest, exportedAtMs] = [
+    text(fields(item.consent).cluster),
+    count(fields(item.consent).exportedAtMs),
+  ];
+  return isClusterId(oldest) && exportedAtMs !== undefined
+    ? { followed, consent: { cluster: oldest, exportedAtMs } }
+    : { followed };
+}
+
+function readIgnored(item: JsonObject, claim: TermClaim): IgnoredClaim {
+  const awaits = text(item.awaits);
+  return { ...claim, sinceMs: count(item.sinceMs) ?? 0, ...(isClusterId(awaits) && { awaits }) };
+}
+
+function count(value: JsonValue | undefined): number | undefined {
+  return integer(value, 0, Number.MAX_SAFE_INTEGER);
 }

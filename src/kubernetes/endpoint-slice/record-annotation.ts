@@ -1,16 +1,17 @@
 import { MAX_ENDPOINTS_PER_SERVICE, MAX_PORTS_PER_SERVICE } from "../../model/limits.ts";
-import { byText, type ServiceName } from "../../model/names.ts";
+import { byText, isClusterId, type ServiceName } from "../../model/names.ts";
 import { parseAddress } from "../../model/network/address.ts";
 import {
   type ExternalAddresses,
   type PodCount,
   type RefusedEndpoints,
-  type ServiceExportState,
   type ServiceRecord,
   UNKNOWN_AGE_MS,
   type Version,
 } from "../../model/record.ts";
+import { MAX_TERM } from "../../model/term.ts";
 import { isApplicableKey } from "../../resolve/merge/exportable-metadata.ts";
+import type { SlicePlan } from "../../resolve/outputs/plan-slices.ts";
 import type { JsonObject, JsonValue, StringMap } from "../../text/json.ts";
 import {
   canonicalText,
@@ -27,14 +28,18 @@ import { findRecordProblem } from "../../wire/services/service-record.ts";
 import { isIpFamily, readEndpointPorts } from "../objects/decode-endpoints.ts";
 import type { ServiceImportObject } from "../objects/types.ts";
 
-export type PersistedRecord = Pick<
-  ServiceExportState,
-  "record" | "version" | "countsFromMs" | "backingPods" | "refused"
->;
+export type PersistedRecord = NonNullable<SlicePlan["record"]>;
 
 /** Encodes a record as the value of an annotation. A record describes one cluster's export of a service, without endpoints. */
-export function recordText({ record, version, countsFromMs, backingPods, refused }: PersistedRecord): string {
-  // Terms are left out: tenants can edit a slice, so a term must not be restored from it.
+export function recordText({
+  record,
+  version,
+  countsFromMs,
+  backingPods,
+  refused,
+  supersededBy,
+}: PersistedRecord): string {
+  // Terms are left out: tenants can edit a slice, so a term must not be restored from it. `supersededBy` only takes traffic away.
   const {
     service: _,
     claim: _claim,
@@ -53,6 +58,7 @@ export function recordText({ record, version, countsFromMs, backingPods, refused
     ...(countsFromMs === undefined ? {} : { countsFromMs }),
     ...(backingPods === undefined ? {} : { behind: backingPods }),
     ...(refused === undefined ? {} : { refused }),
+    ...(supersededBy && { supersededBy }),
     ...(version === undefined ? {} : { epoch: String(version.epoch), seq: String(version.seq) }),
   });
 }
@@ -95,7 +101,16 @@ export function readRecord(text: string, service: ServiceName): ReadRecord {
     ...(refused && { refused }),
   };
   const age = countsFromMs === undefined ? {} : { countsFromMs };
-  return { kind: "valid", record: { record, ...more, ...age } };
+  return { kind: "valid", record: { record: { ...record, ...readSuperseding(parsed) }, ...more, ...age } };
+}
+
+/** The export is restored as one that calls itself superseded. So it stays unused if the stored terms were lost with their CRD. */
+function readSuperseding({ supersededBy }: JsonObject): Pick<ServiceRecord, "followed"> {
+  const [cluster, term] = [
+    text(fields(supersededBy).cluster),
+    integer(fields(supersededBy).term, 1, MAX_TERM),
+  ];
+  return isClusterId(cluster) && term !== undefined ? { followed: { term, cluster } } : {};
 }
 
 /**

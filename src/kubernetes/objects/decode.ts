@@ -171,10 +171,11 @@ export function decodeServiceExport(raw: unknown, intern: StringInterner): Servi
     );
   const term = annotations[TERM_ANNOTATION];
   const claim = parseTermClaim(text(term));
-  if (term !== undefined && claim === undefined)
-    malformed.push(
-      `Annotation ${TERM_ANNOTATION} is ignored: it must be ${TERM_SYNTAX}: got ${quoteValue(text(term), 40)}`,
-    );
+  const termError =
+    term === undefined || claim !== undefined
+      ? undefined
+      : `Annotation ${TERM_ANNOTATION} is ignored: it must be ${TERM_SYNTAX}: got ${quoteValue(text(term), 40)}`;
+  if (termError !== undefined) malformed.push(termError);
   const handshakes = annotations[HANDSHAKES_ANNOTATION] ?? "on";
   if (handshakes !== "on" && handshakes !== "off")
     malformed.push(
@@ -184,6 +185,7 @@ export function decodeServiceExport(raw: unknown, intern: StringInterner): Servi
     meta,
     ...(handshakes === "off" && { forbidsHandshakes: true }),
     ...optional("claim", claim),
+    ...optional("termError", termError),
     ...(addresses !== undefined && { declared: { addresses, ...optional("ports", ports) } }),
     exportedLabels: stringMap(fields(spec).exportedLabels),
     exportedAnnotations: stringMap(fields(spec).exportedAnnotations),

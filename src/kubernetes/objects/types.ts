@@ -128,6 +128,8 @@ export interface ServiceExportObject {
   readonly exportedAnnotations: StringMap;
   /** The term annotation, if it is valid. */
   readonly claim?: TermClaim;
+  /** Why the term annotation is invalid. */
+  readonly termError?: string;
   readonly declared?: DeclaredAddresses;
   readonly forbidsHandshakes?: true;
   /** One error message for each field that has the wrong type. */

@@ -16,6 +16,8 @@ export class EndpointsConditions {
   readonly #queue: Pick<WorkQueue, "add">;
   /** Changes that are not written yet. */
   readonly #pending = new Map<string, State & { readonly sinceMs: number }>();
+  /** The clusters that the written message names as receiving traffic. */
+  readonly #targets = new Map<string, string>();
 
   constructor(clock: Clock, queue: Pick<WorkQueue, "add">) {
     this.#clock = clock;
@@ -24,27 +26,40 @@ export class EndpointsConditions {
 
   clear(key: string): void {
     this.#pending.delete(key);
+    this.#targets.delete(key);
   }
 
   /**
    * @param observed conditions of the object
+   * @param target the clusters that receive traffic. A change of them is no mere change of the message
    * @returns the condition to write: the observed condition until a change has lasted long enough
    */
-  next(key: string, wanted: DesiredCondition, observed: readonly Condition[]): DesiredCondition {
+  next(
+    key: string,
+    wanted: DesiredCondition,
+    observed: readonly Condition[],
+    target?: string,
+  ): DesiredCondition {
     const before = observed.find(({ type }) => type === wanted.type);
-    if (before !== undefined && !isSameText(before, wanted) && !this.#hasLasted(key, wanted, before))
+    const hasMoved = (this.#targets.get(key) ?? target) !== target;
+    if (
+      before !== undefined &&
+      !isSameText(before, wanted) &&
+      !this.#hasLasted(key, wanted, before, hasMoved)
+    )
       return before;
     this.#pending.delete(key);
+    if (target !== undefined) this.#targets.set(key, target);
     return wanted;
   }
 
-  #hasLasted(key: string, wanted: DesiredCondition, before: Condition): boolean {
+  #hasLasted(key: string, wanted: DesiredCondition, before: Condition, hasMoved: boolean): boolean {
     const { status, reason } = wanted;
     const nowMs = this.#clock.now();
     const known = this.#pending.get(key);
     const sinceMs = known !== undefined && isSameState(known, wanted) ? known.sinceMs : nowMs;
     const isReworded = isSameState(before, wanted);
-    const leftMs = sinceMs + (isReworded ? REWORD_MS : SETTLE_MS) - nowMs;
+    const leftMs = sinceMs + (isReworded && !hasMoved ? REWORD_MS : SETTLE_MS) - nowMs;
     if (leftMs <= 0) return true;
     this.#pending.set(key, { status, reason, sinceMs });
     this.#queue.add(key, { afterMs: leftMs, priority: isReworded ? "background" : "default" });

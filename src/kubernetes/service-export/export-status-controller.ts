@@ -5,6 +5,7 @@ import type { ExportFacts } from "../../problems/facts.ts";
 import { conflictCondition } from "../../resolve/outputs/desired-import-and-service.ts";
 import { exportedEndpointsCondition } from "../../resolve/report/endpoints-condition.ts";
 import type { Retained } from "../crd-removal/removal-guard.ts";
+import type { ClusterWarning } from "../informer/other-controllers.ts";
 import {
   type DesiredCondition,
   hasConditions,
@@ -19,6 +20,7 @@ import { DONE, ReconcileOutcome, type ReconcileResult, STALE } from "../reconcil
 import { WorkQueue } from "../reconcile/workqueue.ts";
 import type { ExportDecision } from "./decide-export.ts";
 import { ImportedConditions } from "./imported-conditions.ts";
+import { NOT_CONSENTED, PRIMARY, primaryCondition } from "./primary-condition.ts";
 import type { ServiceExportController } from "./service-export-controller.ts";
 
 /** One exported service in the status document. */
@@ -92,6 +94,20 @@ export class ExportStatusController {
     return facts;
   }
 
+  /** Exports whose term annotation is invalid, or that get no traffic without having consented. */
+  warnings(): readonly ClusterWarning[] {
+    const warnings: ClusterWarning[] = [];
+    for (const exported of this.#context.informers.exports.values()) {
+      const object = keyOf(exported.meta);
+      if (exported.termError !== undefined)
+        warnings.push({ reason: "TermIgnored", object, message: exported.termError });
+      const primary = this.#exports.isPublished(object) ? this.#primaryOf(exported) : undefined;
+      if (primary?.reason === NOT_CONSENTED)
+        warnings.push({ reason: NOT_CONSENTED, object, message: primary.message });
+    }
+    return warnings;
+  }
+
   async #reconcile(key: string, signal: AbortSignal): Promise<ReconcileResult> {
     const { informers, isLeader, writer, clock } = this.#context;
     if (!isLeader()) return DONE;
@@ -136,18 +152,27 @@ export class ExportStatusController {
 
   /** The conditions that Causeway adds to those of the specification. */
   #resultsFor(
-    { conditions }: ServiceExportObject,
+    exported: ServiceExportObject,
     decision: ExportDecision,
     ready: DesiredCondition,
   ): readonly DesiredCondition[] {
     if (decision.kind !== "export" || ready.status !== "True")
       return [{ type: "Imported", status: "False", reason: "NotExported", message: ready.message }];
+    const { conditions } = exported;
     const { record, endpoints } = decision.state;
     const imported = this.#imported.next(record.service, conditions);
     const hasSelector = this.#context.informers.services.get(record.service)?.target !== undefined;
     const current = exportedEndpointsCondition(endpoints, hasSelector);
     const available = this.#endpoints.next(record.service, current, conditions);
-    return imported === undefined ? [available] : [imported, available];
+    return [imported, available, this.#primaryOf(exported)].filter((condition) => condition !== undefined);
+  }
+
+  #primaryOf(exported: ServiceExportObject): DesiredCondition | undefined {
+    const key = keyOf(exported.meta);
+    const imported = isServiceName(key) ? this.#context.resolver.table.get(key) : undefined;
+    return imported
+      ? primaryCondition(exported, imported)
+      : exported.conditions.find(({ type }) => type === PRIMARY);
   }
 
   #isSigned(service: ServiceName): boolean {

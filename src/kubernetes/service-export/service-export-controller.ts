@@ -222,6 +222,7 @@ export class ServiceExportController implements Disposable {
   #decide(exported: ServiceExportObject, key: string): ExportDecision {
     const { cluster, informers } = this.#context;
     const last = this.#lastState(key);
+    const known = isServiceName(key) ? this.#terms.get(key) : undefined;
     const decided = decideExport({
       cluster,
       export: exported,
@@ -230,7 +231,8 @@ export class ServiceExportController implements Disposable {
       findExternalAddresses: this.#access.findExternalAddresses,
       allowedRanges: this.#allowedRanges,
       before: last?.record,
-      followed: isServiceName(key) ? this.#terms.get(key) : undefined,
+      // An export that was deleted with its CRD stays superseded, also if the stored terms were lost with theirs.
+      followed: known?.followed ?? (this.#retained.has(key) ? last?.record.followed : undefined),
     });
     const marked =
       decided.kind === "export" ? { ...decided, state: this.nodes.mark(decided.state) } : decided;

@@ -2,6 +2,7 @@ import type { ImportedService } from "../../model/imported-service.ts";
 import type { ServiceName } from "../../model/names.ts";
 import { desiredImport } from "../../resolve/outputs/desired-import-and-service.ts";
 import { importedEndpointsCondition } from "../../resolve/report/endpoints-condition.ts";
+import { partsOf, routesOf } from "../../resolve/traffic/routes.ts";
 import type { KindSchema } from "../informer/crds.ts";
 import {
   type DesiredCondition,
@@ -103,7 +104,13 @@ export class ServiceImportWriter {
     // A delay saves no write if the status changes anyway. After a drain or a new policy, an administrator waits for the result.
     const delayFrom =
       isNew || !hasSameClusters || this.#instructions.haveChanged(imported) ? [] : observed.conditions;
-    const wanted = [ready, this.#endpoints.next(imported.service, available, delayFrom)];
+    const serving = routesOf(imported)
+      .flatMap(partsOf)
+      .flatMap(({ cluster, chosen }) => (chosen > 0 ? cluster : []));
+    const wanted = [
+      ready,
+      this.#endpoints.next(imported.service, available, delayFrom, [...new Set(serving)].sort().join()),
+    ];
     const next = nextConditions(wanted, observed.conditions, generation, clock.wall());
     const conditions = pruneConditions(next, schema?.status);
     const sliceFields = endpointSliceObjects(desired, schema);

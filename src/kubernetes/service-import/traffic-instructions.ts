@@ -2,18 +2,19 @@ import { isDeepStrictEqual } from "node:util";
 import type { FailoverRules } from "../../model/failover.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import type { ServiceName } from "../../model/names.ts";
+import { primaryOf } from "../../model/term.ts";
 
 /** What administrators have specified about the traffic of a service, as opposed to what its pods and clusters do. */
 interface Instructions {
   readonly rules: FailoverRules | undefined;
-  /** The clusters with a drain, maintenance or a weight. */
+  /** The clusters with a drain, maintenance or a weight, and the primary. */
   readonly members: string;
 }
 
 /** Most services share this value. */
 const NONE: Instructions = { rules: undefined, members: "" };
 
-/** Finds the services whose policy, drains or weights have changed since their status was last up to date. */
+/** Finds the services whose policy, primary, drains or weights have changed since their status was last up to date. */
 export class TrafficInstructions {
   readonly #reported = new Map<ServiceName, Instructions>();
 
@@ -36,9 +37,9 @@ export class TrafficInstructions {
   }
 }
 
-function instructionsOf({ failover, clusters }: ImportedService): Instructions {
+function instructionsOf({ failover, clusters, terms }: ImportedService): Instructions {
   const rules = failover?.source.kind === "members" ? undefined : failover?.rules;
-  let members = "";
+  let members: string = primaryOf(terms?.followed) ?? "";
   for (const { cluster, eligibility, weight } of clusters) {
     if (eligibility !== undefined && "by" in eligibility) members += `${cluster}:${eligibility.kind} `;
     if (weight !== undefined) members += `${cluster}:${weight} `;

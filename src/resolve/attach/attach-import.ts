@@ -108,9 +108,9 @@ export function attachImport(
     ...(trafficDistribution !== undefined && { trafficDistribution }),
   };
   const down = isOwnDemoted ? own.imported.endpoints.find(isOnDownNode) : undefined;
-  const primary = primaryOf(imported.terms?.followed) ?? self;
-  const rival = primary !== self && ownEndpoints?.some(({ ready }) => ready) ? primary : undefined;
-  const stay = down === undefined ? whyOwnStays(imported, exported, isOwnDemoted, rival) : undefined;
+  const rival = ownEndpoints?.some(({ ready }) => ready) ? whyNotPrimary(imported, self) : undefined;
+  const stay =
+    down === undefined && rival === undefined ? whyOwnStays(imported, exported, isOwnDemoted) : undefined;
   const gaps = [...listGaps(attached, imported, view), ...listAmbiguousPorts(matches, imported)];
   const notes = listUnnamedMatches(matches, imported);
   return {
@@ -118,7 +118,8 @@ export function attachImport(
     keepsOwn,
     problems: [
       ...(down === undefined ? [] : [downPodProblem(down.endpoint)]),
-      ...(stay === undefined ? [] : [{ reason: "OwnPodsStay", message: stay } as const]),
+      ...(rival === undefined ? [] : [{ reason: "SecondPrimary", message: stayText(rival) } as const]),
+      ...(stay === undefined ? [] : [{ reason: "OwnPodsStay", message: stayText(stay) } as const]),
       ...gaps.map((message) => ({ reason: "PartlyAttached", message }) as const),
     ],
     ...(notes.length > 0 && { notes }),
@@ -268,21 +269,25 @@ function whyTakenOut({ eligibility, weight }: ImportedCluster): string | undefin
   return weight === 0 ? "this cluster has weight 0" : undefined;
 }
 
-/** @param primary another cluster that was promoted, if own pods are ready */
+/** @returns undefined if the service has no primary, or this cluster is the primary */
+function whyNotPrimary({ terms }: ImportedService, self: ClusterId): string | undefined {
+  const primary = primaryOf(terms?.followed) ?? self;
+  if (primary !== self) return `${primary} is the primary`;
+  return terms?.loss && terms.loss.kind !== "noExport" ? "this installation is not the primary" : undefined;
+}
+
 function whyOwnStays(
   imported: ImportedService,
   exported: ImportedCluster | undefined,
   isOwnDemoted: boolean,
-  primary: ClusterId | undefined,
 ): string | undefined {
   const hasReady = exported?.endpoints.some(({ endpoint }) => endpoint.ready) === true;
   const byPolicy = isOwnDemoted ? `${policyText(imported)} prefers other endpoints` : undefined;
-  const although =
-    (primary && `${primary} is the primary`) ?? (hasReady ? whyTakenOut(exported) : undefined) ?? byPolicy;
-  return (
-    although &&
-    `The Service's own pods still receive traffic although ${although}, because Kubernetes lists every ready pod: scale them down to move it`
-  );
+  return (hasReady ? whyTakenOut(exported) : undefined) ?? byPolicy;
+}
+
+function stayText(although: string): string {
+  return `The Service's own pods still receive traffic although ${although}, because Kubernetes lists every ready pod: scale them down to move it`;
 }
 
 /** Describes what the Service asks for and does not get. */

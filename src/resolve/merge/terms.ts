@@ -1,116 +1,147 @@
+/** Decides which promotion this cluster follows. src/DECISIONS.md, D35, has the reasons. */
 import type { ClusterId } from "../../model/names.ts";
-import type { ServiceExportState } from "../../model/record.ts";
 import {
+  type Consent,
   comparePromotions,
-  isVoid,
-  type JudgedClaim,
-  MAX_TERM_JUMP,
+  formatTermClaim,
+  highestTermAt,
+  type IgnoredClaim,
+  isSameClaim,
+  type KnownTerms,
   MAX_WITNESSES,
   type Promotion,
   primaryOf,
+  type TermClaim,
   type Terms,
 } from "../../model/term.ts";
+import type { Exporter } from "./precedence.ts";
+import { findDissenters, findLoss, judgeClaims } from "./term-findings.ts";
+import { findRevoked, type TermInput, TermView } from "./term-view.ts";
 
-export interface TermInput {
-  /** The promotion that this cluster has followed so far. */
-  readonly known: Promotion | undefined;
-  readonly isRevoked: (cluster: ClusterId) => boolean;
-  /** Whether a cluster's exports were received since the start. Those that are restored from the API have no terms. */
-  readonly hasSynced: (cluster: ClusterId) => boolean;
-}
-
-/** A promotion as the export of one cluster publishes it. */
-interface Report {
-  readonly from: ClusterId;
-  readonly promotion: Promotion;
-}
+/** A promotion that is at most this much later than an ignored claim was made at the same time, by clocks that differ. */
+const SAME_TIME_MS = 5_000;
 
 /**
- * Decides which promotion this cluster follows: the highest one that it knows or that an export publishes. The result is lower
- * than `known` only if that is void.
- * @param exports in order of precedence, without those of revoked clusters
+ * Follows the highest promotion that a member reports or that the own export claims. The result is never lower than the known one.
+ * @param exporters in order of precedence, without those of revoked clusters
  * @returns undefined if the service has no terms
  */
-export function decideTerms(exports: readonly ServiceExportState[], input: TermInput): Terms | undefined {
-  const { known, isRevoked } = input;
-  if (known === undefined && !exports.some(hasTerm)) return undefined;
-  // A stored term proves that consent was given, also after the export that gave it is gone.
-  const hasConsent = known !== undefined || hasTerm(exports[0]!);
-  const reports = hasConsent ? exports.flatMap((state) => reportsOf(state, isRevoked)) : [];
-  let followed = known && !isVoid(known, isRevoked) ? known : undefined;
-  for (const { promotion } of reports.toSorted((a, b) => byRank(a.promotion, b.promotion))) {
-    if (followed !== undefined && byRank(promotion, followed) <= 0) continue;
-    const isInReach = promotion.term <= Math.max(followed?.term ?? 0, known?.term ?? 0) + MAX_TERM_JUMP;
-    if (isInReach || isSeconded(promotion, reports)) followed = promotion;
+export function decideTerms(exporters: readonly Exporter[], input: TermInput): Terms | undefined {
+  const hasTerm = ({ state: { record } }: Exporter) => (record.claim ?? record.followed) !== undefined;
+  if (input.known === undefined && input.reports.size === 0 && !exporters.some(hasTerm)) return undefined;
+  const view = new TermView(exporters, input);
+  const before = input.known?.followed && complete(input.known.followed, view);
+  const learned = followReports(before, view);
+  const { promotion, ignored } = decideOwnClaim(learned, view);
+  const followed = promotion ?? (learned && complete(learned, view));
+  const isFirst = primaryOf(before) === undefined && primaryOf(followed) !== undefined;
+  const consent = followed && ((isFirst ? undefined : input.known?.consent) ?? view.oldest);
+  const known: KnownTerms = {
+    ...(followed && { followed }),
+    ...(consent && { consent }),
+    ...(ignored && { ignored }),
+  };
+  const loss = findLoss(followed, view);
+  const claims = judgeClaims(known, view);
+  const dissenters = findDissenters(followed, view);
+  if ((followed ?? ignored) === undefined && claims.length + dissenters.length === 0) return undefined;
+  const outdated = primaryOf(followed) === undefined ? [] : input.members.outdated;
+  return { ...known, ...(loss && { loss }), claims, dissenters, outdated };
+}
+
+/** Adds what a promotion of version 0.3.0 lacks, and removes its witnesses once the export of its cluster shows the claim. */
+function complete(promotion: Promotion, view: TermView): Promotion {
+  const { nowMs, members } = view.input;
+  const { via, sinceMs = nowMs, instanceUid = members.instanceOf(promotion.cluster), ...rest } = promotion;
+  const isShown = isSameClaim(view.claimOf(promotion.cluster), promotion);
+  return { ...rest, sinceMs, ...(instanceUid && { instanceUid }), ...(via && !isShown && { via }) };
+}
+
+/** Goes through the reports from the lowest to the highest, because each step can bring the next one into reach. */
+function followReports(known: Promotion | undefined, view: TermView): Promotion | undefined {
+  const { members, nowMs } = view.input;
+  // Of two reports of one promotion, the better one depends on no revoked cluster, and on fewer clusters.
+  const isVoid = (promotion: Promotion) => Number(findRevoked(promotion, members) !== undefined);
+  const byRank = (a: Promotion, b: Promotion) =>
+    comparePromotions(a, b) || isVoid(b) - isVoid(a) || (b.via?.length ?? 0) - (a.via?.length ?? 0);
+  const received = Array.from(view.reports, ([from, { followed }]) => ({
+    from,
+    promotion: withWitness(followed, from),
+  }));
+  const seconded = listSeconded(view, () => true);
+  const consented = listSeconded(view, (consent) => covers(consent, view.oldest));
+  let followed = known;
+  for (const { from, promotion } of received.toSorted((a, b) => byRank(a.promotion, b.promotion))) {
+    if (promotion.term > highestTermAt(nowMs) || (followed && byRank(promotion, followed) <= 0)) continue;
+    const hasConsent =
+      view.hasConsent(followed) || from === view.oldest?.cluster || consented.has(keyOf(promotion));
+    if (hasConsent && (view.isInReach(promotion, followed) || seconded.has(keyOf(promotion))))
+      followed = promotion;
   }
-  const claims = exports.flatMap((state) => judge(state, followed, hasConsent, input));
-  return { ...(followed && { followed }), claims };
+  return followed;
+}
+
+function withWitness(promotion: Promotion, from: ClusterId): Promotion {
+  const { cluster, via = [] } = promotion;
+  return from === cluster ? promotion : { ...promotion, via: [...via, from].slice(-MAX_WITNESSES) };
+}
+
+/** The promotions that two members report. A cluster that is new or restored has not seen what led to them. */
+function listSeconded(
+  { reports }: TermView,
+  counts: (consent: Consent | undefined) => boolean,
+): ReadonlySet<string> {
+  const [once, twice] = [new Set<string>(), new Set<string>()];
+  for (const { followed, consent } of reports.values())
+    if (counts(consent)) (once.has(keyOf(followed)) ? twice : once).add(keyOf(followed));
+  return twice;
+}
+
+function keyOf({ cluster, ...claim }: Promotion): string {
+  return `${formatTermClaim(claim)} ${cluster}`;
+}
+
+/** A member that does not see the oldest export takes the consent of a newer one, which must not count here. */
+function covers(consent: Consent | undefined, oldest: Consent | undefined): boolean {
+  if (consent === undefined || oldest === undefined) return false;
+  return consent.cluster === oldest.cluster || consent.exportedAtMs <= oldest.exportedAtMs;
+}
+
+interface ClaimResult {
+  readonly promotion?: Promotion;
+  readonly ignored?: IgnoredClaim | undefined;
+}
+
+/** Turns a higher claim of this cluster's export into a promotion, or remembers that it is ignored. */
+function decideOwnClaim(followed: Promotion | undefined, view: TermView): ClaimResult {
+  const { self, known, members, nowMs } = view.input;
+  const claim = view.claimOf(self);
+  // An export that is deleted may return with the same claim.
+  if (claim === undefined) return view.showsTerms(self) ? {} : { ignored: known?.ignored };
+  if (claim.term <= (followed?.term ?? 0)) return {};
+  const ignored = isSameClaim(known?.ignored, claim) ? known?.ignored : undefined;
+  const isInReach = view.isInReach(claim, followed);
+  const hasConsent =
+    ignored === undefined
+      ? view.hasConsent(followed) || view.oldest?.cluster === self
+      : hasLateConsent(ignored, followed, view);
+  if (hasConsent && isInReach) {
+    const instanceUid = members.instanceOf(self);
+    return { promotion: { ...claim, cluster: self, sinceMs: nowMs, ...(instanceUid && { instanceUid }) } };
+  }
+  return {
+    ignored: ignored ?? { ...claim, sinceMs: nowMs, ...(isInReach && { awaits: view.oldest!.cluster }) },
+  };
 }
 
 /**
- * The promotion that decides whether an export is used. An export that publishes itself as superseded is believed even if this
- * cluster cannot follow that term, for lack of consent or because of the jump: a cluster may always give up its own traffic.
+ * A claim can arrive before its consent. That is either a promotion that existed already, or term 0 on the export that the claim
+ * has waited for. If several claims have waited, the highest one gets the consent.
  */
-export function promotionFor(
-  { cluster, record }: ServiceExportState,
-  followed: Promotion | undefined,
-  { isRevoked }: TermInput,
-): Promotion | undefined {
-  const published = record.followed;
-  if (published === undefined || published.term <= (followed?.term ?? 0)) return followed;
-  const isSuperseded = (primaryOf(published) ?? cluster) !== cluster && !isVoid(published, isRevoked);
-  return isSuperseded ? published : followed;
-}
-
-function hasTerm({ record }: ServiceExportState): boolean {
-  return record.claim !== undefined || record.followed !== undefined;
-}
-
-/**
- * Lists what an export publishes: the promotion that its cluster follows, and its own claim. The claim counts only if it is
- * higher, so an export that gets a copy of the primary's term cannot take over.
- */
-function reportsOf(
-  { cluster, record }: ServiceExportState,
-  isRevoked: TermInput["isRevoked"],
-): readonly Report[] {
-  const followed = record.followed && !isVoid(record.followed, isRevoked) ? record.followed : undefined;
-  const promotions: Promotion[] = [];
-  if (followed?.cluster === cluster) promotions.push(followed);
-  else if (followed !== undefined) promotions.push({ ...followed, via: [...(followed.via ?? []), cluster] });
-  if (record.claim !== undefined && record.claim.term > (followed?.term ?? 0))
-    promotions.push({ ...record.claim, cluster });
-  return promotions
-    .filter(({ via = [] }) => via.length <= MAX_WITNESSES)
-    .map((promotion) => ({ from: cluster, promotion }));
-}
-
-/** Of two reports of the same promotion, the more direct one wins: fewer revocations can void it. */
-function byRank(a: Promotion, b: Promotion): number {
-  return comparePromotions(a, b) || (b.via?.length ?? 0) - (a.via?.length ?? 0);
-}
-
-/** Whether two clusters publish a promotion. A cluster that is new or was cut off has not seen the steps that led to it. */
-function isSeconded(promotion: Promotion, reports: readonly Report[]): boolean {
-  const same = reports.filter((report) => comparePromotions(report.promotion, promotion) === 0);
-  return new Set(same.map(({ from }) => from)).size > 1;
-}
-
-function judge(
-  { cluster, record }: ServiceExportState,
-  followed: Promotion | undefined,
-  hasConsent: boolean,
-  { hasSynced }: TermInput,
-): readonly JudgedClaim[] {
-  const isHolder = followed?.cluster === cluster;
-  const lacksClaim = isHolder && !followed.isCleared && hasSynced(cluster);
-  const claim = record.claim ?? (lacksClaim ? { term: 0 } : undefined);
-  if (claim === undefined) return [];
-  const as = (state: JudgedClaim["state"]) => [{ ...claim, cluster, state }];
-  if (claim.term > (followed?.term ?? 0)) return as(hasConsent ? "tooHigh" : "noConsent");
-  const isSameTerm = claim.term === followed?.term;
-  if (isHolder) return as(isSameTerm && claim.isCleared === followed.isCleared ? "current" : "lowered");
-  if (claim.term === 0) return as("consent");
-  if (!isSameTerm) return as("superseded");
-  return as(claim.isCleared && followed.isCleared ? "current" : "tied");
+function hasLateConsent(ignored: IgnoredClaim, followed: Promotion | undefined, view: TermView): boolean {
+  if (ignored.awaits === undefined) return false;
+  if (primaryOf(followed) !== undefined)
+    return (followed?.sinceMs ?? view.input.nowMs) <= ignored.sinceMs + SAME_TIME_MS;
+  const isHigher = (other: TermClaim) => other.term > ignored.term && view.isInReach(other, followed);
+  return view.claimOf(ignored.awaits)?.term === 0 && !view.claims.values().some(isHigher);
 }

@@ -56,7 +56,7 @@ export interface SlicePlan {
   readonly record?: Pick<
     ServiceExportState,
     "record" | "version" | "countsFromMs" | "backingPods" | "refused"
-  >;
+  > & { readonly supersededBy?: { readonly cluster: ClusterId; readonly term: number } };
 }
 
 export interface SliceContext {
@@ -95,13 +95,16 @@ export function planSlices(packed: ImportedService, context: SliceContext): read
     const plans = families.flatMap((family) => planFamily(imported, cluster, family, context));
     const family = families[0]?.family ?? cluster.record.ipFamilies[0] ?? "IPv4";
     const first = plans[0] ?? planRecordSlice(imported, cluster, family, context);
-    const { version, countsFromMs, backingPods, refused } = cluster;
+    const { version, countsFromMs, backingPods, refused, eligibility } = cluster;
     const record = {
       record: cluster.record,
       ...(countsFromMs !== undefined && { countsFromMs }),
       ...(version && { version }),
       ...(backingPods && { backingPods }),
       ...(refused && { refused }),
+      ...(eligibility?.kind === "notPrimary" && {
+        supersededBy: { cluster: eligibility.primary, term: eligibility.term },
+      }),
     };
     return [{ ...first, record }, ...plans.slice(1)];
   });

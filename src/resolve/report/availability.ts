@@ -4,6 +4,7 @@ import { primaryOf } from "../../model/term.ts";
 import { isNodeLocal, NODE_LOCAL } from "../selection/node-local.ts";
 import { eligibilityText, emptyText, readyText, sourceText } from "../traffic/failover-text.ts";
 import { isUsed, routesOf } from "../traffic/routes.ts";
+import { lossText } from "./term-report.ts";
 
 const MAX_NAMED = 5;
 
@@ -27,14 +28,21 @@ export function isElsewhere(imported: ImportedService): boolean {
   return isNodeLocal(imported) && !imported.clusters.some(({ own }) => own);
 }
 
-/** Explains for each exporter why it is not used, for example `west has 0 of 2 endpoints ready`. */
-export function whyNotServed(imported: ImportedService): string {
+/**
+ * Explains for each exporter why it is not used, for example `west has 0 of 2 endpoints ready`.
+ * @param service the name of the import, if `imported` is the view of an attached Service
+ */
+export function whyNotServed(imported: ImportedService, service = imported.service): string {
   const { clusters, terms } = imported;
   const primary = primaryOf(terms?.followed);
-  if (primary !== undefined) {
+  if (terms !== undefined && primary !== undefined) {
+    // Only an attached Service can lack the export of a primary that is not lost.
     const exporter = clusters.find(({ cluster }) => cluster === primary);
-    const cause = exporter === undefined ? `${primary} has no export here` : whyUnused(imported, exporter);
-    return `${cause}; only ${primary} may be used, because it is the primary`;
+    const cause =
+      exporter === undefined
+        ? `the Service does not use the export of ${primary}`
+        : whyUnused(imported, exporter);
+    return lossText(service, terms) ?? `${cause}; only ${primary} may be used, because it is the primary`;
   }
   const causes = clusters.slice(0, MAX_NAMED).map((cluster) => whyUnused(imported, cluster));
   const rest = clusters.length - causes.length;

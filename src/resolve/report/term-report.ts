@@ -1,7 +1,14 @@
 import type { ImportedService } from "../../model/imported-service.ts";
-import type { ClusterId } from "../../model/names.ts";
+import type { ClusterId, ServiceName } from "../../model/names.ts";
 import type { ProblemCode } from "../../model/problems.ts";
-import { formatTermClaim, type JudgedClaim, MAX_TERM_JUMP, primaryOf } from "../../model/term.ts";
+import {
+  type JudgedClaim,
+  MAX_TERM_JUMP,
+  type PrimaryLoss,
+  type Promotion,
+  primaryOf,
+  type Terms,
+} from "../../model/term.ts";
 import { TERM_ANNOTATION } from "../../model/well-known-labels.ts";
 import { listText } from "../../text/printable.ts";
 import { MAX_NAMED } from "../traffic/failover-text.ts";
@@ -20,6 +27,12 @@ export interface ExplainedTerms extends TermProgress {
   readonly term: number;
   /** Absent before the first promotion, and if the term is cleared. */
   readonly primary?: ClusterId;
+  /** Why clients cannot use the primary; absent if it has an export. */
+  readonly loss?: PrimaryLoss["kind"];
+  /** Reachable members whose clients have another primary, or none. Absent if there are none. */
+  readonly dissenters?: readonly (Pick<ExplainedTerms, "term" | "primary"> & {
+    readonly cluster: ClusterId;
+  })[];
   /** The annotations of the exports. */
   readonly claims: readonly (Pick<JudgedClaim, "cluster" | "term" | "state"> & {
     readonly cleared: boolean;
@@ -28,10 +41,15 @@ export interface ExplainedTerms extends TermProgress {
 
 export function explainTerms({ terms }: ImportedService, progress: TermProgress): ExplainedTerms | undefined {
   if (terms === undefined) return undefined;
-  const primary = primaryOf(terms.followed);
+  const summarize = (promotion: Promotion | undefined) => {
+    const primary = primaryOf(promotion);
+    return { term: promotion?.term ?? 0, ...(primary !== undefined && { primary }) };
+  };
+  const dissenters = terms.dissenters.map(({ cluster, followed }) => ({ cluster, ...summarize(followed) }));
   return {
-    term: terms.followed?.term ?? 0,
-    ...(primary !== undefined && { primary }),
+    ...summarize(terms.followed),
+    ...(terms.loss && { loss: terms.loss.kind }),
+    ...(dissenters.length > 0 && { dissenters }),
     ...progress,
     claims: terms.claims.map(({ cluster, term, isCleared = false, state }) => {
       return { cluster, term, cleared: isCleared, state };
@@ -45,12 +63,17 @@ const STATE_TEXTS: Readonly<Record<JudgedClaim["state"], string>> = {
   superseded: "it is superseded",
   lowered: "it was lowered, which changes nothing",
   tied: "another export has the same",
-  noConsent: "it is ignored, because the oldest export has no term",
+  noConsent: "it is ignored, because the oldest export does not consent",
   tooHigh: `it is ignored, because it is more than ${MAX_TERM_JUMP} above the current one`,
+  ignored: "it stays ignored, because it was ignored when it was set",
 };
 
-export function termLines({ term, primary, stored, claims }: ExplainedTerms): readonly string[] {
-  const effect = primary === undefined ? "cleared, so all exports count" : `clients use only ${primary}`;
+export function termLines({ term, primary, stored, loss, claims }: ExplainedTerms): readonly string[] {
+  const ofPrimary =
+    loss === undefined
+      ? `clients use only ${primary}`
+      : `its primary in ${primary} is lost, so clients use no export`;
+  const effect = primary === undefined ? "cleared, so all exports count" : ofPrimary;
   return [
     term === 0 ? "term: none yet" : `term ${term}: ${effect}${stored ? "" : " (not stored yet)"}`,
     ...claims.map((claim) => `  ${claim.cluster} has term ${claim.term}: ${STATE_TEXTS[claim.state]}`),
@@ -62,7 +85,7 @@ export interface TermProblem {
   readonly message: string;
 }
 
-export function termProblems({ terms, clusters }: ImportedService): readonly TermProblem[] {
+export function termProblems({ service, terms, clusters }: ImportedService): readonly TermProblem[] {
   if (terms === undefined) return [];
   const { followed, claims } = terms;
   const about = (state: JudgedClaim["state"], code: ProblemCode, toText: (names: string) => string) => {
@@ -71,7 +94,19 @@ export function termProblems({ terms, clusters }: ImportedService): readonly Ter
   };
   const term = followed?.term ?? 0;
   const used = primaryOf(followed) ?? "all exports";
+  const found = (code: ProblemCode, message: string | false | undefined) =>
+    message ? [{ code, message }] : [];
   return [
+    ...found(
+      "SecondPrimary",
+      terms.dissenters.length > 0 &&
+        `The clusters disagree on its primary: ${dissentText(terms)}. If this lasts, run "causeway promote ${service} --to CLUSTER --all-contexts"`,
+    ),
+    ...found(
+      "SecondPrimary",
+      terms.outdated.length > 0 &&
+        `Clients in ${listText(terms.outdated, MAX_NAMED)} use all exports, because the version there ignores terms: upgrade it`,
+    ),
     ...about(
       "tied",
       "TermTied",
@@ -82,13 +117,19 @@ export function termProblems({ terms, clusters }: ImportedService): readonly Ter
       "lowered",
       "TermLowered",
       (names) =>
-        `The export in ${names} has lost term ${term}, which stays in effect. Set its annotation ${TERM_ANNOTATION} to "${formatTermClaim(followed!)}" again, also in Git`,
+        `The export in ${names} has lost term ${term}, which stays in effect. Run "causeway promote ${service} --to ${names}", and keep the annotation ${TERM_ANNOTATION} out of Git`,
     ),
     ...about(
       "noConsent",
       "TermIgnored",
       (names) =>
-        `The term of ${names} is ignored, because the oldest export, in ${clusters[0]!.cluster}, has none. Run promote with both contexts, or remove the annotation ${TERM_ANNOTATION}`,
+        `The term of ${names} is ignored, because the oldest export, in ${clusters[0]!.cluster}, does not consent. Run promote with both contexts, or remove the annotation ${TERM_ANNOTATION}`,
+    ),
+    ...about(
+      "ignored",
+      "TermIgnored",
+      (names) =>
+        `The term of ${names} stays ignored, because it was ignored when it was set. Run promote, or remove the annotation ${TERM_ANNOTATION}`,
     ),
     ...about(
       "tooHigh",
@@ -97,4 +138,39 @@ export function termProblems({ terms, clusters }: ImportedService): readonly Ter
         `The term of ${names} is ignored, because it is more than ${MAX_TERM_JUMP} above term ${term}. Lower or remove the annotation ${TERM_ANNOTATION}`,
     ),
   ];
+}
+
+/** @returns why no export may be used, and the commands that end it; undefined if the primary has an export */
+export function lossText(service: ServiceName, { followed, loss }: Terms): string | undefined {
+  if (followed === undefined || loss === undefined) return undefined;
+  const { cluster, term } = followed;
+  const ofWitness = loss.kind === "revoked" && loss.cluster !== cluster ? loss.cluster : undefined;
+  const cause = {
+    revoked: ofWitness ? `is known only through ${ofWitness}, which is revoked` : "is revoked",
+    rebuilt: "was rebuilt after its promotion",
+    noExport: "has no export here",
+  }[loss.kind];
+  return `${cluster}, the primary of term ${term}, ${cause}. ${promotionAdvice(service)}`;
+}
+
+export function promotionAdvice(service: ServiceName): string {
+  return `To use another export, run "causeway promote ${service} --to CLUSTER", or "causeway promote ${service} --clear" for all`;
+}
+
+function dissentText({ followed, dissenters }: Terms): string {
+  const describe = (promotion: Promotion | undefined) => {
+    const primary = primaryOf(promotion);
+    if (primary === undefined) return "no primary";
+    const isOther = promotion !== followed && primary === primaryOf(followed);
+    return `${isOther ? "another installation of " : ""}${primary} with term ${promotion?.term}`;
+  };
+  const groups = Array.from(
+    Map.groupBy(dissenters, (each) => describe(each.followed)),
+    ([text, same]) =>
+      `in ${listText(
+        same.map(({ cluster }) => cluster),
+        MAX_NAMED,
+      )}, ${text}`,
+  );
+  return [`here, ${describe(followed)}`, ...groups.slice(0, MAX_NAMED)].join("; ");
 }

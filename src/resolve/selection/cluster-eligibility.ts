@@ -3,7 +3,6 @@ import type { ServiceHealth } from "../../model/health.ts";
 import type { Eligibility, EndpointRole } from "../../model/imported-service.ts";
 import { isReachable } from "../../model/member.ts";
 import type { ClusterId } from "../../model/names.ts";
-import { type Promotion, primaryOf } from "../../model/term.ts";
 import { type ClusterFacts, effectivePeerState } from "./cluster-facts.ts";
 import { type Flaps, recoveryEndMs } from "./flap-damping.ts";
 
@@ -26,14 +25,7 @@ interface EligibilityRules {
 /** Clusters that became unreachable at most this long before `frozenSinceMs` belong to the same outage, and are frozen too. */
 export const SAME_OUTAGE_MS = 60_000;
 
-export function eligibilityOf(
-  facts: ClusterFacts,
-  rules: EligibilityRules,
-  promotion?: Promotion,
-): Eligibility {
-  const primary = primaryOf(promotion);
-  if (primary !== undefined && primary !== facts.cluster)
-    return { kind: "notPrimary", primary, term: promotion!.term };
+export function eligibilityOf(facts: ClusterFacts, rules: EligibilityRules): Eligibility {
   const eligibility = checkReachability(facts, rules);
   if (!isEligible(eligibility)) return eligibility;
   if (facts.restriction && eligibility.kind === "frozen") return { ...facts.restriction, isFrozen: true };

@@ -35,7 +35,9 @@ export function eligibilityText(eligibility: Eligibility | undefined): string {
     case "recovering":
       return `failed ${eligibility.flapCount === 1 ? "once" : `${eligibility.flapCount} times`} recently and is only a last resort until ${timeText(eligibility.untilMs)}`;
     case "notPrimary":
-      return `is not the primary: ${eligibility.primary} has term ${eligibility.term}`;
+      return eligibility.isLost
+        ? `is not the primary: the primary of term ${eligibility.term} is lost`
+        : `is not the primary: ${eligibility.primary} has term ${eligibility.term}`;
     case "unresponsive":
       return "has endpoints that do not respond to this cluster";
     case "draining":

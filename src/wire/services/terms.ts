@@ -1,42 +1,72 @@
 import { type ClusterId, isClusterId } from "../../model/names.ts";
 import type { ServiceRecord } from "../../model/record.ts";
-import { MAX_TERM, MAX_WITNESSES, type TermClaim } from "../../model/term.ts";
-import { checkCount, checkInteger, type FieldError } from "../checks.ts";
-import type { ServicePayload } from "../gen/gossip_pb.js";
+import { MAX_SHORT_TERM, MAX_TERM, MAX_WITNESSES, type Promotion, type TermClaim } from "../../model/term.ts";
+import { checkCount, checkInteger, checkText, type FieldError } from "../checks.ts";
+import type { ServicePayload, Promotion as WirePromotion } from "../gen/gossip_pb.js";
+import { INSTANCE_UID } from "../member-record.ts";
 
 type TermFields = Pick<ServiceRecord, "claim" | "followed">;
 
+/** Version 0.3.0 would follow a claim that its origin ignores, and would refuse a record with a longer term. It sees neither. */
 export function termsToWire({ claim, followed }: TermFields) {
-  const toWire = ({ term, isCleared }: TermClaim) => ({ term: BigInt(term), cleared: isCleared === true });
+  const isClaimHidden = claim !== undefined && claim.term > Math.min(followed?.term ?? 0, MAX_SHORT_TERM);
+  const isFollowedHidden = followed !== undefined && followed.term > MAX_SHORT_TERM;
   return {
-    ...(claim && { claim: toWire(claim) }),
-    ...(followed && {
-      followed: { ...toWire(followed), cluster: followed.cluster, via: [...(followed.via ?? [])] },
-    }),
+    ...(claim && (isClaimHidden ? { newerClaim: claimToWire(claim) } : { claim: claimToWire(claim) })),
+    ...(followed &&
+      (isFollowedHidden
+        ? { newerFollowed: promotionToWire(followed) }
+        : { followed: promotionToWire(followed) })),
   };
 }
 
 /** The result must be checked with {@link checkTerms}. */
-export function termsFromWire({ claim, followed }: ServicePayload): TermFields {
-  const fromWire = ({ term, cleared }: { readonly term: bigint; readonly cleared: boolean }): TermClaim =>
-    cleared ? { term: Number(term), isCleared: true } : { term: Number(term) };
+export function termsFromWire(payload: ServicePayload): TermFields {
+  const [claim, followed] = [payload.claim ?? payload.newerClaim, payload.followed ?? payload.newerFollowed];
   return {
-    ...(claim && { claim: fromWire(claim) }),
-    ...(followed && {
-      followed: {
-        ...fromWire(followed),
-        cluster: followed.cluster as ClusterId,
-        ...(followed.via.length > 0 && { via: followed.via as ClusterId[] }),
-      },
-    }),
+    ...(claim && { claim: claimFromWire(claim) }),
+    ...(followed && { followed: promotionFromWire(followed) }),
   };
 }
 
 export function checkTerms(invalid: FieldError, { claim, followed }: TermFields): void {
   if (claim !== undefined) checkInteger(invalid, "claim.term", claim.term, 0, MAX_TERM);
   if (followed === undefined) return;
-  const { term, cluster, via = [] } = followed;
+  const { term, cluster, via = [], instanceUid, sinceMs = 0 } = followed;
   checkInteger(invalid, "followed.term", term, 1, MAX_TERM);
+  checkInteger(invalid, "followed.since_ms", sinceMs, 0, Number.MAX_SAFE_INTEGER);
   checkCount(invalid, "followed.via", via.length, MAX_WITNESSES);
+  if (instanceUid !== undefined) checkText(invalid, "followed.instance_uid", instanceUid, 64, INSTANCE_UID);
   for (const id of [cluster, ...via]) if (!isClusterId(id)) throw invalid("followed", "cluster ids", id);
+}
+
+export function promotionToWire(promotion: Promotion) {
+  const { cluster, via = [], instanceUid = "", sinceMs } = promotion;
+  return {
+    ...claimToWire(promotion),
+    cluster,
+    via: [...via],
+    instanceUid,
+    ...(sinceMs !== undefined && { sinceMs: BigInt(sinceMs) }),
+  };
+}
+
+/** The result must be checked with {@link checkTerms}. */
+export function promotionFromWire(wire: WirePromotion): Promotion {
+  const { cluster, via, instanceUid, sinceMs } = wire;
+  return {
+    ...claimFromWire(wire),
+    cluster: cluster as ClusterId,
+    ...(instanceUid !== "" && { instanceUid }),
+    ...(sinceMs !== undefined && { sinceMs: Number(sinceMs) }),
+    ...(via.length > 0 && { via: via as ClusterId[] }),
+  };
+}
+
+function claimToWire({ term, isCleared }: TermClaim) {
+  return { term: BigInt(term), cleared: isCleared === true };
+}
+
+function claimFromWire({ term, cleared }: { readonly term: bigint; readonly cleared: boolean }): TermClaim {
+  return cleared ? { term: Number(term), isCleared: true } : { term: Number(term) };
 }

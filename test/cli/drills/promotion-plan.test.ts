@@ -2,22 +2,27 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { planPromotion, type Site } from "../../../src/cli/drills/promotion-plan.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
-import type { Promotion } from "../../../src/model/term.ts";
+import { MAX_SHORT_TERM, type Promotion, parseTermClaim } from "../../../src/model/term.ts";
 import { explain } from "../../../src/resolve/report/explain.ts";
 import { CART, EAST, makeState, NORTH, resolve, WEST } from "../../resolve/builders.ts";
+import { following, promotionOf, type TermSetting } from "../../resolve/term-builders.ts";
+
+type Annotations = Readonly<Record<string, number | string>>;
+
+const [FIRST, SECOND] = [promotionOf(EAST, 1), promotionOf(WEST, 2)];
 
 /** A cluster that sees exports of east, which is the oldest, north and west. */
-function siteOf(id: ClusterId, claims: Readonly<Record<string, number>>, known?: Promotion): Site {
+function siteOf(id: ClusterId, annotations: Annotations, followed?: Promotion, more: TermSetting = {}): Site {
   const states = [EAST, NORTH, WEST].map((cluster) => {
-    const term = claims[cluster];
-    return makeState(cluster, term === undefined ? {} : { claim: { term } }, []);
+    const claim = parseTermClaim(String(annotations[cluster]));
+    return makeState(cluster, claim ? { claim } : {}, []);
   });
-  const imported = resolve(states, { terms: { known, isRevoked: () => false, hasSynced: () => true } });
+  const imported = resolve(states, { terms: following(followed, { self: id, ...more }) });
   const explanation = explain(imported, { termProgress: { stored: true, applied: true } });
   return {
     context: id,
     id,
-    version: "0.3.0",
+    version: "0.4.0",
     followsTerms: true,
     peers: [],
     explanation,
@@ -25,41 +30,109 @@ function siteOf(id: ClusterId, claims: Readonly<Record<string, number>>, known?:
   };
 }
 
+function allOf(annotations: Annotations, followed?: Promotion, more?: TermSetting): readonly Site[] {
+  return [EAST, WEST, NORTH].map((id) => siteOf(id, annotations, followed, more));
+}
+
+/** What the command writes, such as `west=2 east=0 north-`. */
+function writes(to: ClusterId | undefined, sites: readonly Site[]): string {
+  const { holder, annotation, consenting, standbys } = planPromotion(CART, to, sites);
+  const others = [...(consenting ? [consenting] : []), ...standbys].map(
+    ({ id }) => `${id}${to ? "=0" : "-"}`,
+  );
+  return [...(annotation ? [`${holder.id}=${annotation}`] : []), ...others].join(" ");
+}
+
 test("planPromotion exceeds a term that only one context has stored", () => {
-  const sites = [siteOf(WEST, { east: 1 }), siteOf(NORTH, { east: 1 }, { term: 7, cluster: NORTH })];
-  const { annotation, holder, consenting } = planPromotion(CART, WEST, sites);
-  assert.deepEqual([annotation, holder.id, consenting], ["8", WEST, undefined]);
-});
-
-test("planPromotion exceeds the claims that the consent would bring into effect", () => {
-  const sites = [EAST, WEST].map((id) => siteOf(id, { north: 900 }));
-  const { annotation, consenting } = planPromotion(CART, WEST, sites);
-  assert.deepEqual([annotation, consenting?.id], ["901", EAST]);
-});
-
-test("planPromotion gets the consent that a new member lacks, if the context of the oldest export is given", () => {
-  const west = siteOf(WEST, { west: 3 }, { term: 3, cluster: WEST });
-  assert.equal(planPromotion(CART, WEST, [west, siteOf(EAST, { west: 3 })]).consenting?.id, EAST);
-  assert.equal(planPromotion(CART, WEST, [west, siteOf(NORTH, { west: 3 })]).consenting, undefined);
-});
-
-test("planPromotion ignores a jump, and refuses a term that would bring it into reach", () => {
-  assert.equal(planPromotion(CART, WEST, [siteOf(WEST, { east: 1, north: 1_003 })]).annotation, "2");
-  assert.throws(
-    () => planPromotion(CART, WEST, [siteOf(WEST, { east: 1, north: 1_002 })]),
-    /ignored term 1002 of north would count/,
+  const annotations = { east: 1, north: 1 };
+  assert.equal(
+    writes(WEST, [siteOf(WEST, annotations, FIRST), siteOf(NORTH, annotations, promotionOf(NORTH, 7))]),
+    "west=8",
   );
 });
 
-test("planPromotion clears the term on the primary's export, or on another if the primary has no context", () => {
-  const sites = [EAST, WEST].map((id) => siteOf(id, { east: 1, west: 2 }));
-  const { annotation, holder } = planPromotion(CART, undefined, sites);
-  assert.deepEqual([annotation, holder.id], ["3:cleared", WEST]);
-  assert.equal(planPromotion(CART, undefined, sites.slice(0, 1)).holder.id, EAST);
+test("planPromotion exceeds the claims that the consent would bring into effect", () => {
+  assert.equal(writes(WEST, allOf({ north: 900 })), "west=901 east=0");
 });
 
-test("planPromotion needs no consent to clear a service without a term", () => {
-  assert.equal(planPromotion(CART, undefined, [siteOf(WEST, {})]).consenting, undefined);
+test("planPromotion gives the consent of every export that has no annotation", () => {
+  assert.equal(writes(EAST, allOf({})), "east=1 west=0 north=0");
+  assert.equal(planPromotion(CART, WEST, allOf({})).consenting?.id, EAST);
+});
+
+test("planPromotion gets the consent that a restored member lacks, if the context of the oldest export is given", () => {
+  const west = siteOf(WEST, { west: 2 }, SECOND);
+  assert.equal(planPromotion(CART, WEST, [west, siteOf(EAST, { west: 2 })]).consenting?.id, EAST);
+  assert.equal(planPromotion(CART, WEST, [west, siteOf(NORTH, { west: 2 })]).consenting, undefined);
+});
+
+test("planPromotion stores the term in a restored new primary if the oldest export cannot consent again", () => {
+  const sites = [siteOf(WEST, {}), siteOf(NORTH, { north: 0 }, SECOND)];
+  const { term, lagging, obstacles } = planPromotion(CART, WEST, sites);
+  assert.deepEqual(
+    [term, lagging.map(({ id }) => id), obstacles.at(-1)],
+    [3, [WEST], "west follows term 0, and would ignore term 3"],
+  );
+});
+
+test("planPromotion needs the consent again after a cleared term", () => {
+  const sites = allOf({ east: 1, west: "2:cleared", north: 0 }, { ...SECOND, isCleared: true });
+  assert.equal(writes(WEST, sites), "west=3 east=0");
+  assert.throws(() => writes(WEST, sites.slice(1)), /needs east, which has the oldest export/);
+});
+
+test("planPromotion keeps the term of the present primary, and only restores its annotation", () => {
+  assert.equal(writes(WEST, allOf({ east: 1, west: 2, north: 0 }, SECOND)), "");
+  assert.equal(writes(WEST, allOf({ east: 1, north: 0 }, SECOND)), "west=2");
+  assert.equal(writes(WEST, [siteOf(WEST, { west: 2 }, SECOND), siteOf(EAST, { east: 1 }, FIRST)]), "");
+});
+
+test("planPromotion raises the term of the present primary if it is tied, of an earlier installation, or exceeded", () => {
+  const annotations = { east: 0, west: 2, north: 1 };
+  const west = siteOf(WEST, annotations, SECOND);
+  assert.equal(writes(WEST, allOf({ ...annotations, east: 2 }, SECOND)), "west=3");
+  assert.equal(writes(WEST, [west, siteOf(NORTH, annotations, promotionOf(NORTH, 2))]), "west=3");
+  assert.equal(writes(WEST, allOf(annotations, { ...SECOND, instanceUid: "former" })), "west=3");
+  assert.equal(writes(WEST, [west, siteOf(NORTH, annotations, promotionOf(NORTH, 5))]), "west=6");
+});
+
+test("planPromotion ignores a jump, unless the promotion would let it count", () => {
+  const obstacles = (sites: readonly Site[]) => planPromotion(CART, WEST, sites).obstacles.join();
+  const sites = allOf({ east: 1, north: 1_002 }, FIRST);
+  assert.deepEqual([writes(WEST, sites), obstacles(sites)], ["west=2", ""]);
+  assert.match(
+    obstacles(sites.map((site) => ({ ...site, version: "0.3.0" }))),
+    /ignored term 1002 of north would count/,
+  );
+  assert.match(obstacles(allOf({ north: 1_000 })), /ignored term 1000 of north would count/);
+});
+
+test("planPromotion can exceed the highest term of version 0.3.0, also in clusters that have not followed it", () => {
+  const sites = [
+    siteOf(EAST, { east: 1 }, FIRST),
+    { ...siteOf(NORTH, { north: 0 }, promotionOf(NORTH, MAX_SHORT_TERM)), version: "0.3.0" },
+  ];
+  const { term, lagging, obstacles } = planPromotion(CART, EAST, sites);
+  assert.deepEqual([term, lagging.map(({ id }) => id)], [MAX_SHORT_TERM + 1, [EAST]]);
+  assert.match(
+    obstacles.join(),
+    /east follows term 1, and would ignore.*north runs version 0.3.0, which cannot read/,
+  );
+});
+
+test("planPromotion clears the term on the primary's export or on another, and removes the consent", () => {
+  const sites = allOf({ east: 0, west: 2, north: 0 }, SECOND);
+  assert.equal(writes(undefined, sites), "west=3:cleared east- north-");
+  assert.equal(writes(undefined, sites.slice(0, 1)), "east=3:cleared");
+});
+
+test("planPromotion only removes the consent if there is no primary to clear", () => {
+  assert.equal(writes(undefined, allOf({})), "");
+  assert.equal(writes(undefined, allOf({ east: 0 })), "east-");
+  assert.equal(
+    writes(undefined, allOf({ east: 0, west: "2:cleared" }, { ...SECOND, isCleared: true })),
+    "east-",
+  );
 });
 
 test("planPromotion suggests a name for a misspelt cluster", () => {
@@ -67,6 +140,5 @@ test("planPromotion suggests a name for a misspelt cluster", () => {
 });
 
 test("planPromotion replaces an ignored claim of the new primary if exceeding it would be a jump", () => {
-  const sites = [EAST, WEST].map((id) => siteOf(id, { west: 1_000 }));
-  assert.equal(planPromotion(CART, WEST, sites).annotation, "1");
+  assert.equal(planPromotion(CART, WEST, allOf({ west: 1_000 })).annotation, "1");
 });

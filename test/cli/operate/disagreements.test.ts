@@ -16,6 +16,7 @@ import {
   WEST,
   wishes,
 } from "../../resolve/builders.ts";
+import { following } from "../../resolve/term-builders.ts";
 
 type Rules = Partial<FailoverRules> | undefined;
 
@@ -51,7 +52,7 @@ function viewOf(
   const imported = resolve(STATES, {
     self,
     failover: wishes(rules && { rules }),
-    terms: { known: promotion, isRevoked: () => false, hasSynced: () => false },
+    terms: following(promotion, { self }),
     facts: silent.map((each) => silentFor(each, 60_000)),
   });
   const members = peers.filter((each) => each !== self).map((each) => member(each));
@@ -125,4 +126,13 @@ test("findDisagreements ignores the policies of a promoted service, until the te
   };
   assert.equal(countFor({ term: 1, cluster: WEST }), 0);
   assert.equal(countFor({ term: 2, cluster: WEST, isCleared: true }), 1);
+});
+
+test("findDisagreements compares the primaries, and counts a cluster without one", () => {
+  const promotions = [{ term: 1, cluster: EAST }, { term: 2, cluster: WEST }, undefined];
+  const views = promotions.map((promotion, at) => viewOf(CLUSTERS[at]!, undefined, { promotion }));
+  const message =
+    "The clusters disagree on its primary: clients in east use east; clients in west use west; clients in north use all exports";
+  for (const view of views)
+    assert.partialDeepStrictEqual(findDisagreements(view, views), [{ severity: "critical", message }]);
 });

@@ -6,12 +6,13 @@ import { tmpdir } from "node:os";
 import { after, test } from "node:test";
 import type { RunningCluster } from "../../../src/demo/demo.ts";
 import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
-import { dig, exportService, ready, unexportService, verdictOf } from "../../daemon/demo-clusters.ts";
-import { MEMBERS, SLICES } from "../../daemon/kinds.ts";
+import { dig, exportService, unexportService, verdictOf } from "../../daemon/demo-clusters.ts";
+import { MEMBERS } from "../../daemon/kinds.ts";
 import { RELEASES_WITHOUT_TERMS } from "../../released/released.ts";
 import { extractRelease, whyNoRelease } from "../../released/source.ts";
 import { eventually } from "../../support/eventually.ts";
 import { CONTEXTS, useDemo } from "./demo.ts";
+import { expectUsedIn, restart, usedBy } from "./primaries.ts";
 
 /** The program of north, if it is not this version. */
 let northProgram: string | undefined;
@@ -29,29 +30,8 @@ function annotate({ id }: RunningCluster, service: string, term: string | undefi
   return kubectl.ok(`--context ${id} -n shop annotate --overwrite serviceexport ${service} ${change}`);
 }
 
-/** The clusters whose endpoints kube-proxy could use, also as a reserve. */
-function usedBy({ api }: RunningCluster, service = "cart"): string {
-  const labelSelector = `multicluster.kubernetes.io/service-name=${service}`;
-  const slices = api.storage.list(SLICES, { labelSelector });
-  const used = slices
-    .filter(({ endpoints }) => endpoints?.some(({ conditions }) => conditions?.ready || conditions?.serving))
-    .map(({ metadata }) => metadata.labels?.["multicluster.kubernetes.io/source-cluster"] ?? "");
-  return [...new Set(used)].sort().join();
-}
-
-async function expectUsed(clusters: string): Promise<void> {
-  for (const each of demo.clusters)
-    await eventually(`${each.id} uses "${clusters}"`, () => usedBy(each) === clusters);
-}
-
-async function restart(cluster: RunningCluster): Promise<void> {
-  const before = cluster.daemon.pid;
-  cluster.daemon.kill("SIGTERM");
-  await eventually(
-    `${cluster.id} runs again`,
-    () => cluster.daemon.isRunning && cluster.daemon.pid !== before,
-  );
-  await ready(cluster);
+function expectUsed(clusters: string): Promise<void> {
+  return expectUsedIn(demo.clusters, "cart", clusters);
 }
 
 test("promote refuses wrong use, and changes nothing in a dry run", async () => {
@@ -96,7 +76,7 @@ test("the first term needs the oldest export, and promote gets its consent", asy
   await awaitCommand(
     "explain shop/cart --context north",
     1,
-    /TermIgnored: .*the oldest export, in east, has none/,
+    /TermIgnored: .*the oldest export, in east, does not consent/,
   );
   await expectUsed("east,west");
   await expectCommand(
@@ -114,7 +94,7 @@ test("the first term needs the oldest export, and promote gets its consent", asy
   for (const cluster of demo.clusters) {
     assert.equal(usedBy(cluster), "west");
     const { status } = cluster.api.storage.get(MEMBERS, { name: cluster.id })!;
-    assert.deepEqual((status as { terms: unknown }).terms, [
+    assert.partialDeepStrictEqual((status as { terms: unknown }).terms, [
       { service: "shop/cart", term: 6, cluster: "west" },
     ]);
   }
@@ -129,6 +109,16 @@ test("a later promotion needs only the new primary, and names the other clusters
     /Not confirmed in \w+, \w+:/,
   );
   await expectUsed("east");
+});
+
+test("promote keeps the term of the present primary", async () => {
+  const printed = await expectCommand(
+    `promote shop/cart --to east ${CONTEXTS}`,
+    0,
+    /term 7 stays/,
+    /✓ north: follows term 7/,
+  );
+  assert.doesNotMatch(printed, /Set causeway/);
 });
 
 test("a lowered annotation changes nothing, also after restarts, and is reported", async () => {
@@ -170,11 +160,16 @@ test("promote needs --force for a primary without a ready endpoint, and for own 
   await expectUsed("east");
 });
 
-test("revoking the primary voids its term in that cluster, and --clear uses all exports again", async () => {
+test("clients fail where the primary is revoked, and --clear uses all exports again", async () => {
   const revoke = (revoked: boolean) =>
     north.api.storage.patch(MEMBERS, { name: "east" }, { spec: { revoked } });
   revoke(true);
-  await eventually("north uses west, which has the next term", () => usedBy(north) === "west");
+  await expectUsedIn([north], "cart", "");
+  await awaitCommand(
+    "status --context north",
+    2,
+    /east, the primary of term 9, is revoked.*promote\s+shop\/cart\s+--to/s,
+  );
   revoke(false);
   await expectUsed("east");
   await expectCommand(
@@ -183,6 +178,7 @@ test("revoking the primary voids its term in that cluster, and --clear uses all 
     /north: follows term 10: clients use all exports/,
   );
   await expectUsed("east,west");
+  await expectCommand(`promote shop/cart --clear ${CONTEXTS}`, 0, /nothing to clear/);
 });
 
 test("the name of a headless service has only the primary, its pods keep their names, and the term outlives its export", async () => {
@@ -235,6 +231,11 @@ for (const release of RELEASES_WITHOUT_TERMS)
       `promote shop/cart --to west --dry-run ${both}`,
       2,
       /north runs version 0\.[12]\.0, which ignores/,
+    );
+    await awaitCommand(
+      "explain shop/cart --context west",
+      2,
+      /SecondPrimary: Clients in north use all exports/,
     );
     rmSync(`${folder}/links/east-west`);
     await restart(east);

@@ -152,7 +152,37 @@ test("PostgreSQL replicates from east to west by the commands of the page, and a
     assert.deepEqual(new Set(await writesSince(cluster, sinceMs)), new Set([east.id]));
 });
 
-test("no client returns to east after its cluster has confirmed west, through restarts and the end of a partition", {
+/** What a backup of a cluster has about the primary. */
+async function backUp(cluster: TestCluster): Promise<{ readonly term: string; readonly terms: string }> {
+  const read = (command: string) => shell.run(`kubectl ${command}`, cluster);
+  return {
+    term: await read(
+      `-n shop get serviceexport db -o jsonpath='{.metadata.annotations.causeway\\.dev/term}'`,
+    ),
+    terms: await read(`get csm ${cluster.id} -o jsonpath='{.status.terms}'`),
+  };
+}
+
+/** Writes a backup while the daemon is paused, and then replaces the daemon, so that nothing else is left of its state. */
+async function restore(
+  cluster: TestCluster,
+  { term, terms }: Awaited<ReturnType<typeof backUp>>,
+): Promise<void> {
+  process.kill(cluster.daemon.pid, "SIGSTOP");
+  try {
+    const annotation = term.trim() === "" ? "causeway.dev/term-" : `causeway.dev/term=${term.trim()}`;
+    await shell.run(
+      `kubectl -n shop annotate --overwrite serviceexport db ${annotation}
+      kubectl patch csm ${cluster.id} --subresource=status --type=merge -p '{"status":{"terms":${terms.trim()}}}'`,
+      cluster,
+    );
+    assert.deepEqual(await backUp(cluster), { term, terms });
+  } finally {
+    await cluster.restart("SIGKILL");
+  }
+}
+
+test("no client returns to east after its cluster has confirmed west, through restarts, a restore of west and the end of a partition", {
   skip,
 }, async (t) => {
   const pods = await east.pods("shop", "app.kubernetes.io/name=db");
@@ -160,6 +190,8 @@ test("no client returns to east after its cluster has confirmed west, through re
   const scale = (count: number) =>
     shell.run(`kubectl -n shop scale statefulset db --replicas=${count}`, west);
   const followedMs = new Map<TestCluster, number>();
+  const backup = await backUp(west);
+  assert.match(backup.terms, /"term":1\b/);
   {
     await using _cut = await unplug(east.facts.nodes);
     const printed = await runPage("## Fail over");
@@ -170,6 +202,8 @@ test("no client returns to east after its cluster has confirmed west, through re
     await scale(0);
     await expectWrites([west, north], "failed");
     for (const cluster of clusters) await cluster.restart("SIGKILL");
+    // Only north, which has no export, then knows of the promotion.
+    await restore(west, backup);
   }
   // East is reachable and ready now, and west has no endpoint.
   followedMs.set(east, await whenFollowed(east, address));

@@ -1,129 +1,149 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import {
-  MAX_STORED_TERMS,
-  MAX_STORED_TERMS_PER_NAMESPACE,
-  readStoredTerms,
-  selectTermsToStore,
-} from "../../../src/kubernetes/clusterset-member/stored-terms.ts";
-import { type ServiceName, serviceName } from "../../../src/model/names.ts";
-import { fields } from "../../../src/text/json.ts";
-import { CART, EAST, makeState, WEST } from "../../resolve/builders.ts";
+import { readStoredTerms } from "../../../src/kubernetes/clusterset-member/stored-terms.ts";
+import { MAX_TERMS_PER_NAMESPACE } from "../../../src/kubernetes/clusterset-member/term-room.ts";
+import { serviceName } from "../../../src/model/names.ts";
+import { MAX_TERM } from "../../../src/model/term.ts";
+import { fields, items, type JsonValue } from "../../../src/text/json.ts";
+import { CART, EAST, NORTH, WEST } from "../../resolve/builders.ts";
 import { CRDS, crd, HEAD, MEMBERS, memberView, World } from "../world.ts";
 
-const SECOND = { term: 2, cluster: WEST };
-const STORED = [{ service: CART, term: 2, cluster: WEST }];
+const DAY_MS = 86_400_000;
+const SECOND = { term: 2, cluster: WEST, instanceUid: "west-1", sinceMs: 5, via: [NORTH] };
+const KNOWN = { followed: SECOND, consent: { cluster: EAST, exportedAtMs: 3 } };
+const STORED = [{ service: CART, ...SECOND, consent: KNOWN.consent }];
 
-function announceMembers(world: World): void {
-  const sinceMs = world.clock.wall();
-  world.controllers.membersChanged([
-    memberView(EAST, { head: HEAD }),
-    memberView(WEST, { head: HEAD, sinceMs }),
-  ]);
+async function announceMembers(world: World): Promise<void> {
+  world.controllers.membersChanged([memberView(EAST, { head: HEAD }), memberView(WEST, { head: HEAD })]);
+  await world.settle();
 }
 
 async function start(prepare?: Parameters<typeof World.begun>[0]): Promise<World> {
   const world = await World.begun(prepare);
-  world.setExport(makeState(WEST, {}, []));
-  announceMembers(world);
-  await world.settle();
+  await announceMembers(world);
   return world;
 }
 
-function storedIn(world: World): unknown {
+function storedIn(world: World): JsonValue | undefined {
   return fields(world.api.get(MEMBERS, EAST)?.status).terms;
 }
 
-test("FollowedTerms stores a term in the own ClusterSetMember, and has it after a restart", async () => {
+async function setStored(world: World, terms: JsonValue): Promise<void> {
+  world.api.edit(MEMBERS, EAST, (object) => {
+    object.status = { ...fields(object.status), terms };
+  });
+  await world.settle();
+}
+
+test("FollowedTerms stores a term and an ignored claim in the own ClusterSetMember, and has them after a restart", async () => {
   await using world = await start();
+  const known = { ...KNOWN, ignored: { term: 5_000, sinceMs: 7, awaits: WEST } };
   assert.equal(storedIn(world), undefined);
-  world.kubernetes.terms.follow(CART, SECOND);
+  world.kubernetes.terms.set(CART, known, true);
   assert.equal(world.kubernetes.terms.isStored(CART, SECOND), false);
   await world.settle(200);
   assert.deepEqual(storedIn(world), STORED);
   assert.equal(world.kubernetes.terms.isStored(CART, SECOND), true);
   await world.restart();
-  assert.deepEqual(world.kubernetes.terms.get(CART), SECOND);
+  assert.deepEqual(world.kubernetes.terms.get(CART), known);
 });
 
-test("FollowedTerms writes its term again after a restore, and adopts a higher one from the leader", async () => {
+test("FollowedTerms writes its term again after a restore, and adopts a higher one unless it could not be exceeded", async () => {
   await using world = await start();
-  const setStored = async (term: number) => {
-    world.api.edit(MEMBERS, EAST, (object) => {
-      object.status = { ...fields(object.status), terms: [{ service: CART, term, cluster: EAST }] };
-    });
-    await world.settle();
-  };
-  world.kubernetes.terms.follow(CART, SECOND);
+  world.kubernetes.terms.set(CART, KNOWN, true);
   await world.settle();
-  await setStored(1);
-  assert.deepEqual(storedIn(world), STORED);
-  await setStored(3);
-  assert.deepEqual(world.kubernetes.terms.get(CART), { term: 3, cluster: EAST });
-});
-
-test("FollowedTerms records no first term while a connected cluster has not sent its exports, for a minute at most", async () => {
-  await using world = await start();
-  world.complete.delete(WEST);
-  announceMembers(world);
-  world.kubernetes.terms.follow(CART, SECOND);
-  assert.equal(world.kubernetes.terms.get(CART), undefined);
-  const members = [memberView(EAST, { head: HEAD }), memberView(WEST, { sinceMs: world.clock.wall() })];
-  await world.settle(60_000);
-  world.changes.length = 0;
-  world.controllers.membersChanged(members);
-  assert.deepEqual(world.changes, [{ kind: "term", service: CART }]);
-  world.kubernetes.terms.follow(CART, SECOND);
-  assert.deepEqual(world.kubernetes.terms.get(CART), SECOND);
-});
-
-test("FollowedTerms follows and reports a term that an older CRD cannot store", async () => {
-  const older = JSON.parse(
-    JSON.stringify(crd(MEMBERS), (key, value) => (key === "terms" ? undefined : value)),
-  );
-  await using world = await start((api) => api.put(CRDS, older));
-  const { terms } = world.kubernetes;
-  terms.follow(CART, SECOND);
-  assert.deepEqual(terms.warnings(), []);
-  await world.settle(11_000);
-  assert.deepEqual([terms.get(CART), terms.isStored(CART, SECOND)], [SECOND, false]);
-  assert.deepEqual(
-    terms.warnings().map(({ reason, object }) => `${reason} ${object}`),
-    ["TermNotStored shop/cart"],
-  );
-  world.api.put(CRDS, crd(MEMBERS));
-  await world.settle(35_000);
-  assert.deepEqual([storedIn(world), terms.warnings()], [STORED, []]);
-});
-
-function termsOf(namespaceCount: number, serviceCount: number, prefix: string) {
-  const services = Array.from({ length: namespaceCount * serviceCount }, (_, at) =>
-    serviceName(`${prefix}${at % namespaceCount}`, `s${at}`),
-  );
-  return new Map(services.map((service) => [service, SECOND]));
-}
-
-test("selectTermsToStore keeps the limits, and a flood displaces no stored term of an exported service", () => {
-  const stored = new Map([[CART, SECOND]]);
-  for (const [flood, size] of [
-    [termsOf(1, 2_000, "a"), 1 + MAX_STORED_TERMS_PER_NAMESPACE],
-    [termsOf(2_000, 1, "a"), MAX_STORED_TERMS],
-  ] as const) {
-    const selected = selectTermsToStore(new Map([...flood, ...stored]), stored, () => true);
-    assert.deepEqual([selected.size, selected.has(CART)], [size, true]);
+  for (const term of [1, MAX_TERM]) {
+    await setStored(world, [{ service: CART, term, cluster: EAST }]);
+    assert.deepEqual(storedIn(world), STORED);
   }
+  await setStored(world, [...STORED, { service: CART, term: 3, cluster: EAST }]);
+  assert.deepEqual(world.kubernetes.terms.get(CART)?.followed, { term: 3, cluster: EAST });
+  assert.equal(items(storedIn(world)).length, 1);
 });
 
-test("selectTermsToStore drops the term of a service without exports only if another needs its place", () => {
-  const stored = termsOf(1, MAX_STORED_TERMS_PER_NAMESPACE, "a");
-  const added = serviceName("a0", "z");
-  const isExported = (service: ServiceName) => service === added;
-  assert.deepEqual(selectTermsToStore(stored, stored, isExported), stored);
-  const selected = selectTermsToStore(new Map([...stored, [added, SECOND]]), stored, isExported);
-  assert.deepEqual([selected.size, selected.has(added)], [stored.size, true]);
+for (const field of ["terms", "instanceUid"])
+  test(`FollowedTerms follows and reports a term that a CRD without ${field} cannot store`, async () => {
+    const older = structuredClone(crd(MEMBERS)) as never as { spec: { versions: { schema: JsonValue }[] } };
+    const { properties } = fields(
+      fields(fields(fields(older.spec.versions[0]!.schema).openAPIV3Schema).properties).status,
+    );
+    const parent = field === "terms" ? properties : fields(fields(fields(properties).terms).items).properties;
+    Reflect.deleteProperty(fields(parent), field);
+    await using world = await start((api) => api.put(CRDS, older));
+    const { terms } = world.kubernetes;
+    terms.set(CART, KNOWN, true);
+    assert.deepEqual(terms.warnings(), []);
+    await world.settle(11_000);
+    assert.deepEqual([terms.get(CART), terms.isStored(CART, SECOND)], [KNOWN, false]);
+    assert.match(terms.warnings()[0]!.message, /not stored.*Apply the CRDs/);
+    world.api.put(CRDS, crd(MEMBERS));
+    await world.settle(35_000);
+    assert.deepEqual([storedIn(world), terms.warnings()], [STORED, []]);
+  });
+
+test("FollowedTerms drops no term without an export to make room, and gives its place away after 30 days", async () => {
+  await using world = await start();
+  const { terms } = world.kubernetes;
+  const others = Array.from({ length: MAX_TERMS_PER_NAMESPACE - 1 }, (_, at) =>
+    serviceName("shop", `db-${at}`),
+  );
+  const late = serviceName("shop", "late");
+  for (const service of [CART, ...others]) terms.set(service, KNOWN, true);
+  terms.set(CART, KNOWN, false);
+  terms.set(late, KNOWN, true);
+  terms.age(30 * DAY_MS - 1);
+  await world.settle(11_000);
+  assert.deepEqual(
+    [terms.isStored(CART, SECOND), terms.get(late), terms.reports().has(late)],
+    [true, KNOWN, false],
+  );
+  assert.partialDeepStrictEqual(terms.warnings(), [{ reason: "TermNotStored", object: late }]);
+  terms.age(1);
+  await world.settle();
+  assert.deepEqual([terms.get(CART), terms.isStored(late, SECOND), terms.warnings()], [undefined, true, []]);
 });
 
-test("readStoredTerms ignores invalid entries", () => {
-  const invalid = [null, "x", { service: "cart" }, { ...STORED[0], term: 0 }, { ...STORED[0], cluster: "-" }];
-  assert.deepEqual(readStoredTerms([...STORED, ...invalid]), new Map([[CART, SECOND]]));
+test("FollowedTerms counts the time without an export across restarts, and from zero after an export", async () => {
+  await using world = await start();
+  world.kubernetes.terms.set(CART, KNOWN, true);
+  const ageBy = async (days: number) => {
+    world.kubernetes.terms.set(CART, KNOWN, false);
+    world.kubernetes.terms.age(days * DAY_MS);
+    await announceMembers(world);
+    await world.restart();
+    return world.kubernetes.terms.get(CART);
+  };
+  assert.deepEqual(await ageBy(29), KNOWN);
+  world.kubernetes.terms.set(CART, KNOWN, true);
+  assert.deepEqual([await ageBy(20), await ageBy(9), await ageBy(1)], [KNOWN, KNOWN, undefined]);
+});
+
+test("FollowedTerms forgets a term that the leader has let expire", async () => {
+  await using world = await start();
+  await setStored(world, [{ ...STORED[0]!, unusedHours: 30 * 24 - 1 }]);
+  assert.deepEqual(world.kubernetes.terms.get(CART), KNOWN);
+  await setStored(world, []);
+  assert.equal(world.kubernetes.terms.get(CART), undefined);
+});
+
+test("FollowedTerms keeps no term in memory that has neither a place nor an export", async () => {
+  await using world = await start();
+  const { terms } = world.kubernetes;
+  const services = Array.from({ length: 500 }, (_, at) => serviceName("shop", `db-${at}`));
+  for (const isExported of [true, false])
+    for (const service of services) terms.set(service, KNOWN, isExported);
+  assert.equal(services.filter((service) => terms.get(service)).length, MAX_TERMS_PER_NAMESPACE);
+});
+
+test("readStoredTerms ignores invalid items", () => {
+  const [valid] = STORED;
+  const invalid = [
+    null,
+    "x",
+    { service: "cart" },
+    { ...valid, term: 0 },
+    { ...valid, term: 9, cluster: "-" },
+  ];
+  const stored = readStoredTerms({ terms: [...STORED, ...invalid], ignoredTerms: [null, { service: CART }] });
+  assert.deepEqual(stored, new Map([[CART, { known: KNOWN, unusedMs: 0 }]]));
 });

@@ -90,12 +90,12 @@ test("EndpointsAvailable names the clusters that receive the traffic", async () 
   assert.equal(messageOf(), "Traffic goes to north, west");
   const before = statusWrites(world);
   world.setPeerState(WEST, "unreachable");
-  await world.settle(20_000);
+  await world.settle(1_000);
   world.setPeerState(WEST, "connected");
   await world.settle(60_000);
   assert.equal(statusWrites(world), before, "a short failure of a peer is not written");
   world.setPeerState(WEST, "unreachable");
-  await world.settle(35_000);
+  await world.settle(3_000);
   assert.equal(messageOf(), "Traffic goes to north");
 });
 

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { readRecord, recordText } from "../../../src/kubernetes/endpoint-slice/record-annotation.ts";
 import type { AttachedService } from "../../../src/model/attached-service.ts";
 import type { FailoverRules } from "../../../src/model/failover.ts";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
@@ -7,6 +8,7 @@ import type { ClusterId } from "../../../src/model/names.ts";
 import { isDraining, type ServiceExportState, type ServiceRecord } from "../../../src/model/record.ts";
 import type { Promotion } from "../../../src/model/term.ts";
 import { OUTSIDE_ANNOTATION } from "../../../src/model/well-known-labels.ts";
+import { importProblems } from "../../../src/problems/service-problems.ts";
 import { attachImport } from "../../../src/resolve/attach/attach-import.ts";
 import { planAttachedSlices } from "../../../src/resolve/attach/attached-slices.ts";
 import { prioritizeEndpoints } from "../../../src/resolve/outputs/endpoint-priorities.ts";
@@ -35,9 +37,10 @@ import {
   WEST,
   wishes,
 } from "../builders.ts";
+import { termInput } from "../term-builders.ts";
 
 function following(known: Promotion, more: Setting = {}): Setting {
-  return { terms: { known, isRevoked: () => false, hasSynced: () => false }, ...more };
+  return { terms: termInput({ known: { followed: known }, hasSynced: () => false }), ...more };
 }
 
 /** An export with one pod, whose address has the number of its cluster. */
@@ -141,7 +144,44 @@ test("clients fail if the primary has no ready endpoint or no export, and the co
     messageOf(exportOf(EAST), exportOf(WEST, {}, false)),
     /^NothingReady: .*west has 0 of 1 endpoints? ready; only west may be used, because it is the primary/,
   );
-  assert.match(messageOf(exportOf(EAST)), /^NothingReady: .*west has no export here; only west may be used/);
+  assert.match(
+    messageOf(exportOf(EAST)),
+    /^NothingReady: .*west, the primary of term 2, has no export here.*promote shop\/cart --to CLUSTER.*--clear/,
+  );
+});
+
+test("no kind of client reaches a primary that was rebuilt, and the reports say why", () => {
+  const followed = { ...WEST_IS_PRIMARY, instanceUid: "former" };
+  const states = [exportOf(EAST), exportOf(WEST)];
+  assert.deepEqual(Object.values(reachable(states, following(followed))).flat(), []);
+  const imported = resolve(states, following(followed));
+  assert.match(
+    endpointsCondition(imported).message,
+    /west, the primary of term 2, was rebuilt.*promote shop\/cart --to/,
+  );
+  const text = explanationText(explain(imported, { termProgress: { stored: true, applied: true } }));
+  assert.match(text, /10\.2\.0\.1 +left out: west is not the primary: the primary of term 2 is lost/);
+});
+
+test("a silent primary is critical, and the message names the command that ends it", () => {
+  const imported = resolve(
+    [exportOf(EAST), exportOf(WEST)],
+    following(WEST_IS_PRIMARY, { facts: [silentFor(WEST, MINUTE_MS)] }),
+  );
+  const [problem] = importProblems({ imported });
+  assert.equal(problem?.severity, "critical");
+  assert.match(problem.message, /promote shop\/cart --to CLUSTER/);
+});
+
+test("a member whose version ignores terms is critical while the service has a primary", () => {
+  const problemsFor = (followed: Promotion) =>
+    importProblems({
+      imported: resolve([exportOf(WEST)], { terms: termInput({ known: { followed }, outdated: [WEST] }) }),
+    });
+  assert.partialDeepStrictEqual(problemsFor(WEST_IS_PRIMARY), [
+    { severity: "critical", code: "SecondPrimary" },
+  ]);
+  assert.deepEqual(problemsFor({ ...WEST_IS_PRIMARY, isCleared: true }), []);
 });
 
 test("a policy that excludes the primary leaves no endpoint", () => {
@@ -159,16 +199,25 @@ test("a cleared term uses all exports like an ordinary service", () => {
 });
 
 test("a new member uses no superseded export, even if it cannot follow the term", () => {
-  const terms = { known: undefined, isRevoked: () => false, hasSynced: () => true };
+  const terms = termInput();
   const far = { ...WEST_IS_PRIMARY, term: 5_000 };
   const withoutConsent = [exportOf(EAST), exportOf(NORTH, { followed: WEST_IS_PRIMARY })];
   const outOfReach = [exportOf(EAST, { claim: { term: 0 } }), exportOf(NORTH, { followed: far })];
   for (const states of [withoutConsent, outOfReach]) {
     assert.equal(resolve(states, { terms }).terms?.followed, undefined);
     assert.deepEqual(new Set(Object.values(reachable(states, { terms })).flat()), new Set(["10.1.0.1"]));
-    const voided = { terms: { ...terms, isRevoked: (cluster: ClusterId) => cluster === WEST } };
-    assert.deepEqual(reachable(states, voided).slices!.toSorted(), ["10.1.0.1", "10.3.0.1"]);
   }
+});
+
+test("an export that is restored from its slices stays superseded, although the stored terms are lost", () => {
+  const before = resolve([exportOf(EAST), exportOf(WEST)], following(WEST_IS_PRIMARY));
+  const restored = planSlices(before, makeContext()).flatMap(({ cluster, record }) => {
+    const read = record && readRecord(recordText(record), CART);
+    return read?.kind === "valid" ? { ...exportOf(cluster), ...read.record } : [];
+  });
+  const setting = { terms: termInput({ hasSynced: () => false }) };
+  assert.deepEqual(new Set(Object.values(reachable(restored, setting)).flat()), new Set(["10.2.0.1"]));
+  assert.equal(resolve(restored, setting).terms, undefined);
 });
 
 test("an attached Service reports that its own pods stay although another cluster is the primary", () => {
@@ -183,7 +232,7 @@ test("an attached Service reports that its own pods stay although another cluste
       ownEndpoints,
     };
     const [problem, ...others] = attachImport(attached, imported, EAST).problems;
-    assert.deepEqual([problem?.reason, others], ["OwnPodsStay", []]);
+    assert.deepEqual([problem?.reason, others], ["SecondPrimary", []]);
     assert.match(problem!.message, /although west is the primary/);
   }
 });
@@ -192,7 +241,7 @@ test("explain and the problems name the primary, and the state of each term", ()
   const states = [
     exportOf(EAST, { claim: { term: 2 }, followed: WEST_IS_PRIMARY }),
     exportOf(WEST, { claim: { term: 1 }, followed: WEST_IS_PRIMARY }),
-    exportOf(NORTH, { claim: { term: 5_000 } }),
+    exportOf(NORTH, { claim: { term: 5_000 }, followed: WEST_IS_PRIMARY }),
   ];
   const imported = resolve(states, following(WEST_IS_PRIMARY));
   const text = explanationText(explain(imported, { termProgress: { stored: true, applied: true } }));

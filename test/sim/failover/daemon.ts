@@ -253,7 +253,6 @@ export class FailoverDaemon implements AsyncDisposable {
         familiesInUse: (service) => this.#kubernetes.familiesInUse(service),
         namespaceExists: (namespace) => this.#kubernetes.namespaceExists(namespace),
       },
-      terms: this.#kubernetes.terms,
       outside: { resolve: (input, exported) => resolveOutside(input, exported, OUTSIDE_RULES) },
       health: () =>
         this.#health ?? {
@@ -289,7 +288,7 @@ export class FailoverDaemon implements AsyncDisposable {
   }
 
   #clusterChanged(change: ClusterChange): void {
-    if (change.kind === "clusterIps" || change.kind === "importLabels" || change.kind === "term")
+    if (change.kind === "clusterIps" || change.kind === "importLabels")
       this.#resolver?.enqueue([change.service]);
     if (change.kind === "namespace") this.#resolver?.enqueueAll();
   }

@@ -63,7 +63,9 @@ test("failover keeps its rules if a drain ends just after a restart", () => play
 test("the judge expects no SRV record for a port that the last working cluster does not export", () =>
   playFailover(430713));
 
-test("a late member follows no term while its own export is the oldest and has none", () => playTerms(24));
+test("clients reach another primary only after a promotion", async () => {
+  for (const seed of [3, 7, 15, 19, 20, 182]) await playTerms(seed);
+});
 
 test("the path check moves traffic in time, and only with evidence", async () => {
   for (let seed = SEEDS; seed < 2 * SEEDS; seed += 1) await playPaths(seed);

@@ -29,7 +29,7 @@ export class OutputReader {
   }
 
   /** The result is valid until the next change. */
-  async read(daemon: FailoverDaemon): Promise<Outputs> {
+  async read(daemon: Pick<FailoverDaemon, "table" | "warnings">): Promise<Outputs> {
     const api = this.#api;
     const table = daemon.table ?? assert.fail("the daemon has not begun");
     const services = [...table.values()];

@@ -3,14 +3,13 @@ import { SLICE_MS } from "../../../src/runtime/event-loop.ts";
 import { CLIENT_STEPS, ClientWorld } from "./client-world.ts";
 import { type CreateDaemon, compareLosses } from "./load-world.ts";
 import { PathWorld } from "./path-world.ts";
-import { TermWorld } from "./terms/term-world.ts";
+import { TERM_STEPS, TermWorld } from "./terms/term-world.ts";
 import { playTwoNetworks } from "./two-networks.ts";
 import { FailoverWorld } from "./world.ts";
 
 const STEPS = 60;
 /** Each step of a {@link PathWorld} is a whole outage. */
 const PATH_STEPS = 2;
-const TERM_STEPS = 12;
 const REPORTED_STEPS = 20;
 
 interface World extends AsyncDisposable {

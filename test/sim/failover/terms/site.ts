@@ -1,156 +1,216 @@
 import assert from "node:assert/strict";
 import type { FailoverPolicy, FailoverRules } from "../../../../src/model/failover.ts";
-import type { MemberView } from "../../../../src/model/member.ts";
-import type { ClusterId, ServiceName } from "../../../../src/model/names.ts";
+import type { MemberRecord, MemberView } from "../../../../src/model/member.ts";
+import { type ClusterId, nameOf, namespaceOf, type ServiceName } from "../../../../src/model/names.ts";
 import {
   ATTACH_ANNOTATION,
   OUTSIDE_ANNOTATION,
   TERM_ANNOTATION,
 } from "../../../../src/model/well-known-labels.ts";
 import type { Random } from "../../../../src/runtime/random.ts";
-import { fields, type JsonValue } from "../../../../src/text/json.ts";
+import { fields, type JsonValue, text } from "../../../../src/text/json.ts";
 import { CRDS, EXPORTS, MEMBERS, memberView } from "../../../kubernetes/world.ts";
 import { HTTP, makeEndpoint } from "../../../resolve/builders.ts";
 import type { VirtualClock } from "../../../support/virtual-clock.ts";
 import { FailoverCluster } from "../cluster.ts";
-import { FailoverDaemon } from "../daemon.ts";
 import { type Outputs, SERVICE_ENTRIES } from "../judge/clients.ts";
+import { type Installation, Knowledge, type Member, type Promotion } from "../judge/promotions.ts";
 import type { Export, Place, Truth } from "../judge/truth.ts";
 import { OutputReader } from "../outputs.ts";
 import { DB, EXPIRE_MS } from "../scene.ts";
+import { type Log, TermDaemon } from "./daemon.ts";
 
 const PLACE = { region: "eu", zone: "", network: "near" };
 const HEAD = { epoch: 1n, seq: 1n, nonce: "01", beacon: 1n };
+const EXPORTED = { [OUTSIDE_ANNOTATION]: "Pods" };
 
-export interface Term {
-  readonly number: number;
-  /** Undefined if the term is cleared. */
-  readonly primary: ClusterId | undefined;
+/** The code of one version. */
+export interface TermProduct {
+  readonly TermDaemon: typeof TermDaemon;
+  readonly OutputReader: typeof OutputReader;
+}
+
+export const TODAY: TermProduct = { TermDaemon, OutputReader };
+
+export interface Annotation {
+  readonly value: string;
+  /** What applies if the daemon accepts it. Absent for `"0"`. */
+  readonly promotion?: Promotion;
 }
 
 /** The objects about terms in a backup of a cluster. */
 export interface Backup {
-  readonly annotation: Term | undefined;
-  readonly known: Term | undefined;
+  readonly annotation: Annotation | undefined;
+  readonly knowledge: Knowledge;
   readonly memberStatus: JsonValue;
 }
 
-/** What an export says about terms. */
-interface Published {
+export interface SiteOptions {
+  readonly id: ClusterId;
+  /** Differs for each installation. */
+  readonly number: number;
+  readonly service: ServiceName;
+  readonly clock: VirtualClock;
+  readonly rules: FailoverRules | undefined;
+  readonly product: TermProduct;
+}
+
+/** The export of a cluster, as it was at the last contact. */
+interface Received {
+  readonly site: Site;
+  readonly exported: Export;
   readonly exportedAtMs: number;
-  readonly known?: Term | undefined;
-  readonly annotation?: Term | undefined;
 }
 
-function highest(terms: readonly (Term | undefined)[]): Term | undefined {
-  return terms.reduce((best, each) => ((each?.number ?? 0) > (best?.number ?? 0) ? each : best), undefined);
-}
-
-/** A cluster with a real daemon, which exports one service and has clients of it. It also records what that daemon should know. */
-export class Site {
+/** One installation of a cluster with a real daemon, which has clients of one service and may export it. */
+export class Site implements Member {
   readonly id: ClusterId;
   readonly cluster: FailoverCluster;
-  daemon: FailoverDaemon | undefined;
-  /** Sites are connected if they are on the same side, and their daemons run. */
+  readonly formerOldest = new Set<ClusterId>();
+  readonly backups: Backup[] = [];
+  /** The version that the next daemon runs. */
+  product: TermProduct;
+  daemon: TermDaemon | undefined;
+  knowledge = new Knowledge();
+  /** Sites are connected if they are on the same side, their daemons run, and neither is revoked. */
   side = 0;
-  /** The highest term that has reached the daemon, or after a restore the backup. */
-  known: Term | undefined;
-  /** The term in the annotation of its export. */
-  annotation: Term | undefined;
+  /** Whether all other clusters have revoked it. */
+  isRevoked = false;
+  /** The annotation in its manifest, also while the export is deleted. */
+  annotation: Annotation | undefined;
   isExported = false;
-  readonly #number: number;
-  readonly #service: ServiceName;
-  readonly #clock: VirtualClock;
-  readonly #rules: FailoverRules | undefined;
-  readonly #outputs: OutputReader;
-  /** The exports of the other clusters, as they were at the last contact. */
-  readonly #received = new Map<ClusterId, Export | undefined>();
-  /** What these exports, and the own one, said about terms. */
-  readonly #published = new Map<ClusterId, Published>();
-  #exportedAtMs = 0;
+  readonly #options: SiteOptions;
+  readonly #received = new Map<ClusterId, Received>();
   readonly #silentSinceMs = new Map<ClusterId, number>();
+  /** When each cluster was last silent, or without pods. */
+  readonly #failedAtMs = new Map<ClusterId, number>();
+  readonly #revoked = new Set<ClusterId>();
+  #outputs: OutputReader | undefined;
+  #exportedAtMs = 0;
 
-  constructor(
-    id: ClusterId,
-    number: number,
-    service: ServiceName,
-    clock: VirtualClock,
-    rules: FailoverRules | undefined,
-  ) {
+  constructor(options: SiteOptions) {
+    const { id, number, service, clock } = options;
     this.id = id;
-    this.#number = number;
-    this.#service = service;
-    this.#clock = clock;
-    this.#rules = rules;
+    this.product = options.product;
+    this.#options = options;
     this.cluster = new FailoverCluster(clock, [{ ...HTTP, targetPort: 8080 }]);
-    this.#outputs = new OutputReader(id, this.cluster.api);
-    this.cluster.api.put(CRDS, { metadata: { name: SERVICE_ENTRIES } });
-    this.cluster.api.put(MEMBERS, { metadata: { name: id }, spec: {} });
-    this.setExported(true);
+    const { api } = this.cluster;
+    // The API server numbers the uids, and that of this namespace identifies the installation.
+    for (let count = 0; count < number; count += 1) {
+      api.remove("namespaces", "kube-system");
+      api.put("namespaces", { metadata: { name: "kube-system" } });
+    }
+    api.put(CRDS, { metadata: { name: SERVICE_ENTRIES } });
+    api.put(MEMBERS, { metadata: { name: id }, spec: {} });
+    this.cluster.serve(service, service === DB);
+    api.remove(EXPORTS, service);
     this.setPods(2);
     if (service === DB) return;
     for (const name of ["cart", "basket"]) this.cluster.annotate(name, { [ATTACH_ANNOTATION]: "cart" });
   }
 
+  get oldest(): ClusterId | undefined {
+    return this.#visible.toSorted((a, b) => a.exportedAtMs - b.exportedAtMs)[0]?.site.id;
+  }
+
+  get consents(): boolean {
+    return this.isExported && this.annotation?.value === "0";
+  }
+
+  /** Whether it has received an export of this very installation, and has not revoked it. */
+  sees(site: Installation): boolean {
+    return this.#visible.some((each) => each.site === site);
+  }
+
+  /** A cluster that has failed repeatedly gets no traffic for up to 30 s. */
+  mayHoldBack(cluster: ClusterId): boolean {
+    return this.#options.clock.wall() - (this.#failedAtMs.get(cluster) ?? 0) < 40_000;
+  }
+
   isHome(address: string): boolean {
-    return address.startsWith(`10.${this.#number}.`);
+    return address.startsWith(`10.${this.#options.number}.`);
   }
 
   setPods(count: number): void {
-    const pods = Array.from({ length: count }, (_, at) => makeEndpoint(`10.${this.#number}.0.${at + 1}`));
-    this.cluster.setPods(this.#service, pods);
+    const { number, service } = this.#options;
+    this.cluster.setPods(
+      service,
+      Array.from({ length: count }, (_, at) => makeEndpoint(`10.${number}.0.${at + 1}`)),
+    );
   }
 
-  /** A new export has no term. */
+  /** Applies the manifest, or deletes its export. */
   setExported(isExported: boolean): void {
+    const { service, clock } = this.#options;
     this.isExported = isExported;
-    this.annotation = undefined;
-    this.#exportedAtMs = this.#clock.wall();
-    if (isExported) this.cluster.serve(this.#service, this.#service === DB, { [OUTSIDE_ANNOTATION]: "Pods" });
-    else this.cluster.api.remove(EXPORTS, this.#service);
+    this.#exportedAtMs = clock.wall();
+    const metadata = {
+      namespace: namespaceOf(service),
+      name: nameOf(service),
+      annotations: this.#annotations,
+    };
+    if (isExported) this.cluster.api.put(EXPORTS, { metadata, spec: { exportedAnnotations: EXPORTED } });
+    else this.cluster.api.remove(EXPORTS, service);
   }
 
-  annotate(term: Term | undefined): void {
-    this.annotation = term;
-    const value = term && `${term.number}${term.primary === undefined ? ":cleared" : ""}`;
-    this.cluster.api.edit(EXPORTS, this.#service, (object) => {
-      object.metadata = {
-        ...fields(object.metadata),
-        annotations: value === undefined ? {} : { [TERM_ANNOTATION]: value },
-      };
+  annotate(annotation: Annotation | undefined): void {
+    this.annotation = annotation;
+    if (!this.isExported) return;
+    this.cluster.api.edit(EXPORTS, this.#options.service, (object) => {
+      object.metadata = { ...fields(object.metadata), annotations: this.#annotations };
     });
   }
 
-  backUp(): Backup {
-    const { status = {} } = fields(this.cluster.api.get(MEMBERS, this.id));
-    return { annotation: this.annotation, known: this.known, memberStatus: status };
+  /** Writes `spec.revoked` of another cluster's ClusterSetMember. */
+  setRevoked(cluster: ClusterId, revoked: boolean): void {
+    const { api } = this.cluster;
+    if (revoked) this.#revoked.add(cluster);
+    else this.#revoked.delete(cluster);
+    if (api.get(MEMBERS, cluster) === undefined) api.put(MEMBERS, { metadata: { name: cluster }, spec: {} });
+    api.edit(MEMBERS, cluster, (object) => {
+      object.spec = { revoked };
+    });
   }
 
-  /** A running daemon remembers its term. Otherwise the cluster has nothing but the backup, until it connects to others. */
-  restore({ annotation, known, memberStatus }: Backup): void {
-    if (this.isExported) this.annotate(annotation);
+  backUp(): void {
+    const { status = {} } = fields(this.cluster.api.get(MEMBERS, this.id));
+    this.backups.push({
+      annotation: this.annotation,
+      knowledge: new Knowledge(this.knowledge),
+      memberStatus: status,
+    });
+  }
+
+  /** A running daemon remembers its terms. Otherwise the cluster has nothing but the backup, until it connects to others. */
+  restore({ annotation, knowledge, memberStatus }: Backup): void {
+    this.annotate(annotation);
     this.cluster.api.edit(MEMBERS, this.id, (object) => {
       object.status = memberStatus;
     });
-    if (this.daemon === undefined) this.known = known;
+    // The EndpointSlices are not restored, and keep superseded exports out of use.
+    const possible = this.knowledge.possible.union(knowledge.possible);
+    if (this.daemon === undefined) this.knowledge = new Knowledge(knowledge);
+    for (const each of possible) this.knowledge.possible.add(each);
   }
 
   async start(random: Random): Promise<void> {
-    const target = { kind: "import", service: this.#service } as const;
-    const rules = this.#rules;
+    const { service, rules, clock } = this.#options;
+    const target = { kind: "import", service } as const;
     const policies: FailoverPolicy[] = rules
       ? [{ namespace: "shop", name: "policy", createdAtMs: 0, target, rules }]
       : [];
-    const daemon = new FailoverDaemon({
-      self: this.id,
-      client: this.cluster.client,
-      clock: this.#clock,
+    const { api, client } = this.cluster;
+    const instanceUid = text(fields(api.get("namespaces", "kube-system")?.metadata).uid);
+    const member = memberRecord(this.id, instanceUid);
+    const daemon = new this.product.TermDaemon({
+      member,
+      client,
+      clock,
       random,
       expireAfterMs: EXPIRE_MS,
-      place: PLACE,
-      hasIstio: true,
-      userPolicies: { policies: () => policies, memberPolicyOf: () => ({ pinned: false, revoked: false }) },
+      policies,
     });
+    this.#outputs = new this.product.OutputReader(this.id, api);
     await this.#finish(daemon.begin());
     this.daemon = daemon;
   }
@@ -158,109 +218,110 @@ export class Site {
   async stop(): Promise<void> {
     const { daemon } = this;
     this.daemon = undefined;
-    // The next daemon restores the exports of the others without their terms.
-    for (const [cluster, { exportedAtMs }] of this.#published) this.#published.set(cluster, { exportedAtMs });
-    if (daemon !== undefined) await this.#finish(daemon[Symbol.asyncDispose]());
+    if (daemon === undefined) return;
+    // The next daemon restores the exports from its slices, and a revoked cluster has none.
+    for (const cluster of this.#revoked) this.#received.delete(cluster);
+    await this.#finish(daemon[Symbol.asyncDispose]());
   }
 
   isConnectedTo(other: Site): boolean {
-    return this.daemon !== undefined && other.daemon !== undefined && this.side === other.side;
+    if (this.daemon === undefined || other.daemon === undefined) return false;
+    return other === this || (this.side === other.side && !this.isRevoked && !other.isRevoked);
   }
 
-  /** Receives the exports and the states of all members, as gossip would deliver them. */
-  receiveFrom(members: readonly Site[]): void {
-    if (this.daemon === undefined) return;
-    for (const other of members) {
+  /**
+   * Receives the logs and the states of all members, as gossip would deliver them.
+   * @param others logs of members that are no site, and are always connected
+   */
+  receiveFrom(sites: readonly Site[], others: readonly Log[]): void {
+    const { daemon } = this;
+    if (daemon === undefined) return;
+    for (const other of sites) {
+      if (!this.isConnectedTo(other) || other.cluster.podsOf(this.#options.service).length === 0)
+        this.#failedAtMs.set(other.id, this.#options.clock.wall());
       if (!this.isConnectedTo(other)) {
-        this.#silentSinceMs.getOrInsert(other.id, this.#clock.wall());
+        this.#silentSinceMs.getOrInsert(other.id, this.#options.clock.wall());
         continue;
       }
       this.#silentSinceMs.delete(other.id);
-      this.#received.set(other.id, other.#describe());
-      const own = other.daemon!.statesOf(this.#service).filter(({ cluster }) => cluster === other.id);
-      if (other !== this) this.daemon.setExports(other.id, own);
+      if (other.isExported) this.#received.set(other.id, other.#describe());
+      else this.#received.delete(other.id);
+      const { log } = other.daemon!;
+      if (other !== this) daemon.receive(log);
     }
-    const views = members.map(({ id }) => this.#viewOf(id));
-    this.daemon.setMembers(views, (members.length - this.#silentSinceMs.size) * 2 <= members.length);
-  }
-
-  /** A term travels with the exports. The first one counts only if the oldest export has a term. */
-  learnFrom(members: readonly Site[]): void {
-    for (const other of members.filter((each) => this.isConnectedTo(each))) {
-      const { id, isExported, known, annotation } = other;
-      if (isExported) this.#published.set(id, { exportedAtMs: other.#exportedAtMs, known, annotation });
-      else this.#published.delete(id);
-    }
-    const terms = [...this.#published.values()]
-      .sort((a, b) => a.exportedAtMs - b.exportedAtMs)
-      .map(({ known, annotation }) => highest([known, annotation]));
-    if (this.known !== undefined || terms[0] !== undefined) this.known = highest([this.known, ...terms]);
-  }
-
-  /** The clusters that clients may use; undefined for all. Without consent, these are the ones that are not superseded. */
-  get primaries(): readonly ClusterId[] | undefined {
-    if (this.known !== undefined) return this.known.primary && [this.known.primary];
-    return [...this.#published].flatMap(([id, { known }]) => ((known?.primary ?? id) === id ? id : []));
+    for (const log of others) daemon.receive(log);
+    const ids = [...sites.map(({ id }) => id), ...others.map(({ member }) => member.cluster)];
+    daemon.setMembers(
+      ids.map((id) => this.#viewOf(id)),
+      (ids.length - this.#silentSinceMs.size) * 2 <= ids.length,
+    );
+    if (this.oldest !== undefined) this.formerOldest.add(this.oldest);
   }
 
   readOutputs(): Promise<Outputs> {
-    return this.#outputs.read(this.daemon ?? assert.fail("no daemon runs"));
+    return this.#outputs!.read(this.daemon ?? assert.fail("no daemon runs"));
   }
 
   /** @param primaries see {@link Truth.primaries} */
   truth(primaries: readonly ClusterId[] | undefined): Truth {
-    const exports = [...this.#received.values()].flatMap((each): Export | [] => {
-      if (each === undefined) return [];
-      const silentSinceMs = this.#silentSinceMs.get(each.cluster);
+    const { service, rules } = this.#options;
+    const exports = this.#visible.map(({ exported }): Export => {
+      const silentSinceMs = this.#silentSinceMs.get(exported.cluster);
       return silentSinceMs === undefined
-        ? each
-        : { ...each, silentSinceMs, faults: [{ kind: "clusterDown" }] };
+        ? exported
+        : { ...exported, silentSinceMs, faults: [{ kind: "clusterDown" }] };
     });
-    const self = placeOf(this.id);
+    const unexportedPods = this.isExported ? [] : this.cluster.podsOf(service).map(({ address }) => address);
     return {
-      service: this.#service,
-      isHeadless: this.#service === DB,
-      self,
-      rules: this.#rules,
+      service,
+      isHeadless: service === DB,
+      self: placeOf(this.id),
+      rules,
       exports,
-      unexportedPods: this.isExported ? [] : this.cluster.podsOf(this.#service).map(({ address }) => address),
+      unexportedPods,
       primaries,
     };
   }
 
-  #describe(): Export | undefined {
-    if (!this.isExported) return undefined;
-    const { record, endpoints } = this.cluster.exportOf(this.#service);
+  get #annotations(): Readonly<Record<string, string>> {
+    return this.annotation === undefined ? {} : { [TERM_ANNOTATION]: this.annotation.value };
+  }
+
+  get #visible(): readonly Received[] {
+    return [...this.#received.values()].filter(({ site }) => !this.#revoked.has(site.id));
+  }
+
+  #describe(): Received {
+    const { record, endpoints } = this.cluster.exportOf(this.#options.service);
     const pods = endpoints.map(({ address, ports }) => ({
       address,
       ports,
       state: "ready" as const,
       faults: [],
     }));
-    return { ...placeOf(this.id), ports: record.ports, pods, outside: "Pods", mayBeHeld: true };
+    const exported = { ...placeOf(this.id), ports: record.ports, pods, outside: "Pods", mayBeHeld: true };
+    return { site: this, exported, exportedAtMs: this.#exportedAtMs };
   }
 
   #viewOf(cluster: ClusterId): MemberView {
     const sinceMs = this.#silentSinceMs.get(cluster);
-    const record = {
-      ...placeOf(cluster),
-      instanceUid: "",
-      addresses: [],
-      softwareVersion: "",
-      drainSeconds: 0,
-    };
+    const verdict = this.#revoked.has(cluster) ? "revoked" : "unreachable";
     return memberView(cluster, {
       self: cluster === this.id,
       head: HEAD,
-      ...(sinceMs !== undefined && { verdict: "unreachable", sinceMs }),
-      record: { ...record, state: "alive" },
+      ...(sinceMs !== undefined && { verdict, sinceMs }),
     });
   }
 
   async #finish(work: Promise<void>): Promise<void> {
     const finished = work.then(() => true);
-    while (!(await Promise.race([finished, this.#clock.advance(100).then(() => false)])));
+    while (!(await Promise.race([finished, this.#options.clock.advance(100).then(() => false)])));
   }
+}
+
+export function memberRecord(cluster: ClusterId, instanceUid: string): MemberRecord {
+  const version = { softwareVersion: "", followsTerms: true, reportsTerms: true };
+  return { ...placeOf(cluster), instanceUid, addresses: [], drainSeconds: 0, state: "alive", ...version };
 }
 
 function placeOf(cluster: ClusterId): Place {

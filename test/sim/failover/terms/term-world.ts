@@ -1,98 +1,124 @@
-import assert from "node:assert/strict";
 import { DEFAULT_RULES } from "../../../../src/model/failover.ts";
-import { type ClusterId, parseClusterId, type ServiceName } from "../../../../src/model/names.ts";
+import { type ClusterId, parseClusterId } from "../../../../src/model/names.ts";
 import type { Random } from "../../../../src/runtime/random.ts";
-import { VirtualClock } from "../../../support/virtual-clock.ts";
 import { between, pick, seededRandom } from "../../world/random.ts";
-import { judge, type Violation } from "../judge/judge.ts";
-import { JudgeError } from "../judge-scene.ts";
-import { CART, DB, SECOND_MS, WRITTEN_MS } from "../scene.ts";
-import { type Backup, Site, type Term } from "./site.ts";
+import { CART, DB, SECOND_MS } from "../scene.ts";
+import type { Annotation, Site, TermProduct } from "./site.ts";
+import { TermScene } from "./term-scene.ts";
 
-const IDS = ["east", "west", "north", "late"].map(parseClusterId);
+export const TERM_STEPS = 14;
+/** The last one joins late, and has the smallest id. */
+const IDS = ["east", "west", "north", "aster"].map(parseClusterId);
 
-/**
- * Clusters with real daemons export a service that has a primary. Promotions alternate with partitions, restarts, lowered annotations,
- * restores, deleted exports and a late member. In each cluster, clients may use only the primary of the highest term that has reached it.
- */
+/** Returns a description of the change; undefined if it is not possible now. */
+type Change = (site: Site) => Promise<string | undefined> | string | undefined;
+
+/** Random changes of a {@link TermScene}. Clients may reach another primary only after a promotion, and connected clusters agree. */
 export class TermWorld implements AsyncDisposable {
   /** Description of each step, for error messages. */
   readonly steps: string[] = [];
   readonly #random: Random;
-  /** Separate, so that the changes of a seed stay the same when the daemon's code changes. */
-  readonly #daemonRandom: Random;
-  readonly #clock = new VirtualClock();
-  readonly #service: ServiceName;
-  readonly #sites: Site[] = [];
-  /** All promotions so far, the oldest first. */
-  readonly #terms: Term[] = [];
-  readonly #backups = new Map<Site, Backup[]>();
+  readonly #scene: TermScene;
 
-  constructor(seed: string) {
+  constructor(seed: string, product?: TermProduct) {
     this.#random = seededRandom(seed);
-    this.#daemonRandom = seededRandom(`${seed} daemon`);
-    this.#service = pick(this.#random, [CART, CART, DB]);
+    // The daemons have their own random numbers, so that the changes of a seed stay the same when their code changes.
+    this.#scene = new TermScene(
+      pick(this.#random, [CART, CART, DB]),
+      seededRandom(`${seed} daemon`),
+      product,
+    );
   }
 
   async begin(): Promise<void> {
-    const count = between(this.#random, 2, 3);
-    while (this.#sites.length < count) this.steps.push(await this.#join());
-    // The first promotion needs the oldest export.
-    this.steps.push(this.#promote(this.#sites[0]!, false));
-    await this.#settle();
-  }
-
-  async step(): Promise<void> {
-    const random = this.#random;
-    const site = pick(random, this.#sites);
-    const change = pick(random, [
-      () => this.#promote(site, random() < 0.15),
-      () => this.#promote(site, false),
-      () => this.#promote(site, false),
-      () => this.#moveToSide(site),
-      () => this.#moveToSide(site),
-      () => this.#restart(site),
-      () => this.#restart(site),
-      () => this.#stop(site),
-      () => this.#lower(site),
-      () => this.#restore(site),
-      () => this.#scale(site),
-      () => this.#toggleExport(site),
-      () => (this.#sites.length < IDS.length ? this.#join() : this.#restart(site)),
-    ]);
-    this.steps.push(await change());
-    await this.#settle();
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    for (const site of this.#sites) {
-      await site.stop();
-      site.cluster.close();
+    const scene = this.#scene;
+    for (const id of IDS.slice(0, pick(this.#random, [2, 3, 3]))) {
+      const isExported = id !== "north" || this.#random() < 0.5;
+      await scene.install(id, { rules: this.#random() < 0.3 ? DEFAULT_RULES : undefined, isExported });
+      this.steps.push(`${id} joins${isExported ? "" : " without an export"}`);
+    }
+    await scene.settle();
+    if (this.#random() < 0.04) {
+      this.steps.push("another member fills the stores");
+      await scene.fillStores();
     }
   }
 
-  // The following methods make random changes. Each returns a description of its change.
-
-  async #join(): Promise<string> {
-    const count = this.#sites.length;
-    const rules = this.#random() < 0.4 ? DEFAULT_RULES : undefined;
-    await this.#clock.advance(SECOND_MS); // Each export is younger than the one before.
-    const site = new Site(IDS[count]!, count + 1, this.#service, this.#clock, rules);
-    site.side = count === 0 || this.#terms.length === 0 ? 0 : pick(this.#random, this.#sites).side;
-    site.cluster.onWrite = () => this.#checkWrite(site);
-    this.#sites.push(site);
-    await site.start(this.#daemonRandom);
-    return `${site.id} joins on side ${site.side}, ${rules ? "and prefers its own pods" : "without a policy"}`;
+  async step(): Promise<void> {
+    const scene = this.#scene;
+    const changes =
+      scene.isOrdinary && scene.isWhole && this.#random() < 0.8 ? this.#ordinaryChanges : this.#changes;
+    const index = this.steps.push("a change fails") - 1;
+    let step: string | undefined;
+    while (step === undefined) step = await pick(this.#random, changes)(pick(this.#random, scene.sites));
+    this.steps[index] = step;
+    await scene.settle(pick(this.#random, [0, 0, 0, 0, 1_000 * SECOND_MS]));
   }
 
-  #promote(site: Site, isCleared: boolean): string {
-    // A cluster that knows no term would need the consent of the oldest export.
-    if (!site.isExported || (site.known === undefined && this.#terms.length > 0)) return "no change";
-    const number = (this.#terms.at(-1)?.number ?? 0) + between(this.#random, 1, 3);
-    const term = { number, primary: isCleared ? undefined : site.id };
-    this.#terms.push(term);
-    site.annotate(term);
-    return `${site.id} claims term ${number}${isCleared ? " without a primary" : ""}`;
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#scene[Symbol.asyncDispose]();
+  }
+
+  readonly #ordinaryChanges: readonly Change[] = [
+    (site) => this.#promote(site, this.#scene.sites),
+    (site) => this.#promote(site, this.#scene.sites),
+    (site) => this.#claimWithoutConsent(site),
+    (site) => this.#claimWithoutConsent(site),
+    (site) => this.#redeploy(site),
+    (site) => this.#restart(site),
+  ];
+
+  readonly #changes: readonly Change[] = [
+    (site) => this.#promote(site, this.#pickContexts(site)),
+    (site) => this.#promote(site, this.#pickContexts(site)),
+    (site) => this.#repeat(site),
+    (site) => (this.#random() < 0.4 ? this.#promote(undefined, this.#pickContexts(site)) : undefined),
+    (site) => this.#raise(site),
+    (site) => this.#moveToSide(site),
+    (site) => this.#moveToSide(site),
+    () => this.#heal(),
+    () => this.#heal(),
+    (site) => this.#restart(site),
+    (site) => (this.#random() < 0.5 ? this.#stop(site) : this.#scale(site)),
+    (site) => this.#revert(site),
+    (site) => this.#restore(site),
+    (site) => this.#restore(site),
+    (site) => this.#redeploy(site),
+    (site) => this.#revoke(site),
+    (site) => this.#copy(site),
+    (site) => this.#install(site.id),
+    () => (this.#scene.sites.length < IDS.length ? this.#install(IDS.at(-1)!) : undefined),
+  ];
+
+  #pickContexts(site: Site): readonly Site[] {
+    const share = pick(this.#random, [0, 0.5, 1, 1]);
+    return this.#scene.sites.filter(
+      (other) => other === site || (this.#random() < share && other.daemon !== undefined),
+    );
+  }
+
+  async #promote(to: Site | undefined, contexts: readonly Site[]): Promise<string | undefined> {
+    if (to?.isExported === false || contexts.some(({ daemon }) => daemon === undefined)) return undefined;
+    const command = `promote ${to ? `--to ${to.id}` : "--clear"} --contexts ${contexts.map(({ id }) => id).join()}`;
+    return (await this.#scene.promote(to, contexts)) ? command : `${command} is refused`;
+  }
+
+  /** A pipeline promotes the cluster that believes itself to be the primary. */
+  #repeat(site: Site): ReturnType<Change> {
+    return site.knowledge.candidates.every((each) => each?.primary === site)
+      ? this.#promote(site, [site])
+      : undefined;
+  }
+
+  #raise(site: Site): string | undefined {
+    if (!site.isExported || !site.knowledge.hasPrimary) return undefined;
+    return `an operator sets term ${this.#scene.raise(site, between(this.#random, 1, 3))} in ${site.id}`;
+  }
+
+  #claimWithoutConsent(site: Site): string | undefined {
+    const oldest = this.#scene.sites.find(({ id }) => id === site.oldest);
+    if (!site.isExported || oldest === site || oldest?.consents) return undefined;
+    return `${site.id} claims term ${this.#scene.claimWithoutConsent(site, between(this.#random, 1, 5))} without consent`;
   }
 
   #moveToSide(site: Site): string {
@@ -100,33 +126,25 @@ export class TermWorld implements AsyncDisposable {
     return `${site.id} is on side ${site.side}`;
   }
 
+  async #heal(): Promise<string | undefined> {
+    const scene = this.#scene;
+    if (scene.isWhole) return undefined;
+    for (const site of scene.sites) {
+      site.side = 0;
+      if (site.isRevoked) scene.setRevoked(site, false);
+      if (site.daemon === undefined) await scene.restart(site);
+    }
+    return "all clusters run, and are admitted and connected";
+  }
+
   async #stop(site: Site): Promise<string> {
     await site.stop();
     return `the daemon of ${site.id} stops`;
   }
 
-  /** The first answers of the new daemon come from the API server alone. */
   async #restart(site: Site): Promise<string> {
-    await site.stop();
-    await site.start(this.#daemonRandom);
-    const violations = await this.#judge(site, this.#listPrimariesSince(site.known));
-    const ofTerms = violations.filter(({ rule }) => rule === "term");
-    if (ofTerms.length > 0) throw new JudgeError(ofTerms);
+    await this.#scene.restart(site);
     return `the daemon of ${site.id} restarts`;
-  }
-
-  /** Sets the annotation to an earlier value, as GitOps does. */
-  #lower(site: Site): string {
-    if (!site.isExported) return "no change";
-    const { annotation } = pick(this.#random, this.#backups.get(site)!);
-    site.annotate(annotation);
-    return `the annotation in ${site.id} is set back to ${annotation?.number ?? "none"}`;
-  }
-
-  #restore(site: Site): string {
-    const backup = pick(this.#random, this.#backups.get(site)!);
-    site.restore(backup);
-    return `${site.id} is restored to term ${backup.known?.number ?? "none"}, with annotation ${backup.annotation?.number ?? "none"}`;
   }
 
   #scale(site: Site): string {
@@ -135,61 +153,57 @@ export class TermWorld implements AsyncDisposable {
     return `${site.id} has ${count} pods`;
   }
 
-  #toggleExport(site: Site): string {
-    site.setExported(!site.isExported);
-    return `${site.id} ${site.isExported ? "exports again" : "deletes its export"}`;
+  #revert(site: Site): string {
+    const { annotation } = pick(this.#random, site.backups);
+    this.#scene.revert(site, annotation);
+    return `the annotation in ${site.id} is set back to ${annotation?.value ?? "none"}`;
   }
 
-  /** Lets the connected sites exchange their exports, and then the terms that they follow. Judges the clients of each site. */
-  async #settle(): Promise<void> {
-    const running = this.#sites.filter(({ daemon }) => daemon !== undefined);
-    for (const waitMs of [SECOND_MS, SECOND_MS, pick(this.#random, [0, 0, 0, 1_000 * SECOND_MS]), 0]) {
-      await this.#clock.advance(waitMs);
-      for (const site of running) site.receiveFrom(this.#sites);
+  async #restore(site: Site): Promise<string> {
+    const backup = pick(this.#random, site.backups);
+    const isRunning = site.daemon !== undefined && this.#random() < 0.25;
+    if (!isRunning) await site.stop();
+    this.#scene.restore(site, backup);
+    if (!isRunning) await this.#scene.restart(site);
+    const when = `backup ${site.backups.indexOf(backup) + 1} of ${site.backups.length}`;
+    return `${site.id} is restored to ${when}${isRunning ? " while its daemon runs" : ""}`;
+  }
+
+  /** Deletes the export, applies it, or both. The manifest may lack the annotation. */
+  async #redeploy(site: Site): Promise<string> {
+    if (site.isExported) {
+      site.setExported(false);
+      if (this.#random() < 0.4) return `${site.id} deletes its export`;
+      this.steps.push(`${site.id} deletes its export, to deploy it again`);
+      await this.#scene.settle();
+      this.steps.pop();
     }
-    await this.#clock.advance(WRITTEN_MS);
-    // A site may consent only after it has learned a term, and then publishes that it is superseded.
-    for (let round = 0; round < 3; round += 1) for (const site of running) site.learnFrom(this.#sites);
-    for (const site of this.#sites) this.#backups.getOrInsert(site, []).push(site.backUp());
-    for (const site of running) {
-      if (site.cluster.failure !== undefined) throw site.cluster.failure;
-      const violations = await this.#judge(site, site.primaries);
-      if (violations.length > 0) throw new JudgeError(violations);
-    }
+    if (this.#random() < 0.5) site.annotate(undefined);
+    site.setExported(true);
+    return `${site.id} deploys its export again, with annotation ${site.annotation?.value ?? "none"}`;
   }
 
-  async #judge(site: Site, primaries: readonly ClusterId[] | undefined): Promise<readonly Violation[]> {
-    const truth = site.truth(primaries);
-    if (truth.exports.length === 0) return [];
-    const where = `in ${site.id}, at term ${site.known?.number ?? "none"}`;
-    return judge(truth, await site.readOutputs()).map(({ rule, message }) => ({
-      rule,
-      message: `${message} ${where}`,
-    }));
+  #revoke(site: Site): string | undefined {
+    if (this.#scene.sites.some((other) => other !== site && other.isRevoked)) return undefined;
+    this.#scene.setRevoked(site, !site.isRevoked);
+    return `${site.id} is ${site.isRevoked ? "revoked" : "admitted again"}`;
   }
 
-  /** Called before a write. The returned function checks that it has added no endpoint of a former primary, not even briefly. */
-  #checkWrite(site: Site): () => void {
-    const before = site.cluster.backendsInUse(this.#service);
-    return () => {
-      const primaries = this.#listPrimariesSince(site.known);
-      if (primaries === undefined) return;
-      const allowed = this.#sites.filter(({ id }) => primaries.includes(id));
-      const added = [...site.cluster.backendsInUse(this.#service).difference(before)];
-      const wrong = added.filter((backend) => !allowed.some((each) => each.isHome(backend)));
-      assert.deepEqual(
-        wrong,
-        [],
-        `a write in ${site.id} adds endpoints of a cluster that is not the primary`,
-      );
-    };
+  #copy(site: Site): string | undefined {
+    const { annotation } = pick(this.#random, this.#scene.sites);
+    if (annotation === undefined || annotation === site.annotation) return undefined;
+    this.#scene.copy(site, annotation);
+    return `${site.id} gets a copy of annotation ${annotation.value}`;
   }
 
-  /** @returns the primaries of this term and of all later ones; undefined if one of them has none */
-  #listPrimariesSince(term: Term | undefined): readonly ClusterId[] | undefined {
-    const primaries = this.#terms
-      .filter(({ number }) => number >= (term?.number ?? 0))
-      .map(({ primary }) => primary);
-    return term !== undefined && primaries.every((each) => each !== undefined) ? primaries : undefined;
+  /** Rebuilds a cluster, or adds one. It may start with the manifest of any cluster, and without contact. */
+  async #install(id: ClusterId): Promise<string> {
+    const { sites } = this.#scene;
+    const verb = sites.some((site) => site.id === id) ? "is rebuilt" : "joins";
+    const copy: Annotation | undefined =
+      this.#random() < 0.6 ? pick(this.#random, sites).annotation : undefined;
+    const side = pick(this.#random, [0, 0, 1]);
+    await this.#scene.install(id, { side, copy, rules: this.#random() < 0.3 ? DEFAULT_RULES : undefined });
+    return `${id} ${verb} on side ${side}, with annotation ${copy?.value ?? "none"}`;
   }
 }

@@ -1,0 +1,107 @@
+/** Writes what `planPromotion` has decided. */
+import { nameOf, namespaceOf, type ServiceName } from "../../model/names.ts";
+import { TERM_ANNOTATION } from "../../model/well-known-labels.ts";
+import type { Explanation } from "../../resolve/report/explain.ts";
+import { fields } from "../../text/json.ts";
+import { type DaemonClient, parseResponse } from "../operate/daemon-client.ts";
+import type { Session } from "../operate/session.ts";
+import { isFirstTermVersion, type PromotionPlan, type Site } from "./promotion-plan.ts";
+
+export type WritableSite = Site & { readonly daemon: DaemonClient };
+
+/** @returns the contexts that were changed */
+export async function writePromotion(
+  session: Session,
+  service: ServiceName,
+  plan: PromotionPlan<WritableSite>,
+): Promise<readonly string[]> {
+  const { holder, annotation, consenting, standbys, lagging, term, isCleared } = plan;
+  const changed = new Set<string>();
+  const annotate = async (site: WritableSite, value: string | undefined) => {
+    await annotateExport(session, site, service, value);
+    changed.add(site.context);
+  };
+  for (const site of lagging) {
+    await storeTerm(site, { service, term, cluster: holder.id, ...(isCleared && { cleared: true }) });
+    session.output.progress(`Stored term ${term} in the ClusterSetMember ${site.id} of ${site.context}.`);
+    changed.add(site.context);
+  }
+  if (annotation !== undefined) await annotate(holder, annotation);
+  if (consenting !== undefined && !(await awaitClaim(session, consenting, service, plan)))
+    return [...changed];
+  for (const site of consenting === undefined ? standbys : [consenting, ...standbys])
+    await annotate(site, isCleared ? undefined : "0");
+  return [...changed];
+}
+
+/** @returns undefined if the cluster does not import the service */
+export async function readExplanation(
+  daemon: DaemonClient,
+  service: ServiceName,
+): Promise<Explanation | undefined> {
+  const response = await daemon.get(`/explain/${service}`);
+  const explanation = response.status === 404 ? undefined : (parseResponse(response) as Explanation);
+  // An attached Service of this name has the type ClusterIP.
+  return explanation?.type === "ClusterIP" ? undefined : explanation;
+}
+
+/** @param value undefined removes the annotation */
+async function annotateExport(
+  { output }: Session,
+  { context, daemon }: WritableSite,
+  service: ServiceName,
+  value: string | undefined,
+): Promise<void> {
+  const object = [
+    "serviceexports.multicluster.x-k8s.io",
+    nameOf(service),
+    `--namespace=${namespaceOf(service)}`,
+  ];
+  const change = value === undefined ? `${TERM_ANNOTATION}-` : `${TERM_ANNOTATION}=${value}`;
+  await daemon.kubectl.run(["annotate", "--overwrite", ...object, change]);
+  output.progress(
+    value === undefined
+      ? `Removed ${TERM_ANNOTATION}=0 from the ServiceExport in ${context}.`
+      : `Set ${change} on the ServiceExport in ${context}.`,
+  );
+}
+
+/** A daemon follows a higher term in its own ClusterSetMember without further checks, because only administrators can write it. */
+async function storeTerm({ id, daemon }: WritableSite, item: object): Promise<void> {
+  const add = (path: string, value: unknown) => {
+    const patch = JSON.stringify([{ op: "add", path, value }]);
+    return daemon.kubectl.run([
+      "patch",
+      "clustersetmembers.causeway.dev",
+      id,
+      "--subresource=status",
+      "--type=json",
+      `--patch=${patch}`,
+    ]);
+  };
+  const member = await daemon.kubectl.get("clustersetmembers.causeway.dev", id);
+  await (fields(member?.status).terms === undefined
+    ? add("/status/terms", [item])
+    : add("/status/terms/-", item));
+}
+
+/** The consent goes to the highest claim that has waited for it. Until the new one has arrived, that of another cluster could win. */
+async function awaitClaim(
+  session: Session,
+  consenting: WritableSite,
+  service: ServiceName,
+  { holder, term }: PromotionPlan<WritableSite>,
+): Promise<boolean> {
+  // Version 0.3.0 does not see a claim that a newer version has not accepted yet.
+  if (isFirstTermVersion(consenting) && !isFirstTermVersion(holder)) return true;
+  const hasArrived = async () => {
+    const claims = (await readExplanation(consenting.daemon, service))?.terms?.claims ?? [];
+    return claims.some((claim) => claim.cluster === holder.id && claim.term === term);
+  };
+  const missing = `${consenting.context} to receive term ${term}`;
+  if (await session.waitFor(hasArrived, (isThere) => (isThere ? undefined : missing))) return true;
+  session.output.progress(
+    `${consenting.context} has not received term ${term}, so its export does not consent yet. Repeat promote once it has contact with ${holder.id}.`,
+  );
+  return false;
+}

@@ -1,0 +1,105 @@
+/** What follows from the promotion that this cluster has chosen, for the exports and the other members. */
+import type { Eligibility } from "../../model/imported-service.ts";
+import type { ClusterId } from "../../model/names.ts";
+import type { ServiceExportState } from "../../model/record.ts";
+import {
+  type Dissenter,
+  isOfOtherInstance,
+  isSameClaim,
+  type JudgedClaim,
+  type KnownTerms,
+  type PrimaryLoss,
+  type Promotion,
+  primaryOf,
+  type TermClaim,
+  type Terms,
+} from "../../model/term.ts";
+import { findRevoked, type TermView } from "./term-view.ts";
+
+export function findLoss(followed: Promotion | undefined, view: TermView): PrimaryLoss | undefined {
+  if (followed === undefined || followed.isCleared) return undefined;
+  const { members } = view.input;
+  const revoked = findRevoked(followed, members);
+  if (revoked !== undefined) return { kind: "revoked", cluster: revoked };
+  if (isOfOtherInstance(followed, members.instanceOf(followed.cluster))) return { kind: "rebuilt" };
+  return view.records.has(followed.cluster) ? undefined : { kind: "noExport" };
+}
+
+/**
+ * Returns why clients must not use an export. An export that publishes itself as superseded is believed even if this cluster cannot
+ * follow that term: a cluster may always give up its own traffic.
+ */
+export function findExclusion(
+  { cluster, record }: ServiceExportState,
+  { followed, loss }: Partial<Terms> = {},
+): Eligibility | undefined {
+  const isOfOther = (promotion: Promotion | undefined): promotion is Promotion =>
+    (primaryOf(promotion) ?? cluster) !== cluster;
+  const because = ({ cluster: primary, term }: Promotion) => ({ kind: "notPrimary", primary, term }) as const;
+  if (followed !== undefined && loss !== undefined) return { ...because(followed), isLost: true };
+  const { term = 0 } = followed ?? {};
+  if (isOfOther(followed)) return because(followed);
+  return isOfOther(record.followed) && record.followed.term > term ? because(record.followed) : undefined;
+}
+
+export function judgeClaims(known: KnownTerms, view: TermView): readonly JudgedClaim[] {
+  const { followed } = known;
+  return [...view.records.keys()].flatMap((cluster) => {
+    const isHolder =
+      followed?.cluster === cluster && !isOfOtherInstance(followed, view.input.members.instanceOf(cluster));
+    const hasLostClaim = isHolder && !followed.isCleared && view.showsTerms(cluster);
+    const claim = view.claimOf(cluster) ?? (hasLostClaim ? { term: 0 } : undefined);
+    if (claim === undefined) return [];
+    const isHigher = claim.term > (followed?.term ?? 0);
+    const state = isHigher
+      ? whyIgnored(claim, cluster, known, view)
+      : stateOf(claim, cluster, isHolder, followed);
+    return { ...claim, cluster, state };
+  });
+}
+
+function whyIgnored(
+  claim: TermClaim,
+  cluster: ClusterId,
+  { followed, ignored }: KnownTerms,
+  view: TermView,
+): JudgedClaim["state"] {
+  if (!view.isInReach(claim, followed)) return "tooHigh";
+  const oldest = view.oldest?.cluster;
+  const awaitsOldest = cluster === view.input.self ? ignored?.awaits === oldest : cluster !== oldest;
+  return awaitsOldest && !view.hasConsent(followed) ? "noConsent" : "ignored";
+}
+
+function stateOf(
+  claim: TermClaim,
+  cluster: ClusterId,
+  isHolder: boolean,
+  followed: Promotion | undefined,
+): JudgedClaim["state"] {
+  if (followed === undefined) return "consent";
+  // Any export can have a cleared term, and none needs to keep it.
+  if (isSameClaim(claim, followed) && (isHolder || followed.isCleared)) return "current";
+  if (isHolder && !followed.isCleared) return "lowered";
+  if (claim.term === 0) return "consent";
+  return claim.term === followed.term && cluster !== followed.cluster ? "tied" : "superseded";
+}
+
+/** A member without an export and without a report may not import the service, so nothing is known about its clients. */
+export function findDissenters(followed: Promotion | undefined, view: TermView): readonly Dissenter[] {
+  const { self, members } = view.input;
+  const known = new Set([
+    ...view.records.keys().filter((cluster) => view.showsTerms(cluster)),
+    ...view.reports.keys(),
+  ]);
+  return [...known].sort().flatMap((cluster) => {
+    const theirs = view.reports.get(cluster)?.followed;
+    if (cluster === self || !members.isReachable(cluster) || hasSamePrimary(theirs, followed)) return [];
+    return { cluster, ...(theirs && { followed: theirs }) };
+  });
+}
+
+function hasSamePrimary(a: Promotion | undefined, b: Promotion | undefined): boolean {
+  return (
+    primaryOf(a) === primaryOf(b) && (primaryOf(a) === undefined || !isOfOtherInstance(a!, b?.instanceUid))
+  );
+}

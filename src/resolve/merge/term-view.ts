@@ -1,0 +1,101 @@
+import type { ClusterId } from "../../model/names.ts";
+import type { ServiceRecord } from "../../model/record.ts";
+import {
+  type Consent,
+  comparePromotions,
+  highestTermAt,
+  isSameClaim,
+  type KnownTerms,
+  MAX_TERM_JUMP,
+  type Promotion,
+  primaryOf,
+  type TermClaim,
+  type TermReport,
+} from "../../model/term.ts";
+import type { Exporter } from "./precedence.ts";
+
+/** What this cluster knows about the members, including itself. */
+export interface TermMembers {
+  /** Members whose version ignores terms. */
+  readonly outdated: readonly ClusterId[];
+  instanceOf(cluster: ClusterId): string | undefined;
+  isRevoked(cluster: ClusterId): boolean;
+  isReachable(cluster: ClusterId): boolean;
+  /** Whether its exports were received since the start. Those that are restored from the API have no terms. */
+  hasSynced(cluster: ClusterId): boolean;
+}
+
+export interface TermInput {
+  readonly self: ClusterId;
+  /** Wall clock. */
+  readonly nowMs: number;
+  readonly known: KnownTerms | undefined;
+  /** The reports of the other members to which the namespace is granted. */
+  readonly reports: ReadonlyMap<ClusterId, TermReport>;
+  readonly members: TermMembers;
+}
+
+/** What the exports and reports of all clusters say about the terms of one service. */
+export class TermView {
+  readonly input: TermInput;
+  /** The oldest export; undefined if no cluster exports the service. */
+  readonly oldest: Consent | undefined;
+  /** The exports, the oldest first. */
+  readonly records = new Map<ClusterId, ServiceRecord>();
+  readonly claims = new Map<ClusterId, TermClaim>();
+  /** The highest promotion that each other member publishes, in its report or with its export. */
+  readonly reports: ReadonlyMap<ClusterId, TermReport>;
+
+  constructor(exporters: readonly Exporter[], input: TermInput) {
+    const [first] = exporters;
+    const reports = new Map(input.reports);
+    for (const { cluster, record } of exporters.map(({ state }) => state)) {
+      const { claim, followed } = record;
+      this.records.set(cluster, record);
+      if (claim !== undefined) this.claims.set(cluster, claim);
+      const reported = reports.get(cluster);
+      // A restored export has its promotion from an EndpointSlice, which tenants can edit.
+      const isWord = followed !== undefined && cluster !== input.self && input.members.hasSynced(cluster);
+      if (isWord && (!reported || comparePromotions(followed, reported.followed) > 0))
+        reports.set(cluster, { ...reported, followed });
+    }
+    this.input = input;
+    this.oldest = first && { cluster: first.state.cluster, exportedAtMs: first.exportedAtMs };
+    this.reports = reports;
+  }
+
+  claimOf(cluster: ClusterId): TermClaim | undefined {
+    return this.claims.get(cluster);
+  }
+
+  /** Whether a cluster has an export whose record would show its annotation, and the promotion that it follows. */
+  showsTerms(cluster: ClusterId): boolean {
+    const { members } = this.input;
+    return this.records.has(cluster) && members.hasSynced(cluster) && !members.outdated.includes(cluster);
+  }
+
+  isInReach({ term }: TermClaim, followed: Promotion | undefined): boolean {
+    return term <= Math.min((followed?.term ?? 0) + MAX_TERM_JUMP, highestTermAt(this.input.nowMs));
+  }
+
+  /**
+   * Whether any member may raise the term: the service has a primary already, or the oldest export has term 0, or its cluster has
+   * accepted a primary. Annotations and promotions that a cleared term has ended are no consent.
+   */
+  hasConsent(followed: Promotion | undefined): boolean {
+    if (primaryOf(followed) !== undefined) return true;
+    if (this.oldest === undefined) return false;
+    const { cluster } = this.oldest;
+    const claim = this.claimOf(cluster);
+    if (claim?.term === 0) return true;
+    const { self, known } = this.input;
+    const ownClaim = isSameClaim(claim, known?.ignored) ? undefined : claim;
+    const accepted = cluster === self ? ownClaim : this.reports.get(cluster)?.followed;
+    return accepted !== undefined && !accepted.isCleared && accepted.term > (followed?.term ?? 0);
+  }
+}
+
+/** Finds a revoked cluster among those on whose word a promotion depends. */
+export function findRevoked({ cluster, via = [] }: Promotion, members: TermMembers): ClusterId | undefined {
+  return [cluster, ...via].find((each) => members.isRevoked(each));
+}

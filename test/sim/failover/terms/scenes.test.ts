@@ -1,0 +1,270 @@
+import assert from "node:assert/strict";
+import { mkdtempDisposableSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { after, test } from "node:test";
+import { parseClusterId } from "../../../../src/model/names.ts";
+import { text } from "../../../../src/text/json.ts";
+import { conditionOf, EXPORTS, IMPORTS } from "../../../kubernetes/world.ts";
+import { whyNoRelease } from "../../../released/source.ts";
+import { EAST, NORTH, WEST } from "../../../resolve/builders.ts";
+import { seededRandom } from "../../world/random.ts";
+import { JudgeError } from "../judge-scene.ts";
+import { CART } from "../scene.ts";
+import { loadFirstTermRelease } from "./released.ts";
+import { type Site, type TermProduct, TODAY } from "./site.ts";
+import { TermScene } from "./term-scene.ts";
+import { TERM_STEPS, TermWorld } from "./term-world.ts";
+
+const ASTER = parseClusterId("aster");
+const NEEDS_RELEASE = { skip: whyNoRelease() };
+
+const folder = mkdtempDisposableSync(`${tmpdir()}/causeway-terms-`);
+after(() => folder.remove());
+let loaded: Promise<TermProduct> | undefined;
+
+function loadRelease(): Promise<TermProduct> {
+  loaded ??= loadFirstTermRelease(folder.path);
+  return loaded;
+}
+
+type Play = (scene: TermScene, sites: { east: Site; west: Site; north: Site }) => Promise<void>;
+
+/** East has the oldest export, west another one, and north has only clients. */
+async function play(script: Play, product = TODAY): Promise<void> {
+  await using scene = new TermScene(CART, seededRandom("scene"), product);
+  const [east, west] = [await scene.install(EAST), await scene.install(WEST)];
+  const north = await scene.install(NORTH, { isExported: false });
+  await scene.settle();
+  await script(scene, { east, west, north });
+}
+
+async function promote(scene: TermScene, to: Site | undefined, contexts = scene.sites): Promise<void> {
+  assert.ok(await scene.promote(to, contexts));
+  await scene.settle();
+}
+
+async function restore(scene: TermScene, site: Site, backup: Site["backups"][number]): Promise<void> {
+  await site.stop();
+  scene.restore(site, backup);
+  await scene.restart(site);
+}
+
+/** Checks which exporters the ClusterSet IP of each cluster leads to. */
+function expectUsed({ sites }: TermScene, ...exporters: readonly Site[]): void {
+  for (const { id, cluster } of sites) {
+    const used = cluster
+      .reached(CART, "http")
+      .map((address) => sites.find((each) => each.isHome(address))?.id);
+    assert.deepEqual(new Set(used), new Set(exporters.map((each) => each.id)), `clients in ${id}`);
+  }
+}
+
+/** Each of these passes today, and the judge finds its fault in version 0.3.0. */
+const FAULTS: Readonly<Record<string, Play>> = {
+  "clients of a revoked primary do not return to the one before it": async (scene, { east, west }) => {
+    await promote(scene, east);
+    await promote(scene, west);
+    scene.setRevoked(west, true);
+    await scene.settle();
+    scene.setRevoked(west, false);
+    await scene.settle();
+    expectUsed(scene, west);
+  },
+  "a primary that is revoked, replaced and admitted again stays a standby": async (
+    scene,
+    { east, west, north },
+  ) => {
+    await promote(scene, east);
+    scene.setRevoked(east, true);
+    await scene.settle();
+    await promote(scene, west, [west, north]);
+    scene.setRevoked(east, false);
+    await scene.settle();
+    expectUsed(scene, west);
+  },
+  "an ignored claim stays ignored when the oldest export is deployed again": async (
+    scene,
+    { east, west },
+  ) => {
+    scene.claimWithoutConsent(west, 5);
+    await scene.settle();
+    for (const site of [east, west])
+      for (const isExported of [false, true]) {
+        site.setExported(isExported);
+        await scene.restart(west);
+        await scene.settle();
+      }
+    expectUsed(scene, east, west);
+  },
+  "a restored primary learns of its promotion from a cluster without an export": async (
+    scene,
+    { east, west, north },
+  ) => {
+    await promote(scene, east);
+    const backup = west.backups.at(-1)!;
+    east.side = 1;
+    await promote(scene, west, [west, north]);
+    await restore(scene, west, backup);
+    east.side = 0;
+    await scene.settle();
+    expectUsed(scene, west);
+  },
+  "the oldest export follows again after a restore to the time before its consent": async (
+    scene,
+    { east, west },
+  ) => {
+    await promote(scene, west);
+    await restore(scene, east, east.backups[0]!);
+    await scene.settle();
+    expectUsed(scene, west);
+  },
+  "a repeated command does not bring a former primary back": async (scene, { east, west, north }) => {
+    await promote(scene, east);
+    east.side = 1;
+    await promote(scene, west, [west, north]);
+    for (let count = 0; count < 2; count += 1) await promote(scene, east, [east]);
+    east.side = 0;
+    await scene.settle();
+    expectUsed(scene, west);
+  },
+  "a new cluster with a copy of the primary's manifest gets no traffic": async (scene, { east }) => {
+    await promote(scene, east);
+    const aster = await scene.install(ASTER, { copy: east.annotation, side: 1 });
+    await scene.settle();
+    aster.side = 0;
+    await scene.settle();
+    expectUsed(scene, east);
+  },
+  "a rebuilt primary gets no traffic until it is promoted": async (scene, { east }) => {
+    await promote(scene, east);
+    for (const copy of [undefined, east.annotation]) {
+      await scene.install(EAST, { copy });
+      await scene.settle();
+      expectUsed(scene);
+    }
+    await promote(scene, scene.sites[0]);
+    expectUsed(scene, scene.sites[0]!);
+  },
+  "a cleared term is no consent": async (scene, { east, west }) => {
+    await promote(scene, west);
+    await promote(scene, undefined);
+    scene.claimWithoutConsent(west, 1);
+    await scene.settle();
+    expectUsed(scene, east, west);
+  },
+  "a term survives a restart although another member has filled the stores": async (
+    scene,
+    { east, west, north },
+  ) => {
+    await scene.fillStores(false);
+    await promote(scene, east);
+    await promote(scene, west);
+    for (const site of [east, west, north]) await site.stop();
+    await scene.restart(north);
+  },
+};
+
+for (const [name, script] of Object.entries(FAULTS)) {
+  test(name, () => play(script));
+  test(`the judge finds that version 0.3.0 breaks this: ${name}`, NEEDS_RELEASE, async () => {
+    await assert.rejects(play(script, await loadRelease()), JudgeError);
+  });
+}
+
+const SEEDS: readonly { readonly seed: number; readonly lastStep: RegExp }[] = [
+  { seed: 7, lastStep: /is revoked/ },
+  { seed: 15, lastStep: /deploys its export again|deletes its export/ },
+  { seed: 3, lastStep: /admitted and connected/ },
+  { seed: 19, lastStep: /aster joins.*with annotation \d/ },
+  { seed: 20, lastStep: /is rebuilt/ },
+];
+
+for (const { seed, lastStep } of SEEDS)
+  test(`seed ${seed} finds a fault of version 0.3.0 after the step ${lastStep}`, NEEDS_RELEASE, async () => {
+    await using world = new TermWorld(`terms ${seed}`, await loadRelease());
+    await world.begin();
+    await assert.rejects(async () => {
+      for (let step = 0; step < TERM_STEPS; step += 1) await world.step();
+    }, JudgeError);
+    assert.match(world.steps.at(-1)!, lastStep);
+  });
+
+for (const order of [
+  [0, 1, 2],
+  [2, 1, 0],
+  [1, 0, 2],
+])
+  test(
+    `the primary stays while clusters ${order.join()} go from version 0.3.0 and back, and promote works`,
+    NEEDS_RELEASE,
+    async () => {
+      const release = await loadRelease();
+      await play(async (scene, { east, west }) => {
+        let primary = west;
+        await promote(scene, primary);
+        for (const product of [TODAY, release])
+          for (const site of order.map((at) => scene.sites[at]!)) {
+            site.product = product;
+            await scene.restart(site);
+            await scene.settle();
+            expectUsed(scene, primary);
+            primary = primary === west ? east : west;
+            await promote(scene, primary);
+            expectUsed(scene, primary);
+          }
+      }, release);
+    },
+  );
+
+test("version 0.3.0 does not follow a claim that its newer origin ignores", NEEDS_RELEASE, async () => {
+  const release = await loadRelease();
+  await play(async (scene, { east, west, north }) => {
+    north.product = release;
+    await scene.restart(north);
+    scene.claimWithoutConsent(west, 5);
+    await scene.settle();
+    for (const isExported of [false, true]) {
+      east.setExported(isExported);
+      await scene.settle();
+    }
+    expectUsed(scene, east, west);
+  });
+});
+
+test("the conditions of an export say whether it is the primary, a standby, or has never consented", () =>
+  play(async (scene, { east, west }) => {
+    const primaryOf = ({ cluster }: Site) => conditionOf(cluster.api.get(EXPORTS, CART), "Primary");
+    const warnings = () =>
+      west.daemon!.warnings.flatMap(({ reason, object }) => (object === CART ? reason : []));
+    await promote(scene, east, [east]);
+    assert.deepEqual(
+      [primaryOf(east).reason, primaryOf(west).reason, warnings()],
+      ["Promoted", "NotConsented", ["NotConsented"]],
+    );
+    await promote(scene, east);
+    scene.revert(west, undefined);
+    await scene.restart(west);
+    await scene.settle();
+    assert.deepEqual([primaryOf(west).reason, warnings()], ["Standby", []]);
+    east.setExported(false);
+    await scene.settle();
+    assert.match(text(primaryOf(west).message), /east, the primary of term 1, has no export here.*--clear/);
+    await promote(scene, undefined);
+    assert.equal(primaryOf(west).reason, "NoPrimary");
+  }));
+
+test("the status of a ServiceImport follows a promotion at once, and another change of its clusters within seconds", () =>
+  play(async (scene, { east, west, north }) => {
+    const message = () => conditionOf(north.cluster.api.get(IMPORTS, CART), "EndpointsAvailable").message;
+    west.setPods(0);
+    await scene.settle();
+    assert.equal(message(), "Traffic goes to east");
+    west.setPods(2);
+    await promote(scene, east);
+    scene.raise(west, 1);
+    for (let round = 0; round < 3; round += 1) {
+      await scene.clock.advance(500);
+      north.receiveFrom(scene.sites, []);
+    }
+    assert.match(text(message()), /^Traffic goes to west/);
+  }));
