@@ -10,7 +10,7 @@ import { eventually } from "../../support/eventually.ts";
 import { CORE, DEPLOYMENT, useEmptyClusters } from "./empty-clusters.ts";
 import { ok } from "./expect-task.ts";
 
-const { east, folder } = await useEmptyClusters();
+const { east, west, folder } = await useEmptyClusters();
 const INSTALL = "install --image=registry.example/causeway:1 --no-wait";
 const CHECK = "check --only=cluster,daemon,peers,services";
 
@@ -37,6 +37,16 @@ test("a missing gossip Service is a warning until install creates it again", asy
   await expectCommand(CHECK, 1, /! GossipServiceMissing.*\n.*\n +repair: .* install /);
   await ok(INSTALL);
   await awaitCommand("status", 0);
+});
+
+test("identity warns if the cluster has no address", async () => {
+  west.hasLoadBalancer = false;
+  await ok(`${INSTALL} --context=west`);
+  await expectCommand(
+    "identity --context=west",
+    0,
+    /^! The identity has no address.* check --context west$/m,
+  );
 });
 
 test("a configuration that waits for a restart is a warning, and the repair survives Flux", async () => {
