@@ -81,14 +81,12 @@ export const command: Command = defineCommand({
     };
     const plan = planPromotion(service, to, sites);
     const { term, obstacles } = plan;
+    const remarks = plan.isCleared ? listRemainingConsents(sites) : [];
     if (plan.isCleared && plan.isRepeated) {
       const changed = values["dry-run"] ? [] : await writePromotion(session, service, plan);
-      const failed = answers.flatMap(({ context, error }) =>
-        error === undefined ? [] : `${MARKS.warning} ${context}: not reached: ${error}`,
-      );
-      return report(failed.length > 0 ? "warning" : "ok", { term, changed }, [
+      return report(sites.length < answers.length ? "warning" : "ok", { term, changed }, [
         `${service} has no primary in these contexts, so there is nothing to clear.`,
-        ...failed,
+        ...remarks,
       ]);
     }
     const isRefused = obstacles.length > 0 && !values.force;
@@ -118,19 +116,32 @@ export const command: Command = defineCommand({
       },
     );
     const unconfirmed = membersWithoutContext(sites);
+    if (unconfirmed.length > 0)
+      remarks.unshift(
+        `Not confirmed in ${unconfirmed.join(", ")}: a cluster follows once its daemon receives the term.`,
+      );
     const health = worstOf([...clusters.map((each) => each.health), obstacles.length > 0 ? "warning" : "ok"]);
     const confirmations = clusters.map(({ context, health, message }) => ({ context, health, message }));
     return report(health, { term, changed, obstacles, clusters: confirmations, unconfirmed }, [
       ...clusters.map((each) => `${MARKS[each.health]} ${each.context}: ${each.message}`),
       ...obstacles.map((obstacle) => `${MARKS.warning} ${obstacle}`),
-      ...(unconfirmed.length === 0
-        ? []
-        : [
-            `Not confirmed in ${unconfirmed.join(", ")}: a cluster follows once its daemon receives the term.`,
-          ]),
+      ...remarks,
     ]);
   },
 });
+
+/** `--clear` removes term 0 only in its contexts. */
+function listRemainingConsents(sites: readonly Site[]): string[] {
+  const others = sites
+    .flatMap(({ explanation }) => explanation?.terms?.claims ?? [])
+    .flatMap(({ cluster, state }) =>
+      state === "consent" && !sites.some(({ id }) => id === cluster) ? cluster : [],
+    );
+  return Array.from(
+    new Set(others),
+    (id) => `The export in ${id} still consents to promotions: repeat --clear with its context.`,
+  );
+}
 
 async function readSite(
   daemon: DaemonClient,

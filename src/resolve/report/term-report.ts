@@ -154,7 +154,7 @@ export function lossText(service: ServiceName, { followed, loss }: Terms): strin
 }
 
 export function promotionAdvice(service: ServiceName): string {
-  return `To use another export, run "causeway promote ${service} --to CLUSTER", or "causeway promote ${service} --clear" for all`;
+  return `Run "causeway promote ${service} --to CLUSTER" to choose a primary, or "causeway promote ${service} --clear" to use all exports`;
 }
 
 function dissentText({ followed, dissenters }: Terms): string {

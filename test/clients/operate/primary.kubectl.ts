@@ -111,9 +111,19 @@ test("--clear removes the consent, so that one annotation cannot take the traffi
   await deploy("cleared");
   await expectCommand(`promote shop/cleared --to west ${CONTEXTS}`, 0);
   await expectCommand(
+    "promote shop/cleared --clear --contexts west,north",
+    0,
+    /The export in east still consents/,
+  );
+  await expectCommand(
     `promote shop/cleared --clear ${CONTEXTS}`,
     0,
     /Removed causeway.dev\/term=0 from the ServiceExport in east/,
+    /nothing to clear/,
+  );
+  await eventually(
+    "west knows that the consent is gone",
+    async () => !/consents/.test(await expectCommand("explain shop/cleared --context west", 0)),
   );
   annotate(west, "cleared", "3");
   await awaitCommand("explain shop/cleared --context north", 1, /TermIgnored/);
