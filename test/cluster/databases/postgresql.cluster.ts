@@ -12,7 +12,7 @@ import { readManual } from "../../clients/install/manual.ts";
 import { run } from "../commands.ts";
 import { Shell, WAIT } from "../install/user.ts";
 import { unplug } from "../support/packets.ts";
-import { openClusters, type TestCluster } from "../support/test-cluster.ts";
+import { openClusters, resourcePath, type TestCluster } from "../support/test-cluster.ts";
 import { isOf } from "../support/traffic.ts";
 import { waitFor } from "../wait.ts";
 
@@ -152,31 +152,35 @@ test("PostgreSQL replicates from east to west by the commands of the page, and a
     assert.deepEqual(new Set(await writesSince(cluster, sinceMs)), new Set([east.id]));
 });
 
-/** What a backup of a cluster has about the primary. */
-async function backUp(cluster: TestCluster): Promise<{ readonly term: string; readonly terms: string }> {
-  const read = (command: string) => shell.run(`kubectl ${command}`, cluster);
+/** The objects in which a backup of a cluster has the primary. */
+async function backUp(cluster: TestCluster) {
+  const annotations = (await cluster.serviceExport("shop", "db"))?.metadata.annotations ?? {};
+  const terms = await shell.run(`kubectl get csm ${cluster.id} -o jsonpath='{.status.terms}'`, cluster);
   return {
-    term: await read(
-      `-n shop get serviceexport db -o jsonpath='{.metadata.annotations.causeway\\.dev/term}'`,
-    ),
-    terms: await read(`get csm ${cluster.id} -o jsonpath='{.status.terms}'`),
+    term: annotations["causeway.dev/term"],
+    terms,
+    slices: await cluster.importedSlices("shop", "db"),
   };
 }
 
 /** Writes a backup while the daemon is paused, and then replaces the daemon, so that nothing else is left of its state. */
-async function restore(
-  cluster: TestCluster,
-  { term, terms }: Awaited<ReturnType<typeof backUp>>,
-): Promise<void> {
+async function restore(cluster: TestCluster, backup: Awaited<ReturnType<typeof backUp>>): Promise<void> {
   process.kill(cluster.daemon.pid, "SIGSTOP");
   try {
-    const annotation = term.trim() === "" ? "causeway.dev/term-" : `causeway.dev/term=${term.trim()}`;
+    const annotations = { "causeway.dev/term": backup.term ?? null };
+    await cluster.api.merge(resourcePath("serviceexports", "shop", "db"), { metadata: { annotations } });
+    const patch = `{"status":{"terms":${backup.terms.trim()}}}`;
     await shell.run(
-      `kubectl -n shop annotate --overwrite serviceexport db ${annotation}
-      kubectl patch csm ${cluster.id} --subresource=status --type=merge -p '{"status":{"terms":${terms.trim()}}}'`,
+      `kubectl patch csm ${cluster.id} --subresource=status --type=merge -p '${patch}'`,
       cluster,
     );
-    assert.deepEqual(await backUp(cluster), { term, terms });
+    for (const { metadata } of await cluster.importedSlices("shop", "db"))
+      await cluster.api.delete(resourcePath("endpointslices", "shop", metadata.name));
+    for (const slice of backup.slices) {
+      const metadata = { ...slice.metadata, resourceVersion: "" };
+      await cluster.api.create(resourcePath("endpointslices", "shop"), { ...slice, metadata });
+    }
+    assert.partialDeepStrictEqual(await backUp(cluster), { term: backup.term, terms: backup.terms });
   } finally {
     await cluster.restart("SIGKILL");
   }
@@ -204,6 +208,8 @@ test("no client returns to east after its cluster has confirmed west, through re
     for (const cluster of clusters) await cluster.restart("SIGKILL");
     // Only north, which has no export, then knows of the promotion.
     await restore(west, backup);
+    await whenFollowed(west, address);
+    await expectWrites([west], "failed");
   }
   // East is reachable and ready now, and west has no endpoint.
   followedMs.set(east, await whenFollowed(east, address));
