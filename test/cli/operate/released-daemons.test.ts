@@ -5,15 +5,27 @@ import type { StatusDocument } from "../../../src/http/status/status-text.ts";
 
 function fieldsOf(version: string, code: string, object: string, message = ""): object {
   const status = { self: { version }, problems: [{ code, object, message }] } as unknown as StatusDocument;
-  const { code: _code, object: _object, message: _message, ...fields } = withProblemFields(status).problems[0]!;
+  const {
+    code: _code,
+    object: _object,
+    message: _message,
+    ...fields
+  } = withProblemFields(status).problems[0]!;
   return fields;
 }
 
 test("withProblemFields reads the fields of a problem from the texts of a released daemon", () => {
-  const frozen = "Connections may fail, because the policy has onIsolation: Freeze: west has been unreachable";
-  assert.deepEqual(fieldsOf("0.3.0", "LastResort", "shop/cart", frozen), { service: "shop/cart", effect: "frozen" });
+  const frozen =
+    "Connections may fail, because the policy has onIsolation: Freeze: west has been unreachable";
+  assert.deepEqual(fieldsOf("0.3.0", "LastResort", "shop/cart", frozen), {
+    service: "shop/cart",
+    effect: "frozen",
+  });
   assert.deepEqual(fieldsOf("0.3.0", "NotAttached", "Service shop/cart"), { service: "shop/cart" });
   assert.deepEqual(fieldsOf("0.1.0", "Invalid", "FailoverPolicy shop/near"), { policy: "shop/near" });
-  assert.deepEqual(fieldsOf("0.2.0", "PeerSilent", "west", "Unreachable. Last attempt: 10.0.0.1:7300: refused"), { brief: "Unreachable" });
+  assert.deepEqual(
+    fieldsOf("0.2.0", "PeerSilent", "west", "Unreachable. Last attempt: 10.0.0.1:7300: refused"),
+    { brief: "Unreachable" },
+  );
   assert.deepEqual(fieldsOf("0.4.0", "LastResort", "shop/cart", frozen), {});
 });

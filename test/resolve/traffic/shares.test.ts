@@ -6,7 +6,17 @@ import { endpointsCondition } from "../../../src/resolve/report/endpoints-condit
 import { hasMoved, trafficOf } from "../../../src/resolve/report/traffic.ts";
 import { splitText } from "../../../src/resolve/traffic/shares.ts";
 import { compare, consequenceLine } from "../../../src/resolve/what-if.ts";
-import { EAST, HTTP, MINUTE_MS, makeEndpoint, makeState, resolve, silentFor, WEST, wishes } from "../builders.ts";
+import {
+  EAST,
+  HTTP,
+  MINUTE_MS,
+  makeEndpoint,
+  makeState,
+  resolve,
+  silentFor,
+  WEST,
+  wishes,
+} from "../builders.ts";
 
 const GRPC = { name: "grpc", protocol: "TCP", port: 81 } as const;
 const ADMIN = { name: "admin", protocol: "TCP", port: 82 } as const;
@@ -29,7 +39,10 @@ test("reports name the ports if their shares differ, and summarise each port as 
     { cluster: WEST, percent: 67 },
     { cluster: EAST, percent: 33 },
   ]);
-  assert.match(endpointsCondition(imported).message, /^Traffic goes to cluster west for grpc, http; east .*for admin/);
+  assert.match(
+    endpointsCondition(imported).message,
+    /^Traffic goes to cluster west for grpc, http; east .*for admin/,
+  );
   const forecast = compare(imported, resolve([EAST_STATE], { failover: preferring(WEST) }));
   assert.equal(forecast.kind, "moved");
   assert.equal(forecast.before, "east 33 %, west 67 %");

@@ -41,7 +41,9 @@ export function Clusters({ overview: { self, peers, nowMs } }) {
       id: "clusters",
       title: "Clusters",
       aside: note(
-        members.length === 0 ? "no other members" : `${reachable.length} of ${members.length} ${members.length === 1 ? "peer" : "peers"} reachable`,
+        members.length === 0
+          ? "no other members"
+          : `${reachable.length} of ${members.length} ${members.length === 1 ? "peer" : "peers"} reachable`,
       ),
     },
     h(
