@@ -147,12 +147,15 @@ export function isSomeLost(before: PackedCluster, after: PackedCluster, isWanted
       was !== is && isWanted(was.sample) && !(isWanted(is.sample) && haveSamePorts(was.sample, is.sample));
     return old.kinds.some((kind, at) => isLost(kind, packed.kinds[at]!));
   }
-  // The key includes the hostname and ports, because endpoints with hostNetwork can share an address.
+  // The key includes the hostname and ports, because endpoints with hostNetwork can share an address. A ready duplicate has a
+  // DNS name that clients can lose.
   const keyOf = memoizeByPorts(portsKey);
   const listKeys = (cluster: PackedCluster) =>
-    selectFrom(cluster, isWanted).map(({ address, sample: { endpoint } }) => {
-      return `${address} ${endpoint.hostname ?? ""} ${keyOf(endpoint.ports)}`;
-    });
+    selectFrom(cluster, isWanted).flatMap(({ address, sample }) =>
+      [sample, ...(sample.duplicates ?? []).filter(({ endpoint }) => endpoint.ready)].map(
+        ({ endpoint }) => `${address} ${endpoint.hostname ?? ""} ${keyOf(endpoint.ports)}`,
+      ),
+    );
   const now = new Set(listKeys(after));
   return listKeys(before).some((key) => !now.has(key));
 }
