@@ -174,7 +174,10 @@ test("ExecCredentials accepts YAML", async () => {
 
 test("ExecCredentials reports the installHint of a missing plugin", async () => {
   await using api = await FakeApi.start();
-  const kubeconfig = await api.kubeconfig({ exec: { command: "no-such-login", installHint: "install it" } });
+  // If the PATH of the test has a folder that the user cannot read, the search ends with EACCES instead of ENOENT.
+  const env = [{ name: "PATH", value: import.meta.dirname }];
+  const exec = { command: "no-such-login", env, installHint: "install it" };
+  const kubeconfig = await api.kubeconfig({ exec });
   await using client = await connectKubernetes({ kubeconfig, clock: systemClock, log: silentLog });
   await assert.rejects(client.request(get), /exec plugin no-such-login was not found: install it/);
 });
