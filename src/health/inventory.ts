@@ -1,5 +1,4 @@
-import type { ImportedCluster, ImportedService } from "../model/imported-service.ts";
-import { hasFamily } from "../model/imported-service.ts";
+import { hasFamily, type ImportedCluster, type ImportedService } from "../model/imported-service.ts";
 import type { ClusterId, ServiceName } from "../model/names.ts";
 import { allowsHandshakes, type IpFamily } from "../model/record.ts";
 import { haveSameEndpoints, samplesOf } from "../resolve/table/compact-endpoints.ts";

@@ -1,5 +1,4 @@
-import type { ImportedEndpoint, ImportedService } from "../model/imported-service.ts";
-import { hasFamily } from "../model/imported-service.ts";
+import { hasFamily, type ImportedEndpoint, type ImportedService } from "../model/imported-service.ts";
 import { failureAt } from "./selection/endpoint-failures.ts";
 import type { Flaps } from "./selection/flap-damping.ts";
 import type { Candidate } from "./selection/plan.ts";

@@ -1,5 +1,4 @@
-import type { TierCluster } from "../model/failover.ts";
-import { hasFailedEndpoints } from "../model/failover.ts";
+import { hasFailedEndpoints, type TierCluster } from "../model/failover.ts";
 import type { ImportedCluster, ImportedEndpoint, ImportedService } from "../model/imported-service.ts";
 import { type ClusterId, nameOf, namespaceOf } from "../model/names.ts";
 import type { Address } from "../model/network/address.ts";

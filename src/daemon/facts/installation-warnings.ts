@@ -2,8 +2,8 @@
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { AUTO_ADDRESS } from "../../config/setting-types.ts";
-import type { ClusterWarning } from "../../kubernetes/informer/other-controllers.ts";
 import { CA_KEY_LOST_ADVICE, CA_KEY_LOST_FILE } from "../../model/ca-key-lost.ts";
+import type { ClusterWarning } from "../../problems/facts.ts";
 import { listText } from "../../text/printable.ts";
 import type { Started } from "./started.ts";
 

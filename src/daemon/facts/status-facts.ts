@@ -2,14 +2,20 @@ import type { CheckResult, SelfCheck } from "../../dns/self-check.ts";
 import { sumImports } from "../../http/metrics/import-sums.ts";
 import type { GaugeFacts } from "../../http/metrics/metric-spec.ts";
 import { clusterIdWarnings } from "../../kubernetes/clusterset-member/read-cluster-id.ts";
-import type { ClusterWarning } from "../../kubernetes/informer/other-controllers.ts";
 import { countPolicies } from "../../kubernetes/kubernetes-status.ts";
 import { KUBE_PROXY_HEALTH_PORT } from "../../model/data-plane.ts";
 import type { Refusal } from "../../model/member.ts";
 import type { ServiceName } from "../../model/names.ts";
 import { formatHostPort } from "../../model/network/host-port.ts";
 import type { ZoneForwarding } from "../../model/network/zone-forwarding.ts";
-import type { ApiFacts, DnsFacts, ExportFacts, SelfFacts, StatusFacts } from "../../problems/facts.ts";
+import type {
+  ApiFacts,
+  ClusterWarning,
+  DnsFacts,
+  ExportFacts,
+  SelfFacts,
+  StatusFacts,
+} from "../../problems/facts.ts";
 import { findOwnProblems } from "../../problems/own-problems.ts";
 import type { Problem } from "../../problems/problem.ts";
 import { attachmentLine } from "../../resolve/report/attachment-report.ts";

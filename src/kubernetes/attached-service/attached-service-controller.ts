@@ -6,6 +6,7 @@ import {
   parseServiceName,
   type ServiceName,
 } from "../../model/names.ts";
+import type { ClusterWarning } from "../../problems/facts.ts";
 import type { Attachment } from "../../resolve/attach/attach-import.ts";
 import { planAttachedSlices } from "../../resolve/attach/attached-slices.ts";
 import { type AttachmentReport, attachedObject } from "../../resolve/report/attachment-report.ts";
@@ -19,7 +20,6 @@ import {
   type SliceContext,
   writeSlices,
 } from "../endpoint-slice/write-slices.ts";
-import type { ClusterWarning } from "../informer/other-controllers.ts";
 import { ownerOf } from "../informer/slice-owner.ts";
 import { AlteredContents } from "../objects/slice-content.ts";
 import type { ClusterSetMemberObject, EndpointSliceObject, ServiceObject } from "../objects/types.ts";

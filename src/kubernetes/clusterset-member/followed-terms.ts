@@ -7,10 +7,10 @@ import {
   type Promotion,
   type TermReport,
 } from "../../model/term.ts";
+import type { ClusterWarning } from "../../problems/facts.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import { isSameJson, type JsonObject, pick } from "../../text/json.ts";
 import type { RetainedObjects } from "../crd-removal/retained-objects.ts";
-import type { ClusterWarning } from "../informer/other-controllers.ts";
 import type { ClusterSetMemberObject } from "../objects/types.ts";
 import { readStoredTerms, storedTermsJson, type TermEntries, type TermEntry } from "./stored-terms.ts";
 import { MAX_TERMS_PER_NAMESPACE, TermRoom } from "./term-room.ts";

@@ -1,11 +1,11 @@
 import type { Logger } from "pino";
 import { DaemonError, messageOf } from "../../model/errors.ts";
 import { type ClusterId, isClusterId } from "../../model/names.ts";
+import type { ClusterWarning } from "../../problems/facts.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import { fields, text } from "../../text/json.ts";
 import type { KubeClient } from "../client/client.ts";
 import type { LocalCluster } from "../informer/local-cluster.ts";
-import type { ClusterWarning } from "../informer/other-controllers.ts";
 import { CLUSTER_PROPERTIES, objectPath } from "../objects/resources.ts";
 import { CLUSTER_ID_PROPERTY } from "./cluster-property-controller.ts";
 

@@ -1,9 +1,9 @@
 import type { DataPlane, DataPlaneStatus } from "../../model/data-plane.ts";
 import { OVN_PRIMARY_NETWORK_LABEL } from "../../model/well-known-labels.ts";
+import type { ClusterWarning } from "../../problems/facts.ts";
 import { CILIUM_CRD_NAME } from "../client/platform-versions.ts";
 import type { DataPlaneSign } from "../objects/decode-data-plane.ts";
 import type { Informers } from "./informers.ts";
-import type { ClusterWarning } from "./other-controllers.ts";
 
 export interface DataPlaneOptions {
   /** The setting `dataPlane`. Default: `auto`. */

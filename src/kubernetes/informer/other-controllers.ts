@@ -1,17 +1,8 @@
-import { byText, type ServiceName } from "../../model/names.ts";
-import type { ProblemCode } from "../../model/problems.ts";
+import { byText } from "../../model/names.ts";
+import type { ClusterWarning } from "../../problems/facts.ts";
 import type { Informers } from "./informers.ts";
 import { KeyIndex } from "./key-index.ts";
 import { otherImporterOf } from "./slice-owner.ts";
-
-/** A problem with objects of this cluster that /status reports. */
-export interface ClusterWarning {
-  readonly reason: ProblemCode;
-  readonly object: string;
-  readonly message: string;
-  /** The service that `object` names, if that is not its plain name. */
-  readonly service?: ServiceName;
-}
 
 /** Limits the number of warnings, because the names of controllers come from labels, which any user can set. */
 const MAX_REPORTED_CONTROLLERS = 10;

@@ -1,6 +1,6 @@
 import { isServiceName } from "../../model/names.ts";
+import type { ClusterWarning } from "../../problems/facts.ts";
 import type { Clock } from "../../runtime/clock.ts";
-import type { ClusterWarning } from "../informer/other-controllers.ts";
 import { type KindRef, SERVICE_IMPORTS } from "../objects/resources.ts";
 
 /** While an edit war lasts, the work queue tries the write about once a minute, and is throttled again. */

@@ -1,10 +1,10 @@
 import { hash } from "node:crypto";
 import { isServiceName, namespaceOf, parseServiceName, type ServiceName } from "../../model/names.ts";
 import { MANAGED_BY, MANAGED_BY_LABEL } from "../../model/well-known-labels.ts";
+import type { ClusterWarning } from "../../problems/facts.ts";
 import { canonicalText, fields, items, text } from "../../text/json.ts";
 import type { Informer } from "../informer/informer.ts";
 import { KeyIndex } from "../informer/key-index.ts";
-import type { ClusterWarning } from "../informer/other-controllers.ts";
 import { decodeMeta, isMarkedManaged } from "../objects/decode-metadata.ts";
 import { keyOf, objectKey, resourceName, SERVICE_ENTRIES } from "../objects/resources.ts";
 import type { ObjectMeta } from "../objects/types.ts";

@@ -1,11 +1,10 @@
 import type { MemberView } from "../../model/member.ts";
 import { isServiceName, type ServiceName } from "../../model/names.ts";
 import type { ProblemCodes } from "../../model/problems.ts";
-import type { ExportFacts } from "../../problems/facts.ts";
+import type { ClusterWarning, ExportFacts } from "../../problems/facts.ts";
 import { conflictCondition } from "../../resolve/outputs/desired-import-and-service.ts";
 import { exportedEndpointsCondition } from "../../resolve/report/endpoints-condition.ts";
 import type { Retained } from "../crd-removal/removal-guard.ts";
-import type { ClusterWarning } from "../informer/other-controllers.ts";
 import {
   type DesiredCondition,
   hasConditions,

@@ -1,6 +1,6 @@
 import { isRecent } from "../../model/member.ts";
 import { isServiceName, namespaceOf, type ServiceName } from "../../model/names.ts";
-import type { ClusterWarning } from "../informer/other-controllers.ts";
+import type { ClusterWarning } from "../../problems/facts.ts";
 import { ownerOf } from "../informer/slice-owner.ts";
 import type { ObjectMeta } from "../objects/types.ts";
 import type { ControllerContext } from "../reconcile/controller-context.ts";

@@ -1,6 +1,6 @@
 import type { ServiceName } from "../../model/names.ts";
+import type { ClusterWarning } from "../../problems/facts.ts";
 import { inSlices } from "../../runtime/event-loop.ts";
-import type { ClusterWarning } from "../informer/other-controllers.ts";
 import type { ControllerContext } from "../reconcile/controller-context.ts";
 import type { WorkQueue } from "../reconcile/workqueue.ts";
 import type { Difference } from "./slice-differences.ts";

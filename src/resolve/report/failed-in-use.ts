@@ -1,5 +1,4 @@
-import type { TierCluster, TrafficRoute } from "../../model/failover.ts";
-import { hasFailedEndpoints } from "../../model/failover.ts";
+import { hasFailedEndpoints, type TierCluster, type TrafficRoute } from "../../model/failover.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import { listText } from "../../text/printable.ts";
 import { getsTrafficByDns } from "../outputs/select-headless.ts";

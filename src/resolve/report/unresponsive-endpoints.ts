@@ -1,5 +1,4 @@
-import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
-import { hasFailure } from "../../model/imported-service.ts";
+import { hasFailure, type ImportedCluster, type ImportedService } from "../../model/imported-service.ts";
 import type { ClusterId } from "../../model/names.ts";
 import { addressesOf } from "../table/compact-endpoints.ts";
 

@@ -1,6 +1,5 @@
 import { type FailureCounts, MAX_LEFT_OUT_RATIO } from "../../model/failover.ts";
-import type { EndpointFailure, ImportedEndpoint } from "../../model/imported-service.ts";
-import { hasFailure } from "../../model/imported-service.ts";
+import { type EndpointFailure, hasFailure, type ImportedEndpoint } from "../../model/imported-service.ts";
 import type { EndpointPort, IpFamily } from "../../model/record.ts";
 import { failureAt } from "./endpoint-failures.ts";
 

@@ -5,8 +5,12 @@ import {
   type TierState,
   type TrafficRoute,
 } from "../../model/failover.ts";
-import type { ImportedCluster, ImportedService, PolicyTier } from "../../model/imported-service.ts";
-import { hasFailure } from "../../model/imported-service.ts";
+import {
+  hasFailure,
+  type ImportedCluster,
+  type ImportedService,
+  type PolicyTier,
+} from "../../model/imported-service.ts";
 import type { ClusterId } from "../../model/names.ts";
 import { type IpFamily, isDraining } from "../../model/record.ts";
 import { assignRoles } from "../outputs/endpoint-roles.ts";

@@ -4,7 +4,6 @@ import { HealthCheck, type HealthCheckOptions } from "../../../src/health/health
 import type { KubeClient } from "../../../src/kubernetes/client/client.ts";
 import { type ClusterChange, watchClusterChanges } from "../../../src/kubernetes/cluster-changes.ts";
 import { readStoredHealth } from "../../../src/kubernetes/clusterset-member/stored-health.ts";
-import type { ClusterWarning } from "../../../src/kubernetes/informer/other-controllers.ts";
 import { Kubernetes } from "../../../src/kubernetes/kubernetes.ts";
 import type { DataPlane } from "../../../src/model/data-plane.ts";
 import type { FailoverPolicy } from "../../../src/model/failover.ts";
@@ -14,6 +13,7 @@ import type { ClusterId, ServiceName } from "../../../src/model/names.ts";
 import { formatHostPort } from "../../../src/model/network/host-port.ts";
 import type { PathEvidence, PathView } from "../../../src/model/path.ts";
 import type { ServiceExportState } from "../../../src/model/record.ts";
+import type { ClusterWarning } from "../../../src/problems/facts.ts";
 import { resolveOutside } from "../../../src/resolve/outside.ts";
 import type { AttachmentReport } from "../../../src/resolve/report/attachment-report.ts";
 import { hasLosses } from "../../../src/resolve/table/lost-endpoints.ts";
