@@ -2,7 +2,7 @@ import { fields } from "../../text/json.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import { CERTIFICATE_SELECTOR, findCertificatePods, podStateText } from "../operate/replicas.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
-import { type Finding, passed } from "./finding.ts";
+import { type CheckFinding, passed } from "./finding.ts";
 
 const NAME = "causeway-certificate";
 const SUBJECT = { group: "daemon", code: "CertificateController" } as const;
@@ -12,7 +12,7 @@ const EFFECT = "so this cluster's certificate is not renewed";
 export async function checkCertificateController(
   daemon: DaemonClient,
   commands: CommandsToCopy,
-): Promise<Finding | readonly Finding[]> {
+): Promise<CheckFinding | readonly CheckFinding[]> {
   const { kubectl, namespace } = daemon;
   const deployment = await kubectl.get("deployment", NAME, namespace);
   if (deployment === undefined) return checkAbsence(daemon, commands);
@@ -46,7 +46,7 @@ export async function checkCertificateController(
 async function checkAbsence(
   { kubectl, namespace }: DaemonClient,
   commands: CommandsToCopy,
-): Promise<readonly Finding[]> {
+): Promise<readonly CheckFinding[]> {
   if ((await kubectl.get("serviceaccount", NAME, namespace)) === undefined) return [];
   if ((await kubectl.get("certificates.cert-manager.io", "causeway", namespace)) !== undefined) return [];
   const message = `Deployment ${NAME} is missing, ${EFFECT}. If you renew it yourself, delete ServiceAccount ${NAME}`;

@@ -11,7 +11,7 @@ import { parseChoice } from "../options.ts";
 import { findVerifyFlags } from "../verify/granted-namespace.ts";
 import { checkCluster } from "./cluster-checks.ts";
 import { CommandsToCopy } from "./commands-to-copy.ts";
-import { type Finding, findingLines, healthOfFindings } from "./finding.ts";
+import { type CheckFinding, findingLines, healthOfFindings } from "./finding.ts";
 import type { DnsFix } from "./fix-dns.ts";
 import { checkFromPod } from "./in-cluster.ts";
 import { findKnownClusters, type KnownClusters } from "./known-clusters.ts";
@@ -34,7 +34,7 @@ Usage: causeway check [OPTION …]
 
 interface Report {
   readonly health: Health;
-  readonly findings: readonly Finding[];
+  readonly findings: readonly CheckFinding[];
 }
 
 export const command: Command = defineCommand({
@@ -116,7 +116,7 @@ async function checkAll(
   });
 }
 
-function reportOf(findings: readonly Finding[]): Report {
+function reportOf(findings: readonly CheckFinding[]): Report {
   return { health: healthOfFindings(findings), findings };
 }
 

@@ -15,7 +15,7 @@ import { countText } from "../operate/text.ts";
 import { checkCertificateController } from "./certificate-controller.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
 import { checkDisruptionBudget } from "./disruption-budget.ts";
-import { type Finding, passed, type Remedy } from "./finding.ts";
+import { type CheckFinding, passed, type Remedy } from "./finding.ts";
 import { checkStatus } from "./status-checks.ts";
 
 interface Member extends KubeObject {
@@ -41,14 +41,14 @@ export async function checkCluster(
   answer: Promise<StatusDocument>,
   groups: readonly Group[],
   commands: CommandsToCopy,
-): Promise<readonly Finding[]> {
+): Promise<readonly CheckFinding[]> {
   const { kubectl, namespace } = daemon;
   const replicas = await findReplicas(kubectl, namespace);
   const hasPods = replicas.some(({ origin }) => origin === undefined);
   const run = async (
     group: Group,
-    check: () => Promise<Finding | readonly Finding[]>,
-  ): Promise<readonly Finding[]> => {
+    check: () => Promise<CheckFinding | readonly CheckFinding[]>,
+  ): Promise<readonly CheckFinding[]> => {
     if (!groups.includes(group)) return [];
     try {
       return [await check()].flat();
@@ -74,7 +74,7 @@ export async function checkCluster(
     hasPods ? run("daemon", () => checkDisruptionBudget(daemon, commands)) : [],
     answer.then(
       (status) => checkStatus(status, commands).filter(({ group }) => groups.includes(group)),
-      (error: unknown): Finding => ({
+      (error: unknown): CheckFinding => ({
         group: "daemon",
         code: "NoStatus",
         result: "unknown",
@@ -91,7 +91,7 @@ export async function checkCluster(
   return found.flat();
 }
 
-async function checkVersion(kubectl: Kubectl, commands: CommandsToCopy): Promise<Finding> {
+async function checkVersion(kubectl: Kubectl, commands: CommandsToCopy): Promise<CheckFinding> {
   const { minor, gitVersion } = await readApi<Readonly<Record<"minor" | "gitVersion", string>>>(
     kubectl,
     "/version",
@@ -106,7 +106,7 @@ async function checkVersion(kubectl: Kubectl, commands: CommandsToCopy): Promise
   };
 }
 
-async function checkCrds(kubectl: Kubectl, commands: CommandsToCopy): Promise<Finding> {
+async function checkCrds(kubectl: Kubectl, commands: CommandsToCopy): Promise<CheckFinding> {
   const installed = await kubectl.run([
     "get",
     "customresourcedefinitions",
@@ -129,7 +129,7 @@ async function checkReplicas(
   daemon: DaemonClient,
   replicas: readonly Replica[],
   commands: CommandsToCopy,
-): Promise<Finding> {
+): Promise<CheckFinding> {
   const subject = { group: "daemon", code: "Replicas" } as const;
   if (replicas.length === 0)
     return {
@@ -186,13 +186,16 @@ async function whyNotReady(daemon: DaemonClient, replica: Replica): Promise<stri
 }
 
 /** Finds ClusterSetMembers whose settings have no effect, such as one with a misspelt name. */
-async function checkMemberSpecs(kubectl: Kubectl, commands: CommandsToCopy): Promise<readonly Finding[]> {
+async function checkMemberSpecs(
+  kubectl: Kubectl,
+  commands: CommandsToCopy,
+): Promise<readonly CheckFinding[]> {
   const members = await kubectl.list<Member>("clustersetmembers.causeway.dev");
   return members.flatMap(({ metadata: { name }, status }) =>
     (status?.conditions ?? [])
       .filter(({ type, status }) => status === "False" && (type === "Joined" || type === "Accepted"))
       .map(
-        ({ type, message }): Finding => ({
+        ({ type, message }): CheckFinding => ({
           group: "peers",
           code: `MemberNot${type}`,
           result: type === "Joined" ? "warning" : "info",

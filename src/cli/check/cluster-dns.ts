@@ -5,13 +5,13 @@ import { planClusterDns, readDaemonAddress } from "../../setup/cluster-dns/forwa
 import { forwardingOf, isVerified, readStatus, verifiedText, viewOf } from "../install/configure-dns.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
-import { type Finding, passed } from "./finding.ts";
+import { type CheckFinding, passed } from "./finding.ts";
 
 const CHECK = { group: "dns", code: "ClusterDns" } as const;
 const MAX_SHOWN_ZONES = 3;
 
 /** Checks the settings of the cluster's DNS, and whether the daemon's queries through it are answered. */
-export async function checkClusterDns(daemon: DaemonClient, commands: CommandsToCopy): Promise<Finding> {
+export async function checkClusterDns(daemon: DaemonClient, commands: CommandsToCopy): Promise<CheckFinding> {
   const {
     kubectl: { api },
     namespace,
@@ -37,7 +37,7 @@ export function judgeClusterDns(
   forwarding: readonly ZoneForwarding[],
   address: string,
   commands: Pick<CommandsToCopy, "operate" | "kubectl" | "inDaemonNamespace">,
-): Finding {
+): CheckFinding {
   const { missingZones, changes, instructions } = plan;
   const more =
     missingZones.length > MAX_SHOWN_ZONES ? ` and ${missingZones.length - MAX_SHOWN_ZONES} more` : "";
@@ -55,7 +55,7 @@ export function judgeClusterDns(
     message: string,
     steps: readonly string[],
     next = commands.kubectl("-n", "kube-system", "get", "configmaps"),
-  ): Finding => ({
+  ): CheckFinding => ({
     ...CHECK,
     result: "warning",
     message,

@@ -2,13 +2,13 @@ import { fields } from "../../text/json.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import { hasOneWorkerNode } from "../operate/worker-nodes.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
-import type { Finding } from "./finding.ts";
+import type { CheckFinding } from "./finding.ts";
 
 /** Plain manifests cannot adapt the budget to the cluster, and the numbers of nodes and replicas change after an installation. */
 export async function checkDisruptionBudget(
   { kubectl, namespace }: DaemonClient,
   commands: CommandsToCopy,
-): Promise<readonly Finding[]> {
+): Promise<readonly CheckFinding[]> {
   const reading = kubectl.get("deployment", "causeway", namespace);
   // This check is only advice, so it does not fail for a user without these permissions.
   const [budget, deployment, hasOneNode] = await Promise.all([

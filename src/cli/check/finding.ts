@@ -13,7 +13,7 @@ export interface Repair {
 }
 
 /** The result of one check. The field names are a public interface. */
-export type Finding = {
+export type CheckFinding = {
   readonly group: Group;
   /** A constant that scripts can rely on: the name of a check, or a problem code of the daemon. */
   readonly code: string;
@@ -25,15 +25,15 @@ export type Finding = {
 const MAX_FINDINGS_PER_CODE = 5;
 const GROUP_WIDTH = 10;
 
-export function passed(group: Group, code: string, message: string): Finding {
+export function passed(group: Group, code: string, message: string): CheckFinding {
   return { group, code, result: "ok", message };
 }
 
-export function healthOfFindings(findings: readonly Finding[]): Health {
+export function healthOfFindings(findings: readonly CheckFinding[]): Health {
   return worstOf(findings.map(({ result }) => (result === "info" ? "ok" : result)));
 }
 
-export function findingLines(findings: readonly Finding[], isWide: boolean): readonly Line[] {
+export function findingLines(findings: readonly CheckFinding[], isWide: boolean): readonly Line[] {
   return GROUPS.flatMap((group) => {
     const byCode = Map.groupBy(
       findings.filter((finding) => finding.group === group),
@@ -48,7 +48,7 @@ export function findingLines(findings: readonly Finding[], isWide: boolean): rea
   });
 }
 
-function linesOf(finding: Finding): readonly Line[] {
+function linesOf(finding: CheckFinding): readonly Line[] {
   const { code, message, details = [], runbook } = finding;
   if (finding.result === "ok") return [`${MARKS.ok} ${message}`];
   return [

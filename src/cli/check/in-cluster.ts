@@ -8,7 +8,7 @@ import { NAMESPACE } from "../../setup/deploy-files.ts";
 import { bodyOf } from "../operate/daemon-client.ts";
 import { oneLine, type SessionOptions } from "../operate/session.ts";
 import { countText } from "../operate/text.ts";
-import { type Finding, passed, type Remedy } from "./finding.ts";
+import { type CheckFinding, passed, type Remedy } from "./finding.ts";
 
 const ZONE = "clusterset.local";
 /** This name exists in every clusterset (KEP-1645). */
@@ -20,7 +20,7 @@ export async function checkFromPod(
   options: SessionOptions,
   groups: readonly Group[],
   httpPort: number,
-): Promise<readonly Finding[]> {
+): Promise<readonly CheckFinding[]> {
   const { namespace = NAMESPACE } = options;
   const next = `causeway check --daemon-namespace ${namespace}`;
   const findings = await attempt("daemon", "Replicas", { next }, async () => {
@@ -55,8 +55,8 @@ function attempt(
   group: Group,
   code: string,
   remedy: Remedy,
-  check: () => Promise<readonly Finding[]>,
-): Promise<readonly Finding[]> {
+  check: () => Promise<readonly CheckFinding[]>,
+): Promise<readonly CheckFinding[]> {
   return check().catch((error: unknown) => [
     { group, code, result: "critical", message: oneLine(error), ...remedy },
   ]);
@@ -73,7 +73,7 @@ async function readMetrics(address: string, { requestTimeoutMs }: SessionOptions
   }
 }
 
-export function metricFindings(metrics: string, next: string): readonly Finding[] {
+export function metricFindings(metrics: string, next: string): readonly CheckFinding[] {
   const samples = metrics.matchAll(/^causeway_problems\{[^}]*?\bcode="([^"]+)"[^}]*\} ([1-9]\d*)$/gm);
   const counts = new Map(samples.map(([, code = "", count]) => [code, Number(count)]));
   return [...counts].map(([code, count]) => ({

@@ -1,6 +1,6 @@
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
-import { type Finding, passed } from "./finding.ts";
+import { type CheckFinding, passed } from "./finding.ts";
 
 type Commands = Pick<CommandsToCopy, "operate" | "inDaemonNamespace">;
 
@@ -12,7 +12,7 @@ export function compareOutsideAnswers(
   own: StatusDocument,
   others: readonly StatusDocument[],
   commands: Commands,
-): readonly Finding[] {
+): readonly CheckFinding[] {
   const zone = own.outside?.zone;
   const peers = others.filter(
     ({ self, outside }) => self.cluster !== own.self.cluster && outside?.synced && outside.zone === zone,
@@ -25,7 +25,7 @@ export function compareOutsideAnswers(
     : [passed("dns", "OutsideAnswers", `the answers for ${zone} agree with those of ${names}`)];
 }
 
-function* compare(own: StatusDocument, peer: StatusDocument, commands: Commands): Iterable<Finding> {
+function* compare(own: StatusDocument, peer: StatusDocument, commands: Commands): Iterable<CheckFinding> {
   const finding = { group: "dns", code: "OutsideAnswersDiffer" } as const;
   const { cluster } = peer.self;
   const [here, there] = [own, peer].map(({ outside }) => outside?.nameServers.toSorted().join(", "));

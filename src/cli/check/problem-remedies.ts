@@ -3,13 +3,13 @@ import { nameOf, namespaceOf, type ServiceName } from "../../model/names.ts";
 import { kindOf, runbookOf } from "../../model/problems.ts";
 import type { Problem } from "../inspect/status-report.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
-import type { Finding, Remedy } from "./finding.ts";
+import type { CheckFinding, Remedy } from "./finding.ts";
 
 /** Converts the daemon's problems to findings. Each finding has a command that repairs the problem or shows its cause. */
 export function problemFindings(
   { problems, peers, self }: StatusDocument,
   commands: CommandsToCopy,
-): readonly Finding[] {
+): readonly CheckFinding[] {
   const dialed = new Map<string, readonly string[]>(
     peers.map(({ cluster, addresses }) => [cluster, addresses]),
   );

@@ -4,7 +4,7 @@ import { daemonTimeMs, pathOf, reachableText, restrictionText } from "../inspect
 import { isMember } from "../operate/clusterset.ts";
 import { countText, durationText } from "../operate/text.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
-import { type Finding, passed } from "./finding.ts";
+import { type CheckFinding, passed } from "./finding.ts";
 import { problemFindings } from "./problem-remedies.ts";
 
 const DAY_MS = 86_400_000;
@@ -15,7 +15,7 @@ const CA_WARNING_MS = 60 * DAY_MS;
  * Returns findings for the daemon's problems, expiring certificates and drained clusters. Each group of checks (`peers`, `dns`,
  * …) that has no failure gets one `ok` finding.
  */
-export function checkStatus(status: StatusDocument, commands: CommandsToCopy): readonly Finding[] {
+export function checkStatus(status: StatusDocument, commands: CommandsToCopy): readonly CheckFinding[] {
   const found = [
     ...problemFindings(status, commands),
     ...checkExpiry(status, commands),
@@ -32,7 +32,7 @@ export function checkStatus(status: StatusDocument, commands: CommandsToCopy): r
 function summarize(
   { self, peers, exports, imports, dns }: StatusDocument,
   commands: CommandsToCopy,
-): readonly Finding[] {
+): readonly CheckFinding[] {
   const validFor = durationText(Date.parse(self.certificateNotAfter ?? "") - daemonTimeMs(self));
   const everywhere = exports.filter((each) => each.imported?.status === "True").length;
   const imported = imports.filter(({ namespaceExists }) => namespaceExists).length;
@@ -58,7 +58,7 @@ function summarize(
 }
 
 /** Warns of certificates that expire soon. The daemon itself reports a problem only one day before the expiry. */
-function* checkExpiry({ self }: StatusDocument, commands: CommandsToCopy): Iterable<Finding> {
+function* checkExpiry({ self }: StatusDocument, commands: CommandsToCopy): Iterable<CheckFinding> {
   const leftMs = (time: string | undefined) => Date.parse(time ?? "") - daemonTimeMs(self);
   const warning = { group: "daemon", result: "warning" } as const;
   const { certificateNotAfter, caNotAfter } = self;
@@ -79,7 +79,7 @@ function* checkExpiry({ self }: StatusDocument, commands: CommandsToCopy): Itera
 }
 
 /** The findings are information only: the clients of these services are in other clusters, whose daemons report the problem. */
-function* checkExports({ exports }: StatusDocument, commands: CommandsToCopy): Iterable<Finding> {
+function* checkExports({ exports }: StatusDocument, commands: CommandsToCopy): Iterable<CheckFinding> {
   for (const { service, valid, imported } of exports) {
     if (!valid || imported === undefined || imported.status === "True") continue;
     yield {
@@ -92,7 +92,7 @@ function* checkExports({ exports }: StatusDocument, commands: CommandsToCopy): I
   }
 }
 
-function* checkDrains({ self, peers }: StatusDocument, commands: CommandsToCopy): Iterable<Finding> {
+function* checkDrains({ self, peers }: StatusDocument, commands: CommandsToCopy): Iterable<CheckFinding> {
   for (const { cluster, restriction } of [self, ...peers]) {
     if (restriction?.kind !== "draining" || !(restriction.onlyHere || cluster === self.cluster)) continue;
     yield {
@@ -106,7 +106,7 @@ function* checkDrains({ self, peers }: StatusDocument, commands: CommandsToCopy)
 }
 
 /** Reports the paths between pods that work, and those that are not checked. The daemon reports the others as problems. */
-function* checkPaths({ peers }: StatusDocument, commands: CommandsToCopy): Iterable<Finding> {
+function* checkPaths({ peers }: StatusDocument, commands: CommandsToCopy): Iterable<CheckFinding> {
   const members = peers.filter(isMember);
   const working = members.filter((peer) => pathOf(peer).state === "working").length;
   if (working > 0)
