@@ -87,10 +87,12 @@ function portText(port: string | undefined): string {
 
 function unexplainedProblem(cluster: ClusterId, { service, port, kind }: UnexplainedPort): Problem {
   const at = portText(port);
+  // Without -n, verify connects only to its own probes, which another firewall rule or NetworkPolicy may admit.
+  const verify = `in this cluster, \`${CLI_COMMAND} verify -n ${namespaceOf(service)}\` tests with an ordinary pod`;
   const messages = {
     unused: `The endpoints in ${cluster} refuse connections${at}, and no cluster has accepted one. If clients use this port, check targetPort`,
-    silent: `The endpoints in ${cluster} no longer respond to this daemon${at}, and keep their traffic. Clients may be failing too, unless a NetworkPolicy refuses only the daemon: ${VERIFY}. With \`probe\` in a FailoverPolicy, traffic would leave them`,
-    unverified: `The external addresses of ${cluster} have never responded to this daemon${at}, and get traffic. Clients may be failing too, unless a firewall refuses only the daemon: ${VERIFY}`,
+    silent: `The endpoints in ${cluster} no longer respond to this daemon${at}, and keep their traffic. Clients may be failing too, unless a NetworkPolicy refuses only the daemon: ${verify}. With \`probe\` in a FailoverPolicy, traffic would leave them`,
+    unverified: `The external addresses of ${cluster} have never responded to this daemon${at}, and get traffic. Clients may be failing too, unless a firewall refuses only the daemon: ${verify}`,
   };
   return problemOf(kind === "unused" ? "PortUnused" : "EndpointsSilent", service, messages[kind]);
 }
