@@ -55,9 +55,14 @@ export function isEndpointAddress({ family, address }: Address): boolean {
   return first !== undefined && first >= 0x0100 && first < 0xfe80;
 }
 
+/** 10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, 100.64.0.0/10 and fc00::/7, which contain nearly all pods. */
+const COMMON_PRIVATE_ADDRESS =
+  /^(?:10\.|172\.(?:1[6-9]|2\d|3[01])\.|192\.168\.|100\.(?:6[4-9]|[7-9]\d|1[01]\d|12[0-7])\.|f[cd][\da-f]{2}:)/;
+
 /** Whether the internet routes a valid address: it is in no range for private networks, documentation or other special uses. */
 export function isPublicAddress(address: string): boolean {
-  return ipaddr.parse(address).range() === "unicast";
+  // Parsing is slow, and `/status` calls this for every imported endpoint.
+  return !COMMON_PRIVATE_ADDRESS.test(address) && ipaddr.parse(address).range() === "unicast";
 }
 
 /** Parses only the first octet, for speed: this runs for every endpoint of a changed service. */

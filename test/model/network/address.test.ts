@@ -1,9 +1,11 @@
 import assert from "node:assert/strict";
 import { isIP } from "node:net";
 import { test } from "node:test";
+import ipaddr from "ipaddr.js";
 import {
   addressKey,
   isEndpointAddress,
+  isPublicAddress,
   parseAddress,
   sortEndpoints,
 } from "../../../src/model/network/address.ts";
@@ -151,4 +153,12 @@ test("sortEndpoints sorts IPv4 addresses by number and keeps the order of equal 
 test("addressKey sorts invalid addresses last", () => {
   assert.ok(addressKey({ family: "IPv4", address: "x" }) > addressKey({ family: "IPv6", address: "ffff::" }));
   assert.ok(addressKey({ family: "IPv6", address: "x" }) > addressKey({ family: "IPv6", address: "ffff::" }));
+});
+
+test("isPublicAddress agrees with ipaddr.js on both sides of each private range", () => {
+  const addresses = [9, 10, 11, 100, 101, 172, 192].flatMap((first) =>
+    Array.from({ length: 256 }, (_, second) => `${first}.${second}.0.1`),
+  );
+  for (const address of [...addresses, "fbff::1", "fc00::1", "fdff::1", "fe00::1", "fd0::1", "2600::1"])
+    assert.equal(isPublicAddress(address), ipaddr.parse(address).range() === "unicast", address);
 });
