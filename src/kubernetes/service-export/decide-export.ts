@@ -204,12 +204,19 @@ function readFamilies(
 /** Valid annotations of the ServiceExport take precedence over the load balancer and the node ports. */
 function chooseExternalAddresses(
   input: ExportInput,
-  { type, service: { exposure } }: Exportable,
+  { type, service }: Exportable,
   ports: readonly Port[],
   endpoints: readonly Endpoint[],
 ): { readonly externalAddresses: ExternalAddresses | undefined; readonly notes: readonly string[] } {
   const { declared } = input.export;
-  const read = declared && readDeclaredAddresses(declared, { type, ports }, input.allowedRanges);
+  const { exposure } = service;
+  const read =
+    declared &&
+    readDeclaredAddresses(
+      declared,
+      { type, ports, ipFamilies: readFamilies(service, endpoints) },
+      input.allowedRanges,
+    );
   if (typeof read === "object") return { externalAddresses: read, notes: [] };
   const externalAddresses = exposure && input.findExternalAddresses(exposure, ports, endpoints);
   const notes = externalAddressNotes(exposure, externalAddresses);

@@ -15,7 +15,7 @@ import { readAddresses } from "./external-addresses.ts";
  */
 export function readDeclaredAddresses(
   declared: DeclaredAddresses,
-  service: Pick<ServiceRecord, "type" | "ports">,
+  service: Pick<ServiceRecord, "type" | "ports" | "ipFamilies">,
   allowed: AddressRanges | undefined,
 ): ExternalAddresses | string {
   const ignored = (cause: string) => `Annotation ${EXTERNAL_ADDRESSES_ANNOTATION} is ignored: ${cause}`;
@@ -31,6 +31,10 @@ export function readDeclaredAddresses(
       );
     if (!isEndpointAddress(address))
       return ignored(`other clusters refuse addresses such as ${address.address}`);
+    if (!service.ipFamilies.includes(address.family))
+      return ignored(
+        `${address.address} is an ${address.family} address, and the Service lacks that IP family`,
+      );
     if (allowed?.has(address) !== true)
       return ignored(
         `an administrator must add ${address.address} to the daemon's setting externalAddresses.allowedRanges`,

@@ -7,6 +7,7 @@ import { AddressRanges } from "../../../src/model/network/ranges.ts";
 const ALLOWED = new AddressRanges(["192.0.2.0/24", "2001:db8::/32", "169.254.0.0/16"]);
 const SERVICE = {
   type: "ClusterSetIP",
+  ipFamilies: ["IPv4", "IPv6"],
   ports: [
     { name: "http", protocol: "TCP", port: 80 },
     { name: "dns", protocol: "UDP", port: 53 },
@@ -62,4 +63,13 @@ test("readDeclaredAddresses ignores the annotations as a whole, with a short cau
     ALLOWED,
   );
   assert.match(JSON.stringify(headless), /a headless Service/);
+});
+
+test("readDeclaredAddresses ignores an address of an IP family that no importer would use", () => {
+  const result = readDeclaredAddresses(
+    { addresses: "2001:db8::1" },
+    { ...SERVICE, ipFamilies: ["IPv4"] },
+    ALLOWED,
+  );
+  assert.match(JSON.stringify(result), /is ignored: 2001:db8::1 is an IPv6 address, and the Service lacks/);
 });
