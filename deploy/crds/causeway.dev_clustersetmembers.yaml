@@ -655,11 +655,11 @@ spec:
                           type: string
                           maxLength: 63
                       instanceUid:
-                        description: Its installation.
+                        description: The instanceUid that the promoted cluster had at the promotion.
                         type: string
                         maxLength: 64
                       sinceMs:
-                        description: Unix time of the promotion.
+                        description: Unix time of the promotion, in milliseconds.
                         type: integer
                         format: int64
                       consent:
@@ -678,7 +678,7 @@ spec:
                         description: Time without any export.
                         type: integer
                 ignoredTerms:
-                  description: Annotations of own exports that stay ignored.
+                  description: Terms of this cluster's exports that were ignored, and stay so.
                   type: array
                   maxItems: 3000
                   x-kubernetes-list-type: atomic

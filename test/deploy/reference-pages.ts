@@ -18,7 +18,7 @@ export const REFERENCE_PAGES: Readonly<Record<string, () => string>> = {
     crdPage(
       "causeway.dev_clustersetmembers.yaml",
       "metadata: {name: west}\nspec:\n  grants: {namespaces: [shop]}\n  drain: {reason: upgrade}",
-      "See also [Join clusters](../join.md) and [Security](../security.md).",
+      "See also [Join clusters](../join.md) and [Security](../security.md). `kubectl explain csm.status` also describes the fields that only the daemon reads.",
     ),
   "metrics.md": metricsPage,
 };
@@ -73,7 +73,14 @@ function fieldTables(rows: readonly string[][], common: readonly string[]): stri
 }
 
 /** Label selectors and conditions have the fields that they have everywhere in Kubernetes. Only the daemon reads the others. */
-const UNLISTED_CONTENTS: ReadonlySet<string> = new Set(["selector", "conditions", "consent", "ignoredTerms"]);
+const UNLISTED_CONTENTS: ReadonlySet<string> = new Set([
+  "selector",
+  "conditions",
+  "terms",
+  "ignoredTerms",
+  "proof",
+  "health",
+]);
 
 function fieldRows({ properties = {}, required = [] }: Schema, prefix: string): readonly string[][] {
   return Object.entries(properties).flatMap(([name, field]) => {
@@ -81,11 +88,16 @@ function fieldRows({ properties = {}, required = [] }: Schema, prefix: string): 
       `\`${prefix}${name}\``,
       valuesOf(field),
       required.includes(name) ? "required" : defaultOf(field),
-      escapeText(field.description ?? ""),
+      escapeText(meaningOf(field)),
     ];
     if (UNLISTED_CONTENTS.has(name)) return [row];
     return [row, ...fieldRows(field.items ?? field, `${prefix}${name}${field.items ? "[]" : ""}.`)];
   });
+}
+
+/** Descriptions name the default for `kubectl explain`. The table has a column for it. */
+function meaningOf({ description = "", default: value }: Schema): string {
+  return value === undefined ? description : description.replace(/ Default: \d+\.| \(default\)/, "");
 }
 
 function valuesOf({ type = "", format, enum: choices, items, minimum, maximum, maxItems }: Schema): string {

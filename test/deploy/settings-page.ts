@@ -11,7 +11,21 @@ const INTRODUCTION = `# Settings
 The daemon reads these keys from \`daemon.yaml\` in ConfigMap \`causeway\`, once at its start: see [Change an installation](install.md#change-an-installation).
 A key such as \`gossip.heartbeatMs\` is also the flag \`--gossip-heartbeat-ms\` and the variable \`CAUSEWAY_GOSSIP_HEARTBEAT_MS\`. Flags take precedence over variables, and
 these over the file. \`causeway daemon --config FILE --check-config=settings\` checks a file, which may have up to 1 MiB.
+
+A *listen address* is \`host:port\`, \`[v6]:port\`, or \`:port\` for every address. Ports are from 1 to 65535; a listen address may also have port 0.
+A *range* is written like \`10.0.0.0/8\` or \`fd00::/8\`. Commas separate the values of a *list*. Numbers are integers, except for \`tracing.sample\`.
 `;
+
+/** Error messages spell out these forms for each setting. The page defines them once, in its introduction, and keys name their unit. */
+const SHORT_FORMS: readonly (readonly [RegExp, string])[] = [
+  [/^host:port with a port from 0 .* for every address/, "listen address"],
+  [/^IPv4 address:port with a port from 0 .* for every address/, "listen address, without a host name"],
+  [/ with a port from 1 to 65535/, ""],
+  [/address ranges like [\d./]+( or [\da-f:/]+)?/, "ranges"],
+  [/^(.*); several with commas$/, "list: $1"],
+  [/^an integer from (\d+ to \d+)( \(.*\))?$/, "$1"],
+  [/^one of /, ""],
+];
 
 /** These come first, and are not repeated in their sections. */
 const COMMON_KEYS: ReadonlySet<string> = new Set([
@@ -38,7 +52,8 @@ export function renderSettings(): string {
 }
 
 function renderRow({ key, help, form, shownDefault, asText }: NamedSetting): string {
-  const cells = [help, asText ? form : `${form}; only in the file`, shownDefault];
+  const values = SHORT_FORMS.reduce((text, [long, short]) => text.replace(long, short), form);
+  const cells = [help, asText ? values : `${values}; only in the file`, shownDefault];
   return `| \`${key}\` | ${cells.map((cell) => cell.replaceAll(/[\\|*<]/g, "\\$&")).join(" | ")} |\n`;
 }
 
