@@ -47,8 +47,10 @@ function inClusterProblems({ imported, refusal }: ImportFacts): readonly Problem
   const { problem } = imported;
   if (problem !== undefined) return [problemOf(problem.reason, object, problem.message)];
   const { reason, message } = endpointsCondition(imported);
+  // The message about a lost primary has this advice already.
+  const { followed, loss } = imported.terms ?? {};
+  const advice = primaryOf(followed) === undefined || loss ? "" : `. ${promotionAdvice(object)}`;
   if ((reason === "LastResort" || reason === "OnlyTerminating") && usesOnlyFailedEndpoints(imported)) {
-    const advice = primaryOf(imported.terms?.followed) === undefined ? "" : `. ${promotionAdvice(object)}`;
     return [
       problemOf("NoReachableEndpoint", object, message + advice, { clusters: listCausingClusters(imported) }),
     ];
@@ -56,9 +58,8 @@ function inClusterProblems({ imported, refusal }: ImportFacts): readonly Problem
   const found = findFailedInUse(imported) ?? (reason === "EndpointsReady" ? undefined : { reason, message });
   if (found === undefined) return shareProblems(imported);
   const effect = "effect" in found && { effect: found.effect };
-  return [
-    problemOf(found.reason, object, found.message, { clusters: listCausingClusters(imported), ...effect }),
-  ];
+  const text = found.message + (found.reason === "NothingReady" ? advice : "");
+  return [problemOf(found.reason, object, text, { clusters: listCausingClusters(imported), ...effect })];
 }
 
 function listCausingClusters(imported: ImportFacts["imported"]): readonly string[] {

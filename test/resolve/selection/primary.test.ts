@@ -164,13 +164,15 @@ test("no kind of client reaches a primary that was rebuilt, and the reports say 
 });
 
 test("a silent primary is critical, and the message names the command that ends it", () => {
-  const imported = resolve(
-    [exportOf(EAST), exportOf(WEST)],
-    following(WEST_IS_PRIMARY, { facts: [silentFor(WEST, MINUTE_MS)] }),
-  );
-  const [problem] = importProblems({ imported });
-  assert.equal(problem?.severity, "critical");
-  assert.match(problem.message, /promote shop\/cart --to CLUSTER/);
+  for (const wasReady of [true, false]) {
+    const imported = resolve(
+      [exportOf(EAST), exportOf(WEST, {}, wasReady)],
+      following(WEST_IS_PRIMARY, { facts: [silentFor(WEST, MINUTE_MS)] }),
+    );
+    const [problem] = importProblems({ imported });
+    assert.equal(problem?.severity, "critical");
+    assert.match(problem.message, /promote shop\/cart --to CLUSTER/);
+  }
 });
 
 test("a member whose version ignores terms is critical while the service has a primary", () => {
