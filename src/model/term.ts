@@ -44,7 +44,7 @@ export interface Consent {
   readonly exportedAtMs: number;
 }
 
-/** What a cluster tells the others about the terms of a service. */
+/** What a cluster publishes about the terms of a service. */
 export interface TermReport {
   readonly followed: Promotion;
   readonly consent?: Consent;

@@ -21,7 +21,7 @@ import { isApplicableKey } from "./merge/exportable-metadata.ts";
 import { mergeFamilies } from "./merge/ip-families.ts";
 import { mergePorts, portMapper } from "./merge/merge-ports.ts";
 import { byPrecedence, type Exporter, toExporter } from "./merge/precedence.ts";
-import { findExclusion } from "./merge/term-findings.ts";
+import { findExclusion } from "./merge/term-effects.ts";
 import type { TermInput } from "./merge/term-view.ts";
 import { decideTerms } from "./merge/terms.ts";
 import { type Selection, selectEndpoints } from "./outputs/select-endpoints.ts";

@@ -35,7 +35,7 @@ export interface TermInput {
   readonly members: TermMembers;
 }
 
-/** What the exports and reports of all clusters say about the terms of one service. */
+/** The terms of one service in the exports and reports of all clusters. */
 export class TermView {
   readonly input: TermInput;
   /** The oldest export; undefined if no cluster exports the service. */
@@ -55,8 +55,8 @@ export class TermView {
       if (claim !== undefined) this.claims.set(cluster, claim);
       const reported = reports.get(cluster);
       // A restored export has its promotion from an EndpointSlice, which tenants can edit.
-      const isWord = followed !== undefined && cluster !== input.self && input.members.hasSynced(cluster);
-      if (isWord && (!reported || comparePromotions(followed, reported.followed) > 0))
+      const isReceived = followed !== undefined && cluster !== input.self && input.members.hasSynced(cluster);
+      if (isReceived && (!reported || comparePromotions(followed, reported.followed) > 0))
         reports.set(cluster, { ...reported, followed });
     }
     this.input = input;
@@ -95,7 +95,7 @@ export class TermView {
   }
 }
 
-/** Finds a revoked cluster among those on whose word a promotion depends. */
+/** Finds a revoked cluster among those that have made a promotion or passed it on. */
 export function findRevoked({ cluster, via = [] }: Promotion, members: TermMembers): ClusterId | undefined {
   return [cluster, ...via].find((each) => members.isRevoked(each));
 }

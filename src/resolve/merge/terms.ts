@@ -15,7 +15,7 @@ import {
   type Terms,
 } from "../../model/term.ts";
 import type { Exporter } from "./precedence.ts";
-import { findDissenters, findLoss, judgeClaims } from "./term-findings.ts";
+import { findDissenters, findLoss, judgeClaims } from "./term-effects.ts";
 import { findRevoked, type TermInput, TermView } from "./term-view.ts";
 
 /** A promotion that is at most this much later than an ignored claim was made at the same time, by clocks that differ. */
@@ -30,7 +30,7 @@ export function decideTerms(exporters: readonly Exporter[], input: TermInput): T
   const hasTerm = ({ state: { record } }: Exporter) => (record.claim ?? record.followed) !== undefined;
   if (input.known === undefined && input.reports.size === 0 && !exporters.some(hasTerm)) return undefined;
   const view = new TermView(exporters, input);
-  const before = input.known?.followed && complete(input.known.followed, view);
+  const before = input.known?.followed && complete(dateStored(input.known.followed, view), view);
   const learned = followReports(before, view);
   const { promotion, ignored } = decideOwnClaim(learned, view);
   const followed = promotion ?? (learned && complete(learned, view));
@@ -49,7 +49,25 @@ export function decideTerms(exporters: readonly Exporter[], input: TermInput): T
   return { ...known, ...(loss && { loss }), claims, dissenters, outdated };
 }
 
-/** Adds what a promotion of version 0.3.0 lacks, and removes its witnesses once the export of its cluster shows the claim. */
+/** Version 0.3.0 stores no time. Its promotion counts from the creation of the primary's export, so that a copy in a new cluster is later. */
+function dateStored(promotion: Promotion, { records, input }: TermView): Promotion {
+  const exportedAtMs = records.get(promotion.cluster)?.exportedAtMs ?? input.nowMs;
+  return { ...promotion, sinceMs: promotion.sinceMs ?? Math.min(exportedAtMs, input.nowMs) };
+}
+
+/**
+ * Version 0.3.0 reports no time either, so its report loses against an equal term. But if this cluster has promoted itself without
+ * seeing the oldest export, its own term may be the copy. Both then count from the same time, and the ids decide as in that version.
+ */
+function dateReported(promotion: Promotion, { input: { self, known }, oldest }: TermView): Promotion {
+  const { followed: own, consent } = known ?? {};
+  const mayBeCopy = own?.cluster === self && consent !== undefined && !covers(consent, oldest);
+  return mayBeCopy && own.term === promotion.term && own.sinceMs !== undefined
+    ? { ...promotion, sinceMs: promotion.sinceMs ?? own.sinceMs }
+    : promotion;
+}
+
+/** Adds what a promotion of version 0.3.0 lacks, and removes `via` once the export of its cluster shows the claim. */
 function complete(promotion: Promotion, view: TermView): Promotion {
   const { nowMs, members } = view.input;
   const { via, sinceMs = nowMs, instanceUid = members.instanceOf(promotion.cluster), ...rest } = promotion;
@@ -61,21 +79,23 @@ function complete(promotion: Promotion, view: TermView): Promotion {
 function followReports(known: Promotion | undefined, view: TermView): Promotion | undefined {
   const { members, nowMs } = view.input;
   // Of two reports of one promotion, the better one depends on no revoked cluster, and on fewer clusters.
-  const isVoid = (promotion: Promotion) => Number(findRevoked(promotion, members) !== undefined);
+  const dependsOnRevoked = (promotion: Promotion) => Number(findRevoked(promotion, members) !== undefined);
   const byRank = (a: Promotion, b: Promotion) =>
-    comparePromotions(a, b) || isVoid(b) - isVoid(a) || (b.via?.length ?? 0) - (a.via?.length ?? 0);
+    comparePromotions(a, b) ||
+    dependsOnRevoked(b) - dependsOnRevoked(a) ||
+    (b.via?.length ?? 0) - (a.via?.length ?? 0);
   const received = Array.from(view.reports, ([from, { followed }]) => ({
     from,
-    promotion: withWitness(followed, from),
+    promotion: withWitness(dateReported(followed, view), from),
   }));
-  const seconded = listSeconded(view, () => true);
-  const consented = listSeconded(view, (consent) => covers(consent, view.oldest));
+  const reportedTwice = listReportedTwice(view, () => true);
+  const consented = listReportedTwice(view, (consent) => covers(consent, view.oldest));
   let followed = known;
   for (const { from, promotion } of received.toSorted((a, b) => byRank(a.promotion, b.promotion))) {
     if (promotion.term > highestTermAt(nowMs) || (followed && byRank(promotion, followed) <= 0)) continue;
     const hasConsent =
       view.hasConsent(followed) || from === view.oldest?.cluster || consented.has(keyOf(promotion));
-    if (hasConsent && (view.isInReach(promotion, followed) || seconded.has(keyOf(promotion))))
+    if (hasConsent && (view.isInReach(promotion, followed) || reportedTwice.has(keyOf(promotion))))
       followed = promotion;
   }
   return followed;
@@ -87,7 +107,7 @@ function withWitness(promotion: Promotion, from: ClusterId): Promotion {
 }
 
 /** The promotions that two members report. A cluster that is new or restored has not seen what led to them. */
-function listSeconded(
+function listReportedTwice(
   { reports }: TermView,
   counts: (consent: Consent | undefined) => boolean,
 ): ReadonlySet<string> {
@@ -139,7 +159,8 @@ function decideOwnClaim(followed: Promotion | undefined, view: TermView): ClaimR
  * has waited for. If several claims have waited, the highest one gets the consent.
  */
 function hasLateConsent(ignored: IgnoredClaim, followed: Promotion | undefined, view: TermView): boolean {
-  if (ignored.awaits === undefined) return false;
+  // The claim was judged when the first promotion arrived. A report that dates it earlier must not change that result.
+  if (ignored.awaits === undefined || primaryOf(view.input.known?.followed) !== undefined) return false;
   if (primaryOf(followed) !== undefined)
     return (followed?.sinceMs ?? view.input.nowMs) <= ignored.sinceMs + SAME_TIME_MS;
   const isHigher = (other: TermClaim) => other.term > ignored.term && view.isInReach(other, followed);

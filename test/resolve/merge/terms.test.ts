@@ -321,9 +321,23 @@ test("decideTerms gives a term of version 0.3.0 to the installation that has the
   const exports = [exportOf(WEST, "2", { term: 2, cluster: WEST })];
   for (const stored of [undefined, { followed: { term: 2, cluster: WEST } }]) {
     const { known, loss } = decide(exports, { known: stored });
-    assert.deepEqual([known.followed, loss], [{ ...SECOND, sinceMs: NOW_MS }, undefined]);
+    const sinceMs = stored ? exports[0]!.record.exportedAtMs : NOW_MS;
+    assert.deepEqual([known.followed, loss], [{ ...SECOND, sinceMs }, undefined]);
     assert.equal(decide(exports, { known, instanceOf: () => "rebuilt" }).loss?.kind, "rebuilt");
   }
+});
+
+test("decideTerms gives up an own term for an equal one of version 0.3.0 only if it was set without seeing the oldest export", () => {
+  const exports = [exportOf(EAST, "2", { term: 2, cluster: EAST }), exportOf(WEST, "2")];
+  const resultAfter = (cluster: ClusterId, exportedAtMs: number) =>
+    decide(exports, { self: WEST, known: { followed: SECOND, consent: { cluster, exportedAtMs } } }).result;
+  assert.deepEqual([resultAfter(EAST, 100), resultAfter(WEST, 101)], ["west 2", "east 2"]);
+});
+
+test("decideTerms keeps ignoring a claim if the promotion after it is dated earlier at an upgrade", () => {
+  const known = { followed: FIRST, ignored: { term: 5, sinceMs: NOW_MS - 120_000, awaits: EAST } };
+  const exports = [exportOf(EAST, "1", { ...FIRST, sinceMs: 100 }), exportOf(WEST, "5")];
+  assert.equal(decide(exports, { self: WEST, known }).result, "east 1");
 });
 
 test("decideTerms lists the reachable members whose clients have another primary", () => {

@@ -15,7 +15,7 @@ import { type Site, type TermProduct, TODAY } from "./site.ts";
 import { TermScene } from "./term-scene.ts";
 import { TERM_STEPS, TermWorld } from "./term-world.ts";
 
-const ASTER = parseClusterId("aster");
+const [ASTER, SOUTH] = [parseClusterId("aster"), parseClusterId("south")];
 const NEEDS_RELEASE = { skip: whyNoRelease() };
 
 const folder = mkdtempDisposableSync(`${tmpdir()}/causeway-terms-`);
@@ -213,6 +213,35 @@ for (const order of [
             expectUsed(scene, primary);
           }
       }, release);
+    },
+  );
+
+for (const when of ["before", "after"])
+  test(
+    `a new cluster with a copy of a term of version 0.3.0 gets no traffic if it connects ${when} the upgrade`,
+    NEEDS_RELEASE,
+    async () => {
+      await play(
+        async (scene, { east, west, north }) => {
+          await promote(scene, east);
+          const south = await scene.install(SOUTH, { copy: east.annotation, side: 1, product: TODAY });
+          await scene.settle();
+          if (when === "before") {
+            south.side = 0;
+            await scene.settle();
+            expectUsed(scene, east);
+          }
+          for (const site of [east, west, north]) {
+            site.product = TODAY;
+            await scene.restart(site);
+            await scene.settle();
+          }
+          south.side = 0;
+          await scene.settle();
+          expectUsed(scene, east);
+        },
+        await loadRelease(),
+      );
     },
   );
 

@@ -23,6 +23,8 @@ export interface InstallOptions {
   /** The annotation in its manifest, which is a copy. */
   readonly copy?: Annotation | undefined;
   readonly isExported?: boolean;
+  /** Its version, if that differs from the version of the scene. */
+  readonly product?: TermProduct;
 }
 
 /** Clusters with real daemons, and what people do to them. It records which of these actions are promotions. */
@@ -62,7 +64,7 @@ export class TermScene implements AsyncDisposable {
   /** Adds a cluster, or rebuilds the one with this id. */
   async install(
     id: ClusterId,
-    { side = 0, rules, copy, isExported = true }: InstallOptions = {},
+    { side = 0, rules, copy, isExported = true, product = this.#product }: InstallOptions = {},
   ): Promise<Site> {
     const former = this.sites.find((each) => each.id === id);
     await former?.stop();
@@ -70,7 +72,7 @@ export class TermScene implements AsyncDisposable {
     await this.clock.advance(SECOND_MS); // Each export is younger than the one before.
     this.#installations += 1;
     const { service, clock } = this;
-    const site = new Site({ id, number: this.#installations, service, clock, rules, product: this.#product });
+    const site = new Site({ id, number: this.#installations, service, clock, rules, product });
     site.side = side;
     site.isRevoked = former?.isRevoked ?? false;
     site.cluster.onWrite = () => watchWrite(site, service, this.#promotions);

@@ -1,4 +1,4 @@
-/** What follows from the promotion that this cluster has chosen, for the exports and the other members. */
+/** The effects of the promotion that this cluster follows: on each export, on its annotation, and on the agreement with other members. */
 import type { Eligibility } from "../../model/imported-service.ts";
 import type { ClusterId } from "../../model/names.ts";
 import type { ServiceExportState } from "../../model/record.ts";
