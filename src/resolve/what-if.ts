@@ -10,7 +10,7 @@ import { attachedObject } from "./report/attachment-report.ts";
 import { type ResolveInput, resolveService } from "./resolve.ts";
 import type { ClusterFacts } from "./selection/cluster-facts.ts";
 import { stateOf } from "./traffic/failover-text.ts";
-import { isUsed, partsOf, routesOf } from "./traffic/routes.ts";
+import { isUsed, partsOf, routesOfAllPorts } from "./traffic/routes.ts";
 import { type Split, splitOf, splitText } from "./traffic/shares.ts";
 
 /** A part of the clusterset that is assumed to fail. A zone can be a part of a cluster. */
@@ -158,7 +158,7 @@ interface Moment {
 }
 
 function momentOf(imported: ImportedService | undefined): Moment {
-  const routes = imported === undefined ? [] : routesOf(imported);
+  const routes = imported === undefined ? [] : routesOfAllPorts(imported);
   const used = routes.filter(isUsed).map((route) => partsOf(route).filter(({ chosen }) => chosen > 0));
   const causes = used.flat().map((part) => {
     if (isDemoted(part)) return `${part.cluster} ${stateOf(imported!, part)}`;

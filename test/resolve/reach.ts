@@ -35,13 +35,17 @@ function listTargets(imported: ImportedService): readonly (readonly ClusterId[])
   return ipFamilies.flatMap((family) => ports.map(({ name }) => findTargets(plans, family, name)));
 }
 
-function planReachable(imported: ImportedService): readonly SlicePlan[] {
+export function planReachable(imported: ImportedService): readonly SlicePlan[] {
   const clusters = imported.clusters.filter(({ own }) => own || !isNodeLocal(imported));
   return planSlices({ ...imported, clusters }, NO_HINTS);
 }
 
 /** Finds the endpoints that kube-proxy uses for a port, and returns the cluster id of each. */
-function findTargets(plans: readonly SlicePlan[], family: IpFamily, name: string): readonly ClusterId[] {
+export function findTargets(
+  plans: readonly SlicePlan[],
+  family: IpFamily,
+  name: string,
+): readonly ClusterId[] {
   const withPort = plans.filter(
     ({ addressType, ports }) => addressType === family && ports.some((port) => port.name === name),
   );

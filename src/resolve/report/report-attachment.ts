@@ -4,7 +4,7 @@ import type { ClusterId, ServiceName } from "../../model/names.ts";
 import { listText } from "../../text/printable.ts";
 import { type Attachment, policyText } from "../attach/attach-import.ts";
 import { MAX_NAMED } from "../traffic/failover-text.ts";
-import { routesOf } from "../traffic/routes.ts";
+import { routesOf, routesOfAllPorts } from "../traffic/routes.ts";
 import { sharesOf, splitOf } from "../traffic/shares.ts";
 import type { AttachmentReport } from "./attachment-report.ts";
 import { whyNotServed } from "./availability.ts";
@@ -23,7 +23,7 @@ export function reportAttachment(
   const named = { service, ...(request && { import: request.import }) };
   if (view === undefined || imported === undefined)
     return { ...named, attached: false, keepsOwnPods: false, rule: "", shares: [], reserve: [], problems };
-  const split = splitOf(routesOf(view));
+  const split = splitOf(routesOfAllPorts(view));
   const { shares } = split;
   const outage = describeOutage(view, imported?.service, shares.length > 0);
   return {

@@ -1,7 +1,7 @@
 import { hasFailedEndpoints, isDemoted, type TrafficRoute } from "../../model/failover.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import { leftOutText, listCauses, stateOf } from "../traffic/failover-text.ts";
-import { nearestTier, partsOf, routesOf } from "../traffic/routes.ts";
+import { nearestTier, partsOf, routesOf, routesOfAllPorts } from "../traffic/routes.ts";
 import { type Split, splitOf } from "../traffic/shares.ts";
 import { whyNotServed } from "./availability.ts";
 import { isSharedAt } from "./traffic-shift.ts";
@@ -19,7 +19,7 @@ export interface Traffic extends Split {
 
 export function trafficOf(imported: ImportedService): Traffic {
   const routes = routesOf(imported);
-  const split = splitOf(routes);
+  const split = splitOf(routesOfAllPorts(imported));
   const causes = new Set(routes.flatMap((route) => [...listCauses(imported, route), leftOutText(route)]));
   causes.delete("");
   const listed = causes.size > 0 ? [...causes] : listDemoted(imported);

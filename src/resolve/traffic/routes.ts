@@ -30,6 +30,18 @@ export function routesOf(imported: ImportedService): readonly TrafficRoute[] {
   return last.routes;
 }
 
+/** Adds an unused route for the ports of a ClusterSet IP that no endpoint has, so that a report does not give them the shares of others. */
+export function routesOfAllPorts(imported: ImportedService): readonly TrafficRoute[] {
+  const routes = routesOf(imported);
+  if (imported.type === "Headless") return routes;
+  const empty = imported.ipFamilies.flatMap((family): TrafficRoute | [] => {
+    const known = new Set(routes.flatMap((route) => (route.family === family ? route.ports : [])));
+    const ports = imported.ports.flatMap(({ name }) => (known.has(name) ? [] : name));
+    return ports.length === 0 ? [] : { family, ports, tiers: [], active: { kind: "none" } };
+  });
+  return [...routes, ...empty];
+}
+
 /** The clusters that have endpoints for a route. */
 export function partsOf({ tiers }: Pick<TrafficRoute, "tiers">): readonly TierCluster[] {
   return tiers.length === 1 ? tiers[0]!.clusters : tiers.flatMap(({ clusters }) => clusters);

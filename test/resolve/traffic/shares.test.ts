@@ -1,22 +1,28 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { FailoverRules } from "../../../src/model/failover.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
 import type { Port } from "../../../src/model/record.ts";
+import { listUses } from "../../../src/resolve/load.ts";
 import { endpointsCondition } from "../../../src/resolve/report/endpoints-condition.ts";
+import { explain } from "../../../src/resolve/report/explain.ts";
 import { hasMoved, trafficOf } from "../../../src/resolve/report/traffic.ts";
 import { splitText } from "../../../src/resolve/traffic/shares.ts";
 import { compare, consequenceLine } from "../../../src/resolve/what-if.ts";
+import * as fc from "../../support/fast-check.ts";
 import {
   EAST,
   HTTP,
   MINUTE_MS,
   makeEndpoint,
   makeState,
+  NORTH,
   resolve,
   silentFor,
   WEST,
   wishes,
 } from "../builders.ts";
+import { findTargets, planReachable, reachOf } from "../reach.ts";
 
 const GRPC = { name: "grpc", protocol: "TCP", port: 81 } as const;
 const ADMIN = { name: "admin", protocol: "TCP", port: 82 } as const;
@@ -49,6 +55,14 @@ test("reports name the ports if their shares differ, and summarise each port as 
   assert.match(consequenceLine("shop/cart", forecast), /: \(west for grpc, http; east for admin\) -> east;/);
 });
 
+test("reports do not give the shares of other ports to a port whose last pod is gone", () => {
+  const imported = resolve([{ ...EAST_STATE, endpoints: [] }, WEST_STATE]);
+  assert.equal(splitText(trafficOf(imported)), "west for grpc, http; no endpoints for admin");
+  const forecast = compare(resolve([EAST_STATE, WEST_STATE]), imported);
+  assert.equal(forecast.kind, "moved");
+  assert.match(consequenceLine("shop/cart", forecast), /-> \(west for grpc, http; no endpoints for admin\)/);
+});
+
 test("reports name the IP families of a headless service if their shares differ", () => {
   const imported = resolve([
     makeState(EAST, { type: "Headless" }, [makeEndpoint("10.1.0.1"), makeEndpoint("fd00:1::1")]),
@@ -64,4 +78,79 @@ test("hasMoved is true if traffic has left a dead cluster, and false if only a s
   assert.equal(hasMoved(resolve(states, { facts })), true);
   assert.equal(hasMoved(resolve(states, { facts, failover: preferring(WEST) })), true);
   assert.equal(hasMoved(resolve(states, { facts, failover: preferring(EAST) })), false);
+});
+
+test("status, explain and forecasts give each port and IP family the shares of the slices", () => {
+  const clusters = [EAST, WEST, NORTH];
+  const pod = fc.record({
+    ready: fc.constantFrom(true, true, true, false),
+    prefix: fc.constantFrom("10.0.", "10.0.", "fd00:"),
+  });
+  const exporter = fc.record({
+    ports: fc.constantFrom<readonly Port[]>([HTTP, GRPC, ADMIN], [HTTP, GRPC], [HTTP], [ADMIN]),
+    pods: fc.array(pod, { maxLength: 6 }),
+    isSilent: fc.constantFrom(false, false, false, true),
+  });
+  const tiers = [WEST, EAST].map((cluster) => ({ kind: "clusters", clusters: [cluster] }) as const);
+  const policy = fc.constantFrom<Partial<FailoverRules> | undefined>(
+    undefined,
+    { tiers },
+    { tiers, mode: "activePassive", minReady: 2 },
+    { tiers: [{ kind: "clusters", clusters }], weights: [{ cluster: WEST, weight: 300 }] },
+  );
+  const differing = { ports: 0, families: 0 };
+  fc.assert(
+    fc.property(fc.tuple(exporter, exporter, exporter), policy, (drawn, rules) => {
+      const states = drawn.map(({ ports, pods }, at) =>
+        makeState(
+          clusters[at]!,
+          { ports, ipFamilies: ["IPv4", "IPv6"] },
+          pods.map(({ ready, prefix }, index) => {
+            const address = `${prefix}${at + 1}${prefix.endsWith(":") ? "::" : "."}${index + 1}`;
+            return makeEndpoint(address, { ports, ready, serving: ready });
+          }),
+        ),
+      );
+      const imported = resolve(states, {
+        clusterIps: ["10.96.0.7", "fd96::7"],
+        facts: clusters
+          .filter((cluster, at) => cluster !== EAST && drawn[at]!.isSilent)
+          .map((cluster) => silentFor(cluster, MINUTE_MS)),
+        failover: wishes(rules && { rules }),
+      });
+      const [traffic, { places }, plans] = [trafficOf(imported), explain(imported), planReachable(imported)];
+      for (const family of imported.ipFamilies) {
+        for (const { name } of imported.ports) {
+          const targets = findTargets(plans, family, name);
+          const read = Array.from(
+            Map.groupBy(targets, (cluster) => cluster),
+            ([cluster, { length }]) => `${cluster} ${Math.round((length / targets.length) * 100)}`,
+          );
+          const isFor = (each: { ports: readonly string[]; family?: string }) =>
+            (each.family ?? family) === family && each.ports.includes(name);
+          const shown = (traffic.byPort?.find(isFor) ?? traffic).shares.map(
+            ({ cluster, percent }) => `${cluster} ${percent}`,
+          );
+          const explained = (places.find(isFor)?.shares ?? []).flatMap(({ cluster, reachedPercent }) =>
+            reachedPercent === 0 ? [] : `${cluster} ${reachedPercent}`,
+          );
+          assert.deepEqual(shown.sort(), read.sort(), `status, ${name} over ${family}`);
+          assert.deepEqual(explained.sort(), read, `explain, ${name} over ${family}`);
+        }
+      }
+      const [means, uses] = [reachOf(imported), listUses(imported)];
+      assert.equal(uses.length, means.size);
+      for (const { cluster, share } of uses)
+        assert.ok(Math.abs(share - means.get(cluster as ClusterId)!) < 1e-9, `the load on ${cluster}`);
+      const forecast = compare(imported, undefined);
+      if (means.size > 0) {
+        assert.equal(forecast.kind, "nothing");
+        assert.equal(forecast.byPort?.before.slice(1, -1) ?? forecast.before, splitText(traffic));
+      }
+      if (traffic.byPort?.some(({ ports }) => ports.length < imported.ports.length)) differing.ports += 1;
+      if (traffic.byPort?.some(({ family }) => family !== undefined)) differing.families += 1;
+    }),
+    { numRuns: 300 },
+  );
+  assert.ok(differing.ports > 30 && differing.families > 30, JSON.stringify(differing));
 });
