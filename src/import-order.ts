@@ -112,7 +112,7 @@ const REPORTS = /^(cli|http|problems|resolve\/report)(\/|$)/;
 const FORECASTS = "resolve/{what-if*,load,combine-forecasts}.ts";
 const NO_SELECTION: ForbiddenImport = {
   regex:
-    "/(selection/(cluster-eligibility|endpoint-failures|plan|port-groups|tier-loads)|outputs/endpoint-roles)",
+    "/(selection/(cluster-eligibility|endpoint-failures|plan|port-groups|tier-loads)|outputs/(endpoint-roles|plan-slices))",
   message: "A report reads routesOf in src/resolve/traffic, and does not judge clusters or endpoints itself.",
   allowTypeImports: true,
 };

@@ -15,6 +15,7 @@ import { PATH_TEXTS, type PathView } from "../../model/path.ts";
 import { type ExternalAddresses, isDraining, type PodCount } from "../../model/record.ts";
 import { primaryOf } from "../../model/term.ts";
 import { listText } from "../../text/printable.ts";
+// oxlint-disable-next-line no-restricted-imports -- The slices give the use of single endpoints here, and no share.
 import { type PlannedEndpoint, planSlices } from "../outputs/plan-slices.ts";
 import { getsTrafficByDns, hasZoneNames } from "../outputs/select-headless.ts";
 import { ONE_TIER } from "../selection/effective-policy.ts";
