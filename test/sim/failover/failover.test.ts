@@ -34,7 +34,7 @@ for (let group = 0; group < GROUPS; group += 1) {
 }
 
 for (const [seed, situation] of Object.entries(REGRESSIONS)) {
-  test(`failover keeps its rules if ${situation}`, () => playFailover(Number(seed), "kube-proxy"));
+  test(`failover keeps its rules if ${situation}`, () => playDataPlane(Number(seed), "kube-proxy"));
 }
 
 for (const [seed, situation] of Object.entries(CLIENT_REGRESSIONS)) {

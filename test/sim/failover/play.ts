@@ -19,9 +19,9 @@ interface World extends AsyncDisposable {
 }
 
 /** @throws Error with the seed and the last steps if a rule is broken */
-export async function playFailover(seed: number, dataPlane: DataPlane = dataPlaneOf(seed)): Promise<void> {
+export async function playFailover(seed: number): Promise<void> {
   using _ = replaceRealTime(seed);
-  await playDataPlane(seed, dataPlane);
+  await playDataPlane(seed, dataPlaneOf(seed));
   await playPaths(seed);
   if (seed % 3 === 0) await playProbes(seed);
   await playLoad(seed);
