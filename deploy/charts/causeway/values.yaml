@@ -34,7 +34,7 @@ certificate:
 # clusters can share one list.
 #   west: {addresses: ["198.51.100.4:7300"], trustBundle: "-----BEGIN CERTIFICATE-----…", grants: {namespaces: [shop]}}
 # Behind a tunnel that translates its pod range, an entry also has:
-#   translatedRanges: [{from: 10.42.0.0/16, to: 10.102.0.0/16}]
+#   translatedRanges: [{from: 10.42.0.0/16, to: 10.202.0.0/16}]
 members: {}
 
 image:

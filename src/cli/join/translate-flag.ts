@@ -22,7 +22,7 @@ export function parseTranslateFlags(values: readonly string[]): TranslateFlags {
     const [, cluster, from = "", to = ""] = /^([^:=]+):(?:none|([^=]+)=([^=]+))$/.exec(value) ?? [];
     if (cluster === undefined || (from !== "" && !(isAddressRange(from) && isAddressRange(to))))
       throw usageError(
-        `--translate must be CLUSTER:FROM=TO, such as east:10.42.0.0/16=10.101.0.0/16, or CLUSTER:none: got ${quoteValue(value)}`,
+        `--translate must be CLUSTER:FROM=TO, such as east:10.42.0.0/16=10.201.0.0/16, or CLUSTER:none: got ${quoteValue(value)}`,
       );
     const entries = flags.getOrInsert(cluster, []);
     if (from === "") continue;

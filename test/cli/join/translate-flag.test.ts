@@ -31,12 +31,12 @@ function check(
 }
 
 test("parseTranslateFlags collects the ranges of each cluster", () => {
-  const ipv4 = "east:10.42.0.0/16=10.101.0.0/16";
+  const ipv4 = "east:10.42.0.0/16=10.201.0.0/16";
   assert.deepEqual(
     Object.fromEntries(parseTranslateFlags([ipv4, "west:none", "east:fd00:42::/56=fd00:101::/56", ipv4])),
     {
       east: [
-        { from: "10.42.0.0/16", to: "10.101.0.0/16" },
+        { from: "10.42.0.0/16", to: "10.201.0.0/16" },
         { from: "fd00:42::/56", to: "fd00:101::/56" },
       ],
       west: [],
@@ -63,14 +63,14 @@ test("parseTranslateFlags refuses other forms, contradictions and too many range
 });
 
 test("checkTranslations refuses a range that a cluster already uses, and names it", async () => {
-  const west = "west:10.42.0.0/16=10.102.0.0/16";
-  await check(["east:10.42.0.0/16=10.101.0.0/16", west]);
+  const west = "west:10.42.0.0/16=10.202.0.0/16";
+  await check(["east:10.42.0.0/16=10.201.0.0/16", west]);
   for (const [to, message] of [
     ["10.43.0.0/16", /For east in context "west", .* overlaps 10\.43\.0\.0\/16 of the Services of west/],
     ["192.168.0.0/16", /overlaps 192\.168\.0\.7 of the nodes of west/],
     ["10.30.0.0/16", /overlaps 10\.30\.0\.0\/24 of the pods of north/],
-    ["10.102.0.0/16", /in context "north", .* to which west is translated/],
-    ["10.101.0.0/24", /the same size/],
+    ["10.202.0.0/16", /in context "north", .* to which west is translated/],
+    ["10.201.0.0/24", /the same size/],
   ] as const)
     await assert.rejects(check([`east:10.42.0.0/16=${to}`, west]), message);
 });
@@ -78,7 +78,7 @@ test("checkTranslations refuses a range that a cluster already uses, and names i
 test("checkTranslations refuses an unknown cluster, and a CRD that would drop the field", async () => {
   await assert.rejects(check(["est:none"]), /one of the cluster ids east, west, north: got "est"/);
   await assert.rejects(
-    check(["east:10.42.0.0/16=10.101.0.0/16"], { crd: '{"grants":{}}' }),
+    check(["east:10.42.0.0/16=10.201.0.0/16"], { crd: '{"grants":{}}' }),
     /0\.4\.0 or newer in context "west"/,
   );
 });

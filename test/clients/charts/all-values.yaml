@@ -11,7 +11,7 @@ members:
   west:
     addresses: ["my-member.example:7300"]
     grants: {namespaces: [shop]}
-    translatedRanges: [{from: 10.42.0.0/16, to: 10.102.0.0/16}]
+    translatedRanges: [{from: 10.42.0.0/16, to: 10.202.0.0/16}]
 image: {repository: registry.example/my-image, tag: my-tag, pullPolicy: Always}
 imagePullSecrets: [{name: my-pull-secret}]
 replicaCount: 3

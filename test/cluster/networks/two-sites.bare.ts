@@ -214,7 +214,7 @@ test("a large transfer passes the tunnel, although its packets must be smaller",
   const address = pods.find(({ metadata }) => metadata.name === receiver)!.status!.podIPs![0]!.ip;
   const received = east.exec(SHOP, receiver, "timeout 100 nc -dl 4200 | wc -c");
   await until("the transfer", async () => {
-    const send = `head -c 2000000 /dev/zero | nc -N -w 20 ${address.replace("10.42.", "10.101.")} 4200 && echo sent`;
+    const send = `head -c 2000000 /dev/zero | nc -N -w 20 ${address.replace("10.42.", "10.201.")} 4200 && echo sent`;
     assert.match(await west.exec(SHOP, sender, send), /sent/);
   });
   assert.equal((await received).trim(), "2000000");
@@ -264,7 +264,7 @@ test("a restart of both replicas changes no address, and loses no request", asyn
   const [first, sinceMs] = [await addresses(), Date.now()];
   assert.deepEqual(
     new Set(first.endpoints),
-    new Set(servers.get(east)!.map((each) => each.replace("10.42.", "10.101."))),
+    new Set(servers.get(east)!.map((each) => each.replace("10.42.", "10.201."))),
   );
   const rollout = "kubectl -n causeway-system rollout";
   await shell.run(`${rollout} restart deployment causeway; ${rollout} status deployment causeway`, west);
