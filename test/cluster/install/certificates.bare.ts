@@ -78,3 +78,11 @@ test("the commands of the manual renew the certificate and replace the CA, witho
   await exportAndReachOrders(shell, east, west);
   assert.equal(await pods(), oldPods);
 });
+
+test("install and join --replace bring back a cluster whose namespace causeway-system was deleted", async () => {
+  await shell.run("kubectl delete namespace causeway-system", east);
+  await shell.run(`causeway install --context east --image ${IMAGE}`);
+  await shell.run("causeway join --contexts east,west --replace --timeout 3m");
+  await exportAndReachOrders(shell, east, west);
+  await shell.run("causeway check --contexts east,west --wait --timeout 4m");
+});
