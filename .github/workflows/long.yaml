@@ -17,12 +17,16 @@ jobs:
         suite:
           - test:cluster -- --bare --nodes real test/cluster/kubelet/*.bare.ts
           - test:cluster -- --bare --nodes real test/cluster/install/*.bare.ts
+          # These include the tests with Karmada and Fleet, which are built from their Go modules.
           - test:cluster -- --bare test/cluster/{failures,gitops,truth,with}/*.bare.ts
           - test:cluster -- --bare --clusters 3 test/cluster/operate/*.bare.ts
           # The speed of a shared runner varies too much for the time limits.
           - test:cluster -- --failures --untimed
           - test:cluster -- --situations
           - test:cluster -- --all
+          # The newest Kubernetes. conda-forge lacks it, so it is built from its Go module.
+          - test:cluster -- --kubernetes 1.37.3
+          - test:conformance -- --kubernetes 1.37.3
           - test:conformance -- --bare --nodes real --families dual
           - test:slow
           - test:dns
