@@ -16,7 +16,10 @@ spec:
   resourceSelectors:
     - {apiVersion: v1, kind: Service, name: orders}
     - {apiVersion: multicluster.x-k8s.io/v1alpha1, kind: ServiceExport, name: orders}
-  placement: {}
+  placement:
+    # During Karmada's own failover, the old pods serve until the new ones are ready. They must stay exported for that time.
+    clusterTolerations:
+      - operator: Exists
 ---
 apiVersion: policy.karmada.io/v1alpha1
 kind: PropagationPolicy

@@ -10,7 +10,6 @@ import {
   validateAgainstCrds,
 } from "../../support/manifests.ts";
 import { useKubectl } from "../cluster.ts";
-import { bundleValues, readBundle } from "./fleet.ts";
 import { findFlux, readFluxCrds } from "./flux.ts";
 import { evaluateTemplate, fieldOf, findHelm, objectOf, render } from "./helm.ts";
 
@@ -18,7 +17,6 @@ const programs = { helm: await findHelm(4), flux: await findFlux() };
 const kubectl = await useKubectl();
 const helm = kubectl.withProgram(programs.helm);
 
-const BUNDLE = "deploy/with/fleet/bundles/causeway";
 const REQUIRED_LABELS = { "causeway.dev/clusterset": "default" };
 const ALL_LABELS = {
   ...REQUIRED_LABELS,
@@ -40,31 +38,14 @@ function identityOf(objects: readonly Manifest[]): unknown[] {
   return [fieldOf(id, "data.clusterId"), region, network];
 }
 
-test("Fleet's bundle waits for the CRDs, and updates one cluster at a time", () => {
-  const { dependsOn, rolloutStrategy } = readBundle(BUNDLE);
-  assert.deepEqual(dependsOn, [{ name: readBundle(`${BUNDLE}-crds`).name }]);
-  assert.deepEqual(rolloutStrategy, { maxUnavailable: 1 });
-});
-
-test("Fleet's bundle drains for a third of the 30 s that Helm 4 waits without a timeout", async () => {
-  const objects = await render(
-    helm,
-    await bundleValues(helm, BUNDLE, { name: "east", labels: REQUIRED_LABELS }),
-  );
-  const args = fieldOf(
-    objectOf(objects, "Job/causeway-uninstall"),
-    "spec.template.spec.containers.0.args",
-  ) as string[];
-  assert.equal(args[args.indexOf("--drain") + 1], "10");
-});
-
-test("Fleet's bundle takes values from the labels, and renders equal objects when another label changes", async () => {
-  const renderFor = async (labels: Record<string, string>, flags: string[] = []): Promise<Manifest[]> =>
-    render(helm, await bundleValues(helm, BUNDLE, { name: "east", labels }), { flags });
-  assert.deepEqual(identityOf(await renderFor(REQUIRED_LABELS)), ["east", undefined, undefined]);
-  const first = await renderFor(ALL_LABELS);
-  assert.deepEqual(identityOf(first), ["01", "eu", "vpc-a"]);
-  assert.deepEqual(await renderFor({ ...ALL_LABELS, team: "shop" }, ["--is-upgrade"]), first);
+test("Fleet's bundle waits for the CRDs, updates one cluster at a time, and drains within Helm's 30 s", () => {
+  const read = (name: string): unknown =>
+    parse(readFileSync(`deploy/with/fleet/bundles/${name}/fleet.yaml`, "utf8"));
+  assert.partialDeepStrictEqual(read("causeway"), {
+    dependsOn: [{ name: fieldOf(read("causeway-crds"), "name") }],
+    rolloutStrategy: { maxUnavailable: 1 },
+    helm: { chart: ".", values: { uninstall: { drainSeconds: 10 } } },
+  });
 });
 
 test("Rancher's questions have the names, defaults and choices of the chart's values", () => {

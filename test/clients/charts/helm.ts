@@ -45,7 +45,7 @@ export function objectOf(objects: readonly Manifest[], id: string): Manifest {
   return objects.find((object) => idOf(object) === id) ?? assert.fail(`There is no ${id}`);
 }
 
-/** Evaluates a Go template with Sprig's functions, which Helm has in common with Fleet and Argo CD. @returns the result, parsed as YAML */
+/** Evaluates a Go template with Sprig's functions, which Helm has in common with Argo CD. @returns the result, parsed as YAML */
 export async function evaluateTemplate(helm: Kubectl, template: string, context: object): Promise<unknown> {
   using chart = mkdtempDisposableSync(`${tmpdir()}/causeway-template-`);
   mkdirSync(`${chart.path}/templates`);

@@ -9,12 +9,15 @@ export class Repository {
   readonly #page: string;
   readonly origin: string;
   readonly clone: string;
+  /** The address at which the deployment tool reads the repository. */
+  readonly url: string;
 
-  constructor(shell: Shell, system: string) {
+  constructor(shell: Shell, system: string, url?: string) {
     this.#shell = shell;
     this.#page = readFileSync(`deploy/with/${system}/README.md`, "utf8");
     this.origin = `${shell.folder}/origin.git`;
     this.clone = `${shell.folder}/clone`;
+    this.url = url ?? `file://${this.origin}`;
   }
 
   async create(): Promise<void> {
@@ -27,7 +30,7 @@ export class Repository {
   /** Runs commands in the clone, with the variables that the pages name. */
   run(commands: string): Promise<string> {
     return this.#shell.run(
-      `DEPLOY=$PWD/deploy REGISTRY=${REGISTRY} GIT_URL=file://${this.origin}\ncd clone\n${commands}`,
+      `DEPLOY=$PWD/deploy REGISTRY=${REGISTRY} GIT_URL=${this.url}\ncd clone\n${commands}`,
     );
   }
 

@@ -49,7 +49,9 @@ const KUBERNETES = [
   "kube-proxy",
   "kubectl",
 ] as const;
-export type Buildable = (typeof KUBERNETES)[number] | Exclude<keyof typeof GROUPS, "kubernetes">;
+export type Buildable = (typeof KUBERNETES)[number] | Exclude<keyof typeof GROUPS, "kubernetes" | System>;
+/** Groups of several programs that a test runs together. */
+type System = "karmada" | "fleet";
 
 /** Programs that are built together, from one Go module. */
 interface Group {
@@ -66,6 +68,7 @@ const PROGRAMS_MODULE = fileURLToPath(new URL("./", import.meta.url));
 export const NODE_MODULE = fileURLToPath(new URL("../node/", import.meta.url));
 export const ISTIOD_MODULE = fileURLToPath(new URL("istiod/", import.meta.url));
 export const CLUSTER_API_MODULE = fileURLToPath(new URL("cluster-api/", import.meta.url));
+export const KARMADA_FLEET_MODULE = fileURLToPath(new URL("karmada-fleet/", import.meta.url));
 const GROUPS = {
   kubernetes: {
     name: "kubernetes",
@@ -100,6 +103,21 @@ const GROUPS = {
     packages: ["istio.io/istio/pilot/cmd/pilot-discovery"],
     rename: { "pilot-discovery": "istiod" },
   },
+  karmada: {
+    name: "karmada",
+    module: KARMADA_FLEET_MODULE,
+    packages: ["aggregated-apiserver", "controller-manager", "karmadactl", "scheduler", "webhook"].map(
+      (name) => `github.com/karmada-io/karmada/cmd/${name}`,
+    ),
+  },
+  fleet: {
+    name: "fleet",
+    module: KARMADA_FLEET_MODULE,
+    packages: ["fleetagent", "fleetcli", "fleetcontroller"].map(
+      (name) => `github.com/rancher/fleet/cmd/${name}`,
+    ),
+    rename: { fleetcli: "fleet" },
+  },
 } satisfies Readonly<Record<string, Group>>;
 
 /**
@@ -117,18 +135,31 @@ export async function buildProgram(
 ): Promise<string> {
   const group = Object.values(GROUPS).find(({ name }) => name === file) ?? GROUPS.kubernetes;
   const version = group === GROUPS.kubernetes ? kubernetes : undefined;
+  return join(await buildGroup(group, version, report, signal), file);
+}
+
+/** Builds the programs of Karmada or Fleet unless they are in the cache. @returns their folder */
+export function buildSystem(system: System, report: (text: string) => void): Promise<string> {
+  return buildGroup(GROUPS[system], undefined, report, new AbortController().signal);
+}
+
+function buildGroup(
+  group: Group,
+  version: string | undefined,
+  report: (text: string) => void,
+  signal: AbortSignal,
+): Promise<string> {
   const sources = sourcesOf(group);
   const key = createHash("sha256")
     .update(JSON.stringify([sources, group.packages, version]))
     .digest("hex");
-  const folder = await cached(`${group.name}-${key.slice(0, 16)}`, async (into) => {
+  return cached(`${group.name}-${key.slice(0, 16)}`, async (into) => {
     report(
       `Building ${group.name}${version === undefined ? "" : ` ${version}`} from Go modules. This is done once.`,
     );
     if (version === undefined) await compile(group, group.module, into, signal);
     else await compileKubernetes(version, into, signal);
   });
-  return join(folder, file);
 }
 
 /**

@@ -1,110 +1,127 @@
-/** Karmada is not run. Its control plane is an embedded API server, and this test copies the objects to the real members. */
+/** Follows the pages in deploy/with/karmada with Karmada's own controllers. Each test continues with the state of the one before. */
 import assert from "node:assert/strict";
-import { after, before, test } from "node:test";
-import { LAST_APPLIED } from "../../../src/embedded-kubernetes/api/merge/last-applied.ts";
-import { fieldOf } from "../../clients/charts/helm.ts";
-import { startEmbedded } from "../../clients/cluster.ts";
-import { Kubectl } from "../../clients/kubectl.ts";
-import { ApiFilter, propagate } from "../../deploy/with/karmada-policies.ts";
-import { type Manifest, parseManifests, schemalessCrd } from "../../support/manifests.ts";
-import { readFacts } from "../harness/facts.ts";
+import { readFileSync } from "node:fs";
+import { after, before, type TestContext } from "node:test";
 import { Shell } from "../install/user.ts";
-import { openClusters } from "../support/test-cluster.ts";
-import { oldMcsCrds } from "./old-mcs-crds.ts";
-import { expectResponse, startClient, statusOf, stepsOf, untilPasses } from "./pages.ts";
+import { openClusters, type TestCluster } from "../support/test-cluster.ts";
+import { Client } from "../truth/client.ts";
+import { Karmada } from "./karmada.ts";
+import { expectResponse, startClient, statusOf, step, stepsOf, untilPasses } from "./pages.ts";
 
-const POLICY_VERSION = "policy.karmada.io/v1alpha1";
-const CLUSTER_VERSION = "cluster.karmada.io/v1alpha1";
-const TEMPLATE_KINDS =
-  "crd,ns,sa,cm,clusterroles,clusterrolebindings,roles,rolebindings,svc,pdb,deploy,serviceexports.v1alpha1.multicluster.x-k8s.io";
-const POLICY_KINDS = "clusterpropagationpolicies,propagationpolicies,overridepolicies";
+/** A second container that keeps each pod of `orders` unready for a while, as the start of a real program does. */
+const SLOW_START = {
+  name: "slow-start",
+  image: "slow-start",
+  command: [
+    "socat",
+    "TCP-LISTEN:9000,fork,reuseaddr",
+    `EXEC:sh ${import.meta.dirname}/../support/http-reply.sh`,
+  ],
+  readinessProbe: { httpGet: { port: 9000 }, initialDelaySeconds: 10, timeoutSeconds: 10 },
+};
+/** A busy machine may delay a response. */
+const CLIENT_TIMEOUT_SECONDS = 5;
 
 const { clusters } = openClusters();
 const [east, west] = [clusters[0]!, clusters[1]!];
 const shell = new Shell();
-const kubeconfig = `${shell.folder}/karmada.kubeconfig`;
-const karmada = new Kubectl(readFacts().kubectl, kubeconfig, shell.folder);
 const parts = new AsyncDisposableStack();
-const delivered = new Map<string, readonly Manifest[]>();
-const filters = new Map([east, west].map(({ id }) => [id, new ApiFilter()]));
+const karmada = parts.use(new Karmada(east));
+const clients = new Map<TestCluster, Client>();
 
-before(async () => {
-  await startEmbedded(kubeconfig, parts);
-  await karmada.ok("config rename-context tests karmada");
-  await karmada.ok("delete crd --all");
-  await send(karmada, "apply", oldMcsCrds());
-  await send(karmada, "create", [
-    schemalessCrd(POLICY_VERSION, "ClusterPropagationPolicy", "clusterpropagationpolicies", "Cluster"),
-    schemalessCrd(POLICY_VERSION, "PropagationPolicy", "propagationpolicies"),
-    schemalessCrd(POLICY_VERSION, "OverridePolicy", "overridepolicies"),
-    schemalessCrd(CLUSTER_VERSION, "Cluster", "clusters", "Cluster"),
-  ]);
-  await send(
-    karmada,
-    "apply",
-    [east, west].map(({ id }) => clusterObject(id, [])),
-  );
-});
+before(() => karmada.start());
 after(() => parts.disposeAsync());
 
-async function send(kubectl: Kubectl, verb: string, items: readonly Manifest[]): Promise<void> {
-  if (items.length > 0)
-    await kubectl.ok(`${verb} -f -`, [], {
-      input: JSON.stringify({ apiVersion: "v1", kind: "List", items }),
-    });
+function run(commands: string): Promise<string> {
+  return shell.run(`KUBECONFIG=$KUBECONFIG:${karmada.kubeconfig}\n${commands}`);
 }
 
-function clusterObject(name: string, kinds: readonly string[]): Manifest {
-  const status = { apiEnablements: [{ resources: kinds.map((kind) => ({ kind })) }] };
-  return { apiVersion: CLUSTER_VERSION, kind: "Cluster", metadata: { name }, status };
+function follow(heading: string): Promise<string> {
+  return run(stepsOf("karmada", heading));
 }
 
-function customKindsOf(objects: readonly Manifest[] = []): readonly string[] {
-  return objects.flatMap((object) => (fieldOf(object, "spec.names.kind") as string | undefined) ?? []);
+function patch(target: string, change: object, type = "merge"): Promise<string> {
+  return karmada.kubectl.ok(`patch ${target} --type=${type} -p`, [JSON.stringify(change)]);
 }
 
-/** Runs the commands under headings of the page, and then updates the members. */
-async function follow(...headings: readonly string[]): Promise<void> {
-  for (const heading of headings)
-    await shell.run(`KUBECONFIG=$KUBECONFIG:${kubeconfig}\n${stepsOf("karmada", heading)}`);
-  const list = async (kinds: string) =>
-    (JSON.parse(await karmada.ok(`get ${kinds} -A -o json`)) as { items: Manifest[] }).items;
-  const templates = (await list(TEMPLATE_KINDS)).flatMap(({ metadata }) =>
-    parseManifests(metadata.annotations?.[LAST_APPLIED] ?? ""),
+/** Asserts that the clients in both members lose no connection. */
+async function withoutLoss(
+  t: TestContext,
+  server: TestCluster,
+  change: () => Promise<unknown>,
+): Promise<void> {
+  const [first, second] = [clients.get(east)!, clients.get(west)!];
+  const count = await first.assertNoLoss(server, () => second.assertNoLoss(server, change));
+  t.diagnostic(`${count} connections from east`);
+}
+
+function untilProblems(cluster: TestCluster, codes: readonly string[]): Promise<void> {
+  return untilPasses(`the problems [${codes.join()}] in ${cluster.id}`, async () => {
+    const { problems } = await statusOf(shell, cluster);
+    assert.deepEqual(
+      problems.map(({ code }) => code),
+      codes,
+      JSON.stringify(problems),
+    );
+  });
+}
+
+function untilNoPods(cluster: TestCluster): Promise<void> {
+  return untilPasses(`the end of the pods in ${cluster.id}`, async () =>
+    assert.deepEqual(await cluster.pods("shop", "app.kubernetes.io/name=orders"), []),
   );
-  const objects = [...templates, ...(await list(POLICY_KINDS))];
-  for (const { id, kubectl } of [east, west]) {
-    const { labels } = (JSON.parse(await karmada.ok(`get cluster ${id} -o json`)) as Manifest).metadata;
-    const selected = propagate(objects, { name: id, region: "eu" });
-    const wanted = filters.get(id)!.apply(selected, customKindsOf(delivered.get(id)), labels);
-    const isRemoved = ({ kind, metadata }: Manifest) =>
-      !wanted.some((each) => each.kind === kind && each.metadata.name === metadata.name);
-    await send(kubectl, "delete", delivered.get(id)?.filter(isRemoved) ?? []);
-    await send(kubectl, "apply", wanted);
-    delivered.set(id, wanted);
-    await send(karmada, "apply", [clusterObject(id, customKindsOf(wanted))]);
-  }
 }
 
-test("after the commands of the page, a pod reaches the service of the other member, with v1alpha1 CRDs", async () => {
-  // The export exists before the members have its CRD, as for a member that joins later.
-  await follow("Install", "Export a service");
-  await follow();
-  assert.equal(await west.kubectl.ok("get serviceexports -A -o name"), "");
+/** Runs the repair that `check` prints for a finding. */
+async function repair(cluster: TestCluster, code: string): Promise<void> {
+  const output = await run(`causeway check --context ${cluster.id} --only daemon --fail-on critical`);
+  const [, command] = new RegExp(`${code}: .*?owner: +Karmada.*?repair: +([^\n]+)`, "s").exec(output) ?? [];
+  await run(command?.replace("CONTEXT_OF_KARMADA", "karmada") ?? assert.fail(output));
+}
+
+step("the page connects a member that joins Karmada later, and whose node ports are in use", async () => {
+  await karmada.join(east, "eu");
+  await follow("Install");
+  await follow("Export a service");
+  await patch(
+    "-n shop deployment orders",
+    { spec: { template: { spec: { containers: [SLOW_START] } } } },
+    "strategic",
+  );
+  const ports = await karmada.kubectl.ok(
+    "-n causeway-system get service causeway-gossip -o jsonpath={..nodePort},{..healthCheckNodePort}",
+  );
+  for (const port of ports.split(","))
+    await west.kubectl.ok(`create service nodeport at-${port} --tcp=80 --node-port=${port}`);
+  await karmada.join(west, "us");
   await follow("Join");
-  await startClient(east);
-  await expectResponse(east, west);
+  for (const cluster of [east, west]) {
+    await startClient(cluster);
+    await expectResponse(cluster, west);
+    clients.set(cluster, parts.use(new Client(cluster, CLIENT_TIMEOUT_SECONDS)));
+    await untilProblems(cluster, []);
+  }
+  const { self, peers } = await statusOf(shell, east);
+  assert.deepEqual([self.region, peers[0]?.region], ["eu", "us"]);
   assert.equal(
     await east.kubectl.ok("-n shop get serviceimport orders -o jsonpath={.apiVersion}"),
     "multicluster.x-k8s.io/v1alpha1",
   );
-  await untilPasses("a status without problems", async () => {
-    const { self, problems } = await statusOf(shell, east);
-    assert.deepEqual([self.cluster, self.region, problems], ["east", "eu", []]);
-  });
 });
 
-test("a service that is moved keeps its name, its ServiceImports and its ClusterSet IPs", async () => {
+step("Karmada's own multi-cluster services can be turned off while a service is exported", (t) =>
+  withoutLoss(t, west, async () => {
+    await untilPasses("Karmada to collect the endpoints", async () =>
+      assert.match(await karmada.kubectl.ok("-n shop get endpointslices -o name"), /imported-west/),
+    );
+    const [, names] = /Add `(\S+)` to `--controllers`/.exec(
+      readFileSync("deploy/with/karmada/README.md", "utf8"),
+    )!;
+    await karmada.restartControllers(`*,${names}`);
+  }),
+);
+
+step("a service that is moved keeps its clients, its ServiceImports and its ClusterSet IPs", async (t) => {
   const imports = () =>
     Promise.all(
       [east, west].map(({ kubectl }) =>
@@ -112,26 +129,120 @@ test("a service that is moved keeps its name, its ServiceImports and its Cluster
       ),
     );
   const first = await imports();
-  await follow("Move a service");
-  await startClient(west);
-  await expectResponse(west, east);
-  await expectResponse(east, east);
+  await withoutLoss(t, east, () => follow("Move a service").then(() => untilNoPods(west)));
   assert.deepEqual(await imports(), first);
 });
 
-test("causeway status reports a propagated ServiceImport", async () => {
-  await send(east.kubectl, "create", [
-    {
-      apiVersion: "multicluster.x-k8s.io/v1alpha1",
-      kind: "ServiceImport",
-      metadata: { namespace: "shop", name: "cart" },
-      spec: { type: "ClusterSetIP", ports: [{ port: 80 }] },
-    },
-  ]);
-  await untilPasses("the problem", async () => {
-    assert.deepEqual(
-      (await statusOf(shell, east)).problems.map(({ code }) => code),
-      ["OtherController"],
+step("a service keeps its clients during Karmada's own failover", (t) =>
+  withoutLoss(t, west, async () => {
+    const clusterAffinities = [east, west].map(({ id }) => ({ affinityName: id, clusterNames: [id] }));
+    await patch("-n shop propagationpolicy orders", {
+      spec: { placement: { clusterAffinity: null, clusterAffinities } },
+    });
+    await untilPasses("Karmada to schedule by the new policy", async () =>
+      assert.match(
+        await karmada.kubectl.ok("-n shop get rb orders-deployment -o json"),
+        /"schedulerObservingAffinityName": "east"/,
+      ),
     );
+    await patch("cluster east", { spec: { taints: [{ key: "failed", effect: "NoExecute" }] } });
+    await untilNoPods(east);
+    await east.kubectl.ok("-n causeway-system get deployment causeway");
+    await patch("cluster east", { spec: { taints: null } });
+  }),
+);
+
+step("check reports a changed setting, and its repair in the control plane restarts the daemons", (t) =>
+  withoutLoss(t, west, async () => {
+    const settings = await karmada.kubectl.ok(
+      "-n causeway-system get configmap causeway -o jsonpath={.data.*}",
+    );
+    await patch("-n causeway-system configmap causeway", {
+      data: { "daemon.yaml": `${settings}zone: changed\n` },
+    });
+    await untilProblems(east, ["ConfigChanged"]);
+    await repair(east, "ConfigChanged");
+    for (const cluster of [east, west]) {
+      await untilPasses("the new setting", async () =>
+        assert.equal((await statusOf(shell, cluster)).self.zone, "changed"),
+      );
+      await shell.run("kubectl -n causeway-system rollout status deployment causeway", cluster);
+      await untilProblems(cluster, []);
+    }
+  }),
+);
+
+step("the repair of the budget reaches the member through the control plane", async () => {
+  await repair(west, "DisruptionBudget");
+  await west.kubectl.ok(
+    "-n causeway-system wait pdb causeway --for=jsonpath={.spec.minAvailable}=0 --timeout=50s",
+  );
+});
+
+step("install and uninstall name Karmada, and the page removes Causeway from one member", async () => {
+  for (const command of ["install", "uninstall --yes"])
+    await assert.rejects(run(`causeway ${command} --context west`), /Karmada manages Causeway/);
+  await patch("-n shop propagationpolicy orders", { spec: { placement: { clusterAffinities: null } } });
+  await untilPasses("the pods in east", () => east.kubectl.ok("-n shop rollout status deployment orders"));
+  await clients.get(east)!.assertNoLoss(east, () => follow("Remove Causeway"));
+  await untilPasses("the end of Causeway's pods", async () =>
+    assert.equal(await west.kubectl.ok("-n causeway-system get deployments,services,pods -o name"), ""),
+  );
+  assert.equal(await west.kubectl.ok("get serviceimports -A -o name"), "");
+  await untilProblems(east, []);
+});
+
+step(
+  "a member can leave Karmada and join again, and Karmada then manages Causeway's CRDs again",
+  async () => {
+    await clients.get(east)!.assertNoLoss(east, async () => {
+      await patch("-n shop propagationpolicy orders", {
+        spec: { placement: { clusterAffinity: { clusterNames: ["east"] } } },
+      });
+      await karmada.unjoin(west);
+      await untilPasses("the deletion of the namespaces", async () =>
+        assert.doesNotMatch(await west.kubectl.ok("get namespaces"), /causeway-system|karmada-cluster|shop/),
+      );
+      await east.kubectl.ok("delete clustersetmember west");
+      await patch("clusterpropagationpolicy causeway", { spec: { placement: { clusterAffinity: null } } });
+      await karmada.join(west, "us");
+      await follow("Join");
+    });
+    await untilPasses("Karmada to take over the CRDs", async () =>
+      assert.match(
+        await west.kubectl.ok("get crds -l karmada.io/managed=true -o name"),
+        /clustersetmembers.*failoverpolicies/s,
+      ),
+    );
+    await startClient(west);
+    await expectResponse(west, east);
+  },
+);
+
+step("status reports a ServiceImport that Karmada delivers, and one that it overwrites", async () => {
+  const propagate = (name: string, conflictResolution: string) => {
+    const type = { apiVersion: "multicluster.x-k8s.io/v1alpha1", kind: "ServiceImport" };
+    const metadata = { namespace: "shop", name };
+    const placement = { clusterAffinity: { clusterNames: ["east"] } };
+    const items = [
+      { ...type, metadata, spec: { type: "ClusterSetIP", ports: [{ port: 80 }] } },
+      {
+        apiVersion: "policy.karmada.io/v1alpha1",
+        kind: "PropagationPolicy",
+        metadata: { ...metadata, name: `import-${name}` },
+        spec: { resourceSelectors: [{ ...type, name }], placement, conflictResolution },
+      },
+    ];
+    return karmada.kubectl.ok("create -f -", [], {
+      input: JSON.stringify({ apiVersion: "v1", kind: "List", items }),
+    });
+  };
+  await propagate("cart", "Abort");
+  await untilProblems(east, ["OtherController"]);
+  await karmada.kubectl.ok("-n shop delete serviceimport cart");
+  await propagate("orders", "Overwrite");
+  await untilPasses("the problem", async () => {
+    await assert.rejects(run("causeway check --context east"), /Contested: .*shop\/orders/);
   });
+  await expectResponse(east, east);
 });

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { globSync, readFileSync } from "node:fs";
+import { type TestContext, test } from "node:test";
 import { PROJECT } from "../../../deploy/release/project.ts";
 import type { StatusReport } from "../../../src/cli/inspect/status-report.ts";
 import { commandsOf } from "../../clients/documents.ts";
@@ -14,6 +15,18 @@ export function stepsOf(system: string, heading: string): string {
   const files = globSync(`deploy/with/${system}/*.md`, { cwd: PROJECT });
   const page = files.map((file) => readFileSync(`${PROJECT}${file}`, "utf8")).join("\n## \n");
   return `IMAGE=${IMAGE}\n${commandsOf(page, `## ${heading}`)}`;
+}
+
+let hasStepFailed = false;
+
+/** Defines a test that continues with the state of the one before. After a failure, it would only wait for its time limits. */
+export function step(name: string, perform: (t: TestContext) => Promise<void>): void {
+  test(name, async (t) => {
+    if (hasStepFailed) return t.skip("an earlier step has failed");
+    hasStepFailed = true;
+    await perform(t);
+    hasStepFailed = false;
+  });
 }
 
 /** Repeats assertions until they pass. */

@@ -13,7 +13,6 @@ import { IMPORTS, MEMBERS } from "../../daemon/kinds.ts";
 import { eventually } from "../../support/eventually.ts";
 import { type Manifest, parseManifests, readManifests, schemalessCrd } from "../../support/manifests.ts";
 import { causeway } from "../../support/run-command.ts";
-import { propagate } from "./karmada-policies.ts";
 
 const ORDERS = "orders.shop.svc.clusterset.local";
 
@@ -102,14 +101,25 @@ test("kubefed/placement.yaml uses only the named and the labelled clusters", asy
   await expectTraffic({ north: 100 });
 });
 
-test("karmada/propagation.yaml selects every object of an installation, and regions.yaml sets the region", async () => {
-  const { stdout } = await causeway("manifests", "--image", "registry.example/causeway:1");
-  const manifests = parseManifests(stdout);
-  const objects = [...manifests, ...read("karmada/propagation"), ...read("karmada/regions")];
-  assert.deepEqual(propagate(objects, { name: "any", region: "" }), manifests);
-  assert.match(
-    JSON.stringify(propagate(objects, { name: "any", region: "us" })),
-    /daemon.yaml","--region=us"]/,
+test("karmada/propagation.yaml has a selector for every object of an installation", async () => {
+  const { stdout } = await causeway(
+    "manifests",
+    "--admission-policy",
+    "--image",
+    "registry.example/causeway:1",
+  );
+  const selectors = read("karmada/propagation")
+    .filter(({ kind }) => kind === "ClusterPropagationPolicy")
+    .flatMap(({ spec }) => (spec as { resourceSelectors: Record<string, string>[] }).resourceSelectors);
+  const unselected = parseManifests(stdout).filter(({ apiVersion, kind, metadata }) => {
+    const fields: Record<string, unknown> = { apiVersion, kind, ...metadata };
+    return !selectors.some((selector) =>
+      Object.entries(selector).every(([key, value]) => fields[key] === value),
+    );
+  });
+  assert.deepEqual(
+    unselected.map(({ kind }) => kind),
+    ["Namespace"],
   );
 });
 

@@ -7,6 +7,8 @@ rolloutStrategy:
   maxUnavailable: 1
 helm:
   releaseName: causeway
+  # Fleet reads `valuesFiles` only if the chart is named.
+  chart: .
   valuesFiles: [members.yaml]
   values:
     # Without `quote`, a label such as 01 would become a number.
