@@ -83,7 +83,7 @@ export class Site implements Member {
   readonly #received = new Map<ClusterId, Received>();
   readonly #silentSinceMs = new Map<ClusterId, number>();
   /** When each cluster was last silent, or without pods. */
-  readonly #failedAtMs = new Map<ClusterId, number>();
+  readonly #failures = new Map<ClusterId, { count: number; isFailing: boolean; lastMs: number }>();
   readonly #revoked = new Set<ClusterId>();
   #outputs: OutputReader | undefined;
   #exportedAtMs = 0;
@@ -122,9 +122,10 @@ export class Site implements Member {
     return this.#visible.some((each) => each.site === site);
   }
 
-  /** A cluster that has failed repeatedly gets no traffic for up to 30 s. */
+  /** A cluster gets no traffic while it fails, and for up to 30 s more if it has failed repeatedly. */
   mayHoldBack(cluster: ClusterId): boolean {
-    return this.#options.clock.wall() - (this.#failedAtMs.get(cluster) ?? 0) < 40_000;
+    const { count = 0, isFailing = false, lastMs = 0 } = this.#failures.get(cluster) ?? {};
+    return isFailing || (count > 1 && this.#options.clock.wall() - lastMs < 40_000);
   }
 
   isHome(address: string): boolean {
@@ -237,8 +238,12 @@ export class Site implements Member {
     const { daemon } = this;
     if (daemon === undefined) return;
     for (const other of sites) {
-      if (!this.isConnectedTo(other) || other.cluster.podsOf(this.#options.service).length === 0)
-        this.#failedAtMs.set(other.id, this.#options.clock.wall());
+      const isFailing =
+        !this.isConnectedTo(other) || other.cluster.podsOf(this.#options.service).length === 0;
+      const failures = this.#failures.getOrInsert(other.id, { count: 0, isFailing: false, lastMs: 0 });
+      if (isFailing && !failures.isFailing) failures.count += 1;
+      if (isFailing) failures.lastMs = this.#options.clock.wall();
+      failures.isFailing = isFailing;
       if (!this.isConnectedTo(other)) {
         this.#silentSinceMs.getOrInsert(other.id, this.#options.clock.wall());
         continue;
