@@ -55,7 +55,7 @@ async function untilHealthy(): Promise<void> {
 
 test("a path that never worked is not shown as healthy", async () => {
   await client.untilFailure(0);
-  await reports.untilPageShows(await reports.untilProblem(1, /^PathNotVerified east: .*timed out.* verify/));
+  await reports.untilPageShows(await reports.untilProblem(1, /^PathNotVerified east: .* verify.*timed out/));
   await expectCommand(
     "check --context west --only peers",
     1,
