@@ -1,7 +1,8 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { type ClusterId, isClusterId, isServiceName, type ServiceName } from "../model/names.ts";
 import type { StatusFacts } from "../problems/facts.ts";
-import { type Explanation, explanationText } from "../resolve/report/explain.ts";
+import type { Explanation } from "../resolve/report/explain.ts";
+import { explanationText } from "../resolve/report/explain-text.ts";
 import {
   type Forecast,
   forecastText,

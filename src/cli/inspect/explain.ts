@@ -1,6 +1,7 @@
 import type { ServiceName } from "../../model/names.ts";
 import type { ProblemCode } from "../../model/problems.ts";
-import { type Explanation, explanationText } from "../../resolve/report/explain.ts";
+import type { Explanation } from "../../resolve/report/explain.ts";
+import { explanationText } from "../../resolve/report/explain-text.ts";
 import { escapeStrings } from "../../text/safe-text.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.ts";
 import { type DaemonClient, parseResponse } from "../operate/daemon-client.ts";

@@ -11,10 +11,9 @@ import { type ClusterId, namespaceOf } from "../../model/names.ts";
 import type { Translations } from "../../model/network/translation.ts";
 import type { ExplainedTarget } from "../../model/network/xds.ts";
 import type { OutsideName } from "../../model/outside.ts";
-import { PATH_TEXTS, type PathView } from "../../model/path.ts";
+import type { PathView } from "../../model/path.ts";
 import { type ExternalAddresses, isDraining, type PodCount } from "../../model/record.ts";
 import { primaryOf } from "../../model/term.ts";
-import { listText } from "../../text/printable.ts";
 // oxlint-disable-next-line no-restricted-imports -- The slices give the use of single endpoints here, and no share.
 import { type PlannedEndpoint, planSlices } from "../outputs/plan-slices.ts";
 import { getsTrafficByDns, hasZoneNames } from "../outputs/select-headless.ts";
@@ -32,12 +31,10 @@ import {
   sourceText,
 } from "../traffic/failover-text.ts";
 import { partOf, partsOf, routesOf } from "../traffic/routes.ts";
-import { type AttachmentReport, attachmentLine } from "./attachment-report.ts";
-import { joinEndpoints, joinRoutes } from "./dual-stack-text.ts";
+import type { AttachmentReport } from "./attachment-report.ts";
 import { publicAddressWarning } from "./public-address.ts";
 import { shareWarning } from "./share-warning.ts";
-import { type ExplainedTerms, explainTerms, type TermProgress, termLines } from "./term-report.ts";
-import { targetText } from "./xds-text.ts";
+import { type ExplainedTerms, explainTerms, type TermProgress } from "./term-report.ts";
 
 type Decision = "chosen" | "reserve" | "last resort" | "left out";
 
@@ -52,7 +49,7 @@ export interface ExplainedEndpoint {
   readonly because: string;
 }
 
-interface ExplainedCluster {
+export interface ExplainedCluster {
   readonly cluster: ClusterId;
   readonly verdict: string;
   readonly tier: string;
@@ -69,7 +66,7 @@ interface ExplainedCluster {
   readonly refused?: string;
 }
 
-interface ExplainedRoute {
+export interface ExplainedRoute {
   readonly family: string;
   readonly ports: readonly string[];
   readonly active: string;
@@ -371,94 +368,4 @@ function whyIdle(imported: ImportedService, { policyTier, cluster, weight }: Imp
   return failover?.rules.reserve.from === "none"
     ? "nearer endpoints receive the traffic, and the policy has no reserve"
     : "nearer endpoints receive the traffic or are the reserve";
-}
-
-export function explanationText(explained: Explanation): string {
-  const { service, type, ips, rule, passedOver, places, clusters, notGranted, conflicts, problems } =
-    explained;
-  return [
-    `${service} (${type}${ips.length > 0 ? ` ${ips.join(", ")}` : ""})`,
-    ...problems.map((problem) => `PROBLEM: ${problem}`),
-    ...(ips.length === 0 && (type === "ClusterSetIP" || problems.length > 0)
-      ? []
-      : joinRoutes(places).map(routeText)),
-    ...(explained.xds ?? []).map(targetText),
-    ...(explained.warnings ?? []).map((warning) => `warning: ${warning}`),
-    `rule: ${rule}`,
-    ...(explained.terms ? termLines(explained.terms) : []),
-    ...passedOver.map((other) => `not applied: ${other}`),
-    ...(explained.attached ?? []).flatMap(attachedLines),
-    ...clusters.flatMap(clusterLines),
-    ...(explained.outside ? outsideLines(explained.outside) : []),
-    ...notGranted.flatMap((line) => ["", line]),
-    ...conflicts.map((conflict) => `conflict: ${conflict}`),
-    "",
-  ].join("\n");
-}
-
-const MAX_LISTED_ADDRESSES = 8;
-
-function outsideLines({ name, exists, clusters }: OutsideName): readonly string[] {
-  return [
-    "",
-    `outside clients: ${name}${exists ? "" : " does not exist, because the setting outside.namespaces lacks its namespace"}`,
-    ...clusters.map(({ cluster, addresses, because }) => {
-      return `  ${cluster}  ${listText(addresses, MAX_LISTED_ADDRESSES) || "left out"}: ${because}`;
-    }),
-  ];
-}
-
-function attachedLines(report: AttachmentReport): readonly string[] {
-  const { attached, rule, problems, notes = [] } = report;
-  return [
-    "",
-    attachmentLine(report),
-    ...(attached ? [`  it uses ${rule}`] : []),
-    ...[...problems.map(({ message }) => message), ...notes].map((line) => `  ${line}`),
-  ];
-}
-
-function routeText({ family, ports, active, because }: ExplainedRoute): string {
-  const names = ports.map((port) => port || "unnamed port").join(", ");
-  const where = ports.length === 0 ? family : `${family} ${names}`;
-  return `traffic over ${where} goes to ${active}${because === "" ? "" : `, because ${because}`}`;
-}
-
-function addressText({
-  address,
-  originalAddress,
-}: Pick<ExplainedEndpoint, "address" | "originalAddress">): string {
-  return originalAddress === undefined ? address : `${address} translated from ${originalAddress}`;
-}
-
-function clusterLines({
-  cluster,
-  verdict,
-  tier,
-  weight,
-  endpoints,
-  refused,
-  through,
-  path,
-  checked,
-}: ExplainedCluster): readonly string[] {
-  const { listed, alike } = joinEndpoints(endpoints);
-  const weightText = weight === undefined ? "" : `, weight ${weight}`;
-  return [
-    "",
-    `${cluster}: ${verdict}${tier === ONE_TIER.title ? "" : `, ${tier}`}${weightText}${endpoints.length === 0 ? ", no endpoints" : ""}`,
-    ...(path === undefined
-      ? []
-      : [`  path: ${PATH_TEXTS[path.state]}${path.state === "working" ? "" : `. ${path.message}`}`]),
-    ...(checked === undefined || (!checked.isChecked && checked.message === path?.message)
-      ? []
-      : [`  endpoints: ${checked.isChecked ? "checked" : "not checked"}. ${checked.message}`]),
-    ...(through === undefined ? [] : [`  reached through the ${through}`]),
-    ...listed.map(({ ports, zone, decision, because, ...endpoint }) => {
-      const port = ports === undefined ? "" : ` port ${ports.join(", ")}`;
-      return `  ${addressText(endpoint)}${port}${zone === undefined ? "" : ` (${zone})`}  ${decision}: ${because}`;
-    }),
-    ...(alike.length === 0 ? [] : [`  the same over IPv6: ${alike.map(addressText).join(", ")}`]),
-    ...(refused === undefined ? [] : [`  refused: ${refused}`]),
-  ];
 }

@@ -6,7 +6,8 @@ import { parseServiceName, type ServiceName } from "../../../src/model/names.ts"
 import type { ServiceExportState } from "../../../src/model/record.ts";
 import { planSlices } from "../../../src/resolve/outputs/plan-slices.ts";
 import { availabilityOf, isServed, whyNotServed } from "../../../src/resolve/report/availability.ts";
-import { type ExplainedEndpoint, explain, explanationText } from "../../../src/resolve/report/explain.ts";
+import { type ExplainedEndpoint, explain } from "../../../src/resolve/report/explain.ts";
+import { explanationText } from "../../../src/resolve/report/explain-text.ts";
 import { serviceText } from "../../../src/resolve/report/policy-status.ts";
 import type { ClusterFacts } from "../../../src/resolve/selection/cluster-facts.ts";
 import { withReachableEndpoints } from "../../../src/resolve/selection/cross-network.ts";

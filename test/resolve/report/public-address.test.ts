@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClusterId } from "../../../src/model/names.ts";
 import { importProblems } from "../../../src/problems/service-problems.ts";
-import { explain, explanationText } from "../../../src/resolve/report/explain.ts";
+import { explain } from "../../../src/resolve/report/explain.ts";
+import { explanationText } from "../../../src/resolve/report/explain-text.ts";
 import { publicAddressWarning } from "../../../src/resolve/report/public-address.ts";
 import { EAST, makeEndpoint, makeState, resolve, WEST } from "../builders.ts";
 

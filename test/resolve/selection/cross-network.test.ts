@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ExternalAddresses, ServiceExportState } from "../../../src/model/record.ts";
 import { planSlices } from "../../../src/resolve/outputs/plan-slices.ts";
-import { explain, explanationText } from "../../../src/resolve/report/explain.ts";
+import { explain } from "../../../src/resolve/report/explain.ts";
+import { explanationText } from "../../../src/resolve/report/explain-text.ts";
 import { withReachableEndpoints } from "../../../src/resolve/selection/cross-network.ts";
 import { EAST, makeContext, makeEndpoint, makeFacts, makeState, resolve, WEST, wishes } from "../builders.ts";
 

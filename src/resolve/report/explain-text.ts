@@ -1,0 +1,99 @@
+import type { OutsideName } from "../../model/outside.ts";
+import { PATH_TEXTS } from "../../model/path.ts";
+import { listText } from "../../text/printable.ts";
+import { ONE_TIER } from "../selection/effective-policy.ts";
+import { type AttachmentReport, attachmentLine } from "./attachment-report.ts";
+import { joinEndpoints, joinRoutes } from "./dual-stack-text.ts";
+import type { ExplainedCluster, ExplainedEndpoint, ExplainedRoute, Explanation } from "./explain.ts";
+import { termLines } from "./term-report.ts";
+import { targetText } from "./xds-text.ts";
+
+export function explanationText(explained: Explanation): string {
+  const { service, type, ips, rule, passedOver, places, clusters, notGranted, conflicts, problems } =
+    explained;
+  return [
+    `${service} (${type}${ips.length > 0 ? ` ${ips.join(", ")}` : ""})`,
+    ...problems.map((problem) => `PROBLEM: ${problem}`),
+    ...(ips.length === 0 && (type === "ClusterSetIP" || problems.length > 0)
+      ? []
+      : joinRoutes(places).map(routeText)),
+    ...(explained.xds ?? []).map(targetText),
+    ...(explained.warnings ?? []).map((warning) => `warning: ${warning}`),
+    `rule: ${rule}`,
+    ...(explained.terms ? termLines(explained.terms) : []),
+    ...passedOver.map((other) => `not applied: ${other}`),
+    ...(explained.attached ?? []).flatMap(attachedLines),
+    ...clusters.flatMap(clusterLines),
+    ...(explained.outside ? outsideLines(explained.outside) : []),
+    ...notGranted.flatMap((line) => ["", line]),
+    ...conflicts.map((conflict) => `conflict: ${conflict}`),
+    "",
+  ].join("\n");
+}
+
+const MAX_LISTED_ADDRESSES = 8;
+
+function outsideLines({ name, exists, clusters }: OutsideName): readonly string[] {
+  return [
+    "",
+    `outside clients: ${name}${exists ? "" : " does not exist, because the setting outside.namespaces lacks its namespace"}`,
+    ...clusters.map(({ cluster, addresses, because }) => {
+      return `  ${cluster}  ${listText(addresses, MAX_LISTED_ADDRESSES) || "left out"}: ${because}`;
+    }),
+  ];
+}
+
+function attachedLines(report: AttachmentReport): readonly string[] {
+  const { attached, rule, problems, notes = [] } = report;
+  return [
+    "",
+    attachmentLine(report),
+    ...(attached ? [`  it uses ${rule}`] : []),
+    ...[...problems.map(({ message }) => message), ...notes].map((line) => `  ${line}`),
+  ];
+}
+
+function routeText({ family, ports, active, because }: ExplainedRoute): string {
+  const names = ports.map((port) => port || "unnamed port").join(", ");
+  const where = ports.length === 0 ? family : `${family} ${names}`;
+  return `traffic over ${where} goes to ${active}${because === "" ? "" : `, because ${because}`}`;
+}
+
+function addressText({
+  address,
+  originalAddress,
+}: Pick<ExplainedEndpoint, "address" | "originalAddress">): string {
+  return originalAddress === undefined ? address : `${address} translated from ${originalAddress}`;
+}
+
+function clusterLines({
+  cluster,
+  verdict,
+  tier,
+  weight,
+  endpoints,
+  refused,
+  through,
+  path,
+  checked,
+}: ExplainedCluster): readonly string[] {
+  const { listed, alike } = joinEndpoints(endpoints);
+  const weightText = weight === undefined ? "" : `, weight ${weight}`;
+  return [
+    "",
+    `${cluster}: ${verdict}${tier === ONE_TIER.title ? "" : `, ${tier}`}${weightText}${endpoints.length === 0 ? ", no endpoints" : ""}`,
+    ...(path === undefined
+      ? []
+      : [`  path: ${PATH_TEXTS[path.state]}${path.state === "working" ? "" : `. ${path.message}`}`]),
+    ...(checked === undefined || (!checked.isChecked && checked.message === path?.message)
+      ? []
+      : [`  endpoints: ${checked.isChecked ? "checked" : "not checked"}. ${checked.message}`]),
+    ...(through === undefined ? [] : [`  reached through the ${through}`]),
+    ...listed.map(({ ports, zone, decision, because, ...endpoint }) => {
+      const port = ports === undefined ? "" : ` port ${ports.join(", ")}`;
+      return `  ${addressText(endpoint)}${port}${zone === undefined ? "" : ` (${zone})`}  ${decision}: ${because}`;
+    }),
+    ...(alike.length === 0 ? [] : [`  the same over IPv6: ${alike.map(addressText).join(", ")}`]),
+    ...(refused === undefined ? [] : [`  refused: ${refused}`]),
+  ];
+}
