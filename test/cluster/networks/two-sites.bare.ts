@@ -168,7 +168,7 @@ function untilProblems(cluster: TestCluster, expected: RegExp): Promise<void> {
 test("before the tunnel exists, the translated path is reported as one that never worked", async (t) => {
   // Without this rule, the routers would send the daemons' checks over the link.
   const withoutRoute = (action: string) =>
-    Promise.all(clusters.map((cluster) => inRouter(cluster, `ip route ${action} blackhole 10.100.0.0/14`)));
+    Promise.all(clusters.map((cluster) => inRouter(cluster, `ip route ${action} blackhole 10.200.0.0/14`)));
   await withoutRoute("add");
   const [inEast, inWest, ...join] = stepOf("Join").split("\n");
   await Promise.all([shell.run(inEast!), shell.run(inWest!)]);
