@@ -2,20 +2,24 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, type TestContext } from "node:test";
+import { IMAGE } from "../harness/images.ts";
 import { Shell } from "../install/user.ts";
 import { openClusters, type TestCluster } from "../support/test-cluster.ts";
 import { Client } from "../truth/client.ts";
 import { Karmada } from "./karmada.ts";
 import { expectResponse, startClient, statusOf, step, stepsOf, untilPasses } from "./pages.ts";
 
-/** A second container that keeps each pod of `orders` unready for a while, as the start of a real program does. */
+/**
+ * A second container that keeps each pod of `orders` unready for a while, as the start of a real program does. It needs a real
+ * image, because the stand-in for the kubelet ignores the probes of other containers.
+ */
 const SLOW_START = {
   name: "slow-start",
-  image: "slow-start",
+  image: IMAGE,
   command: [
-    "socat",
-    "TCP-LISTEN:9000,fork,reuseaddr",
-    `EXEC:sh ${import.meta.dirname}/../support/http-reply.sh`,
+    "/usr/local/bin/node",
+    "-e",
+    "http.createServer((_, response) => response.end()).listen(9000); process.on('SIGTERM', () => process.exit())",
   ],
   readinessProbe: { httpGet: { port: 9000 }, initialDelaySeconds: 10, timeoutSeconds: 10 },
 };
