@@ -25,5 +25,6 @@ mkdirSync(FOLDER, { recursive: true });
 for (const [index, together] of shared) {
   const name = basename(PROCESSES[index]!) || "others";
   const suites = together.map((file) => `await suite("${file}", () => import("../../${file}"));\n`);
-  writeFileSync(`${FOLDER}/${index}-${name}.js`, `import { suite } from "node:test";\n\n${suites.join("")}`);
+  const imports = `import { after, suite } from "node:test";\nimport { failIfStillRunning } from "../../test/support/still-running.ts";\n`;
+  writeFileSync(`${FOLDER}/${index}-${name}.js`, `${imports}\n${suites.join("")}after(failIfStillRunning);\n`);
 }

@@ -29,6 +29,8 @@ import { query } from "../wire.ts";
 
 const CART = query("cart.shop.svc.clusterset.local", "A");
 const cart = clusterSetIp("shop/cart", ["10.1.2.3"]);
+/** On 127.0.0.1, the connections of other tests occupy TCP ports, also for a minute after their end. None starts at this address. */
+const UNUSED_HOST = "127.0.0.153";
 
 for (const backend of BACKENDS) {
   describe(`WorkerPool with backend ${backend}`, () => {
@@ -103,24 +105,23 @@ for (const backend of BACKENDS) {
     });
 
     test("reports a UDP port that is in use", async () => {
-      const taken = createSocket("udp4");
-      taken.bind(0, "127.0.0.1");
+      await using taken = createSocket("udp4");
+      taken.bind(0, UNUSED_HOST);
       await once(taken, "listening");
       const { port } = taken.address();
-      await assert.rejects(serveCart({ listen: [{ host: "127.0.0.1", port }] }), isPortTaken("UDP", port));
-      taken.close();
+      await assert.rejects(serveCart({ listen: [{ host: UNUSED_HOST, port }] }), isPortTaken("UDP", port));
     });
 
-    test("reports a TCP port that is in use, and closes the UDP socket", async () => {
-      const taken = createServer();
-      taken.listen(0, "127.0.0.1");
+    test("reports a TCP port that is in use, and closes the UDP socket", async (t) => {
+      // The system chooses a port that is free for UDP too.
+      const first = await serveCart({ listen: [{ host: UNUSED_HOST, port: 0 }] });
+      const listen = first.addresses;
+      await first.close();
+      const taken = createServer().listen(listen[0]);
+      t.after(() => taken.close());
       await once(taken, "listening");
-      const bound = taken.address();
-      const port = bound !== null && typeof bound === "object" ? bound.port : 0;
-      const listen = [{ host: "127.0.0.1", port }];
-      await assert.rejects(serveCart({ listen }), isPortTaken("TCP", port));
-      taken.close();
-      await once(taken, "close");
+      await assert.rejects(serveCart({ listen }), isPortTaken("TCP", listen[0]!.port));
+      await once(taken.close(), "close");
       await (await serveCart({ listen })).close();
     });
 
@@ -332,7 +333,7 @@ function isPortTaken(transport: string, port: number): (error: unknown) => boole
   return (error) =>
     error instanceof DaemonError &&
     error.code === "PORT_TAKEN" &&
-    error.message.includes(`127.0.0.1 port ${port} (${transport})`);
+    error.message.includes(`${UNUSED_HOST} port ${port} (${transport})`);
 }
 
 if (BACKENDS.includes("ffi")) {
