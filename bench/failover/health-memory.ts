@@ -45,7 +45,7 @@ await withDemo(
     const compare = (what: string): void => {
       const [own, theirs] = [residentMib(today), residentMib(other)];
       checkFigure(`${what}: ${own.toFixed(0)} MiB beside ${theirs.toFixed(0)} MiB`, own / theirs, " times", {
-        atMost: 1.2,
+        atMost: 1.05,
       });
     };
     for (const cluster of demo.clusters)
