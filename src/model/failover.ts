@@ -233,3 +233,8 @@ export interface Failover {
    */
   readonly keepsOwn: boolean;
 }
+
+/** Whether a FailoverPolicy or the default policy orders the clusters. */
+export function hasPolicy(failover: Failover | undefined): boolean {
+  return failover !== undefined && failover.source.kind !== "members";
+}

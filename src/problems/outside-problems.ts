@@ -20,8 +20,6 @@ export interface OutsideFacts {
   readonly selfCheck: { readonly ok: boolean; readonly message: string };
 }
 
-const MAX_NAMED = 3;
-
 export function outsideServerProblems(facts: OutsideFacts | undefined): readonly Problem[] {
   if (facts === undefined || facts.selfCheck.ok) return [];
   const message = `This name server does not answer its own queries, so outside clients depend on the others. ${facts.selfCheck.message}`;
@@ -37,7 +35,7 @@ export function outsideNameProblems({ service, outside }: ImportedService): read
   }
   if (stale || clusters.every(({ addresses }) => addresses.length === 0)) {
     const causes = clusters.map(({ cluster, because }) => `${cluster} (${because})`);
-    const message = `${name} has no address${stale ? " that is known to answer" : ""}: ${listText(causes, MAX_NAMED)}`;
+    const message = `${name} has no address${stale ? " that is known to answer" : ""}: ${listText(causes)}`;
     return [problemOf("OutsideNoAddress", service, message)];
   }
   const problems: Problem[] = [];
@@ -45,14 +43,14 @@ export function outsideNameProblems({ service, outside }: ImportedService): read
     frozen ? `${cluster} (${because})` : [],
   );
   if (frozen.length > 0) {
-    const message = `Connections to ${name} may fail, because the policy has onIsolation: Freeze: ${listText(frozen, MAX_NAMED)}`;
+    const message = `Connections to ${name} may fail, because the policy has onIsolation: Freeze: ${listText(frozen)}`;
     problems.push(problemOf("LastResort", service, message, { effect: "frozen" }));
   }
   const refusals = clusters.flatMap(({ cluster, refused }) =>
     refused === undefined ? [] : `${cluster} (${refused})`,
   );
   if (refusals.length > 0) {
-    const message = `${name} cannot have addresses of ${listText(refusals, MAX_NAMED)}`;
+    const message = `${name} cannot have addresses of ${listText(refusals)}`;
     problems.push(problemOf("OutsideNotPublished", service, message));
   }
   return problems;

@@ -92,7 +92,7 @@ export function withdrawnProblem(
     if (member.verdict === "revoked") return `${exporter} is revoked here`;
     return `${exporter} no longer exports it${member.withheld?.length ? ", or may not export it here" : ""}`;
   };
-  const cause = isNamespaceDeleted ? "its namespace was deleted here" : listText(exporters.map(causeOf), 3);
+  const cause = isNamespaceDeleted ? "its namespace was deleted here" : listText(exporters.map(causeOf));
   const message = `Clients still look up its name, which has not existed since ${showTime(atMs)}: ${cause}`;
   const refused = members.filter(
     ({ cluster, verdict, withheld }) =>

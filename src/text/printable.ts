@@ -25,7 +25,7 @@ export function quoteValue(text: string, maxLength?: number): string {
 }
 
 /** For example `a, b and 3 more`. */
-export function listText(items: readonly string[], maxCount: number): string {
+export function listText(items: readonly string[], maxCount: number = 3): string {
   const moreCount = items.length - maxCount;
   return `${items.slice(0, maxCount).join(", ")}${moreCount > 0 ? ` and ${moreCount} more` : ""}`;
 }

@@ -2,13 +2,13 @@ import { isReverseZone } from "../../model/network/reverse-zones.ts";
 import type { ZoneForwarding } from "../../model/network/zone-forwarding.ts";
 import { type DnsPlan, likelyCauses } from "../../setup/cluster-dns/dns-plan.ts";
 import { planClusterDns, readDaemonAddress } from "../../setup/cluster-dns/forwarding.ts";
+import { listText } from "../../text/printable.ts";
 import { forwardingOf, isVerified, readStatus, verifiedText, viewOf } from "../install/configure-dns.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
 import { type CheckFinding, passed } from "./finding.ts";
 
 const CHECK = { group: "dns", code: "ClusterDns" } as const;
-const MAX_SHOWN_ZONES = 3;
 
 /** Checks the settings of the cluster's DNS, and whether the daemon's queries through it are answered. */
 export async function checkClusterDns(daemon: DaemonClient, commands: CommandsToCopy): Promise<CheckFinding> {
@@ -39,9 +39,7 @@ export function judgeClusterDns(
   commands: Pick<CommandsToCopy, "operate" | "kubectl" | "inDaemonNamespace">,
 ): CheckFinding {
   const { missingZones, changes, instructions } = plan;
-  const more =
-    missingZones.length > MAX_SHOWN_ZONES ? ` and ${missingZones.length - MAX_SHOWN_ZONES} more` : "";
-  const missing = `${missingZones.slice(0, MAX_SHOWN_ZONES).join(", ")}${more}`;
+  const missing = listText(missingZones);
   const lacksNames = !missingZones.every(isReverseZone);
   // Only a missing zone fails the check. Other differences in the Corefile, such as an edited cache time, are accepted.
   if (missingZones.length > 0 && changes.length > 0)

@@ -1,6 +1,5 @@
 import { nameOf } from "../../model/names.ts";
 import type { AttachmentReport } from "../../resolve/report/attachment-report.ts";
-import { MAX_NAMED } from "../../resolve/traffic/failover-text.ts";
 import { listText } from "../../text/printable.ts";
 
 /** The states of `overview.ts` that an attached Service can have. */
@@ -38,5 +37,5 @@ export function attachedNote(report: AttachmentReport): string {
 }
 
 export function attachedCause({ problems, reserve }: AttachmentReport): string {
-  return problems[0]?.message ?? (reserve.length === 0 ? "" : `${listText(reserve, MAX_NAMED)} in reserve`);
+  return problems[0]?.message ?? (reserve.length === 0 ? "" : `${listText(reserve)} in reserve`);
 }

@@ -237,10 +237,10 @@ function externalAddressNotes(
   const notes: string[] = [];
   if (refused.length > 0)
     notes.push(
-      `Load balancer address ${listText(refused, 3)} is left out: other clusters refuse such addresses`,
+      `Load balancer address ${listText(refused)} is left out: other clusters refuse such addresses`,
     );
   if (!isUsed && hosts.length > 0)
-    notes.push(`Load balancer ${listText(hosts, 3)} is left out until its name resolves to a usable address`);
+    notes.push(`Load balancer ${listText(hosts)} is left out until its name resolves to a usable address`);
   if (isUsed && excess > 0)
     notes.push(
       `${excess} load balancer addresses are left out: at most ${MAX_EXTERNAL_ADDRESSES} are exported`,

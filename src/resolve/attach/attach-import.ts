@@ -1,6 +1,6 @@
 import type { AttachedService, AttachmentProblem } from "../../model/attached-service.ts";
 import { withoutDuplicates } from "../../model/duplicate-endpoints.ts";
-import { DEFAULT_WEIGHT, type FailoverRules, type TrafficRoute } from "../../model/failover.ts";
+import { DEFAULT_WEIGHT, type FailoverRules, hasPolicy, type TrafficRoute } from "../../model/failover.ts";
 import type {
   ImportedCluster,
   ImportedEndpoint,
@@ -18,7 +18,7 @@ import { type EffectivePolicy, NO_POLICY, ONE_TIER } from "../selection/effectiv
 import { isNodeLocal, NODE_LOCAL } from "../selection/node-local.ts";
 import type { Candidate } from "../selection/plan.ts";
 import { isOnDownNode } from "../selection/port-groups.ts";
-import { MAX_NAMED, sourceText } from "../traffic/failover-text.ts";
+import { policyText } from "../traffic/failover-text.ts";
 import { partOf, recount } from "../traffic/routes.ts";
 import {
   listAmbiguousPorts,
@@ -162,13 +162,13 @@ function listOthers(
       return found === undefined ? [] : { ...found, name };
     }),
   );
-  const isOrdered = hasPolicy(imported) && request.clusters === undefined;
+  const isOrdered = hasPolicy(imported.failover) && request.clusters === undefined;
   return imported.clusters
     .filter(
       ({ own, cluster }) =>
         !(own && service === imported.service) && (request.clusters?.includes(cluster) ?? true),
     )
-    .filter(({ policyTier }) => !hasPolicy(imported) || policyTier !== undefined)
+    .filter(({ policyTier }) => !hasPolicy(imported.failover) || policyTier !== undefined)
     .map(
       ({
         demotions: _ofCluster,
@@ -200,7 +200,7 @@ function ownCandidate(
   exported: ImportedCluster | undefined,
   self: ClusterId,
 ): Candidate {
-  const isOrdered = exported !== undefined && hasPolicy(imported) && request.clusters === undefined;
+  const isOrdered = exported !== undefined && hasPolicy(imported.failover) && request.clusters === undefined;
   const isTakenOut = exported !== undefined && whyTakenOut(exported) !== undefined;
   // The node check marks endpoints only in the export.
   const down = new Set(
@@ -235,7 +235,7 @@ function policyFor(
   imported: ImportedService,
   keepsOwn: boolean,
 ): EffectivePolicy {
-  if (hasPolicy(imported)) {
+  if (hasPolicy(imported.failover)) {
     const { source, rules, passedOver } = imported.failover!;
     const unordered: FailoverRules = { ...rules, mode: "activePassive", minReady: 1 };
     return { source, passedOver, rules: request.clusters === undefined ? rules : unordered };
@@ -244,17 +244,6 @@ function policyFor(
   // Only a policy can order clusters. With `nextTier`, the endpoints of an unreachable cluster are no part of the reserve while others are ready.
   const rules: FailoverRules = { ...NO_POLICY.rules, reserve: { from: "nextTier" } };
   return { source: { kind: "default" }, passedOver: [], rules };
-}
-
-/** Names the policy that orders the clusters of an import; undefined if there is none. */
-export function policyText({ failover }: ImportedService): string | undefined {
-  return failover === undefined || failover.source.kind === "members"
-    ? undefined
-    : sourceText(failover.source);
-}
-
-function hasPolicy({ failover }: ImportedService): boolean {
-  return failover !== undefined && failover.source.kind !== "members";
 }
 
 function isDemoted({ endpoints, demotions: ofCluster }: ImportedCluster): boolean {
@@ -282,7 +271,7 @@ function whyOwnStays(
   isOwnDemoted: boolean,
 ): string | undefined {
   const hasReady = exported?.endpoints.some(({ endpoint }) => endpoint.ready) === true;
-  const byPolicy = isOwnDemoted ? `${policyText(imported)} prefers other endpoints` : undefined;
+  const byPolicy = isOwnDemoted ? `${policyText(imported.failover)} prefers other endpoints` : undefined;
   return (hasReady ? whyTakenOut(exported) : undefined) ?? byPolicy;
 }
 
@@ -303,14 +292,14 @@ function listGaps(
     (id) => !view.clusters.some(({ cluster }) => cluster === id),
   );
   const exports = (id: ClusterId) => imported.clusters.some(({ cluster }) => cluster === id);
-  const names = (ids: readonly ClusterId[]) =>
-    `${ATTACH_CLUSTERS_ANNOTATION} names ${listText(ids, MAX_NAMED)}`;
+  const names = (ids: readonly ClusterId[]) => `${ATTACH_CLUSTERS_ANNOTATION} names ${listText(ids)}`;
   const [excluded, absent] = [unused.filter(exports), unused.filter((id) => !exports(id))];
   return [
     ports.length > 0 && unmatchedText(ports, imported),
     family !== undefined &&
       `Import ${name} does not have ${family}, so it adds no endpoints to that address of the Service`,
     absent.length > 0 && `Annotation ${names(absent)}, from which import ${name} has no export`,
-    excluded.length > 0 && `Annotation ${names(excluded)}, for which ${policyText(imported)} has no tier`,
+    excluded.length > 0 &&
+      `Annotation ${names(excluded)}, for which ${policyText(imported.failover)} has no tier`,
   ].filter((message) => message !== false);
 }

@@ -2,7 +2,6 @@ import type { ImportedService } from "../../model/imported-service.ts";
 import { nameOf } from "../../model/names.ts";
 import type { Port } from "../../model/record.ts";
 import { listText } from "../../text/printable.ts";
-import { MAX_NAMED } from "../traffic/failover-text.ts";
 
 /** The port of the import that each port of the Service gets. */
 export type PortMatches = ReadonlyMap<Port, Port>;
@@ -45,7 +44,7 @@ export function listUnnamedMatches(matches: PortMatches, { service }: ImportedSe
 }
 
 export function unmatchedText(ports: readonly Port[], imported: ImportedService): string {
-  const list = (some: readonly Port[]) => listText(some.map(portText), MAX_NAMED) || "none";
+  const list = (some: readonly Port[]) => listText(some.map(portText)) || "none";
   return `Import ${nameOf(imported.service)} has no port with the number or name of ${list(ports)}: its ports are ${list(imported.ports)}`;
 }
 

@@ -1,7 +1,6 @@
 import type { AttachmentProblem } from "../../model/attached-service.ts";
 import { type ClusterId, nameOf, type ServiceName } from "../../model/names.ts";
 import { listText } from "../../text/printable.ts";
-import { MAX_NAMED } from "../traffic/failover-text.ts";
 import { type Split, splitText } from "../traffic/shares.ts";
 
 /** An attached Service in `/status` and `/explain`. Names of fields are a public interface. */
@@ -32,7 +31,7 @@ export function attachmentText(report: AttachmentReport): string {
   if (!attached) return "not attached";
   if (shares.length === 0) return "no endpoint can be used";
   const without = keepsOwnPods && shares.length === 1 ? ", without a reserve" : "";
-  const rest = reserve.length === 0 ? without : `, with ${listText(reserve, MAX_NAMED)} in reserve`;
+  const rest = reserve.length === 0 ? without : `, with ${listText(reserve)} in reserve`;
   return `traffic goes to ${splitText(report)}${rest}`;
 }
 

@@ -2,7 +2,7 @@ import type { TrafficRoute } from "../../model/failover.ts";
 import { hasFamily, type ImportedCluster, type ImportedService } from "../../model/imported-service.ts";
 import { primaryOf } from "../../model/term.ts";
 import { isNodeLocal, NODE_LOCAL } from "../selection/node-local.ts";
-import { eligibilityText, emptyText, readyText, sourceText } from "../traffic/failover-text.ts";
+import { eligibilityText, emptyText, policyText, readyText } from "../traffic/failover-text.ts";
 import { isUsed, routesOf } from "../traffic/routes.ts";
 import { lossText } from "./term-report.ts";
 
@@ -54,7 +54,7 @@ export function whyNotServed(imported: ImportedService, service = imported.servi
  * @param port undefined for a headless service, or if no port is served
  */
 export function whyUnused(imported: ImportedService, exporter: ImportedCluster, port?: string): string {
-  const { failover } = imported;
+  const policy = policyText(imported.failover);
   const { cluster, own, endpoints, policyTier, eligibility } = exporter;
   const total = endpoints.filter(({ endpoint }) => endpoint.ready || !endpoint.terminating).length;
   const ready = endpoints.filter(({ endpoint }) => endpoint.ready);
@@ -66,8 +66,7 @@ export function whyUnused(imported: ImportedService, exporter: ImportedCluster, 
   }
   if (isNodeLocal(imported) && !own)
     return `none of the pods in ${cluster} runs on a node of this cluster (${NODE_LOCAL})`;
-  if (failover !== undefined && failover.source.kind !== "members" && policyTier === undefined)
-    return `${sourceText(failover.source)} has no tier for ${cluster}`;
+  if (policy !== undefined && policyTier === undefined) return `${policy} has no tier for ${cluster}`;
   const eligibilityNote = eligibilityText(eligibility);
   if (eligibilityNote !== "") return `${cluster} ${eligibilityNote}`;
   return port === undefined

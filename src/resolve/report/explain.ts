@@ -1,4 +1,4 @@
-import { isDemoted, MAX_LEFT_OUT_RATIO, type TrafficRoute } from "../../model/failover.ts";
+import { hasPolicy, isDemoted, MAX_LEFT_OUT_RATIO, type TrafficRoute } from "../../model/failover.ts";
 import type { Coverage } from "../../model/health.ts";
 import type {
   EndpointFailure,
@@ -27,8 +27,8 @@ import {
   eligibilityText,
   FAILURE_TEXTS,
   percent,
+  policyText,
   reasonText,
-  sourceText,
 } from "../traffic/failover-text.ts";
 import { partOf, partsOf, routesOf } from "../traffic/routes.ts";
 import type { AttachmentReport } from "./attachment-report.ts";
@@ -196,19 +196,16 @@ function explainShares({ type }: ImportedService, route: TrafficRoute): Explaine
 }
 
 function listPassedOver(imported: ImportedService): readonly string[] {
-  const { failover } = imported;
-  if (failover === undefined) return [];
-  const others = failover.passedOver.map(({ name }) => `FailoverPolicy ${name}`);
-  const hasPolicy = failover.source.kind !== "members";
-  return isNodeLocal(imported) && hasPolicy ? [sourceText(failover.source), ...others] : others;
+  const policy = policyText(imported.failover);
+  const others = (imported.failover?.passedOver ?? []).map(({ name }) => `FailoverPolicy ${name}`);
+  return policy !== undefined && isNodeLocal(imported) ? [policy, ...others] : others;
 }
 
 function ruleText(imported: ImportedService): string {
   const { failover, trafficDistribution } = imported;
   if (isNodeLocal(imported)) return `${NODE_LOCAL}: a pod reaches only the endpoints on its own node`;
   const zones = hasZoneNames(imported) ? ", with a name for each zone (ZONE.prefer._zone.NAME)" : "";
-  if (failover !== undefined && failover.source.kind !== "members")
-    return `${sourceText(failover.source)}: ${orderText(failover.rules)}${zones}`;
+  if (failover && hasPolicy(failover)) return `${policyText(failover)}: ${orderText(failover.rules)}${zones}`;
   const hints =
     trafficDistribution === undefined || imported.type === "Headless"
       ? zones

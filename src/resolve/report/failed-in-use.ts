@@ -2,7 +2,7 @@ import { hasFailedEndpoints, type TierCluster, type TrafficRoute } from "../../m
 import type { ImportedService } from "../../model/imported-service.ts";
 import { listText } from "../../text/printable.ts";
 import { getsTrafficByDns } from "../outputs/select-headless.ts";
-import { MAX_NAMED, stateOf } from "../traffic/failover-text.ts";
+import { stateOf } from "../traffic/failover-text.ts";
 import { partsOf, routesOf } from "../traffic/routes.ts";
 
 /** A problem of a service whose clients are sent to endpoints that are known to have failed. */
@@ -32,13 +32,13 @@ export function findFailedInUse(imported: ImportedService): FailedInUse | undefi
       failedInUse === 0 ? [] : `${failedInUse} of ${ready} endpoints in use in ${cluster}`,
     );
   if (failing.length > 0) {
-    const message = `Some connections fail: ${listText([...new Set(failing)], MAX_NAMED)} do not respond. They keep their traffic because only a part of a cluster's endpoints may be left out; repair or delete these pods`;
+    const message = `Some connections fail: ${listText([...new Set(failing)])} do not respond. They keep their traffic because only a part of a cluster's endpoints may be left out; repair or delete these pods`;
     return { reason: "FailedEndpointsInUse", message };
   }
   const parts = routes.flatMap(usedIn).filter(({ isFrozen }) => isFrozen);
   const frozen = [...new Set(parts.map((part) => `${part.cluster} ${stateOf(imported, part)}`))];
   if (frozen.length === 0) return undefined;
-  const message = `Connections may fail, because the policy has onIsolation: Freeze: ${listText(frozen, MAX_NAMED)}`;
+  const message = `Connections may fail, because the policy has onIsolation: Freeze: ${listText(frozen)}`;
   return { reason: "LastResort", message, effect: "frozen" };
 }
 

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import { DEFAULT_WEIGHT, type Failover } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
 import { primaryOf } from "../../model/term.ts";
-import { eligibilityText, sourceText } from "../traffic/failover-text.ts";
+import { eligibilityText, policyText } from "../traffic/failover-text.ts";
 
 /** An administrator's change of a policy, a primary, a drain or a weight, which can move traffic. */
 export interface PolicyChange {
@@ -52,15 +52,10 @@ function findTermChange(before: ImportedService, after: ImportedService): string
 }
 
 function findRulesChange(before: Failover | undefined, after: Failover | undefined): string | undefined {
-  const [was, is] = [policyName(before), policyName(after)];
+  const [was, is] = [policyText(before), policyText(after)];
   if (was !== is) return is === undefined ? `${was} no longer applies` : `${is} applies now`;
   if (is === undefined || isDeepStrictEqual(before?.rules, after?.rules)) return undefined;
   return `${is} was changed`;
-}
-
-function policyName(failover: Failover | undefined): string | undefined {
-  const source = failover?.source;
-  return source === undefined || source.kind === "members" ? undefined : sourceText(source);
 }
 
 function findClusterChange({ was, now }: ClusterPair): readonly PolicyChange[] {

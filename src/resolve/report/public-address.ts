@@ -3,8 +3,6 @@ import { isPublicAddress } from "../../model/network/address.ts";
 import { listText } from "../../text/printable.ts";
 import { addressesOf } from "../table/compact-endpoints.ts";
 
-const MAX_NAMED = 3;
-
 /** Names the other clusters with a ready endpoint at a public address, also if they are only a reserve. */
 export function publicAddressWarning(imported: ImportedService): string | undefined {
   const found = imported.clusters.flatMap((exporter) => {
@@ -14,5 +12,5 @@ export function publicAddressWarning(imported: ImportedService): string | undefi
     return address === undefined ? [] : `${exporter.cluster} (${address})`;
   });
   if (found.length === 0) return undefined;
-  return `Traffic to ${listText(found, MAX_NAMED)} goes to a public address, and Causeway does not encrypt it: use TLS or a tunnel`;
+  return `Traffic to ${listText(found)} goes to a public address, and Causeway does not encrypt it: use TLS or a tunnel`;
 }

@@ -2,8 +2,8 @@ import type { AttachmentProblem, AttachRequest } from "../../model/attached-serv
 import type { ImportedService } from "../../model/imported-service.ts";
 import type { ClusterId, ServiceName } from "../../model/names.ts";
 import { listText } from "../../text/printable.ts";
-import { type Attachment, policyText } from "../attach/attach-import.ts";
-import { MAX_NAMED } from "../traffic/failover-text.ts";
+import type { Attachment } from "../attach/attach-import.ts";
+import { policyText } from "../traffic/failover-text.ts";
 import { routesOf, routesOfAllPorts } from "../traffic/routes.ts";
 import { sharesOf, splitOf } from "../traffic/shares.ts";
 import type { AttachmentReport } from "./attachment-report.ts";
@@ -62,9 +62,8 @@ function ruleText(
   imported: ImportedService,
   keepsOwn: boolean,
 ): string {
-  const ofImport = policyText(imported);
-  if (clusters !== undefined)
-    return `${keepsOwn ? "its own pods, then" : "only"} ${listText(clusters, MAX_NAMED)}`;
+  const ofImport = policyText(imported.failover);
+  if (clusters !== undefined) return `${keepsOwn ? "its own pods, then" : "only"} ${listText(clusters)}`;
   if (!keepsOwn) return ofImport ?? "every cluster";
   return ofImport === undefined ? "its own pods, then the other clusters" : `its own pods, and ${ofImport}`;
 }

@@ -1,4 +1,4 @@
-import type { TierCluster, TierState, TrafficRoute } from "../../model/failover.ts";
+import { hasPolicy, type TierCluster, type TierState, type TrafficRoute } from "../../model/failover.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import { listText } from "../../text/printable.ts";
 import { isNodeLocal } from "../selection/node-local.ts";
@@ -9,7 +9,6 @@ import { followsHints, routesOf } from "../traffic/routes.ts";
 const MAX_DIFFERENCE_RATIO = 0.1;
 /** A share that a weight sets is also far off if it differs by more than this factor: 1 % is not nearly 10 %, or 0 %. */
 const MAX_WEIGHT_FACTOR = 2;
-const MAX_NAMED = 3;
 
 /** A cluster or a tier with its part of all traffic. */
 interface NamedShare {
@@ -23,14 +22,15 @@ interface NamedShare {
 export function shareWarning(imported: ImportedService): string | undefined {
   const { failover, type } = imported;
   if (type === "Headless" || isNodeLocal(imported) || followsHints(imported)) return undefined;
-  const hasPolicy = failover !== undefined && failover.source.kind !== "members";
   // Without a policy or weights, only clusters behind external addresses are reported. That each cluster's own pods get more
   // of its own traffic evens out among the clusters.
   const external = new Set<string>(
     imported.clusters.flatMap(({ cluster, backingPods }) => (backingPods ? cluster : [])),
   );
   const isReported = (share: NamedShare) =>
-    hasPolicy || share.isWeighted ? isFarOff(share) : isOverloaded(share) && external.has(share.name);
+    hasPolicy(failover) || share.isWeighted
+      ? isFarOff(share)
+      : isOverloaded(share) && external.has(share.name);
   for (const route of routesOf(imported)) {
     const farOff = listShares(route).filter(isReported);
     if (farOff.length === 0) continue;
@@ -38,7 +38,7 @@ export function shareWarning(imported: ImportedService): string | undefined {
       ({ name, meantRatio, reachedRatio }) =>
         `${name} receives ${percentText(reachedRatio)} of the traffic instead of ${percentText(meantRatio)}`,
     );
-    return `${listText(texts, MAX_NAMED)}. Each address in use receives the same traffic; ${adviceFor(imported)}`;
+    return `${listText(texts)}. Each address in use receives the same traffic; ${adviceFor(imported)}`;
   }
   return undefined;
 }

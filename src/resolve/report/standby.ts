@@ -3,7 +3,6 @@ import type { ImportedService } from "../../model/imported-service.ts";
 import { type ClusterId, nameOf } from "../../model/names.ts";
 import { listText } from "../../text/printable.ts";
 import { isNodeLocal } from "../selection/node-local.ts";
-import { MAX_NAMED } from "../traffic/failover-text.ts";
 import { partOf, partsOf, routesOf } from "../traffic/routes.ts";
 import { whyUnused } from "./availability.ts";
 
@@ -48,10 +47,10 @@ export function standbyWarning(imported: ImportedService, members: readonly Clus
     const causes = [...listUnusable(imported, route), ...absent];
     const ports =
       route.ports.length > 0 && route.ports.length < imported.ports.length
-        ? `Port ${listText(route.ports, MAX_NAMED)} of `
+        ? `Port ${listText(route.ports)} of `
         : "";
     if (causes.length > 0)
-      return `${ports}${nameOf(service)} has no standby, so it fails with ${partsOf(route).find(canTakeOver)!.cluster}: ${listText(causes, MAX_NAMED)}`;
+      return `${ports}${nameOf(service)} has no standby, so it fails with ${partsOf(route).find(canTakeOver)!.cluster}: ${listText(causes)}`;
   }
   return undefined;
 }

@@ -11,7 +11,8 @@ import {
 } from "../../model/term.ts";
 import { TERM_ANNOTATION } from "../../model/well-known-labels.ts";
 import { listText } from "../../text/printable.ts";
-import { MAX_NAMED } from "../traffic/failover-text.ts";
+
+const MAX_VIEWS = 3;
 
 /** How far this cluster has carried out the term that it follows. */
 export interface TermProgress {
@@ -90,7 +91,7 @@ export function termProblems({ service, terms, clusters }: ImportedService): rea
   const { followed, claims } = terms;
   const about = (state: JudgedClaim["state"], code: ProblemCode, toText: (names: string) => string) => {
     const names = claims.flatMap((claim) => (claim.state === state ? claim.cluster : []));
-    return names.length === 0 ? [] : [{ code, message: toText(listText(names, MAX_NAMED)) }];
+    return names.length === 0 ? [] : [{ code, message: toText(listText(names)) }];
   };
   const term = followed?.term ?? 0;
   const used = primaryOf(followed) ?? "all exports";
@@ -105,7 +106,7 @@ export function termProblems({ service, terms, clusters }: ImportedService): rea
     ...found(
       "SecondPrimary",
       terms.outdated.length > 0 &&
-        `Clients in ${listText(terms.outdated, MAX_NAMED)} use all exports, because the version there ignores terms: upgrade it`,
+        `Clients in ${listText(terms.outdated)} use all exports, because the version there ignores terms: upgrade it`,
     ),
     ...about(
       "tied",
@@ -166,11 +167,7 @@ function dissentText({ followed, dissenters }: Terms): string {
   };
   const groups = Array.from(
     Map.groupBy(dissenters, (each) => describe(each.followed)),
-    ([text, same]) =>
-      `in ${listText(
-        same.map(({ cluster }) => cluster),
-        MAX_NAMED,
-      )}, ${text}`,
+    ([text, same]) => `in ${listText(same.map(({ cluster }) => cluster))}, ${text}`,
   );
-  return [`here, ${describe(followed)}`, ...groups.slice(0, MAX_NAMED)].join("; ");
+  return [`here, ${describe(followed)}`, ...groups.slice(0, MAX_VIEWS)].join("; ");
 }

@@ -1,4 +1,4 @@
-import type { FailoverSource, TierCluster, TierState, TrafficRoute } from "../../model/failover.ts";
+import type { Failover, TierCluster, TierState, TrafficRoute } from "../../model/failover.ts";
 import type {
   Eligibility,
   EndpointFailure,
@@ -14,8 +14,10 @@ import { partsOf } from "./routes.ts";
 
 // These functions create the texts of Events, conditions and /explain.
 
-export function sourceText(source: Exclude<FailoverSource, { readonly kind: "members" }>): string {
-  return source.kind === "policy" ? `FailoverPolicy ${source.name}` : "the configured default policy";
+/** Names the policy that orders the clusters; undefined if there is none. */
+export function policyText(failover: Failover | undefined): string | undefined {
+  if (failover?.source.kind === "policy") return `FailoverPolicy ${failover.source.name}`;
+  return failover?.source.kind === "default" ? "the configured default policy" : undefined;
 }
 
 /** For example `has been unreachable since …`. Empty for a cluster that is reachable and serves. */
@@ -59,13 +61,11 @@ export function activeText({ active, tiers }: Pick<TrafficRoute, "active" | "tie
   return used.map((tier) => `${clustersText(tier.title, [tier])} ${percent(tier.reachedRatio)} %`).join(", ");
 }
 
-export const MAX_NAMED = 3;
-
 function clustersText(title: string, tiers: readonly TierState[]): string {
   const used = tiers.flatMap(({ clusters }) => clusters.filter(({ reachedRatio }) => reachedRatio > 0));
   const names = used.map(({ cluster }) => cluster).sort(byText);
   if (names.length === 0 || title === "own cluster" || title === `cluster ${names[0]}`) return title;
-  return withTier(listText(names, MAX_NAMED), title);
+  return withTier(listText(names), title);
 }
 
 function withTier(clusters: string, title: string): string {

@@ -1,6 +1,7 @@
 import {
   DEFAULT_WEIGHT,
   hasFailedEndpoints,
+  hasPolicy,
   type TierCluster,
   type TierState,
   type TrafficRoute,
@@ -58,8 +59,7 @@ export function isUsed({ active }: TrafficRoute): boolean {
 
 /** Whether topology hints order the clusters. A policy overrides them. */
 export function followsHints({ type, failover, trafficDistribution }: ImportedService): boolean {
-  const hasPolicy = failover !== undefined && failover.source.kind !== "members";
-  return !hasPolicy && type !== "Headless" && asksForZones(trafficDistribution);
+  return !hasPolicy(failover) && type !== "Headless" && asksForZones(trafficDistribution);
 }
 
 /** The index of the most preferred tier that has an exporting cluster. */
