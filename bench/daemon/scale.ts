@@ -4,6 +4,7 @@ import type { RunningCluster } from "../../src/demo/demo.ts";
 import { clusterOf, metrics, withDemo } from "../support/demo.ts";
 import { checkFigure } from "../support/goal.ts";
 import { create, exportOne, untilImported } from "../support/many-services.ts";
+import { cpuSecondsOf } from "../support/process-usage.ts";
 
 // Measures the memory and the time that a daemon needs to import 10,000 services with 150,000 endpoints, all in one namespace:
 // `node bench/daemon/scale.ts`, or `node bench/daemon/scale.ts 2000 15` for fewer. Each daemon is a separate process.
@@ -73,4 +74,8 @@ await withDemo({}, async (demo) => {
   console.log(`  ${after.files.toFixed(0)} MiB of it mapped files; ${await partsOf(importer)}`);
   const { now, peak } = memoryOf(exporter);
   console.log(`  the exporter: ${now.toFixed(0)} MiB, peak ${peak.toFixed(0)} MiB`);
+  const [ofImporter, ofExporter] = [importer, exporter].map(({ daemon }) => cpuSecondsOf(daemon.pid!));
+  console.log(
+    `  CPU time: ${ofImporter!.toFixed(1)} s of the importer, ${ofExporter!.toFixed(1)} s of the exporter`,
+  );
 });
