@@ -18,6 +18,8 @@ import { CHECKED, Trial } from "./trial.ts";
 
 /** The connections of this time are compared. */
 const COMPARED_MS = 60_000;
+/** After 40 to 50 s, Kubernetes marks the pods of a silent node as not ready. The stand-in for the kubelet never undoes that. */
+const OUTAGE_MS = 30_000;
 const TIMEOUT_MS = 3_000;
 const LIMITED_POD = withoutTimeWait(`exec ${process.execPath} ${import.meta.dirname}/limited-server.ts`);
 /** kube-proxy's health port, which accepts every connection. */
@@ -117,8 +119,11 @@ export const HARM_CASES: readonly (Case | Group)[] = [
         await shop.untilHealthy();
         await sleep(4 * FIRST_CHECKS_MS);
         const sinceMs = Date.now();
-        await using _down = await unplug(server.facts.nodes);
-        await sleep(COMPARED_MS);
+        {
+          await using _down = await unplug(server.facts.nodes);
+          await sleep(OUTAGE_MS);
+        }
+        await sleep(COMPARED_MS - OUTAGE_MS);
         return shop.traffic.stats(NO_POLICY.name, sinceMs);
       };
       // Both failures meet new daemons, because gossip waits longer for a peer with recent outages.
