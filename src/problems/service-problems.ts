@@ -1,6 +1,6 @@
 import type { MemberView } from "../model/member.ts";
 import { primaryOf } from "../model/term.ts";
-import { endpointsCondition } from "../resolve/report/endpoints-condition.ts";
+import { findShortage } from "../resolve/report/endpoints-condition.ts";
 import { findFailedInUse, usesOnlyFailedEndpoints } from "../resolve/report/failed-in-use.ts";
 import { publicAddressWarning } from "../resolve/report/public-address.ts";
 import { shareWarning } from "../resolve/report/share-warning.ts";
@@ -46,16 +46,15 @@ function inClusterProblems({ imported, refusal }: ImportFacts): readonly Problem
   if (refusal !== undefined) return [problemOf("ImportRefused", object, refusal)];
   const { problem } = imported;
   if (problem !== undefined) return [problemOf(problem.reason, object, problem.message)];
-  const { reason, message } = endpointsCondition(imported);
+  const shortage = findShortage(imported);
   // The message about a lost primary has this advice already.
   const { followed, loss } = imported.terms ?? {};
   const advice = primaryOf(followed) === undefined || loss ? "" : `. ${promotionAdvice(object)}`;
-  if ((reason === "LastResort" || reason === "OnlyTerminating") && usesOnlyFailedEndpoints(imported)) {
-    return [
-      problemOf("NoReachableEndpoint", object, message + advice, { clusters: listCausingClusters(imported) }),
-    ];
+  if (shortage?.status === "True" && usesOnlyFailedEndpoints(imported)) {
+    const clusters = listCausingClusters(imported);
+    return [problemOf("NoReachableEndpoint", object, shortage.message + advice, { clusters })];
   }
-  const found = findFailedInUse(imported) ?? (reason === "EndpointsReady" ? undefined : { reason, message });
+  const found = findFailedInUse(imported) ?? shortage;
   if (found === undefined) return shareProblems(imported);
   const effect = "effect" in found && { effect: found.effect };
   const text = found.message + (found.reason === "NothingReady" ? advice : "");

@@ -16,12 +16,8 @@ interface EndpointsCondition<Reason> {
   readonly message: string;
 }
 
-type TrafficReason =
-  | "EndpointsReady"
-  | "LastResort"
-  | "OnlyTerminating"
-  | "NothingReady"
-  | "NodeLocalElsewhere";
+type ShortageReason = "LastResort" | "OnlyTerminating" | "NothingReady" | "NodeLocalElsewhere";
+type TrafficReason = ShortageReason | "EndpointsReady";
 
 const available = { type: "EndpointsAvailable", status: "True" } as const;
 const missing = { type: "EndpointsAvailable", status: "False" } as const;
@@ -65,8 +61,8 @@ export function exportedEndpointsCondition(
   return { ...missing, reason: "NothingReady", message };
 }
 
-/** The condition of an import that has an address, and whose objects are written. */
-export function endpointsCondition(imported: ImportedService): EndpointsCondition<TrafficReason> {
+/** The condition of an import whose clients get no endpoint, or a last resort. Undefined for any other. */
+export function findShortage(imported: ImportedService): EndpointsCondition<ShortageReason> | undefined {
   const used = routesOf(imported).filter(isUsed);
   if (used.length === 0) {
     const cause = whyNotServed(imported);
@@ -75,14 +71,20 @@ export function endpointsCondition(imported: ImportedService): EndpointsConditio
       : { ...missing, reason: "NothingReady", message: `No endpoint can be used: ${cause}` };
   }
   const first = used.find(({ active }) => active.kind === "lastResort");
-  if (first === undefined) {
-    const cause = causeText(imported, used[0]!);
-    const where = `Traffic goes to ${textByPort(used, activeText)}`;
-    const leftOut = new Set(used.map(leftOutText).filter((text) => text !== ""));
-    const message = [cause === "" ? where : `${where}, because ${cause}`, ...leftOut].join("; ");
-    return { ...available, reason: "EndpointsReady", message };
-  }
+  if (first === undefined) return undefined;
   const isOnlyTerminating = used.every((route) => route.active.kind === "tier" || isTerminating(route));
   const message = `Traffic goes to ${activeText(first)}, because ${causeText(imported, first)}`;
   return { ...available, reason: isOnlyTerminating ? "OnlyTerminating" : "LastResort", message };
+}
+
+/** The condition of an import that has an address, and whose objects are written. */
+export function endpointsCondition(imported: ImportedService): EndpointsCondition<TrafficReason> {
+  const shortage = findShortage(imported);
+  if (shortage !== undefined) return shortage;
+  const used = routesOf(imported).filter(isUsed);
+  const cause = causeText(imported, used[0]!);
+  const where = `Traffic goes to ${textByPort(used, activeText)}`;
+  const leftOut = new Set(used.map(leftOutText).filter((text) => text !== ""));
+  const message = [cause === "" ? where : `${where}, because ${cause}`, ...leftOut].join("; ");
+  return { ...available, reason: "EndpointsReady", message };
 }

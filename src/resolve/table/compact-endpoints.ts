@@ -175,7 +175,9 @@ function selectFrom(
   const areWanted = packed.kinds.map(({ sample }) => isWanted(sample));
   if (!areWanted.includes(true)) return [];
   const addresses = packed.addresses.split(" ");
-  return packed.kinds.flatMap(({ sample }, at) => (areWanted[at] ? { address: addresses[at]!, sample } : []));
+  return packed.kinds
+    .map(({ sample }, at) => ({ address: addresses[at]!, sample }))
+    .filter((_, at) => areWanted[at]);
 }
 
 /** Copies a cluster without unpacking its endpoints, and replaces `version`, `sinceMs` and `eligibility`. */
@@ -195,5 +197,5 @@ export function unpacked(imported: ImportedService): ImportedService {
 /** One endpoint of each {@link Kind}. */
 export function samplesOf(cluster: PackedCluster): readonly ImportedEndpoint[] {
   const packed = packedOf(cluster);
-  return packed === undefined ? cluster.endpoints : Array.from(new Set(packed.kinds), ({ sample }) => sample);
+  return packed === undefined ? cluster.endpoints : [...new Set(packed.kinds)].map(({ sample }) => sample);
 }
