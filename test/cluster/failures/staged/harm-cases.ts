@@ -25,7 +25,7 @@ const LIMITED_POD = withoutTimeWait(`exec ${process.execPath} ${import.meta.dirn
 /** kube-proxy's health port, which accepts every connection. */
 const ACCEPTING_PORT = 10256;
 
-/** The limits count all sources together, as if the client's cluster masqueraded its daemons and its client. */
+/** The limits count the client's cluster as one source, as if it masqueraded its daemons and its client. */
 const CONNECTION_LIMITS: Group = {
   name: "pods limit new connections",
   cases: [
@@ -137,8 +137,9 @@ export const HARM_CASES: readonly (Case | Group)[] = [
   },
 ];
 
-function addSynRule({ undo }: Stage, { node, address }: Pod, rule: string): Promise<void> {
-  return addRule([node], `FORWARD -d ${address} -p tcp --dport ${PORT.port} --syn ${rule}`, undo);
+function addSynRule({ client, undo }: Stage, { node, address }: Pod, rule: string): Promise<void> {
+  const packets = `-s ${client.facts.podCidrs[0]} -d ${address} -p tcp --dport ${PORT.port} --syn`;
+  return addRule([node], `FORWARD ${packets} ${rule}`, undo);
 }
 
 /** Delays all packets from the client's cluster to the server's pods. */
