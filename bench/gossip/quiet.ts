@@ -145,7 +145,7 @@ function measureHealing(minutes: number, count: number): void {
     (recordBytes(simulation) - before) / minimumBytes(simulation, held),
     " ×",
     {
-      atMost: 2.1,
+      atMost: 2,
     },
   );
 }

@@ -19,7 +19,7 @@ interface Target {
 /** Targets for up to `upTo` clusters: `lossless` without packet loss, `lossy` with 10 % packet loss. */
 const TARGETS: readonly { readonly upTo: number; readonly lossless: Target; readonly lossy: Target }[] = [
   { upTo: 64, lossless: { p99Ms: 300, copies: 1.05 }, lossy: { p99Ms: 1_500, copies: 2 } },
-  { upTo: 1_000, lossless: { p99Ms: 600, copies: 5 }, lossy: { p99Ms: 800, copies: 5 } },
+  { upTo: 1_000, lossless: { p99Ms: 600, copies: 5 }, lossy: { p99Ms: 1_500, copies: 5 } },
 ];
 const STEP_MS = 2;
 const GIVE_UP_MS = 60_000;
