@@ -17,6 +17,9 @@ const PROCESSES = [
 ];
 /** `npm test` runs the files in this folder. */
 const FOLDER = ".causeway/tests";
+const IMPORTS = `import { after, suite } from "node:test";
+import { failIfStillRunning } from "../../test/support/still-running.ts";
+`;
 
 const files = globSync("test/**/*.test.ts").sort();
 const shared = Map.groupBy(files, (file) => PROCESSES.findIndex((start) => file.startsWith(`test/${start}`)));
@@ -25,6 +28,8 @@ mkdirSync(FOLDER, { recursive: true });
 for (const [index, together] of shared) {
   const name = basename(PROCESSES[index]!) || "others";
   const suites = together.map((file) => `await suite("${file}", () => import("../../${file}"));\n`);
-  const imports = `import { after, suite } from "node:test";\nimport { failIfStillRunning } from "../../test/support/still-running.ts";\n`;
-  writeFileSync(`${FOLDER}/${index}-${name}.js`, `${imports}\n${suites.join("")}after(failIfStillRunning);\n`);
+  writeFileSync(
+    `${FOLDER}/${index}-${name}.js`,
+    `${IMPORTS}\n${suites.join("")}after(failIfStillRunning);\n`,
+  );
 }

@@ -6,7 +6,9 @@ const GRACE_MS = 60_000;
  */
 export function failIfStillRunning(): void {
   setTimeout(() => {
-    console.error(`The tests have ended, but these are still open: ${process.getActiveResourcesInfo().join(", ")}`);
+    console.error(
+      `The tests have ended, but these are still open: ${process.getActiveResourcesInfo().join(", ")}`,
+    );
     process.exit(1);
   }, GRACE_MS).unref();
 }
