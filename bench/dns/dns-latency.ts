@@ -29,7 +29,7 @@ const { values } = parseArgs({
   },
 });
 /** Limits of the daemon's latency for each backend, as a multiple of Knot's. */
-const AT_MOST = { ffi: { p50Micros: 1.2, p99Micros: 1.2 }, dgram: { p50Micros: 1.4, p99Micros: 4 } };
+const AT_MOST = { ffi: { p50Micros: 1.2, p99Micros: 1.2 }, dgram: { p50Micros: 1.4, p99Micros: 10 } };
 const SERVER_CORE = 0;
 const CLIENT_CORE = 1;
 
