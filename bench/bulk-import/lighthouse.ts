@@ -47,6 +47,8 @@ async function prepare({ kubectl }: TestCluster, crds: string | undefined): Prom
   await kubectl.ok(
     "create clusterrolebinding lighthouse --clusterrole=cluster-admin --serviceaccount=causeway-system:causeway",
   );
+  // The agent uses the daemon's ServiceAccount, which this policy limits to Causeway's own objects.
+  await kubectl.ok("delete validatingadmissionpolicybinding causeway");
   if (crds === undefined) return;
   await kubectl.ok("delete crd serviceexports.multicluster.x-k8s.io serviceimports.multicluster.x-k8s.io");
   await kubectl.ok("apply --server-side -f", [crds]);
