@@ -11,6 +11,8 @@ const PUBLIC_ADDRESSES = ["203.0.113.10", "203.0.113.20"] as const;
 /**
  * Creates a network for each of two clusters, with a router that masquerades and drops new incoming connections. Only the first
  * site has open ports. The routers send every packet for an unknown address over their link, so a test can see what leaves a site.
+ * They drop packets for the site's own Service range: a node sends those by its default route while kube-proxy has no rule for a
+ * new or deleted Service.
  */
 export async function createSites(
   prefix: string,
@@ -34,21 +36,22 @@ export async function createSites(
   await runIn(bridges[0]!, [
     `ip link add ${INTERNET_LINK} type veth peer name ${INTERNET_LINK} netns ${bridges[1]}`,
   ]);
-  for (const [at, { nodes, podCidrs }] of clusters.entries()) {
-    await runIn(bridges[at]!, routerCommands(at, nodes[0].addresses[0]!));
+  for (const [at, { nodes, podCidrs, serviceCidrs }] of clusters.entries()) {
+    await runIn(bridges[at]!, routerCommands(at, nodes[0].addresses[0]!, serviceCidrs[0]!));
     for (const node of nodes) await runIn(namespaceOf(node), nodeCommands(podCidrs[0]!));
   }
   const opened = parts.move();
   return { namespaceOf, bridges, [Symbol.asyncDispose]: () => opened.disposeAsync() };
 }
 
-function routerCommands(at: number, firstNode: string): readonly string[] {
+function routerCommands(at: number, firstNode: string, serviceRange: string): readonly string[] {
   const forwarded = Object.entries(at === 0 ? OPEN_PORTS : {});
   return [
     "sysctl -qw net.ipv4.ip_forward=1",
     `ip address add ${PUBLIC_ADDRESSES[at]}/24 dev ${INTERNET_LINK}`,
     `ip link set ${INTERNET_LINK} up`,
     `ip route add default via ${PUBLIC_ADDRESSES[1 - at]}`,
+    `ip route add blackhole ${serviceRange}`,
     `iptables -w -t nat -A POSTROUTING -o ${INTERNET_LINK} -j MASQUERADE`,
     ...forwarded.map(
       ([protocol, port]) =>

@@ -103,12 +103,12 @@ function inRouter({ id, facts }: TestCluster, command: string): Promise<string> 
   ]);
 }
 
-/** Adds rules that count what leaves the site: WireGuard, gossip, ICMP errors about them, and everything else. */
+/** Adds rules that count what leaves the site: WireGuard, gossip, ICMP errors about them, and everything else, with its destinations. */
 async function countPacketsOnLink(cluster: TestCluster): Promise<void> {
   const known = Object.entries(OPEN_PORTS).map(
     ([protocol, port]) => `-p ${protocol} -m multiport --ports ${port} `,
   );
-  for (const match of [...known, "-p icmp -m conntrack --ctstate RELATED ", ""])
+  for (const match of [...known, "-p icmp -m conntrack --ctstate RELATED ", "-m recent --rdest --set "])
     await inRouter(cluster, `iptables -w -t mangle -A POSTROUTING -o ${INTERNET_LINK} ${match}-j ACCEPT`);
 }
 
@@ -279,6 +279,7 @@ test("only WireGuard and gossip have crossed the link, also while the tunnel was
     const [wireGuard, gossip, , other] = Array.from(rules.matchAll(/^-A .* -c (\d+) /gm), ([, count]) =>
       Number(count),
     );
-    assert.ok(wireGuard! > 0 && gossip! > 0 && other === 0, rules);
+    const destinations = await inRouter(cluster, "cat /proc/net/xt_recent/DEFAULT");
+    assert.ok(wireGuard! > 0 && gossip! > 0 && other === 0, `${cluster.id}:\n${rules}\n${destinations}`);
   }
 });
