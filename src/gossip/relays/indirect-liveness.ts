@@ -107,11 +107,12 @@ export class IndirectLiveness {
   }
 
   probeSucceeded(target: ClusterId): void {
-    const { membership, health } = this.#parts;
+    const { membership, health, wantedSessions } = this.#parts;
     const isNew = membership.get(target) === undefined;
     if (isNew && !membership.hasRoomFor(target)) return;
     const peer = membership.getOrAdd(target);
-    if (peer.isMissing) health.recordProblem(this.#context.nowMs);
+    // Outside a full mesh, having no session with a peer is normal, unless it was chosen as a neighbour.
+    if (peer.isMissing && wantedSessions.has(target)) health.recordProblem(this.#context.nowMs);
     peer.onIndirectSignOfLife("nonce");
     if (isNew) this.#admitted(target);
     else this.update();

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseClusterId } from "../../../src/model/names.ts";
+import { LocalHealth } from "../../../src/gossip/membership/local-health.ts";
+import { type ClusterId, parseClusterId } from "../../../src/model/names.ts";
 import { signProbe } from "../../../src/trust/signatures.ts";
 import type { ProbeRequest } from "../../../src/wire/frames.ts";
 import { testIdentity } from "../../support/test-identities.ts";
@@ -22,6 +23,23 @@ test("IndirectLiveness probes an unreachable peer through others every few secon
   }
   north.send(signedReply(request!.nonce));
   assert.equal(east.member(WEST).verdict, "relayed");
+});
+
+test("IndirectLiveness blames this cluster for a missing session only if the peer should be its neighbour", (t) => {
+  const problems = t.mock.method(LocalHealth.prototype, "recordProblem");
+  const countProblems = (hubs: readonly ClusterId[]) => {
+    const east = new TestCore({ topology: { kind: "hubs", hubs } });
+    const [west, north] = [east.accept(WEST).greet(), east.accept(NORTH).greet()];
+    advanceAlive(east, [west, north], 1_500);
+    north.received();
+    problems.mock.resetCalls();
+    west.fail();
+    north.send(signedReply(north.receivedOf("probeRequest")[0]!.nonce));
+    assert.equal(east.member(WEST).verdict, "relayed");
+    return problems.mock.callCount();
+  };
+  assert.equal(countProblems([NORTH, WEST]), 1);
+  assert.equal(countProblems([NORTH]), 0);
 });
 
 test("IndirectLiveness admits an unknown cluster when it signs a probe through the peer that mentioned it", () => {
