@@ -235,6 +235,8 @@ export interface Failover {
 }
 
 /** Whether a FailoverPolicy or the default policy orders the clusters. */
-export function hasPolicy(failover: Failover | undefined): boolean {
+export function hasPolicy(
+  failover: Failover | undefined,
+): failover is Failover & { readonly source: Exclude<FailoverSource, { kind: "members" }> } {
   return failover !== undefined && failover.source.kind !== "members";
 }

@@ -50,7 +50,8 @@ function inClusterProblems({ imported, refusal }: ImportFacts): readonly Problem
   // The message about a lost primary has this advice already.
   const { followed, loss } = imported.terms ?? {};
   const advice = primaryOf(followed) === undefined || loss ? "" : `. ${promotionAdvice(object)}`;
-  if (shortage?.status === "True" && usesOnlyFailedEndpoints(imported)) {
+  const usesLastResort = shortage?.status === "True";
+  if (usesLastResort && usesOnlyFailedEndpoints(imported)) {
     const clusters = listCausingClusters(imported);
     return [problemOf("NoReachableEndpoint", object, shortage.message + advice, { clusters })];
   }

@@ -14,7 +14,6 @@ import type { EndpointSliceObject, SliceOmission } from "../objects/types.ts";
 import { fittingPorts } from "./exported-ports.ts";
 
 /** Maximum number of slices or addresses that one note names. */
-const MAX_NAMED = 3;
 
 type Omission = SliceOmission | "imported" | "excessPorts";
 
@@ -56,7 +55,7 @@ export function collectEndpoints(
   const { endpoints, notes } = found.fitting();
   const sliceNotes = Array.from(
     slicesWith,
-    ([omission, names]) => `EndpointSlice ${listText(names, MAX_NAMED)}: ${OMISSION_TEXTS[omission]}`,
+    ([omission, names]) => `EndpointSlice ${listText(names)}: ${OMISSION_TEXTS[omission]}`,
   );
   return { endpoints, notes: [...sliceNotes, ...notes] };
 }
@@ -72,7 +71,7 @@ export function unusedEndpointNotes(
   const notes: string[] = [];
   if (refused.length > 0)
     notes.push(
-      `All clusters refuse loopback, link-local, reserved and cloud metadata addresses: ${listText(refused, MAX_NAMED)}`,
+      `All clusters refuse loopback, link-local, reserved and cloud metadata addresses: ${listText(refused)}`,
     );
   if (other !== undefined)
     notes.push(`${other.family} endpoints are not used: spec.ipFamilies of the Service lacks that family`);

@@ -1,3 +1,4 @@
+import { hasPolicy } from "../../model/failover.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import type { ServiceName } from "../../model/names.ts";
 import { NO_SELECTOR_ANNOTATION, OWN_ENDPOINTS_LABEL } from "../../model/well-known-labels.ts";
@@ -201,6 +202,6 @@ function withReason(desired: DesiredService, reason: string): DesiredService {
 /** Whether a policy applies, and ranks no exporting cluster above this one. */
 function isOwnInFirstTier({ failover, clusters }: ImportedService): boolean {
   const own = clusters.find((each) => each.own)?.policyTier;
-  if (own === undefined || failover === undefined || failover.source.kind === "members") return false;
+  if (own === undefined || !hasPolicy(failover)) return false;
   return clusters.every(({ policyTier }) => policyTier === undefined || policyTier.index >= own.index);
 }

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import type { FailoverRules } from "../../model/failover.ts";
+import { type FailoverRules, hasPolicy } from "../../model/failover.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import type { ServiceName } from "../../model/names.ts";
 import { primaryOf } from "../../model/term.ts";
@@ -38,7 +38,7 @@ export class TrafficInstructions {
 }
 
 function instructionsOf({ failover, clusters, terms }: ImportedService): Instructions {
-  const rules = failover?.source.kind === "members" ? undefined : failover?.rules;
+  const rules = hasPolicy(failover) ? failover.rules : undefined;
   let members: string = primaryOf(terms?.followed) ?? "";
   for (const { cluster, eligibility, weight } of clusters) {
     if (eligibility !== undefined && "by" in eligibility) members += `${cluster}:${eligibility.kind} `;

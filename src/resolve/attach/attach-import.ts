@@ -236,7 +236,7 @@ function policyFor(
   keepsOwn: boolean,
 ): EffectivePolicy {
   if (hasPolicy(imported.failover)) {
-    const { source, rules, passedOver } = imported.failover!;
+    const { source, rules, passedOver } = imported.failover;
     const unordered: FailoverRules = { ...rules, mode: "activePassive", minReady: 1 };
     return { source, passedOver, rules: request.clusters === undefined ? rules : unordered };
   }

@@ -1,4 +1,4 @@
-import type { Failover } from "../../model/failover.ts";
+import { type Failover, hasPolicy } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
 import type { Endpoint, IpFamily } from "../../model/record.ts";
 import { isLabelValue } from "../../text/label-syntax.ts";
@@ -66,7 +66,7 @@ function joinHints(some: readonly string[] = [], more: readonly string[]): reado
  * some endpoints of a cluster. Hints would override that choice.
  */
 function mayHint(failover: Failover | undefined, family: IpFamily): boolean {
-  if (failover === undefined || failover.source.kind === "members") return true;
+  if (!hasPolicy(failover)) return true;
   return failover.routes
     .filter((route) => route.family === family)
     .every(({ tiers }) => {

@@ -205,7 +205,7 @@ function ruleText(imported: ImportedService): string {
   const { failover, trafficDistribution } = imported;
   if (isNodeLocal(imported)) return `${NODE_LOCAL}: a pod reaches only the endpoints on its own node`;
   const zones = hasZoneNames(imported) ? ", with a name for each zone (ZONE.prefer._zone.NAME)" : "";
-  if (failover && hasPolicy(failover)) return `${policyText(failover)}: ${orderText(failover.rules)}${zones}`;
+  if (hasPolicy(failover)) return `${policyText(failover)}: ${orderText(failover.rules)}${zones}`;
   const hints =
     trafficDistribution === undefined || imported.type === "Headless"
       ? zones

@@ -12,7 +12,7 @@ import {
 import { TERM_ANNOTATION } from "../../model/well-known-labels.ts";
 import { listText } from "../../text/printable.ts";
 
-const MAX_VIEWS = 3;
+const MAX_NAMED = 3;
 
 /** How far this cluster has carried out the term that it follows. */
 export interface TermProgress {
@@ -169,5 +169,5 @@ function dissentText({ followed, dissenters }: Terms): string {
     Map.groupBy(dissenters, (each) => describe(each.followed)),
     ([text, same]) => `in ${listText(same.map(({ cluster }) => cluster))}, ${text}`,
   );
-  return [`here, ${describe(followed)}`, ...groups.slice(0, MAX_VIEWS)].join("; ");
+  return [`here, ${describe(followed)}`, ...groups.slice(0, MAX_NAMED)].join("; ");
 }

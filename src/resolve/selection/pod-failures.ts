@@ -1,4 +1,5 @@
 import { withoutDuplicates } from "../../model/duplicate-endpoints.ts";
+import { hasPolicy } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
 import type { ClusterId, ServiceName } from "../../model/names.ts";
 import type { Endpoint, PodCount, ServiceExportState } from "../../model/record.ts";
@@ -32,7 +33,7 @@ export class PodFailures {
     nowMs: number,
     haveProbesFailed: (cluster: ClusterId) => boolean = () => false,
   ): void {
-    if (before?.failover === undefined || before.failover.source.kind === "members") {
+    if (!hasPolicy(before?.failover)) {
       this.#byService.delete(service);
       return;
     }
