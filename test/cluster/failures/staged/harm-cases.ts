@@ -16,7 +16,7 @@ import { CHECKED, Trial } from "./trial.ts";
 
 // Situations in which a health check can be worse than none. Each is compared with a control that gets no handshakes.
 
-/** The connections of this time are compared. */
+/** The period in which lost connections are counted. */
 const COMPARED_MS = 60_000;
 /** After 40 to 50 s, Kubernetes marks the pods of a silent node as not ready. The stand-in for the kubelet never undoes that. */
 const OUTAGE_MS = 30_000;
@@ -25,14 +25,14 @@ const LIMITED_POD = withoutTimeWait(`exec ${process.execPath} ${import.meta.dirn
 /** kube-proxy's health port, which accepts every connection. */
 const ACCEPTING_PORT = 10256;
 
-/** The limits count the client's cluster as one source, as if it masqueraded its daemons and its client. */
 const CONNECTION_LIMITS: Group = {
   name: "pods limit new connections",
   cases: [
     {
       name: "two per second, of which the client opens one",
       async run(stage) {
-        const limit = "-m hashlimit --hashlimit-above 2/sec --hashlimit-burst 5 --hashlimit-mode dstip";
+        // The client's cluster counts as one source, as if it masqueraded its daemons and its client.
+        const limit = `-s ${stage.client.facts.podCidrs[0]} -m hashlimit --hashlimit-above 2/sec --hashlimit-burst 5 --hashlimit-mode dstip`;
         const trial = await Trial.open(stage, {
           namespace: "rate-limit",
           nodes: stage.server.facts.nodes.slice(2),
@@ -40,6 +40,7 @@ const CONNECTION_LIMITS: Group = {
           prepare: (pod) => addSynRule(stage, pod, `${limit} --hashlimit-name ${pod.name.slice(-8)} -j DROP`),
         });
         stage.expectNoHarm(await trial.measure(() => sleep(COMPARED_MS)));
+        await trial.exceedLimit();
       },
     },
     {
@@ -62,6 +63,7 @@ const CONNECTION_LIMITS: Group = {
         stage.expectNoHarm(await trial.measure(() => sleep(COMPARED_MS)));
         const { output } = await stage.set.command(stage.client, `explain ssh/${CHECKED}`);
         assert.match(output, /not checked.*causeway.dev\/handshakes/s);
+        await trial.exceedLimit();
       },
     },
   ],
@@ -137,8 +139,8 @@ export const HARM_CASES: readonly (Case | Group)[] = [
   },
 ];
 
-function addSynRule({ client, undo }: Stage, { node, address }: Pod, rule: string): Promise<void> {
-  const packets = `-s ${client.facts.podCidrs[0]} -d ${address} -p tcp --dport ${PORT.port} --syn`;
+function addSynRule({ undo }: Stage, { node, address }: Pod, rule: string): Promise<void> {
+  const packets = `-d ${address} -p tcp --dport ${PORT.port} --syn`;
   return addRule([node], `FORWARD ${packets} ${rule}`, undo);
 }
 

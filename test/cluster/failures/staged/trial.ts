@@ -35,6 +35,7 @@ export class Trial {
   readonly #stage: Stage;
   readonly #options: TrialOptions;
   #traffic!: Traffic;
+  #startTraffic!: (pace?: Pace) => Traffic;
 
   private constructor(stage: Stage, options: TrialOptions) {
     this.#stage = stage;
@@ -58,6 +59,12 @@ export class Trial {
     return { checked: statsOf(CHECKED), control: statsOf(CONTROL) };
   }
 
+  /** Proves that the checked pods limit new connections: at 20 per second, some are lost. */
+  async exceedLimit(): Promise<void> {
+    using burst = this.#startTraffic();
+    await until("a connection above the limit", () => assert.ok(burst.stats(CHECKED, 0).lost > 0));
+  }
+
   async #open(): Promise<void> {
     const { server, client, undo } = this.#stage;
     const { namespace, nodes, podSpec = SHOP_POD, pace, standbySpec, prepare } = this.#options;
@@ -79,7 +86,9 @@ export class Trial {
     });
     await sleep(2 * FIRST_CHECKS_MS);
     const targets = Object.fromEntries(Object.entries(ips).map(([name, ip]) => [name, `tcp=${ip}`]));
-    this.#traffic = undo.use(new Traffic(client, targets, { namespace, pod: clientPod!.name }, pace));
+    this.#startTraffic = (chosen) =>
+      new Traffic(client, targets, { namespace, pod: clientPod!.name }, chosen);
+    this.#traffic = undo.use(this.#startTraffic(pace));
     await until("the first connections", () => assert.ok(this.#traffic.since(0).length > 0));
   }
 
