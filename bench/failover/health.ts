@@ -23,8 +23,11 @@ function nodeOf(address: string): number {
   return a < 100 ? -1 : (((a - 100) << 16) + (b << 8) + c) % NODES;
 }
 
-/** @returns the CPU time for one result at rest, in µs */
-async function measure(serviceCount: number): Promise<number> {
+/**
+ * @param atMostSeconds the limit of the time until traffic has left all failed nodes
+ * @returns the CPU time for one result at rest, in µs
+ */
+async function measure(serviceCount: number, atMostSeconds: number): Promise<number> {
   using world = new World();
   const size = ENDPOINTS / serviceCount;
   for (let service = 0; service < serviceCount; service += 1) {
@@ -47,9 +50,10 @@ async function measure(serviceCount: number): Promise<number> {
   const countLeft = () => world.check.findingsOf(WEST).list.filter(({ node }) => node !== undefined).length;
   while (countLeft() < (NODES - 1) / 3 && world.clock.now() - failedMs < 300_000)
     await world.clock.advance(200);
-  console.log(
-    `  a third of the nodes fail: ${countLeft()} are left after ${(world.clock.now() - failedMs) / 1_000} s`,
-  );
+  const tookSeconds = (world.clock.now() - failedMs) / 1_000;
+  checkFigure(`a third of the nodes fail: traffic has left ${countLeft()} after`, tookSeconds, " s", {
+    atMost: atMostSeconds,
+  });
   checkFigure("most handshakes in one second during that", world.peakPerSecond(0), "", { atMost: 600 });
   return perResult;
 }
@@ -86,6 +90,6 @@ async function measureSockets(): Promise<void> {
 }
 
 await measureSockets();
-const few = await measure(1_000);
-const many = await measure(10_000);
+const few = await measure(1_000, 220);
+const many = await measure(10_000, 50);
 checkFigure("one result among 10,000 services, beside 1,000", many / few, " times", { atMost: 1.5 });

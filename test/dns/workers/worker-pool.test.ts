@@ -29,7 +29,7 @@ import { query } from "../wire.ts";
 
 const CART = query("cart.shop.svc.clusterset.local", "A");
 const cart = clusterSetIp("shop/cart", ["10.1.2.3"]);
-/** On 127.0.0.1, the connections of other tests occupy TCP ports, also for a minute after their end. None starts at this address. */
+/** On 127.0.0.1, the connections of other tests occupy TCP ports, also for a minute after their end. No test connects from this address. */
 const UNUSED_HOST = "127.0.0.153";
 
 for (const backend of BACKENDS) {
