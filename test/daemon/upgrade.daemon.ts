@@ -206,10 +206,12 @@ for (const release of RELEASES)
       });
 
     test("show that a path has worked before, so that its failure is reported as such", async () => {
+      // Both paths had worked. Version 0.2.0 stored only the last result, and that of west was "not verified".
+      const west = release === "fda27c6c" ? "notVerified" : "broken";
       await eventually(async () => {
         const { peers } = await status(clusters.of("east"));
         const states = Object.fromEntries(peers.map(({ cluster, path }) => [cluster, path?.state]));
-        assert.deepEqual(states, { north: "broken", west: "notVerified" });
+        assert.deepEqual(states, { north: "broken", west });
       });
     });
 
