@@ -536,6 +536,7 @@ components:
           properties:
             term: {type: integer, description: The term that this cluster follows; 0 before the first promotion.}
             primary: {type: string}
+            instanceUid: {type: string, description: The installation of the cluster that has claimed the term.}
             loss: {type: string, enum: [revoked, rebuilt, noExport], description: Why clients cannot use the primary.}
             dissenters:
               type: array

@@ -148,7 +148,11 @@ function isPrimaryEverywhere(holder: Site, sites: readonly Site[]): boolean {
     isOther(terms) ||
     terms.dissenters?.some((each) => isOther(each) && each.term < term + MAX_TERM_JUMP) ||
     (terms.term === term && (terms.loss === "rebuilt" || terms.claims.some(({ state }) => state === "tied")));
-  return term > 0 && !listTerms(sites).some(contradicts);
+  // Contexts without contact may know the same term from two installations of the holder.
+  const installations = new Set(
+    listTerms(sites).flatMap((terms) => (terms.term === term ? (terms.instanceUid ?? []) : [])),
+  );
+  return term > 0 && installations.size <= 1 && !listTerms(sites).some(contradicts);
 }
 
 function findPrimary<S extends Site>(service: ServiceName, to: string, sites: readonly S[]): S {

@@ -28,6 +28,8 @@ export interface ExplainedTerms extends TermProgress {
   readonly term: number;
   /** Absent before the first promotion, and if the term is cleared. */
   readonly primary?: ClusterId;
+  /** The installation of the cluster that has claimed the term, if it is known. */
+  readonly instanceUid?: string;
   /** Why clients cannot use the primary; absent if it has an export. */
   readonly loss?: PrimaryLoss["kind"];
   /** Reachable members whose clients have another primary, or none. Absent if there are none. */
@@ -49,6 +51,7 @@ export function explainTerms({ terms }: ImportedService, progress: TermProgress)
   const dissenters = terms.dissenters.map(({ cluster, followed }) => ({ cluster, ...summarize(followed) }));
   return {
     ...summarize(terms.followed),
+    ...(terms.followed?.instanceUid !== undefined && { instanceUid: terms.followed.instanceUid }),
     ...(terms.loss && { loss: terms.loss.kind }),
     ...(dissenters.length > 0 && { dissenters }),
     ...progress,

@@ -171,6 +171,19 @@ for (const [name, script] of Object.entries(FAULTS)) {
   });
 }
 
+test("a rebuilt primary with a copied manifest gets a new term, also while it has no contact", () =>
+  play(async (scene, { east }) => {
+    await promote(scene, east);
+    east.side = 1;
+    await scene.settle();
+    const rebuilt = await scene.install(EAST, { copy: east.annotation, side: 1 });
+    await scene.settle();
+    await promote(scene, rebuilt);
+    rebuilt.side = 0;
+    await scene.settle();
+    expectUsed(scene, rebuilt);
+  }));
+
 const SEEDS: readonly { readonly seed: number; readonly lastStep: RegExp }[] = [
   { seed: 7, lastStep: /is revoked/ },
   { seed: 15, lastStep: /deploys its export again|deletes its export/ },
