@@ -13,8 +13,6 @@ import { listText } from "../../text/printable.ts";
 import type { EndpointSliceObject, SliceOmission } from "../objects/types.ts";
 import { fittingPorts } from "./exported-ports.ts";
 
-/** Maximum number of slices or addresses that one note names. */
-
 type Omission = SliceOmission | "imported" | "excessPorts";
 
 const OMISSION_TEXTS: Readonly<Record<Omission, string>> = {
