@@ -92,6 +92,13 @@ test("a failure starts the time of a return again, and a replaced pod does not",
   assert.equal(await service.play("f", "r"), "0 + 6, 1 + 5");
 });
 
+test("a tier that has had no pod for the rest of its return does not count as smaller on purpose", async () => {
+  const service = await start();
+  await service.play("", "r", "t", "");
+  await service.wait(7_200);
+  assert.equal(await service.setPods("r"), "1 + 5");
+});
+
 test("a relapse after a complete return does not lower the size", async () => {
   const service = await start();
   await service.play("");

@@ -107,7 +107,7 @@ export class RememberedSizes {
   /** Adds an item of {@link list} from another process. @returns false if this one knows as many pods, or another policy */
   adopt({ service, cluster, policy, ...size }: StoredSize): boolean {
     const memory = this.#byService.getOrInsertComputed(service, () => createMemory(policy));
-    if (memory.policy !== policy || size.pods <= (memory.sizes.get(cluster)?.pods ?? 0)) return false;
+    if (memory.policy !== policy || size.pods <= (memory.sizes.get(cluster)?.pods ?? -1)) return false;
     memory.sizes.set(cluster, size);
     return true;
   }
@@ -186,7 +186,8 @@ function updateTier(
     return false;
   }
   const isSmaller = returns.some(({ present, former }) => present < former);
-  const startMs = isInterrupted(tier)
+  const isOver = nowMs - (known?.smallerSinceMs ?? nowMs) >= failover.rules.returnMs;
+  const startMs = isInterrupted(tier, isOver)
     ? undefined
     : (known?.smallerSinceMs ?? (isSmaller ? nowMs : undefined));
   const hasShrunk =
@@ -230,9 +231,13 @@ function countTakenOver(tier: readonly ImportedCluster[], { routes }: Failover):
   return counts.length === 0 ? Number.POSITIVE_INFINITY : Math.max(...counts);
 }
 
-/** Whether the time of a return starts again: after a hold, and after the whole tier was drained or unreachable. */
-function isInterrupted(tier: readonly ImportedCluster[]): boolean {
-  return !tier.some(isInUse) || tier.some(({ eligibility }) => eligibility?.kind === "recovering");
+/**
+ * Whether the time of a return starts again: after a hold, and after the whole tier was drained or unreachable.
+ * @param isOver whether that time has passed. The tier then needs a ready pod, or its next first pod would get all traffic
+ */
+function isInterrupted(tier: readonly ImportedCluster[], isOver: boolean): boolean {
+  const isUsable = tier.some((each) => isInUse(each) && (!isOver || countReady(each) > 0));
+  return !isUsable || tier.some(({ eligibility }) => eligibility?.kind === "recovering");
 }
 
 function isInUse({ eligibility, weight }: ImportedCluster): boolean {

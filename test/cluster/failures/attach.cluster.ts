@@ -91,6 +91,31 @@ test("the client survives the loss of all pods while no daemon runs", needsKuber
   await own.waitUntilReady();
 });
 
+test("the first own pod that returns gets only its share, also after a restart of the daemon", async (t) => {
+  const target = "http://cart";
+  const ownRatio = async (): Promise<number> => {
+    const sinceMs = Date.now();
+    return await scene.within(60_000, "100 requests", async () => {
+      const { sent, worse } = traffic.stats(target, sinceMs, own);
+      return sent >= 100 ? 1 - worse / sent : undefined;
+    });
+  };
+  const assertHalf = (ratio: number) => assert.ok(ratio > 0.25 && ratio < 0.75, `its share is ${ratio}`);
+  await untilAllInReserve();
+  await loseAllPods(t, async () => {
+    const sinceMs = Date.now();
+    await scaleWeb(scene, own, "cart", 1);
+    await scene.within(60_000, "an answer of the own pod", async () =>
+      traffic.podsSince(sinceMs, target).find((pod) => pod !== undefined && isOf(own, pod)),
+    );
+    assertHalf(await ownRatio());
+    own.daemon.stopped()[Symbol.dispose]();
+    await own.waitUntilReady();
+    assertHalf(await ownRatio());
+    assert.equal(traffic.stats(target, sinceMs).lost, 0);
+  });
+});
+
 test("without the annotation, the Service has only the slices of Kubernetes again", async () => {
   await own.kubectl.ok(`-n ${scene.namespace} annotate service cart abrupt causeway.dev/attach-`);
   await scene.within(60_000, "the attached slices to be deleted", async () => {

@@ -7,7 +7,7 @@ import type { ClusterSetMemberObject } from "../../../src/kubernetes/objects/typ
 import type { PeerState } from "../../../src/model/member.ts";
 import { parseServiceName } from "../../../src/model/names.ts";
 import { MAX_STORED_RECOVERIES } from "../../../src/model/recovery.ts";
-import { CART, EAST, WEST } from "../../resolve/builders.ts";
+import { CART, EAST, NORTH, WEST } from "../../resolve/builders.ts";
 import { memberOf } from "../resolver-fixture.ts";
 import { ReturningService } from "../return-fixture.ts";
 
@@ -70,6 +70,17 @@ test("a restart does not change the shares of a tier that has lost only a part o
   const first = await new Replica().start();
   await first.play("rrffff", "rr");
   assert.equal(await (await first.restart()).wait(0), "2 + 2");
+});
+
+test("a restart does not add the new pods of a cluster that had none to the size of its tier", async () => {
+  const tiers = [
+    { kind: "clusters", clusters: [EAST, WEST] },
+    { kind: "clusters", clusters: [NORTH] },
+  ] as const;
+  const first = await new Replica().start(["rrrrrr", "", "rrrrrr"], { tiers });
+  await first.play("ffffff", "rfffff");
+  assert.equal(await first.setPods("rfffff", "rr"), "1 + 2 + 3");
+  assert.equal(await (await first.restart()).wait(0), "1 + 2 + 3");
 });
 
 async function loseContact(replica: Replica): Promise<void> {

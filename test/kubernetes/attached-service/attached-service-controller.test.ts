@@ -210,6 +210,13 @@ test("an attached Service that stays smaller warns, and gets all its traffic aft
   assert.deepEqual(problemsOf(world), []);
 });
 
+test("an attached Service that is scaled to zero during its return begins that return again", async () => {
+  await using world = await withSixInWest();
+  await scale(world, 6, 0, 1, 0);
+  await world.settle(1_800_000);
+  assert.equal(await scale(world, 1), "1 + 5");
+});
+
 test("the return of an attached Service has no hints, and keeps no traffic in an unreachable cluster", async () => {
   await using world = await withSixInWest({
     isExported: false,
