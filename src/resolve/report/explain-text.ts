@@ -16,7 +16,7 @@ export function explanationText(explained: Explanation): string {
     ...problems.map((problem) => `PROBLEM: ${problem}`),
     ...(ips.length === 0 && (type === "ClusterSetIP" || problems.length > 0)
       ? []
-      : joinRoutes(places).map(routeText)),
+      : joinRoutes(places.map((route) => withShares(route, clusters))).map(routeText)),
     ...(explained.xds ?? []).map(targetText),
     ...(explained.warnings ?? []).map((warning) => `warning: ${warning}`),
     `rule: ${rule}`,
@@ -51,6 +51,15 @@ function attachedLines(report: AttachmentReport): readonly string[] {
     ...(attached ? [`  it uses ${rule}`] : []),
     ...[...problems.map(({ message }) => message), ...notes].map((line) => `  ${line}`),
   ];
+}
+
+/** `active` has the shares of tiers. Weights also divide the traffic within a tier, and only approximately. */
+function withShares(route: ExplainedRoute, clusters: readonly ExplainedCluster[]): ExplainedRoute {
+  const isWeighted = new Set(clusters.map(({ weight }) => weight)).size > 1;
+  const tiersInUse = route.tiers.filter(({ meantPercent }) => meantPercent > 0).length;
+  if (!isWeighted || route.shares.length <= Math.max(1, tiersInUse)) return route;
+  const shares = route.shares.map(({ cluster, reachedPercent }) => `${cluster} ${reachedPercent} %`);
+  return { ...route, active: `${route.active}: ${listText(shares)}` };
 }
 
 function routeText({ family, ports, active, because }: ExplainedRoute): string {

@@ -11,7 +11,7 @@ interface EligibilityRules {
   readonly self: ClusterId;
   readonly nowMs: number;
   readonly expireAfterMs: number;
-  /** How long this cluster could reach no other cluster since `sinceMs`: see {@link IsolationLog}. */
+  /** How long this cluster was isolated since `sinceMs`: see {@link IsolationLog}. */
   readonly isolatedMsSince: (sinceMs: number) => number;
   readonly recoveryDelay: RecoveryDelay;
   readonly flapsOf: (cluster: ClusterId) => readonly Flaps[];

@@ -212,6 +212,19 @@ test("explain reports why a cluster is used before its hold has ended", () => {
   assert.equal(place?.because, because);
 });
 
+test("explanationText shows the shares that weights give within a tier", () => {
+  const states = [EAST, WEST].map((id, at) =>
+    makeState(id, {}, [makeEndpoint(`10.${at}.0.1`), makeEndpoint(`10.${at}.0.2`)]),
+  );
+  const facts = [FACTS[0]!, makeFacts(WEST, { region: "eu" })];
+  const textWith = (weight: number) => {
+    const rules: Rules = { tiers: [{ kind: "sameRegion" }], weights: [{ cluster: WEST, weight }] };
+    return explanationText(explain(resolve(states, { facts, failover: wishes({ rules }) })));
+  };
+  assert.match(textWith(50), /goes to east, west \(same region\): east 67 %, west 33 %$/m);
+  assert.match(textWith(100), /goes to east, west \(same region\)$/m);
+});
+
 test("explanationText begins with where the traffic goes and why", () => {
   const failover = wishes({ rules: {} });
   const states = [makeState(EAST, {}, [makeEndpoint("10.1.0.1", { ready: false })]), ...STATES.slice(1)];
