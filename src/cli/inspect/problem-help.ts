@@ -154,7 +154,7 @@ export const PROBLEM_HELP: Readonly<Record<ProblemCode, readonly [meaning: strin
   TermIgnored: ["An export's term lacks consent, or is far too high",
     "Run `causeway promote`, or remove the annotation `causeway.dev/term`"],
   NotConsented: ["Another cluster was promoted, so this export gets no traffic, although it has no term annotation",
-    'If it is a standby, set its annotation `causeway.dev/term` to "0". Otherwise run `causeway promote --clear`'],
+    'If it is a standby, set its annotation `causeway.dev/term` to "0". Otherwise run `causeway promote --clear`: clients then reach every copy'],
   TermNotStored: ["A term is in use but not stored, so a restart could return to a former primary",
     "Apply the current CRDs, or stay within the limit that the message names"],
   NotAttached: ["The annotation `causeway.dev/attach` has no effect, so the Service does not fail over", ATTACH],
