@@ -312,7 +312,8 @@ spec:
                   description: >-
                     For mode Spill. If fewer than this percentage of a tier's endpoints are ready, and all tiers
                     together cannot carry the traffic, a cluster that works again after a single failure is used
-                    before its hold has ended. Failed clusters are never added. Default: 50. 0 turns it off.
+                    before its hold has ended, if its tier still has traffic. Failed clusters are never added.
+                    Default: 50. 0 turns it off.
                   type: integer
                   format: int32
                   default: 50
@@ -418,9 +419,9 @@ spec:
                       message: maxSeconds must be at least initialSeconds
                 onIsolation:
                   description: >-
-                    What happens while this cluster can reach no other cluster. PreferLocal (default): its own endpoints
-                    receive the traffic, and endpoints of other clusters are the last resort. Freeze: traffic stays as
-                    it was before.
+                    What happens while this cluster can reach no other cluster. PreferLocal (default): endpoints of
+                    other clusters become the last resort, except those that respond to the health check (for up to
+                    15 minutes) or pass probes. Freeze: traffic stays as it was before.
                   type: string
                   default: PreferLocal
                   enum:
