@@ -37,7 +37,8 @@ jobs:
           # The benchmarks whose limits are counts, ratios or virtual times.
           - bench -- health spread links verdicts quiet pair abuse
           - bench -- ageing scale rest-memory idle idle-gc cold-start scrape
-          - bench -- churn failover xds floor
+          - bench -- churn
+          - bench -- failover xds floor
           - bench -- failover --clusters 16 --services 500,5000 --deaths 1
           - bench -- dns dns-latency dns-load
     runs-on: ubuntu-24.04

@@ -20,6 +20,8 @@ const NAMESPACE = "many";
 const ENDPOINTS = 10;
 /** Up to this rate, both versions run at the same time, so that a busy machine slows both. Above it, they would compete for two cores. */
 const MAX_SHARED_RATE = 20;
+/** A change causes work for this long, because a condition gets the new number of endpoints after 30 s. */
+const FOLLOW_UP_SECONDS = 32;
 const MAX_CPU_RATIO = 0.5;
 const MAX_DELAY_RATIO = 1;
 
@@ -91,21 +93,22 @@ async function measure(
   importer: RunningCluster,
   pids: readonly number[],
   load: Load,
+  warmUpSeconds: number,
 ): Promise<Cost> {
-  await changeEndpoints(exporter, importer, load);
+  await changeEndpoints(exporter, importer, { ...load, seconds: warmUpSeconds });
   const before = pids.map(cpuSecondsOf);
   const delaysMs = await changeEndpoints(exporter, importer, load);
   const cpuMs = pids.map((pid, at) => (1_000 * (cpuSecondsOf(pid) - before[at]!)) / delaysMs.length);
   return { cpuMs, delayMs: percentile(delaysMs, 0.5) };
 }
 
-function measureDaemons(demo: Demo, load: Load): Promise<Cost> {
+async function measureDaemons(demo: Demo, load: Load): Promise<Cost> {
   const pair = pairOf(demo);
-  return measure(
-    ...pair,
-    pair.map(({ daemon }) => daemon.pid!),
-    load,
-  );
+  const pids = pair.map(({ daemon }) => daemon.pid!);
+  const cost = await measure(...pair, pids, load, FOLLOW_UP_SECONDS);
+  // The work that is left must not slow the next measurement.
+  for (const pid of pids) await untilAtRest(pid);
+  return cost;
 }
 
 async function compare(ownDemo: Demo, releasedDemo: Demo, load: Load): Promise<void> {
@@ -129,7 +132,7 @@ async function measureFloor(demo: Demo, loads: readonly Load[]): Promise<void> {
   await once(client, "message");
   await untilAtRest(client.pid!);
   for (const load of loads) {
-    const { cpuMs } = await measure(exporter, exporter, [client.pid!], load);
+    const { cpuMs } = await measure(exporter, exporter, [client.pid!], load, load.seconds);
     console.log(`  CPU time of a trivial client, at ${load.rate} per second: ${cpuMs[0]!.toFixed(1)} ms`);
   }
 }

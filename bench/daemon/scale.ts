@@ -1,13 +1,17 @@
-import { readFileSync } from "node:fs";
+import { mkdtempDisposableSync, readFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { RunningCluster } from "../../src/demo/demo.ts";
-import { clusterOf, metrics, withDemo } from "../support/demo.ts";
+import type { Demo, RunningCluster } from "../../src/demo/demo.ts";
+import { extractRelease } from "../../test/released/source.ts";
+import { RELEASE } from "../support/bundles.ts";
+import { clusterOf, metrics, withDemo, withDemoOf } from "../support/demo.ts";
 import { checkFigure } from "../support/goal.ts";
 import { createNamespace, exportOne, untilImported } from "../support/many-services.ts";
 import { cpuSecondsOf } from "../support/process-usage.ts";
 
 // Measures the memory and the time that a daemon needs to import 10,000 services with 150,000 endpoints, all in one namespace:
 // `node bench/daemon/scale.ts`, or `node bench/daemon/scale.ts 2000 15` for fewer. Each daemon is a separate process.
+// The last release then does the same.
 
 /** A cluster can export at most 10,000 services, and the demo already exports some. */
 const [IMPORTS = 9_990, ENDPOINTS = 15] = process.argv.slice(2).map(Number);
@@ -18,6 +22,7 @@ const NAMESPACE = "many";
 const AT_ONCE = 50;
 const REST_TARGET_MIB = 256;
 const PEAK_TARGET_MIB = 400;
+const MAX_MEMORY_RATIO = 1.05;
 
 /** Memory of a process from `/proc/PID/status`, MiB. */
 interface Memory {
@@ -48,7 +53,8 @@ async function exportAll(cluster: RunningCluster): Promise<void> {
   }
 }
 
-await withDemo({}, async (demo) => {
+/** @returns the memory of the importer, and the part of the time after which half of the services had an address */
+async function measure(demo: Demo): Promise<Memory & { readonly halfRatio: number }> {
   const [exporter, importer] = [clusterOf(demo, "east"), clusterOf(demo, "north")];
   for (const cluster of [exporter, importer]) createNamespace(cluster, NAMESPACE);
   // Restart the daemon: the first process has filled the compile cache, and still has the memory that the compiler used.
@@ -64,11 +70,9 @@ await withDemo({}, async (demo) => {
   console.log(
     `  ${IMPORTS} services of ${ENDPOINTS} endpoints imported after ${(allMs / 1_000).toFixed(0)} s; ${await partsOf(importer)}`,
   );
-  checkFigure("half of them have an address after", halfMs / allMs, " of that time", { atMost: 0.6 });
   await sleep(REST_MS);
   const after = memoryOf(importer);
-  checkFigure("importer, 60 s after the last import", after.now, " MiB", { atMost: REST_TARGET_MIB });
-  checkFigure("importer, peak", after.peak, " MiB", { atMost: PEAK_TARGET_MIB });
+  console.log(`  the importer: ${after.now.toFixed(0)} MiB, peak ${after.peak.toFixed(0)} MiB`);
   console.log(`  ${after.files.toFixed(0)} MiB of it mapped files; ${await partsOf(importer)}`);
   const { now, peak } = memoryOf(exporter);
   console.log(`  the exporter: ${now.toFixed(0)} MiB, peak ${peak.toFixed(0)} MiB`);
@@ -76,4 +80,17 @@ await withDemo({}, async (demo) => {
   console.log(
     `  CPU time: ${ofImporter!.toFixed(1)} s of the importer, ${ofExporter!.toFixed(1)} s of the exporter`,
   );
-});
+  return { ...after, halfRatio: halfMs / allMs };
+}
+
+const own = await withDemo({}, measure);
+checkFigure("half of them have an address after", own.halfRatio, " of that time", { atMost: 0.6 });
+checkFigure("importer, 60 s after the last import", own.now, " MiB", { atMost: REST_TARGET_MIB });
+checkFigure("importer, peak", own.peak, " MiB", { atMost: PEAK_TARGET_MIB });
+
+console.log(`The release ${RELEASE}`);
+using folder = mkdtempDisposableSync(`${tmpdir()}/causeway-release-`);
+const released = await withDemoOf(extractRelease(folder.path, RELEASE), measure);
+const goal = { atMost: MAX_MEMORY_RATIO };
+checkFigure("today's importer, at rest", own.now / released.now, ` × ${RELEASE}`, goal);
+checkFigure("today's importer, peak", own.peak / released.peak, ` × ${RELEASE}`, goal);
