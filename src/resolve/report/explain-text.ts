@@ -59,7 +59,7 @@ function withShares(route: ExplainedRoute, clusters: readonly ExplainedCluster[]
   const tiersInUse = route.tiers.filter(({ meantPercent }) => meantPercent > 0).length;
   if (!isWeighted || route.shares.length <= Math.max(1, tiersInUse)) return route;
   const shares = route.shares.map(({ cluster, reachedPercent }) => `${cluster} ${reachedPercent} %`);
-  return { ...route, active: `${route.active}: ${listText(shares)}` };
+  return { ...route, active: `${route.active}; by cluster: ${shares.join(", ")}` };
 }
 
 function routeText({ family, ports, active, because }: ExplainedRoute): string {

@@ -221,7 +221,7 @@ test("explanationText shows the shares that weights give within a tier", () => {
     const rules: Rules = { tiers: [{ kind: "sameRegion" }], weights: [{ cluster: WEST, weight }] };
     return explanationText(explain(resolve(states, { facts, failover: wishes({ rules }) })));
   };
-  assert.match(textWith(50), /goes to east, west \(same region\): east 67 %, west 33 %$/m);
+  assert.match(textWith(50), /goes to east, west \(same region\); by cluster: east 67 %, west 33 %$/m);
   assert.match(textWith(100), /goes to east, west \(same region\)$/m);
 });
 
