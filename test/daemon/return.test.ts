@@ -99,6 +99,18 @@ test("a tier that has had no pod for the rest of its return does not count as sm
   assert.equal(await service.setPods("r"), "1 + 5");
 });
 
+test("a smaller tier that loses its last pod begins its return again, until its warning has ended", async () => {
+  for (const [seconds, expected] of [
+    [700, "1 + 5"],
+    [1_300, "1 + 0"],
+  ] as const) {
+    const service = await start();
+    await service.play("", "r");
+    await service.wait(seconds);
+    assert.equal(await service.play("t", "", "r"), `0 + 6, 0 + 6, ${expected}`);
+  }
+});
+
 test("a relapse after a complete return does not lower the size", async () => {
   const service = await start();
   await service.play("");
