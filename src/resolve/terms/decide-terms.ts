@@ -1,4 +1,5 @@
 import {
+  type Consent,
   formatTermClaim,
   type IgnoredClaim,
   isSameClaim,
@@ -32,8 +33,7 @@ export function decideTerms(exporters: readonly Exporter[], input: TermInput): T
   const { followed: highest = learned, ignored } = decideOwnClaim(learned, view);
   const isReported = highest === learned && learned !== before;
   const followed = highest && withNamespace(complete(highest, view), input, isReported);
-  const isFirst = primaryOf(before) === undefined && primaryOf(followed) !== undefined;
-  const consent = followed && ((isFirst ? undefined : input.known?.consent) ?? view.oldest);
+  const consent = followed && findConsent(before, followed, view);
   const known = { ...(followed && { followed }), ...(consent && { consent }), ...(ignored && { ignored }) };
   const loss = findLoss(followed, view);
   const claims = judgeClaims(known, view);
@@ -49,6 +49,23 @@ export function decideTerms(exporters: readonly Exporter[], input: TermInput): T
     dissenters,
     outdated,
   };
+}
+
+/**
+ * The oldest export when the service got its primary. A cluster without contact can have missed an older one, which takes that
+ * place once its cluster reports the same promotion.
+ */
+function findConsent(
+  before: Promotion | undefined,
+  followed: Promotion,
+  view: TermView,
+): Consent | undefined {
+  const { oldest, reports, input } = view;
+  const known = input.known?.consent;
+  const isFirst = primaryOf(before) === undefined && primaryOf(followed) !== undefined;
+  const reported = oldest && reports.get(oldest.cluster)?.followed;
+  const wasMissed = reported !== undefined && keyOf(reported) === keyOf(followed) && !view.isOfOldest(known);
+  return isFirst || wasMissed ? oldest : (known ?? oldest);
 }
 
 /** A new promotion gets the present time and installation. `via` is removed once the primary's own export shows the claim. */

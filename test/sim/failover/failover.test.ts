@@ -47,6 +47,9 @@ for (const [seed, situation] of Object.entries(CLIENT_REGRESSIONS)) {
 test("a restart moves no traffic of a tier that has grown while it spills", () =>
   playFailover(1_000_150, "writes"));
 
+test("a restored cluster learns the primary from a member that was rebuilt with a copy of its annotation", () =>
+  playFailover(2_000_269, "terms"));
+
 test("UDP flows leave a dead cluster on Cilium", () => playWritesAndClients(8, "cilium"));
 
 test("terminating pods with a port of their own get no traffic of other ports on OVN-Kubernetes", () =>
