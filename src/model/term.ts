@@ -30,7 +30,7 @@ export interface Promotion extends TermClaim {
   readonly via?: readonly ClusterId[];
 }
 
-/** The oldest export of a service at the time when a cluster began to follow its terms. */
+/** The oldest export of a service when a cluster began to follow its terms, or an older one whose cluster has reported them since. */
 export interface Consent {
   readonly cluster: ClusterId;
   readonly exportedAtMs: number;

@@ -2268,6 +2268,7 @@ export declare type ReportedTerm = Message<"causeway.gossip.v1.ReportedTerm"> & 
 
   /**
    * The cluster of the export that was the oldest when the origin began to follow the terms of the service. Empty if unknown.
+   * An older export replaces it once its cluster reports the same promotion.
    *
    * @generated from field: string consent_cluster = 3;
    */
