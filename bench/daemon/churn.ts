@@ -14,7 +14,7 @@ import { cpuSecondsOf, untilAtRest } from "../support/process-usage.ts";
 import { sliceAccess } from "../support/trivial-client.ts";
 
 // Measures the CPU time for one changed endpoint in the exporter and in an importer, beside the last release and a trivial client:
-// `npm run bench -- churn [--services 300,3000] [--rates 100,10] [--seconds 20]`. The time includes the daemon's idle work.
+// `npm run bench -- churn [--services 300,3000] [--rates 10,100] [--seconds 20]`. The time includes the daemon's idle work.
 
 const NAMESPACE = "many";
 const ENDPOINTS = 10;
@@ -140,12 +140,16 @@ async function measureFloor(demo: Demo, loads: readonly Load[]): Promise<void> {
 const { values } = parseArgs({
   options: {
     services: { type: "string", default: "300,3000" },
-    rates: { type: "string", default: "100,10" },
+    rates: { type: "string", default: "10,100" },
     seconds: { type: "string", default: "20" },
   },
 });
 const serviceCounts = values.services.split(",").map((text) => integer("--services", text, 100, 9_990));
-const rates = values.rates.split(",").map((text) => integer("--rates", text, 1, 1_000));
+// The lowest rate is first. After a high one, gossip still sends changes in batches, which costs less CPU time and more delay.
+const rates = values.rates
+  .split(",")
+  .map((text) => integer("--rates", text, 1, 1_000))
+  .sort((a, b) => a - b);
 const seconds = integer("--seconds", values.seconds, 1, 600);
 
 using bundles = await buildBundles();

@@ -6,6 +6,9 @@ import { json } from "node:stream/consumers";
 import type { RunningCluster } from "../../src/demo/demo.ts";
 import type { EndpointSlice } from "../../src/embedded-kubernetes/api/kinds/service-types.ts";
 
+/** The first events of a watch can cause thousands of writes at once, and the server would drop so many connections. */
+const MAX_CONNECTIONS = 100;
+
 /** What another process needs to reach the EndpointSlices of one namespace. */
 export interface SliceAccess {
   readonly url: string;
@@ -34,7 +37,7 @@ export class TrivialClient {
 
   constructor(access: SliceAccess) {
     this.#access = access;
-    this.#agent = new Agent({ keepAlive: true, ca: access.ca });
+    this.#agent = new Agent({ keepAlive: true, ca: access.ca, maxSockets: MAX_CONNECTIONS });
   }
 
   async watch(resourceVersion: string, onChanged: (slice: EndpointSlice) => void): Promise<void> {
