@@ -49,7 +49,7 @@ interface PlannedSlices {
   /** Slices that Kubernetes wrote while the derived Service had a selector. The caller deletes them afterwards. */
   readonly leftBehind?: readonly EndpointSliceObject[];
   readonly dataPlane?: DataPlane;
-  /** Whether the writes need no further reconcile: see {@link FinalWrites}. */
+  /** Whether the plans are the wanted state, and not a step towards it. */
   readonly isFinal?: boolean;
 }
 

@@ -98,9 +98,7 @@ export class ImportSlices {
       .map((plan) => withFormerNames(acceptsNodeHints ? plan : withoutNodeHints(plan), names));
     const isChangingSelector =
       leftBehind.length > 0 || (imported.failover?.keepsOwn === true && !isMaintained);
-    // Comparing the watch event would delay the other writes of a failover, whereas another reconcile waits for them.
     const isFinal =
-      !this.#context.limiter.hasUrgentKeys &&
       !isChangingSelector &&
       plans.length === observed.length &&
       plans.every((plan, at) => plan === wanted[at] && existing.has(plan.name));
