@@ -55,14 +55,22 @@ export function parseArguments<const Declared extends Options>(
       if (options[name]?.type === "list") values[name] = [...parseList(String(value))];
     return { values: values as Values<Declared>, operands: positionals };
   } catch (error) {
-    const unknown = /^Unknown option '(--[^']+)'/.exec(messageOf(error))?.[1];
-    const known = Object.keys(options).map((name) => `--${name}`);
-    throw usageError(
-      unknown === undefined
-        ? `${messageOf(error)} (see --help)`
-        : `Option ${unknown} ${suggestion(unknown, known)}`,
-    );
+    throw usageError(describeParseError(messageOf(error), options));
   }
+}
+
+/** Replaces a message of `parseArgs`, which is written for programmers. */
+function describeParseError(message: string, options: Options): string {
+  const [, unknown] = /^Unknown option '(-[^']+)'/.exec(message) ?? [];
+  if (unknown !== undefined) {
+    // A single letter is not similar to any name.
+    const known = unknown.startsWith("--") ? Object.keys(options).map((name) => `--${name}`) : [];
+    return `Option ${unknown} ${suggestion(unknown, known)}`;
+  }
+  const [, flag, cause] =
+    /^Option '(?:-\w, )?(-[\w-]+).*' argument (missing|is ambiguous)/.exec(message) ?? [];
+  if (flag === undefined) return `${message} (see --help)`;
+  return `Option ${flag} needs a value${cause === "missing" ? "" : `. Write ${flag}=VALUE if it begins with a dash`} (see --help)`;
 }
 
 /** @param flag for example `--output` or `-o` */

@@ -3,10 +3,10 @@ import { test } from "node:test";
 import { parseArguments } from "../../src/cli/arguments.ts";
 import { loadCommand, SUMMARIES } from "../../src/cli/commands.ts";
 import { COMMON_OPTIONS } from "../../src/cli/operate/command.ts";
-import { decodeReason, encodeReason } from "../../src/cli/operate/drain-reason.ts";
 import { Printer } from "../../src/cli/operate/printer.ts";
 import { Session, type SessionOptions } from "../../src/cli/operate/session.ts";
 import { parseSeconds } from "../../src/cli/options.ts";
+import { decodeReason, encodeReason } from "../../src/model/drain-reason.ts";
 import { expectCommand } from "./operate/expect-command.ts";
 import { fakeCluster } from "./operate/fake-cluster.ts";
 
@@ -20,6 +20,18 @@ test("parseArguments accepts the spellings of kubectl", () => {
   assert.deepEqual(parse("--yes=true -n=shop"), { yes: true, namespace: "shop" });
   assert.deepEqual(parse("--yes --yes=false"), {});
   assert.throws(() => parse("--contxt east"), /did you mean --context\?/);
+});
+
+test("parseArguments reports an unknown letter and a missing value in its own words", () => {
+  for (const [line, message] of [
+    ["-A", "Option -A is unknown (see --help)"],
+    ["-n", "Option --namespace needs a value (see --help)"],
+    [
+      "--context --yes",
+      "Option --context needs a value. Write --context=VALUE if it begins with a dash (see --help)",
+    ],
+  ] as const)
+    assert.throws(() => parse(line), { message });
 });
 
 test("parseArguments joins the values of a repeated list", () => {

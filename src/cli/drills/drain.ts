@@ -1,4 +1,5 @@
 import { unknownNameText } from "../../config/suggest.ts";
+import { encodeReason } from "../../model/drain-reason.ts";
 import { MAX_REASON_LENGTH } from "../../model/member.ts";
 import { parseClusterId, type ServiceName } from "../../model/names.ts";
 import { usageError } from "../../setup/usage-error.ts";
@@ -6,7 +7,6 @@ import { type ForecastReport, forecastLines, readForecasts } from "../inspect/fo
 import { daemonTimeMs } from "../inspect/status-report.ts";
 import { type Cluster, identifyClusters, membersWithoutContext } from "../operate/clusterset.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
-import { encodeReason } from "../operate/drain-reason.ts";
 import { parseDurationMs } from "../operate/flags.ts";
 import { worstOf } from "../operate/health.ts";
 import { type Answer, answerLines } from "../operate/session.ts";

@@ -1,5 +1,6 @@
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import type { DataPlane } from "../../model/data-plane.ts";
+import { decodeReason } from "../../model/drain-reason.ts";
 import { notChecked, PATH_TEXTS, type PathView } from "../../model/path.ts";
 import { foldProblems, type Incident, UNVERIFIED_CLUSTER } from "../../problems/causes.ts";
 import { listEffects, movedText, nextStepOf, objectsText } from "../../problems/incident-text.ts";
@@ -9,7 +10,6 @@ import { attachmentCells } from "../../resolve/report/attachment-report.ts";
 import { splitText } from "../../resolve/traffic/shares.ts";
 import { listText } from "../../text/printable.ts";
 import { isMember } from "../operate/clusterset.ts";
-import { decodeReason } from "../operate/drain-reason.ts";
 import { type Health, healthOf, worstOf } from "../operate/health.ts";
 import { fitTable } from "../operate/layout.ts";
 import type { Session } from "../operate/session.ts";
@@ -99,11 +99,18 @@ export function isReachable({ verdict }: Pick<Peer, "verdict">): boolean {
   return verdict === "connected" || verdict === "relayed";
 }
 
-export function restrictionText(restriction: Restriction): string {
+/** @param outdated the clusters whose version ignores the restriction */
+export function restrictionText(restriction: Restriction, outdated: readonly string[] = []): string {
   if (restriction === undefined) return "is not drained";
   const { kind, endsAt, onlyHere, reason } = restriction;
   const state = `${kind === "draining" ? kind : "in maintenance"}${endsAt ? ` until ${endsAt}` : ""}`;
-  return `is ${state} (${onlyHere ? "only for this cluster" : "for all clusters"})${reason && `: ${decodeReason(reason)}`}`;
+  const except = outdated.length === 0 ? "" : ` except ${listText(outdated)}`;
+  return `is ${state} (${onlyHere ? "only for this cluster" : `for all clusters${except}`})${reason && `: ${decodeReason(reason)}`}`;
+}
+
+/** Lists the members whose version ignores the drain of an export. */
+export function listIgnoringExportDrains(peers: readonly Peer[]): readonly string[] {
+  return peers.flatMap((peer) => (isMember(peer) && peer.followsExportDrains === false ? peer.cluster : []));
 }
 
 /** Returns the daemon's time, so that ages are right even if the clock of this machine is not. */
@@ -139,6 +146,7 @@ export function statusLines(
   const incidents = foldProblems(report.problems, self.cluster);
   const problems = incidents.flatMap((incident) => incidentLines(incident, context, session));
   const [effect] = incidents.flatMap((each) => listEffects(each, self.cluster));
+  const outdated = listIgnoringExportDrains(peers);
   const move = moved.length === 0 ? [] : [movedText(moved)];
   const headline = [...(effect === undefined ? [] : [effect]), ...move].join(". ");
   return [
@@ -165,7 +173,8 @@ export function statusLines(
     ...(self.location ? [`  Location: ${self.location}`] : []),
     ...shorten(
       report.drains.map(
-        ({ service, cluster, restriction }) => `- ${service} in ${cluster} ${restrictionText(restriction)}`,
+        ({ service, cluster, restriction }) =>
+          `- ${service} in ${cluster} ${restrictionText(restriction, outdated)}`,
       ),
       session.output.isWide,
       MAX_PROBLEMS_PER_CODE,

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { MemberRecord } from "../../../src/model/member.ts";
 import { explain } from "../../../src/resolve/report/explain.ts";
 import { ReturningService } from "../../daemon/return-fixture.ts";
 import { exporter, facts, imported, member } from "../../http/facts.ts";
@@ -172,4 +173,12 @@ test("status says that a cluster is returning, without a warning if its other po
     0,
     /- shop\/cart: east is returning: 1 of 6 pods, and gets all its traffic when 5/,
   );
+});
+
+test("status names the members that are too old to follow the drain of a service", async () => {
+  const members = [member("north", { record: { softwareVersion: "0.4.0" } as MemberRecord })];
+  const state = makeState(WEST, { drain: { kind: "draining", reason: "" } }, [makeEndpoint("10.2.0.1")]);
+  const imports = [{ imported: resolve([state, makeState(EAST, {}, [makeEndpoint("10.1.0.1")])]) }];
+  await using _ = await fakeCluster({ leader: { status: () => facts({ members, imports }) } });
+  await expectCommand("status", 0, /shop\/cart in west is draining \(for all clusters except north\)/);
 });

@@ -27,11 +27,19 @@ test("parseDrain reads a switch or an end time, and a reason that the protocol c
   assert.deepEqual(parseDrain("1970-01-01T01:00:07+01:00 ; a; b\u001b"), {
     kind: "draining",
     endsAtMs: 7_000,
-    reason: "a; b?",
+    reason: "a; b\\u001b",
   });
   assert.deepEqual(parseDrain(`on;${"x".repeat(999)}`), { kind: "draining", reason: "x".repeat(256) });
+  assert.deepEqual(parseDrain(`on;${"ü".repeat(99)}`), { kind: "draining", reason: "\\u00fc".repeat(42) });
   assert.equal(parseDrain("false; done"), false);
-  for (const value of ["", "2h", "west", "2030-01-31T18:00:00", "2030-13-01T18:00:00Z"])
+  for (const value of [
+    "",
+    "2h",
+    "west",
+    "2030-01-31T18:00:00",
+    "2030-13-01T18:00:00Z",
+    "2030-02-31T18:00:00Z",
+  ])
     assert.equal(parseDrain(value), undefined, value);
 });
 

@@ -6,7 +6,7 @@ export function encodeReason(reason: string): string {
   );
 }
 
-/** The result can have control characters, which `Printer` escapes. */
+/** The result can have control characters, so escape it before it is shown. */
 export function decodeReason(reason: string): string {
   return reason.replace(/\\u([0-9a-f]{4})/g, (_match, code: string) =>
     String.fromCharCode(Number.parseInt(code, 16)),
