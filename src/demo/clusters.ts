@@ -39,14 +39,14 @@ const REPLICA_OFFSET = 10;
 export const MAX_REPLICAS = 3;
 export const MAX_PORT_BASE = 65_535 - OFFSETS.http - 3 - (MAX_REPLICAS - 1) * REPLICA_OFFSET;
 
-interface Place {
+export interface DemoPlace {
   readonly id: string;
   readonly region: string;
   readonly zones: readonly string[];
   readonly examples: readonly string[];
 }
 
-const PLACES: readonly Place[] = [
+const PLACES: readonly DemoPlace[] = [
   {
     id: "east",
     region: "eu",
@@ -57,8 +57,9 @@ const PLACES: readonly Place[] = [
   { id: "north", region: "us", zones: ["us-a"], examples: ["namespace", "cart"] },
 ];
 
-export function demoClusters(portBase: number): readonly DemoCluster[] {
-  return PLACES.map(({ id, ...place }, at) => {
+/** @param places at most nine, because the ports of the replicas begin at 11 */
+export function demoClusters(portBase: number, places = PLACES): readonly DemoCluster[] {
+  return places.map(({ id, ...place }, at) => {
     const number = at + 1;
     return {
       ...place,

@@ -4,7 +4,7 @@ import { type ApiServer, startApiServer } from "../embedded-kubernetes/api/serve
 import type { StoredState } from "../embedded-kubernetes/api/stored-state.ts";
 import { startControllers } from "../embedded-kubernetes/controllers/controllers.ts";
 import { STATUS_URLS_ANNOTATION } from "./cli-annotations.ts";
-import { type DemoCluster, demoClusters, portBehind, replicaPorts } from "./clusters.ts";
+import { type DemoCluster, type DemoPlace, demoClusters, portBehind, replicaPorts } from "./clusters.ts";
 import {
   type Credentials,
   createCredentials,
@@ -25,6 +25,8 @@ export interface DemoOptions {
   readonly portBase: number;
   /** Folder for kubeconfig, certificates, configuration files and logs. Existing files are replaced. */
   readonly folder: string;
+  /** Replaces the three clusters of the demo, for tests. */
+  readonly places?: readonly DemoPlace[];
   /** Restores the objects of the clusters from the last demo in this folder, and saves them at the end. */
   readonly keepState?: boolean;
   /** Whether the clusters start without knowing each other, each with its own CA. */
@@ -67,7 +69,7 @@ export interface Demo extends AsyncDisposable {
  */
 export async function startDemo(options: DemoOptions): Promise<Demo> {
   const { portBase, folder, keepState = false, isSeparate = false, replicas = 1 } = options;
-  const clusters = demoClusters(portBase);
+  const clusters = demoClusters(portBase, options.places);
   await using claims = new AsyncDisposableStack();
   claims.use(await claimFolder(folder));
   const countOf = (id: string) => (options.replicated?.includes(id) === false ? 1 : replicas);
