@@ -201,11 +201,16 @@ function addForecast(server: FastifyInstance, sources: HttpSources, queue: Reque
     }
     const unknown = await queue.runFor(request, () => unknownLoss(losses, sources.known()));
     if (unknown !== undefined) return sendError(reply, 400, unknown);
-    const forecast = await runAlone(() =>
-      sources.whatIf(losses, createCloseSignal(reply), request.query.usage === "true"),
-    );
+    const withUsage = request.query.usage === "true";
+    const forecast = await runAlone(() => sources.whatIf(losses, createCloseSignal(reply), withUsage));
     const undrain = losses.find(({ isUndone }) => isUndone)?.name;
-    return render(request, reply, { without, ...(undrain && { undrain }), ...forecast }, forecastText);
+    const origin = withUsage && { cluster: sources.status().self.cluster };
+    return render(
+      request,
+      reply,
+      { ...origin, without, ...(undrain && { undrain }), ...forecast },
+      forecastText,
+    );
   });
 }
 

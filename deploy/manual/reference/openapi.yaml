@@ -675,6 +675,7 @@ components:
         without: {type: array, items: {type: string}}
         warnings: {type: array, items: {type: string}, description: Why the forecast may be wrong.}
         undrain: {type: string}
+        cluster: {type: string, description: Only with usage=true. The cluster whose clients the forecast describes.}
         promote: {type: string, description: "This field and the next four exist only for a promotion."}
         to: {type: string}
         hasReadyEndpoint: {type: boolean, description: Whether clients in this cluster could use a ready endpoint afterwards.}

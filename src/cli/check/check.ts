@@ -49,6 +49,7 @@ export const command: Command = defineCommand({
     "in-cluster": { type: "boolean" },
     "http-port": { type: "string", default: "8300" },
   },
+  isChanging: ({ fix }) => fix !== undefined,
   async run(session, values) {
     const groups = parseChoices("--only", values.only, GROUPS);
     const failOn = parseChoice("--fail-on", values["fail-on"], ["warning", "critical"]);

@@ -1,8 +1,9 @@
 import { MEMBERS } from "../../setup/members.ts";
 import { findOption, type Option, type Options } from "../arguments.ts";
 import { loadCommand, SUMMARIES, splitCommand } from "../commands.ts";
-import { Kubectl } from "../kubectl.ts";
+import { Kubectl, type KubectlOptions } from "../kubectl.ts";
 import { COMMON_OPTIONS, type Operand } from "../operate/command.ts";
+import { expandContexts, isPattern } from "../operate/context-patterns.ts";
 
 type Source = Option["completion"] | Operand["completion"];
 
@@ -90,9 +91,10 @@ async function lookUp(
   values: ReadonlyMap<string, string>,
 ): Promise<readonly string[]> {
   if (typeof source !== "string") return source ?? [];
-  const context =
-    source === "contexts" ? "" : (values.get("context") ?? values.get("contexts")?.split(",")[0] ?? "");
-  const kubectl = new Kubectl(context, { kubeconfig: values.get("kubeconfig"), timeoutMs: TIMEOUT_MS });
+  const options = { kubeconfig: values.get("kubeconfig"), timeoutMs: TIMEOUT_MS };
+  const context = source === "contexts" ? "" : await findContext(values, options).catch(() => undefined);
+  if (context === undefined) return [];
+  const kubectl = new Kubectl(context, options);
   const namespace = values.get("namespace");
   const scope =
     namespace === undefined
@@ -102,6 +104,14 @@ async function lookUp(
     .run([...QUERIES[source], ...(source === "services" ? scope : [])])
     .catch(() => "");
   return names.split("\n").filter((each) => each !== "");
+}
+
+/** @returns the first context that the line names, or an empty text for the current one */
+async function findContext(values: ReadonlyMap<string, string>, options: KubectlOptions): Promise<string> {
+  // The shell passes the word with the quotes that protect a pattern.
+  const [first = ""] = (values.get("contexts") ?? "").replaceAll(/["'\\]/g, "").split(",");
+  if (!isPattern(first)) return values.get("context") ?? first;
+  return expandContexts([first], await new Kubectl("", options).listContexts())[0]!;
 }
 
 function offer(candidates: readonly string[], current: string): readonly string[] {

@@ -3,13 +3,13 @@ import { encodeReason } from "../../model/drain-reason.ts";
 import { MAX_REASON_LENGTH } from "../../model/member.ts";
 import { parseClusterId, type ServiceName } from "../../model/names.ts";
 import { usageError } from "../../setup/usage-error.ts";
-import { type ForecastReport, forecastLines, readForecasts } from "../inspect/forecast.ts";
+import { allForecastLines, type ForecastReport, readForecasts } from "../inspect/forecast.ts";
 import { daemonTimeMs } from "../inspect/status-report.ts";
 import { type Cluster, identifyClusters, membersWithoutContext } from "../operate/clusterset.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
 import { parseDurationMs } from "../operate/flags.ts";
 import { worstOf } from "../operate/health.ts";
-import { type Answer, answerLines } from "../operate/session.ts";
+import type { Answer } from "../operate/session.ts";
 import { MARKS, shorten } from "../operate/text.ts";
 import {
   drainSubject,
@@ -75,7 +75,7 @@ export const command: Command = defineCommand({
     );
     const predicted = worstOf(forecasts.map(({ health }) => health));
     output.progress(
-      ...answerLines(forecasts, (each) => forecastLines(each, output.isWide)),
+      ...allForecastLines(forecasts, output.isWide),
       ...(values.local ? [] : uncheckedLines(all)),
       ...outdated.map(
         (id) => `${MARKS.warning} ${id} is too old to follow: its clients keep using ${subject}.`,

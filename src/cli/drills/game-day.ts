@@ -38,6 +38,7 @@ const DRAIN_MARGIN_MS = 60_000;
 
 export const command: Command = defineCommand({
   help: HELP,
+  isChanging: () => true,
   options: {
     cluster: { type: "string" },
     yes: { type: "boolean" },

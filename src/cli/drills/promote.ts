@@ -9,7 +9,7 @@ import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.
 import { type DaemonClient, parseResponse } from "../operate/daemon-client.ts";
 import { type Health, worstOf } from "../operate/health.ts";
 import { listServices, resolveService, withServiceSuggestion } from "../operate/names.ts";
-import { type Answer, answerLines, oneLine } from "../operate/session.ts";
+import { type Answer, equalAnswerLines, oneLine } from "../operate/session.ts";
 import { MARKS } from "../operate/text.ts";
 import { LOAD_HELP, LOAD_OPTIONS, parseMaxLoad, whyTooMuchLoad } from "./load-limit.ts";
 import { type PromotionPlan, planPromotion, type Site } from "./promotion-plan.ts";
@@ -60,7 +60,7 @@ export const command: Command = defineCommand({
     const sites = answers.filter((answer) => answer.error === undefined);
     checkOneClusterset(sites);
     const forecasts = listForecasts(answers);
-    if (forecasts.length > 0) output.progress(...answerLines(forecasts, forecastLines), "");
+    if (forecasts.length > 0) output.progress(...equalAnswerLines(forecasts, forecastLines), "");
     if (sites.length === 0)
       throw new DaemonError("API_UNAVAILABLE", "No daemon answers, so nothing was changed");
     if (sites.every(({ explanation }) => explanation === undefined)) {

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseClusterId, type ServiceName } from "../../model/names.ts";
-import { forecastLines, readForecasts } from "../inspect/forecast.ts";
+import { allForecastLines, readForecasts } from "../inspect/forecast.ts";
 import type { Kubectl } from "../kubectl.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
 import { worstOf } from "../operate/health.ts";
-import { type Answer, answerLines } from "../operate/session.ts";
+import type { Answer } from "../operate/session.ts";
 import {
   drainSubject,
   hasExportDrain,
@@ -45,7 +45,7 @@ export const command: Command = defineCommand({
     const forecasts = await (values["dry-run"] || maxLoad !== undefined
       ? requested
       : Promise.race([requested, sleep(FORECAST_WAIT_MS, [], { ref: false })]));
-    const lines = answerLines(forecasts, (each) => forecastLines(each, output.isWide));
+    const lines = allForecastLines(forecasts, output.isWide);
     output.progress(...(lines.length > 0 ? lines : ["No forecast: a daemon did not answer in time."]), "");
     const overload = await whyTooMuchLoad(session, forecasts, {
       maxLoad,

@@ -2,16 +2,19 @@ import type { ServiceName } from "../../model/names.ts";
 import { combineLoads } from "../../resolve/combine-forecasts.ts";
 import { HIGH_LOAD_FACTOR } from "../../resolve/load.ts";
 import { attachedObject } from "../../resolve/report/attachment-report.ts";
-import { type Forecast, forecastText, listChanges } from "../../resolve/what-if.ts";
+import { consequenceLine, type Forecast, forecastText, listChanges } from "../../resolve/what-if.ts";
 import { escapeStrings } from "../../text/safe-text.ts";
 import { type DaemonClient, parseResponse } from "../operate/daemon-client.ts";
-import type { Health } from "../operate/health.ts";
-import type { Answer, Session } from "../operate/session.ts";
-import { MARKS, shorten } from "../operate/text.ts";
+import { groupByObject, type Result, sourcesText } from "../operate/equal-results.ts";
+import { type Health, worstOf } from "../operate/health.ts";
+import { type Answer, answerLines, noAnswerLine, type Session } from "../operate/session.ts";
+import { countText, MARKS, shorten } from "../operate/text.ts";
 
 export interface ForecastReport {
   readonly health: Health;
   readonly forecast: Forecast;
+  /** The id of the cluster, which is often much shorter than the name of its context. Only with several contexts, from 0.6.0. */
+  readonly cluster?: string;
   /** Only for a drain: the attached Services whose own pods keep their traffic. */
   readonly staying?: readonly ServiceName[];
 }
@@ -25,6 +28,9 @@ interface ForecastOptions {
   /** The cluster whose drain is assumed to end. */
   readonly undrain?: string;
 }
+
+/** The kinds of changes, the worst first. */
+const KINDS = ["nothing", "lastResort", "moved", "reduced"] as const;
 
 /** Requests a forecast, and retries after status 503: a daemon calculates only one forecast at a time. */
 export async function readForecast(
@@ -45,8 +51,8 @@ export async function readForecast(
   );
   if (undrain && response.status === 400 && !(await daemon.status()).self.followsExportDrains)
     throw new Error("This daemon is too old to predict the end of a drain");
-  const forecast = parseResponse(response) as Forecast;
-  return { health: healthOfForecast(forecast), forecast };
+  const { cluster, ...forecast } = parseResponse(response) as Forecast & Pick<ForecastReport, "cluster">;
+  return { health: healthOfForecast(forecast), forecast, ...(cluster && { cluster }) };
 }
 
 /** Requests the forecast of each context. The loads count the clients of all of them. */
@@ -120,21 +126,88 @@ export function forDrain(report: ForecastReport): ForecastReport {
   const staying = (report.forecast.attached ?? []).flatMap(({ service, losesOwnPods }) =>
     losesOwnPods ? service : [],
   );
-  return { health: healthOfForecast(forecast), forecast, staying };
+  return { ...report, health: healthOfForecast(forecast), forecast, staying };
 }
 
 export function forecastLines(
-  { context, health, forecast, staying = [] }: ForecastReport & { readonly context: string },
+  report: ForecastReport & { readonly context: string },
   isWide: boolean,
 ): readonly string[] {
-  const [summary, ...services] = forecastText(escapeStrings(forecast)).trimEnd().split("\n");
-  const stays = escapeStrings(staying).map(
+  const [summary, ...services] = forecastText(escapeStrings(report.forecast)).trimEnd().split("\n");
+  const details = [...shorten(services, isWide), ...shorten(stayingLines(report), isWide)];
+  return [`${MARKS[markOf(report)]} ${report.context}: ${summary}`, ...details.map((line) => `  ${line}`)];
+}
+
+/** With several contexts: one summary, and each change once. With `-o wide`, the forecast of each context follows the summary. */
+export function allForecastLines(
+  answers: readonly Answer<ForecastReport>[],
+  isWide: boolean,
+): readonly string[] {
+  const reports = answers.filter((each) => each.error === undefined);
+  const separate = () => answerLines(answers, (each) => forecastLines(each, isWide));
+  if (answers.length === 1 || reports.length === 0) return separate();
+  const changes = reports
+    .flatMap((report) => listChanges(report.forecast).map((change) => ({ source: nameOf(report), change })))
+    .sort((a, b) => KINDS.indexOf(a.change.kind) - KINDS.indexOf(b.change.kind));
+  const mark = MARKS[worstOf(answers.map((each) => (each.error === undefined ? markOf(each) : each.health)))];
+  const summary = `${mark} ${summaryText(reports[0]!.forecast, reports.length, changes)}`;
+  if (isWide) return [summary, "", ...separate()];
+  const once = (results: readonly Result[]) =>
+    shorten(
+      groupByObject(results).map((group) => group[0].text + sourcesText(group, answers.length)),
+      isWide,
+    );
+  const equalOnce = (linesOf: (report: ForecastReport) => readonly string[]) =>
+    once(
+      reports.flatMap((each) => linesOf(each).map((text) => ({ source: nameOf(each), object: text, text }))),
+    );
+  const details = [
+    ...answers.flatMap((each) => (each.error === undefined ? [] : noAnswerLine(each))),
+    ...equalOnce(({ forecast }) => (forecast.warnings ?? []).map((warning) => `warning: ${warning}`)),
+    ...once(
+      changes.map(({ source, change }) => ({
+        source,
+        object: `${change.kind} ${change.name}`,
+        text: consequenceLine(change.name, change),
+      })),
+    ),
+    ...equalOnce(stayingLines),
+  ];
+  return [summary, ...details.map((line) => `  ${line}`)];
+}
+
+/** @param changes the worst first. A service counts once, with its worst change. */
+function summaryText(
+  { without, undrain }: Forecast,
+  clusterCount: number,
+  changes: readonly { readonly change: ReturnType<typeof listChanges>[number] }[],
+): string {
+  const worst = new Map(changes.toReversed().map(({ change }) => [change.name, change.kind]));
+  const [nothing = 0, lastResort, moved, reduced] = KINDS.map(
+    (kind) => [...worst.values()].filter((each) => each === kind).length,
+  );
+  const counts = [
+    `${countText(nothing, "service")} would have no endpoints`,
+    `${lastResort} only a last resort`,
+    `${moved} would move`,
+    ...(reduced ? [`${reduced} would have fewer endpoints`] : []),
+  ];
+  const assumed = undrain ? `With ${undrain} back in use` : `Without ${without.join(" and ")}`;
+  return `${assumed}, for the clients in ${countText(clusterCount, "cluster")}: ${counts.join(", ")}`;
+}
+
+function nameOf({ context, cluster = context }: ForecastReport & { readonly context: string }): string {
+  return cluster;
+}
+
+/** A high load or an uncertain forecast has the mark of a warning, but does not change the exit status. */
+function markOf({ health, forecast }: ForecastReport): Health {
+  return health === "ok" && (isOverloaded(forecast) || forecast.warnings) ? "warning" : health;
+}
+
+function stayingLines({ staying = [] }: ForecastReport): readonly string[] {
+  return staying.map(
     (service) =>
       `STAYS         ${attachedObject(service)}: its own pods keep their traffic until you stop them`,
   );
-  const details = [...shorten(services, isWide), ...shorten(stays, isWide)];
-  return [
-    `${MARKS[health === "ok" && (isOverloaded(forecast) || forecast.warnings) ? "warning" : health]} ${context}: ${summary}`,
-    ...details.map((line) => `  ${line}`),
-  ];
 }

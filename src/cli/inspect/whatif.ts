@@ -2,9 +2,8 @@ import { readLoss } from "../../resolve/report/losses.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
 import { worstOf } from "../operate/health.ts";
-import { answerLines } from "../operate/session.ts";
 import { parseList } from "../options.ts";
-import { forecastLines, readForecasts } from "./forecast.ts";
+import { allForecastLines, readForecasts } from "./forecast.ts";
 
 const HELP = `Predicts where traffic would go without some clusters, regions or zones, and how the load on the remaining pods would grow.
 The load counts the clients of all given contexts. The command changes nothing.
@@ -28,7 +27,7 @@ export const command: Command = defineCommand({
     const clusters = await readForecasts(session, without);
     const health = worstOf(clusters.map((cluster) => cluster.health));
     await session.output.result("whatif", { health, clusters }, () =>
-      answerLines(clusters, (report) => forecastLines(report, session.output.isWide)),
+      allForecastLines(clusters, session.output.isWide),
     );
     return health;
   },

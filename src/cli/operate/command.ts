@@ -9,6 +9,7 @@ import {
 } from "../exit-status.ts";
 import { Kubectl } from "../kubectl.ts";
 import { parseChoice, parseSeconds } from "../options.ts";
+import { expandContexts, isPattern } from "./context-patterns.ts";
 import { parseDurationMs, parseNames, parseNamespace, parsePort } from "./flags.ts";
 import type { Health } from "./health.ts";
 import { FORMATS, Printer } from "./printer.ts";
@@ -40,6 +41,8 @@ interface CommandSpec<Declared extends Options> {
   /** A command about services declares `namespace`. In all others, that option names the daemon's namespace. */
   readonly options: Declared;
   readonly operand?: Operand;
+  /** Whether the command changes something in the clusters. Default: whether it has the option `--dry-run`. */
+  readonly isChanging?: (values: Values<Declared>) => boolean;
   /** The message after Ctrl-C. A command that changes something says here how to go on. */
   readonly interrupted?: string;
   /** Default of `--timeout`. */
@@ -83,7 +86,12 @@ export function defineCommand<const Declared extends Options>(spec: CommandSpec<
       const output = new Printer(parseChoice("--output", common.output ?? "table", FORMATS));
       const given = readSessionOptions(spec, common);
       using _ = setKubeconfigVariable(given.kubeconfig);
-      const contexts = common["all-contexts"] ? await listAllContexts(given) : given.contexts;
+      const contexts = await selectContexts(given, common["all-contexts"]);
+      if (given.patterns && (spec.isChanging?.(values) ?? "dry-run" in options))
+        output.error(
+          `Contexts that match ${given.patterns.join(",")}:`,
+          ...contexts.map((each) => `  ${each}`),
+        );
       await using session = new Session({ ...given, contexts, signal }, output);
       return EXIT_STATUS[kind][await spec.run(session, values, operands[0] ?? "", ...operands.slice(1))];
     } catch (error) {
@@ -103,8 +111,8 @@ type Defaults = Pick<CommandSpec<Options>, "kind" | "timeout" | "options">;
 function commonHelp({ kind = "report", timeout = DEFAULT_TIMEOUT, options }: Defaults): string {
   return `Common options (a list may be repeated):
   --context NAME           context of the kubeconfig (default: the current one)
-  --contexts A,B           several contexts
-  --all-contexts           all contexts of the kubeconfig
+  --contexts A,B           several contexts, or patterns such as '*prod*', in which * matches any text
+  --all-contexts           all contexts of the kubeconfig, also those without Causeway
   --kubeconfig FILE        default: as in kubectl
   --daemon-namespace NAME  namespace of the daemon (default: found in each context)${"namespace" in options ? "" : "\n  -n, --namespace NAME     the same"}
   -o, --output FORMAT      ${FORMATS.join(", ")} (default table)
@@ -149,6 +157,7 @@ function readSessionOptions(
   const requestTimeoutMs = kind === "report" ? Math.min(requestMs, waitTimeoutMs) : requestMs;
   return {
     contexts: contexts === undefined ? [context] : parseNames("--contexts", contexts),
+    patterns: contexts?.some(isPattern) ? contexts : undefined,
     namespace: namespace ?? alias,
     statusPort: parsePort("--status-port", values["status-port"] ?? String(DEFAULT_STATUS_PORT)),
     requestTimeoutMs,
@@ -161,13 +170,15 @@ function readSessionOptions(
   };
 }
 
-async function listAllContexts({
-  kubeconfig,
-  requestTimeoutMs,
-}: Omit<SessionOptions, "signal">): Promise<readonly string[]> {
-  const contexts = await new Kubectl("", { kubeconfig, timeoutMs: requestTimeoutMs }).listContexts();
-  if (contexts.length === 0) throw usageError("The kubeconfig has no contexts");
-  return contexts;
+/** Reads the kubeconfig only if necessary, because a command that runs in a pod has no kubectl. */
+async function selectContexts(
+  { contexts, patterns, kubeconfig, requestTimeoutMs }: Omit<SessionOptions, "signal">,
+  wantsAll = false,
+): Promise<SessionOptions["contexts"]> {
+  if (!wantsAll && patterns === undefined) return contexts;
+  const known = await new Kubectl("", { kubeconfig, timeoutMs: requestTimeoutMs }).listContexts();
+  if (known.length === 0) throw usageError("The kubeconfig has no contexts");
+  return patterns === undefined ? known : expandContexts(patterns, known);
 }
 
 /** Makes child processes, such as the program of `game-day --faults`, use the file of `--kubeconfig`. */

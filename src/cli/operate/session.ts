@@ -1,6 +1,7 @@
 import { createInterface } from "node:readline/promises";
 import { Readable } from "node:stream";
 import { messageOf } from "../../model/errors.ts";
+import { namesText } from "../../problems/incident-text.ts";
 import { CLI_COMMAND } from "../../runtime/command-names.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { Kubectl } from "../kubectl.ts";
@@ -18,6 +19,8 @@ export interface SessionOptions extends Omit<DaemonClientOptions, "timeoutMs" | 
   readonly namespace: string | undefined;
   /** `undefined` stands for the current context. */
   readonly contexts: readonly (string | undefined)[];
+  /** The value of `--contexts`, if it has a pattern. */
+  readonly patterns?: readonly string[] | undefined;
   readonly kubeconfig: string | undefined;
   readonly requestTimeoutMs: number;
   /** Limit of each request to a daemon. */
@@ -198,9 +201,15 @@ export class Session implements AsyncDisposable {
   #contextFlags(contexts: string | readonly string[]): readonly string[] {
     const { kubeconfig } = this.options;
     return [
-      ...(typeof contexts === "string" ? ["--context", contexts] : ["--contexts", contexts.join(",")]),
+      ...(typeof contexts === "string" ? ["--context", contexts] : ["--contexts", this.#listOf(contexts)]),
       ...(kubeconfig === undefined ? [] : ["--kubeconfig", kubeconfig]),
     ];
+  }
+
+  /** Repeats the user's patterns if they stand for these contexts. */
+  #listOf(contexts: readonly string[]): string {
+    const { patterns = contexts, contexts: all } = this.options;
+    return (contexts.join() === all.join() ? patterns : contexts).join(",");
   }
 
   async #openDaemon(context: string): Promise<DaemonClient> {
@@ -224,6 +233,19 @@ export function answerLines<T, L extends Line>(
   return answers
     .flatMap((answer) => ["", ...(answer.error === undefined ? toLines(answer) : [noAnswerLine(answer)])])
     .slice(1);
+}
+
+/** Like {@link answerLines}, but contexts with equal lines share one block. */
+export function equalAnswerLines<T>(
+  answers: readonly Answer<T>[],
+  toLines: (answer: T & { readonly context: string }) => readonly string[],
+): readonly string[] {
+  const groups = Map.groupBy(answers, (answer) => answerLines([{ ...answer, context: "" }], toLines).join());
+  const shared = Array.from(groups.values(), (same) => ({
+    ...same[0]!,
+    context: namesText(same.map(({ context }) => context)),
+  }));
+  return answerLines(shared, toLines);
 }
 
 export function noAnswerLine({ context, health, error }: NoAnswer): string {

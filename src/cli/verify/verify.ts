@@ -46,6 +46,7 @@ export const command: Command = defineCommand({
     image: { type: "string" },
     zone: { type: "string" },
   },
+  isChanging: () => true,
   async run(session, values) {
     const { output } = session;
     const tests = parseChoices("--only", values.only, TESTS);

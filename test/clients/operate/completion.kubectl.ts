@@ -40,6 +40,7 @@ test("__complete offers commands, options, choices and the namespaces of the nam
     "check --only dns,da": "dns,daemon",
     "completion z": "zsh",
     "explain --context east -n kube-sy": "kube-system",
+    "explain --contexts 'e*t' -n kube-sy": "kube-system",
   }))
     assert.equal((await causeway("__complete", ...line.split(" "))).stdout, `${expected}\n:4\n`, line);
   assert.equal((await causeway("__complete", "drain", "--context=missing", "")).stdout, ":4\n");
