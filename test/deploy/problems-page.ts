@@ -1,15 +1,18 @@
 import { writeFileSync } from "node:fs";
-import { PROBLEM_HELP } from "../../src/cli/inspect/problem-help.ts";
 import { PROBLEMS, type ProblemCode, SEVERITIES, type Severity } from "../../src/model/problems.ts";
+import { nextStepText } from "../../src/problems/next-step.ts";
+import { PROBLEM_HELP } from "../../src/problems/problem-help.ts";
 
 export const PROBLEMS_PAGE = new URL("../../deploy/manual/problems.md", import.meta.url);
 
 const INTRODUCTION = `# Problem codes
 
-<!-- Generated from src/model/problems.ts and src/cli/inspect/problem-help.ts: npm run generate:problems -->
+<!-- Generated from src/model/problems.ts and src/problems/problem-help.ts: npm run generate:problems -->
 
 \`kubectl causeway status\` lists each problem with its code, its object and what to do. The code is also the label \`code\` of the metric \`causeway_problems\`.
 [Troubleshooting](troubleshooting.md) starts from what clients see instead.
+
+Words in capitals stand for your names. \`kubectl causeway check\` prints each command with them filled in.
 `;
 
 const MEANINGS: Readonly<Record<Severity, string>> = {
@@ -25,9 +28,9 @@ export function problemsPage(): string {
     const rows = Object.entries(PROBLEMS)
       .filter(([, kind]) => kind.severity === severity)
       .map(([code, { runbook }]) => {
-        const [meaning, nextStep] = PROBLEM_HELP[code as ProblemCode];
+        const [meaning] = PROBLEM_HELP[code as ProblemCode];
         const link = runbook === undefined ? "" : ` ([runbook](../runbooks/${runbook}.md))`;
-        return `| \`${code}\` | ${meaning} | ${nextStep}${link} |\n`;
+        return `| \`${code}\` | ${meaning} | ${nextStepText(code as ProblemCode)}${link} |\n`;
       });
     return `${MEANINGS[severity]}\n\n| Code | Meaning | Next step |\n|---|---|---|\n${rows.join("")}`;
   });

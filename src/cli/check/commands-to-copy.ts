@@ -1,12 +1,15 @@
+import { wordsOf } from "../../problems/next-step.ts";
+import type { Problem } from "../../problems/problem.ts";
+import { EDIT_SETTINGS, RESTART, type StepCommand, VERIFY } from "../../problems/step-commands.ts";
 import type { Owner } from "../../setup/owner.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import { DAEMON_SELECTOR } from "../operate/replicas.ts";
 import type { Session } from "../operate/session.ts";
-import type { Repair } from "./finding.ts";
+import type { Remedy, Repair } from "./finding.ts";
 import type { KnownClusters } from "./known-clusters.ts";
 import type { Owners } from "./owners.ts";
 
-const RESTART = ["rollout", "restart", "deployment/causeway"];
+const ROLLOUT = ["rollout", "restart", "deployment/causeway"];
 
 /** Formats shell commands that the user can copy. Words are quoted for the shell, because names can come from other clusters. */
 export class CommandsToCopy {
@@ -32,6 +35,31 @@ export class CommandsToCopy {
     this.#session = session;
   }
 
+  /** Formats the next step of a problem. @param cluster the peer that the problem is about, or else this cluster */
+  remedy(command: StepCommand, problem: Problem, cluster: string): Remedy {
+    if (command === RESTART) return this.restart;
+    if (command === EDIT_SETTINGS) return this.changeSettings;
+    if (command === VERIFY) return { next: this.verify(cluster) };
+    const [program, ...words] = wordsOf(command, problem, {
+      CLUSTER: cluster,
+      "causeway-system": this.#namespace,
+    });
+    const { installation, members } = this.#owners;
+    const owner = command.changes && { installation, member: members.get(cluster) }[command.changes];
+    const peer = this.#contextOf(cluster);
+    const line =
+      program === "kubectl"
+        ? this.#session.suggestKubectl(
+            command.changes === "installation" ? this.#installationContext : this.context,
+            ...words,
+          )
+        : this.#session.suggest(
+            command.contexts ? { peer, both: [this.context, peer] }[command.contexts] : this.context,
+            ...words,
+          );
+    return command.kind === "next" ? { next: line } : withOwner(line, owner);
+  }
+
   kubectl(...words: readonly string[]): string {
     return this.#session.suggestKubectl(this.context, ...words);
   }
@@ -45,19 +73,9 @@ export class CommandsToCopy {
     return this.#session.suggest(this.context, ...words);
   }
 
-  /** Formats a command of Causeway for the context of another cluster. */
-  inPeer(peer: string, ...words: readonly string[]): string {
-    return this.#session.suggest(this.#contextOf(peer), ...words);
-  }
-
-  /** Formats a command of Causeway for this context and that of another cluster. */
-  withPeer(peer: string, ...words: readonly string[]): string {
-    return this.#session.suggest([this.context, this.#contextOf(peer)], ...words);
-  }
-
   /** Formats the command that sends requests between pods of this cluster and of a peer. */
   verify(peer: string): string {
-    return this.withPeer(peer, "verify", ...this.#verifyFlags);
+    return this.#session.suggest([this.context, this.#contextOf(peer)], "verify", ...this.#verifyFlags);
   }
 
   get logs(): string {
@@ -71,9 +89,9 @@ export class CommandsToCopy {
   /** A restart adds an annotation. Karmada removes it, and so does Flux unless it has this field manager. */
   get restart(): Repair {
     const tool = this.#owners.installation?.tool;
-    if (tool === "Karmada") return this.changeInstallation(...RESTART);
+    if (tool === "Karmada") return this.changeInstallation(...ROLLOUT);
     const flags = tool === "Flux" ? ["--field-manager=flux-client-side-apply"] : [];
-    return { repair: this.inDaemonNamespace(...RESTART, ...flags) };
+    return { repair: this.inDaemonNamespace(...ROLLOUT, ...flags) };
   }
 
   get changeSettings(): Repair {
@@ -86,16 +104,20 @@ export class CommandsToCopy {
     return withOwner(this.operate("install"), this.#owners.installation);
   }
 
-  /** The repair that runs kubectl on an object of the installation. Karmada's control plane has the same objects. */
+  /** The repair that runs kubectl on an object of the installation. */
   changeInstallation(...words: readonly string[]): Repair {
-    const owner = this.#owners.installation;
-    const context = owner?.tool === "Karmada" ? "CONTEXT_OF_KARMADA" : this.context;
-    return withOwner(this.#session.suggestKubectl(context, "-n", this.#namespace, ...words), owner);
+    const line = this.#session.suggestKubectl(this.#installationContext, "-n", this.#namespace, ...words);
+    return withOwner(line, this.#owners.installation);
   }
 
   /** The repair that changes the ClusterSetMember of a cluster. */
-  changeMember(cluster: string, repair = this.kubectl("edit", "clustersetmember", cluster)): Repair {
-    return withOwner(repair, this.#owners.members.get(cluster));
+  changeMember(cluster: string): Repair {
+    return withOwner(this.kubectl("edit", "clustersetmember", cluster), this.#owners.members.get(cluster));
+  }
+
+  /** Karmada's control plane has the same objects as the cluster. */
+  get #installationContext(): string {
+    return this.#owners.installation?.tool === "Karmada" ? "CONTEXT_OF_KARMADA" : this.context;
   }
 
   #contextOf(cluster: string): string {

@@ -1,12 +1,13 @@
 import { basename } from "node:path";
 import { suggestion } from "../../config/suggest.ts";
 import { isProblemCode, kindOf, type ProblemCode, runbookOf } from "../../model/problems.ts";
+import { nextStepText } from "../../problems/next-step.ts";
+import { PROBLEM_HELP } from "../../problems/problem-help.ts";
 import { listDocuments, readDocumentPage } from "../../runtime/documents.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
 import type { Health } from "../operate/health.ts";
 import { print } from "../output.ts";
-import { PROBLEM_HELP } from "./problem-help.ts";
 
 const HELP = `Prints a page of the manual of this version. Without an argument, lists all pages.
 
@@ -43,7 +44,7 @@ async function run(page: string): Promise<Health> {
 
 async function describeProblem(code: ProblemCode): Promise<string> {
   const { severity, runbook } = kindOf(code);
-  const [meaning, nextStep] = PROBLEM_HELP[code];
+  const [meaning] = PROBLEM_HELP[code];
   const details = runbook && (await readDocumentPage(runbookOf(code)));
-  return `${code} (${severity}): ${meaning}.\nNext: ${nextStep}.\n\n${details ?? ""}`.trimEnd();
+  return `${code} (${severity}): ${meaning}.\nNext: ${nextStepText(code)}.\n\n${details ?? ""}`.trimEnd();
 }

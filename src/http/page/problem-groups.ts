@@ -1,7 +1,7 @@
 import { byText } from "../../model/names.ts";
 import { kindOf, runbookOf } from "../../model/problems.ts";
 import type { Incident } from "../../problems/causes.ts";
-import { nextStepOf } from "../../problems/incident-text.ts";
+import { nextStepOf } from "../../problems/next-step.ts";
 import type { Problem } from "../../problems/problem.ts";
 
 /** All problems with the same code. One failure can cause thousands of them. */

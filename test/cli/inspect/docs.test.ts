@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PROBLEM_HELP } from "../../../src/cli/inspect/problem-help.ts";
+import { PROBLEM_HELP } from "../../../src/problems/problem-help.ts";
 import { listDocuments } from "../../../src/runtime/documents.ts";
 import { causeway } from "../../support/run-command.ts";
 
@@ -34,6 +34,7 @@ test("docs begins with the meaning and next step of a code, and adds its runbook
 test("each page that a next step names exists once", async () => {
   const paths = await listDocuments();
   for (const [, name = ""] of Object.values(PROBLEM_HELP)
+    .map(([, advice]) => advice)
     .join()
     .matchAll(/causeway docs ([\w-]+)/g))
     assert.equal(paths.filter((path) => path.endsWith(`/${name}.md`)).length, 1, name);

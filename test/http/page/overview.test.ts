@@ -2,8 +2,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { buildOverview, type OverviewQuery } from "../../../src/http/page/overview.ts";
 import type { StatusFacts } from "../../../src/problems/facts.ts";
-import { nextStepOf } from "../../../src/problems/incident-text.ts";
-import { problemOf } from "../../../src/problems/problem.ts";
 import { exporter, facts, imported, member, NOW_MS } from "../facts.ts";
 import { largeClusterset } from "./large-clusterset.ts";
 
@@ -79,19 +77,6 @@ test("buildOverview searches all services, but returns only a range of them and 
       ["NoReachableEndpoint", 10, 3],
     ],
   );
-});
-
-test("nextStepOf suggests no change to the Corefile if the DNS Service has no pod", () => {
-  const commandFor = (lacksDnsPod: boolean) =>
-    nextStepOf(problemOf("ClusterDnsNotForwarding", "clusterset.local", "", { lacksDnsPod })).words.join(" ");
-  assert.equal(commandFor(false), "check --fix dns");
-  assert.equal(commandFor(true), "check");
-});
-
-test("nextStepOf puts only valid service names into commands", () => {
-  const commandFor = (object: string) => nextStepOf(problemOf("ImportRefused", object, "")).words.join(" ");
-  assert.equal(commandFor("shop/cart"), "explain shop/cart");
-  assert.equal(commandFor("shop/$(id)"), "check");
 });
 
 test("buildOverview names a service without a namespace in a healthy headline", async () => {

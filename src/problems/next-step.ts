@@ -1,0 +1,69 @@
+import { isProblemCode, type ProblemCode } from "../model/problems.ts";
+import type { Problem } from "./problem.ts";
+import { PROBLEM_HELP } from "./problem-help.ts";
+import {
+  DESCRIBE_DNS_SERVICE,
+  EDIT_POLICY,
+  EDIT_SETTINGS,
+  EXPLAIN,
+  type StepCommand,
+} from "./step-commands.ts";
+
+/** The next step as `status` and the page show it. */
+export interface NextStep {
+  /** Continues a sentence that begins with "Next,". */
+  readonly advice: string;
+  /** The arguments of `causeway`. They contain no text that a shell would interpret. */
+  readonly words: readonly string[];
+}
+
+/** Only `check` knows other contexts, and the tools that manage an installation. So it is the way to all other commands. */
+export function nextStepOf(problem: Problem): NextStep {
+  const [, advice = "See how to repair it"] = helpOf(problem) ?? [];
+  const command = commandOf(problem);
+  const isDirect = command?.line.startsWith("causeway ") && !command.contexts && !command.changes;
+  return {
+    advice: advice.replace(/^./, (letter) => letter.toLowerCase()),
+    words: command && isDirect ? wordsOf(command, problem).slice(1) : ["check"],
+  };
+}
+
+/** @returns undefined if neither the code nor the object of the problem has a command */
+export function commandOf(problem: Problem): StepCommand | undefined {
+  const { object, service, policy, lacksDnsPod } = problem;
+  if (policy !== undefined) return EDIT_POLICY;
+  if (object === "failover.default") return EDIT_SETTINGS;
+  if (lacksDnsPod) return DESCRIBE_DNS_SERVICE;
+  const [, , command] = helpOf(problem) ?? [];
+  // Some codes are reported for services and for other objects.
+  const isForService = command !== undefined && /\b(NAMESPACE|SERVICE)\b/.test(command.line);
+  if (service === undefined) return isForService ? undefined : command;
+  return isForService ? command : EXPLAIN;
+}
+
+/** @param others values for the words that the problem does not determine */
+export function wordsOf(
+  { line }: StepCommand,
+  { service, policy }: Problem,
+  others: Readonly<Record<string, string>> = {},
+): readonly string[] {
+  const [NAMESPACE, NAME] = (policy ?? service)?.split("/") ?? [];
+  const values = new Map(Object.entries({ ...others, NAMESPACE, NAME, SERVICE: service }));
+  return line.split(" ").map((word) => values.get(word) ?? word);
+}
+
+/** The next step of a code without an object, for `docs` and the manual. */
+export function nextStepText(code: ProblemCode): string {
+  const [, advice, command] = PROBLEM_HELP[code];
+  if (command === undefined) return advice;
+  const flags = { own: "", peer: " --context PEER", both: " --contexts HERE,PEER" }[
+    command.contexts ?? "own"
+  ];
+  return `${advice}: \`${command.line.replace(/\{.*\}/, "'$&'")}${flags}\``;
+}
+
+/** A list of conflicts has the step of the first. The code of a newer daemon has none. */
+function helpOf({ code }: Problem): (typeof PROBLEM_HELP)[ProblemCode] | undefined {
+  const [first = ""] = code.split(",", 1);
+  return isProblemCode(first) ? PROBLEM_HELP[first] : undefined;
+}

@@ -1,0 +1,52 @@
+/**
+ * A command that repairs a problem, or helps to find its cause. These words in `line` are replaced:
+ * - `NAMESPACE` and `NAME`: those of the problem's service or policy. `SERVICE` is both, with a slash;
+ * - `CLUSTER`: the peer that the problem is about, or else this cluster;
+ * - `causeway-system`: the daemon's namespace.
+ */
+export interface StepCommand {
+  readonly kind: "repair" | "next";
+  /** Begins with `causeway` or `kubectl`. No word contains a space. */
+  readonly line: string;
+  /** The command needs the context of the peer, or that of both clusters. Default: only that of this cluster. */
+  readonly contexts?: "peer" | "both";
+  /** What it changes, if another tool may manage that and undo the change. */
+  readonly changes?: "member" | "installation";
+}
+
+export function next(line: string): StepCommand {
+  return { kind: "next", line };
+}
+
+export function repair(line: string): StepCommand {
+  return { kind: "repair", line };
+}
+
+export const EXPLAIN = next("causeway explain SERVICE");
+export const PEERS = next("causeway peers -o wide");
+export const FIX_DNS = repair("causeway check --fix dns");
+export const RENEW = repair("causeway certificate --renew");
+export const REINSTALL: StepCommand = { ...repair("causeway install"), changes: "installation" };
+
+export const CHECK_THERE: StepCommand = { ...next("causeway check"), contexts: "peer" };
+export const RENEW_THERE: StepCommand = { ...RENEW, contexts: "peer" };
+/** With both contexts, `check` shows the peer's own problems, and compares the addresses. */
+export const CHECK_BOTH: StepCommand = { ...next("causeway check"), contexts: "both" };
+export const VERIFY: StepCommand = { ...next("causeway verify"), contexts: "both" };
+export const JOIN: StepCommand = { ...repair("causeway join"), contexts: "both", changes: "member" };
+
+export const READYZ = next("kubectl get --raw=/readyz?verbose");
+export const LOGS = next(
+  "kubectl -n causeway-system logs -l app.kubernetes.io/name=causeway --prefix --tail=100",
+);
+export const DESCRIBE_DNS_SERVICE = next("kubectl -n causeway-system describe service causeway-dns");
+export const DESCRIBE_MEMBER = next("kubectl describe clustersetmember CLUSTER");
+export const EDIT_MEMBER: StepCommand = {
+  ...repair("kubectl edit clustersetmember CLUSTER"),
+  changes: "member",
+};
+export const REJOIN = repair('kubectl patch csm CLUSTER --type merge -p {"spec":{"leave":null}}');
+export const EDIT_SERVICE = repair("kubectl -n NAMESPACE edit service NAME");
+export const EDIT_POLICY = repair("kubectl -n NAMESPACE edit failoverpolicy NAME");
+export const EDIT_SETTINGS = repair("kubectl -n causeway-system edit configmap causeway");
+export const RESTART = repair("kubectl -n causeway-system rollout restart deployment/causeway");

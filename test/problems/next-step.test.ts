@@ -1,0 +1,31 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { nextStepOf } from "../../src/problems/next-step.ts";
+import { problemOf } from "../../src/problems/problem.ts";
+import { expectCommand } from "../cli/operate/expect-command.ts";
+import { fakeCluster } from "../cli/operate/fake-cluster.ts";
+import { facts, member } from "../http/facts.ts";
+
+test("nextStepOf suggests no change to the Corefile if the DNS Service has no pod", () => {
+  const commandFor = (lacksDnsPod: boolean) =>
+    nextStepOf(problemOf("ClusterDnsNotForwarding", "clusterset.local", "", { lacksDnsPod })).words.join(" ");
+  assert.equal(commandFor(false), "check --fix dns");
+  assert.equal(commandFor(true), "check");
+});
+
+test("nextStepOf puts only valid service names into commands", () => {
+  const commandFor = (object: string) => nextStepOf(problemOf("NothingReady", object, "")).words.join(" ");
+  assert.equal(commandFor("shop/cart"), "explain shop/cart");
+  assert.equal(commandFor("shop/$(id)"), "check");
+});
+
+test("status, check and docs give one next step for a broken path", async () => {
+  const path = { state: "broken", message: "No longer reached", servicesInUse: 1, tried: [] } as const;
+  await using _ = await fakeCluster({
+    leader: { status: () => facts({ members: [member("west", { path })] }) },
+  });
+  const advice = /heck that the other cluster is running, then the routes and firewalls between the pods: /;
+  await expectCommand("status", 2, advice, /causeway check --context east/);
+  await expectCommand("check --only peers", 2, /next: +\S*causeway verify --contexts east,west/);
+  await expectCommand("docs PathBroken", 0, advice, /`causeway verify --contexts HERE,PEER`/);
+});
