@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { delimiter } from "node:path";
 import { unknownNameText } from "../config/suggest.ts";
 import { DaemonError, messageOf } from "../model/errors.ts";
-import { ObjectApi } from "../setup/object-api.ts";
+import { FIELD_MANAGER, ObjectApi } from "../setup/object-api.ts";
 import type { KubeObject } from "../setup/object-types.ts";
 import { KubectlProcess } from "./kubectl-process.ts";
 import { KubectlProxy } from "./kubectl-proxy.ts";
@@ -24,8 +24,8 @@ export interface KubectlServer {
 /** Minor version of the oldest supported Kubernetes release. */
 export const MIN_KUBERNETES_MINOR = 25;
 const DEFAULT_TIMEOUT_MS = 120_000;
-export const FIELD_MANAGER = "causeway-cli";
 
+const MANAGER_FLAG = `--field-manager=${FIELD_MANAGER}`;
 const STDIN_FLAG = "--filename=-";
 const UNKNOWN_CONTEXT =
   /context ".+" does not exist|cannot locate context|context was not found for specified context/;
@@ -174,14 +174,33 @@ export class Kubectl implements AsyncDisposable {
   }
 
   async merge(resource: string, name: string, patch: object): Promise<void> {
-    await this.run(["patch", resource, name, "--type=merge", `--patch=${JSON.stringify(patch)}`]);
+    await this.run([
+      "patch",
+      resource,
+      name,
+      "--type=merge",
+      `--patch=${JSON.stringify(patch)}`,
+      MANAGER_FLAG,
+    ]);
+  }
+
+  /** @param change `KEY=VALUE`, or `KEY-` to remove the annotation */
+  async annotate(resource: string, name: string, namespace: string, change: string): Promise<void> {
+    await this.run([
+      "annotate",
+      "--overwrite",
+      resource,
+      name,
+      `--namespace=${namespace}`,
+      change,
+      MANAGER_FLAG,
+    ]);
   }
 
   /** Creates or changes objects by server-side apply. Fields that an earlier call set and this call omits are removed. */
   async apply(objects: readonly KubeObject[]): Promise<void> {
     const list = JSON.stringify({ apiVersion: "v1", kind: "List", items: objects });
-    const options = ["--server-side", "--force-conflicts", `--field-manager=${FIELD_MANAGER}`];
-    await this.run(["apply", ...options, STDIN_FLAG], list);
+    await this.run(["apply", "--server-side", "--force-conflicts", MANAGER_FLAG, STDIN_FLAG], list);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -10,6 +10,9 @@ export type ApiTransport = Pick<KubeClient, "request"> & AsyncDisposable;
 /** With this option, a response has only the object's metadata, so the keys in a Secret stay in the cluster. */
 export const METADATA_ONLY = { accept: "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1" };
 
+/** Flux removes the fields of every manager whose name begins with `kubectl`, such as a drain. So the commands write under this name. */
+export const FIELD_MANAGER = "causeway-cli";
+
 type Format = Pick<ApiRequest, "accept">;
 
 const PAGE_SIZE = 500;
@@ -73,6 +76,7 @@ export class ObjectApi implements AsyncDisposable {
     return this.#send({
       method: "PATCH",
       path,
+      query: { fieldManager: FIELD_MANAGER },
       body,
       contentType: "application/merge-patch+json",
       ...format,

@@ -1,4 +1,4 @@
-# Use this file instead of causeway.yaml to install the published Helm charts.
+# Use this file instead of causeway.yaml to install the Helm charts from your registry.
 apiVersion: source.toolkit.fluxcd.io/v1
 kind: OCIRepository
 metadata:

@@ -63,14 +63,7 @@ export async function writeExportDrain(
   drain: Drain | null,
 ): Promise<void> {
   const change = DRAIN_ANNOTATION + (drain ? `=${formatDrain(drain.expiresAt, drain.reason)}` : "-");
-  await kubectl.run([
-    "annotate",
-    "--overwrite",
-    EXPORTS,
-    nameOf(service),
-    `--namespace=${namespaceOf(service)}`,
-    change,
-  ]);
+  await kubectl.annotate(EXPORTS, nameOf(service), namespaceOf(service), change);
 }
 
 async function readExport(kubectl: Kubectl, service: ServiceName): Promise<KubeObject> {

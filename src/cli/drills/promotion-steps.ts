@@ -3,6 +3,7 @@ import { nameOf, namespaceOf, type ServiceName } from "../../model/names.ts";
 import { TERM_ANNOTATION } from "../../model/well-known-labels.ts";
 import type { Explanation } from "../../resolve/report/explain.ts";
 import { fields } from "../../text/json.ts";
+import { EXPORTS } from "../inspect/namespace-objects.ts";
 import { type DaemonClient, parseResponse } from "../operate/daemon-client.ts";
 import type { Session } from "../operate/session.ts";
 import { isFirstTermVersion, type PromotionPlan, type Site } from "./promotion-plan.ts";
@@ -52,13 +53,8 @@ async function annotateExport(
   service: ServiceName,
   value: string | undefined,
 ): Promise<void> {
-  const object = [
-    "serviceexports.multicluster.x-k8s.io",
-    nameOf(service),
-    `--namespace=${namespaceOf(service)}`,
-  ];
   const change = value === undefined ? `${TERM_ANNOTATION}-` : `${TERM_ANNOTATION}=${value}`;
-  await daemon.kubectl.run(["annotate", "--overwrite", ...object, change]);
+  await daemon.kubectl.annotate(EXPORTS, nameOf(service), namespaceOf(service), change);
   output.progress(
     value === undefined
       ? `Removed ${TERM_ANNOTATION}=0 from the ServiceExport in ${context}.`

@@ -1,6 +1,7 @@
+import { FIELD_MANAGER } from "../../setup/object-api.ts";
 import type { KubeObject } from "../../setup/object-types.ts";
 import { fields, items } from "../../text/json.ts";
-import { FIELD_MANAGER, type Kubectl, readApi } from "../kubectl.ts";
+import { type Kubectl, readApi } from "../kubectl.ts";
 
 /**
  * Finds the CRDs of other projects that `install` must keep: those that the cluster has, and that another tool has written. They

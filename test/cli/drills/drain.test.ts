@@ -98,5 +98,8 @@ test("drain --service refuses mistakes, and names a member that is too old to fo
     1,
     /west is too old to follow/,
   );
-  assert.match(cluster.calls(), /cart --namespace=shop causeway.dev\/drain=2026-11-24T05:00:00.000Z; move/);
+  assert.match(
+    cluster.calls(),
+    /cart --namespace=shop causeway.dev\/drain=2026-11-24T05:00:00.000Z; move --field-manager=causeway-cli/,
+  );
 });
