@@ -49,4 +49,7 @@ export const REJOIN = repair('kubectl patch csm CLUSTER --type merge -p {"spec":
 export const EDIT_SERVICE = repair("kubectl -n NAMESPACE edit service NAME");
 export const EDIT_POLICY = repair("kubectl -n NAMESPACE edit failoverpolicy NAME");
 export const EDIT_SETTINGS = repair("kubectl -n causeway-system edit configmap causeway");
+export const RAISE_MEMORY = repair(
+  "kubectl -n causeway-system set resources deployment/causeway --limits=memory=HIGHER_LIMIT",
+);
 export const RESTART = repair("kubectl -n causeway-system rollout restart deployment/causeway");

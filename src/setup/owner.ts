@@ -10,6 +10,8 @@ export interface Owner {
   readonly changeStep: string;
   /** The step that removes Causeway from a cluster. */
   readonly removalStep: string;
+  /** The name of the release, if the tool is Helm. */
+  readonly release?: string;
 }
 
 const KARMADA: Owner = {
@@ -64,5 +66,6 @@ export function findOwner(object: Pick<KubeObject, "metadata"> | undefined): Own
     name: `Helm release ${quoteValue(release)}`,
     changeStep: "use helm upgrade",
     removalStep: "use helm uninstall",
+    release,
   };
 }

@@ -3,13 +3,7 @@ import type { Group } from "../../model/problems.ts";
 import type { KubeObject } from "../../setup/object-types.ts";
 import { type Kubectl, MIN_KUBERNETES_MINOR, readApi } from "../kubectl.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
-import {
-  DAEMON_CONTAINER,
-  DAEMON_SELECTOR,
-  findReplicas,
-  podStateText,
-  type Replica,
-} from "../operate/replicas.ts";
+import { DAEMON_SELECTOR, findReplicas, podStateText, type Replica } from "../operate/replicas.ts";
 import { oneLine } from "../operate/session.ts";
 import { countText } from "../operate/text.ts";
 import { checkCertificateController } from "./certificate-controller.ts";
@@ -157,8 +151,7 @@ function podRemedy(exceededLimit: string | undefined, commands: CommandsToCopy):
     return { next: commands.inDaemonNamespace("describe", "pods", "-l", DAEMON_SELECTOR) };
   const minimum = /Mi?$/.test(exceededLimit) ? 1_024 : 0;
   const limit = exceededLimit.replace(/^\d+/, (number) => String(Math.max(minimum, 2 * Number(number))));
-  const flags = [`--containers=${DAEMON_CONTAINER}`, `--limits=memory=${limit}`];
-  return commands.changeInstallation("set", "resources", "deployment/causeway", ...flags);
+  return commands.raiseMemoryLimit(limit);
 }
 
 async function startRemedy(daemon: DaemonClient, commands: CommandsToCopy): Promise<Remedy> {

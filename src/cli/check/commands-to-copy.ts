@@ -1,10 +1,17 @@
 import { wordsOf } from "../../problems/next-step.ts";
 import type { Problem } from "../../problems/problem.ts";
-import { EDIT_SETTINGS, RESTART, type StepCommand, VERIFY } from "../../problems/step-commands.ts";
+import {
+  EDIT_SETTINGS,
+  RAISE_MEMORY,
+  RESTART,
+  type StepCommand,
+  VERIFY,
+} from "../../problems/step-commands.ts";
 import type { Owner } from "../../setup/owner.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
-import { DAEMON_SELECTOR } from "../operate/replicas.ts";
+import { DAEMON_CONTAINER, DAEMON_SELECTOR } from "../operate/replicas.ts";
 import type { Session } from "../operate/session.ts";
+import { shellCommand } from "../operate/text.ts";
 import type { Remedy, Repair } from "./finding.ts";
 import type { KnownClusters } from "./known-clusters.ts";
 import type { Owners } from "./owners.ts";
@@ -39,6 +46,7 @@ export class CommandsToCopy {
   remedy(command: StepCommand, problem: Problem, cluster: string): Remedy {
     if (command === RESTART) return this.restart;
     if (command === EDIT_SETTINGS) return this.changeSettings;
+    if (command === RAISE_MEMORY) return this.raiseMemoryLimit("HIGHER_LIMIT");
     if (command === VERIFY) return { next: this.verify(cluster) };
     const [program, ...words] = wordsOf(command, problem, {
       CLUSTER: cluster,
@@ -108,6 +116,27 @@ export class CommandsToCopy {
   changeInstallation(...words: readonly string[]): Repair {
     const line = this.#session.suggestKubectl(this.#installationContext, "-n", this.#namespace, ...words);
     return withOwner(line, this.#owners.installation);
+  }
+
+  /** The repair that raises the daemon's memory limit. After a change with kubectl, Helm 4 would refuse the next upgrade. */
+  raiseMemoryLimit(limit: string): Repair {
+    const owner = this.#owners.installation;
+    if (owner?.release === undefined) {
+      const flags = [`--containers=${DAEMON_CONTAINER}`, `--limits=memory=${limit}`];
+      return this.changeInstallation("set", "resources", "deployment/causeway", ...flags);
+    }
+    const { kubeconfig } = this.#session.options;
+    const cluster = [
+      "--kube-context",
+      this.context,
+      ...(kubeconfig === undefined ? [] : ["--kubeconfig", kubeconfig]),
+    ];
+    const upgrade = ["upgrade", owner.release, "CHART", "--reuse-values"];
+    const value = `resources.limits.memory=${limit}`;
+    return {
+      repair: shellCommand("helm", ...cluster, "-n", this.#namespace, ...upgrade, "--set", value),
+      owner: `${owner.name} manages the daemon: replace CHART by the chart of the installed version`,
+    };
   }
 
   /** The repair that changes the ClusterSetMember of a cluster. */

@@ -145,6 +145,19 @@ test("check and status name the memory limit at which a pod was killed", async (
   await expectCommand("check --only daemon", 0, cause);
 });
 
+test("check raises the memory limit of a Helm release by its value, and not with kubectl", async () => {
+  await using cluster = await fakeCluster({ one: { status: () => facts() } });
+  const lastState = { terminated: { reason: "OOMKilled", exitCode: 137 } };
+  cluster.answer("labelSelector", { items: [podWith({ ready: true, lastState })] });
+  const metadata = { annotations: { "meta.helm.sh/release-name": "mesh" } };
+  cluster.answer("get deployment/causeway", { items: [{ metadata }] });
+  await expectCommand(
+    "check --only daemon",
+    0,
+    /repair: +helm --kube-context east -n causeway-system upgrade mesh CHART --reuse-values --set resources.limits.memory=1024Mi\n/,
+  );
+});
+
 test("check reports a budget that blocks every drain, or protects no replica", async () => {
   await using cluster = await fakeCluster({ leader: { status: () => facts() } });
   const controlPlane = { spec: { taints: [{ key: "node-role.kubernetes.io/control-plane" }] } };
