@@ -20,6 +20,8 @@ export interface Command {
   /** Includes the common options. */
   readonly options: Options;
   readonly operand: Operand | undefined;
+  /** Checks the options and operands, and does nothing else. @throws DaemonError for wrong use */
+  readonly parse: (args: readonly string[]) => unknown;
   /** @returns the exit status */
   readonly run: (args: readonly string[]) => Promise<number>;
 }
@@ -40,6 +42,8 @@ interface CommandSpec<Declared extends Options> {
   readonly help: string;
   /** A command about services declares `namespace`. In all others, that option names the daemon's namespace. */
   readonly options: Declared;
+  /** For a command in which `namespace` can have both meanings: whether it is that of a service with these values. */
+  readonly hasServiceNamespace?: (values: Values<Declared>) => boolean;
   readonly operand?: Operand;
   /** Whether the command changes something in the clusters. Default: whether it has the option `--dry-run`. */
   readonly isChanging?: (values: Values<Declared>) => boolean;
@@ -76,15 +80,19 @@ const DAEMON_TIMEOUT_MS = 10_000;
 export function defineCommand<const Declared extends Options>(spec: CommandSpec<Declared>): Command {
   const { kind = "report", operand } = spec;
   const options = { ...COMMON_OPTIONS, ...spec.options };
+  const parse = (args: readonly string[]) => {
+    const { values, operands } = parseArguments(args, options);
+    checkOperands(operands, operand);
+    const common = values as Values<typeof COMMON_OPTIONS>;
+    const output = new Printer(parseChoice("--output", common.output ?? "table", FORMATS));
+    const hasServiceNamespace = spec.hasServiceNamespace?.(values) ?? "namespace" in spec.options;
+    return { values, operands, common, output, given: readSessionOptions(spec, common, hasServiceNamespace) };
+  };
   const run = async (args: readonly string[]): Promise<number> => {
     using interruption = watchInterruptions(kind);
     const { signal } = interruption;
     try {
-      const { values, operands } = parseArguments(args, options);
-      checkOperands(operands, operand);
-      const common = values as Values<typeof COMMON_OPTIONS>;
-      const output = new Printer(parseChoice("--output", common.output ?? "table", FORMATS));
-      const given = readSessionOptions(spec, common);
+      const { values, operands, common, output, given } = parse(args);
       using _ = setKubeconfigVariable(given.kubeconfig);
       const contexts = await selectContexts(given, common["all-contexts"]);
       if (given.patterns && (spec.isChanging?.(values) ?? "dry-run" in options))
@@ -103,7 +111,8 @@ export function defineCommand<const Declared extends Options>(spec: CommandSpec<
         : exitStatusOfError(kind, error);
     }
   };
-  return { help: `${spec.help}\n\n${commonHelp(spec)}\n\n${EXIT_STATUS_HELP[kind]}`, options, operand, run };
+  const help = `${spec.help}\n\n${commonHelp(spec)}\n\n${EXIT_STATUS_HELP[kind]}`;
+  return { help, options, operand, parse, run };
 }
 
 type Defaults = Pick<CommandSpec<Options>, "kind" | "timeout" | "options">;
@@ -131,8 +140,9 @@ function checkOperands(operands: readonly string[], operand: Operand | undefined
 }
 
 function readSessionOptions(
-  { kind = "report", timeout = DEFAULT_TIMEOUT, options }: Defaults,
+  { kind = "report", timeout = DEFAULT_TIMEOUT }: Defaults,
   values: Values<typeof COMMON_OPTIONS>,
+  hasServiceNamespace: boolean,
 ): Omit<SessionOptions, "signal"> {
   const { context, contexts } = values;
   if (context !== undefined && contexts !== undefined)
@@ -141,7 +151,7 @@ function readSessionOptions(
     throw usageError("--all-contexts cannot be combined with --context or --contexts");
   if (context === "") throw usageError("--context must not be empty");
   const namespace = parseNamespace("--daemon-namespace", values["daemon-namespace"]);
-  const alias = "namespace" in options ? undefined : parseNamespace("--namespace", values.namespace);
+  const alias = hasServiceNamespace ? undefined : parseNamespace("--namespace", values.namespace);
   if (namespace !== undefined && alias !== undefined && namespace !== alias)
     throw usageError(
       "--namespace and --daemon-namespace must not differ: in this command, both name the daemon's namespace",
