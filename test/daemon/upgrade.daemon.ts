@@ -14,6 +14,7 @@ import {
   DOCUMENT_PATHS,
   EARLY_RELEASES,
   RELEASES,
+  RELEASES_WITH_RETURNS,
   RELEASES_WITH_TRANSLATIONS,
   RELEASES_WITHOUT_TERMS,
   releasedInterface,
@@ -115,7 +116,7 @@ for (const release of RELEASES)
         const derived = (releasedObjects(release, id, SERVICES) as readonly Service[]).filter(
           ({ metadata }) => metadata.labels?.["causeway.dev/managed-by"] === "causeway",
         );
-        assert.equal(stored.length, hasTerms ? 8 : 5);
+        assert.equal(stored.length, RELEASES_WITH_RETURNS.includes(release) ? 11 : hasTerms ? 8 : 5);
         for (const { metadata, spec } of stored)
           if (spec?.type === "ClusterSetIP")
             await eventually(

@@ -80,6 +80,42 @@ kubectl --context east -n shop annotate serviceexport mail causeway.dev/term=0
 # north reaches the pods of east at another range.
 kubectl --context north patch csm east --type merge -p '{"spec":{"translatedRanges":[{"from":"10.10.0.0/16","to":"10.201.0.0/16"}]}}'
 
+# In east: a return of search with one of six pods, and the hold of stock after a failure. West drains drafts, and pauses its checks.
+pods() { # CLUSTER NAME NETWORK READY…
+  local cluster=$1 name=$2 network=$3 host=0
+  shift 3
+  {
+    printf '%s\n' 'apiVersion: discovery.k8s.io/v1' 'kind: EndpointSlice' \
+      "metadata: {name: $name, namespace: shop, labels: {kubernetes.io/service-name: $name}}" \
+      'addressType: IPv4' 'ports: [{name: http, port: 8080}]' 'endpoints:'
+    for ready in "$@"; do echo "- {addresses: [$network.$((host += 1))], conditions: {ready: $ready}}"; done
+  } | kubectl --context "$cluster" apply -f -
+  sleep 3
+}
+subnet=80
+for name in search stock drafts; do
+  for cluster in east west; do
+    printf '%s\n' 'apiVersion: v1' 'kind: Service' "metadata: {name: $name, namespace: shop}" 'spec: {ports: [{name: http, port: 80}]}' \
+      --- 'apiVersion: multicluster.x-k8s.io/v1beta1' 'kind: ServiceExport' "metadata: {name: $name, namespace: shop}" |
+      kubectl --context $cluster apply -f -
+  done
+  pods east $name 10.10.$((subnet += 1)) true true true true true true
+  pods west $name 10.20.$subnet true true true true true true
+done
+policy() {
+  printf '%s\n' 'apiVersion: causeway.dev/v1alpha1' 'kind: FailoverPolicy' "metadata: {name: $1, namespace: shop}" \
+    "spec: {targetRef: {name: $1}, hold: {$2}}" | kubectl --context east apply -f -
+  sleep 3
+}
+policy search 'returnSeconds: 36000'
+policy stock 'initialSeconds: 3600, maxSeconds: 3600'
+pods east search 10.10.81
+pods east search 10.10.81 true
+pods east stock 10.10.82 false false false false false false
+pods east stock 10.10.82 true true true true true true
+src/cli/causeway drain west --service shop/drafts --contexts east,west,north --yes
+kubectl --context west patch csm west --type merge -p '{"spec":{"pause":{"reason":"a test of the upgrade"}}}'
+
 # Results of the path check, which connects only to loopback addresses in the demo. At the end, north advertises a closed port.
 restart_with_checks() {
   sed -i '/^checks:/d' ".causeway/$1/daemon.yaml"

@@ -4,7 +4,7 @@ import type { KubeObject } from "../../src/embedded-kubernetes/api/objects.ts";
 import type { StoredState } from "../../src/embedded-kubernetes/api/stored-state.ts";
 
 /** The released commits, oldest first. Each has a folder here with its public interface and stored data: see `test/README.md`. */
-export const RELEASES = ["7b06c0b", "6881e6db", "fda27c6c", "b0b75b67", "b3ef8c02"] as const;
+export const RELEASES = ["7b06c0b", "6881e6db", "fda27c6c", "b0b75b67", "b3ef8c02", "a03ecbfd"] as const;
 export type Release = (typeof RELEASES)[number];
 
 /** The releases that report version 0.1.0. They have no attached Services, import reports or checks of paths and nodes. */
@@ -15,6 +15,9 @@ export const RELEASES_WITHOUT_TERMS: readonly Release[] = RELEASES.slice(0, 3);
 
 /** In the stored state of these releases, north translates the pod range of east, and promotions name an installation. */
 export const RELEASES_WITH_TRANSLATIONS: readonly Release[] = RELEASES.slice(4);
+
+/** The stored state of these releases has a return, a hold, a pause and a drained service. */
+export const RELEASES_WITH_RETURNS: readonly Release[] = RELEASES.slice(5);
 
 export const DOCUMENT_PATHS = {
   status: "/status",
