@@ -5,6 +5,7 @@ import { parseClusterId, parseServiceName, type ServiceName } from "../../src/mo
 import type { ServiceExportState } from "../../src/model/record.ts";
 import { planSlices } from "../../src/resolve/outputs/plan-slices.ts";
 import { partOf, routesOf } from "../../src/resolve/traffic/routes.ts";
+import { plainSources } from "../../test/daemon/resolver-sources.ts";
 import { VirtualClock } from "../../test/support/virtual-clock.ts";
 
 const CLUSTERS = Array.from({ length: 10 }, (_, at) => parseClusterId(`c${at}`));
@@ -60,7 +61,7 @@ export async function flappingCost(delay: Partial<RecoveryDelay>): Promise<Flapp
   const tiers = [{ kind: "clusters", clusters: [FLAPPING] }] as const;
   const rules = { ...DEFAULT_RULES, tiers, recoveryDelay: { ...DEFAULT_RULES.recoveryDelay, ...delay } };
   using resolver = new Resolver({
-    self: SELF,
+    ...plainSources(SELF),
     restored: [],
     clock,
     expireAfterMs: 900_000,

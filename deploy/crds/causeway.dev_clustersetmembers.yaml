@@ -680,7 +680,7 @@ spec:
                             type: string
                             maxLength: 127
                           cause:
-                            description: "`minReady`, `probes`, `silence` of the daemon, or an outage for clients `outside`. Absent if all pods have failed."
+                            description: "`minReady`, `nodes`, `nodesMinReady`, `probes`, `silence` of the daemon, or an outage for clients `outside`. Absent if all pods have failed."
                             type: string
                             maxLength: 32
                           count:
@@ -695,12 +695,12 @@ spec:
                             type: string
                             format: date-time
                     sizes:
-                      description: The services whose traffic has left the member's tier, and has not returned completely.
+                      description: The services whose size differs from their ready pods in the member.
                       type: array
                       maxItems: 500
                       x-kubernetes-list-type: atomic
                       items:
-                        description: The former size of one service.
+                        description: The size of one service.
                         type: object
                         properties:
                           service:
@@ -710,16 +710,39 @@ spec:
                           isAttached:
                             description: The size is that of an attached Service's own pods, and not of an export.
                             type: boolean
+                          isOutside:
+                            description: The size applies to clients outside the clusters.
+                            type: boolean
+                          phase:
+                            description: "`steady`, `short` of pods, `returning` after an outage, or `relapsed` after a return."
+                            type: string
+                            maxLength: 16
                           policy:
                             description: A hash of the policy. The size does not apply to another one.
                             type: integer
                             format: int64
                           pods:
-                            description: The most ready pods in the ten minutes before the traffic left.
+                            description: The number of pods that the service is known to need in the member.
                             type: integer
                             format: int32
+                          countedPods:
+                            description: The number with which the working pods are compared, if some are missing or were out.
+                            type: integer
+                            format: int32
+                          formerPods:
+                            description: The size before its missing pods faded out, for the warning.
+                            type: integer
+                            format: int32
+                          formerSince:
+                            description: When the warning's last `hold.returnSeconds` began.
+                            type: string
+                            format: date-time
+                          fadedMilliseconds:
+                            description: How much of `hold.returnSeconds` had passed when the tier stopped serving.
+                            type: integer
+                            format: int64
                           takenOverMillipods:
-                            description: The traffic that later tiers have taken, in thousandths of one pod's load. Absent if they took all.
+                            description: Written only by version 0.5.0. The traffic that later tiers have taken, in thousandths of one pod's load.
                             type: integer
                             format: int64
                           smallerSince:

@@ -409,7 +409,7 @@ spec:
                     returnSeconds:
                       description: >-
                         Time over which a tier that has come back with fewer pods receives all its traffic, in seconds.
-                        With 0, its former size is ignored. Default: 600.
+                        With 0, deleted pods never count in its size. Default: 600.
                       type: integer
                       format: int32
                       minimum: 0

@@ -10,7 +10,6 @@ import {
 } from "../resolve/report/losses.ts";
 import { type ResolveInput, resolveService } from "../resolve/resolve.ts";
 import type { ClusterTracker } from "../resolve/selection/cluster-tracker.ts";
-import type { Table } from "../resolve/table/table.ts";
 import {
   type AttachedConsequence,
   attachedConsequences,
@@ -22,25 +21,24 @@ import {
 import { type CheckEffect, findCheckEffects, type PauseForecast } from "../resolve/what-if-paused.ts";
 import { forecastPromotion, type PromotionForecast } from "../resolve/what-if-promoted.ts";
 import { nextTurn, SLICE_MS } from "../runtime/event-loop.ts";
-
-interface ForecastSources {
-  readonly clusters: Pick<ClusterTracker, "allFacts">;
-  table(): Table;
-  /** @param isPaused by default, whether the checks are paused now */
-  inputOf(service: ServiceName, isPaused?: boolean): ResolveInput;
-}
+import type { History } from "./history.ts";
+import type { ResolveInputs } from "./resolve-inputs.ts";
 
 /** Predicts where traffic would go after a loss, a promotion or a pause, from the resolver's present inputs. */
 export class Forecaster {
-  readonly #sources: ForecastSources;
+  readonly #inputs: ResolveInputs;
+  readonly #clusters: ClusterTracker;
+  readonly #history: History;
 
-  constructor(sources: ForecastSources) {
-    this.#sources = sources;
+  constructor(inputs: ResolveInputs, clusters: ClusterTracker, history: History) {
+    this.#inputs = inputs;
+    this.#clusters = clusters;
+    this.#history = history;
   }
 
   /** Clusters, regions and zones that {@link forecast} accepts. */
   known(): KnownNames {
-    return listKnownNames(this.#sources.clusters.allFacts, this.#sources.table().values());
+    return listKnownNames(this.#clusters.allFacts, this.#history.table.values());
   }
 
   /**
@@ -53,14 +51,14 @@ export class Forecaster {
     attachedTo: (service: ServiceName) => readonly AttachedService[] = () => [],
     withUsage = false,
   ): Promise<Omit<Forecast, "without"> | undefined> {
-    const losses = locateLosses(requested, this.#sources.clusters.allFacts);
-    const warnings = warningsForLosses(requested, this.#sources.clusters.allFacts);
+    const losses = locateLosses(requested, this.#clusters.allFacts);
+    const warnings = warningsForLosses(requested, this.#clusters.allFacts);
     const consequences = new Map<ServiceName, Consequence>();
     const attached: AttachedConsequence<Consequence>[] = [];
     await this.#forEachService(signal, (imported) => {
       const { service } = imported;
       if (losses.some((loss) => (loss.service ?? service) !== service)) return;
-      const input = this.#sources.inputOf(service);
+      const input = this.#inputOf(service);
       consequences.set(service, consequenceOf(imported, input, losses, withUsage));
       attached.push(...attachedConsequences(attachedTo(service), imported, input, losses, withUsage));
     });
@@ -74,8 +72,8 @@ export class Forecaster {
     to: ClusterId | undefined,
     attached: readonly AttachedService[],
   ): PromotionForecast | undefined {
-    const imported = this.#sources.table().get(service);
-    const input = this.#sources.inputOf(service);
+    const imported = this.#history.table.get(service);
+    const input = this.#inputOf(service);
     return imported && forecastPromotion(imported, input, attached, to);
   }
 
@@ -89,14 +87,18 @@ export class Forecaster {
   /** The endpoints of a service that a pause, or its end, would put into use or out of use. */
   checkEffectsOf(service: ServiceName): readonly CheckEffect[] {
     const [checked, paused] = [false, true].map((isPaused) =>
-      resolveService(this.#sources.inputOf(service, isPaused)),
+      resolveService(this.#inputOf(service, isPaused)),
     );
     return checked && paused ? findCheckEffects(checked, paused) : [];
   }
 
+  #inputOf(service: ServiceName, isPaused?: boolean): ResolveInput {
+    return this.#inputs.inputOf(this.#inputs.exportsOf(service, isPaused));
+  }
+
   async #forEachService(signal: AbortSignal, visit: (imported: ImportedService) => void): Promise<void> {
     let untilMs = performance.now() + SLICE_MS;
-    for (const imported of this.#sources.table().values()) {
+    for (const imported of this.#history.table.values()) {
       visit(imported);
       if (performance.now() < untilMs) continue;
       await nextTurn();

@@ -9,7 +9,7 @@ import { formatHostPort } from "../model/network/host-port.ts";
 import type { OutsideName } from "../model/outside.ts";
 import type { ServiceExportState } from "../model/record.ts";
 import type { OutsideFacts } from "../problems/outside-problems.ts";
-import { type OutsideRules, resolveOutside } from "../resolve/outside.ts";
+import { type OutsideResult, type OutsideRules, resolveOutside } from "../resolve/outside.ts";
 import type { ResolveInput } from "../resolve/resolve.ts";
 import { systemClock } from "../runtime/clock.ts";
 import { type ImportGrants, isGranted } from "../trust/import-grants.ts";
@@ -24,7 +24,7 @@ const SLIP = 2;
 
 /** See {@link resolveOutside}. */
 export interface OutsideResolver {
-  resolve(input: ResolveInput, exported: readonly ServiceExportState[]): OutsideName | undefined;
+  resolve(input: ResolveInput, exported: readonly ServiceExportState[]): OutsideResult | undefined;
 }
 
 export function outsideResolver(config: Config, ownNamespace: string, grants: ImportGrants): OutsideResolver {

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { ImportedCluster, ImportedService } from "../model/imported-service.ts";
-import type { ServiceName } from "../model/names.ts";
+import type { ClusterId, ServiceName } from "../model/names.ts";
+import type { FailoverInput, ResolveInput } from "../resolve/resolve.ts";
 import type { ClusterFacts } from "../resolve/selection/cluster-facts.ts";
 import { renew } from "../resolve/table/compact-endpoints.ts";
 
@@ -27,13 +28,28 @@ export class PreparedDemotion {
   /** The state that the cluster will have if it is declared unreachable. */
   readonly assumed: ClusterFacts;
   /** Services that are not resolved yet. */
-  readonly pending: ServiceName[];
+  readonly pending: Set<ServiceName>;
   readonly #results = new Map<ServiceName, ImportedService>();
   #unreachableSinceMs: number | undefined;
 
   constructor(suspect: ClusterFacts, services: readonly ServiceName[]) {
     this.assumed = { ...suspect, verdict: "unreachable" };
-    this.pending = services.slice(0, MAX_SERVICES);
+    this.pending = new Set(services.slice(0, MAX_SERVICES));
+  }
+
+  /** Returns the input as it will be if the cluster is declared unreachable. */
+  assume(input: ResolveInput): ResolveInput {
+    const factsOf = (cluster: ClusterId): ClusterFacts =>
+      cluster === this.assumed.cluster
+        ? { ...input.factsOf(cluster), verdict: "unreachable", sinceMs: input.nowMs }
+        : input.factsOf(cluster);
+    const { failover } = input;
+    // Its earlier failures matter only once it is reachable again.
+    const flapsOf: FailoverInput["flapsOf"] = (cluster, ...rest) =>
+      failover!
+        .flapsOf(cluster, ...rest)
+        .filter(({ isOfPods }) => isOfPods || cluster !== this.assumed.cluster);
+    return { ...input, factsOf, ...(failover && { failover: { ...failover, flapsOf } }) };
   }
 
   add(result: ImportedService): void {
@@ -42,6 +58,7 @@ export class PreparedDemotion {
 
   /** Must be called when any input of the service has changed, other than the state of the suspected cluster. */
   discard(service: ServiceName): void {
+    this.pending.delete(service);
     this.#results.delete(service);
   }
 
@@ -49,7 +66,7 @@ export class PreparedDemotion {
   confirm(facts: ClusterFacts): boolean {
     if (!isDeepStrictEqual(facts, { ...this.assumed, sinceMs: facts.sinceMs })) return false;
     this.#unreachableSinceMs = facts.sinceMs;
-    this.pending.length = 0;
+    this.pending.clear();
     return true;
   }
 

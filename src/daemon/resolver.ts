@@ -1,55 +1,28 @@
-import type { HealthCheck } from "../health/health-check.ts";
-import type { Kubernetes } from "../kubernetes/kubernetes.ts";
-import type { FailoverRules } from "../model/failover.ts";
 import type { ImportedService } from "../model/imported-service.ts";
 import { isReachable, type MemberView, type Pause } from "../model/member.ts";
-import { type ClusterId, namespaceOf, type ServiceName } from "../model/names.ts";
-import type { ServiceExportState } from "../model/record.ts";
-import { type FailoverInput, type ResolveInput, resolveService } from "../resolve/resolve.ts";
-import { Recoveries } from "../resolve/return/recoveries.ts";
+import type { ClusterId, ServiceName } from "../model/names.ts";
+import { type ResolveInput, resolveService } from "../resolve/resolve.ts";
 import type { ClusterFacts } from "../resolve/selection/cluster-facts.ts";
 import { ClusterTracker, type RestoredFacts } from "../resolve/selection/cluster-tracker.ts";
-import { withReachableEndpoints } from "../resolve/selection/cross-network.ts";
-import { withoutDownNodes, withoutPathEvidence } from "../resolve/selection/without-checks.ts";
 import { Packer } from "../resolve/table/compact-endpoints.ts";
 import { isSameService, shareEndpoints } from "../resolve/table/compare-services.ts";
-import { Rollouts } from "../resolve/table/rollouts.ts";
-import { Table } from "../resolve/table/table.ts";
+import type { Table } from "../resolve/table/table.ts";
 import { decideTerms } from "../resolve/terms/decide-terms.ts";
-import type { Clock } from "../runtime/clock.ts";
 import { inSlices } from "../runtime/event-loop.ts";
 import { Timers } from "../runtime/timers.ts";
-import type { Store } from "../store/store.ts";
-import type { ImportGrants } from "../trust/import-grants.ts";
 import { Forecaster } from "./forecaster.ts";
+import { History } from "./history.ts";
 import type { OutsideResolver } from "./outside-zone.ts";
-import type { TermExchange } from "./pipeline/term-exchange.ts";
 import { isOnlySuspected, PreparedDemotion, SUSPICION_DELAY_MS } from "./prepared-demotion.ts";
+import { type Exports, type InputSources, ResolveInputs } from "./resolve-inputs.ts";
 import { ResolveRateLimiter } from "./resolve-rate-limiter.ts";
 
 /** Services whose result has changed. The value is undefined if no cluster exports the service any more. */
 export type ResolvedChanges = ReadonlyMap<ServiceName, ImportedService | undefined>;
 
-interface ResolverOptions {
-  readonly self: ClusterId;
+interface ResolverOptions extends InputSources {
   /** State of each cluster before the restart, in use until the cluster connects. */
   readonly restored: readonly RestoredFacts[];
-  readonly clock: Clock;
-  readonly expireAfterMs: number;
-  /** Failover rules of services without a FailoverPolicy. */
-  readonly defaultRules?: FailoverRules;
-  readonly store: Pick<Store, "services" | "statesOf">;
-  /** If absent, each cluster may export everything. */
-  readonly grants?: Pick<ImportGrants, "admit" | "translations">;
-  readonly kubernetes: Pick<
-    Kubernetes,
-    "policyOf" | "failoverIn" | "labelsOf" | "clusterIpsOf" | "familiesInUse" | "namespaceExists"
-  > &
-    Partial<Pick<Kubernetes, "location">>;
-  /** If absent, terms are ignored. */
-  readonly terms?: Pick<TermExchange, "inputOf" | "follow">;
-  /** Returns undefined until the check has started. Call {@link Resolver.membersChanged} after its evidence has changed. */
-  readonly health?: () => Pick<HealthCheck, "evidenceOf" | "healthOf"> | undefined;
   /** Absent if this daemon serves no zone for outside clients. */
   readonly outside?: OutsideResolver;
   /** Called once for each batch of services in which something changed. */
@@ -62,23 +35,22 @@ interface ResolverOptions {
  * affects. A service that is enqueued several times is resolved once.
  */
 export class Resolver implements Disposable {
-  readonly recoveries: Recoveries;
+  readonly history: History;
   readonly forecaster: Forecaster;
   readonly #options: ResolverOptions;
   readonly #clusters: ClusterTracker;
-  readonly #rollouts = new Rollouts();
+  readonly #inputs: ResolveInputs;
   readonly #packer = new Packer();
   readonly #queue = new Set<ServiceName>();
   readonly #limiter: ResolveRateLimiter;
   /** Timers for changes that need no event: a drain ends, or a cluster has been unreachable for `expireAfterMs`. */
   readonly #clusterTimers: Timers<ClusterId>;
-  /** Services to resolve again when the recovery delay of an exporting cluster ends, or a remembered size falls. */
+  /** Services to resolve again when a hold or a rollout ends, or a size changes by itself. */
   readonly #serviceTimers: Timers<ServiceName>;
   /** Suspected clusters whose services do not show that state yet: see {@link SUSPICION_DELAY_MS}. */
   readonly #suspicionTimers: Timers<ClusterId>;
   #members: readonly MemberView[] = [];
   #isIsolated = false;
-  #table = Table.empty;
   #prepared: PreparedDemotion | undefined;
   #run: Promise<void> | undefined;
   #isClosed = false;
@@ -86,25 +58,21 @@ export class Resolver implements Disposable {
   constructor(options: ResolverOptions) {
     this.#options = options;
     const { self, restored, expireAfterMs, clock, kubernetes, health } = options;
-    const pathEvidenceOf = (cluster: ClusterId) => health?.()?.evidenceOf(cluster);
+    const pathEvidenceOf = (cluster: ClusterId) => health().evidenceOf(cluster);
     const policyOf = (cluster: ClusterId) => kubernetes.policyOf(cluster);
     this.#clusters = new ClusterTracker({ self, restored, expireAfterMs, policyOf, pathEvidenceOf });
-    this.recoveries = new Recoveries(this.#clusters);
-    this.forecaster = new Forecaster({
-      clusters: this.#clusters,
-      table: () => this.#table,
-      inputOf: (service, isPaused) =>
-        this.#inputOf(service, this.#admittedStatesOf(service, isPaused), undefined, isPaused),
-    });
+    this.history = new History(this.#clusters, clock);
+    this.#inputs = new ResolveInputs(options, this.#clusters, this.history);
+    this.forecaster = new Forecaster(this.#inputs, this.#clusters, this.history);
     const enqueue = (services: readonly ServiceName[]) => this.enqueue(services);
     this.#limiter = new ResolveRateLimiter(clock, enqueue);
-    this.#serviceTimers = new Timers(clock, enqueue);
+    this.#serviceTimers = new Timers(clock, enqueue, "now");
     this.#clusterTimers = new Timers(clock, (due) => this.#onClustersDue(due));
-    this.#suspicionTimers = new Timers(clock, (due) => this.#add(this.#servicesOf(new Set(due))));
+    this.#suspicionTimers = new Timers(clock, (due) => this.#add(this.#servicesOf(new Set(due))), "now");
   }
 
   get table(): Table {
-    return this.#table;
+    return this.history.table;
   }
 
   get pause(): Pause | undefined {
@@ -119,7 +87,7 @@ export class Resolver implements Disposable {
 
   enqueueAll(): void {
     this.enqueue(this.#options.store.services());
-    this.enqueue(Array.from(this.#table.values(), ({ service }) => service));
+    this.enqueue(Array.from(this.table.values(), ({ service }) => service));
   }
 
   /**
@@ -127,7 +95,7 @@ export class Resolver implements Disposable {
    * may have been refused because of an address that this cluster no longer uses.
    */
   enqueueWithAddress(addresses: Pick<ReadonlySet<string>, "has">): void {
-    for (const { service, clusters, outside } of this.#table.values()) {
+    for (const { service, clusters, outside } of this.table.values()) {
       const isConcerned = clusters.some(
         ({ endpoints, refused }) =>
           refused !== undefined || endpoints.some(({ endpoint }) => addresses.has(endpoint.address)),
@@ -166,10 +134,6 @@ export class Resolver implements Disposable {
     this.#prepared = undefined;
   }
 
-  get #isPaused(): boolean {
-    return this.pause !== undefined;
-  }
-
   #add(services: readonly ServiceName[]): void {
     if (this.#isClosed) return;
     for (const service of services) this.#queue.add(service);
@@ -190,8 +154,10 @@ export class Resolver implements Disposable {
   #prepareBatch(untilMs: number): boolean {
     const prepared = this.#prepared;
     if (prepared === undefined) return false;
-    while (prepared.pending.length > 0) {
-      const result = this.#resolve(prepared.pending.shift()!, prepared.assumed);
+    for (const service of prepared.pending) {
+      prepared.pending.delete(service);
+      const exports = this.#inputs.exportsOf(service);
+      const result = this.#calculate(prepared.assume(this.#inputs.inputOf(exports)), exports);
       if (result !== undefined) prepared.add(result);
       if (performance.now() >= untilMs) return true;
     }
@@ -204,8 +170,10 @@ export class Resolver implements Disposable {
     for (const service of this.#queue) {
       this.#queue.delete(service);
       if (!this.#limiter.isAllowed(service)) continue;
-      const old = this.#table.get(service);
-      const after = this.#resolveAndRemember(service, old);
+      const old = this.table.get(service);
+      const result = this.#prepared?.take(service) ?? this.#resolve(service);
+      const { imported: after, nextChangeMs } = this.history.record(service, result);
+      this.#serviceTimers.set(service, nextChangeMs);
       const isChanged = !isSame(old, after);
       // Store the result even if the service is unchanged, because its record versions may be newer. An unchanged service shares
       // its endpoint objects with earlier tables, which saves memory.
@@ -213,128 +181,42 @@ export class Resolver implements Disposable {
       if (isChanged) changes.set(service, after);
       if (performance.now() >= untilMs) break;
     }
-    const before = this.#table;
-    this.#table = before.with(resolved);
+    const before = this.table;
+    this.history.table = before.with(resolved);
     if (changes.size > 0) this.#options.onResolved(changes, before);
   }
 
-  #resolveAndRemember(service: ServiceName, old: ImportedService | undefined): ImportedService | undefined {
-    const nowMs = this.#options.clock.wall();
-    const { sizes } = this.recoveries;
-    let [before, after] = [old, this.#prepared?.take(service) ?? this.#resolve(service)];
-    // A plan can begin a return, and the plan with that return can start its time.
-    for (let round = 0; sizes.update(service, before, after, nowMs) && round < 2; round += 1)
-      [before, after] = [after, this.#resolve(service)];
-    const rolloutEndMs = this.#rollouts.update(service, old, after, nowMs);
-    this.#serviceTimers.set(
-      service,
-      after && nextChangeMs(after, [sizes.nextChangeMs(after, nowMs), rolloutEndMs]),
-    );
-    return after && rolloutEndMs !== undefined ? { ...after, isRollingOut: true } : after;
-  }
-
-  /** @param assumed replaces the facts of one cluster, as if they had just changed */
-  #resolve(service: ServiceName, assumed?: ClusterFacts): ImportedService | undefined {
-    const states = this.#admittedStatesOf(service);
-    const { clock, health } = this.#options;
+  /** Resolves a service from its present inputs, and records what they show. */
+  #resolve(service: ServiceName): ImportedService | undefined {
+    const { health, terms } = this.#options;
+    const exports = this.#inputs.exportsOf(service);
+    const { admitted } = exports;
     const haveProbesFailed = (cluster: ClusterId) =>
-      health?.()?.healthOf(service, cluster).probeResult === "unresponsive";
-    const before = this.#table.get(service);
-    if (before && this.#isPaused) this.recoveries.podFailures.forgetDownNodes(before);
-    this.recoveries.podFailures.update(service, before, states, clock.wall(), haveProbesFailed);
-    const input = this.#inputOf(service, states, assumed);
+      health().healthOf(service, cluster).probeResult === "unresponsive";
+    this.history.observe(service, admitted, haveProbesFailed);
     this.#limiter.record(
       service,
-      input.states.reduce((sum, { endpoints }) => sum + endpoints.length, 0),
+      admitted.reduce((sum, { endpoints }) => sum + endpoints.length, 0),
     );
-    const resolved = resolveService(input);
+    const input = this.#inputs.inputOf(exports);
+    const resolved = this.#calculate(input, exports);
     // A cluster learns of promotions also while the service has no export.
-    const terms = resolved === undefined ? input.terms && decideTerms([], input.terms) : resolved.terms;
-    this.#options.terms?.follow(service, terms, resolved !== undefined);
+    const decided = resolved === undefined ? input.terms && decideTerms([], input.terms) : resolved.terms;
+    terms.follow(service, decided, resolved !== undefined);
+    if (resolved !== undefined) this.history.settle(resolved, admitted);
+    return resolved;
+  }
+
+  /** Changes no state. */
+  #calculate(input: ResolveInput, { sent }: Exports): ImportedService | undefined {
+    const resolved = resolveService(input);
     if (resolved === undefined) return undefined;
-    if (assumed === undefined) this.recoveries.podFailures.settle(resolved, states);
-    const outside = this.#options.outside?.resolve(input, this.#statesOf(service, this.#isPaused));
-    return this.#packer.pack(outside ? { ...resolved, outside } : resolved, before);
-  }
-
-  #inputOf(
-    service: ServiceName,
-    states: readonly ServiceExportState[],
-    assumed?: ClusterFacts,
-    isPaused = this.#isPaused,
-  ): ResolveInput {
-    const { clock, expireAfterMs, self, kubernetes } = this.#options;
-    const nowMs = clock.wall();
-    return {
-      service,
-      states,
-      self: this.#clusters.factsOf(self),
-      nodeZones: kubernetes.location?.nodeZones,
-      factsOf: (cluster) => {
-        const facts =
-          cluster === assumed?.cluster ? { ...assumed, sinceMs: nowMs } : this.#clusters.factsOf(cluster);
-        return this.#withoutNetworkIfTranslated(isPaused ? withoutPathEvidence(facts) : facts);
-      },
-      admittedAtMsOf: (cluster) => kubernetes.policyOf(cluster).admittedAtMs,
-      clusterIps: kubernetes.clusterIpsOf(service),
-      familiesInUse: kubernetes.familiesInUse(service),
-      namespaceExists: kubernetes.namespaceExists(namespaceOf(service)),
-      nowMs,
-      expireAfterMs,
-      isolatedMsSince: (sinceMs) => this.#clusters.isolatedMs(sinceMs, nowMs),
-      terms: this.#options.terms?.inputOf(service),
-      failover: this.#failoverInput(service, nowMs, assumed?.cluster, isPaused),
-    };
-  }
-
-  #statesOf(service: ServiceName, isPaused: boolean): readonly ServiceExportState[] {
-    const states = this.#options.store.statesOf(service);
-    return isPaused ? states.map(withoutDownNodes) : states;
-  }
-
-  #admittedStatesOf(service: ServiceName, isPaused = this.#isPaused): readonly ServiceExportState[] {
-    const { self, grants } = this.#options;
-    const own = this.#clusters.factsOf(self);
-    const reachable = this.#statesOf(service, isPaused).map((state) =>
-      withReachableEndpoints(state, own, this.#clusters.factsOf(state.cluster), grants?.translations),
+    const { outside, resolved: forOutside } = this.#options.outside?.resolve(input, sent) ?? {};
+    const outsideClusters = forOutside?.failover && this.#packer.pack(forOutside).clusters;
+    return this.#packer.pack(
+      outside ? { ...resolved, outside, ...(outsideClusters && { outsideClusters }) } : resolved,
+      this.table.get(input.service),
     );
-    return grants?.admit(service, reachable) ?? reachable;
-  }
-
-  /** A member with translated ranges is reached at its pods, like one that names no network. */
-  #withoutNetworkIfTranslated(facts: ClusterFacts): ClusterFacts {
-    return this.#options.grants?.translations.has(facts.cluster) ? { ...facts, network: "" } : facts;
-  }
-
-  /**
-   * @param failing a cluster that is assumed to be unreachable. Its recent failures (flaps) are left out, because they matter
-   * only when the cluster is reachable again
-   */
-  #failoverInput(
-    service: ServiceName,
-    nowMs: number,
-    failing: ClusterId | undefined,
-    isPaused: boolean,
-  ): FailoverInput {
-    const { kubernetes, defaultRules } = this.#options;
-    const health = isPaused ? undefined : this.#options.health?.();
-    return {
-      policies: kubernetes.failoverIn(namespaceOf(service)),
-      labels: kubernetes.labelsOf(service),
-      ...(defaultRules !== undefined && { fallback: defaultRules }),
-      flapsOf: (cluster, sinceMs, isOutside) => {
-        const ofPods = this.recoveries.podFailures.flapsOf(service, cluster, nowMs, sinceMs, isPaused);
-        if (cluster === failing) return ofPods;
-        const outages = isPaused ? undefined : this.#clusters.flapsOf(cluster, nowMs, sinceMs, isOutside);
-        const silences = this.#clusters.silencesOf(cluster, nowMs, sinceMs);
-        const hasLeft = silences !== undefined && isAwayFrom(this.#table.get(service), cluster);
-        return ofPods.concat(outages ?? [], hasLeft ? silences : []);
-      },
-      rememberedOf: (cluster, rules) => this.recoveries.sizes.get(service, cluster, rules, nowMs),
-      haveOwnPodsFailed: this.recoveries.podFailures.isFailing(service, this.#options.self),
-      ...(health && { healthIn: (cluster) => health.healthOf(service, cluster) }),
-      allUnreachableSinceMs: this.#clusters.allUnreachableSinceMs,
-    };
   }
 
   /** @returns clusters that changed */
@@ -357,7 +239,7 @@ export class Resolver implements Disposable {
 
   /** @param suspected clusters whose only change is that they are suspected now */
   #peersChanged(changed: ReadonlySet<ClusterId>, suspected: ReadonlySet<ClusterId>): void {
-    const showAtMs = this.#options.clock.wall() + SUSPICION_DELAY_MS;
+    const showAtMs = this.#options.clock.now() + SUSPICION_DELAY_MS;
     for (const cluster of changed)
       this.#suspicionTimers.set(cluster, suspected.has(cluster) ? showAtMs : undefined);
     const all = Array.from(changed, (cluster) => this.#clusters.factsOf(cluster));
@@ -372,14 +254,17 @@ export class Resolver implements Disposable {
     }
     // Services of a suspected cluster are resolved in advance (`#prepared`), before the queue. Stop that work if a cluster has
     // become unreachable, because it would delay moving traffic away from that cluster.
-    if (all.some(({ verdict }) => !isReachable(verdict))) this.#prepared?.pending.splice(0);
+    if (all.some(({ verdict }) => !isReachable(verdict))) this.#prepared?.pending.clear();
     else if (this.#queue.size === 0) this.#prepare(all.find(({ verdict }) => verdict === "suspect"));
     if (others.size > 0) this.enqueue(this.#servicesOf(others));
   }
 
   #prepare(suspect: ClusterFacts | undefined): void {
     if (suspect === undefined) return;
-    const services = this.#servicesOf(new Set([suspect.cluster]));
+    // The history has not seen the changes of a service that the rate limiter holds back.
+    const services = this.#servicesOf(new Set([suspect.cluster])).filter((each) =>
+      this.#limiter.isAllowed(each),
+    );
     if (services.length === 0) return;
     this.#prepared = new PreparedDemotion(suspect, services);
     this.#add([]); // Starts the run.
@@ -387,7 +272,7 @@ export class Resolver implements Disposable {
 
   #servicesOf(clusters: ReadonlySet<ClusterId>): readonly ServiceName[] {
     const services: ServiceName[] = [];
-    for (const { service, clusters: exporters } of this.#table.values()) {
+    for (const { service, clusters: exporters } of this.table.values()) {
       if (exporters.some(({ cluster }) => clusters.has(cluster))) services.push(service);
     }
     return services;
@@ -408,25 +293,6 @@ export class Resolver implements Disposable {
     this.enqueue(this.#servicesOf(new Set(clusters)));
     this.#setTimers(clusters);
   }
-}
-
-function nextChangeMs(
-  { clusters, outside }: ImportedService,
-  otherTimesMs: readonly (number | undefined)[],
-): number | undefined {
-  const ends = clusters.flatMap(({ eligibility }) =>
-    eligibility?.kind === "recovering" ? [eligibility.untilMs] : [],
-  );
-  for (const { heldUntil } of outside?.clusters ?? [])
-    if (heldUntil !== undefined) ends.push(Date.parse(heldUntil));
-  for (const atMs of otherTimesMs) if (atMs !== undefined) ends.push(atMs);
-  return ends.length === 0 ? undefined : Math.min(...ends);
-}
-
-/** Whether a service has left a cluster because that was unreachable, or still waits for its hold. */
-function isAwayFrom(imported: ImportedService | undefined, cluster: ClusterId): boolean {
-  const kind = imported?.clusters.find((each) => each.cluster === cluster)?.eligibility?.kind;
-  return kind === "unreachable" || kind === "expired" || kind === "recovering";
 }
 
 function isSame(before: ImportedService | undefined, after: ImportedService | undefined): boolean {

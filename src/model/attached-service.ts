@@ -1,11 +1,10 @@
 import { text } from "../text/json.ts";
 import { quoteValue } from "../text/printable.ts";
 import { parseSwitch, splitList } from "../text/typed-values.ts";
-import type { FailoverRules } from "./failover.ts";
+import type { SizeInput } from "./imported-service.ts";
 import { type ClusterId, isClusterId, isServiceName, type ServiceName } from "./names.ts";
 import type { ProblemCode } from "./problems.ts";
 import type { Endpoint, IpFamily, Port } from "./record.ts";
-import type { RememberedSize } from "./recovery.ts";
 import {
   ATTACH_ANNOTATION,
   ATTACH_CLUSTERS_ANNOTATION,
@@ -46,8 +45,8 @@ export interface AttachedService {
   readonly trafficDistribution: string | undefined;
   /** The endpoints in slices that Causeway does not write. Undefined if there are none, and the Service has no selector. */
   readonly ownEndpoints: readonly Endpoint[] | undefined;
-  /** The former number of own pods, if they have lost traffic under these rules. */
-  readonly rememberedOf?: (rules: FailoverRules) => RememberedSize | undefined;
+  /** The history of the own pods. If absent, all present pods count. */
+  readonly sizes?: SizeInput | undefined;
 }
 
 /** @returns undefined for a Service without these annotations */

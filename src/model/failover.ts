@@ -256,6 +256,11 @@ export interface Failover {
   readonly keepsOwn: boolean;
 }
 
+/** Whether later tiers keep a part of the traffic while a tier returns. Otherwise a small tier only causes a warning. */
+export function isGradual({ mode, returnMs, returnsGradually = mode === "spill" }: FailoverRules): boolean {
+  return returnsGradually && returnMs > 0;
+}
+
 /** Whether a FailoverPolicy or the default policy orders the clusters. */
 export function hasPolicy(
   failover: Failover | undefined,

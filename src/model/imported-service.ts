@@ -15,7 +15,7 @@ import type {
   ServiceType,
   Version,
 } from "./record.ts";
-import type { RememberedSize } from "./recovery.ts";
+import type { ClusterSize, StoredSize } from "./recovery.ts";
 import type { Terms } from "./term.ts";
 
 /** Distance of a cluster: 0 this cluster, 1 same zone, 2 same region, 3 elsewhere. */
@@ -158,8 +158,8 @@ export interface ImportedCluster {
   readonly refused?: RefusedEndpoints;
   /** Number of pods behind `endpoints`. Present only if the endpoints are load balancers or nodes in another network. */
   readonly backingPods?: PodCount;
-  /** Its size when its tier lost traffic. */
-  readonly remembered?: RememberedSize;
+  /** Absent without a policy, and while the present pods are the size. */
+  readonly size?: ClusterSize;
 }
 
 /** A service as this cluster imports it: the result of merging the exports of all clusters. */
@@ -200,6 +200,22 @@ export interface ImportedService {
   readonly namespaceExists: boolean;
   /** Absent unless this daemon serves a zone for outside clients, and an export has opted in. */
   readonly outside?: OutsideName;
+  /** The clusters as outside clients see them, from which their next sizes are calculated. */
+  readonly outsideClusters?: readonly ImportedCluster[];
+}
+
+/** What the next sizes of a service's clusters are calculated from. */
+export interface SizeInput {
+  /** The clusters of the last result, with their sizes. Their addresses tell failed pods from starting ones. */
+  readonly last: readonly ImportedCluster[];
+  /** Sizes that another process has stored, and that no result has used yet. */
+  readonly stored?: ReadonlyMap<ClusterId, StoredSize> | undefined;
+  /** Monotonic time, so that a jump of the wall clock neither stalls nor ends a return. */
+  readonly nowMs: number;
+  /** The wall clock minus the monotonic time. */
+  readonly wallOffsetMs: number;
+  /** For a forecast: whether to give the sizes at the end of all returns. */
+  readonly isFinal?: boolean;
 }
 
 /** Whether clients of the service use the IP family of an endpoint. */

@@ -2,7 +2,7 @@
 import type { TierCluster } from "../model/failover.ts";
 import type { ImportedCluster, ImportedService } from "../model/imported-service.ts";
 import { isDraining } from "../model/record.ts";
-import { countPods } from "./table/compact-endpoints.ts";
+import { countPodsIn } from "./table/compact-endpoints.ts";
 import { partsOf, routesOf } from "./traffic/routes.ts";
 import { sharesOf } from "./traffic/shares.ts";
 
@@ -42,9 +42,9 @@ export function listUses(imported: ImportedService | undefined): readonly Cluste
 function countServing(exporter: ImportedCluster): number {
   return (
     exporter.backingPods?.ready ||
-    countPods(exporter, ({ endpoint, failure }) => endpoint.ready && failure === undefined) ||
-    countPods(exporter, ({ endpoint }) => endpoint.ready) ||
-    countPods(exporter, ({ endpoint }) => isDraining(endpoint)) ||
+    countPodsIn(exporter, ({ endpoint, failure }) => endpoint.ready && failure === undefined) ||
+    countPodsIn(exporter, ({ endpoint }) => endpoint.ready) ||
+    countPodsIn(exporter, ({ endpoint }) => isDraining(endpoint)) ||
     1
   );
 }

@@ -25,6 +25,12 @@ export interface OutsideRules {
   readonly whyRefused: (cluster: ClusterId, address: Address) => string | undefined;
 }
 
+export interface OutsideResult {
+  readonly outside: OutsideName;
+  /** The service as outside clients see it. Absent if its namespace is not served. */
+  readonly resolved?: ImportedService;
+}
+
 /** An export whose endpoints are the addresses that it offers to outside clients. */
 interface Offer {
   readonly state: ServiceExportState;
@@ -43,13 +49,13 @@ export function resolveOutside(
   input: ResolveInput,
   exported: readonly ServiceExportState[],
   rules: OutsideRules,
-): OutsideName | undefined {
+): OutsideResult | undefined {
   const { service } = input;
   const admitted = input.states.filter(({ cluster }) => input.factsOf(cluster).verdict !== "revoked");
   if (!admitted.some(({ record }) => outsideTargetOf(record) !== undefined)) return undefined;
   const name = `${nameOf(service)}.${namespaceOf(service)}.${rules.zone}`;
   if (!rules.isNamespaceServed(namespaceOf(service)))
-    return { name, exists: false, stale: false, clusters: [] };
+    return { outside: { name, exists: false, stale: false, clusters: [] } };
   const isAdmitted = new Set(admitted.map(({ cluster }) => cluster));
   const offers = new Map(
     exported
@@ -87,7 +93,7 @@ export function resolveOutside(
     };
   });
   const stale = used.length > 0 && used.every(({ cluster }) => hasFailedEndpoints(partOf(routes, cluster)!));
-  return { name, exists: true, stale, clusters };
+  return { outside: { name, exists: true, stale, clusters }, resolved };
 }
 
 /**

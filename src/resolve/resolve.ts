@@ -1,7 +1,12 @@
 import { findDuplicates } from "../model/duplicate-endpoints.ts";
 import { DEFAULT_WEIGHT, type FailoverPolicy, type FailoverRules, hasPolicy } from "../model/failover.ts";
 import type { Finding, FindingsOf, ServiceHealth } from "../model/health.ts";
-import type { ImportedCluster, ImportedEndpoint, ImportedService } from "../model/imported-service.ts";
+import type {
+  ImportedCluster,
+  ImportedEndpoint,
+  ImportedService,
+  SizeInput,
+} from "../model/imported-service.ts";
 import { MAX_PORT_LISTS_PER_SERVICE } from "../model/limits.ts";
 import { compareRegions, regionOf } from "../model/location.ts";
 import type { ClusterId, ServiceName } from "../model/names.ts";
@@ -14,7 +19,6 @@ import {
   type RefusedEndpoints,
   type ServiceExportState,
 } from "../model/record.ts";
-import type { RememberedSize } from "../model/recovery.ts";
 import type { Labels } from "../model/selector.ts";
 import type { Terms } from "../model/term.ts";
 import { withDefaultHolds } from "./default-hold.ts";
@@ -24,6 +28,7 @@ import { mergeFamilies } from "./merge/ip-families.ts";
 import { mergePorts, portMapper } from "./merge/merge-ports.ts";
 import { byPrecedence, type Exporter, toExporter } from "./merge/precedence.ts";
 import { type Selection, selectEndpoints } from "./outputs/select-endpoints.ts";
+import { withSizes } from "./return/with-sizes.ts";
 import { eligibilityOf } from "./selection/cluster-eligibility.ts";
 import { type ClusterFacts, effectivePeerState } from "./selection/cluster-facts.ts";
 import { isOtherNetwork } from "./selection/cross-network.ts";
@@ -58,11 +63,13 @@ export interface FailoverInput {
    * @param isOutside whether to count only the failures that clients outside the clusters have noticed
    */
   readonly flapsOf: (cluster: ClusterId, sinceMs: number, isOutside: boolean) => readonly Flaps[];
-  /** The size of a cluster when its tier lost traffic under these rules. */
-  readonly rememberedOf?: (cluster: ClusterId, rules: FailoverRules) => RememberedSize | undefined;
+  /** If absent, all pods that are present are expected to work. */
+  readonly sizes?: SizeInput | undefined;
+  /** The same for clients outside the clusters. */
+  readonly outsideSizes?: SizeInput | undefined;
   /** Whether the last ready pod in this cluster has failed, and none is ready yet. */
   readonly haveOwnPodsFailed?: boolean;
-  /** Absent until the health check has started. */
+  /** Absent during a pause. */
   readonly healthIn?: (cluster: ClusterId) => ServiceHealth;
   /** Since when no other cluster is reachable (wall clock, ms). Undefined if another cluster is reachable, or if none exists. */
   readonly allUnreachableSinceMs: number | undefined;
@@ -186,11 +193,7 @@ function selectFrom(
   const ordered = exporters.map(({ state }) => {
     const facts = withExportDrain(input.factsOf(state.cluster), state.record);
     const health = healthOf(state, facts, input, policy.rules);
-    const exporter = importCluster(state, facts, self, ports, health.findingsOf);
-    // An export that offers outside clients no address is no part of their capacity.
-    const counts = !isOutside || state.endpoints.length > 0;
-    const remembered = counts && failover?.rememberedOf?.(state.cluster, policy.rules);
-    const imported = remembered ? { ...exporter, remembered } : exporter;
+    const imported = importCluster(state, facts, self, ports, health.findingsOf);
     const exclusion = input.terms && findExclusion(state, terms);
     return { facts, health, exclusion, imported, ...findTierAndWeight(imported, facts, policy) };
   });
@@ -224,7 +227,10 @@ function selectFrom(
     policy === NO_POLICY
       ? withDefaultHolds(listCandidates, { type: winner.type, ipFamilies })
       : listCandidates(() => true);
-  return selectEndpoints(demoteStaleClusters(candidates, policy.rules), {
+  const eligible = demoteStaleClusters(candidates, policy.rules);
+  const sizes = isOutside ? failover?.outsideSizes : failover?.sizes;
+  const hasSizes = sizes !== undefined && policy !== NO_POLICY && !isNodeLocal(winner);
+  return selectEndpoints(hasSizes ? withSizes(eligible, policy.rules, sizes) : eligible, {
     ...policy,
     service,
     type: winner.type,

@@ -124,7 +124,7 @@ function withoutDrain(input: ResolveInput, { cluster: drained, service }: LostPa
     const { restriction: _, ...facts } = input.factsOf(cluster);
     return service === undefined && cluster === drained ? facts : input.factsOf(cluster);
   };
-  const failover = input.failover && { ...input.failover, rememberedOf: () => undefined };
+  const failover = input.failover && { ...input.failover, sizes: undefined };
   return { ...input, states, factsOf, ...(failover && { failover }) };
 }
 

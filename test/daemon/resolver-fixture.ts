@@ -9,6 +9,7 @@ import type { ServiceExportState } from "../../src/model/record.ts";
 import { resolveOutside } from "../../src/resolve/outside.ts";
 import { CART, EAST, makeEndpoint, makeState, WEST } from "../resolve/builders.ts";
 import { VirtualClock } from "../support/virtual-clock.ts";
+import { plainSources } from "./resolver-sources.ts";
 
 export const EXPIRE_AFTER_MS = 900_000;
 const OUTSIDE_RULES = { zone: "global.test", isNamespaceServed: () => true, whyRefused: () => undefined };
@@ -47,8 +48,8 @@ export class Fixture {
     admit: (_service: ServiceName, states: readonly ServiceExportState[]) => states,
   };
   readonly resolver = new Resolver({
+    ...plainSources(EAST),
     grants: this.grants,
-    self: EAST,
     restored: [],
     clock: this.clock,
     expireAfterMs: EXPIRE_AFTER_MS,

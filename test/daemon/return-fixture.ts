@@ -2,6 +2,7 @@ import type { FailoverRules } from "../../src/model/failover.ts";
 import type { ImportedService } from "../../src/model/imported-service.ts";
 import type { ClusterId } from "../../src/model/names.ts";
 import type { Endpoint, ServiceExportState } from "../../src/model/record.ts";
+import { OUTSIDE_ANNOTATION } from "../../src/model/well-known-labels.ts";
 import { reportPolicy } from "../../src/resolve/report/policy-status.ts";
 import { withExternalEndpoints } from "../../src/resolve/selection/cross-network.ts";
 import { CART, EAST, HTTP, makeEndpoint, makeState, NORTH, WEST, wishes } from "../resolve/builders.ts";
@@ -9,8 +10,17 @@ import { findTargets, planReachable } from "../resolve/reach.ts";
 import { Fixture } from "./resolver-fixture.ts";
 
 const CLUSTERS = [EAST, WEST, NORTH];
+/** East and west are the first tier, and north is the standby. */
+export const SHARED_TIER = [
+  { kind: "clusters", clusters: [EAST, WEST] },
+  { kind: "clusters", clusters: [NORTH] },
+] as const;
+const BOTH_PORTS = [{ ...HTTP, name: "admin", port: 81 }, HTTP];
 
-/** The pods of a cluster are written as letters: ready, failed, terminating, on a dead node. A Pending pod has no letter. */
+/**
+ * The pods of a cluster are written as letters: ready, failed, terminating, on a dead node. A Pending pod has no letter.
+ * The place of a letter is the pod's address, so `f` is a starting pod where no ready one was. `-` is an address without a pod.
+ */
 const PODS: Readonly<Record<string, Partial<Endpoint>>> = {
   r: {},
   f: { ready: false, serving: false },
@@ -19,21 +29,31 @@ const PODS: Readonly<Record<string, Partial<Endpoint>>> = {
 };
 
 export function toEndpoints(letters: string, network: number): readonly Endpoint[] {
-  return letters.split("").map((letter, host) => makeEndpoint(`10.${network}.0.${host + 1}`, PODS[letter]));
+  return letters
+    .split("")
+    .flatMap((letter, host) =>
+      letter === "-" ? [] : makeEndpoint(`10.${network}.0.${host + 1}`, PODS[letter]),
+    );
 }
 
 /** The addresses of each cluster that kube-proxy uses. */
-export function countInUse(imported: ImportedService, port = "http"): readonly number[] {
+export function countInUse(
+  imported: ImportedService,
+  port = "http",
+  clusterCount = imported.clusters.length,
+): readonly number[] {
   const targets = findTargets(planReachable(imported), "IPv4", port);
-  return CLUSTERS.slice(0, imported.clusters.length).map(
-    (id) => targets.filter((each) => each === id).length,
-  );
+  return CLUSTERS.slice(0, clusterCount).map((id) => targets.filter((each) => each === id).length);
 }
 
 /** A service whose policy prefers east to west, and west to north. Methods return the addresses in use, such as `1 + 5`. */
 export class ReturningService extends Fixture {
   /** The cluster that is reached through a load balancer. */
   balanced: ClusterId | undefined;
+  /** Whether the exports offer their pods to outside clients. */
+  isOutside = false;
+  /** If above 0, this many pods of east, and all other pods, have a second port, `admin`. */
+  adminPods = 0;
   pods: readonly string[] = [];
   #drainedExport: ClusterId | undefined;
 
@@ -55,12 +75,14 @@ export class ReturningService extends Fixture {
     return this.setPods();
   }
 
-  /** Clusters that are not given keep their pods. */
+  /** Clusters that are not given keep their pods. `x` deletes the export. */
   setPods(...pods: readonly string[]): Promise<string> {
     this.pods = [...pods, ...this.pods.slice(pods.length)];
     this.states.set(
       CART,
-      this.pods.map((letters, at) => this.#export(CLUSTERS[at]!, letters, at + 1)),
+      this.pods.flatMap((letters, at) =>
+        letters === "x" ? [] : this.#export(CLUSTERS[at]!, letters, at + 1),
+      ),
     );
     this.resolver.enqueue([CART]);
     return this.wait(0);
@@ -91,7 +113,7 @@ export class ReturningService extends Fixture {
     await this.resolver.settled();
     await this.clock.advance(seconds * 1_000);
     await this.resolver.settled();
-    return countInUse(this.cart!).join(" + ");
+    return countInUse(this.cart!, "http", this.pods.length).join(" + ");
   }
 
   /** The reason and message of the policy's condition `InEffect`. */
@@ -109,9 +131,16 @@ export class ReturningService extends Fixture {
   }
 
   #export(cluster: ClusterId, letters: string, network: number): ServiceExportState {
-    const record =
-      cluster === this.#drainedExport ? { drain: { kind: "draining", reason: "" } as const } : {};
-    const state = makeState(cluster, record, toEndpoints(letters, network));
+    const adminPods = cluster === EAST || this.adminPods === 0 ? this.adminPods : letters.length;
+    const record = {
+      ...(cluster === this.#drainedExport && { drain: { kind: "draining", reason: "" } as const }),
+      ...(this.isOutside && { annotations: [[OUTSIDE_ANNOTATION, "Pods"]] as const }),
+      ...(this.adminPods > 0 && { ports: BOTH_PORTS }),
+    };
+    const pods = toEndpoints(letters, network).map((pod, at) =>
+      at < adminPods ? { ...pod, ports: BOTH_PORTS } : pod,
+    );
+    const state = makeState(cluster, record, pods);
     const addresses = [{ family: "IPv4", address: "192.0.2.1" }] as const;
     return cluster === this.balanced
       ? withExternalEndpoints(state, { kind: "LoadBalancer", addresses, ports: [HTTP] })

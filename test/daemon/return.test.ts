@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { attachImport } from "../../src/resolve/attach/attach-import.ts";
 import { prioritizeEndpoints } from "../../src/resolve/outputs/endpoint-priorities.ts";
-import { CART, EAST, HTTP, makeState, NORTH, WEST } from "../resolve/builders.ts";
-import { countInUse, ReturningService, toEndpoints } from "./return-fixture.ts";
+import { CART, EAST, HTTP, makeState, WEST } from "../resolve/builders.ts";
+import { countInUse, ReturningService, SHARED_TIER, toEndpoints } from "./return-fixture.ts";
 
 const SIX = "rrrrrr";
 const FAILED = "ffffff";
@@ -55,10 +55,10 @@ test("the survivors of a dead zone get no more traffic when its pods are evicted
   assert.equal(await service.play("rrtttt", "rr"), "2 + 2, 2 + 2");
 });
 
-test("the size of a tier is the most ready pods of the last ten minutes", async () => {
+test("deleted pods leave the size after one minute", async () => {
   for (const [seconds, expected] of [
-    [500, "2 + 4"],
-    [700, "2 + 0"],
+    [50, "2 + 4"],
+    [60, "2 + 0"],
   ] as const) {
     const service = await start();
     await service.play("rrrr", "rr");
@@ -92,17 +92,17 @@ test("a failure starts the time of a return again, and a replaced pod does not",
   assert.equal(await service.play("f", "r"), "0 + 6, 1 + 5");
 });
 
-test("a tier that has had no pod for the rest of its return does not count as smaller on purpose", async () => {
+test("missing pods do not fade out while the tier has no pod", async () => {
   const service = await start();
   await service.play("", "r", "t", "");
   await service.wait(7_200);
   assert.equal(await service.setPods("r"), "1 + 5");
 });
 
-test("a smaller tier that loses its last pod begins its return again, until its warning has ended", async () => {
+test("a tier whose last pod is replaced continues its return, and has none once the missing pods have faded out", async () => {
   for (const [seconds, expected] of [
-    [700, "1 + 5"],
-    [1_300, "1 + 0"],
+    [300, "1 + 3"],
+    [600, "1 + 0"],
   ] as const) {
     const service = await start();
     await service.play("", "r");
@@ -150,11 +150,7 @@ test("two tiers that return at once each get only the share of their pods", asyn
 });
 
 test("the size of a tier includes a cluster that has no pods left, but not one that is drained", async () => {
-  const tiers = [
-    { kind: "clusters", clusters: [EAST, WEST] },
-    { kind: "clusters", clusters: [NORTH] },
-  ] as const;
-  const service = await start(["rrr", "rrr", SIX], { tiers });
+  const service = await start(["rrr", "rrr", SIX], { tiers: SHARED_TIER });
   await service.setPods("", "");
   assert.equal(await service.setPods("rrr"), "3 + 0 + 3");
   assert.equal(await service.setDrained(WEST), "3 + 0 + 0");
@@ -219,4 +215,117 @@ test("the policy says that a tier is returning, and when it gets all traffic", a
     service.condition,
     new RegExp(`^InEffect: .*3 of 6 pods, .* when 5 are ready, or at ${end}Z$`),
   );
+});
+
+test("a service that sleeps and wakes with one pod has all its traffic after returnSeconds of being awake", async () => {
+  const service = await start(["rrrr", SIX]);
+  const wakes: string[] = [];
+  for (let wake = 0; wake < 6; wake += 1) {
+    await service.setPods("");
+    await service.wait(1_800);
+    await service.setPods("f");
+    wakes.push(await service.setPods("r"));
+    await service.wait(150);
+  }
+  assert.deepEqual(wakes, ["1 + 3", "1 + 3", "1 + 2", "1 + 1", "1 + 0", "1 + 0"]);
+});
+
+test("a hold starts a return again although its missing pods have faded out", async () => {
+  const service = await start();
+  await service.play("", "r");
+  assert.equal(await service.wait(700), "1 + 0");
+  assert.equal(await service.play("f", "r"), "0 + 6, 1 + 5");
+});
+
+test("more ready pods raise the size after one minute, or at once if they fail", async () => {
+  for (const [seconds, lost, expected] of [
+    [50, "", "2 + 0"],
+    [60, "", "2 + 4"],
+    [0, FAILED, "2 + 4"],
+  ] as const) {
+    const service = await start(["rr", SIX]);
+    await service.setPods(SIX);
+    await service.wait(seconds);
+    assert.equal(await service.play(lost, "rr"), `0 + 6, ${expected}`);
+  }
+});
+
+test("a size falls although single pods are replaced all the time", async () => {
+  const service = await start(["r".repeat(20), SIX]);
+  for (let round = 0; round < 8; round += 1) await service.play("rrrrr", "rrrr");
+  assert.equal(await service.play("", "rrrr"), "0 + 6, 4 + 0");
+});
+
+test("new pods in one cluster replace the missing pods of another for good", async () => {
+  const service = await start(["rrr", SIX, SIX], { tiers: SHARED_TIER });
+  await service.setPods("rrr", FAILED);
+  assert.equal(await service.setPods("rrr", ""), "3 + 0 + 3");
+  assert.equal(await service.setPods("r".repeat(9)), "9 + 0 + 0");
+  assert.equal(await service.wait(120), "9 + 0 + 0");
+});
+
+test("a cluster that has shrunk during its drain moves no traffic from a tier that did without it", async () => {
+  const service = await start([SIX, "r".repeat(30), SIX], { tiers: SHARED_TIER });
+  await service.setDrained(WEST);
+  await service.setPods(SIX, "rr");
+  await service.wait(600);
+  assert.equal(await service.setDrained(undefined), "6 + 2 + 0");
+});
+
+test("a scale-down below minReady is an outage, which keeps the size", async () => {
+  const service = await start(undefined, { minReady: 2 });
+  await service.setPods("r");
+  assert.equal(await service.wait(600), "0 + 6");
+  assert.equal(await service.setPods("rr"), "2 + 4");
+});
+
+test("a return counts each pod with the weight of its cluster", async () => {
+  const weights = [{ cluster: WEST, weight: 10 }];
+  const service = await start([SIX, SIX, SIX], { tiers: SHARED_TIER, weights });
+  await service.setPods("", "");
+  await service.setPods("r", SIX);
+  const [first] = prioritizeEndpoints(service.cart!, HTTP, EAST, 100);
+  // Before the outage, each pod of east had 1 / 6.6 of the traffic.
+  assert.equal(first!.clusters[0]!.ratio.toFixed(3), (1 / 6.6).toFixed(3));
+  assert.equal(await service.setPods("rrrrr", ""), "5 + 0 + 0");
+});
+
+test("with returnSeconds 0, starting pods count only beside the first pod of a tier", async () => {
+  const service = await start(["r", SIX], { returnMs: 0 });
+  assert.equal(await service.play("rf", "", "rff"), "1 + 0, 0 + 6, 1 + 1");
+  assert.equal(await service.wait(7_200), "1 + 1");
+});
+
+test("behind a load balancer, a rollout with a surge moves nothing, and failed pods do", async () => {
+  const service = await Object.assign(new ReturningService(), { balanced: EAST }).start(["r".repeat(8), SIX]);
+  const loadOf = async (pods: string) => {
+    await service.setPods(pods);
+    return service.cart!.failover!.routes[0]!.tiers[0]!.loadRatio;
+  };
+  for (const pods of ["rrrrrrffff", "rrrrrrrrrr", "rrrrrrffff", "rrrrrrrr"])
+    assert.equal(await loadOf(pods), 1);
+  assert.equal(await loadOf("rrrrffff"), 0.7);
+  assert.equal((await loadOf("rrrr")).toFixed(2), "0.70");
+});
+
+test("the warning names returnSeconds 0 for an intended size, which ends it and the return", async () => {
+  const service = await start();
+  await service.play("", "r");
+  assert.match(service.condition, /^ReturnToFewPods: .*is intended, set hold\.returnSeconds to 0/);
+  assert.equal(await service.usePolicy({ returnMs: 0 }), "1 + 0");
+  assert.equal(await service.usePolicy({}), "1 + 0");
+  assert.match(service.condition, /^InEffect/);
+});
+
+test("with ActivePassive, the warning stays while the few pods that have returned are down again", async () => {
+  const service = await start(undefined, { mode: "activePassive" });
+  await service.play(FAILED);
+  assert.match(service.condition, /^InEffect/);
+  await service.play("rfffff");
+  for (const pods of [FAILED, "rfffff", FAILED]) {
+    await service.setPods(pods);
+    assert.match(service.condition, /^ReturnToFewPods: cart: east has failed again .* former 6 pods/);
+  }
+  await service.wait(600);
+  assert.match(service.condition, /^InEffect/);
 });

@@ -35,40 +35,15 @@ class Shop extends Fixture {
   }
 }
 
-for (const [what, before, during, reason] of [
-  [
-    "a scale-up from 4 to 12 pods",
-    [
-      [4, 0],
-      [2, 0],
-    ],
-    [
-      [4, 8],
-      [2, 0],
-    ],
-    "SharesFarOff",
-  ],
-  [
-    "the rollout of one pod",
-    [
-      [1, 0],
-      [1, 0],
-    ],
-    [
-      [1, 1],
-      [1, 0],
-    ],
-    "SharesFarOff",
-  ],
-] as const)
-  test(`${what} causes a warning only once it is stuck`, async () => {
-    const shop = new Shop();
-    using _ = shop.resolver;
-    await shop.setPods(before[0], before[1]);
-    assert.equal(await shop.setPods(during[0], during[1]), "Accepted");
-    assert.equal(await shop.reasonAfter(599_000), "Accepted");
-    assert.equal(await shop.reasonAfter(2_000), reason);
-  });
+test("a rollout that moves traffic causes a warning only once it is stuck", async () => {
+  const shop = new Shop();
+  using _ = shop.resolver;
+  await shop.setPods([12, 0], [2, 0]);
+  await shop.setPods([4, 0], [2, 0]);
+  assert.equal(await shop.setPods([4, 8], [2, 0]), "Accepted");
+  assert.equal(await shop.reasonAfter(599_000), "Accepted");
+  assert.equal(await shop.reasonAfter(2_000), "SharesFarOff");
+});
 
 test("a standby causes no warning while its pod is replaced, but when it fails or stays away", async () => {
   const shop = new Shop();

@@ -10,6 +10,7 @@ import type { PeerState } from "../../src/model/member.ts";
 import { type ClusterId, namespaceOf, type ServiceName } from "../../src/model/names.ts";
 import type { ServiceExportState } from "../../src/model/record.ts";
 import { resolveService } from "../../src/resolve/resolve.ts";
+import { SizeHistory } from "../../src/resolve/return/size-history.ts";
 import type { ClusterFacts } from "../../src/resolve/selection/cluster-facts.ts";
 import { isSameService } from "../../src/resolve/table/compare-services.ts";
 import type { Clock } from "../../src/runtime/clock.ts";
@@ -97,6 +98,7 @@ export class Clusterset {
         leftOutReason: () => undefined,
       },
       resolver: this,
+      sizes: new SizeHistory(),
       importReports: { of: (cluster) => this.reports.get(cluster) },
       syncedClusters: { hasSynced: (cluster) => this.complete.has(cluster) },
       onExportsComplete: () => {

@@ -67,7 +67,7 @@ function outside(
   const reachable = states.map((state) =>
     withReachableEndpoints(state, input.self, input.factsOf(state.cluster)),
   );
-  return resolveOutside({ ...input, states: reachable }, states, { ...RULES, ...rules });
+  return resolveOutside({ ...input, states: reachable }, states, { ...RULES, ...rules })?.outside;
 }
 
 function addressesOf(name: OutsideName | undefined): readonly string[] | undefined {
@@ -136,7 +136,7 @@ test("resolveOutside never lists an address of a cluster that has not opted in, 
 test("resolveOutside ignores the opt-in of a cluster that is revoked, or whose export is not admitted", () => {
   const states = [exported(EAST, undefined), exported(WEST, "Pods")];
   assert.equal(outside(states, { facts: [makeFacts(WEST, { verdict: "revoked" })] }), undefined);
-  assert.deepEqual(addressesOf(resolveOutside(makeInput(BOTH.slice(0, 1)), BOTH, RULES)), [EAST_LB]);
+  assert.deepEqual(addressesOf(resolveOutside(makeInput(BOTH.slice(0, 1)), BOTH, RULES)?.outside), [EAST_LB]);
 });
 
 test("resolveOutside finds a policy by the labels of the oldest export, even if that has not opted in", () => {

@@ -4,6 +4,7 @@ import { systemClock } from "../../src/runtime/clock.ts";
 import type { LogState } from "../../src/store/log-state.ts";
 import { MemoryBudget } from "../../src/store/memory-budget.ts";
 import { STORE_LIMITS, Store } from "../../src/store/store.ts";
+import { plainSources } from "../daemon/resolver-sources.ts";
 import { Origin } from "../gossip/origin.ts";
 import { member } from "../http/facts.ts";
 import { exportState } from "../sim/world/exports.ts";
@@ -39,7 +40,7 @@ function logOf(cluster: ClusterId, clusterAt: number, services: number): LogStat
 async function importAll(clusters: number, services: number): Promise<readonly [Store, Resolver]> {
   const store = new Store(SELF, { ...STORE_LIMITS, heapBytes: HEAP_BYTES });
   const resolver = new Resolver({
-    self: SELF,
+    ...plainSources(SELF),
     restored: [],
     clock: systemClock,
     expireAfterMs: 900_000,

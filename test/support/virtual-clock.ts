@@ -8,7 +8,7 @@ interface Sleeper {
 /** A clock that only tests advance. Sleeps end in the order of their times, then in the order of their calls. */
 export class VirtualClock implements Clock {
   #nowMs: number;
-  readonly #epochMs: number;
+  #epochMs: number;
   #sleepers: Sleeper[] = [];
 
   constructor(nowMs = 0, epochMs = Date.UTC(2026, 0, 1)) {
@@ -22,6 +22,11 @@ export class VirtualClock implements Clock {
 
   wall(): number {
     return this.#epochMs + this.#nowMs;
+  }
+
+  /** Sets the wall clock forward, or back for a negative time. Timers are not affected. */
+  jump(ms: number): void {
+    this.#epochMs += ms;
   }
 
   /** Number of pending sleeps. */

@@ -144,7 +144,7 @@ export class Pipeline extends EventEmitter<PipelineEvents> implements Disposable
       store: this.store,
       resolver: this.resolver,
       syncedClusters: this.syncedClusters,
-      attachedSizes: this.resolver.recoveries.attachedSizes,
+      sizes: this.resolver.history.sizes,
       importReports: new ImportReports(this.store),
       changes: this.changes,
       onImportErrorChanged: (service) => this.#importReporter.servicesChanged([service]),
@@ -287,7 +287,7 @@ export class Pipeline extends EventEmitter<PipelineEvents> implements Disposable
 
   #pollMembers(): void {
     this.#membersTimer = this.#options.clock.setTimer(MEMBERS_INTERVAL_MS, () => this.#pollMembers());
-    this.#recoveries.refresh(this.#options.clock.wall());
+    this.#recoveries.refresh();
     this.#onMembersChanged();
   }
 

@@ -15,7 +15,7 @@ import { serviceText } from "../../resolve/report/policy-status.ts";
 import { hasStandby } from "../../resolve/report/standby.ts";
 import { listReadyStandbys } from "../../resolve/report/term-report.ts";
 import { hasMoved, trafficOf } from "../../resolve/report/traffic.ts";
-import { countPods } from "../../resolve/table/compact-endpoints.ts";
+import { countPodsIn } from "../../resolve/table/compact-endpoints.ts";
 import { eligibilityText } from "../../resolve/traffic/failover-text.ts";
 import { describeReturn } from "../../resolve/traffic/return-text.ts";
 import { showTime } from "../../runtime/format-time.ts";
@@ -70,7 +70,7 @@ export function showSelf(facts: MemberFacts) {
 /** Adds the pods of an import to the sums of their clusters. */
 export function addPods(sums: Map<string, number>, { imported }: ImportFacts): Map<string, number> {
   for (const each of imported.clusters)
-    sums.set(each.cluster, (sums.get(each.cluster) ?? 0) + (each.backingPods?.total ?? countPods(each)));
+    sums.set(each.cluster, (sums.get(each.cluster) ?? 0) + (each.backingPods?.total ?? countPodsIn(each)));
   return sums;
 }
 
@@ -223,8 +223,8 @@ function showCluster(cluster: ImportedCluster) {
     nearness: TIER_NAMES[cluster.nearness],
     standing: cluster.eligibility && eligibilityText(cluster.eligibility),
     exportedAt: showTime(cluster.record.exportedAtMs),
-    endpoints: countPods(cluster),
-    ready: countPods(cluster, ({ endpoint }) => endpoint.ready),
+    endpoints: countPodsIn(cluster),
+    ready: countPodsIn(cluster, ({ endpoint }) => endpoint.ready),
     version: cluster.version && { epoch: String(cluster.version.epoch), seq: String(cluster.version.seq) },
   };
 }

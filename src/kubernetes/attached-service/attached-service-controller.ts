@@ -181,7 +181,7 @@ export class AttachedServiceController {
     if (informers.services.state !== "synced") return DONE;
     const service = informers.services.get(key);
     const { attachment, nextChangeMs } = this.services.attachAndRemember(key);
-    if (nextChangeMs !== undefined) this.queue.add(key, { afterMs: nextChangeMs - clock.wall() });
+    if (nextChangeMs !== undefined) this.queue.add(key, { afterMs: nextChangeMs - clock.now() });
     const planned = this.services.reportOf(key, attachment);
     const hadSlices = informers.sliceIndex.of("attached", key).length > 0;
     const isAnnotated = this.#annotated.delete(key);

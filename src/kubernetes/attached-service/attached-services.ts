@@ -1,9 +1,9 @@
 import { type AttachedService, MAX_ATTACHED_PER_IMPORT } from "../../model/attached-service.ts";
 import { isServiceName, nameOf, type ServiceName } from "../../model/names.ts";
-import { type Attachment, attachImport, notAttached } from "../../resolve/attach/attach-import.ts";
+import { type Attachment, attachImport, notAttached, OWN_FIRST } from "../../resolve/attach/attach-import.ts";
 import type { AttachmentReport } from "../../resolve/report/attachment-report.ts";
 import { reportAttachment } from "../../resolve/report/report-attachment.ts";
-import { AttachedSizes } from "../../resolve/return/attached-sizes.ts";
+import { SteadyClock } from "../../runtime/steady-clock.ts";
 import { isSameJson } from "../../text/json.ts";
 import { readRecovery } from "../clusterset-member/stored-recovery.ts";
 import type { RetainedObjects } from "../crd-removal/retained-objects.ts";
@@ -19,7 +19,7 @@ import { hasOtherNetwork, readAttached, whyNotAttachable, whyNotFollowed } from 
 export class AttachedServices {
   readonly #context: ControllerContext;
   readonly #index = new AttachedIndex();
-  readonly #sizes: AttachedSizes;
+  readonly #steadyClock: SteadyClock;
   #hasOtherNetwork: boolean;
 
   /** @param onChange called with Services whose result may have changed for another reason than their own objects or import */
@@ -30,12 +30,14 @@ export class AttachedServices {
   ) {
     const { cluster, informers } = context;
     this.#context = context;
-    this.#sizes = context.attachedSizes ?? new AttachedSizes();
+    this.#steadyClock = new SteadyClock(context.clock);
     // A replica adopts the sizes that the leader stores.
     members.onChange((key, next, previous) => {
       const stored = next?.status.recovery;
       if (key !== cluster || context.isLeader() || isSameJson(stored, previous?.status.recovery)) return;
-      onChange(readRecovery(cluster, stored).sizes.flatMap((each) => (each.isAttached ? each.service : [])));
+      onChange(
+        readRecovery(cluster, stored).sizes.flatMap((each) => (each.view === "attached" ? each.service : [])),
+      );
     });
     this.#hasOtherNetwork = hasOtherNetwork(members, cluster);
     members.onChange((_key, next, previous) => {
@@ -103,17 +105,17 @@ export class AttachedServices {
     return { ...attachment, problems: [...attachment.problems, ...problems] };
   }
 
-  /** Like {@link attachmentOf}, and records where the traffic goes. `nextChangeMs` (wall clock) is the next step of a return. */
+  /** Like {@link attachmentOf}, and records the size of the own pods. It changes by itself at `nextChangeMs` (monotonic). */
   attachAndRemember(key: ServiceName): {
     attachment: Attachment | undefined;
     nextChangeMs: number | undefined;
   } {
-    const nowMs = this.#context.clock.wall();
-    let attachment = this.attachmentOf(key);
-    // A plan can begin a return, and the plan with that return can start its time.
-    for (let round = 0; this.#sizes.update(key, attachment?.view, nowMs) && round < 2; round += 1)
-      attachment = this.attachmentOf(key);
-    return { attachment, nextChangeMs: this.#sizes.nextChangeMs(key, nowMs) };
+    const attachment = this.attachmentOf(key);
+    const own = attachment?.view?.clusters.find(({ policyTier }) => policyTier?.index === OWN_FIRST.index);
+    // Without a view, the import may be missing only for the moment.
+    if (attachment === undefined || attachment.view !== undefined)
+      this.#context.sizes.recordAttached(key, own);
+    return { attachment, nextChangeMs: own?.size?.nextChangeMs };
   }
 
   reportOf(key: ServiceName, attachment = this.attachmentOf(key)): AttachmentReport | undefined {
@@ -127,7 +129,7 @@ export class AttachedServices {
 
   /** @returns a text if the Service cannot be attached; undefined if it does not ask for that */
   #read(key: ServiceName): AttachedService | string | undefined {
-    const { informers, cluster, clock } = this.#context;
+    const { informers, sizes } = this.#context;
     const service = informers.services.get(key);
     const request = service?.attach;
     if (service === undefined || request === undefined) return undefined;
@@ -142,7 +144,7 @@ export class AttachedServices {
       whyNotAttachable(service, isReachedFromOutside, informers.exports.get(key)?.declared !== undefined) ??
       (isHarmful ? whyNotFollowed(service, isReachedFromOutside) : undefined) ?? {
         ...readAttached(key, service, request, informers.sliceIndex.ofService(key)),
-        rememberedOf: (rules) => this.#sizes.get(key, cluster, rules, clock.wall()),
+        sizes: sizes.inputOf(key, "attached", undefined, this.#steadyClock.read()),
       }
     );
   }

@@ -3,6 +3,8 @@ import { type ClusterId, isServiceName } from "../../model/names.ts";
 import {
   MAX_STORED_RECOVERIES,
   type Recovery,
+  SIZE_PHASES,
+  type SizeView,
   type StoredFailure,
   type StoredSize,
 } from "../../model/recovery.ts";
@@ -15,17 +17,25 @@ export function recoveryJson({ failures, sizes }: Recovery): JsonObject {
     failures: failures.map(({ service, cause, count, isFailing, lastFailureMs }) =>
       defined({ service, cause, count, isFailing, at: showTime(lastFailureMs) }),
     ),
-    sizes: sizes.map(({ service, isAttached, policy, pods, takenOver, smallerSinceMs }) =>
-      defined({
-        service,
-        isAttached,
-        policy,
-        pods,
-        takenOverMillipods: Number.isFinite(takenOver) ? Math.round(1_000 * takenOver) : undefined,
-        smallerSince: showTime(smallerSinceMs),
-      }),
-    ),
+    sizes: sizes.map(sizeJson),
   };
+}
+
+/** Version 0.5.0 skips the items without `policy`, and would take a size for outside clients as that of the import. */
+function sizeJson({ service, view, policy, phase, pods, counted, fade, former }: StoredSize): JsonObject {
+  return defined({
+    service,
+    isAttached: view === "attached" || undefined,
+    isOutside: view === "outside" || undefined,
+    policy: view === "outside" ? undefined : policy,
+    phase,
+    pods,
+    countedPods: counted,
+    smallerSince: fade && "sinceMs" in fade ? showTime(fade.sinceMs) : undefined,
+    fadedMilliseconds: fade && "pausedAfterMs" in fade ? fade.pausedAfterMs : undefined,
+    formerPods: former?.pods,
+    formerSince: showTime(former?.sinceMs),
+  });
 }
 
 /** Reads `status.recovery`, and skips invalid items. */
@@ -33,7 +43,7 @@ export function readRecovery(cluster: ClusterId, value: unknown): Recovery {
   const listOf = (name: string) => items(fields(value)[name]).slice(0, MAX_STORED_RECOVERIES).map(fields);
   return {
     failures: listOf("failures").flatMap((item) => readFailure(cluster, item) ?? []),
-    sizes: listOf("sizes").flatMap((item) => readSize(cluster, item) ?? []),
+    sizes: listOf("sizes").flatMap((item) => readSizes(cluster, item)),
   };
 }
 
@@ -51,18 +61,30 @@ function readFailure(cluster: ClusterId, item: JsonObject): StoredFailure | unde
   return isServiceName(service) ? { ...failure, service } : undefined;
 }
 
-function readSize(cluster: ClusterId, item: JsonObject): StoredSize | undefined {
-  const service = text(item.service);
-  const [policy, pods] = [integer(item.policy, 0, 2 ** 32), integer(item.pods, 0, MAX_ENDPOINTS_PER_SERVICE)];
-  if (!isServiceName(service) || policy === undefined || pods === undefined) return undefined;
-  const millipods = integer(item.takenOverMillipods, 0, Number.MAX_SAFE_INTEGER) ?? Number.POSITIVE_INFINITY;
-  return {
+function readSizes(cluster: ClusterId, item: JsonObject): readonly StoredSize[] {
+  const count = (value: unknown) => integer(value, 0, MAX_ENDPOINTS_PER_SERVICE);
+  const [service, pods, policy] = [text(item.service), count(item.pods), integer(item.policy, 0, 2 ** 32)];
+  if (!isServiceName(service) || pods === undefined) return [];
+  const [sinceMs, pausedAfterMs] = [timeMs(item.smallerSince), integer(item.fadedMilliseconds, 0, 2 ** 31)];
+  const [formerPods, formerSinceMs] = [count(item.formerPods), timeMs(item.formerSince)];
+  const size: StoredSize = {
     cluster,
     service,
-    ...(item.isAttached === true && { isAttached: true }),
+    view: item.isAttached === true ? "attached" : item.isOutside === true ? "outside" : "import",
     policy,
+    phase: SIZE_PHASES.find((each) => each === item.phase) ?? "steady",
     pods,
-    takenOver: millipods / 1_000,
-    smallerSinceMs: timeMs(item.smallerSince),
+    counted: count(item.countedPods),
+    fade: sinceMs === undefined ? (pausedAfterMs === undefined ? undefined : { pausedAfterMs }) : { sinceMs },
+    former:
+      formerPods && formerSinceMs !== undefined ? { pods: formerPods, sinceMs: formerSinceMs } : undefined,
   };
+  return item.phase === undefined && policy !== undefined ? migrate(size, item) : [size];
+}
+
+/** Version 0.5.0 stored one size for the import and its outside clients, with `takenOverMillipods` unless all traffic had left. */
+function migrate(size: StoredSize, { takenOverMillipods }: JsonObject): readonly StoredSize[] {
+  const phase = takenOverMillipods === undefined ? "returning" : "short";
+  const views: readonly SizeView[] = size.view === "import" ? ["import", "outside"] : [size.view];
+  return views.map((view) => ({ ...size, view, phase, counted: size.pods }));
 }

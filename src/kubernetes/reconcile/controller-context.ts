@@ -1,7 +1,7 @@
 import type { Logger } from "pino";
 import type { Config } from "../../config/config.ts";
 import type { ClusterId, ServiceName } from "../../model/names.ts";
-import type { AttachedSizes } from "../../resolve/return/attached-sizes.ts";
+import type { SizeHistory } from "../../resolve/return/size-history.ts";
 import type { Table } from "../../resolve/table/table.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import type { Random } from "../../runtime/random.ts";
@@ -55,8 +55,7 @@ export interface Sources {
   /** A cluster has synced if all its exports are known. Objects imported from a cluster that has not synced are not deleted. */
   readonly syncedClusters: { hasSynced(cluster: ClusterId): boolean };
   readonly importReports: Pick<ImportReports, "of">;
-  /** If absent, the returns of attached Services do not survive a restart. */
-  readonly attachedSizes?: AttachedSizes;
+  readonly sizes: Pick<SizeHistory, "inputOf" | "recordAttached">;
   readonly changes?: ChangeRecorder;
   /** Called when the objects of an import can no longer be written, or can be written again. */
   readonly onImportErrorChanged?: (service: ServiceName) => void;

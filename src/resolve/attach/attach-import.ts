@@ -20,7 +20,7 @@ import { ATTACH_CLUSTERS_ANNOTATION } from "../../model/well-known-labels.ts";
 import { listText } from "../../text/printable.ts";
 import { memoizeByPorts } from "../merge/merge-ports.ts";
 import { selectEndpoints } from "../outputs/select-endpoints.ts";
-import { OTHERS, OWN_FIRST } from "../return/attached-sizes.ts";
+import { withSizes } from "../return/with-sizes.ts";
 import { type EffectivePolicy, NO_POLICY, ONE_TIER } from "../selection/effective-policy.ts";
 import { isNodeLocal, NODE_LOCAL } from "../selection/node-local.ts";
 import type { Candidate } from "../selection/plan.ts";
@@ -48,6 +48,9 @@ export interface Attachment {
   readonly notes?: readonly string[];
 }
 
+/** The tiers of an attached Service whose own pods have no place in a policy. */
+export const OWN_FIRST: PolicyTier = { index: -1, title: "own cluster" };
+const OTHERS: PolicyTier = { index: 0, title: "other clusters" };
 const OWN_LAST: PolicyTier = { index: Number.MAX_SAFE_INTEGER, title: "own cluster" };
 
 /** With `nextTier`, the endpoints of an unreachable cluster are no part of the reserve while others are ready. */
@@ -212,7 +215,7 @@ function listOthers(
  * @param exported this cluster's part of the import, if it comes from the attached Service
  */
 function ownCandidate(
-  { request, ports, rememberedOf }: AttachedService,
+  { request, ports, sizes }: AttachedService,
   imported: ImportedService,
   endpoints: readonly Endpoint[],
   exported: ImportedCluster | undefined,
@@ -221,9 +224,6 @@ function ownCandidate(
 ): Candidate {
   const isOrdered = exported !== undefined && hasPolicy(imported.failover) && request.clusters === undefined;
   const isTakenOut = exported !== undefined && whyTakenOut(exported) !== undefined;
-  // A return must not divide the traffic between a primary and a standby.
-  const mayReturn = whyNotPrimary(imported, self) === undefined;
-  const remembered = isOrdered ? exported.remembered : mayReturn && rememberedOf?.(rules);
   // The node check marks endpoints only in the export.
   const down = new Set(
     imported.clusters
@@ -236,7 +236,7 @@ function ownCandidate(
     const isDown = endpoint.ready && down.has(endpoint.address);
     return isDown ? { ...each, endpoint: { ...endpoint, isNodeDown: true }, failure: "nodeDown" } : each;
   };
-  return {
+  const own: Candidate = {
     imported: {
       cluster: self,
       own: true,
@@ -245,12 +245,15 @@ function ownCandidate(
       nearness: 0,
       record: { ...imported.clusters[0]!.record, ports },
       endpoints: withoutDuplicates(endpoints).map(toImported),
-      ...(remembered && { remembered }),
+      ...(isOrdered && exported.size && { size: exported.size }),
     },
     eligibility: { kind: "serving" },
     policyTier: isOrdered ? (exported.policyTier ?? OWN_LAST) : OWN_FIRST,
     weight: (isTakenOut ? undefined : exported?.weight) ?? DEFAULT_WEIGHT,
   };
+  // A return must not divide the traffic between a primary and a standby.
+  const hasOwnSize = sizes !== undefined && !isOrdered && whyNotPrimary(imported, self) === undefined;
+  return hasOwnSize ? withSizes([own], rules, sizes)[0]! : own;
 }
 
 function policyFor(

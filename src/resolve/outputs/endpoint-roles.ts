@@ -74,11 +74,12 @@ class RoleAssigner {
     }, 0);
   }
 
-  /** A returning tier waits in reserve if its addresses cannot express its share without overloading a pod. */
+  /** A returning tier waits in reserve if the addresses of a load balancer cannot express its share without overloading a pod. */
   #chooseTiers(tiers: readonly TierPlan[]): void {
     this.#chooseByShare(tiers);
     const { returning } = tiers[0]!;
-    if (!returning?.keptPods || tiers.length < 2) return;
+    const hasLoadBalancer = this.#plan.clusters.some(({ podsBehind }) => podsBehind);
+    if (!returning?.keptPods || tiers.length < 2 || !hasLoadBalancer) return;
     const load = this.#highestPodLoad();
     if (load < this.#plan.overprovisioning / (returning.ready + returning.keptPods) + EPSILON) return;
     this.#chooseTiers(tiers.slice(1));

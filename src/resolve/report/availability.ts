@@ -1,5 +1,6 @@
 import type { TrafficRoute } from "../../model/failover.ts";
 import { hasFamily, type ImportedCluster, type ImportedService } from "../../model/imported-service.ts";
+import { isPresent } from "../../model/pods.ts";
 import { primaryOf } from "../../model/term.ts";
 import { isNodeLocal, NODE_LOCAL } from "../selection/node-local.ts";
 import { eligibilityText, emptyText, policyText, readyText } from "../traffic/failover-text.ts";
@@ -58,7 +59,7 @@ export function whyNotServed(imported: ImportedService, service = imported.servi
 export function whyUnused(imported: ImportedService, exporter: ImportedCluster, port?: string): string {
   const policy = policyText(imported.failover);
   const { cluster, own, endpoints, policyTier, eligibility } = exporter;
-  const total = endpoints.filter(({ endpoint }) => endpoint.ready || !endpoint.terminating).length;
+  const total = endpoints.filter(({ endpoint }) => isPresent(endpoint)).length;
   const ready = endpoints.filter(({ endpoint }) => endpoint.ready);
   if (total === 0) return `${cluster} ${emptyText(exporter)}`;
   if (ready.length === 0) return `${cluster} has ${readyText(0, total)}`;

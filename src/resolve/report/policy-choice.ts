@@ -1,7 +1,7 @@
 import type { TierRule } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
 import { byText } from "../../model/names.ts";
-import { countPods } from "../table/compact-endpoints.ts";
+import { countReadyPods } from "../table/compact-endpoints.ts";
 
 /** The clusters that a policy chooses wherever its clients are. Names of fields are a public interface. */
 export interface PolicyChoice {
@@ -24,7 +24,9 @@ export function choiceOf({ failover, clusters }: ImportedService): PolicyChoice 
       clusters.filter(({ policyTier, weight }) => policyTier?.index === index && weight !== 0),
     )
     .filter(({ length }) => length > 0);
-  const current = groups.find((group) => group.reduce((sum, each) => sum + countReady(each), 0) >= minReady);
+  const current = groups.find(
+    (group) => group.reduce((sum, each) => sum + countReadyPods(each), 0) >= minReady,
+  );
   const idsOf = (group: readonly ImportedCluster[] = []) => group.map(({ cluster }) => cluster).sort(byText);
   return {
     isActivePassive: mode === "activePassive",
@@ -36,8 +38,4 @@ export function choiceOf({ failover, clusters }: ImportedService): PolicyChoice 
 
 function isRelative({ kind }: TierRule): boolean {
   return kind === "ownCluster" || kind === "sameZone" || kind === "sameRegion";
-}
-
-function countReady(exporter: ImportedCluster): number {
-  return exporter.backingPods?.ready ?? countPods(exporter, ({ endpoint }) => endpoint.ready);
 }

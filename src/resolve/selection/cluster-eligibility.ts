@@ -143,6 +143,11 @@ export function isExpected(eligibility: Eligibility): boolean {
   return ELIGIBILITIES[eligibility.kind].isExpected && !("isRestricted" in eligibility);
 }
 
+/** Whether the cluster counts in the size of its tier. The pods of an expired cluster do, as missing ones. */
+export function countsInSize(eligibility: Eligibility): boolean {
+  return isExpected(eligibility) || (eligibility.kind === "expired" && !eligibility.isRestricted);
+}
+
 export function hasFailed({ kind }: Eligibility): boolean {
   return ELIGIBILITIES[kind].hasFailed;
 }

@@ -38,9 +38,7 @@ export class ClusterTracker {
   constructor(options: ClusterTrackerOptions) {
     this.#options = options;
     this.#restored = new Map(options.restored.map((each) => [each.cluster, each]));
-    this.#allUnreachableSinceMs = this.#findTotalOutage(
-      options.restored.map(({ cluster }) => this.factsOf(cluster)),
-    );
+    this.#allUnreachableSinceMs = this.#findTotalOutage(options.restored);
   }
 
   /** Since when no other cluster is reachable. Undefined if another cluster is reachable, or if none exists. */
@@ -196,7 +194,9 @@ export class ClusterTracker {
       this.flaps.recordRecovery(key, nowMs);
   }
 
-  #findTotalOutage(clusters: readonly ClusterFacts[]): number | undefined {
+  #findTotalOutage(
+    clusters: readonly Pick<ClusterFacts, "cluster" | "verdict" | "restoredVerdict" | "sinceMs">[],
+  ): number | undefined {
     const others = clusters
       .filter(({ cluster }) => cluster !== this.#options.self)
       .map((facts) => ({ verdict: effectivePeerState(facts), sinceMs: facts.sinceMs }))

@@ -1,5 +1,6 @@
 import { withoutDuplicates } from "../../model/duplicate-endpoints.ts";
 import { Translations } from "../../model/network/translation.ts";
+import { countPods, isPresent, isWorking } from "../../model/pods.ts";
 import {
   type Conditions,
   type Endpoint,
@@ -53,7 +54,7 @@ export function withExternalEndpoints(
   const endpoints = externalAddresses.addresses.map(
     (address): Endpoint => ({ ...address, ...conditions, ports }),
   );
-  return { ...reachable, endpoints, backingPods: countPods(pods) };
+  return { ...reachable, endpoints, backingPods: countBackingPods(pods) };
 }
 
 /** Removes the IP families that have no external address. A ClusterSet IP of such a family would have no endpoints. */
@@ -82,17 +83,14 @@ function joinConditions(pods: readonly Endpoint[]): Conditions {
 }
 
 function areAllDown(pods: readonly Endpoint[]): boolean {
-  return (
-    pods.some(({ isNodeDown }) => isNodeDown) && pods.every(({ ready, isNodeDown }) => !ready || isNodeDown)
-  );
+  return pods.some(({ isNodeDown }) => isNodeDown) && !pods.some(isWorking);
 }
 
-/** Counts a dual-stack pod once, although it has an address of each family. Pods on down nodes count as ready only if no other is. */
-function countPods(pods: readonly Endpoint[]): PodCount {
-  const counted = withoutDuplicates(pods).filter(({ family }) => family === pods[0]?.family);
-  const isDownUsed = areAllDown(counted);
+/** Pods on down nodes count as ready only if no other is. */
+function countBackingPods(endpoints: readonly Endpoint[]): PodCount {
+  const pods = withoutDuplicates(endpoints);
   return {
-    ready: counted.filter(({ ready, isNodeDown }) => ready && (isDownUsed || !isNodeDown)).length,
-    total: counted.filter(({ ready, terminating }) => ready || !terminating).length,
+    ready: countPods(pods.filter(isWorking)) || countPods(pods.filter(({ ready }) => ready)),
+    total: countPods(pods.filter(isPresent)),
   };
 }

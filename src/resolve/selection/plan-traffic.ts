@@ -2,6 +2,7 @@ import { type ActiveTier, DEFAULT_WEIGHT, type FailoverRules, type Reason } from
 import type { EndpointRole } from "../../model/imported-service.ts";
 import { isDraining, type PodCount } from "../../model/record.ts";
 import {
+  countsInSize,
   ELIGIBILITIES,
   FROZEN_LAST_RESORTS,
   hasFailed,
@@ -166,15 +167,20 @@ function calculateLoads(
   // If no tier reaches minReady, ignore minReady: some traffic is better than none.
   const minReady = tiers.some((tier) => countUsable(tier) >= rules.minReady) ? rules.minReady : 0;
   const healths = tiers.map((tier) => ({
-    total: sum(tier.members.filter(countsInTotal), ({ weight, pods }) => weight * pods.total),
+    total: sum(tier.members.filter(countsInTotal), (each) => each.weight * countExpected(each)),
     ready: sum(tier.members.filter(isServing), ({ weight, pods }) => weight * pods.ready),
     isEnough: countUsable(tier) >= minReady,
   }));
   const loads = rules.mode === "spill" ? spillLoads(healths, rules) : activePassiveLoads(healths);
-  if (rules.returnMs === 0 || !candidates.some(({ imported }) => imported.remembered))
-    return { loads, minReady };
+  if (rules.returnMs === 0 || !candidates.some(({ imported }) => imported.size)) return { loads, minReady };
   const capacities = tiers.map((tier, at) => capacityOf(tier, healths[at]!, candidates));
   return { loads: limitReturns(loads, capacities, rules), minReady };
+}
+
+/** The present pods, without starting ones that do not count in the size. */
+function countExpected({ imported: { size, backingPods }, pool, pods }: Member): number {
+  const starting = size === undefined ? 0 : Math.max(0, size.present - size.expected);
+  return Math.max(pods.total - starting, backingPods?.ready ?? pool.ready.length + pool.leftOut.length);
 }
 
 /** @param candidates all clusters, because one that has lost all its endpoints is no member of the group */
@@ -186,14 +192,11 @@ function capacityOf(
   const serving = members.filter(isServing);
   const works = health.isEnough && serving.every(({ pool }) => pool.failedInUse === 0);
   const clusters = candidates
-    .filter((each) => each.policyTier?.index === index && countsInTotal(each))
+    .filter((each) => each.policyTier?.index === index && each.weight > 0 && countsInSize(each.eligibility))
     .map(({ imported, weight }) => {
       const podsIn = (some: readonly Member[]) => some.find((each) => each.imported === imported)?.pods;
-      return {
-        imported,
-        weight,
-        pods: { ready: podsIn(serving)?.ready ?? 0, total: podsIn(members)?.total ?? 0 },
-      };
+      const total = podsIn(members.filter(countsInTotal))?.total ?? 0;
+      return { size: imported.size, weight, pods: { ready: podsIn(serving)?.ready ?? 0, total } };
     });
   return { health, standbyPods: works ? sum(serving, ({ pods }) => pods.ready) : 0, clusters };
 }

@@ -2,12 +2,12 @@ import { withoutDuplicates } from "../../model/duplicate-endpoints.ts";
 import { hasPolicy } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
 import type { ClusterId, ServiceName } from "../../model/names.ts";
+import { countPods, isPresent, isWorking } from "../../model/pods.ts";
 import type { Endpoint, PodCount, ServiceExportState } from "../../model/record.ts";
 import type { StoredFailure } from "../../model/recovery.ts";
 import { isEligible } from "./cluster-eligibility.ts";
 import { silenceFlapKey } from "./cluster-tracker.ts";
 import { FlapDamping, type Flaps } from "./flap-damping.ts";
-import { isOnDownNode } from "./port-groups.ts";
 
 /** How the pods of a service in one cluster have changed. */
 interface PodChange {
@@ -19,6 +19,25 @@ interface PodChange {
   /** Whether pods that were ready have failed. Terminating and deleted pods have not: a Deployment may have been scaled down. */
   readonly hasFailed: boolean;
 }
+
+/** Failures are counted once by what Kubernetes reports, and once with the node check. A pause ignores the second count. */
+interface Evidence {
+  readonly works: (endpoint: Endpoint) => boolean;
+  /** The key for the loss of the last pod. */
+  allKey(cluster: ClusterId): string;
+  minReadyKey(cluster: ClusterId): string;
+}
+
+const READINESS: Evidence = {
+  works: ({ ready }) => ready,
+  allKey: (cluster) => cluster,
+  minReadyKey: (cluster) => `${cluster} minReady`,
+};
+const NODE_CHECK: Evidence = {
+  works: isWorking,
+  allKey: (cluster) => `${cluster} nodes`,
+  minReadyKey: (cluster) => `${cluster} nodesMinReady`,
+};
 
 /**
  * Counts the failovers that failed pods cause, for the `hold` of a policy: a cluster loses its last ready pod, all its pods
@@ -42,19 +61,20 @@ export class PodFailures {
       return;
     }
     const flaps = this.#byService.get(service) ?? new FlapDamping();
-    const changes = before.clusters.flatMap((exporter) => {
-      const state = states.find(({ cluster }) => cluster === exporter.cluster);
-      if (state === undefined) for (const key of keysOf(exporter.cluster)) flaps.forget(key);
-      return state === undefined ? [] : changeOf(exporter, state);
-    });
-    for (const { exporter, ready, hasUnready, hasFailed } of changes) {
-      if (ready > 0 || !hasUnready) flaps.recordRecovery(exporter.cluster, nowMs);
-      else if (hasFailed) flaps.recordFailure(exporter.cluster, nowMs);
-      const key = probesKey(exporter.cluster);
-      if (before.failover.rules.probe && haveProbesFailed(exporter.cluster)) flaps.recordFailure(key, nowMs);
-      else flaps.recordRecovery(key, nowMs);
+    const { minReady, probe } = before.failover.rules;
+    for (const { cluster } of before.clusters) {
+      if (!states.some((state) => state.cluster === cluster))
+        for (const key of keysOf(cluster)) flaps.forget(key);
+      else if (probe && haveProbesFailed(cluster)) flaps.recordFailure(probesKey(cluster), nowMs);
+      else flaps.recordRecovery(probesKey(cluster), nowMs);
     }
-    recordMinReady(flaps, changes, before.failover.rules.minReady, nowMs);
+    for (const [evidence, changes] of listChanges(before.clusters, states)) {
+      for (const { exporter, ready, hasUnready, hasFailed } of changes) {
+        if (ready > 0 || !hasUnready) flaps.recordRecovery(evidence.allKey(exporter.cluster), nowMs);
+        else if (hasFailed) flaps.recordFailure(evidence.allKey(exporter.cluster), nowMs);
+      }
+      recordMinReady(flaps, evidence, changes, minReady, nowMs);
+    }
     flaps.sweep(nowMs);
     if (flaps.size > 0) this.#byService.set(service, flaps);
     else this.#byService.delete(service);
@@ -69,24 +89,15 @@ export class PodFailures {
     if (flaps === undefined || failover === undefined) return;
     if (failover.rules.probe === undefined)
       for (const { cluster } of clusters) flaps.forget(probesKey(cluster));
-    const changes = clusters.map((exporter) =>
-      changeOf(exporter, states.find(({ cluster }) => cluster === exporter.cluster)!),
-    );
-    for (const tier of listTiers(changes)) {
-      const isEnough = countIn(tier, "ready") >= failover.rules.minReady;
-      for (const { exporter, hasUnready } of tier) {
-        const key = minReadyKey(exporter.cluster);
-        if (flaps.isFailing(key) && (isEnough || !hasUnready)) flaps.forget(key);
+    for (const [evidence, changes] of listChanges(clusters, states)) {
+      for (const tier of listTiers(changes)) {
+        const isEnough = countIn(tier, "ready") >= failover.rules.minReady;
+        for (const { exporter, hasUnready } of tier) {
+          const key = evidence.minReadyKey(exporter.cluster);
+          if (flaps.isFailing(key) && (isEnough || !hasUnready)) flaps.forget(key);
+        }
       }
     }
-  }
-
-  /** Forgets the failures in clusters that had nodes down, so that a pause returns their traffic without a hold. */
-  forgetDownNodes({ service, clusters }: ImportedService): void {
-    const flaps = this.#byService.get(service);
-    if (flaps === undefined) return;
-    for (const { cluster, endpoints } of clusters)
-      if (endpoints.some(isOnDownNode)) for (const key of [cluster, minReadyKey(cluster)]) flaps.forget(key);
   }
 
   /** The failures from which the cluster has recovered. */
@@ -114,13 +125,40 @@ export class PodFailures {
   }
 
   /** Whether the last ready pod of the cluster has failed, and none is ready yet. */
-  isFailing(service: ServiceName, cluster: ClusterId): boolean {
-    return this.#byService.get(service)?.isFailing(cluster) ?? false;
+  isFailing(service: ServiceName, cluster: ClusterId, isPaused = false): boolean {
+    const flaps = this.#byService.get(service);
+    return evidenceFor(isPaused).some((evidence) => flaps?.isFailing(evidence.allKey(cluster)));
   }
+}
+
+function evidenceFor(isPaused: boolean): readonly Evidence[] {
+  return isPaused ? [READINESS] : [READINESS, NODE_CHECK];
+}
+
+/** While no node is down, a failure counts only once. */
+function listChanges(
+  exporters: readonly ImportedCluster[],
+  states: readonly ServiceExportState[],
+): ReadonlyMap<Evidence, readonly PodChange[]> {
+  const changesBy = (evidence: Evidence) =>
+    exporters.flatMap((exporter) => {
+      const state = states.find(({ cluster }) => cluster === exporter.cluster);
+      return state === undefined ? [] : changeOf(exporter, state, evidence);
+    });
+  const reported = changesBy(READINESS);
+  const hasDownNode = states.some(({ endpoints }) => endpoints.some(({ isNodeDown }) => isNodeDown));
+  const checked = hasDownNode
+    ? changesBy(NODE_CHECK)
+    : reported.map((each) => ({ ...each, hasFailed: false }));
+  return new Map([
+    [READINESS, reported],
+    [NODE_CHECK, checked],
+  ]);
 }
 
 function recordMinReady(
   flaps: FlapDamping,
+  evidence: Evidence,
   changes: readonly PodChange[],
   minReady: number,
   nowMs: number,
@@ -139,7 +177,7 @@ function recordMinReady(
         ),
     );
     for (const { exporter, hasUnready, hasFailed } of tier) {
-      const key = minReadyKey(exporter.cluster);
+      const key = evidence.minReadyKey(exporter.cluster);
       if (hasFailed && isEnough(tier, "readyBefore") && !isEnough(tier, "ready"))
         flaps.recordFailure(key, nowMs);
       if (!flaps.isFailing(key) || (hasUnready && !isEnough(tier, "ready"))) continue;
@@ -165,11 +203,11 @@ function countsForMinReady({ exporter: { policyTier, weight, eligibility } }: Po
   return isWorking && policyTier !== undefined && weight !== 0;
 }
 
-function changeOf(exporter: ImportedCluster, state: ServiceExportState): PodChange {
+function changeOf(exporter: ImportedCluster, state: ServiceExportState, { works }: Evidence): PodChange {
   const endpoints = exporter.endpoints.map(({ endpoint }) => endpoint);
   const [was, is] = [
-    countPods(endpoints, exporter.backingPods),
-    countPods(state.endpoints, state.backingPods),
+    countWorking(endpoints, exporter.backingPods, works),
+    countWorking(state.endpoints, state.backingPods, works),
   ];
   const readyBefore = new Set(endpoints.filter(works).map(({ address }) => address));
   // The addresses of pods in another network are not known, only their numbers.
@@ -180,39 +218,26 @@ function changeOf(exporter: ImportedCluster, state: ServiceExportState): PodChan
   return { exporter, readyBefore: was.ready, ready: is.ready, hasUnready: is.ready < is.total, hasFailed };
 }
 
-function works({ ready, isNodeDown }: Endpoint): boolean {
-  return ready && !isNodeDown;
-}
-
-function isPresent({ ready, terminating }: Endpoint): boolean {
-  return ready || !terminating;
-}
-
-/** Counts in the IP family with the most pods, so that a pod with two addresses counts once. A pod on a down node is not ready. */
-export function countPods(endpoints: readonly Endpoint[], backingPods: PodCount | undefined): PodCount {
-  const present = withoutDuplicates(endpoints).filter(isPresent);
-  const [pods = []] = [...Map.groupBy(present, ({ family }) => family).values()].sort(
-    (a, b) => b.length - a.length,
-  );
-  const ready = pods.filter(works).length;
-  if (backingPods === undefined) return { ready, total: pods.length };
+function countWorking(
+  endpoints: readonly Endpoint[],
+  backingPods: PodCount | undefined,
+  works: Evidence["works"],
+): PodCount {
+  const pods = withoutDuplicates(endpoints);
+  const ready = countPods(pods.filter(works));
+  if (backingPods === undefined) return { ready, total: countPods(pods.filter(isPresent)) };
   return { ready: ready === 0 ? 0 : backingPods.ready, total: backingPods.total };
 }
 
 /** A service has its own entry for a silence only if it was adopted. */
-function keysOf(cluster: ClusterId, omitsProbes = false): readonly string[] {
+function keysOf(cluster: ClusterId, isPaused = false): readonly string[] {
   return [
-    cluster,
-    minReadyKey(cluster),
+    ...evidenceFor(isPaused).flatMap((each) => [each.allKey(cluster), each.minReadyKey(cluster)]),
     silenceFlapKey(cluster),
-    ...(omitsProbes ? [] : [probesKey(cluster)]),
+    ...(isPaused ? [] : [probesKey(cluster)]),
   ];
 }
 
 function probesKey(cluster: ClusterId): string {
   return `${cluster} probes`;
-}
-
-function minReadyKey(cluster: ClusterId): string {
-  return `${cluster} minReady`;
 }

@@ -1,5 +1,6 @@
 import { type FailureCounts, MAX_LEFT_OUT_RATIO } from "../../model/failover.ts";
 import { type EndpointFailure, hasFailure, type ImportedEndpoint } from "../../model/imported-service.ts";
+import { isPresent } from "../../model/pods.ts";
 import type { EndpointPort, IpFamily } from "../../model/record.ts";
 import { failureAt } from "./endpoint-failures.ts";
 
@@ -101,7 +102,7 @@ function fillBuckets(
         buckets.push(bucket);
       }
       if (endpoint.ready) bucket.ready.push(imported);
-      if (endpoint.ready || !endpoint.terminating) bucket.total += 1;
+      if (isPresent(endpoint)) bucket.total += 1;
     }
   });
   return buckets;

@@ -28,6 +28,15 @@ export interface TierLoad {
 /** Ratios below this value are rounding errors, and count as 0. */
 export const EPSILON = 1e-9;
 
+/** Whether `ready` pods can carry the load of `needed` ones. */
+export function isEnough(
+  ready: number,
+  needed: number,
+  rules: Pick<SpillRules, "overprovisioning">,
+): boolean {
+  return rules.overprovisioning * ready > needed - EPSILON;
+}
+
 /**
  * Envoy's algorithm for priority levels: each tier receives what its health allows, and the next tiers receive the rest.
  * @param tiers nearest first

@@ -1,4 +1,5 @@
 import type { ImportedCluster, ImportedEndpoint, ImportedService } from "../../model/imported-service.ts";
+import { countPods } from "../../model/pods.ts";
 import { InternTable } from "../../runtime/intern-table.ts";
 import { memoizeByPorts, portsKey } from "../merge/merge-ports.ts";
 import { type Kind, type Packed, PackedList } from "./packed-endpoints.ts";
@@ -129,11 +130,15 @@ export function countEndpoints(cluster: PackedCluster, isWanted: Filter): number
   );
 }
 
-/** Counts in the IP family with the most wanted endpoints, so that a pod with two addresses counts once. */
-export function countPods(cluster: PackedCluster, isWanted: Filter = () => true): number {
-  const countIn = (family: string) =>
-    countEndpoints(cluster, (each) => each.endpoint.family === family && isWanted(each));
-  return Math.max(countIn("IPv4"), countIn("IPv6"));
+/** @param isWanted as in {@link addressesOf} */
+export function countPodsIn(cluster: PackedCluster, isWanted: Filter = () => true): number {
+  const endpoints = packedOf(cluster)?.kinds.map(({ sample }) => sample) ?? cluster.endpoints;
+  return countPods(endpoints.filter(isWanted).map(({ endpoint }) => endpoint));
+}
+
+/** The pods that Kubernetes reports as ready, also behind a load balancer. */
+export function countReadyPods(cluster: PackedCluster): number {
+  return cluster.backingPods?.ready ?? countPodsIn(cluster, ({ endpoint }) => endpoint.ready);
 }
 
 /**

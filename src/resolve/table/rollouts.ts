@@ -1,5 +1,6 @@
-import type { ImportedCluster, ImportedEndpoint, ImportedService } from "../../model/imported-service.ts";
+import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
 import type { ServiceName } from "../../model/names.ts";
+import { isPresent } from "../../model/pods.ts";
 import { addressesOf, countEndpoints, haveSameEndpoints } from "./compact-endpoints.ts";
 
 /** A rollout lasts this long after a pod was added or deleted, because the next one may have no address yet. */
@@ -7,7 +8,7 @@ const SETTLE_MS = 30_000;
 /** After this time, a rollout counts as stuck: the default `progressDeadlineSeconds` of a Deployment. */
 const DEADLINE_MS = 600_000;
 
-/** Notices rollouts and scaling, so that reports do not warn of their passing states. All times are wall clock, ms. */
+/** Notices rollouts and scaling, so that reports do not warn of their passing states. All times are monotonic, ms. */
 export class Rollouts {
   readonly #byService = new Map<ServiceName, { readonly firstMs: number; lastMs: number }>();
 
@@ -48,14 +49,11 @@ function hasOtherPods({ clusters }: ImportedService, after: ImportedCluster): bo
   const before = clusters.find(({ cluster }) => cluster === after.cluster);
   if (before === undefined) return false;
   if (before.backingPods?.total !== after.backingPods?.total) return true;
-  return (
-    !haveSameEndpoints(before, after) &&
-    addressesOf(before, isPresent).join() !== addressesOf(after, isPresent).join()
-  );
+  return !haveSameEndpoints(before, after) && listPods(before) !== listPods(after);
 }
 
-function isPresent({ endpoint }: ImportedEndpoint): boolean {
-  return endpoint.ready || !endpoint.terminating;
+function listPods(cluster: ImportedCluster): string {
+  return addressesOf(cluster, ({ endpoint }) => isPresent(endpoint)).join();
 }
 
 function hasUnreadyPods(cluster: ImportedCluster): boolean {

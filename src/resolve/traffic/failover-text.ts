@@ -6,6 +6,7 @@ import type {
   ImportedService,
 } from "../../model/imported-service.ts";
 import { byText } from "../../model/names.ts";
+import { isPresent } from "../../model/pods.ts";
 import { timeText } from "../../runtime/format-time.ts";
 import { listText } from "../../text/printable.ts";
 import { isExcluded } from "../selection/cluster-eligibility.ts";
@@ -138,7 +139,7 @@ export function emptyText(
   { refused, endpoints }: Pick<ImportedCluster, "refused" | "endpoints">,
   conflicts: ImportedService["conflicts"] = [],
 ): string {
-  const present = endpoints.filter(({ endpoint }) => endpoint.ready || !endpoint.terminating);
+  const present = endpoints.filter(({ endpoint }) => isPresent(endpoint));
   const hasConflict = conflicts.some(({ reason }) => reason === "PortConflict");
   if (hasConflict && present.some(({ endpoint, ports }) => ports.length === 0 && endpoint.ports.length > 0))
     return "has endpoints, but their port has lost a conflict with an older export";

@@ -13,6 +13,7 @@ import {
   type PolicyTier,
 } from "../../model/imported-service.ts";
 import type { ClusterId } from "../../model/names.ts";
+import { isPresent } from "../../model/pods.ts";
 import { type IpFamily, isDraining } from "../../model/record.ts";
 import { assignRoles } from "../outputs/endpoint-roles.ts";
 import { planSlices } from "../outputs/plan-slices.ts";
@@ -121,7 +122,7 @@ function evenRoutes(imported: ImportedService): readonly TrafficRoute[] | undefi
       const [ready, ratio] = [counts[at]!, counts[at]! / sum];
       const total = countEndpoints(
         clusters[at]!,
-        ({ endpoint }) => endpoint.family === family && (endpoint.ready || !endpoint.terminating),
+        ({ endpoint }) => endpoint.family === family && isPresent(endpoint),
       );
       const numbers = { total, ready, chosen: ready, leftOut: 0, reserve: 0, weight: DEFAULT_WEIGHT };
       return ready === 0

@@ -1,57 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { StoredRecoveries, splitByCluster } from "../../../src/daemon/pipeline/stored-recoveries.ts";
-import { memberStatus } from "../../../src/kubernetes/clusterset-member/member-status.ts";
+import { splitByCluster } from "../../../src/daemon/pipeline/stored-recoveries.ts";
 import { readRecovery } from "../../../src/kubernetes/clusterset-member/stored-recovery.ts";
-import type { ClusterSetMemberObject } from "../../../src/kubernetes/objects/types.ts";
-import type { PeerState } from "../../../src/model/member.ts";
 import { parseServiceName } from "../../../src/model/names.ts";
 import { MAX_STORED_RECOVERIES } from "../../../src/model/recovery.ts";
-import { CART, EAST, NORTH, WEST } from "../../resolve/builders.ts";
-import { memberOf } from "../resolver-fixture.ts";
-import { ReturningService } from "../return-fixture.ts";
+import { CART, EAST, WEST } from "../../resolve/builders.ts";
+import { Replica } from "../replica-fixture.ts";
+import { SHARED_TIER } from "../return-fixture.ts";
 
 const HOUR = { recoveryDelay: { initialMs: 3_600_000, maxMs: 3_600_000 } };
 const WEST_FIRST = { tiers: [{ kind: "clusters", clusters: [WEST] }, { kind: "ownCluster" }] } as const;
-
-class Replica extends ReturningService {
-  readonly #stored: StoredRecoveries;
-  isLeader = true;
-  receive: (member: ClusterSetMemberObject) => void = () => {};
-
-  constructor(members: readonly ClusterSetMemberObject[] = []) {
-    super();
-    this.#stored = new StoredRecoveries(
-      {
-        values: () => members.values(),
-        onChange: (handler) => {
-          this.receive = (member) => handler(member.meta.name, member, undefined);
-        },
-      },
-      this,
-      this.resolver,
-    );
-  }
-
-  /** The ClusterSetMembers as this replica writes them. */
-  store(): readonly ClusterSetMemberObject[] {
-    this.#stored.refresh(this.clock.wall());
-    return [EAST, WEST].map((name) => {
-      const status = memberStatus(this.#stored.addTo(memberOf(name, "connected", 0)), {}, this.clock.wall());
-      return JSON.parse(JSON.stringify({ meta: { name }, status })) as ClusterSetMemberObject;
-    });
-  }
-
-  /** Starts another process with the same exports and policy. */
-  async restart(members = this.store(), west: PeerState = "connected"): Promise<Replica> {
-    const next = new Replica(members);
-    await next.clock.advance(this.clock.wall() - next.clock.wall());
-    next.policies = structuredClone(this.policies);
-    await next.setPods(...this.pods);
-    await next.members(west, 0);
-    return next;
-  }
-}
 
 test("a return continues after a restart, and ends at the same time", async () => {
   const first = await new Replica().start();
@@ -73,11 +31,7 @@ test("a restart does not change the shares of a tier that has lost only a part o
 });
 
 test("a restart does not add the new pods of a cluster that had none to the size of its tier", async () => {
-  const tiers = [
-    { kind: "clusters", clusters: [EAST, WEST] },
-    { kind: "clusters", clusters: [NORTH] },
-  ] as const;
-  const first = await new Replica().start(["rrrrrr", "", "rrrrrr"], { tiers });
+  const first = await new Replica().start(["rrrrrr", "", "rrrrrr"], { tiers: SHARED_TIER });
   await first.play("ffffff", "rfffff");
   assert.equal(await first.setPods("rfffff", "rr"), "1 + 2 + 3");
   assert.equal(await (await first.restart()).wait(0), "1 + 2 + 3");
@@ -143,7 +97,9 @@ test("nothing is stored at rest, and nothing for each service of a dead cluster"
 
 test("one namespace cannot displace the stored sizes of another", () => {
   const services = [...Array.from({ length: 2_000 }, (_, at) => parseServiceName(`noisy/s${at}`)), CART];
-  const sizes = services.map((service) => ({ service, cluster: EAST, policy: 1, pods: 6, takenOver: 1 }));
+  const sizes = services.map(
+    (service) => ({ service, cluster: EAST, view: "import", phase: "steady", pods: 6 }) as const,
+  );
   const stored = splitByCluster({ failures: [], sizes }).get(EAST)!.sizes;
   assert.equal(stored.length, MAX_STORED_RECOVERIES);
   assert.ok(stored.some(({ service }) => service === CART));
@@ -151,7 +107,7 @@ test("one namespace cannot displace the stored sizes of another", () => {
 
 test("readRecovery skips invalid items and keeps the others", () => {
   const [size, failure] = [
-    { service: CART, policy: 1, pods: 6 },
+    { service: CART, phase: "steady", pods: 6 },
     { count: 1, at: "2026-01-01T00:00:00Z" },
   ];
   const { sizes, failures } = readRecovery(EAST, {

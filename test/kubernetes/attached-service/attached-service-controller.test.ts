@@ -168,11 +168,11 @@ function inUse(world: World): string {
 
 async function scale(world: World, ...counts: readonly number[]): Promise<string> {
   const steps: string[] = [];
-  for (const count of counts) {
+  for (const [at, count] of counts.entries()) {
     world.api.put(SLICES, selectedPods("cart", addresses(1, count)));
     await world.settle();
     steps.push(inUse(world));
-    await world.settle(10_000); // Pods that go sooner count as the surge of a rollout.
+    await world.settle(at === 0 ? 60_000 : 10_000); // The first number becomes the size.
   }
   return steps.join(", ");
 }
@@ -210,7 +210,7 @@ test("an attached Service that stays smaller warns, and gets all its traffic aft
   assert.deepEqual(problemsOf(world), []);
 });
 
-test("an attached Service that is scaled to zero during its return begins that return again", async () => {
+test("an attached Service that is scaled to zero during its return continues that return", async () => {
   await using world = await withSixInWest();
   await scale(world, 6, 0, 1, 0);
   await world.settle(1_800_000);

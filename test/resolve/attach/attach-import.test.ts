@@ -172,9 +172,15 @@ test("explain names ports that are matched only because neither has a name", () 
 });
 
 test("attachImport keeps a load balancer beside a returning pod, and reports that the pod gets too much", () => {
-  const attached = cart({
-    rememberedOf: () => ({ pods: 6, takenOver: Number.POSITIVE_INFINITY, leftRatio: 1 }),
-  });
+  const size = {
+    cluster: EAST,
+    service: CART,
+    view: "attached",
+    phase: "returning",
+    pods: 6,
+    counted: 6,
+  } as const;
+  const attached = cart({ sizes: { last: [], stored: new Map([[EAST, size]]), nowMs: 0, wallOffsetMs: 0 } });
   const direct = resolveService(makeInput([west]))!;
   const clusters = direct.clusters.map((each) => ({ ...each, backingPods: { ready: 6, total: 6 } }));
   const imported = { ...direct, clusters };

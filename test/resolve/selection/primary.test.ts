@@ -89,7 +89,7 @@ function reachable(
       .flatMap((port) => prioritizeEndpoints(imported, port, EAST, 100))
       .flatMap(({ clusters }) => clusters.flatMap(({ endpoints }) => endpoints.map(({ host }) => host))),
     outside:
-      resolveOutside(makeInput(optedIn, setting), optedIn, rules)?.clusters.flatMap(
+      resolveOutside(makeInput(optedIn, setting), optedIn, rules)?.outside.clusters.flatMap(
         ({ addresses }) => addresses,
       ) ?? [],
   };

@@ -3,6 +3,7 @@ import { messageOf } from "../../../src/model/errors.ts";
 import { SLICE_MS } from "../../../src/runtime/event-loop.ts";
 import { CLIENT_STEPS, ClientWorld } from "./client-world.ts";
 import { DAY_STEPS, DayWorld } from "./day/day-world.ts";
+import { QUIET_STEPS, QuietWorld } from "./day/quiet-world.ts";
 import { compareLosses } from "./load-world.ts";
 import { PathWorld } from "./path-world.ts";
 import { TERM_STEPS, TermWorld } from "./terms/term-world.ts";
@@ -28,6 +29,7 @@ export const WORLDS = {
   probes: (seed) => play(seed, new PathWorld(`probes ${seed}`, true), PATH_STEPS),
   load: (seed) => compareLosses(`load ${seed}`),
   day: (seed) => play(seed, new DayWorld(`day ${seed}`), DAY_STEPS),
+  quiet: (seed) => play(seed, new QuietWorld(`quiet ${seed}`), QUIET_STEPS),
   terms: (seed) => play(seed, new TermWorld(`terms ${seed}`), TERM_STEPS),
   networks: playTwoNetworks,
 } satisfies Record<string, (seed: number, dataPlane: DataPlane) => Promise<void>>;

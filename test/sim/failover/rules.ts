@@ -95,14 +95,9 @@ export function listedIn({ clusters }: ImportedService): readonly string[] {
   return listed.map(({ endpoint }) => endpoint.address).sort();
 }
 
-/** Compares two results for the same inputs. A remembered size is an input, which the table gets late if the plan does not depend on it. */
+/** Compares two results for the same inputs. */
 export function checkSameResult(a: ImportedService, b: ImportedService): void {
-  const strip = (imported: ImportedService): ImportedService => ({
-    ...imported,
-    clusters: imported.clusters.map(({ remembered: _input, endpoints, ...rest }) => ({ ...rest, endpoints })),
-  });
-  if (!isSameService(strip(a), strip(b)))
-    assert.deepEqual(strip(b), strip(a), "without a change of input nothing changes");
+  if (!isSameService(a, b)) assert.deepEqual(b, a, "without a change of input nothing changes");
 }
 
 export function checkLoads({ failover }: ImportedService): void {

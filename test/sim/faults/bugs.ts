@@ -159,8 +159,8 @@ export const BUGS: readonly Bug[] = [
   {
     name: "failover: one returning pod gets all traffic while the others are Pending",
     file: "resolve/selection/return-loads.ts",
-    line: "const former = imported.remembered.pods;",
-    becomes: "const former = Math.min(imported.remembered.pods, pods.total);",
+    line: "Math.max(0, count(size) - Math.max(0, size.present - pods.total))",
+    becomes: "pods.total",
     world: "day",
   },
   {

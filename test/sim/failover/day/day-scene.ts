@@ -195,7 +195,16 @@ export class DayScene implements AsyncDisposable {
   }
 
   /** @param more what only the caller knows about a cluster */
-  async judge(more: (site: DaySite) => Partial<Export> = () => ({})): Promise<Outputs> {
+  async judge(more?: (site: DaySite) => Partial<Export>): Promise<Outputs> {
+    const { truth, outputs } = await this.observe(more);
+    const violations = judge(truth, outputs);
+    if (violations.length > 0) throw new JudgeError(violations);
+    return outputs;
+  }
+
+  async observe(
+    more: (site: DaySite) => Partial<Export> = () => ({}),
+  ): Promise<{ truth: Truth; outputs: Outputs }> {
     for (const { cluster } of this.sites) if (cluster.failure !== undefined) throw cluster.failure;
     const truth: Truth = {
       service: CART,
@@ -210,10 +219,7 @@ export class DayScene implements AsyncDisposable {
         ...more(site),
       })),
     };
-    const outputs = await this.#outputs.read(this.east.daemon!);
-    const violations = judge(truth, outputs);
-    if (violations.length > 0) throw new JudgeError(violations);
-    return outputs;
+    return { truth, outputs: await this.#outputs.read(this.east.daemon!) };
   }
 
   #exportOf(site: DaySite): Export {

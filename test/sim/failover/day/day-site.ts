@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import { type ClusterId, parseServiceName } from "../../../../src/model/names.ts";
 import type { Endpoint } from "../../../../src/model/record.ts";
 import type { Clock } from "../../../../src/runtime/clock.ts";
@@ -60,6 +61,15 @@ export class DaySite {
       CART,
       Array.from(this.pods, (pod) => endpointOf(...pod)),
     );
+  }
+
+  /** Replaces all pods of shop/cart. @returns whether they have changed */
+  replace(pods: ReadonlyMap<string, Pod["state"]>): boolean {
+    if (isDeepStrictEqual(pods, this.pods)) return false;
+    this.pods.clear();
+    for (const [address, state] of pods) this.pods.set(address, state);
+    this.set([], undefined);
+    return true;
   }
 
   add(count: number, state: Pod["state"] = "ready"): readonly string[] {

@@ -1,0 +1,143 @@
+import { hasPolicy } from "../model/failover.ts";
+import type { ImportedService } from "../model/imported-service.ts";
+import type { ClusterId, ServiceName } from "../model/names.ts";
+import type { ServiceExportState } from "../model/record.ts";
+import type { Recovery, StoredFailure } from "../model/recovery.ts";
+import type { FailoverInput } from "../resolve/resolve.ts";
+import { SizeHistory } from "../resolve/return/size-history.ts";
+import type { ClusterTracker } from "../resolve/selection/cluster-tracker.ts";
+import { FLAP_WINDOW_MS, recoveryEndMs } from "../resolve/selection/flap-damping.ts";
+import { PodFailures } from "../resolve/selection/pod-failures.ts";
+import { Rollouts } from "../resolve/table/rollouts.ts";
+import { Table } from "../resolve/table/table.ts";
+import type { Clock } from "../runtime/clock.ts";
+import { SteadyClock } from "../runtime/steady-clock.ts";
+
+/** A hold that ends within this time would be over before it is stored and read again. */
+const SHORT_HOLD_MS = 10_000;
+
+/**
+ * All that the resolver remembers: its last results, and the failures, sizes and rollouts that it has seen. Unlike the other inputs
+ * of a plan, no cluster can report these again.
+ */
+export class History {
+  /** The last result of each service. */
+  table = Table.empty;
+  readonly sizes = new SizeHistory();
+  readonly #podFailures = new PodFailures();
+  readonly #rollouts = new Rollouts();
+  readonly #clusters: ClusterTracker;
+  readonly #clock: Clock;
+  readonly #steadyClock: SteadyClock;
+
+  constructor(clusters: ClusterTracker, clock: Clock) {
+    this.#clusters = clusters;
+    this.#clock = clock;
+    this.#steadyClock = new SteadyClock(clock);
+  }
+
+  /** The inputs of a service that depend on the past. This changes nothing. */
+  inputOf(
+    service: ServiceName,
+    self: ClusterId,
+    isPaused: boolean,
+  ): Pick<FailoverInput, "flapsOf" | "sizes" | "outsideSizes" | "haveOwnPodsFailed"> {
+    const [last, nowMs, time] = [this.table.get(service), this.#clock.wall(), this.#steadyClock.read()];
+    return {
+      flapsOf: (cluster, sinceMs, isOutside) => {
+        const ofPods = this.#podFailures.flapsOf(service, cluster, nowMs, sinceMs, isPaused);
+        const outages = isPaused ? undefined : this.#clusters.flapsOf(cluster, nowMs, sinceMs, isOutside);
+        const silences = this.#clusters.silencesOf(cluster, nowMs, sinceMs);
+        return ofPods.concat(outages ?? [], silences && isAwayFrom(last, cluster) ? silences : []);
+      },
+      sizes: this.sizes.inputOf(service, "import", last, time),
+      outsideSizes: this.sizes.inputOf(service, "outside", last, time),
+      haveOwnPodsFailed: this.#podFailures.isFailing(service, self, isPaused),
+    };
+  }
+
+  /** Records the pods that have failed or recovered since the last result. Must be called before the service is resolved. */
+  observe(
+    service: ServiceName,
+    states: readonly ServiceExportState[],
+    haveProbesFailed: (cluster: ClusterId) => boolean,
+  ): void {
+    this.#podFailures.update(service, this.table.get(service), states, this.#clock.wall(), haveProbesFailed);
+  }
+
+  /** See {@link PodFailures.settle}. */
+  settle(resolved: ImportedService, states: readonly ServiceExportState[]): void {
+    this.#podFailures.settle(resolved, states);
+  }
+
+  /**
+   * Must be called with each result, before it enters the table.
+   * @returns the result as it belongs into the table, and when it changes by itself (monotonic, ms)
+   */
+  record(
+    service: ServiceName,
+    resolved: ImportedService | undefined,
+  ): { readonly imported: ImportedService | undefined; readonly nextChangeMs: number | undefined } {
+    const nowMs = this.#clock.now();
+    this.sizes.recordImport(service, resolved);
+    const rolloutEndMs = this.#rollouts.update(service, this.table.get(service), resolved, nowMs);
+    if (resolved === undefined) return { imported: undefined, nextChangeMs: undefined };
+    const times = rolloutEndMs === undefined ? [] : [rolloutEndMs];
+    for (const { eligibility, size } of [...resolved.clusters, ...(resolved.outsideClusters ?? [])]) {
+      if (size?.nextChangeMs !== undefined) times.push(size.nextChangeMs);
+      if (eligibility?.kind === "recovering") times.push(nowMs + eligibility.untilMs - this.#clock.wall());
+    }
+    return {
+      imported: rolloutEndMs === undefined ? resolved : { ...resolved, isRollingOut: true },
+      nextChangeMs: times.length === 0 ? undefined : Math.min(...times),
+    };
+  }
+
+  /** Lists what another process needs to continue. */
+  list(): Recovery {
+    const nowMs = this.#clock.wall();
+    const ofClusters = this.#clusters.flaps.list();
+    const ofPods = this.#podFailures.list().filter((each) => {
+      const delay = this.table.get(each.service!)?.failover?.rules.recoveryDelay;
+      return delay && (each.isFailing || nowMs < recoveryEndMs(each, delay) + FLAP_WINDOW_MS);
+    });
+    const silences = ofClusters.filter(({ cause, isFailing }) => cause === "silence" && !isFailing);
+    return {
+      failures: [...ofClusters, ...listHeldFor(silences, this.table, nowMs), ...ofPods],
+      sizes: this.sizes.list(this.table, this.#steadyClock.read()),
+    };
+  }
+
+  /** Adds what another process has stored for a cluster. What this one has observed itself stays. @returns the new failures */
+  adopt(cluster: ClusterId, { failures, sizes }: Recovery): readonly StoredFailure[] {
+    this.sizes.adopt(cluster, sizes);
+    return failures.filter((each) =>
+      each.service ? this.#podFailures.adopt(each.service, each) : this.#clusters.flaps.adopt(each),
+    );
+  }
+}
+
+/** Whether a service has left a cluster because that was unreachable, or still waits for its hold. */
+function isAwayFrom(imported: ImportedService | undefined, cluster: ClusterId): boolean {
+  const kind = imported?.clusters.find((each) => each.cluster === cluster)?.eligibility?.kind;
+  return kind === "unreachable" || kind === "expired" || kind === "recovering";
+}
+
+/** The silence of a daemon holds only the services that have left its cluster, and a new process cannot tell which did. */
+function listHeldFor(
+  silences: readonly StoredFailure[],
+  table: Table,
+  nowMs: number,
+): readonly StoredFailure[] {
+  const held: StoredFailure[] = [];
+  for (const { service, clusters, failover } of silences.length > 0 ? table.values() : []) {
+    if (!hasPolicy(failover)) continue;
+    for (const { cluster, eligibility } of clusters) {
+      if (eligibility?.kind !== "recovering") continue;
+      const silence = silences.find((each) => each.cluster === cluster);
+      if (silence && recoveryEndMs(silence, failover.rules.recoveryDelay) > nowMs + SHORT_HOLD_MS)
+        held.push({ ...silence, service });
+    }
+  }
+  return held;
+}

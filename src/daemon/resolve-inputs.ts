@@ -1,0 +1,105 @@
+import type { HealthCheck } from "../health/health-check.ts";
+import type { Kubernetes } from "../kubernetes/kubernetes.ts";
+import type { FailoverRules } from "../model/failover.ts";
+import { type ClusterId, namespaceOf, type ServiceName } from "../model/names.ts";
+import type { ServiceExportState } from "../model/record.ts";
+import type { ResolveInput } from "../resolve/resolve.ts";
+import type { ClusterFacts } from "../resolve/selection/cluster-facts.ts";
+import type { ClusterTracker } from "../resolve/selection/cluster-tracker.ts";
+import { withReachableEndpoints } from "../resolve/selection/cross-network.ts";
+import { withoutDownNodes, withoutPathEvidence } from "../resolve/selection/without-checks.ts";
+import type { Clock } from "../runtime/clock.ts";
+import type { Store } from "../store/store.ts";
+import type { ImportGrants } from "../trust/import-grants.ts";
+import type { History } from "./history.ts";
+import type { TermExchange } from "./pipeline/term-exchange.ts";
+
+export interface InputSources {
+  readonly self: ClusterId;
+  readonly clock: Clock;
+  readonly expireAfterMs: number;
+  /** Failover rules of services without a FailoverPolicy. */
+  readonly defaultRules?: FailoverRules;
+  readonly store: Pick<Store, "services" | "statesOf">;
+  readonly grants: Pick<ImportGrants, "admit" | "translations">;
+  readonly kubernetes: Pick<
+    Kubernetes,
+    "policyOf" | "failoverIn" | "labelsOf" | "clusterIpsOf" | "familiesInUse" | "namespaceExists"
+  > &
+    Partial<Pick<Kubernetes, "location">>;
+  readonly terms: Pick<TermExchange, "inputOf" | "follow">;
+  /** Call `Resolver.membersChanged` after its evidence has changed. */
+  readonly health: () => Pick<HealthCheck, "evidenceOf" | "healthOf">;
+}
+
+/** The exports of a service. During a pause, they lack the marks of the node check. */
+export interface Exports {
+  readonly service: ServiceName;
+  readonly isPaused: boolean;
+  /** As their clusters sent them. */
+  readonly sent: readonly ServiceExportState[];
+  /** With the addresses that this cluster can reach and has granted. */
+  readonly admitted: readonly ServiceExportState[];
+}
+
+/** Collects what a service is resolved from. */
+export class ResolveInputs {
+  readonly #sources: InputSources;
+  readonly #clusters: ClusterTracker;
+  readonly #history: History;
+
+  constructor(sources: InputSources, clusters: ClusterTracker, history: History) {
+    this.#sources = sources;
+    this.#clusters = clusters;
+    this.#history = history;
+  }
+
+  /** @param isPaused by default, whether the checks are paused now */
+  exportsOf(service: ServiceName, isPaused = this.#self.pause !== undefined): Exports {
+    const { store, grants } = this.#sources;
+    const sent = isPaused ? store.statesOf(service).map(withoutDownNodes) : store.statesOf(service);
+    const reachable = sent.map((state) =>
+      withReachableEndpoints(state, this.#self, this.#clusters.factsOf(state.cluster), grants.translations),
+    );
+    return { service, isPaused, sent, admitted: grants.admit(service, reachable) };
+  }
+
+  inputOf({ service, isPaused, admitted }: Exports): ResolveInput {
+    const { clock, expireAfterMs, kubernetes, terms, health, defaultRules } = this.#sources;
+    const nowMs = clock.wall();
+    return {
+      service,
+      states: admitted,
+      self: this.#self,
+      nodeZones: kubernetes.location?.nodeZones,
+      factsOf: (cluster) => this.#factsOf(cluster, isPaused),
+      admittedAtMsOf: (cluster) => kubernetes.policyOf(cluster).admittedAtMs,
+      clusterIps: kubernetes.clusterIpsOf(service),
+      familiesInUse: kubernetes.familiesInUse(service),
+      namespaceExists: kubernetes.namespaceExists(namespaceOf(service)),
+      nowMs,
+      expireAfterMs,
+      isolatedMsSince: (sinceMs) => this.#clusters.isolatedMs(sinceMs, nowMs),
+      terms: terms.inputOf(service),
+      failover: {
+        policies: kubernetes.failoverIn(namespaceOf(service)),
+        labels: kubernetes.labelsOf(service),
+        ...(defaultRules !== undefined && { fallback: defaultRules }),
+        ...this.#history.inputOf(service, this.#sources.self, isPaused),
+        ...(!isPaused && { healthIn: (cluster) => health().healthOf(service, cluster) }),
+        allUnreachableSinceMs: this.#clusters.allUnreachableSinceMs,
+      },
+    };
+  }
+
+  get #self(): ClusterFacts {
+    return this.#clusters.factsOf(this.#sources.self);
+  }
+
+  #factsOf(cluster: ClusterId, isPaused: boolean): ClusterFacts {
+    const known = this.#clusters.factsOf(cluster);
+    const facts = isPaused ? withoutPathEvidence(known) : known;
+    // A member with translated ranges is reached at its pods, like one that names no network.
+    return this.#sources.grants.translations.has(cluster) ? { ...facts, network: "" } : facts;
+  }
+}

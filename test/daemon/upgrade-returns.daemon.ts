@@ -1,0 +1,115 @@
+import assert from "node:assert/strict";
+import { mkdtempDisposableSync } from "node:fs";
+import { isIPv4 } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { describe, test } from "node:test";
+import type { RunningCluster } from "../../src/demo/demo.ts";
+import { DEPLOYMENTS } from "../../src/embedded-kubernetes/api/kinds/resources.ts";
+import { RELEASES_WITH_RETURNS, type Release, releasedState } from "../released/released.ts";
+import { extractRelease, whyNoRelease } from "../released/source.ts";
+import { eventually } from "../support/eventually.ts";
+import { openDemoClusters, ready, status, verdictOf } from "./demo-clusters.ts";
+import { MEMBERS, SLICES } from "./kinds.ts";
+
+const CART = { namespace: "shop", name: "cart" };
+/** A daemon that starts slowly must not count as a failed cluster, which would begin a hold of its own. */
+const PATIENT = { gossip: { unknownSeconds: 120 } };
+const TIME = /("(?:at|smallerSince)": ?")(\d{4}-[^"]+Z)"/g;
+
+/** The ready addresses of an import in east and in west, such as `1 + 5`. */
+function inUse({ api }: RunningCluster, name: string): string {
+  const slices = api.storage.list(SLICES, { namespace: "shop" });
+  const imported = slices.find(
+    ({ metadata }) =>
+      metadata.labels?.["multicluster.kubernetes.io/service-name"] === name &&
+      metadata.labels["kubernetes.io/service-name"]?.startsWith("derived-"),
+  );
+  const derived = imported?.metadata.labels?.["kubernetes.io/service-name"];
+  const addresses = slices
+    .filter(({ metadata }) => metadata.labels?.["kubernetes.io/service-name"] === derived)
+    .flatMap(({ endpoints }) => endpoints ?? [])
+    .flatMap(({ addresses, conditions }) => (conditions?.ready && isIPv4(addresses[0]!) ? addresses : []));
+  return ["10.10.", "10.20."]
+    .map((prefix) => addresses.filter((each) => each.startsWith(prefix)).length)
+    .join(" + ");
+}
+
+function expectInUse(cluster: RunningCluster, name: string, expected: string): Promise<void> {
+  return eventually(async () => assert.equal(inUse(cluster, name), expected, name));
+}
+
+/** The recorded state, with its holds and returns begun `agoMs` ago. */
+function stateAfter(release: Release, cluster: string, agoMs: number): string {
+  return releasedState(release, cluster).replace(TIME, `$1${new Date(Date.now() - agoMs).toISOString()}"`);
+}
+
+for (const release of RELEASES_WITH_RETURNS)
+  describe(`returns of ${release}`, () => {
+    test("a return, a hold, a pause and the drain of a service continue", async () => {
+      await using clusters = await openDemoClusters([], PATIENT, {
+        stateOf: (id) => stateAfter(release, id, 60_000),
+      });
+      const [east, west] = [clusters.of("east"), clusters.of("west")];
+      await eventually(async () => assert.equal(await verdictOf(east, "west"), "connected"));
+      // A new pod shows that the slices are written by this version, and are not only the recorded ones.
+      const endpoints = [1, 2].map((host) => ({
+        addresses: [`10.10.81.${host}`],
+        conditions: { ready: true },
+      }));
+      east.api.storage.patch(SLICES, { namespace: "shop", name: "search" }, { endpoints });
+      await expectInUse(east, "search", "2 + 4");
+      await expectInUse(east, "stock", "0 + 6");
+      await expectInUse(east, "drafts", "6 + 0");
+      assert.match(JSON.stringify((await status(east)).problems), /east is returning: \d of 6 pods/);
+      assert.match(JSON.stringify((await status(west)).problems), /a test of the upgrade/);
+    });
+
+    test("a return and a hold end at their stored times", async () => {
+      const stateOf = (id: string) => stateAfter(release, id, 36_000_000);
+      await using clusters = await openDemoClusters([], PATIENT, { stateOf });
+      await expectInUse(clusters.of("east"), "search", "1 + 0");
+      await expectInUse(clusters.of("east"), "stock", "6 + 0");
+    });
+
+    test("a return continues after an upgrade, and after going back", { skip: whyNoRelease() }, async () => {
+      using folder = mkdtempDisposableSync(join(tmpdir(), "causeway-released-"));
+      const released = extractRelease(folder.path, release);
+      let program: string | undefined = released;
+      const programOf = (id: string) => (id === "east" ? program : undefined);
+      await using clusters = await openDemoClusters([], PATIENT, { programOf });
+      const [east, west] = [clusters.of("east"), clusters.of("west")];
+      const scale = ({ api }: RunningCluster, replicas: number) =>
+        api.storage.patch(DEPLOYMENTS, CART, { spec: { replicas } });
+      const restartWith = async (next: string | undefined, stored: RegExp) => {
+        await eventually(async () =>
+          assert.match(JSON.stringify(east.api.storage.get(MEMBERS, { name: "east" })), stored),
+        );
+        const { pid } = east.daemon;
+        program = next;
+        east.daemon.kill("SIGTERM");
+        await eventually("east runs again", () => east.daemon.isRunning && east.daemon.pid !== pid);
+        await ready(east);
+      };
+      const policy = {
+        apiVersion: "causeway.dev/v1alpha1",
+        kind: "FailoverPolicy",
+        metadata: CART,
+        spec: { targetRef: { name: "cart" }, hold: { returnSeconds: 36_000 } },
+      };
+      east.api.storage.create("failoverpolicies.causeway.dev", policy);
+      for (const cluster of [east, west]) scale(cluster, 6);
+      await expectInUse(east, "cart", "6 + 0");
+      scale(east, 0);
+      await expectInUse(east, "cart", "0 + 6");
+      scale(east, 1);
+      await expectInUse(east, "cart", "1 + 5");
+
+      await restartWith(undefined, /"smallerSince"/);
+      scale(east, 2);
+      await expectInUse(east, "cart", "2 + 4");
+      await restartWith(released, /"phase":"returning"/);
+      scale(east, 3);
+      await expectInUse(east, "cart", "3 + 3");
+    });
+  });
