@@ -1,6 +1,6 @@
 import { isReverseZone } from "../../model/network/reverse-zones.ts";
 import type { ZoneForwarding } from "../../model/network/zone-forwarding.ts";
-import { type DnsPlan, likelyCauses } from "../../setup/cluster-dns/dns-plan.ts";
+import { type DnsPlan, likelyCauses, outdatedText, UPDATE_STEP } from "../../setup/cluster-dns/dns-plan.ts";
 import { planClusterDns, readDaemonAddress } from "../../setup/cluster-dns/forwarding.ts";
 import { listText } from "../../text/printable.ts";
 import { forwardingOf, isVerified, readStatus, verifiedText, viewOf } from "../install/configure-dns.ts";
@@ -11,25 +11,40 @@ import { type CheckFinding, passed } from "./finding.ts";
 const CHECK = { group: "dns", code: "ClusterDns" } as const;
 
 /** Checks the settings of the cluster's DNS, and whether the daemon's queries through it are answered. */
-export async function checkClusterDns(daemon: DaemonClient, commands: CommandsToCopy): Promise<CheckFinding> {
+export async function checkClusterDns(
+  daemon: DaemonClient,
+  commands: CommandsToCopy,
+): Promise<readonly CheckFinding[]> {
   const {
     kubectl: { api },
     namespace,
   } = daemon;
   const [address, status] = await Promise.all([readDaemonAddress(api, namespace), readStatus(daemon)]);
   if (address === undefined)
-    return {
-      ...CHECK,
-      result: "critical",
-      message: "Service causeway-dns is missing",
-      ...commands.reinstall,
-    };
-  return judgeClusterDns(
-    await planClusterDns(api, namespace, viewOf(status), commands.kubectl()),
-    forwardingOf(status),
-    address,
-    commands,
-  );
+    return [
+      { ...CHECK, result: "critical", message: "Service causeway-dns is missing", ...commands.reinstall },
+    ];
+  const plan = await planClusterDns(api, namespace, viewOf(status), commands.kubectl());
+  return [
+    judgeClusterDns(plan, forwardingOf(status), address, commands),
+    ...outdatedFindings(plan, commands),
+  ];
+}
+
+/** An outdated block still forwards, so these findings do not change the exit status. */
+export function outdatedFindings(
+  { outdatedBlocks }: DnsPlan,
+  commands: Pick<CommandsToCopy, "operate">,
+): readonly CheckFinding[] {
+  return outdatedBlocks.map((block) => ({
+    group: "dns",
+    code: "ClusterDnsOutdated",
+    result: "info",
+    message: outdatedText(block),
+    ...(block.isChanged
+      ? { repair: commands.operate("check", "--fix", "dns") }
+      : { details: [UPDATE_STEP], next: "causeway docs dns" }),
+  }));
 }
 
 export function judgeClusterDns(

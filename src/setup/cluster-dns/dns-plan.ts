@@ -19,6 +19,14 @@ export interface DnsChange extends ConfigFile {
   readonly after: string;
 }
 
+/** One of Causeway's blocks with which cached names fail while the daemon drops packets. */
+export interface OutdatedBlock {
+  /** Where the block is configured, such as `ConfigMap kube-system/coredns`. */
+  readonly place: string;
+  /** Whether the changes of the plan update it. */
+  readonly isChanged: boolean;
+}
+
 export interface DnsPlan {
   /** The zones that the configuration does not forward to the daemon before the changes. */
   readonly missingZones: readonly string[];
@@ -29,6 +37,7 @@ export interface DnsPlan {
   readonly warnings: readonly string[];
   /** What else must be true for a correct configuration to take effect. The objects do not show whether it is. */
   readonly requirements: readonly string[];
+  readonly outdatedBlocks: readonly OutdatedBlock[];
   /** The address that pods query, if it is neither a Service nor a node cache. The plan is then for the usual server. */
   readonly unknownResolver?: string | undefined;
 }
@@ -39,8 +48,10 @@ export const NOTHING_TO_DO: DnsPlan = {
   instructions: [],
   warnings: [],
   requirements: [],
+  outdatedBlocks: [],
 };
 export const MANUAL = "see deploy/manual/dns.md";
+export const UPDATE_STEP = "In that block, replace force_tcp by prefer_udp";
 
 /**
  * Returns the reverse zones of the ranges without own addresses, and an instruction for each other range: a forwarded zone hides
@@ -76,6 +87,19 @@ export function likelyCauses({ requirements, unknownResolver }: DnsPlan): readon
 }
 
 /** Returns what the user should do after the changes of a plan. */
-export function stepsOf({ changes, instructions, warnings, requirements }: DnsPlan): readonly string[] {
-  return [...instructions, ...warnings, ...(changes.length > 0 ? requirements : [])];
+export function stepsOf({
+  changes,
+  instructions,
+  warnings,
+  requirements,
+  outdatedBlocks,
+}: DnsPlan): readonly string[] {
+  const updates = outdatedBlocks
+    .filter(({ isChanged }) => !isChanged)
+    .map((block) => `${outdatedText(block)}. ${UPDATE_STEP}`);
+  return [...instructions, ...warnings, ...updates, ...(changes.length > 0 ? requirements : [])];
+}
+
+export function outdatedText({ place }: OutdatedBlock): string {
+  return `Causeway's block in ${place} is outdated: cached names fail while the daemon drops packets`;
 }

@@ -1,6 +1,14 @@
 /** Recognises, writes, updates and removes Causeway's server blocks in a Corefile. */
 import { readDeployFile } from "../deploy-files.ts";
-import { argumentsOf, contentOf, named, nameOf, parseCorefile, type Statement } from "./corefile.ts";
+import {
+  argumentsOf,
+  contentOf,
+  named,
+  nameOf,
+  parseCorefile,
+  type Statement,
+  type Word,
+} from "./corefile.ts";
 import { type Directive, hostOfUpstream, IMPORTED_KEY, type ServerBlock, textOf } from "./server-blocks.ts";
 import { append, type Edit, insertBefore, remove } from "./text-edits.ts";
 
@@ -21,6 +29,7 @@ const BEGIN = "# BEGIN causeway";
 const END = "# END causeway";
 const INDENT = "    ";
 const COREDNS_TEMPLATES: readonly Template[] = ["coredns", "coredns-1.14.4"];
+const TRANSPORTS: readonly string[] = ["force_tcp", "prefer_udp"];
 
 /**
  * Finds Causeway's blocks, also after a tool has removed the comments. A block with Causeway's options for another zone and
@@ -68,7 +77,17 @@ export function addBlock(text: string, wanted: WantedBlock, hasMarkers: boolean)
   return isOpen ? insertBefore(text, last, lines) : append(text, lines);
 }
 
-/** Sets the zones, the port and the addresses of a block. The administrator's other changes stay. */
+/**
+ * Whether cached names fail while the daemon drops packets. With `verify` and no duration, a cached answer waits for `forward`, and
+ * with `force_tcp` that waits up to 30 s for a connection. `prefer_udp` beside `force_tcp` has no effect, and is the administrator's edit.
+ */
+export function isOutdated(block: ServerBlock): boolean {
+  const cacheOptions = named(block.statement.body, "cache").flatMap(({ body }) => body);
+  const hasNoLimit = named(cacheOptions, "serve_stale").some((each) => argumentsOf(each).at(-1) === "verify");
+  return hasNoLimit && transportOf(forwardOf(block))?.text === "force_tcp";
+}
+
+/** Sets the zones, the port and the addresses of a block, and replaces outdated options. The administrator's other changes stay. */
 export function updateBlock(block: ServerBlock, wanted: WantedBlock): readonly Edit[] {
   const text = textOf(block.file);
   const { statement, directives } = block;
@@ -88,24 +107,37 @@ export function updateBlock(block: ServerBlock, wanted: WantedBlock): readonly E
     edits.push(...named(statement.body, "bind").map((bind) => remove(text, bind)));
     added.push(...wanted.binds.map(({ source }) => source));
   }
-  return [...edits, insertBefore(text, forward, added), ...updateCache(statement, wanted.template)];
+  return [...edits, insertBefore(text, forward, added), ...updateOptions(block, wanted.template)];
 }
 
 export function removeBlock(block: ServerBlock): Edit {
   return remove(textOf(block.file), markedSpan(block) ?? block.statement);
 }
 
+/** The transport belongs to the options of `cache`, so it changes with them. */
+function updateOptions(block: ServerBlock, template: Template): readonly Edit[] {
+  const edits = updateCache(block.statement, template);
+  const transport = transportOf(forwardOf(block));
+  if (transport === undefined) return edits;
+  if (edits.length > 0)
+    return [...edits, { ...transport, text: transportOf(directiveOf(template, "forward"))!.text }];
+  return isOutdated(block) ? [{ ...transport, text: "prefer_udp" }] : [];
+}
+
 /** Replaces unedited options of `cache` by those for this version of CoreDNS. */
 function updateCache({ body }: Statement, template: Template): readonly Edit[] {
-  const cacheOf = (name: Template) => named(parseCorefile(readTemplate(name))[0]!.body, "cache")[0]!;
-  const wanted = cacheOf(template);
-  const isOutdated = (cache: Statement) =>
+  const wanted = directiveOf(template, "cache");
+  const isForOtherVersion = (cache: Statement) =>
     contentOf(cache) !== contentOf(wanted) &&
-    COREDNS_TEMPLATES.some((other) => contentOf(cacheOf(other)) === contentOf(cache));
+    COREDNS_TEMPLATES.some((other) => contentOf(directiveOf(other, "cache")) === contentOf(cache));
   const text = readTemplate(template).slice(wanted.start, wanted.end);
   return named(body, "cache")
-    .filter(isOutdated)
+    .filter(isForOtherVersion)
     .map(({ start, end }) => ({ start, end, text }));
+}
+
+function directiveOf(template: Template, name: string): Statement {
+  return named(parseCorefile(readTemplate(template))[0]!.body, name)[0]!;
 }
 
 function readTemplate(name: Template): string {
@@ -125,10 +157,20 @@ function upstreamOf(forward: Statement | undefined): string | undefined {
   return upstream && hostOfUpstream(upstream);
 }
 
-/** All blocks of deploy/dns have had these two options since the first release. */
+function transportsOf(forward: Statement | undefined): readonly Statement[] {
+  return (forward?.body ?? []).filter((option) => TRANSPORTS.includes(nameOf(option)));
+}
+
+/** @returns undefined unless `forward` has exactly one such option */
+function transportOf(forward: Statement | undefined): Word | undefined {
+  const all = transportsOf(forward);
+  return all.length === 1 ? all[0]!.words[0] : undefined;
+}
+
+/** All blocks of deploy/dns have had a transport and this `expire` since the first release. */
 function hasOwnOptions(block: ServerBlock): boolean {
-  const options = forwardOf(block)?.body ?? [];
-  return named(options, "force_tcp").length > 0 && named(options, "expire")[0]?.words[1]?.text === "9s";
+  const forward = forwardOf(block);
+  return transportsOf(forward).length > 0 && named(forward?.body ?? [], "expire")[0]?.words[1]?.text === "9s";
 }
 
 /** Returns the block with its marker comments, if it has both. */

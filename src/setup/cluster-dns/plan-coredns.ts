@@ -12,12 +12,20 @@ import { type CoreDns, SYSTEM_NAMESPACE } from "./find-servers.ts";
 import {
   addBlock,
   findOwnBlocks,
+  isOutdated,
   removeBlock,
   type Template,
   updateBlock,
   type WantedBlock,
 } from "./own-blocks.ts";
-import { instructionInsteadOf, isGardener, platformRequirements, revertWarnings } from "./platforms.ts";
+import {
+  instructionInsteadOf,
+  isGardener,
+  platformRequirements,
+  revertWarnings,
+  showConfigMap,
+  showSource,
+} from "./platforms.ts";
 import {
   type ConfigFile,
   type Configuration,
@@ -85,6 +93,8 @@ export function planCoreDns(server: CoreDns, wanted: Wanted, isKubespray: boolea
       (zone) =>
         `CoreDNS has another server block for ${zone}. Make it forward to ${wanted.address}: ${MANUAL}`,
     );
+  const instead = changes.flatMap((change) => instructionInsteadOf(change, block, wanted.isForced) ?? []);
+  const isChanged = instead.length === 0;
   const plan = {
     missingZones,
     changes,
@@ -94,9 +104,12 @@ export function planCoreDns(server: CoreDns, wanted: Wanted, isKubespray: boolea
       ...reloadRequirements(server, configuration, main, wanted),
       ...platformRequirements(main.file.configMap),
     ],
+    outdatedBlocks: own.filter(isOutdated).map(({ file: { configMap } }) => ({
+      place: isChanged ? showConfigMap(configMap) : showSource(configMap),
+      isChanged,
+    })),
   };
-  const instead = changes.flatMap((change) => instructionInsteadOf(change, block, wanted.isForced) ?? []);
-  if (instead.length === 0) return plan;
+  if (isChanged) return plan;
   const instructions = missingZones.length > 0 ? instead : [];
   return { ...plan, changes: [], warnings: [], instructions: [...instructions, ...plan.instructions] };
 }

@@ -4,6 +4,7 @@ import type { KubeObject } from "../object-types.ts";
 import { CorefileError, named } from "./corefile.ts";
 import { type DnsPlan, MANUAL, NOTHING_TO_DO, separateReverseZones, type Wanted } from "./dns-plan.ts";
 import type { ClusterDns } from "./find-servers.ts";
+import { findOwnBlocks, isOutdated } from "./own-blocks.ts";
 import { findListener, planCoreDns } from "./plan-coredns.ts";
 import {
   cacheInstruction,
@@ -39,6 +40,7 @@ export function planDns(dns: ClusterDns, wanted: Wanted): DnsPlan {
     missingZones: [...new Set([...server.missingZones, ...forCache.missingZones])],
     instructions: [...server.instructions, ...forCache.instructions],
     warnings: [...server.warnings, ...localDnsWarnings(dns.unknownResolver, wanted.zones)],
+    outdatedBlocks: [...server.outdatedBlocks, ...forCache.outdatedBlocks],
     unknownResolver: dns.unknownResolver,
   };
 }
@@ -117,7 +119,7 @@ function planCache(cache: ConfigSource, dns: ClusterDns, wanted: Wanted): DnsPla
     (zone) =>
       !isStubDomain(zone) && !upstreamsOf(findServingBlock(blocks, zone, port), zone).some(leadsToDaemon),
   );
-  const outdated = missingZones
+  const misdirected = missingZones
     .filter(hasBlock)
     .map(
       (zone) => `NodeLocal DNSCache: make the block for ${zone} in ${subject} forward to ${wanted.address}`,
@@ -130,7 +132,15 @@ function planCache(cache: ConfigSource, dns: ClusterDns, wanted: Wanted): DnsPla
     address: wanted.address,
   } as const;
   const added = block.zones.length > 0 ? [cacheInstruction(main.file.configMap, block)] : [];
-  return { ...NOTHING_TO_DO, missingZones, instructions: [...duplicates, ...outdated, ...added] };
+  const outdatedBlocks = findOwnBlocks(blocks, wanted.zones, wanted.address)
+    .filter(isOutdated)
+    .map(({ file }) => ({ place: showConfigMap(file.configMap), isChanged: false }));
+  return {
+    ...NOTHING_TO_DO,
+    missingZones,
+    instructions: [...duplicates, ...misdirected, ...added],
+    outdatedBlocks,
+  };
 }
 
 function withSyntaxErrors({ mounts, path }: ConfigSource, { zones }: Wanted, plan: () => DnsPlan): DnsPlan {

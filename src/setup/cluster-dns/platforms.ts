@@ -16,6 +16,13 @@ export function showConfigMap({ metadata: { name, namespace = SYSTEM_NAMESPACE }
   return `ConfigMap ${namespace}/${name}`;
 }
 
+/** Names the settings from which a tool writes a ConfigMap. */
+export function showSource(configMap: ConfigMap): string {
+  return isEks(configMap)
+    ? 'the value "corefile" of the CoreDNS add-on'
+    : `the source of ${showConfigMap(configMap)}`;
+}
+
 export function isEks({ metadata }: ConfigMap): boolean {
   return metadata.labels?.["eks.amazonaws.com/component"] !== undefined;
 }
@@ -94,7 +101,7 @@ export function localDnsWarnings(resolver: string | undefined, zones: readonly s
   };
   const entries = JSON.stringify(Object.fromEntries(zones.map((zone) => [zone, override])));
   return [
-    `AKS: pods query LocalDNS, whose answers can be an hour old by default. Make kubeDNSOverrides of each node pool contain this (az aks nodepool update --localdns-config FILE):\n${entries}`,
+    `AKS: pods query LocalDNS, whose answers can be an hour old by default. Make kubeDNSOverrides of each node pool contain this (az aks nodepool update --localdns-config FILE). That command can reimage every node of the pool, so plan it like an upgrade:\n${entries}`,
   ];
 }
 

@@ -8,6 +8,8 @@ import { buildCoreDnsVersion } from "./coredns-versions.ts";
 export interface Block {
   readonly file: "coredns" | "coredns-1.14.4" | "node-local-dns";
   readonly version: string;
+  /** Whether the block has `force_tcp`, as all had up to 0.5.0. */
+  readonly forcesTcp?: true;
 }
 
 /** The oldest and the newest release for each block; NodeLocal DNSCache 1.26.7 contains CoreDNS 1.13.1. */
@@ -25,15 +27,17 @@ export const ZONES: readonly string[] = ["clusterset.local", "mesh.example"];
 export const DAEMON = { zones: ZONES, negativeTtlSeconds: 0 };
 
 /** Starts CoreDNS with the block. Fills in zones and addresses, as an administrator and NodeLocal DNSCache do. */
-export async function startBlock({ file, version }: Block, daemon: HostPort): Promise<ReferenceServer> {
-  const text = readFileSync(new URL(`../../../deploy/dns/${file}.Corefile`, import.meta.url), "utf8");
+export async function startBlock(block: Block, daemon: HostPort): Promise<ReferenceServer> {
+  const { file, version, forcesTcp } = block;
+  const shipped = readFileSync(new URL(`../../../deploy/dns/${file}.Corefile`, import.meta.url), "utf8");
+  const text = forcesTcp ? shipped.replaceAll("prefer_udp", "force_tcp") : shipped;
   const [zone = ""] = ZONES;
   return startCorefile(await buildCoreDnsVersion(version), zone, (port) =>
     text
       .replace("clusterset.local:53 {", `${ZONES.map((each) => `${each}:${port}`).join(" ")} {`)
       .replace("forward . CAUSEWAY_DNS_IP", `forward . ${daemon.host}:${daemon.port}`)
-      .replace("__PILLAR__LOCAL__DNS__ __PILLAR__DNS__SERVER__", daemon.host)
-      .replace("prometheus :9253", `prometheus ${daemon.host}:0`),
+      .replace("__PILLAR__LOCAL__DNS__ __PILLAR__DNS__SERVER__", "127.0.0.1")
+      .replace("prometheus :9253", "prometheus 127.0.0.1:0"),
   );
 }
 

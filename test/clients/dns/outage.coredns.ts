@@ -33,8 +33,8 @@ const nameOf = (service: string) => `${service}.shop.svc.clusterset.local`;
 const answer = (...addresses: readonly string[]): Answer => ({ rcode: NOERROR, addresses });
 const denial: Answer = { rcode: NXDOMAIN, addresses: [] };
 
-/** Starts a server that accepts queries and connections but never answers, like a daemon that hangs or whose node has failed. */
-async function startSilentServer({ host, port }: HostPort): Promise<AsyncDisposable> {
+/** Starts a server that accepts queries and connections but never answers. silent-daemon.bare.ts also drops packets, as a failed node does. */
+async function startHangingServer({ host, port }: HostPort): Promise<AsyncDisposable> {
   const udp = createSocket("udp4");
   const tcp = createServer((socket) => socket.on("error", () => {}).resume());
   udp.bind(port, host);
@@ -119,7 +119,7 @@ describe("deploy/dns during an outage of the daemon", { concurrency: true }, () 
         );
       for (const state of ["daemon gone", "daemon gone for longer"])
         await Promise.all(Array.from(expected, ([name, right]) => check(name, right, state)));
-      await using __ = await startSilentServer(address!);
+      await using __ = await startHangingServer(address!);
       for (const state of ["daemon hangs", "daemon hangs for longer"])
         await Promise.all(Array.from(expected, ([name, right]) => check(name, right, state)));
       // musl queries both A and AAAA, and fails if one of the two queries fails.

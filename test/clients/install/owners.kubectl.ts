@@ -112,6 +112,17 @@ test("install and check --fix leave a Corefile that a tool would restore, print 
   }
 });
 
+test("check mentions an outdated block with the same exit status, and check --fix and install update it", async () => {
+  await ok(INSTALL);
+  const current = (await readCorefile()).replace("serve_stale 1h", "serve_stale 5m");
+  for (const command of [INSTALL, FIX]) {
+    await east.api.patch(COREDNS, { data: { Corefile: current.replace("prefer_udp", "force_tcp") } });
+    await expectCommand("check --only=dns", 0, /- ClusterDnsOutdated: .*repair: .*check --fix dns/s);
+    await expectCommand(command, 0, /ConfigMap kube-system\/coredns/);
+    assert.equal(await readCorefile(), current);
+  }
+});
+
 test("check --fix --wait repairs DNS when a tool delivers the daemon's Service later", async () => {
   const path = `${CORE}/services/causeway-dns`;
   const { metadata, ...service } = (await east.api.get(path))!;

@@ -378,7 +378,7 @@ test("planClusterDns prints the override for the LocalDNS of AKS, also after the
   assert.deepEqual(stepsOf(await cluster.plan(CLUSTER_DNS)), []);
   assert.match(
     stepsOf(await cluster.plan("169.254.10.11")).join(),
-    /kubeDNSOverrides.*\n\{"clusterset\.local":.*"serveStale":"Verify"/,
+    /kubeDNSOverrides.*reimage every node.*\n\{"clusterset\.local":.*"serveStale":"Verify"/,
   );
 });
 
