@@ -65,8 +65,8 @@ test("SRV records have priorities by tier with srv: tiered, and every target has
   assert.deepEqual(ask(server, NAME, "A"), ["10.1.0.1", "10.1.0.2"]);
   const records = ask(server, NAME, "SRV");
   assert.deepEqual(records, [
-    "0 100 8080 10-1-0-1.east",
-    "0 100 8080 10-1-0-2.east",
+    "0 64000 8080 10-1-0-1.east",
+    "0 64000 8080 10-1-0-2.east",
     "1 100 8080 cart-0.west",
     "2 100 8080 10-3-0-1.north",
   ]);

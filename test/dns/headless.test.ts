@@ -104,6 +104,20 @@ test("tiered SRV records give the best priority to the tier with traffic, not to
   assert.deepEqual(priorities, ["west 0", "west 0", "west 0", "east 1"]);
 });
 
+test("tiered SRV records keep the weights of clusters for a client that divides them by 256, as HAProxy does", () => {
+  const imported = headless([pods(0, 1), pods(1, 1)], {
+    tiers: [{ kind: "clusters", clusters: [EAST, WEST] }],
+    weights: [
+      { cluster: EAST, weight: 95 },
+      { cluster: WEST, weight: 5 },
+    ],
+    dns: { headless: "all", srv: "tiered" },
+  });
+  const weights = srvRecords(InProcess.of([imported])).map(({ weight }) => Math.ceil(weight / 256));
+  const share = Math.min(...weights) / (weights[0]! + weights[1]!);
+  assert.ok(Math.abs(share - 0.05) < 0.005, `the weights are ${weights.join()}`);
+});
+
 const situations = fc.record({
   counts: fc.array(fc.tuple(fc.nat(5), fc.nat(3)), { minLength: 3, maxLength: 3 }),
   silentMinutes: fc.constantFrom(0, 1, 60),
@@ -145,6 +159,7 @@ test("A and SRV answers, the policy's status and the explanation agree", () => {
         assert.ok(isClose(count / addresses.length, reachedRatio), `share of ${cluster}`);
       }
       const records = srvRecords(dns);
+      assert.ok(records.every(({ weight }) => weight > 0));
       const best = records.filter(({ priority }) => priority === 0);
       const targets = best.flatMap(({ target }) => values(dns, target));
       assert.deepEqual(new Set([...addresses, ...targets]), new Set(chosen.map(({ address }) => address)));

@@ -11,8 +11,8 @@ import type { ClusterPlan } from "../selection/plan.ts";
 import type { RoleAssignment } from "./endpoint-roles.ts";
 import { asksForZones } from "./topology-hints.ts";
 
-/** The sum of the SRV weights of priority 0, if several tiers share it. */
-const SHARED_WEIGHT = 10_000;
+/** The largest SRV weight of priority 0. It is near the maximum of 65,535, because HAProxy divides weights by 256 and rounds up. */
+const LARGEST_WEIGHT = 64_000;
 
 /**
  * Selects the endpoints of one cluster that DNS returns. In the EndpointSlices, they keep the reported conditions until their
@@ -82,21 +82,38 @@ function priorityIn(tiers: readonly TierState[], cluster: ClusterId): number {
   return 1 + unused.findIndex((tier) => hasCluster(tier, cluster));
 }
 
-/** Within a tier, the weights are those of the clusters. Tiers that share priority 0 are scaled to their shares of the traffic. */
+/** The weights of priority 0 give each cluster its share of the traffic. A reserve has the weight of its cluster. */
 function rankInSrv(
   { cluster, weight }: ClusterPlan,
-  { plan, route: { tiers } }: RoleAssignment,
+  group: RoleAssignment,
 ): NonNullable<ImportedEndpoint["srv"]> {
-  const priority = priorityIn(tiers, cluster);
-  const tier = tiers.find((each) => hasCluster(each, cluster))!;
-  // The weight is at least 1: a target with weight 0 receives almost no traffic if others have a higher weight (RFC 2782).
-  const own = Math.max(1, weight);
-  if (priority > 0 || tier.reachedRatio > 1 - 1e-9) return { priority, weight: own };
+  const priority = priorityIn(group.route.tiers, cluster);
+  if (priority > 0) return { priority, weight: aboveZero(weight) };
+  const shares = endpointSharesOf(group);
+  const ratio = (shares.get(cluster) ?? 0) / Math.max(...shares.values());
+  return { priority, weight: aboveZero(Math.round(LARGEST_WEIGHT * ratio)) };
+}
+
+/** For each cluster with priority 0, the share of the traffic that one of its ready endpoints should get. */
+function endpointSharesOf({ plan, route }: RoleAssignment): ReadonlyMap<ClusterId, number> {
   const usable = new Set(plan.clusters.flatMap((each) => (each.isUsable ? each.cluster : [])));
-  const total = tier.clusters
-    .filter((each) => each.chosen > 0 || usable.has(each.cluster))
-    .reduce((sum, each) => sum + Math.max(1, each.weight) * each.ready, 0);
-  return { priority, weight: Math.max(1, Math.round((SHARED_WEIGHT * tier.reachedRatio * own) / total)) };
+  return new Map(
+    route.tiers.flatMap(({ clusters, reachedRatio }) => {
+      if (reachedRatio === 0) return [];
+      const listed = clusters.filter(
+        (each) => each.ready > 0 && (each.chosen > 0 || usable.has(each.cluster)),
+      );
+      const total = listed.reduce((sum, { weight, ready }) => sum + aboveZero(weight) * ready, 0);
+      return listed.map(
+        ({ cluster, weight }) => [cluster, (reachedRatio * aboveZero(weight)) / total] as const,
+      );
+    }),
+  );
+}
+
+/** A target with weight 0 receives almost no traffic if others have a higher weight (RFC 2782). */
+function aboveZero(weight: number): number {
+  return Math.max(1, weight);
 }
 
 function hasCluster({ clusters }: TierState, cluster: ClusterId): boolean {
