@@ -30,7 +30,13 @@ export function allCommandsOf(markdown: string): string {
 
 /** Returns the texts of all `yaml` blocks of a Markdown text. */
 export function allYamlOf(markdown: string): readonly string[] {
-  return Array.from(markdown.matchAll(/^```yaml\n([\s\S]*?)^```$/gm), ([, text = ""]) => text);
+  return blocksOf(markdown, "yaml");
+}
+
+/** Returns the texts of all blocks of a Markdown text that are marked with this language. */
+export function blocksOf(markdown: string, language: string): readonly string[] {
+  const blocks = markdown.matchAll(new RegExp(`^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\`$`, "gm"));
+  return Array.from(blocks, ([, text = ""]) => text);
 }
 
 /** Replaces the ports and process ids in the document with those of a demo. */

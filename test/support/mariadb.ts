@@ -1,6 +1,6 @@
 import { run } from "../cluster/commands.ts";
 import { log } from "../cluster/log.ts";
-import { libraryPath, unpackDebian } from "../cluster/programs/debian.ts";
+import { unpackDebian, variablesFor } from "../cluster/programs/debian.ts";
 
 /** The counter `Connections` includes those that the server makes internally at its start. */
 const INTERNAL_CONNECTIONS = 2;
@@ -8,14 +8,11 @@ const INTERNAL_CONNECTIONS = 2;
 /** The command line and the counters of a MariaDB server without data, from Debian's unpacked packages. */
 export class MariaDb {
   readonly #folder: string;
-  /** Arguments of `env`, which finds the unpacked programs and their libraries. */
   readonly #variables: readonly string[];
   #ownConnections = 0;
 
   private constructor(root: string, folder: string) {
-    // Packages that are already installed are not unpacked.
-    const path = [root, ""].flatMap((prefix) => [`${prefix}/usr/sbin`, `${prefix}/usr/bin`]);
-    this.#variables = [`PATH=${path.join(":")}`, `LD_LIBRARY_PATH=${libraryPath(root)}`];
+    this.#variables = variablesFor(root);
     this.#folder = folder;
   }
 

@@ -39,6 +39,13 @@ export async function unpackDebian(
   });
 }
 
+/** Arguments of `env` with which it finds the programs in a folder of {@link unpackDebian}, and their libraries. */
+export function variablesFor(root: string): readonly string[] {
+  // Packages that are already installed are not unpacked.
+  const path = [root, ""].flatMap((prefix) => [`${prefix}/usr/sbin`, `${prefix}/usr/bin`]);
+  return [`PATH=${path.join(":")}`, `LD_LIBRARY_PATH=${libraryPath(root)}`];
+}
+
 /** The value of `LD_LIBRARY_PATH` for the programs in a folder of {@link unpackDebian}. */
 export function libraryPath(root: string): string {
   const lib = join(root, "usr/lib");

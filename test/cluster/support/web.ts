@@ -17,12 +17,14 @@ export interface ObjectWithSpec extends KubeObject {
 /**
  * Creates and exports a Service whose pods answer HTTP requests.
  * @param drainSeconds how long a pod still answers after SIGTERM
+ * @param serviceSpec replaces fields in the spec of the Service
  */
 export async function deployWeb(
   scene: Scene,
   cluster: TestCluster,
   name: string,
   drainSeconds = 2,
+  serviceSpec: object = {},
 ): Promise<void> {
   const labels = { app: name };
   const script = `trap 'sleep ${drainSeconds}; kill $server; exit' TERM; socat TCP4-LISTEN:8080,fork,reuseaddr,backlog=64 'EXEC:sh ${REPLY}' & server=$!; wait`;
@@ -35,7 +37,7 @@ export async function deployWeb(
       template: { metadata: { labels }, spec: { containers } },
     },
   });
-  const spec = { selector: labels, ports: WEB_PORTS };
+  const spec = { selector: labels, ports: WEB_PORTS, ...serviceSpec };
   await cluster.create<ObjectWithSpec>(scene.path("services"), { metadata: { name }, spec });
   await cluster.export(scene.namespace, name);
 }
