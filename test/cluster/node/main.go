@@ -17,6 +17,7 @@ import (
 	"net/url"
 	"os"
 	"os/signal"
+	"runtime"
 	"strings"
 	"syscall"
 
@@ -32,6 +33,10 @@ type list []string
 
 func (l *list) String() string     { return strings.Join(*l, ",") }
 func (l *list) Set(v string) error { *l = append(*l, v); return nil }
+
+// init reserves the main thread for main. That thread cannot end, so after sandbox.inside it would stay in a pod's namespaces, and
+// `ip netns pids` would no longer find this process on its node.
+func init() { runtime.LockOSThread() }
 
 func main() {
 	var err error
