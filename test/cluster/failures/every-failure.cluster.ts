@@ -12,6 +12,7 @@ import { BLOCKED_DAEMON, DAEMON_CASES, FLAPPING_LINK } from "./staged/daemon-cas
 import { HARM_CASES } from "./staged/harm-cases.ts";
 import { MARIADB } from "./staged/mariadb-case.ts";
 import { DAEMON_OUTAGE, NODE_CASES } from "./staged/node-cases.ts";
+import { OWN_NODE_CASES } from "./staged/own-node-cases.ts";
 import { PAUSED_CHECKS } from "./staged/pause-case.ts";
 import { HANGING_PROGRAMS } from "./staged/probe-case.ts";
 import { REPORT_CASES } from "./staged/report-cases.ts";
@@ -33,6 +34,7 @@ const STEPS: readonly (Case | Group)[] = [
   MARIADB,
   REUSED_SOURCE_PORTS,
   ...NODE_CASES,
+  ...OWN_NODE_CASES,
   DAEMON_OUTAGE,
   ...SERVICE_FAILURES,
   HANGING_PROGRAMS,

@@ -58,7 +58,7 @@ const SITES = ["east", "west", "north"];
 /** The same clusters with more nodes, so that some of them can fail. */
 const PLACES_FOR_FAILURES: readonly Place[] = [
   { id: "east", region: "eu", zones: ["eu-a", "eu-b", "eu-d", "eu-d"] },
-  { id: "west", region: "eu", zones: ["eu-c"] },
+  { id: "west", region: "eu", zones: ["eu-c", "eu-c"] },
   { id: "north.us", region: "us", zones: ["us-a", "us-b"] },
 ];
 

@@ -7,7 +7,7 @@ import type { Condition } from "../../support/objects.ts";
 import type { TestCluster } from "../../support/test-cluster.ts";
 import { restartCoreDns } from "../../truth/faults.ts";
 import { recordAges } from "./conntrack.ts";
-import { scheduleOnlyOn, untilDaemonsRun } from "./daemon-pods.ts";
+import { scheduleOnlyOn, setCordon, untilDaemonsRun } from "./daemon-pods.ts";
 import { until } from "./pods.ts";
 import { Routes } from "./routes.ts";
 import { Shop, type ShopOptions } from "./shop.ts";
@@ -115,6 +115,8 @@ export class Clusterset implements AsyncDisposable {
     const startMs = performance.now();
     this.#routes = this.#parts.use(new Routes(client));
     await recordAges(client.facts.nodes[0]!);
+    // Only the cases of own-node-cases.ts use the client's second node.
+    await setCordon(client, client.facts.nodes.slice(1), true);
     {
       // The cases of failed nodes need the daemons there.
       await using _cordon = await scheduleOnlyOn(server, server.facts.nodes.slice(1, 3));

@@ -84,11 +84,15 @@ export async function scheduleOnlyOn(
   cluster: TestCluster,
   nodes: readonly NodeFacts[],
 ): Promise<AsyncDisposable> {
-  const cordon = async (unschedulable: boolean) => {
-    for (const node of cluster.facts.nodes)
-      if (!nodes.includes(node))
-        await cluster.api.merge(`/api/v1/nodes/${node.name}`, { spec: { unschedulable } });
-  };
-  await cordon(true);
-  return { [Symbol.asyncDispose]: () => cordon(false) };
+  const others = cluster.facts.nodes.filter((node) => !nodes.includes(node));
+  await setCordon(cluster, others, true);
+  return { [Symbol.asyncDispose]: () => setCordon(cluster, others, false) };
+}
+
+export async function setCordon(
+  cluster: TestCluster,
+  nodes: readonly NodeFacts[],
+  unschedulable: boolean,
+): Promise<void> {
+  for (const { name } of nodes) await cluster.api.merge(`/api/v1/nodes/${name}`, { spec: { unschedulable } });
 }

@@ -7,11 +7,15 @@ export interface ServiceKind {
   readonly policy?: (server: string, client: string) => object;
   /** Number of additional endpoints in the client's cluster that never become ready. */
   readonly unreadyOwnEndpoints?: number;
+  /** Whether the client resolves the name for each connection, with glibc. Otherwise it uses the ClusterSet IP. */
+  readonly isResolved?: true;
 }
 
 const tier = (...clusters: readonly string[]) => ({ type: "Clusters", clusters });
 
 export const NO_POLICY: ServiceKind = { name: "no-policy", uses: "all" };
+
+export const BY_NAME: ServiceKind = { name: "by-name", uses: "all", isResolved: true };
 
 export const ACTIVE_PASSIVE: ServiceKind = {
   name: "active-passive",
@@ -24,6 +28,7 @@ export const NO_STANDBY: ServiceKind = { name: "no-standby", uses: "all" };
 
 export const ALL_SERVICES: readonly ServiceKind[] = [
   NO_POLICY,
+  BY_NAME,
   { name: "one-tier", uses: "all", policy: (server, client) => ({ tiers: [tier(server, client)] }) },
   {
     name: "weights",

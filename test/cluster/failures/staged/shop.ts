@@ -84,6 +84,8 @@ export class Shop implements AsyncDisposable {
     this.#ips.set(CONTROL, (await client.service(namespace, this.services[0]!.name))!.spec.clusterIP!);
     await this.#untilRulesExist();
     const targets = Object.fromEntries([...this.#ips].map(([name, ip]) => [name, `tcp=${ip}`]));
+    for (const { name, isResolved } of this.services)
+      if (isResolved) targets[name] = `tcp=${name}.${namespace}.svc.clusterset.local`;
     this.traffic = this.#parts.use(new Traffic(client, targets, { namespace, pod: this.clientPod.name }));
     await this.untilHealthy();
   }
