@@ -414,9 +414,28 @@ spec:
                   type: string
                   maxLength: 253
                 zone:
-                  description: Zone that the cluster reports. Empty if it has nodes in several zones.
+                  description: Zone that the cluster reports. Empty if it has had nodes in several zones during the last day.
                   type: string
                   maxLength: 253
+                nodeZones:
+                  description: "Only for this cluster: the zones that have nodes, or had some during the last day."
+                  type: array
+                  maxItems: 64
+                  x-kubernetes-list-type: atomic
+                  items:
+                    description: One zone.
+                    type: object
+                    required:
+                      - name
+                    properties:
+                      name:
+                        description: The label topology.kubernetes.io/zone of its nodes.
+                        type: string
+                        maxLength: 63
+                      emptySince:
+                        description: When its last node was deleted. Absent while it has nodes.
+                        type: string
+                        format: date-time
                 network:
                   description: >-
                     Name of the network of the cluster. Pods of clusters in the same network can reach each other

@@ -62,7 +62,7 @@ const SETTINGS = {
     help: "Region of this cluster. If unset, the label topology.kubernetes.io/region of its nodes.",
   }),
   zone: labelValue({
-    help: "Zone of this cluster. If unset, the label topology.kubernetes.io/zone of its nodes, as long as they are in one zone.",
+    help: "Zone of this cluster. If unset, the label topology.kubernetes.io/zone of its nodes, if they have been in only one zone during the last day.",
   }),
   network: labelValue({
     help: "Name of the network in which this cluster's pod addresses can be reached. Clusters in other networks use its load balancers or node ports.",

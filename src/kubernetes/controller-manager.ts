@@ -6,6 +6,7 @@ import { ClusterPropertyController } from "./clusterset-member/cluster-property-
 import { ClusterSetMemberController } from "./clusterset-member/clusterset-member-controller.ts";
 import type { FollowedTerms } from "./clusterset-member/followed-terms.ts";
 import type { RetainedKinds } from "./crd-removal/retained-kinds.ts";
+import type { LocalLocation } from "./informer/local-location.ts";
 import type { Priority } from "./reconcile/concurrency-limiter.ts";
 import type { ControllerContext } from "./reconcile/controller-context.ts";
 import { ServiceEntryController } from "./service-entry/service-entry-controller.ts";
@@ -20,6 +21,7 @@ import { ServiceImportController } from "./service-import/service-import-control
 interface DerivedCaches {
   readonly clusterSetIps: ClusterSetIps;
   readonly failoverPolicies: FailoverPolicyIndex;
+  readonly location: LocalLocation;
   readonly retained: RetainedKinds;
   readonly terms: FollowedTerms;
 }
@@ -51,7 +53,7 @@ export class ControllerManager implements AsyncDisposable {
   /** @param restored what this cluster exported before a restart, read from its own EndpointSlices */
   constructor(
     context: ControllerContext,
-    { clusterSetIps, failoverPolicies, retained, terms }: DerivedCaches,
+    { clusterSetIps, failoverPolicies, location, retained, terms }: DerivedCaches,
     restored: readonly ServiceExportState[],
     { keptProperties = new Map(), serviceEntryZone }: OptionalObjects,
   ) {
@@ -60,7 +62,7 @@ export class ControllerManager implements AsyncDisposable {
     this.exportStatus = new ExportStatusController(context, this.exports);
     this.imports = new ServiceImportController(context, clusterSetIps, retained.members);
     this.attached = new AttachedServiceController(context, retained.members);
-    this.members = new ClusterSetMemberController(context, retained.members, terms);
+    this.members = new ClusterSetMemberController(context, retained.members, terms, location);
     this.properties = new ClusterPropertyController(context, keptProperties);
     this.policies = new FailoverPolicyController(context, failoverPolicies, retained.members);
     if (serviceEntryZone !== undefined)

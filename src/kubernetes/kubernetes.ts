@@ -309,6 +309,7 @@ export class Kubernetes implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#closed.abort();
     this.retained[Symbol.dispose]();
+    this.location[Symbol.dispose]();
     this.#stopHealthChecks();
     await this.controllers?.[Symbol.asyncDispose]();
     await this.#recorder[Symbol.asyncDispose]();

@@ -71,6 +71,11 @@ describe("failover", () => {
     return /^(10\.10\.|fd00:10:)/.test(address) ? "east" : "west";
   }
 
+  function relabel({ api }: RunningCluster, node: string, label: "region" | "zone", value: string): void {
+    const labels = { [`topology.kubernetes.io/${label}`]: value };
+    api.storage.patch(NODES, { name: node }, { metadata: { labels } });
+  }
+
   function scale({ api }: RunningCluster, replicas: number): void {
     api.storage.patch(DEPLOYMENTS, CART, { spec: { replicas } });
   }
@@ -153,18 +158,13 @@ describe("failover", () => {
   });
 
   test("the tier of a peer follows the labels of the nodes, without a restart", async () => {
-    for (const [cluster, node, label, value, tier] of [
-      [east, "east-2", "zone", "eu-a", "same region"],
-      [west, "west-1", "zone", "eu-a", "same zone"],
-      [east, "east-2", "zone", "eu-b", "same region"],
-      [west, "west-1", "region", "us", "other clusters"],
-    ] as const) {
-      const labels = { [`topology.kubernetes.io/${label}`]: value };
-      cluster.api.storage.patch(NODES, { name: node }, { metadata: { labels } });
-      await eventually(`west is in the tier "${tier}"`, async () =>
+    const untilWestIsIn = (tier: string) =>
+      eventually(`west is in the tier "${tier}"`, async () =>
         (await ask(east, "/explain/shop/cart")).includes(`west: connected, ${tier}`),
       );
-    }
+    await untilWestIsIn("same region");
+    relabel(west, "west-1", "region", "us");
+    await untilWestIsIn("other clusters");
     await eventually("the region is stored for a restart", () => {
       assert.partialDeepStrictEqual(east.api.storage.get(MEMBERS, { name: "west" })?.status, {
         region: "",
@@ -186,6 +186,16 @@ describe("failover", () => {
     cluster.daemon.startAgain();
     await untilReady(cluster);
   }
+
+  test("a cluster that loses one of its two zones announces none, also after a restart", async () => {
+    relabel(east, "east-2", "zone", "eu-a");
+    await untilStored(east, "east", /emptySince/);
+    await crashAndRestart(east);
+    const { self } = JSON.parse(await ask(east, "/status"));
+    assert.equal(self.zone, "");
+    assert.match(self.location, /zone eu-a \(node labels\), zone eu-b \(no nodes; counted until /);
+    relabel(east, "east-2", "zone", "eu-b");
+  });
 
   test("a cluster that returns with fewer pods shares its traffic, also after a restart", async () => {
     scale(east, 0);

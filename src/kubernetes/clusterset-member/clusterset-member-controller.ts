@@ -4,6 +4,7 @@ import type { JsonObject } from "../../text/json.ts";
 import { fields, integer, isSameJson, items, pick } from "../../text/json.ts";
 import type { RetainedObjects } from "../crd-removal/retained-objects.ts";
 import type { KindSchema } from "../informer/crds.ts";
+import type { LocalLocation } from "../informer/local-location.ts";
 import { pruneFields } from "../objects/crd-schema.ts";
 import { decodeClusterSetMember } from "../objects/decode.ts";
 import { CLUSTERSET_MEMBERS, resourceName } from "../objects/resources.ts";
@@ -36,6 +37,7 @@ export class ClusterSetMemberController {
   readonly #context: ControllerContext;
   readonly #retained: RetainedObjects<ClusterSetMemberObject>;
   readonly #terms: FollowedTerms;
+  readonly #location: LocalLocation;
   #members = new Map<string, MemberView>();
   /** The fields of the installed CRD, as last read. */
   #schema: KindSchema | undefined;
@@ -50,11 +52,13 @@ export class ClusterSetMemberController {
     context: ControllerContext,
     retained: RetainedObjects<ClusterSetMemberObject>,
     terms: FollowedTerms,
+    location: LocalLocation,
   ) {
     const { informers, clock, limits } = context;
     this.#context = context;
     this.#retained = retained;
     this.#terms = terms;
+    this.#location = location;
     this.#nextTurnAtMs = clock.now() + STATISTICS_INTERVAL_MS;
     this.queue = new WorkQueue({
       ...context,
@@ -200,7 +204,8 @@ export class ClusterSetMemberController {
   #statusOf(member: MemberView, object: ClusterSetMemberObject): JsonObject {
     const nowMs = this.#context.clock.wall();
     const status = memberStatus(this.#withAllowedVerdict(member), object.status, nowMs, object);
-    return pruneFields(member.self ? this.#terms.addTo(status) : status, this.#schema?.status);
+    const whole = member.self ? this.#terms.addTo(this.#location.addTo(status)) : status;
+    return pruneFields(whole, this.#schema?.status);
   }
 
   #notJoined(object: ClusterSetMemberObject): JsonObject {

@@ -121,6 +121,7 @@ export const URGENT_FIELDS = [
   "region",
   "nodeRegion",
   "zone",
+  "nodeZones",
   "network",
   "sequencer",
   "trustBundle",
