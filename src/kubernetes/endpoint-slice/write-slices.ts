@@ -135,7 +135,7 @@ export async function writeSlices(
     signal,
   };
   const written = owner === undefined ? NOTHING_PLANNED : await writePlanned(run, owner);
-  await removeOthers(run, written);
+  await removeUnplanned(run, written);
   return written;
 }
 
@@ -263,26 +263,31 @@ function formerSlices({ observed, planned, context }: Run, plan: SlicePlan): rea
   return [...written, ...builtIn].filter(({ addressType }) => addressType === plan.addressType);
 }
 
-async function removeOthers(run: Run, { incomplete, isSettled }: SlicesWritten): Promise<void> {
-  const { service, planned, handover, context } = run;
-  const names = new Set(planned.plans.map(({ name }) => name));
-  const exporters = new Set(planned.plans.map(({ cluster }) => cluster));
-  for (const slice of slicesOf(service, context)) {
-    const cluster = sourceOf(slice);
-    const isExporter = cluster !== undefined && exporters.has(cluster);
-    const isKnown = cluster === undefined || isExporter || context.syncedClusters.hasSynced(cluster);
-    const isReplaced = !isExporter || !incomplete.has(cluster);
-    const isNeeded = (isExporter || !isSettled) && handover.portsToKeep(slice).length > 0;
-    const isOutdated = (isKnown && isReplaced && !isNeeded) || (isSettled && hasFormerLabel(run, slice));
-    if (!names.has(slice.meta.name) && isOutdated) await removeSlice(run, slice);
-  }
+async function removeUnplanned(run: Run, written: SlicesWritten): Promise<void> {
+  const names = new Set(run.planned.plans.map(({ name }) => name));
+  for (const slice of slicesOf(run.service, run.context))
+    if (!names.has(slice.meta.name) && canRemove(run, written, slice)) await removeSlice(run, slice);
 }
 
-/** Whether a slice with this cluster's endpoints is read by kube-proxy and its successor is not, or the reverse. */
-function hasFormerLabel({ planned, context }: Run, slice: EndpointSliceObject): boolean {
-  if (sourceOf(slice) !== context.cluster) return false;
-  const successor = planned.plans.find(({ cluster }) => cluster === context.cluster);
-  return successor !== undefined && isRead(successor.labels) !== isRead(slice.meta.labels);
+/** Whether a slice that is no longer planned can be deleted now. */
+function canRemove(
+  { planned, handover, context }: Run,
+  { incomplete, isSettled }: SlicesWritten,
+  slice: EndpointSliceObject,
+): boolean {
+  const cluster = sourceOf(slice);
+  const successor = planned.plans.find((plan) => plan.cluster === cluster);
+  const hasPortToKeep = handover.portsToKeep(slice).length > 0;
+  if (successor === undefined) {
+    // The export may only be unknown so far.
+    if (cluster !== undefined && !context.syncedClusters.hasSynced(cluster)) return false;
+    // The export has ended. Its slice waits for a write that is repeated soon, but not for a refused one.
+    return isSettled || !hasPortToKeep;
+  }
+  // The derived Service has got or lost its selector, so a refused write is no reason to wait either.
+  if (isSettled && cluster === context.cluster && isRead(successor.labels) !== isRead(slice.meta.labels))
+    return true;
+  return !incomplete.has(successor.cluster) && !hasPortToKeep;
 }
 
 /**
