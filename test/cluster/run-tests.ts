@@ -105,6 +105,7 @@ const CONFORMANCE = ["imports", "slices", "connectivity", "names"];
 const API_FILES = [
   "../embedded-kubernetes/api/{apply,custom-resources,lists,objects,services,watch}.test.ts",
   "../kubernetes/kubernetes.test.ts",
+  "../kubernetes/clusterset-member/largest-member.test.ts",
 ];
 
 /** Splits the tests into runs that each start their own clusters. @throws SelectionError if a file is missing */

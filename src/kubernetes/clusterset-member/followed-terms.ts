@@ -9,11 +9,13 @@ import type { ClusterSetMemberObject } from "../objects/types.ts";
 import {
   hasSameTerms,
   readStoredTerms,
+  storedSizeBytes,
   storedTermsJson,
   type TermEntries,
   type TermEntry,
 } from "./stored-terms.ts";
 import { MAX_TERMS_PER_NAMESPACE, TermQuota } from "./term-quota.ts";
+import { findOversizedTerms, GUARANTEED_TERM_BYTES, MAX_TERMS_BYTES } from "./term-sizes.ts";
 
 /** A term that is not stored after this time is reported. */
 const STORE_TIMEOUT_MS = 10_000;
@@ -32,7 +34,7 @@ export class FollowedTerms {
   readonly #quota = new TermQuota();
   /** The services of {@link #entries} that have an export. */
   readonly #exported = new Set<ServiceName>();
-  /** Since when the followed term of a service differs from the stored one (monotonic). */
+  /** Since when the followed or ignored term of a service differs from the stored one (monotonic). */
   readonly #unstoredSinceMs = new Map<ServiceName, number>();
   readonly #handlers: ((service: ServiceName) => void)[] = [];
   #stored: TermEntries = new Map();
@@ -102,7 +104,9 @@ export class FollowedTerms {
 
   /** Adds the terms to the status of this cluster's ClusterSetMember. */
   addTo(status: JsonObject): JsonObject {
-    const lists = Object.entries(storedTermsJson(this.#withinQuota()));
+    const oversized = this.#findOversized();
+    const fitting = new Map(this.#withinQuota().filter(([service]) => !oversized.has(service)));
+    const lists = Object.entries(storedTermsJson(fitting));
     return {
       ...status,
       ...Object.fromEntries(lists.filter(([field, list]) => list.length > 0 || field in status)),
@@ -111,21 +115,49 @@ export class FollowedTerms {
 
   warnings(): readonly ClusterWarning[] {
     const late = [...this.#unstoredSinceMs].filter(([, atMs]) => this.#clock.now() - atMs > STORE_TIMEOUT_MS);
+    if (late.length === 0) return [];
+    const oversized = this.#findOversized();
     return late.map(([service]) => {
-      const known = this.get(service)!;
-      const remedy = this.#quota.has(service)
-        ? "Apply the CRDs of this version"
-        : `The exports of ${this.#ownerOf(known)} have used up their share of the stored terms, which is at most ${MAX_TERMS_PER_NAMESPACE} in one namespace`;
-      const risk = this.isStored(service, known.followed!)
-        ? "is stored without the uid of its namespace, so after a restart clients could use a primary that has lost its data"
-        : "is followed but not stored, so a restart could return to a former primary";
-      const message = `Term ${known.followed?.term} ${risk}. ${remedy}`;
+      const message = `${this.#riskOf(service)}. ${this.#remedyFor(service, oversized)}`;
       return { reason: "TermNotStored", object: service, message };
     });
   }
 
-  #withinQuota(): TermEntries {
-    return new Map(this.#entries.entries().filter(([service]) => this.#quota.has(service)));
+  /** Says what a restart would lose. Undefined if all is stored. */
+  #riskOf(service: ServiceName): string | undefined {
+    const { followed, ignored } = this.get(service) ?? {};
+    const stored = this.#stored.get(service)?.known;
+    if (followed && !this.isStored(service, followed))
+      return `Term ${followed.term} is followed but not stored, so a restart could return to a former primary`;
+    // The CRD of version 0.4.0 drops this field.
+    if (followed?.namespaceUid && !stored?.followed?.namespaceUid)
+      return `Term ${followed.term} is stored without the uid of its namespace, so after a restart clients could use a primary that has lost its data`;
+    if (ignored?.term && !isSameClaim(stored?.ignored, ignored))
+      return `Term ${ignored.term} is ignored but not stored, so it could take effect after a restart`;
+    return undefined;
+  }
+
+  #remedyFor(service: ServiceName, oversized: ReadonlySet<ServiceName>): string {
+    const entry = this.#entries.get(service)!;
+    if (!this.#quota.has(service))
+      return `The exports of ${this.#ownerOf(entry.known)} have used up their share of the stored terms, which is at most ${MAX_TERMS_PER_NAMESPACE} in one namespace`;
+    if (oversized.has(service))
+      return `The stored terms have reached their limit of ${MAX_TERMS_BYTES} bytes, and this one takes ${storedSizeBytes(service, entry)}. One of up to ${GUARANTEED_TERM_BYTES} bytes always fits: use shorter names, or remove ignored term annotations`;
+    return "Apply the CRDs of this version";
+  }
+
+  #withinQuota(): readonly (readonly [ServiceName, TermEntry])[] {
+    return [...this.#entries].filter(([service]) => this.#quota.has(service));
+  }
+
+  #findOversized(): ReadonlySet<ServiceName> {
+    return findOversizedTerms(
+      this.#withinQuota().map(([service, entry]) => ({
+        service,
+        member: this.#ownerOf(entry.known),
+        sizeBytes: storedSizeBytes(service, entry),
+      })),
+    );
   }
 
   /** A term counts against the quota of the member that consented. Otherwise a member could fill another's quota by naming it as the primary. */
@@ -170,12 +202,7 @@ export class FollowedTerms {
   }
 
   #noteStorage(service: ServiceName): void {
-    const promotion = this.get(service)?.followed;
-    // The CRD of version 0.4.0 drops this field.
-    const lacksNamespace =
-      promotion?.namespaceUid && !this.#stored.get(service)?.known.followed?.namespaceUid;
-    if (promotion === undefined || (this.isStored(service, promotion) && !lacksNamespace))
-      this.#unstoredSinceMs.delete(service);
+    if (this.#riskOf(service) === undefined) this.#unstoredSinceMs.delete(service);
     else this.#unstoredSinceMs.getOrInsert(service, this.#clock.now());
   }
 

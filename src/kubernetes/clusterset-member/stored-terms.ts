@@ -58,21 +58,36 @@ export function storedTermsJson(
   entries: TermEntries,
 ): Record<"terms" | "ignoredTerms", readonly JsonObject[]> {
   const [terms, ignoredTerms]: [JsonObject[], JsonObject[]] = [[], []];
-  for (const [service, { known, unusedMs }] of [...entries].sort(([a], [b]) => byText(a, b))) {
-    const unusedHours = Math.floor(unusedMs / HOUR_MS);
-    const toItem = ({ isCleared, ...rest }: TermClaim): JsonObject => {
-      return {
-        service,
-        ...rest,
-        ...(isCleared && { cleared: true }),
-        ...(unusedHours > 0 && { unusedHours }),
-      };
-    };
-    const { followed, consent, ignored } = known;
-    if (followed) terms.push({ ...toItem(followed), ...(consent && { consent: { ...consent } }) });
-    if (ignored?.term) ignoredTerms.push(toItem(ignored));
+  for (const [service, entry] of [...entries].sort(([a], [b]) => byText(a, b))) {
+    const [followed, ignored] = itemsOf(service, entry);
+    if (followed) terms.push(followed);
+    if (ignored) ignoredTerms.push(ignored);
   }
   return { terms, ignoredTerms };
+}
+
+/** The bytes that a service takes in both lists, with commas. All its texts are ASCII. */
+export function storedSizeBytes(service: ServiceName, entry: TermEntry): number {
+  return itemsOf(service, entry).reduce((sum, item) => sum + (item ? JSON.stringify(item).length + 1 : 0), 0);
+}
+
+function itemsOf(
+  service: ServiceName,
+  { known: { followed, consent, ignored }, unusedMs }: TermEntry,
+): readonly [followed: JsonObject | undefined, ignored: JsonObject | undefined] {
+  const unusedHours = Math.floor(unusedMs / HOUR_MS);
+  const toItem = ({ isCleared, ...rest }: TermClaim): JsonObject => {
+    return {
+      service,
+      ...rest,
+      ...(isCleared && { cleared: true }),
+      ...(unusedHours > 0 && { unusedHours }),
+    };
+  };
+  return [
+    followed && { ...toItem(followed), ...(consent && { consent: { ...consent } }) },
+    ignored?.term ? toItem(ignored) : undefined,
+  ];
 }
 
 function readItems(

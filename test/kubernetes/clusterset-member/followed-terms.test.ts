@@ -121,6 +121,16 @@ test("FollowedTerms drops no term without an export to make room, and gives its 
   assert.deepEqual([terms.get(CART), terms.isStored(late, SECOND), terms.warnings()], [undefined, true, []]);
 });
 
+test("FollowedTerms reports an ignored term that it cannot store", async () => {
+  await using world = await start();
+  const { terms } = world.kubernetes;
+  for (let at = 0; at <= MAX_TERMS_PER_NAMESPACE; at += 1)
+    terms.set(serviceName("shop", `db-${at}`), { ignored: { term: 5_000, sinceMs: 7 } }, true);
+  await world.settle(11_000);
+  assert.equal(terms.warnings().length, 1);
+  assert.match(terms.warnings()[0]!.message, /^Term 5000 is ignored but not stored.*used up their share/);
+});
+
 test("FollowedTerms counts the time without an export across restarts, and from zero after an export", async () => {
   await using world = await start();
   world.kubernetes.terms.set(CART, KNOWN, true);
