@@ -21,7 +21,7 @@ import { Inventory } from "./inventory.ts";
 import { podGapMs, updatePeer } from "./peers.ts";
 import { Probes, type ProbesOptions } from "./probes/probes.ts";
 import { coverageOf, pathStateOf, type ReportFacts, viewOf } from "./reports.ts";
-import { findResponsiveServices } from "./responsive-services.ts";
+import { findInterruption, findResponsiveServices } from "./responsive-services.ts";
 import { TICK_MS } from "./sampler.ts";
 import { NEVER, type Peer, UNKNOWN_ADDRESSES } from "./scopes.ts";
 
@@ -53,6 +53,8 @@ interface Published {
   readonly isOwn: boolean;
   /** Services whose endpoints respond while their cluster does not. */
   readonly responsive: ReadonlySet<ServiceName>;
+  /** See {@link findInterruption}. */
+  readonly interruptedAtMs?: number | undefined;
 }
 
 /**
@@ -276,6 +278,8 @@ export class HealthCheck implements Disposable {
       state: this.#published.get(cluster)?.state ?? "checking",
       evidence: this.evidenceOf(cluster),
       findings: this.#published.get(cluster)?.findings.list ?? [],
+      responsive: this.#published.get(cluster)?.responsive,
+      interruptedAtMs: this.#published.get(cluster)?.interruptedAtMs,
       movesTraffic: this.#movesTraffic,
       table: this.#options.table(),
       use: this.#inventory.useOf(cluster),
@@ -298,7 +302,8 @@ export class HealthCheck implements Disposable {
     const findings = followed ? Findings.of(followed) : this.#ownFindings(peer, before, hasOwnChanged);
     const state = pathStateOf(this.#reportFacts(cluster));
     const evidence = this.evidenceOf(cluster);
-    this.#published.set(cluster, { ...before, state, evidence, findings, isOwn: !followed });
+    const interruptedAtMs = findInterruption(peer, before.interruptedAtMs, this.#options.clock);
+    this.#published.set(cluster, { ...before, state, evidence, findings, interruptedAtMs, isOwn: !followed });
     const hasNewServices = this.#updateResponsive(peer);
     const hasNewFindings =
       findings !== before.findings && !isDeepStrictEqual(findings.list, before.findings.list);

@@ -1,5 +1,6 @@
 import type { Coverage, Finding } from "../model/health.ts";
 import type { ImportedCluster } from "../model/imported-service.ts";
+import type { ServiceName } from "../model/names.ts";
 import { formatHostPort, type HostPort } from "../model/network/host-port.ts";
 import {
   MAX_LISTED,
@@ -13,6 +14,7 @@ import {
 import { HANDSHAKES_ANNOTATION } from "../model/well-known-labels.ts";
 import type { Table } from "../resolve/table/table.ts";
 import { partsOf, routesOf } from "../resolve/traffic/routes.ts";
+import { timeText } from "../runtime/format-time.ts";
 import {
   arePodsReached,
   type Control,
@@ -21,6 +23,7 @@ import {
   isOwnFaultUnlikely,
   isRefusing,
   lastStreakOf,
+  MAX_OUTAGE_MS,
   NEW_ADDRESS_MS,
   spanOf,
 } from "./conclusions.ts";
@@ -45,6 +48,9 @@ export interface ReportFacts {
   readonly state: PathState;
   readonly evidence: PathEvidence | undefined;
   readonly findings: readonly Finding[];
+  /** The services that keep their traffic in the peer while it is unreachable. */
+  readonly responsive: ReadonlySet<ServiceName> | undefined;
+  readonly interruptedAtMs: number | undefined;
   readonly movesTraffic: boolean;
   readonly use: Use;
   readonly table: Table;
@@ -129,9 +135,17 @@ export function viewOf(facts: ReportFacts): PathView {
     state: shown,
     ...texts,
     ...details,
+    ...(state === "working" && movesTraffic && interruptionOf(peer, facts)),
     servicesInUse: use.count,
     ...share,
     tried: [...daemons, ...endpoints],
+  };
+}
+
+function interruptionOf({ cluster }: Peer, { interruptedAtMs }: ReportFacts): Pick<PathView, "interruption"> {
+  if (interruptedAtMs === undefined) return {};
+  return {
+    interruption: `The pods of ${cluster} stopped responding at ${timeText(interruptedAtMs)}, and respond again. Traffic that left them returns only with the daemon there, because other pods may have got their addresses`,
   };
 }
 
@@ -220,12 +234,27 @@ export function coverageOf(
     return { isChecked: true, message: "Traffic leaves endpoints that fail the probes of the policy" };
   const why = whyNotCovered(facts, groups, exporter);
   if (why !== undefined) return { isChecked: false, message: why };
+  const left = whyNotKept(facts, groups[0]!);
+  if (left !== undefined) return { isChecked: true, message: left };
   const blocked = groups.filter((group) => group.peer.unexplained.has(group));
   const ports = [...new Set(blocked.map(({ portName }) => portName))].join(", ");
   const message = facts.movesTraffic
     ? "Traffic leaves endpoints that stop responding to this daemon"
     : "Failures are only reported (gossip.failureDetection: conservative)";
   return { isChecked: true, message: blocked.length === 0 ? message : `${message}, except at port ${ports}` };
+}
+
+/** Why the responses of a service's endpoints do not keep its traffic in an unreachable peer. */
+function whyNotKept(
+  { responsive, movesTraffic, nowMs }: ReportFacts,
+  { peer, service }: Group,
+): string | undefined {
+  if (!movesTraffic || peer.unreachableMs === undefined || responsive?.has(service.name)) return undefined;
+  const cause =
+    nowMs - (peer.contactLostMs ?? nowMs) >= MAX_OUTAGE_MS
+      ? `The cluster has been unreachable for over ${MAX_OUTAGE_MS / 60_000} minutes`
+      : "They have not responded throughout the time that the cluster has been unreachable";
+  return `${cause}, so they are only a last resort until its daemon is back`;
 }
 
 function whyNotCovered(

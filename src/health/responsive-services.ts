@@ -1,4 +1,5 @@
 import type { ServiceName } from "../model/names.ts";
+import type { Clock } from "../runtime/clock.ts";
 import { CONFIRM_MS, isConfirmed, MAX_OUTAGE_MS, outlivesDaemon } from "./conclusions.ts";
 import type { Group, Peer } from "./scopes.ts";
 
@@ -23,6 +24,14 @@ export function findResponsiveServices(
     peer.groups,
     (group) => (isNewOutage ? responds(group, nowMs) : before.has(group.service.name)) && !hasStopped(group),
   );
+}
+
+/** When all pods of a peer first stopped responding in the time that it has been unreachable (wall clock). */
+export function findInterruption(peer: Peer, before: number | undefined, clock: Clock): number | undefined {
+  if (peer.unreachableMs === undefined) return undefined;
+  const { pods } = peer;
+  if (before !== undefined || !pods.hasResponded || !isConfirmed(pods, peer)) return before;
+  return Math.round(clock.wall() - (clock.now() - pods.streak!.firstMs));
 }
 
 function servicesOf(groups: ReadonlySet<Group>, isWanted: (group: Group) => boolean): Set<ServiceName> {

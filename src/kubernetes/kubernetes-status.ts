@@ -61,6 +61,8 @@ export function countPolicies(policies: Lister<FailoverPolicyObject>): Required<
 function warningsOf({ meta, conditions }: FailoverPolicyObject): NonNullable<PolicyFacts["warnings"]> {
   const policy = `${meta.namespace}/${meta.name}`;
   return conditions.flatMap(({ type, reason, message }) =>
-    type === "Accepted" && isProblemCode(reason) ? { policy, reason, message } : [],
+    (type === "Accepted" || reason === "NoServiceImport") && isProblemCode(reason)
+      ? { policy, reason, message }
+      : [],
   );
 }

@@ -62,6 +62,8 @@ export interface PathView {
   /** The first of the endpoints, ports and nodes that have failed. */
   readonly findings?: readonly Finding[];
   readonly unexplained?: readonly UnexplainedPort[];
+  /** Describes a failure of the path that is over, but has an effect for as long as the peer is unreachable. */
+  readonly interruption?: string;
   /** The results move no traffic. */
   readonly isReportOnly?: true;
   /** The checks of this cluster are paused, so that not even probes move traffic. */

@@ -25,6 +25,7 @@ export type Effect =
   | "divided"
   | "namesMayFail"
   | "outdatedHere"
+  | "cutOff"
   | "outdatedElsewhere"
   | "withdrawn"
   | "late";
@@ -165,7 +166,7 @@ export const PROBLEMS = {
     effect: "namesMayFail",
   }),
   Isolated: warning("peers", "Cut off from the clusterset", {
-    effect: "outdatedHere",
+    effect: "cutOff",
     runbook: "peers/CausewayIsolated",
   }),
   Starting: warning("daemon", "The daemon is starting", { effect: "namesMayFail" }),
@@ -249,6 +250,7 @@ export const PROBLEMS = {
   InvalidServiceType: warning("services", "This type of Service cannot be exported"),
   InvalidExport: warning("services", "Invalid export"),
   AnnotationIgnored: warning("services", "An annotation is ignored"),
+  DrainIgnored: warning("services", "Older clusters ignore the drain of a service"),
   ExportLimitExceeded: warning("services", "An export does not fit into the limits of its cluster"),
 
   // Promoted services.
@@ -336,6 +338,7 @@ export const PROBLEMS = {
   NodeLocalElsewhere: info("services", "A node-local service runs only in other clusters"),
   PublicAddress: info("services", "Traffic goes to a public address"),
   NamespaceMissing: info("services", "Namespace missing"),
+  NoServiceImport: info("services", "A policy applies to no service"),
   DnsRecordsOmitted: info("dns", "DNS records omitted"),
   PortUnused: { ...info("services", "Nothing listens at a port"), runbook: "problems/EndpointsUnreachable" },
   NodeCheckBlocked: { ...info("cluster", "Nodes cannot be checked"), runbook: "problems/NodeDown" },

@@ -45,7 +45,7 @@ const RULES: readonly Rule[] = [
   },
   {
     causes: [...PATHS, "NodeDown", "EndpointsUnreachable"],
-    consequences: [...LOST_SERVICES, "FailedEndpointsInUse"],
+    consequences: [...LOST_SERVICES, "EndpointsSilent"],
     scope: "sameSubject",
   },
   { causes: ["Revoked", "NamespaceNotGranted"], consequences: ["ImportWithdrawn"], scope: "sameSubject" },

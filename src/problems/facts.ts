@@ -51,8 +51,7 @@ export interface StatusFacts {
   readonly nowMs: number;
 }
 
-export interface ClusterWarning
-  extends Pick<Problem, "object" | "message" | "service" | "policy" | "namespaces"> {
+export interface ClusterWarning extends Omit<Problem, "severity" | "code"> {
   readonly reason: ProblemCode;
 }
 
@@ -134,7 +133,7 @@ export interface PolicyFacts {
   readonly inEffect: number;
   /** Policies that apply to no service. */
   readonly idle: number;
-  /** Why a policy is rejected, or which settings have no effect. `policy` is `namespace/name`. */
+  /** Why a policy is rejected or has no target, or which settings have no effect. `policy` is `namespace/name`. */
   readonly warnings?: readonly {
     readonly policy: string;
     readonly reason: ProblemCode;

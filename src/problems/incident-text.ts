@@ -17,6 +17,7 @@ const EFFECTS: Readonly<Record<Effect, (cluster: string, objects: string) => str
   divided: (_cluster, objects) => `Clients may use different active clusters of ${objects}`,
   withdrawn: (cluster) => `Other clusters lose the services of ${cluster}`,
   outdatedHere: (cluster) => `Clients in ${cluster} keep their last endpoints, which may be outdated`,
+  cutOff: (cluster) => `Clients in ${cluster} learn of no changes in the unreachable clusters`,
   outdatedElsewhere: (cluster) => `Other clusters may use outdated endpoints of ${cluster}`,
   late: (cluster) => `Changes in ${cluster} may take effect late`,
 };

@@ -10,7 +10,7 @@ import { listText } from "../text/printable.ts";
 import { type Problem, problemOf } from "./problem.ts";
 
 const MAX_NAMED = 5;
-const VERIFY = `\`${CLI_COMMAND} verify\` tests with ordinary pods`;
+const VERIFY = `\`${CLI_COMMAND} verify --contexts HERE,PEER\` tests with ordinary pods`;
 const CAUSE_TEXTS: Readonly<Record<Cause, string>> = {
   noRoute: "does not respond",
   silent: "does not respond",
@@ -82,7 +82,7 @@ function findingsProblem(cluster: ClusterId, failed: readonly Finding[], path: P
   const effect =
     isWithoutEffect || path.isPaused
       ? `They keep their traffic, because ${path.isPaused ? "the checks are paused" : "the check only reports"}`
-      : `\`${CLI_COMMAND} explain\` shows which of them still get traffic`;
+      : `\`${CLI_COMMAND} explain SERVICE\` shows which of them still get traffic`;
   // A pod has a finding for each of its ports and services.
   const subjects = Map.groupBy(failed, (each) =>
     each.address ? `${hostOf(each)} ${causeText(each)}` : findingText([each]),

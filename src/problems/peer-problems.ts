@@ -24,8 +24,9 @@ export function memberProblems(
 ): readonly Problem[] {
   const found: Problem[] = [];
   if (SILENT.has(member.verdict)) {
-    const { dialProblem: problem } = member;
-    const brief = `${member.verdict} since ${showTime(member.sinceMs)}. Changes of its exports do not arrive here. Cause: ${member.cause}`;
+    const { dialProblem: problem, path } = member;
+    const interruption = path?.interruption === undefined ? "" : `. ${path.interruption}`;
+    const brief = `${member.verdict} since ${showTime(member.sinceMs)}. Changes of its exports do not arrive here. Cause: ${member.cause}${interruption}`;
     const message = problem === undefined ? brief : `${brief}. ${attemptText(problem)}`;
     found.push(problemOf("PeerSilent", member.cluster, message, problem && { brief }));
   } else if (member.verdict === "unknown") {

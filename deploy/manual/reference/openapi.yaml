@@ -190,7 +190,7 @@ components:
         brief: {type: string, description: The message without the addresses that were tried.}
         service: {type: string, description: "The export, import or attached Service that object names."}
         policy: {type: string, description: "The FailoverPolicy that object names, as namespace/name."}
-        effect: {type: string, description: "frozen if onIsolation: Freeze keeps the traffic on an unreachable cluster; mayFail if traffic goes to a cluster in which nothing responds."}
+        effect: {type: string, description: "frozen if onIsolation: Freeze keeps the traffic on an unreachable cluster; mayFail if traffic goes to a cluster in which nothing responds, or to unchecked endpoints of a cluster without a daemon."}
         namespaces: {type: array, items: {type: string}, description: "For a cluster: the affected namespaces. Absent: all."}
         lacksDnsPod: {type: boolean, description: The daemon's DNS Service has no ready pod.}
         clusters: {type: array, items: {type: string}, description: "For a service: up to five of its clusters that have failed, or whose exports are refused here."}
@@ -631,6 +631,7 @@ components:
                 properties:
                   state: {type: string}
                   message: {type: string}
+                  interruption: {type: string, description: "A past failure of the path, if the cluster has been unreachable since before it."}
               checked: {type: object, description: Whether the health check covers its endpoints of this service.}
               record: {$ref: "#/components/schemas/Version"}
               endpoints:

@@ -5,7 +5,7 @@ import { clusterIdWarnings } from "../../kubernetes/clusterset-member/read-clust
 import { countPolicies } from "../../kubernetes/kubernetes-status.ts";
 import { KUBE_PROXY_HEALTH_PORT } from "../../model/data-plane.ts";
 import { locationOf, regionOf } from "../../model/location.ts";
-import type { Refusal } from "../../model/member.ts";
+import type { MemberView, Refusal } from "../../model/member.ts";
 import type { ServiceName } from "../../model/names.ts";
 import { formatHostPort } from "../../model/network/host-port.ts";
 import type { ZoneForwarding } from "../../model/network/zone-forwarding.ts";
@@ -35,6 +35,7 @@ import { VERSION } from "../version.ts";
 import { findCaExpiry } from "./ca-expiry.ts";
 import { findInstallationWarnings } from "./installation-warnings.ts";
 import type { Started } from "./started.ts";
+import { findTrafficWarnings } from "./traffic-warnings.ts";
 
 /** Problems of this daemon itself, not of its peers or services. */
 export function listOwnProblems(started: Started): readonly Problem[] {
@@ -96,7 +97,7 @@ function gatherExceptImports(started: Started): Omit<StatusFacts, "imports" | "o
       nodes: sockets.nodeCheck.states,
       refusingNodes: sockets.nodeCheck.refusing,
     }),
-    clusterWarnings: findClusterWarnings(started),
+    clusterWarnings: [...findClusterWarnings(started), ...gatherTrafficWarnings(started, members)],
     defaultPolicyWarnings: findDefaultPolicyWarnings(started),
     policies: kubernetes ? countPolicies(kubernetes.informers.policies) : { inEffect: 0, idle: 0 },
     dns: gatherDns(started),
@@ -126,6 +127,22 @@ function findClusterWarnings(started: Started): readonly ClusterWarning[] {
     ...kubernetes.warnings(),
     ...kubernetes.local.dataPlane.warnings(checksProxyPort ? sockets?.nodeCheck?.isPortOpen : undefined),
   ];
+}
+
+function gatherTrafficWarnings(
+  { kubernetes, pipeline, sockets }: Started,
+  members: readonly MemberView[],
+): readonly ClusterWarning[] {
+  if (pipeline === undefined) return [];
+  return findTrafficWarnings({
+    members,
+    table: pipeline.resolver.table,
+    health: pipeline.health,
+    attached: kubernetes?.controllers?.attached,
+    isPaused: pipeline.resolver.pause !== undefined,
+    downNodes: sockets?.nodeCheck?.states.down ?? [],
+    nowMs: systemClock.wall(),
+  });
 }
 
 /** Warnings about `failover.default` of the configuration. Warnings about a FailoverPolicy are in its own status. */

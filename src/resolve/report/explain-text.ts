@@ -58,7 +58,10 @@ function withShares(route: ExplainedRoute, clusters: readonly ExplainedCluster[]
   const isWeighted = new Set(clusters.map(({ weight }) => weight)).size > 1;
   const tiersInUse = route.tiers.filter(({ meantPercent }) => meantPercent > 0).length;
   if (!isWeighted || route.shares.length <= Math.max(1, tiersInUse)) return route;
-  const shares = route.shares.map(({ cluster, reachedPercent }) => `${cluster} ${reachedPercent} %`);
+  const shares = route.shares.map(
+    ({ cluster, reachedPercent, meantPercent }) =>
+      `${cluster} ${reachedPercent} %${reachedPercent === meantPercent ? "" : ` instead of ${meantPercent} %`}`,
+  );
   return { ...route, active: `${route.active}; by cluster: ${shares.join(", ")}` };
 }
 
@@ -87,13 +90,12 @@ function clusterLines({
   checked,
 }: ExplainedCluster): readonly string[] {
   const { listed, alike } = joinEndpoints(endpoints);
+  const pathNote = path?.state === "working" ? path.interruption : path?.message;
   const weightText = weight === undefined ? "" : `, weight ${weight}`;
   return [
     "",
     `${cluster}: ${verdict}${tier === ONE_TIER.title ? "" : `, ${tier}`}${weightText}${endpoints.length === 0 ? ", no endpoints" : ""}`,
-    ...(path === undefined
-      ? []
-      : [`  path: ${PATH_TEXTS[path.state]}${path.state === "working" ? "" : `. ${path.message}`}`]),
+    ...(path === undefined ? [] : [`  path: ${PATH_TEXTS[path.state]}${pathNote ? `. ${pathNote}` : ""}`]),
     ...(checked === undefined || (!checked.isChecked && checked.message === path?.message)
       ? []
       : [`  endpoints: ${checked.isChecked ? "checked" : "not checked"}. ${checked.message}`]),

@@ -62,7 +62,7 @@ export interface ExplainedCluster {
   /** Describes the external addresses through which the cluster is reached. Absent if its pods can be reached directly. */
   readonly through?: string;
   /** Whether pods of this cluster reach its pods. Absent for this cluster. */
-  readonly path?: Pick<PathView, "state" | "message">;
+  readonly path?: Pick<PathView, "state" | "message" | "interruption">;
   /** Whether a failure of its endpoints would be noticed here. Absent for this cluster. */
   readonly checked?: Coverage;
   readonly record: { readonly epoch: string; readonly seq: string } | undefined;
@@ -255,7 +255,13 @@ function explainClusters(
       tier: tierText(cluster, imported),
       ...(weight !== undefined && { weight }),
       ...(backingPods !== undefined && { through: throughText(record.externalAddresses, backingPods) }),
-      ...(path && { path: { state: path.state, message: path.message } }),
+      ...(path && {
+        path: {
+          state: path.state,
+          message: path.message,
+          ...(path.interruption && { interruption: path.interruption }),
+        },
+      }),
       ...(coverage && { checked: coverage.isChecked && path?.isPaused ? PAUSED_COVERAGE : coverage }),
       record: version && { epoch: String(version.epoch), seq: String(version.seq) },
       endpoints: endpoints.map((each, at) => ({

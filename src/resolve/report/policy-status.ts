@@ -182,7 +182,7 @@ function inEffectCondition(
   const message =
     target.kind === "import"
       ? `There is no ServiceImport ${nameOf(target.service)} in namespace ${namespace}: no cluster exports it, or targetRef.name is misspelt`
-      : `No ServiceImport in namespace ${namespace} has the labels of targetRef.selector`;
+      : `No ServiceImport in namespace ${namespace} has the labels of targetRef.selector. An import does not get the labels of its Service: list them in spec.exportedLabels of the ServiceExport`;
   return condition("InEffect", "False", "NoServiceImport", message);
 }
 

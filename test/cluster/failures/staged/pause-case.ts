@@ -35,8 +35,12 @@ export const PAUSED_CHECKS: Case = {
       new RegExp(`${shop.pods[0]!.address}.* would get traffic`),
     );
     await stage.expectWithin("traffic to return", 3, () => shop.assertInUse());
-    await expectCommand("status", 1, /ChecksPaused.*would\s+take\s+traffic/s);
-    await expectCommand("explain paused/active-passive", 0, /paused\. Otherwise.*would\s+lose\s+traffic/s);
+    await expectCommand("status", 1, /paused\/\S+.*may\s+fail.*ChecksPaused.*would\s+take\s+traffic/s);
+    await expectCommand(
+      "explain paused/active-passive",
+      1,
+      /EndpointsSilent.*paused\. Otherwise.*would\s+lose\s+traffic/s,
+    );
     await stage.expectNoMove({
       name: "rollouts of the service and the daemon",
       shop,

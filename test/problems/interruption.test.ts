@@ -1,0 +1,52 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { explain } from "../../src/resolve/report/explain.ts";
+import { explanationText } from "../../src/resolve/report/explain-text.ts";
+import { timeText } from "../../src/runtime/format-time.ts";
+import { expectCommand } from "../cli/operate/expect-command.ts";
+import { fakeCluster } from "../cli/operate/fake-cluster.ts";
+import { inWest, isDaemon, startWorld, type World } from "../health/world.ts";
+import { facts, member } from "../http/facts.ts";
+import { CART, WEST } from "../resolve/builders.ts";
+
+/** West has no daemon, and its pods keep their traffic. */
+async function withoutDaemon(): Promise<World> {
+  const world = await startWorld();
+  world.network.fail(isDaemon);
+  world.setPeer(WEST, "unreachable");
+  await world.run(20_000);
+  return world;
+}
+
+function explainIn(world: World): string {
+  const coverageOf = () => world.check.coverageOf(CART, WEST);
+  return explanationText(explain(world.resolve(), { pathTo: () => world.west, coverageOf }));
+}
+
+test("status and explain name a short failure of the link that has moved the traffic from a cluster without a daemon", async () => {
+  using world = await withoutDaemon();
+  assert.doesNotMatch(explainIn(world), /stopped responding|last resort/);
+  const times = [0, 1_000, 2_000].map((ms) => timeText(world.clock.wall() + ms));
+  const repair = world.network.fail(inWest);
+  await world.run(5_000);
+  repair();
+  await world.run(60_000);
+  const failure = new RegExp(`pods of west stopped responding at (${times.join("|")}), and respond again`);
+  assert.match(explainIn(world), failure);
+  assert.match(explainIn(world), /endpoints: checked. They have not responded throughout/);
+
+  const members = [member("west", { verdict: "unreachable", path: world.west })];
+  const status = () => facts({ self: { ...facts().self, isolated: true }, members });
+  await using _ = await fakeCluster({ leader: { status } });
+  assert.doesNotMatch(await expectCommand("status", 1, failure), /keep their last endpoints/);
+
+  world.setPeer(WEST, "connected");
+  await world.run(1_000);
+  assert.equal(world.west.interruption, undefined);
+});
+
+test("explain says why pods that respond lose their traffic after 15 minutes without their daemon", async () => {
+  using world = await withoutDaemon();
+  await world.run(900_000);
+  assert.match(explainIn(world), /unreachable for over 15 minutes, so they are only a last resort/);
+});
