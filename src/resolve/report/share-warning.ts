@@ -7,8 +7,10 @@ import { followsHints, routesOf } from "../traffic/routes.ts";
 
 /** A share that differs by more than this part of all traffic is far off. */
 const MAX_DIFFERENCE_RATIO = 0.1;
-/** A share that a weight sets is also far off if it differs by more than this factor: 1 % is not nearly 10 %, or 0 %. */
-const MAX_WEIGHT_FACTOR = 2;
+/** A share that a weight sets is also far off if it differs by more than this factor: 20 % or 0 % is not nearly 10 %. */
+const MAX_WEIGHT_FACTOR = 1.5;
+/** Without a policy or weights, only a share above this multiple of the cluster's share of the pods is reported. */
+const MAX_LOAD_FACTOR = 2;
 
 /** A cluster or a tier with its part of all traffic. */
 interface NamedShare {
@@ -69,19 +71,20 @@ function meantIn({ clusters }: TierState): readonly TierCluster[] {
 }
 
 function isFarOff({ meantRatio, reachedRatio, isWeighted }: NamedShare): boolean {
-  const factor = Math.max(meantRatio, reachedRatio) / Math.min(meantRatio, reachedRatio);
+  // Rounding must not decide about a factor that is exactly at the limit.
+  const factor = Math.max(meantRatio, reachedRatio) / Math.min(meantRatio, reachedRatio) - 1e-9;
   return (
     Math.abs(reachedRatio - meantRatio) > MAX_DIFFERENCE_RATIO || (isWeighted && factor > MAX_WEIGHT_FACTOR)
   );
 }
 
 function isOverloaded({ meantRatio, reachedRatio }: NamedShare): boolean {
-  return reachedRatio > MAX_WEIGHT_FACTOR * meantRatio && reachedRatio - meantRatio > MAX_DIFFERENCE_RATIO;
+  return reachedRatio > MAX_LOAD_FACTOR * meantRatio && reachedRatio - meantRatio > MAX_DIFFERENCE_RATIO;
 }
 
 function adviceFor({ clusters }: ImportedService): string {
   const remote = clusters.find(({ backingPods }) => backingPods !== undefined);
   return remote === undefined
-    ? "run more pods for finer shares"
+    ? "run more pods for finer shares, or use a gateway or xDS for exact ones (deploy/manual/failover.md#shares-are-approximate)"
     : `${remote.cluster} is in another network, so only its load balancer or nodes count, and not its pods`;
 }

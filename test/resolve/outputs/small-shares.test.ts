@@ -7,10 +7,11 @@ import type { ServiceExportState } from "../../../src/model/record.ts";
 import { importProblems } from "../../../src/problems/service-problems.ts";
 import { weighEndpoints } from "../../../src/resolve/outputs/weighted-endpoints.ts";
 import { explain } from "../../../src/resolve/report/explain.ts";
+import { explanationText } from "../../../src/resolve/report/explain-text.ts";
 import { reportPolicy } from "../../../src/resolve/report/policy-status.ts";
 import { shareWarning } from "../../../src/resolve/report/share-warning.ts";
 import * as fc from "../../support/fast-check.ts";
-import { EAST, HTTP, makeEndpoint, makeFacts, makeState, resolve, WEST, wishes } from "../builders.ts";
+import { EAST, HTTP, makeEndpoint, makeFacts, makeState, NORTH, resolve, WEST, wishes } from "../builders.ts";
 import { reachOf } from "../reach.ts";
 
 function pods(cluster: ClusterId, ready: number, total = ready): ServiceExportState {
@@ -93,7 +94,7 @@ test("a weight of 5 in 100 with two pods per cluster gets no traffic instead of 
   const imported = withPolicy([pods(EAST, 2), pods(WEST, 2)], weighted(95, 5));
   assert.deepEqual(percentsOf(imported), [100, 0]);
   const warning =
-    "west receives 0 % of the traffic instead of 5 %. Each address in use receives the same traffic; run more pods for finer shares";
+    "west receives 0 % of the traffic instead of 5 %. Each address in use receives the same traffic; run more pods for finer shares, or use a gateway or xDS for exact ones (deploy/manual/failover.md#shares-are-approximate)";
   assert.equal(inEffectOf(imported)?.reason, "SharesFarOff");
   assert.equal(inEffectOf(imported)?.message.split("\n")[0], `cart: ${warning}`);
   assert.deepEqual(explain(imported).warnings, [warning]);
@@ -132,5 +133,24 @@ test("a weighted share is within ten points of its weight, or else the policy wa
       assert.ok(Math.abs(reached - meant) <= 0.1 + 1e-9 || shareWarning(imported) !== undefined);
       assert.ok(reached <= 2 * meant + 1e-9 || meant > 0.25, "no small share is more than doubled");
     }),
+  );
+});
+
+test("a canary that gets twice its weight or nothing is reported, with the way to exact shares", () => {
+  const rules = {
+    tiers: [{ kind: "clusters", clusters: [EAST, WEST, NORTH] }],
+    weights: [EAST, WEST, NORTH].map((cluster) => ({ cluster, weight: cluster === NORTH ? 10 : 45 })),
+  } as const;
+  const canary = makeState(NORTH, {}, [makeEndpoint("10.3.0.1"), makeEndpoint("10.3.0.2")]);
+  const besidePods = (count: number) => withPolicy([pods(EAST, count), pods(WEST, count), canary], rules);
+  assert.match(
+    shareWarning(besidePods(2)) ?? "",
+    /^north receives 20 % of the traffic instead of 10 %.* exact/,
+  );
+  assert.match(explanationText(explain(besidePods(2))), /north 20 % instead of 10 %/);
+  assert.match(shareWarning(besidePods(4)) ?? "", /^north receives 0 % of the traffic instead of 5 %/);
+  assert.match(
+    explanationText(explain({ ...besidePods(4), isRollingOut: true })),
+    /north 0 % instead of 5 %/,
   );
 });
