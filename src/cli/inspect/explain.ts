@@ -1,20 +1,25 @@
-import type { ServiceName } from "../../model/names.ts";
+import type { StatusDocument } from "../../http/status/status-text.ts";
+import { decodeReason } from "../../model/drain-reason.ts";
+import { namespaceOf, type ServiceName } from "../../model/names.ts";
 import type { ProblemCode } from "../../model/problems.ts";
 import type { Explanation } from "../../resolve/report/explain.ts";
 import { explanationText } from "../../resolve/report/explain-text.ts";
 import { escapeStrings } from "../../text/safe-text.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.ts";
 import { type DaemonClient, parseResponse } from "../operate/daemon-client.ts";
+import { zoneOf } from "../operate/flags.ts";
 import { type Health, healthOf, worstOf } from "../operate/health.ts";
 import { listServices, resolveService, withServiceSuggestion } from "../operate/names.ts";
-import { answerLines } from "../operate/session.ts";
-import { MARKS } from "../operate/text.ts";
+import { answerLines, type Session } from "../operate/session.ts";
+import { MARKS, markOf } from "../operate/text.ts";
 import { queryDaemonOrObjects } from "./daemon-or-objects.ts";
-import { reportService, serviceLines } from "./namespace-report.ts";
+import { findNameProblem, type NameProblem, suggestExport } from "./local-service.ts";
+import { type NamespaceReport, reportService, serviceLines } from "./namespace-report.ts";
 import type { Problem } from "./status-report.ts";
 
 const HELP = `Shows where the traffic of a service goes, and why each endpoint is used or not. The name is that of an import or of an
-attached Service. If you may not query the daemon, it shows the conditions and EndpointSlices in the namespace of the service.
+attached Service. For a DNS name, it also says if Causeway does not serve that name. If you may not query the daemon, it
+shows the conditions and EndpointSlices in the namespace of the service.
 
 Usage: causeway explain NAMESPACE/NAME
        causeway explain NAME [-n NAMESPACE]
@@ -22,12 +27,18 @@ Usage: causeway explain NAMESPACE/NAME
 
   -n, --namespace NAME     default: the namespace of the context`;
 
-type Report = {
+type DaemonReport = {
   readonly health: Health;
   readonly problems: readonly Problem[];
   /** Which clusters import the service, if this cluster exports it. */
   readonly imported?: string;
 } & ({ readonly explanation: Explanation } | { readonly notImported: string });
+
+type Report = (DaemonReport | NamespaceReport) & {
+  readonly nameProblem?: NameProblem;
+  /** The step that would export the service. */
+  readonly next?: string;
+};
 
 /** These problems concern the names of all services. */
 const FORWARDING_CODES: ReadonlySet<string> = new Set<ProblemCode>([
@@ -44,55 +55,129 @@ export const command: Command = defineCommand({
   operand: { name: "service", completion: "services" },
   async run(session, { namespace }, operand) {
     const service = await resolveService(session, operand, namespace);
+    const zone = zoneOf(operand);
+    const complete = async (
+      context: string,
+      report: Report,
+      isUnexported: boolean,
+      zones?: readonly string[],
+    ): Promise<Report> => {
+      const nameProblem =
+        zone === undefined
+          ? undefined
+          : await findNameProblem(session.kubectl(context), service, zone, zones);
+      const next = isUnexported ? await suggestExport(session, context, service) : undefined;
+      const health = worstOf([report.health, nameProblem ? healthOf(nameProblem) : "ok"]);
+      return { ...report, health, ...(nameProblem && { nameProblem }), ...(next && { next }) };
+    };
     const clusters = await queryDaemonOrObjects(
       session,
-      (daemon) => readReport(daemon, service),
-      (kubectl) => reportService(kubectl, service),
+      async (daemon) => {
+        const status = await daemon.status();
+        const report = await readReport(daemon, status, service);
+        const isUnexported = "notImported" in report && !listServices(status).includes(service);
+        return complete(daemon.context, report, isUnexported, status.dns.zones);
+      },
+      async (kubectl) => {
+        const report = await reportService(kubectl, service);
+        return complete(
+          kubectl.context,
+          report,
+          report.serviceImports.length + report.serviceExports.length === 0,
+        );
+      },
     );
     const health = worstOf(clusters.map((cluster) => cluster.health));
     await session.output.result("explain", { health, service, clusters }, () =>
-      answerLines(clusters, (report) =>
-        "source" in report ? serviceLines(report, service, session) : reportLines(report),
-      ),
+      answerLines(clusters, (report) => reportLines(report, service, session)),
     );
     return health;
   },
 });
 
 /** The health comes from the problems in the status, so that this command and `status` agree. */
-async function readReport(daemon: DaemonClient, service: ServiceName): Promise<Report> {
-  const status = await daemon.status();
-  const { problems: all, exports } = status;
-  const own = all.filter((problem) => problem.service === service || FORWARDING_CODES.has(problem.code));
+async function readReport(
+  daemon: DaemonClient,
+  status: StatusDocument,
+  service: ServiceName,
+): Promise<DaemonReport> {
   const response = await daemon.get(`/explain/${service}`);
   if (response.status === 404)
     return {
       health: "critical",
-      problems: own,
+      problems: listProblems(status, service, []),
       notImported: withServiceSuggestion(response.body.trim(), service, listServices(status)),
     };
   const explanation = parseResponse(response) as Explanation;
-  const isInUse = (id: string) =>
-    explanation.clusters.some(
-      ({ cluster, endpoints }) => cluster === id && endpoints.some(({ decision }) => decision === "chosen"),
-    );
-  const problems = [...own, ...all.filter(({ code, object }) => PATH_CODES.has(code) && isInUse(object))];
+  const problems = listProblems(status, service, explanation.clusters);
   const health = worstOf([...problems.map(healthOf), explanation.problems.length > 0 ? "warning" : "ok"]);
-  const imported = exports.find((each) => each.service === service && each.valid)?.imported?.message;
+  const imported = status.exports.find((each) => each.service === service && each.valid)?.imported?.message;
   return { health, problems, explanation, ...(imported !== undefined && { imported }) };
 }
 
-function reportLines(report: Report & { readonly context: string }): readonly string[] {
+/** The problems of a service, of its policy, and of the clusters that get its traffic. */
+function listProblems(
+  { problems, imports }: StatusDocument,
+  service: ServiceName,
+  clusters: Explanation["clusters"],
+): readonly Problem[] {
+  const namespace = namespaceOf(service);
+  const source = imports.find((each) => each.service === service)?.failover;
+  const inUse = clusters.filter(({ endpoints }) => endpoints.some(({ decision }) => decision === "chosen"));
+  return problems.filter(({ code, object, policy, ...problem }) => {
+    if (problem.service === service || FORWARDING_CODES.has(code)) return true;
+    // A policy without a target may be meant for this service.
+    if (code === "NoServiceImport") return policy?.startsWith(`${namespace}/`);
+    if (policy !== undefined) return source?.kind === "policy" && policy === `${namespace}/${source.name}`;
+    if (object === "failover.default") return source?.kind === "default";
+    const used = inUse.find(({ cluster }) => cluster === object);
+    if (code === "PeerSilent") return used?.verdict === "restarting" && !used.checked?.isChecked;
+    return used !== undefined && PATH_CODES.has(code);
+  });
+}
+
+function reportLines(
+  report: Report & { readonly context: string },
+  service: ServiceName,
+  session: Session,
+): readonly string[] {
+  const { nameProblem, next } = report;
+  const [first = "", ...rest] =
+    "source" in report ? serviceLines(report, service, session) : daemonLines(report);
+  return [
+    first,
+    ...(nameProblem ? [`  ${markOf(nameProblem)} ${nameProblem.message}`] : []),
+    ...(next ? [`  ${next}`] : []),
+    ...rest,
+  ];
+}
+
+function daemonLines(report: DaemonReport & { readonly context: string }): readonly string[] {
+  const problems = report.problems.filter(
+    ({ severity, code }) => severity !== "info" || code === "NoServiceImport",
+  );
   const [first, ...rest] =
-    "explanation" in report
-      ? explanationText(escapeStrings(report.explanation)).trimEnd().split("\n")
-      : [report.notImported];
+    "explanation" in report ? explanationLines(report.explanation, problems) : [report.notImported];
   return [
     `${MARKS[report.health]} ${report.context}: ${first}`,
-    ...report.problems.flatMap(({ severity, code, message }) =>
-      severity === "info" ? [] : `  ${MARKS[severity]} ${code}: ${message}`,
+    ...problems.map(
+      (problem) =>
+        `  ${markOf(problem)} ${problem.code}${problem.service ? "" : ` ${problem.object}`}: ${problem.message}`,
     ),
     ...(report.imported === undefined ? [] : [`  ${report.imported}`]),
     ...rest.map((line) => `  ${line}`.trimEnd()),
   ];
+}
+
+/** Leaves out the warnings that are shown as problems. */
+function explanationLines(
+  { warnings = [], ...explanation }: Explanation,
+  shown: readonly Problem[],
+): readonly string[] {
+  const others = warnings.filter((warning) => !shown.some(({ message }) => message.includes(warning)));
+  const lines = explanationText(escapeStrings({ ...explanation, warnings: others }))
+    .trimEnd()
+    .split("\n");
+  // A line can have the reason of a drain. `Printer` escapes it again where that is necessary.
+  return lines.map(decodeReason);
 }

@@ -28,6 +28,11 @@ export interface ObjectView {
   readonly conditions: readonly Condition[];
 }
 
+interface PolicyView extends ObjectView {
+  /** The first of the services to which it applies, as `<namespace>/<name>`. */
+  readonly services: readonly string[];
+}
+
 export interface ImportView extends ObjectView {
   readonly type: string;
   readonly ips: readonly string[];
@@ -55,11 +60,17 @@ export async function readExports(kubectl: Kubectl, namespace: string): Promise<
   return (await kubectl.list(EXPORTS, namespace)).map(viewOf);
 }
 
-export async function readPolicies(kubectl: Kubectl, namespace: string): Promise<readonly ObjectView[]> {
+/** Empty without the CRD, and for a user that may read only the objects of exports and imports. */
+export async function readPolicies(kubectl: Kubectl, namespace: string): Promise<readonly PolicyView[]> {
   try {
-    return (await kubectl.list(POLICIES, namespace)).map(viewOf);
+    return (await kubectl.list(POLICIES, namespace)).map((object) => ({
+      ...viewOf(object),
+      services: items(fields(object.status).services).map(
+        (each) => `${namespace}/${text(fields(each).name)}`,
+      ),
+    }));
   } catch (error) {
-    if (isUnknownKind(error)) return [];
+    if (isUnknownKind(error) || isForbidden(error)) return [];
     throw error;
   }
 }

@@ -6,7 +6,7 @@ import { type Health, healthOf, worstOf } from "../operate/health.ts";
 import { fitTable } from "../operate/layout.ts";
 import { withServiceSuggestion } from "../operate/names.ts";
 import type { Session } from "../operate/session.ts";
-import { countText, MARKS, shorten } from "../operate/text.ts";
+import { countText, MARKS, markOf, shorten } from "../operate/text.ts";
 import {
   type AttachedView,
   conditionOf,
@@ -65,21 +65,30 @@ export async function reportNamespace(kubectl: Kubectl, namespace: string): Prom
 
 export async function reportService(kubectl: Kubectl, service: ServiceName): Promise<NamespaceReport> {
   const namespace = namespaceOf(service);
-  const [allAttached, exports, imports, allIgnored] = await Promise.all([
+  const [allAttached, exports, imports, ignored, policies] = await Promise.all([
     readAttached(kubectl, namespace),
     readExports(kubectl, namespace),
     readImports(kubectl, namespace),
     annotationProblems(kubectl, namespace),
+    readPolicies(kubectl, namespace),
   ]);
-  const ignored = allIgnored.filter(({ object }) => object === service);
+  // A policy without a target may be meant for this service.
+  const others = [
+    ...ignored.filter(({ object }) => object === service),
+    ...policies.flatMap((view) =>
+      policyProblems(view).filter(
+        ({ code }) => code === "NoServiceImport" || view.services.includes(service),
+      ),
+    ),
+  ];
   const exported = exports.filter(({ name }) => name === service);
   const imported = imports.find(({ name }) => name === service);
   const attached = allAttached.filter(({ name }) => name === service);
   if (imported === undefined && attached[0] !== undefined)
-    return { ...reportOf(namespace, exported, [], ignored, attached), endpoints: attached[0].endpoints };
+    return { ...reportOf(namespace, exported, [], others, attached), endpoints: attached[0].endpoints };
   if (imported !== undefined)
     return {
-      ...reportOf(namespace, exported, [imported], ignored, attached),
+      ...reportOf(namespace, exported, [imported], others, attached),
       endpoints: await readEndpoints(kubectl, imported),
     };
   const known = [...imports, ...allAttached].map(({ name }) => name).filter(isServiceName);
@@ -91,7 +100,7 @@ export async function reportService(kubectl: Kubectl, service: ServiceName): Pro
     [],
     [
       { severity: "critical", code: "NotImported", kind: "ServiceImport", object: service, message },
-      ...ignored,
+      ...others,
     ],
   );
 }
@@ -177,9 +186,10 @@ function importProblems(view: ImportView): readonly ObjectProblem[] {
 }
 
 function policyProblems(view: ObjectView): readonly ObjectProblem[] {
-  return problemsOf("FailoverPolicy", view, ({ type, reason }) =>
-    type === "Accepted" && reason !== "Accepted" ? "warning" : undefined,
-  );
+  return problemsOf("FailoverPolicy", view, ({ type, reason }) => {
+    if (reason === "NoServiceImport") return PROBLEMS[reason].severity;
+    return type === "Accepted" && reason !== "Accepted" ? "warning" : undefined;
+  });
 }
 
 /** @param severityOf returns undefined for a condition that needs no attention */
@@ -257,7 +267,7 @@ function messageOf(view: ObjectView, type: string): string {
 function problemLines({ problems }: NamespaceReport, { output }: Session): readonly string[] {
   const lines = problems.map(
     ({ severity, code, kind, object, message }) =>
-      `${severity === "info" ? "-" : MARKS[severity]} ${code} ${kind} ${object}: ${message}`,
+      `${markOf({ severity })} ${code} ${kind} ${object}: ${message}`,
   );
   return shorten(lines, output.isWide).map((line) => `  ${line}`);
 }

@@ -36,9 +36,18 @@ export function parseChoices<T extends string>(
   return choices.filter((choice) => listed.includes(choice));
 }
 
+/** `NAME.NAMESPACE`, which `.svc` and a zone may follow. */
+const DNS_NAME = /^([^./]+)\.([^./]+)(?:\.svc(?:\.(.*?)\.?)?)?$/;
+
+/** @returns undefined unless the text names a service by a DNS name. Empty for a short name, which a pod's resolver completes */
+export function zoneOf(text: string): string | undefined {
+  const match = DNS_NAME.exec(text.toLowerCase());
+  return match ? (match[3] ?? "") : undefined;
+}
+
 /** Parses `shop/cart`, `cart.shop.svc.clusterset.local`, or `cart` with a namespace. */
 export function parseService(text: string, namespace: string | undefined): ServiceName {
-  const key = text.toLowerCase().replace(/^([^./]+)\.([^./]+)(\.svc(\..*)?)?$/, "$2/$1");
+  const key = text.toLowerCase().replace(DNS_NAME, "$2/$1");
   const service = key.includes("/") || namespace === undefined ? key : `${namespace}/${key}`;
   if (!isServiceName(service))
     throw usageError(

@@ -1,7 +1,12 @@
+import type { Severity } from "../../model/problems.ts";
 import { shellWord } from "../output.ts";
 import type { Health } from "./health.ts";
 
 export const MARKS: Readonly<Record<Health, string>> = { ok: "✓", warning: "!", critical: "✗", unknown: "?" };
+
+export function markOf({ severity }: { readonly severity: Severity }): string {
+  return severity === "info" ? "-" : MARKS[severity];
+}
 
 /** Formats a command that can be pasted into a POSIX shell, whatever its words contain. */
 export function shellCommand(...words: readonly string[]): string {

@@ -98,3 +98,19 @@ test("explain shows the endpoints of the EndpointSlices if the user may not quer
   );
   await expectCommand("explain shop/other", 2, /✗ NotImported/);
 });
+
+test("without the daemon, status and explain name a policy without a target, and explain a name in cluster.local", async () => {
+  await using cluster = await asDeveloper();
+  cluster.answer(
+    "get failoverpolicies",
+    cart(["Accepted True Accepted", "InEffect False NoServiceImport misspelt"]),
+  );
+  for (const line of ["status -n shop", "explain shop/cart"])
+    await expectCommand(line, 0, /- NoServiceImport FailoverPolicy shop\/cart: misspelt/);
+  await expectCommand("explain cart.shop.svc.cluster.local", 2, /✗ Causeway does not serve/);
+  await expectCommand(
+    "explain cart.shop.svc.global.example",
+    0,
+    /- .* only if its setting dns.zones has that zone/,
+  );
+});

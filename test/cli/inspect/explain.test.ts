@@ -1,0 +1,96 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { ImportedService } from "../../../src/model/imported-service.ts";
+import type { StatusFacts } from "../../../src/problems/facts.ts";
+import { explain } from "../../../src/resolve/report/explain.ts";
+import { facts } from "../../http/facts.ts";
+import { EAST, makeEndpoint, makeState, resolve, WEST, wishes } from "../../resolve/builders.ts";
+import { expectCommand } from "../operate/expect-command.ts";
+import { type FakeCluster, fakeCluster } from "../operate/fake-cluster.ts";
+
+const IN_WEST = makeState(WEST, {}, [makeEndpoint("10.2.0.1")]);
+const READ_SERVICE = "get services cart";
+
+function importing(imported: ImportedService, more: Partial<StatusFacts> = {}): Promise<FakeCluster> {
+  const status = () => facts({ imports: [{ imported }], ...more });
+  return fakeCluster({
+    leader: { status, explain: (service) => (service === imported.service ? explain(imported) : undefined) },
+  });
+}
+
+test("explain says what a name in cluster.local reaches, and still explains the import", async () => {
+  await using cluster = await importing(resolve([IN_WEST]));
+  const line = "explain cart.shop.svc.cluster.local";
+  await expectCommand(
+    line,
+    2,
+    /^✗ east/,
+    /does not resolve. The name of the import is cart.shop.svc.clusterset.local/,
+    /goes to west/,
+  );
+  await expectCommand(`${line} -o json`, 2, /"nameProblem": \{\s+"severity": "critical"/);
+  cluster.answer(READ_SERVICE, { metadata: {} });
+  await expectCommand(
+    `${line}.`,
+    1,
+    /! Causeway does not serve .* own Service, which reaches no other cluster/,
+  );
+  cluster.answer(READ_SERVICE, 'Error from server (Forbidden): services "cart" is forbidden: User "dev"');
+  await expectCommand(line, 1, /does not serve cart.shop.svc.cluster.local. The name/);
+  cluster.answer(READ_SERVICE, { metadata: { annotations: { "causeway.dev/attach": "cart" } } });
+  assert.doesNotMatch(await expectCommand(line, 0), /does not serve/);
+});
+
+test("explain accepts the zones of the daemon, warns of any other, and only comments on a short name", async () => {
+  const dns = { ...facts().dns, zones: ["global.example", "clusterset.local"] };
+  await using _ = await importing(resolve([IN_WEST]), { dns });
+  for (const name of ["shop/cart", "cart.shop.svc.global.example", "Cart.shop.svc.clusterset.local."])
+    assert.doesNotMatch(await expectCommand(`explain ${name}`, 0), /does not serve/);
+  await expectCommand(
+    "explain cart.shop.svc.clusterst.local",
+    1,
+    /does not serve cart.shop.svc.clusterst.local/,
+  );
+  await expectCommand("explain cart.shop", 0, /- Pods complete this name with cluster.local/);
+});
+
+test("explain gives the command that exports a service", async () => {
+  await using cluster = await importing(resolve([IN_WEST]));
+  await expectCommand(
+    "explain shop/orders",
+    2,
+    /If it is not exported yet, .* export shop\/orders --context CONTEXT/,
+  );
+  cluster.answer("get services orders", { metadata: {} });
+  await expectCommand("explain shop/orders", 2, /Next, export .* export shop\/orders --context east/);
+});
+
+test("explain has the problems of the service's policy, and names the policies of its namespace that have no target", async () => {
+  const failover = wishes({ rules: {} });
+  const warnings = [
+    { policy: `shop/${failover.policies[0]!.name}`, reason: "SharesFarOff", message: "own" },
+    { policy: "shop/orders", reason: "UnknownCluster", message: "of another service" },
+    { policy: "shop/crat", reason: "NoServiceImport", message: "misspelt" },
+    { policy: "bank/crat", reason: "NoServiceImport", message: "of another namespace" },
+  ] as const;
+  await using _ = await importing(resolve([IN_WEST], { failover }), {
+    policies: { inEffect: 2, idle: 2, warnings },
+  });
+  const printed = await expectCommand(
+    "explain shop/cart",
+    1,
+    /! SharesFarOff .*: own/,
+    /- NoServiceImport FailoverPolicy shop\/crat/,
+  );
+  assert.doesNotMatch(printed, /of another/);
+});
+
+test("explain shows the reason of a drain as it was written, except for control characters", async () => {
+  const drain = { kind: "draining", reason: String.raw`B\u00fcro\u001b\u000ax` } as const;
+  const states = [
+    makeState(WEST, { drain }, IN_WEST.endpoints),
+    makeState(EAST, {}, [makeEndpoint("10.1.0.1")]),
+  ];
+  await using _ = await importing(resolve(states));
+  await expectCommand("explain shop/cart", 0, /Büro\\u001b\\u000ax/);
+});
