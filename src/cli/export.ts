@@ -57,6 +57,8 @@ interface Plan {
   readonly missing: readonly KubeObject[];
   readonly existing: readonly KubeObject[];
   readonly skipped: readonly { readonly service: string; readonly because: string }[];
+  /** Present if `--all` or `--selector` finds no Service. */
+  readonly noMatch?: string;
 }
 
 export const command: Command = defineCommand({
@@ -72,8 +74,9 @@ export const command: Command = defineCommand({
     const plans: Plan[] = [];
     for (const context of await session.contexts())
       plans.push(await plan(session.kubectl(context), selection));
+    checkMatches(plans);
     const clusters: object[] = [];
-    for (const { kubectl, missing, existing, skipped } of plans) {
+    for (const { kubectl, missing, existing, skipped, noMatch } of plans) {
       session.signal.throwIfAborted();
       const { context } = kubectl;
       if (missing.length > 0) await kubectl.apply(missing);
@@ -81,6 +84,7 @@ export const command: Command = defineCommand({
         ...missing.map((each) => `${MARKS.ok} ${context}: exported ${keyOf(each)}`),
         ...existing.map((each) => `${MARKS.ok} ${context}: ${keyOf(each)} is already exported`),
         ...skippedLines(context, skipped),
+        ...(noMatch === undefined ? [] : [`- ${context}: ${noMatch}`]),
       );
       clusters.push({ context, created: missing.map(keyOf), existing: existing.map(keyOf), skipped });
     }
@@ -92,10 +96,18 @@ export const command: Command = defineCommand({
 async function print(session: Session, selection: Selection): Promise<Health> {
   const { output } = session;
   const context = await session.context();
-  const { missing, existing, skipped } = await plan(session.kubectl(context), selection);
+  const planned = await plan(session.kubectl(context), selection);
+  checkMatches([planned]);
+  const { missing, existing, skipped } = planned;
   output.error(...skippedLines(context, skipped));
   await output.objects([...existing, ...missing].sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1)));
   return "ok";
+}
+
+/** A cluster that has only clients has no Service to export. If no cluster has one, the selection is a mistake. */
+function checkMatches(plans: readonly Plan[]): void {
+  const messages = plans.flatMap(({ noMatch }) => noMatch ?? []);
+  if (messages.length === plans.length) throw usageError(messages[0]!, ...messages.slice(1));
 }
 
 function readSelection(values: Values<typeof OPTIONS>, operands: readonly string[]): Selection {
@@ -150,7 +162,10 @@ async function plan(
   const selected = found.filter(({ metadata: { name, labels } }) =>
     names.length > 0 ? names.includes(name) : labels?.[MANAGED_BY_LABEL] === undefined,
   );
-  if (selected.length === 0) throw usageError(`No Service matches in ${where}${await namespaceHint()}`);
+  if (selected.length === 0) {
+    const noMatch = `No Service matches in ${where}${await namespaceHint()}`;
+    return { kubectl, missing: [], existing: [], skipped: [], noMatch };
+  }
   const skipped = selected.flatMap((service) => {
     const because =
       whyNotExportable(service) ?? (names.length > 0 ? undefined : whyOnlyByName(service, isEverywhere));

@@ -9,14 +9,18 @@ import { type Cluster, identifyClusters, membersWithoutContext } from "../operat
 import { type Command, defineCommand } from "../operate/command.ts";
 import { parseDurationMs } from "../operate/flags.ts";
 import { worstOf } from "../operate/health.ts";
-import type { Answer } from "../operate/session.ts";
+import type { Answer, Session } from "../operate/session.ts";
 import { MARKS, shorten } from "../operate/text.ts";
 import {
   drainSubject,
   findExporter,
+  hasBareService,
   listOutdated,
-  parseServiceFlag,
+  NAMESPACE_HELP,
+  policyAdvice,
   readExportDrainStates,
+  readServiceFlag,
+  SERVICE_OPTIONS,
   writeExportDrain,
 } from "./export-drain.ts";
 import { LOAD_HELP, LOAD_OPTIONS, parseMaxLoad, whyTooMuchLoad } from "./load-limit.ts";
@@ -28,7 +32,8 @@ has no other cluster to go to. It warns if the remaining pods would get much mor
 Usage: causeway drain CLUSTER [--service SERVICE] [--for TIME] [--reason TEXT] [OPTION …]
 
   --service SERVICE        drain only this NAMESPACE/NAME, by an annotation of its ServiceExport in CLUSTER
-  --for TIME               end the drain by itself after this time, such as 2h (default: at causeway undrain)
+${NAMESPACE_HELP}
+  --for TIME               end the drain by itself after this time, such as 2h (default: at the next undrain)
   --reason TEXT            shown to other administrators
   --local                  move only the traffic from the given contexts; this needs no access to CLUSTER
   --force                  drain anyway: services without another cluster keep using CLUSTER as their last resort
@@ -41,7 +46,7 @@ export const command: Command = defineCommand({
   help: HELP,
   operand: { name: "cluster", completion: "clusters" },
   options: {
-    service: { type: "string" },
+    ...SERVICE_OPTIONS,
     for: { type: "string" },
     reason: { type: "string" },
     local: { type: "boolean", default: false },
@@ -49,15 +54,17 @@ export const command: Command = defineCommand({
     ...LOAD_OPTIONS,
     "dry-run": { type: "boolean" },
   },
+  hasServiceNamespace: hasBareService,
   async run(session, values, operand) {
     const { output } = session;
     const reason = encodeReason(values.reason ?? "");
     const cluster = parseClusterId(operand);
-    const service = parseServiceFlag(values.service);
+    const service = await readServiceFlag(session, values);
     const subject = drainSubject(cluster, service);
     if (service && values.local)
       throw usageError(
         "--local cannot be used with --service: the drain of a service applies in all clusters",
+        policyAdvice(cluster, service),
       );
     const maxLoad = parseMaxLoad(values["max-load"]);
     const forMs =
@@ -66,7 +73,9 @@ export const command: Command = defineCommand({
       throw usageError(
         `--reason must have at most ${MAX_REASON_LENGTH} characters; one that is not printable ASCII counts as six`,
       );
-    const all = await identifyClusters(session);
+    const all = await identifyClusters(session, (answering) =>
+      adviceWithout(cluster, service, answering, session),
+    );
     const targets = await chooseTargets(all, cluster, service, values.local);
     const outdated = service ? listOutdated(all) : [];
 
@@ -127,7 +136,7 @@ export const command: Command = defineCommand({
     ]);
     const changed = targets.map(({ daemon }) => daemon.context);
     await output.result("drain", { health, ...named, changed, forecasts, clusters }, () => [
-      ...clusters.map((state) => drainStateLine(state, subject)),
+      ...clusters.map((state) => drainStateLine(state, subject, outdated)),
       `Open connections to ${subject} stay until their clients or pods close them.`,
     ]);
     return health;
@@ -157,6 +166,21 @@ async function chooseTargets(
       `To drain ${cluster} for all clusters, give its own context. To move only the traffic from ${all.map(({ id }) => id).join(", ")}, add --local`,
     );
   return own === undefined ? all : [own];
+}
+
+/** How to move traffic if the cluster that does not answer is the one to drain. */
+function adviceWithout(
+  cluster: string,
+  service: ServiceName | undefined,
+  answering: readonly Cluster[],
+  session: Session,
+): readonly string[] {
+  if (answering.some(({ id }) => id === cluster)) return [];
+  if (service) return [policyAdvice(cluster, service)];
+  const contexts = answering.length === 0 ? ["OTHERS"] : answering.map(({ daemon }) => daemon.context);
+  return [
+    `Without the daemon of ${cluster}, set the drain in the other clusters: ${session.suggest(contexts, "drain", cluster, "--local")}`,
+  ];
 }
 
 function promotionLines(forecasts: readonly Answer<ForecastReport>[]): readonly string[] {

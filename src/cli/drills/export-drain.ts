@@ -1,20 +1,44 @@
 import { formatDrain } from "../../kubernetes/objects/drain-annotation.ts";
-import { isServiceName, nameOf, namespaceOf, type ServiceName } from "../../model/names.ts";
+import { isDnsLabel, isServiceName, nameOf, namespaceOf, type ServiceName } from "../../model/names.ts";
 import { DRAIN_ANNOTATION } from "../../model/well-known-labels.ts";
+import { CLI_COMMAND } from "../../runtime/command-names.ts";
 import { findOwnMember, MEMBERS, type Member } from "../../setup/members.ts";
 import type { KubeObject } from "../../setup/object-types.ts";
 import { usageError } from "../../setup/usage-error.ts";
+import type { Values } from "../arguments.ts";
 import { EXPORTS } from "../inspect/namespace-objects.ts";
-import { restrictionText } from "../inspect/status-report.ts";
+import { listIgnoringExportDrains, restrictionText } from "../inspect/status-report.ts";
 import type { Kubectl } from "../kubectl.ts";
-import { type Cluster, isMember } from "../operate/clusterset.ts";
+import type { Cluster } from "../operate/clusterset.ts";
+import { COMMON_OPTIONS } from "../operate/command.ts";
+import { resolveService } from "../operate/names.ts";
 import type { Answer, Session } from "../operate/session.ts";
 import { type Drain, type DrainState, restrictionOf } from "./member-drain.ts";
 
-/** The namespace is required, because `--namespace` of these commands is that of the daemon. */
-export function parseServiceFlag(text: string | undefined): ServiceName | undefined {
-  if (text === undefined || isServiceName(text)) return text;
-  throw usageError(`--service must be NAMESPACE/NAME: got ${JSON.stringify(text)}`);
+export const SERVICE_OPTIONS = { service: { type: "string" }, namespace: COMMON_OPTIONS.namespace } as const;
+export const NAMESPACE_HELP =
+  "  -n, --namespace NAME     beside --service NAME, the namespace of the service; otherwise that of the daemon";
+
+type ServiceValues = Values<typeof SERVICE_OPTIONS>;
+
+/** Only then is `--namespace` that of the service. Released versions take it for that of the daemon in all other cases. */
+export function hasBareService({ service }: ServiceValues): boolean {
+  return service !== undefined && isDnsLabel(service);
+}
+
+export async function readServiceFlag(
+  session: Session,
+  values: ServiceValues,
+): Promise<ServiceName | undefined> {
+  const { service, namespace } = values;
+  if (service === undefined || isServiceName(service)) return service;
+  if (hasBareService(values)) return resolveService(session, service, namespace);
+  throw usageError(`--service must be NAMESPACE/NAME or NAME: got ${JSON.stringify(service)}`);
+}
+
+/** Only the exporting cluster's daemon can announce the drain of an export. */
+export function policyAdvice(cluster: string, service: ServiceName): string {
+  return `Without the daemon of ${cluster}, give ${cluster} weight 0 in a FailoverPolicy for ${service}, in each cluster of its clients: ${CLI_COMMAND} docs incident`;
 }
 
 /** Names a cluster, or its export of one service. */
@@ -30,7 +54,10 @@ export async function findExporter(
 ): Promise<Cluster> {
   const own = all.find(({ id }) => id === cluster);
   if (own === undefined)
-    throw usageError(`To drain ${service} in ${cluster}, give the context of ${cluster}`);
+    throw usageError(
+      `To drain ${service} in ${cluster}, give the context of ${cluster}`,
+      policyAdvice(cluster, service),
+    );
   if (!own.self.followsExportDrains)
     throw usageError(`${cluster} cannot drain one service: upgrade it from version ${own.self.version}`);
   await readExport(own.daemon.kubectl, service);
@@ -40,9 +67,7 @@ export async function findExporter(
 /** Lists the members whose version ignores the drain of an export, also those without a context. */
 export function listOutdated(all: readonly Cluster[]): readonly string[] {
   const outdated = all.flatMap(({ id, self, peers }) =>
-    self.followsExportDrains
-      ? peers.flatMap((peer) => (isMember(peer) && peer.followsExportDrains === false ? peer.cluster : []))
-      : id,
+    self.followsExportDrains ? listIgnoringExportDrains(peers) : id,
   );
   return [...new Set(outdated)];
 }

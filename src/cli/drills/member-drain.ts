@@ -70,7 +70,12 @@ export function readDrainStates(
   });
 }
 
-export function drainStateLine(state: Answer<DrainState>, subject: string): string {
+/** @param outdated the clusters whose version ignores the drain */
+export function drainStateLine(
+  state: Answer<DrainState>,
+  subject: string,
+  outdated?: readonly string[],
+): string {
   if (state.error !== undefined) return noAnswerLine(state);
-  return `${MARKS[state.health]} ${state.context}: ${subject} ${state.exception ?? restrictionText(state.restriction)}`;
+  return `${MARKS[state.health]} ${state.context}: ${subject} ${state.exception ?? restrictionText(state.restriction, outdated)}`;
 }

@@ -1,6 +1,6 @@
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import { type CheckEffect, effectText, type PauseForecast } from "../../resolve/what-if-paused.ts";
-import { MEMBERS } from "../../setup/members.ts";
+import { findOwnMember, MEMBERS, type Member } from "../../setup/members.ts";
 import { fields } from "../../text/json.ts";
 import { daemonTimeMs } from "../inspect/status-report.ts";
 import { type DaemonClient, parseResponse } from "../operate/daemon-client.ts";
@@ -33,9 +33,16 @@ export async function setPause(
   const isWanted = ({ checks }: Self) => checks.paused === (pause !== undefined);
   const clusters = await session.queryAll(async (daemon): Promise<PauseState> => {
     const readSelf = async () => (await daemon.status()).self;
-    const before = await readSelf();
-    if (before.checks === undefined)
-      throw new Error("This daemon is too old to pause its checks: upgrade it");
+    const before = await readSelf().catch((error: unknown) => {
+      if (pause || isDryRun) throw error;
+      return resumeWithoutDaemon(daemon, error);
+    });
+    if (before.checks === undefined) {
+      if (pause) throw new Error("This daemon is too old to pause its checks: upgrade it");
+      // After a rollback, the daemon ignores the field. The pause would begin again with the next upgrade.
+      if (!isDryRun) await writePause(daemon, before, undefined);
+      return { health: "ok", checks: { paused: false, endsAt: undefined, reason: undefined }, effects: [] };
+    }
     const effects = isWanted(before) ? [] : await predict(session, daemon, pause ? "paused" : "checked");
     if (isDryRun) return { health: effects ? "ok" : "unknown", checks: before.checks, effects };
     const endsAt = await writePause(daemon, before, pause);
@@ -55,6 +62,14 @@ export async function setPause(
     ...(paused.length > 0 ? [`To end the pause: ${session.suggest(paused, "resume")}`] : []),
   ]);
   return health;
+}
+
+/** Removes the pause, which needs only the API server. @throws always, because no daemon confirms the change */
+async function resumeWithoutDaemon({ kubectl }: DaemonClient, cause: unknown): Promise<never> {
+  const own = findOwnMember(await kubectl.list<Member>(MEMBERS));
+  if (own === undefined) throw cause;
+  await kubectl.merge(MEMBERS, own.metadata.name, { spec: { pause: null } });
+  throw new Error(`No pause is set now, but the daemon cannot confirm it: ${oneLine(cause)}`, { cause });
 }
 
 /** Prints the forecast. Its failure is no error, because a busy daemon must not prevent a pause. */

@@ -7,9 +7,12 @@ import { worstOf } from "../operate/health.ts";
 import type { Answer } from "../operate/session.ts";
 import {
   drainSubject,
+  hasBareService,
   hasExportDrain,
-  parseServiceFlag,
+  NAMESPACE_HELP,
   readExportDrainStates,
+  readServiceFlag,
+  SERVICE_OPTIONS,
   writeExportDrain,
 } from "./export-drain.ts";
 import { parseMaxLoad, whyTooMuchLoad } from "./load-limit.ts";
@@ -21,6 +24,7 @@ traffic has returned.
 Usage: causeway undrain CLUSTER [--service SERVICE] [OPTION …]
 
   --service SERVICE        end the drain of this NAMESPACE/NAME in CLUSTER instead
+${NAMESPACE_HELP}
   --max-load FACTOR        change nothing if the load on each pod of a service would grow by more
   --dry-run                only predict
 
@@ -33,10 +37,11 @@ const FORECAST_WAIT_MS = 10_000;
 export const command: Command = defineCommand({
   help: HELP,
   operand: { name: "cluster", completion: "clusters" },
-  options: { service: { type: "string" }, "max-load": { type: "string" }, "dry-run": { type: "boolean" } },
+  options: { ...SERVICE_OPTIONS, "max-load": { type: "string" }, "dry-run": { type: "boolean" } },
+  hasServiceNamespace: hasBareService,
   async run(session, values, operand) {
     const cluster = parseClusterId(operand);
-    const service = parseServiceFlag(values.service);
+    const service = await readServiceFlag(session, values);
     const subject = drainSubject(cluster, service);
     const maxLoad = parseMaxLoad(values["max-load"]);
     const { output } = session;

@@ -1,6 +1,5 @@
 import type { StatusDocument } from "../../http/status/status-text.ts";
-import { DaemonError } from "../../model/errors.ts";
-import { usageError } from "../../setup/usage-error.ts";
+import { CommandError, usageError } from "../../setup/usage-error.ts";
 import type { DaemonClient } from "./daemon-client.ts";
 import type { Session } from "./session.ts";
 
@@ -13,18 +12,31 @@ export interface Cluster extends Pick<StatusDocument, "self" | "peers"> {
 /**
  * Identifies the cluster of each context. Commands call it before they change anything, so that they fail before the first change
  * if a cluster is unavailable.
+ * @param adviceFor returns further lines of the error if only these clusters answer
  * @throws DaemonError unless all daemons answer, and are different members of one clusterset
  */
-export async function identifyClusters(session: Session): Promise<readonly Cluster[]> {
+export async function identifyClusters(
+  session: Session,
+  adviceFor: (answering: readonly Cluster[]) => readonly string[] = () => [],
+): Promise<readonly Cluster[]> {
   const answers = await session.queryAll(async (daemon): Promise<Cluster> => {
     const { self, peers } = await daemon.status();
     return { id: self.cluster, daemon, self, peers };
   });
-  const clusters: Cluster[] = [];
-  for (const answer of answers) {
-    if (answer.error !== undefined)
-      throw new DaemonError("API_UNAVAILABLE", `${answer.context}: ${answer.error}`);
-    clusters.push(answer);
+  const clusters = answers.filter((answer) => answer.error === undefined);
+  const failed = answers.find((answer) => answer.error !== undefined);
+  if (failed !== undefined) {
+    const { context, error } = failed;
+    // A misspelt context is no outage.
+    const known = await session
+      .kubectl(context)
+      .listContexts()
+      .catch((): readonly string[] => []);
+    throw new CommandError(
+      "API_UNAVAILABLE",
+      `${context}: ${error}`,
+      known.includes(context) ? adviceFor(clusters) : [],
+    );
   }
   checkOneClusterset(clusters);
   return clusters;

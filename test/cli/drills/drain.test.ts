@@ -86,10 +86,10 @@ test("undrain prints its contexts in order, although the first takes longer", as
 test("drain --service refuses mistakes, and names a member that is too old to follow", async () => {
   const members = [member("west", { record: { softwareVersion: "0.4.0" } as MemberRecord })];
   await using cluster = await fakeCluster({ leader: { status: () => facts({ members }) } });
-  await expectCommand("drain east --service cart", 3, /must be NAMESPACE\/NAME/);
+  await expectCommand("drain east --service a/b/c", 3, /must be NAMESPACE\/NAME/);
   await expectCommand("drain east --service=", 3, /--service/);
-  await expectCommand("drain east --service shop/cart --local", 3, /--local cannot be used/);
-  await expectCommand("drain west --service shop/cart", 3, /give the context of west/);
+  await expectCommand("drain east --service shop/cart --local", 3, /--local cannot be used/, /weight 0/);
+  await expectCommand("drain west --service shop/cart", 3, /give the context of west/, /give west weight 0/);
   await expectCommand("drain east --service shop/cart", 3, /has no ServiceExport shop\/cart/);
   assert.doesNotMatch(cluster.calls(), /annotate|patch/);
   cluster.answer("get serviceexports", { metadata: {} });
@@ -102,4 +102,17 @@ test("drain --service refuses mistakes, and names a member that is too old to fo
     cluster.calls(),
     /cart --namespace=shop causeway.dev\/drain=2026-11-24T05:00:00.000Z; move --field-manager=causeway-cli/,
   );
+});
+
+test("in drain and undrain, -n is the namespace of the service only beside a bare name", async () => {
+  await using cluster = await fakeCluster({ leader: {} });
+  await expectCommand("drain east --service cart -n shop", 3, /has no ServiceExport shop\/cart/);
+  await expectCommand(
+    "undrain east --service cart -n shop --daemon-namespace mesh --dry-run",
+    0,
+    /shop\/cart in east/,
+  );
+  assert.doesNotMatch(cluster.calls(), /namespaces\/shop\/pods/);
+  await expectCommand("drain east --service shop/cart -n other", 3, /has no ServiceExport shop\/cart/);
+  assert.match(cluster.calls(), /namespaces\/other\/pods/);
 });

@@ -1,4 +1,7 @@
+import assert from "node:assert/strict";
 import { test } from "node:test";
+import { DaemonClient } from "../../../src/cli/operate/daemon-client.ts";
+import { buildStatus } from "../../../src/http/status/status.ts";
 import { facts } from "../../http/facts.ts";
 import { expectCommand } from "../operate/expect-command.ts";
 import { fakeCluster } from "../operate/fake-cluster.ts";
@@ -22,4 +25,16 @@ test("pause fails if an old CRD drops the field", async () => {
   await using cluster = await fakeCluster({ leader: {} });
   cluster.answer(READ_MEMBER, { metadata: {}, spec: {} });
   await expectCommand("pause", 3, /upgrade the CRD/);
+});
+
+test("resume removes the pause although the daemon is too old to know it", async (t) => {
+  await using cluster = await fakeCluster({ leader: {} });
+  const status = buildStatus(facts());
+  const { checks: _, ...self } = status.self;
+  t.mock.method(DaemonClient.prototype, "status", async () => ({ ...status, self }));
+  await expectCommand("pause", 3, /too old/);
+  await expectCommand("resume --dry-run", 0, /the checks are not paused/);
+  assert.doesNotMatch(cluster.calls(), /patch/);
+  await expectCommand("resume", 0, /the checks are not paused/);
+  assert.match(cluster.calls(), /patch .*"pause":null/);
 });
