@@ -19,7 +19,8 @@ Usage: ${DEMO_COMMAND} [--port-base N] [--replicas N] [--keep-state | --separate
   --replicas N    replicas of each daemon, 1 to ${MAX_REPLICAS}; the ports of each replica are 10 higher (default 1)
   --keep-state    restore the clusters from the last demo with --keep-state, and save them at the end. Without this option, the demo
                   starts with new clusters and deletes a saved state
-  --separate      clusters that do not know each other yet, each with its own CA: join them with ${CLI_COMMAND} join
+  --separate      clusters that do not know each other yet, each with its own CA. Join them with:
+                  ${CLI_COMMAND} join --contexts east,west,north
   --help          print this text
 `;
 

@@ -31,7 +31,7 @@ export function walkthrough({ clusters, kubeconfig }: Demo, seconds: number): st
   const examples = shownPath(exampleFolder(dirname(kubeconfig)));
   return `${clusterTable(clusters)}
 
-All on ${DEMO_HOST}. Status: http://${DEMO_HOST}:${clusters[0]?.ports.http}/status
+All on ${DEMO_HOST}. Status page: http://${DEMO_HOST}:${clusters[0]?.ports.http}/
 Log: ${folder}east/daemon.log
 
 Ready after ${seconds.toFixed(1)} s. Three clusters share services; cart is exported from east and west.

@@ -26,7 +26,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   CertificateNotYetValid: "Correct the clock of that cluster, or of this one",
   NoCertificate: "Permit only the daemons of other clusters to connect to the gossip port",
   UntrustedAuthority:
-    "Run causeway join, or add the CA of that cluster to its ClusterSetMember or to the setting trust",
+    "Run causeway join --contexts HERE,PEER, or add the CA of that cluster to its ClusterSetMember or to the setting trust",
   WrongClusterset: "Use the same clusterset and trustDomain in all clusters",
 };
 

@@ -5,4 +5,4 @@
 export const CA_KEY_LOST_FILE = "ca.lost";
 
 export const CA_KEY_LOST_ADVICE =
-  "The key of the CA is lost: run causeway join, then causeway rotate-ca --finish";
+  "The key of the CA is lost: run causeway join --contexts HERE,OTHERS, then causeway rotate-ca --finish --peers OTHERS";

@@ -11,7 +11,7 @@ const GRANT_REFUSALS = ["NamespaceNotGranted", "AddressNotGranted", "PodRangesOv
 type GrantRefusal = (typeof GRANT_REFUSALS)[number];
 
 const IN_POD_RANGE =
-  "it is in a pod range of this cluster, so a connection would not reach the other cluster; translate the range behind a tunnel (causeway join --translate CLUSTER:FROM=TO), use load balancers (causeway install --network NAME), or correct the setting podRanges";
+  "it is in a pod range of this cluster, so a connection would not reach the other cluster; translate the range behind a tunnel (causeway join --contexts HERE,PEER --translate CLUSTER:FROM=TO), use load balancers (causeway install --network NAME), or correct the setting podRanges";
 
 interface ImportGrantsOptions {
   /** This cluster. Its own exports need no grant. */

@@ -44,6 +44,11 @@ for (const replicas of [1, 2])
       rmSync(folder, { recursive: true });
     });
 
+    test("the link that the demo prints leads to the status page", async () => {
+      const response = await fetch(/http:\S+/.exec(walkthrough(demo, 1))![0]);
+      assert.match(await response.text(), /^<!doctype html>/i);
+    });
+
     test("every command that the demo prints succeeds", async () => {
       const pidOfWest = () => demo.clusters.find(({ id }) => id === "west")?.daemon.pid;
       const before = pidOfWest();

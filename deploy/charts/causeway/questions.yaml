@@ -38,7 +38,7 @@ questions:
     type: array[string]
   - variable: gossip.peers
     label: Addresses of other clusters
-    description: Only clusters with a common CA need these. Others are joined with `causeway join`.
+    description: Only clusters with a common CA need these. Others are joined with `causeway join --contexts A,B`.
     group: Network
     type: array[string]
   - variable: dns.service.clusterIP

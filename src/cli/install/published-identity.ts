@@ -2,6 +2,7 @@ import { AUTO_ADDRESS } from "../../config/setting-types.ts";
 import { ANNOTATIONS, CA_SECRET, secretPath } from "../../controllers/certificate/secrets.ts";
 import { DaemonError } from "../../model/errors.ts";
 import { formatHostPort } from "../../model/network/host-port.ts";
+import { DEMO_COMMAND } from "../../runtime/command-names.ts";
 import { fingerprints } from "../../setup/ca-fingerprints.ts";
 import { parseSettings } from "../../setup/daemon-settings.ts";
 import {
@@ -18,6 +19,7 @@ import { usageError } from "../../setup/usage-error.ts";
 import { fields, items, text } from "../../text/json.ts";
 import { isUnknownKind } from "../kubectl.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
+import { findReplicas } from "../operate/replicas.ts";
 import type { Session } from "../operate/session.ts";
 import { HELM_ID_CONFIG_MAP } from "./installation.ts";
 
@@ -52,11 +54,16 @@ export async function readIdentity(
       "Run causeway install there. With another tool, see deploy/runbooks/problems/DuplicateClusterId.md",
     );
   const { addresses = [], trustBundle } = own.status ?? {};
-  if (trustBundle === undefined)
-    throw usageError(
-      `The daemon in context "${context}" publishes no CA: set tls.caFile in its configuration`,
-    );
+  if (trustBundle === undefined) throw usageError(await whyNoAuthority(daemon));
   return { cluster: own.metadata.name, addresses, trustBundle, members };
+}
+
+/** The demo's clusters share one CA by default. Only its replicas are reached without a pod. */
+async function whyNoAuthority({ context, kubectl, namespace }: DaemonClient): Promise<string> {
+  const replicas = await findReplicas(kubectl, namespace).catch(() => []);
+  return replicas.some(({ origin }) => origin !== undefined)
+    ? `The clusters of this demo know each other already. To join them yourself, start it with: ${DEMO_COMMAND} --separate`
+    : `The daemon in context "${context}" publishes no CA: set tls.caFile in its configuration`;
 }
 
 /** A ClusterSetMember outlives its daemon, so it is compared with the id and the CA that are installed now. */

@@ -132,7 +132,9 @@ async function checkPeers(
     const id = findOwnMember(members)?.metadata.name;
     const bundle = members.find(({ metadata }) => metadata.name === cluster)?.spec?.trustBundle;
     if (id !== cluster && (bundle === undefined || !fingerprints(bundle).includes(next)))
-      throw usageError(`Context "${context}" does not trust the new CA yet: run causeway join first`);
+      throw usageError(
+        `Context "${context}" does not trust the new CA yet. First run: ${session.suggest([await session.context(), context], "join")}`,
+      );
     verified.add(id);
   }
   const unverified = (await api.list<Member>(CLUSTERSET_MEMBERS))

@@ -21,7 +21,7 @@ Usage: causeway joiner [OPTION …]
   --context NAME      context of the management cluster (default: the pod's service account, or the current context)
   -n, --namespace NAME  namespace of the Clusters (default: that of the pod, or "default")
   --selector LABELS   the Clusters that form the clusterset (default causeway.dev/clusterset=default)
-  --namespaces LIST   namespaces into which the clusters may export, such as shop,team-* (default: as with causeway join)
+  --namespaces LIST   namespaces into which the clusters may export, such as shop,team-* (default: as with the command join)
   --pod-cidrs-only    accept only endpoints in spec.clusterNetwork.pods.cidrBlocks of the exporting Cluster
   --no-dns            do not change CoreDNS
   --interval TIME     time between two checks of all clusters (default 10s)`;

@@ -9,7 +9,7 @@ import { httpGet } from "../../runtime/http-get.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
 import { CONTROL_PORT, NAME_PREFIX, PAYLOAD_KIB, SERVICE_PORT, USAGE_START } from "./probe-objects.ts";
 
-const HELP = `Runs in the pods that causeway verify creates. It responds with the id of its cluster, and resolves and connects to
+const HELP = `Runs in the pods that the command verify creates. It responds with the id of its cluster, and resolves and connects to
 services on request.
 
 Usage: causeway verify-probe CLUSTER`;

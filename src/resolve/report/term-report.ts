@@ -205,7 +205,7 @@ export function clearingText(service: ServiceName): string {
 }
 
 export function forgottenText(service: ServiceName): string {
-  return `This cluster has forgotten which cluster is the primary. Its own export was a standby, and stays unused. It learns the primary once it has contact with another member; after a reinstallation, run "causeway join". If that does not end it, run "causeway promote ${service} --to CLUSTER" with the contexts of all clusters`;
+  return `This cluster has forgotten which cluster is the primary. Its own export was a standby, and stays unused. It learns the primary once it has contact with another member; after a reinstallation, run "causeway join --contexts HERE,PEER". If that does not end it, run "causeway promote ${service} --to CLUSTER" with the contexts of all clusters`;
 }
 
 function dissentText({ followed, dissenters }: Terms): string {

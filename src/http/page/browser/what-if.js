@@ -138,7 +138,7 @@ function serviceList(level, outcome, services, describe) {
         h("p", null, h("strong", null, each.service), " ", describe(each), each.load && loadText(each.load)),
       ),
     length > MAX_LISTED &&
-      note(`and ${numberText(length - MAX_LISTED)} more, which kubectl causeway whatif lists`),
+      note(`and ${numberText(length - MAX_LISTED)} more, which the command whatif lists`),
   );
 }
 

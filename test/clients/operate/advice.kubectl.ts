@@ -1,0 +1,103 @@
+/** Follows the advice of runbooks, pages and messages in the situations in which it is given. The last tests stop west's daemon. */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { PROJECT } from "../../../deploy/release/project.ts";
+import type { RunningCluster } from "../../../src/demo/demo.ts";
+import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
+import { commandsInPage } from "../../cli/suggested-commands.ts";
+import { RUNBOOKS } from "../../deploy/runbooks.ts";
+import { causeway } from "../../support/run-command.ts";
+import { commandsOf, runInShell } from "../documents.ts";
+import { findKubectl } from "../kubectl.ts";
+import { CONTEXTS, untilUndisturbed, useDemo } from "./demo.ts";
+
+const { demo, folder, kubectl } = await useDemo({
+  settings: { gossip: { heartbeatMs: 10_000 }, replica: { leaseMs: 60_000, renewMs: 40_000 } },
+});
+const [, west] = demo.clusters as [RunningCluster, RunningCluster];
+
+/** Runs the command with which a line of the output ends. */
+function follow(printed: string, code: number, ...patterns: readonly RegExp[]): Promise<string> {
+  const [, line] = /: src\/cli\/causeway (.*)$/m.exec(printed) ?? assert.fail(`No command in:\n${printed}`);
+  return expectCommand(line!, code, ...patterns);
+}
+
+test("the commands with which the runbooks move traffic work in the cluster that has the alert", async () => {
+  const all = [...RUNBOOKS.values()].flatMap(commandsInPage).map((words) => words.join(" "));
+  const moving = new Set(all.filter((line) => /^(drain|undrain|pause|resume)\b/.test(line)));
+  assert.ok(moving.size >= 5);
+  for (const line of moving) {
+    const printed = await expectCommand(line, 0);
+    if (!line.startsWith("drain")) continue;
+    await awaitCommand("explain shop/cart", 0, /goes to (east|own cluster)[^,]*$/m, /west is draining/);
+    await follow(printed, 0, /is not drained/);
+    await untilUndisturbed(demo);
+  }
+});
+
+test("status, check and explain name a policy whose selector matches nothing, and stay healthy", async (t) => {
+  const policy = {
+    apiVersion: "causeway.dev/v1alpha1",
+    kind: "FailoverPolicy",
+    metadata: { name: "web", namespace: "shop" },
+    spec: { targetRef: { selector: { matchLabels: { app: "cart" } } } },
+  };
+  await kubectl.ok("apply -f -", [], { input: JSON.stringify(policy) });
+  t.after(() => kubectl.ok("-n shop delete failoverpolicy web"));
+  for (const line of ["status", "status -n shop", "check --only services", "explain shop/cart"])
+    await awaitCommand(line, 0, /- NoServiceImport:? FailoverPolicy shop\/web: .*exportedLabels/);
+});
+
+test("explain leads from a name that fails to one that works", async (t) => {
+  t.after(() => kubectl.ok("-n shop delete serviceexport orders"));
+  await follow(await expectCommand("explain shop/orders", 2), 0, /exported shop\/orders/);
+  await awaitCommand("explain orders.shop.svc.clusterset.local --context north", 0, /goes to east/);
+  await expectCommand("explain orders.shop.svc.cluster.local --context north", 2, /does not resolve/);
+  await expectCommand("explain orders.shop.svc.cluster.local", 1, /reaches no other cluster/);
+});
+
+test("export --selector exports what it finds, although one cluster has only clients", async () => {
+  await kubectl.ok("--context west -n shop label service cart tier=shared");
+  await expectCommand(
+    `export -l tier=shared -n shop ${CONTEXTS}`,
+    0,
+    /west: shop\/cart is already/,
+    /- north: No Service matches/,
+  );
+  await expectCommand(`export -l tier=none -n shop ${CONTEXTS}`, 2, /No Service matches/);
+});
+
+test("join says how to start the demo for it", async () => {
+  await expectCommand("join --contexts east,west", 2, /start it with: npm start -- --separate/);
+});
+
+test("status and explain warn while unchecked endpoints get traffic in a cluster whose daemon stays away", async () => {
+  await expectCommand("pause --context west", 0);
+  await west.daemon[Symbol.asyncDispose]();
+  const warning = /! PeerSilent west: Its daemon shut down .* shop\/cart still goes there/;
+  await awaitCommand("status --context north", 1, /^! north: Requests from north to west may fail/, warning);
+  await expectCommand("explain shop/cart --context north", 1, warning);
+});
+
+test("the policy to which drain refers takes one service out of a cluster without a daemon", async () => {
+  await expectCommand(`drain west --service shop/cart ${CONTEXTS}`, 3, /give west weight 0 .* docs incident/);
+  const page = readFileSync(`${PROJECT}deploy/manual/incident.md`, "utf8");
+  const commands = commandsOf(page, "## Take a service out of a cluster without a daemon");
+  const [apply = "", remove = ""] = commands.split(/^kubectl causeway .*\n/m);
+  const run = async (lines: string) =>
+    runInShell(folder, await findKubectl(), `export KUBECONFIG=${demo.kubeconfig}\n${lines}`);
+  await run(apply);
+  await awaitCommand("explain shop/cart --context north", 0, /goes to east/, /^ {2}west: .*weight 0/m);
+  await run(remove);
+});
+
+test("drain gives the command that takes a whole cluster out without its daemon", async () => {
+  const { stderr } = await causeway("drain", "west", ...CONTEXTS.split(" "));
+  await follow(stderr.split("\n").at(-2)!, 0, /north: west is draining \(only for this cluster\)/);
+});
+
+test("resume removes the pause of a cluster without a daemon", async () => {
+  await expectCommand("resume --context west", 3, /No pause is set now/);
+  assert.equal(await kubectl.ok("--context west get csm west -o jsonpath={.spec.pause}"), "");
+});
