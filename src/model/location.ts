@@ -4,17 +4,31 @@ export interface Location {
   readonly region: string;
   /** The region in the labels of its nodes. Versions up to 0.4.0 do not report it. */
   readonly nodeRegion?: string;
-  /** The setting `zone`, or the zone of its nodes if they have only one. */
+  /**
+   * The regions of its nodes, if they are in several and the setting is empty. `nodeRegion` is then the last one on which they
+   * agreed. Only warnings use this, and versions up to 0.5.0 do not report it.
+   */
+  readonly mixedRegions?: readonly string[];
+  /** The setting `zone`, or the zone of its nodes if they have had only one during the last day. */
   readonly zone: string;
 }
 
-export type RegionMatch = "same" | "other";
+/** `sameByDefault` counts as the same region, but rests on a name that unrelated sites have too. */
+export type RegionMatch = "same" | "sameByDefault" | "other";
+
+/** Maximum length of {@link Location.mixedRegions}. It is also in the protocol, and in the CRD of ClusterSetMember. */
+export const MAX_MIXED_REGIONS = 8;
 
 export const NO_LOCATION: Location = { region: "", zone: "" };
 
 /** Copies the location out of a larger object. */
-export function locationOf({ region, nodeRegion, zone }: Location = NO_LOCATION): Location {
-  return { region, ...(nodeRegion ? { nodeRegion } : {}), zone };
+export function locationOf({ region, nodeRegion, mixedRegions, zone }: Location = NO_LOCATION): Location {
+  return {
+    region,
+    ...(nodeRegion ? { nodeRegion } : {}),
+    ...(mixedRegions?.length ? { mixedRegions } : {}),
+    zone,
+  };
 }
 
 /** The name of a cluster's region, as reports show it and policies name it. */
@@ -28,8 +42,18 @@ export function regionOf({ region, nodeRegion = "" }: Location = NO_LOCATION): s
  * @returns undefined if the answer is unknown
  */
 export function compareRegions(a: Location, b: Location): RegionMatch | undefined {
-  if (regionOf(a) !== "" && regionOf(a) === regionOf(b)) return "same";
-  if (a.region && b.region) return "other";
-  if (a.nodeRegion && b.nodeRegion) return a.nodeRegion === b.nodeRegion ? "same" : "other";
+  if (a.region && b.region) return a.region === b.region ? "same" : "other";
+  if (regionOf(a) !== "" && regionOf(a) === regionOf(b)) return matchOf(regionOf(a));
+  if (a.nodeRegion && b.nodeRegion) return a.nodeRegion === b.nodeRegion ? matchOf(a.nodeRegion) : "other";
   return undefined;
+}
+
+/** OpenStack calls its region `RegionOne` by default, and some of its installers `regionOne`. */
+function matchOf(sharedRegion: string): RegionMatch {
+  return sharedRegion.toLowerCase() === "regionone" ? "sameByDefault" : "same";
+}
+
+/** Such names repeat in every region. AKS calls the zone `0` if a node has none, and OpenStack's default zone is `nova`. */
+export function isGenericZone(zone: string): boolean {
+  return /^(\d+|nova)$/.test(zone);
 }

@@ -2,7 +2,7 @@ import type { MemberView } from "../model/member.ts";
 import { primaryOf } from "../model/term.ts";
 import { findShortage } from "../resolve/report/endpoints-condition.ts";
 import { findFailedInUse, usesOnlyFailedEndpoints } from "../resolve/report/failed-in-use.ts";
-import { boundaryWarning, numberedZoneWarning } from "../resolve/report/location-warnings.ts";
+import { boundaryWarning, genericNameWarning } from "../resolve/report/location-warnings.ts";
 import { publicAddressWarning } from "../resolve/report/public-address.ts";
 import { returnWarning } from "../resolve/report/return-warning.ts";
 import { shareWarning } from "../resolve/report/share-warning.ts";
@@ -86,7 +86,7 @@ function configurationProblems(imported: ImportFacts["imported"]): readonly Prob
     ["ReturnToFewPods", source === "default" ? returnWarning(imported) : undefined],
     ["PublicAddress", publicAddressWarning(imported)],
     ["BoundaryBypassed", boundaryWarning(imported)],
-    ["RegionMissing", source === "policy" ? undefined : numberedZoneWarning(imported)],
+    ["RegionMissing", source === "policy" ? undefined : genericNameWarning(imported)],
   ] as const;
   return warnings.flatMap(([code, message]) =>
     message === undefined ? [] : problemOf(code, imported.service, message),

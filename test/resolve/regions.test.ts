@@ -71,7 +71,8 @@ function failOver(
     members,
     self: EAST,
   }).conditions[0]!;
-  return { to: [...reachOf(imported).keys()].join(), warning: reason === "RegionMissing" ? message : "" };
+  const warning = reason === "RegionMissing" ? message.replace(/\n.* has no standby.*/, "") : "";
+  return { to: [...reachOf(imported).keys()].join(), warning };
 }
 
 function problemsOf(imported: ImportedService): readonly string[] {
@@ -125,15 +126,105 @@ test("a policy is quiet about regions that it does not need", () => {
 test("a zone that matches only by its number is a warning, in tiers, hints and DNS names", () => {
   assert.match(
     failOver(located({ zone: "0" }, {}, { zone: "0" }), {}).warning,
-    /only the number of a zone with north,/,
+    /only a zone name like 0 or nova with north,/,
   );
   for (const type of ["ClusterSetIP", "Headless"] as const) {
     const problems = (zone: string, facts = located()) =>
       problemsOf(resolve(podsIn([[], [zone]], { ...CLOSE, type }), { facts, nodeZones: [zone] }));
     assert.deepEqual(
-      [problems("1"), problems("eu-a"), problems("1", located(EU, US))],
-      [["RegionMissing shop/cart"], [], []],
+      [problems("1"), problems("nova"), problems("eu-a"), problems("1", located(EU, US))],
+      [["RegionMissing shop/cart"], ["RegionMissing shop/cart"], [], []],
     );
+  }
+});
+
+test("a cluster that is near only by OpenStack's default names is a warning, until both have the setting", () => {
+  const site = { nodeRegion: "RegionOne", zone: "nova" };
+  for (const west of [site, { ...site, zone: "" }, { ...site, region: "oslo" }]) {
+    const { to, warning } = failOver(located(site, west, US));
+    assert.equal(to, "west");
+    assert.match(
+      warning,
+      /^Traffic may leave the site: this cluster and west share only OpenStack's default/,
+    );
+  }
+  for (const known of [{ region: "RegionOne" }, { zone: "oslo-1" }])
+    assert.deepEqual(failOver(located({ ...site, ...known }, { ...site, ...known }, US)), {
+      to: "west",
+      warning: "",
+    });
+  assert.equal(
+    failOver(located(site, site, US), { tiers: [{ kind: "clusters", clusters: [WEST] }] }).warning,
+    "",
+  );
+  assert.match(failOver(located({ zone: "nova" }, { zone: "nova" }, US)).warning, /0 or nova with west,/);
+  const hinted = resolve(podsIn([[], ["b"]], CLOSE), { facts: located(site, site), nodeZones: ["a"] });
+  assert.deepEqual(problemsOf(hinted), ["RegionMissing shop/cart"]);
+});
+
+const [POLAND, POLAND_CAPITALS] = [{ nodeRegion: "polandcentral" }, { nodeRegion: "PolandCentral" }];
+
+test("a policy shows both spellings if a tier lacks a cluster only because of the case of a name", () => {
+  const named = { tiers: [{ kind: "regions", regions: ["polandcentral"] }], after: "nothing" } as const;
+  for (const rules of [IN_REGION, named]) {
+    const { to, warning } = failOver(located(POLAND, POLAND_CAPITALS, US), rules);
+    assert.equal(to, "");
+    assert.match(
+      warning,
+      /does not include west: PolandCentral differs from polandcentral only in case; use one/,
+    );
+  }
+  const zones = located({ ...EU, zone: "eu-a" }, { ...EU, zone: "EU-A" }, US);
+  assert.match(failOver(zones, {}).warning, /"same zone" does not include west: EU-A differs from eu-a/);
+  assert.equal(failOver(zones, IN_REGION).warning, "");
+});
+
+const MIXED = { mixedRegions: ["apac", "eu-west-1"] };
+const MIXED_TEXT = "has nodes in several regions (apac, eu-west-1) and counts as being in";
+const MIXED_REMEDY = "keep its pods in one region, and set region to that one";
+
+function inRegions(...regions: string[]): Partial<FailoverRules> {
+  return { tiers: [{ kind: "regions", regions }], after: "nothing" };
+}
+
+test("a policy names a cluster with nodes in two regions if its tier depends on the region", () => {
+  const warningFor = (cluster: string) =>
+    `Traffic may go to another region than intended: ${cluster} ${MIXED_TEXT} eu-west-1; ${MIXED_REMEDY}`;
+  for (const rules of [IN_REGION, inRegions("eu-west-1"), {}])
+    assert.deepEqual(failOver(located(EU, { ...EU, ...MIXED }, US), rules), {
+      to: "west",
+      warning: warningFor("west"),
+    });
+  assert.equal(failOver(located({ ...EU, ...MIXED }, EU, US)).warning, warningFor("east"));
+  assert.equal(
+    failOver(located(EU, { ...EU, ...MIXED }, { nodeRegion: "apac" }), inRegions("apac")).warning,
+    warningFor("west"),
+  );
+});
+
+test("a policy is quiet about a cluster whose regions all lead to the same tier", () => {
+  const first = { tiers: [{ kind: "clusters", clusters: [WEST] }, ...IN_REGION.tiers] } as const;
+  const facts = located(EU, { ...EU, ...MIXED }, { nodeRegion: "apac" });
+  for (const rules of [first, inRegions("apac", "eu-west-1")])
+    assert.equal(failOver(facts, rules).warning, "");
+  for (const west of [MIXED, { ...EU, ...MIXED }])
+    assert.equal(failOver(located(EU, west, US), inRegions("us-east-1")).warning, "");
+});
+
+test("no message advises to label nodes that are in two regions", () => {
+  const messages = [
+    failOver(located(EU, MIXED, US)).warning,
+    failOver(located(EU, MIXED, US), inRegions("eu-west-1")).warning,
+    failOver(located(MIXED, EU, US)).warning,
+    failOver(located(MIXED, MIXED, MIXED), {}).warning,
+    whatIf("region:eu-west-1", located(EU, MIXED, US)),
+    whatIf("zone:0", located(EU, MIXED, EU)),
+    whatIf("region:eu-west-1", located(MIXED, MIXED, MIXED)),
+    whatIf("region:other", located(MIXED, MIXED, MIXED)),
+  ];
+  for (const message of messages) {
+    assert.ok(message.endsWith(`${MIXED_TEXT} none; ${MIXED_REMEDY}`), message);
+    assert.doesNotMatch(message, /label/);
   }
 });
 
@@ -202,5 +293,42 @@ test("a forecast loses a region under each of its names, and names the clusters 
     whatIf("region:eu-west-1", located(EU, {}, US)),
     /west 50 %\n.* does not include west: .*label the nodes/,
   );
-  assert.match(whatIf("region:eu", located()), /^No region is known for east, west, north; label the nodes/);
+  assert.match(whatIf("region:eu", located()), /no region is known for east, north, west; label the nodes/);
+});
+
+test("a forecast names a cluster that has nodes in the lost region and in another", () => {
+  const west = { ...EU, ...MIXED };
+  const assumption = `assumes that each cluster is in one region: west ${MIXED_TEXT} eu-west-1; ${MIXED_REMEDY}`;
+  for (const without of ["region:eu-west-1", "region:apac", "zone:eu-west-1/0", "zone:apac/0"])
+    assert.ok(whatIf(without, located(EU, west, { nodeRegion: "apac" })).endsWith(assumption), without);
+  assert.doesNotMatch(whatIf("region:us-east-1", located(EU, west, US)), /assumes/);
+  assert.match(
+    whatIf("region:apac", located(EU, west, US)),
+    /^No whole cluster is in region apac: west has nodes/,
+  );
+});
+
+test("a forecast names a cluster that it spares only because of the case of a name", () => {
+  const facts = located(POLAND, POLAND_CAPITALS, US);
+  for (const without of ["region:polandcentral", "zone:polandcentral/0"])
+    assert.match(
+      whatIf(without, facts),
+      /does not include west: PolandCentral differs from polandcentral only/,
+    );
+  assert.match(
+    whatIf("zone:eu-a", located({ ...EU, zone: "eu-a" }, { ...EU, zone: "EU-A" }, US)),
+    /zone eu-a does not include west: EU-A differs from eu-a only/,
+  );
+  assert.doesNotMatch(whatIf("region:us-east-1", facts), /assumes/);
+});
+
+test("a forecast says if it takes clusters for one site because of OpenStack's default names", () => {
+  const site = { nodeRegion: "RegionOne", zone: "nova" };
+  for (const without of ["region:RegionOne", "zone:nova"])
+    assert.match(whatIf(without, located(site, site, US)), /east, west are at one site, but they share only/);
+  assert.doesNotMatch(whatIf("region:RegionOne", located(site, EU, US)), /assumes/);
+  assert.match(
+    whatIf("zone:nova", located({ ...EU, zone: "nova" }, { zone: "nova" }, US)),
+    /also lost in west/,
+  );
 });

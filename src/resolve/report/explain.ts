@@ -32,7 +32,7 @@ import {
 } from "../traffic/failover-text.ts";
 import { followsHints, partOf, partsOf, routesOf } from "../traffic/routes.ts";
 import type { AttachmentReport } from "./attachment-report.ts";
-import { boundaryWarning, numberedZoneWarning } from "./location-warnings.ts";
+import { boundaryWarning, genericNameWarning } from "./location-warnings.ts";
 import { publicAddressWarning } from "./public-address.ts";
 import { returnWarning } from "./return-warning.ts";
 import { shareWarning } from "./share-warning.ts";
@@ -155,7 +155,7 @@ export function explain(
     shareWarning(imported),
     publicAddressWarning(imported),
     boundaryWarning(imported),
-    numberedZoneWarning(imported),
+    genericNameWarning(imported),
   ].filter((each) => each !== undefined);
   const terms = termProgress && explainTerms(imported, termProgress);
   return {

@@ -1,12 +1,20 @@
 import { unknownNameText } from "../../config/suggest.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
-import { compareRegions, type RegionMatch, regionOf } from "../../model/location.ts";
+import { compareRegions, isGenericZone, regionOf } from "../../model/location.ts";
 import { type ClusterId, isClusterId, type ServiceName } from "../../model/names.ts";
 import { listText } from "../../text/printable.ts";
 import type { ClusterFacts } from "../selection/cluster-facts.ts";
 import type { Locality } from "../selection/locality.ts";
 import { zonesOf } from "../table/compact-endpoints.ts";
-import { isNumberedZone, REGION_REMEDY, unknownRegionText } from "./location-warnings.ts";
+import {
+  DEFAULT_REGION_TEXT,
+  inLowerCase,
+  isMixed,
+  mixedRegionsText,
+  namesOf,
+  spellingText,
+  unknownRegionText,
+} from "./location-warnings.ts";
 
 /** A part of the clusterset that a forecast assumes to fail. */
 export interface Loss {
@@ -28,7 +36,10 @@ export interface LostPart extends Omit<Loss, "kind" | "name"> {
   readonly zone?: string | undefined;
 }
 
-export type KnownNames = Readonly<Record<Loss["kind"], ReadonlySet<string>>>;
+export interface KnownNames extends Readonly<Record<Loss["kind"], ReadonlySet<string>>> {
+  /** To explain why a region is not among the names. */
+  readonly members?: readonly Locality[];
+}
 
 /** Reads `west`, `region:us`, `zone:eu-a` or `zone:eu/1`. */
 export function readLoss(text: string): Loss | undefined {
@@ -57,6 +68,7 @@ export function listKnownNames(members: readonly Locality[], imports: Iterable<I
     cluster: new Set(members.map(({ cluster }) => cluster)),
     region: new Set(regionsOf(members)),
     zone: new Set(zones),
+    members,
   };
 }
 
@@ -70,8 +82,13 @@ export function unknownLoss(losses: readonly Loss[], known: KnownNames): string 
   if (unknown === undefined) return undefined;
   const { kind } = unknown;
   const name = unknown.name.replace("*/", "");
-  if (kind === "region" && known.region.size === 0)
-    return `No region is known for ${listText([...known.cluster])}; ${REGION_REMEDY}`;
+  const { members = [] } = known;
+  const { region = "" } = placeOf(unknown);
+  const partly = members.filter((each) => hasNodesIn(region, each));
+  if (partly.length > 0 && !known.region.has(region))
+    return `No whole cluster is in region ${region}: ${mixedRegionsText(partly)}`;
+  if (kind === "region" && known.region.size === 0 && members.length > 0)
+    return `The forecast needs regions: ${unknownRegionText(members)}`;
   const names = [...known[kind]];
   const meant = names.filter((each) => each.endsWith(`/${name}`)).map((each) => `zone:${each}`);
   if (meant.length > 0) return `Several regions have a zone ${name}; write one of ${listText(meant.sort())}`;
@@ -83,44 +100,81 @@ export function unknownLoss(losses: readonly Loss[], known: KnownNames): string 
   );
 }
 
-/** Finds the clusters that the losses affect. A cluster whose region is unknown is in no region, and loses a zone by its name. */
+/** Finds the clusters that the losses affect. */
 export function locateLosses(losses: readonly Loss[], members: readonly Locality[]): readonly LostPart[] {
   return losses.flatMap((loss): readonly LostPart[] => {
     const { kind, name, ...manner } = loss;
     if (kind === "cluster") return [{ cluster: name as ClusterId, ...manner }];
-    const { region, zone } = placeOf(loss);
-    const { same = [], unknown = [] } = groupByRegion(members, region);
-    return (kind === "region" ? same : [...same, ...unknown]).map(({ cluster }) => ({
-      cluster,
-      zone,
-      ...manner,
-    }));
+    const place = placeOf(loss);
+    return clustersHitAt(place, members).map(({ cluster }) => ({ cluster, zone: place.zone, ...manner }));
   });
 }
 
-/** Names the clusters for which {@link locateLosses} has to guess. */
+/** Names the clusters for which {@link locateLosses} has to guess, or relies on a doubtful name. */
 export function warningsForLosses(
   losses: readonly Loss[],
   facts: readonly ClusterFacts[],
 ): readonly string[] {
   const members = facts.filter(({ verdict }) => verdict !== "left" && verdict !== "revoked");
-  return losses.flatMap((loss) => {
-    if (loss.kind === "cluster" || loss.name.startsWith("*/")) return [];
-    const { region, zone } = placeOf(loss);
-    if (zone !== undefined && !isNumberedZone(zone)) return [];
-    const { unknown = [] } = groupByRegion(members, region);
-    const guessed = unknown.filter((each) => region !== undefined || regionOf(each) === "");
-    if (guessed.length === 0) return [];
-    const names = listText(guessed.map(({ cluster }) => cluster));
-    const guess =
-      zone === undefined
-        ? `region ${region} does not include ${names}`
-        : `zone ${zone} is also lost in ${names}`;
-    return `The forecast assumes that ${guess}: ${unknownRegionText(guessed)}`;
-  });
+  return losses
+    .filter(({ kind }) => kind !== "cluster")
+    .flatMap((loss) => [...spellingAssumptions(loss, members), ...regionAssumptions(loss, members)])
+    .map((assumption) => `The forecast assumes that ${assumption}`);
 }
 
-function placeOf({ kind, name }: Loss): { readonly region?: string; readonly zone?: string } {
+/** Names the clusters that the loss spares only because they write its region or zone in another case. */
+function spellingAssumptions(loss: Loss, members: readonly Locality[]): readonly string[] {
+  const lostBy = (place: Place, all: readonly Locality[]) => {
+    const { zone } = place;
+    const hit = clustersHitAt(place, all).filter((each) => !zone || each.zone === "" || each.zone === zone);
+    return new Set(hit.map(({ cluster }) => cluster));
+  };
+  const lost = lostBy(placeOf(loss), members);
+  const meant = lostBy(placeOf({ ...loss, name: loss.name.toLowerCase() }), members.map(inLowerCase));
+  const spared = members.filter(({ cluster }) => meant.has(cluster) && !lost.has(cluster));
+  if (spared.length === 0) return [];
+  const wanted = Object.values(placeOf(loss));
+  return [`${loss.kind} ${loss.name} does not include ${namesOf(spared)}: ${spellingText(wanted, spared)}`];
+}
+
+function regionAssumptions(loss: Loss, members: readonly Locality[]): readonly string[] {
+  const { region, zone } = placeOf(loss);
+  // Any other name of a zone exists in only one region.
+  if (region === "*" || (zone !== undefined && !isGenericZone(zone))) return [];
+  const { same = [], unknown = [] } = groupByRegion(members, region);
+  const guessed = unknown.filter((each) => region !== undefined || regionOf(each) === "");
+  const hit = clustersHitAt({ region, zone }, members);
+  const byDefault = hit.filter((a) => hit.some((b) => a !== b && compareRegions(a, b) === "sameByDefault"));
+  const mixed = members
+    .filter((each) => isMixed(each) && !guessed.includes(each))
+    .filter((each) => same.includes(each) || hasNodesIn(region, each));
+  const guess = zone === undefined ? `region ${region} does not include` : `zone ${zone} is also lost in`;
+  return [
+    ...(guessed.length > 0 ? [`${guess} ${namesOf(guessed)}: ${unknownRegionText(guessed)}`] : []),
+    ...(mixed.length > 0 ? [`each cluster is in one region: ${mixedRegionsText(mixed)}`] : []),
+    ...(byDefault.length > 0
+      ? [`${namesOf(byDefault)} are at one site, but they share only ${DEFAULT_REGION_TEXT}`]
+      : []),
+  ];
+}
+
+/** A cluster whose region is unknown is in no region, and loses a zone by its name. */
+function clustersHitAt({ region, zone }: Place, members: readonly Locality[]): readonly Locality[] {
+  const { same = [], unknown = [] } = groupByRegion(members, region);
+  return zone === undefined ? same : [...same, ...unknown];
+}
+
+/** Whether the region is one of several in which the cluster has nodes. */
+function hasNodesIn(region: string | undefined, { mixedRegions = [] }: Locality): boolean {
+  return mixedRegions.some((each) => each === region);
+}
+
+interface Place {
+  readonly region?: string | undefined;
+  readonly zone?: string | undefined;
+}
+
+function placeOf({ kind, name }: Loss): Place {
   if (kind === "region") return { region: name };
   const at = name.lastIndexOf("/");
   return { ...(at >= 0 && { region: name.slice(0, at) }), zone: name.slice(at + 1) };
@@ -130,10 +184,11 @@ function placeOf({ kind, name }: Loss): { readonly region?: string; readonly zon
 function groupByRegion(
   members: readonly Locality[],
   region: string | undefined,
-): Partial<Record<RegionMatch | "unknown", Locality[]>> {
+): Partial<Record<"same" | "other" | "unknown", Locality[]>> {
   const named = members.filter((each) => regionOf(each) === region);
   return Object.groupBy(members, (member) => {
     const matches = named.flatMap((each) => compareRegions(each, member) ?? []);
-    return matches.includes("same") ? "same" : (matches[0] ?? "unknown");
+    if (matches.length === 0) return "unknown";
+    return matches.every((match) => match === "other") ? "other" : "same";
   });
 }

@@ -12,7 +12,12 @@ import { type Labels, selectorText } from "../../model/selector.ts";
 import { type Locality, nearnessOf } from "../selection/locality.ts";
 import { isNodeLocal, NODE_LOCAL } from "../selection/node-local.ts";
 import { findTier, isMatch, type TierCandidate, tierText } from "../selection/tier-order.ts";
-import { missingRegionWarnings, numberedZoneWarning } from "./location-warnings.ts";
+import {
+  genericNameWarning,
+  missingRegionWarnings,
+  mixedRegionWarnings,
+  spellingWarnings,
+} from "./location-warnings.ts";
 import { returnWarning } from "./return-warning.ts";
 import { shareWarning } from "./share-warning.ts";
 import { standbyWarning } from "./standby.ts";
@@ -68,7 +73,7 @@ export function warningsForTiers(
 }
 
 /**
- * Warnings for clusters whose region the policy needs, and that have none.
+ * Warnings for clusters whose place the policy needs, if it is unknown or ambiguous.
  * @param services only their exporters count. Undefined for the default policy, for which all members do
  */
 export function warningsForRegions(
@@ -83,8 +88,10 @@ export function warningsForRegions(
     services && new Set(services.flatMap(({ clusters }) => clusters.map(({ cluster }) => cluster)));
   const concerned = members.filter(({ cluster }) => exporters?.has(cluster) ?? true);
   const messages = new Set([
-    ...(services ?? []).flatMap((each) => numberedZoneWarning(each) ?? []),
+    ...spellingWarnings(rules, own, concerned),
     ...missingRegionWarnings(rules, own, concerned),
+    ...mixedRegionWarnings(rules, own, concerned),
+    ...(services ?? []).flatMap((each) => genericNameWarning(each) ?? []),
   ]);
   return Array.from(messages, (message) => ({ reason: "RegionMissing", message }));
 }

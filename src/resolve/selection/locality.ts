@@ -12,5 +12,5 @@ export function nearnessOf(self: Locality, other: Locality): Nearness {
   const match = compareRegions(self, other);
   if (match === "other") return 3;
   if (self.zone !== "" && self.zone === other.zone) return 1;
-  return match === "same" ? 2 : 3;
+  return match === undefined ? 3 : 2;
 }
