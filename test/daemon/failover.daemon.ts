@@ -5,7 +5,7 @@ import { DEMO_HOST } from "../../src/demo/ports.ts";
 import { DEPLOYMENTS, NODES, SERVICES } from "../../src/embedded-kubernetes/api/kinds/resources.ts";
 import type { KubeObject, ResourceName } from "../../src/embedded-kubernetes/api/objects.ts";
 import { eventually } from "../support/eventually.ts";
-import { type DemoClusters, dig, openDemoClusters, ready as untilReady } from "./demo-clusters.ts";
+import { type DemoClusters, dig, openDemoClusters, status, ready as untilReady } from "./demo-clusters.ts";
 import { EVENTS, IMPORTS, MEMBERS, SLICES } from "./kinds.ts";
 
 interface FailoverPolicy extends KubeObject {
@@ -191,10 +191,11 @@ describe("failover", () => {
     relabel(east, "east-2", "zone", "eu-a");
     await untilStored(east, "east", /emptySince/);
     await crashAndRestart(east);
-    const { self } = JSON.parse(await ask(east, "/status"));
+    const { self } = await status(east);
     assert.equal(self.zone, "");
-    assert.match(self.location, /zone eu-a \(node labels\), zone eu-b \(no nodes; counted until /);
+    assert.match(self.location ?? "", /zone eu-a \(node labels\), zone eu-b \(no nodes; counted until /);
     relabel(east, "east-2", "zone", "eu-b");
+    await untilStored(east, "east", /\{"name":"eu-b"\}/);
   });
 
   test("a cluster that returns with fewer pods shares its traffic, also after a restart", async () => {
