@@ -619,6 +619,9 @@ spec:
                           isRecovering:
                             description: The endpoints respond again, and wait for the end of their hold.
                             type: boolean
+                          isSinceOutage:
+                            description: "The finding began after gossip had lost contact, so it moves no traffic under `onIsolation: Freeze`."
+                            type: boolean
                           node:
                             description: The node of the endpoints.
                             type: string

@@ -8,7 +8,7 @@ import {
   locateLosses,
   warningsForLosses,
 } from "../resolve/report/losses.ts";
-import { type ResolveInput, resolveService } from "../resolve/resolve.ts";
+import { resolveService } from "../resolve/resolve.ts";
 import type { ClusterTracker } from "../resolve/selection/cluster-tracker.ts";
 import {
   type AttachedConsequence,
@@ -18,13 +18,14 @@ import {
   type Forecast,
   forecastOf,
 } from "../resolve/what-if.ts";
+import type { Present } from "../resolve/what-if-inputs.ts";
 import { type CheckEffect, findCheckEffects, type PauseForecast } from "../resolve/what-if-paused.ts";
 import { forecastPromotion, type PromotionForecast } from "../resolve/what-if-promoted.ts";
 import { nextTurn, SLICE_MS } from "../runtime/event-loop.ts";
 import type { History } from "./history.ts";
 import type { ResolveInputs } from "./resolve-inputs.ts";
 
-/** Predicts where traffic would go after a loss, a promotion or a pause, from the resolver's present inputs. */
+/** Predicts where traffic would go after a loss, a promotion or a pause, by resolving services with other inputs. It changes no state. */
 export class Forecaster {
   readonly #inputs: ResolveInputs;
   readonly #clusters: ClusterTracker;
@@ -58,9 +59,9 @@ export class Forecaster {
     await this.#forEachService(signal, (imported) => {
       const { service } = imported;
       if (losses.some((loss) => (loss.service ?? service) !== service)) return;
-      const input = this.#inputOf(service);
-      consequences.set(service, consequenceOf(imported, input, losses, withUsage));
-      attached.push(...attachedConsequences(attachedTo(service), imported, input, losses, withUsage));
+      const present = this.#presentOf(service);
+      consequences.set(service, consequenceOf(imported, present, losses, withUsage));
+      attached.push(...attachedConsequences(attachedTo(service), imported, present, losses, withUsage));
     });
     if (signal.aborted) return undefined;
     return { ...forecastOf(consequences, attached), ...(warnings.length > 0 && { warnings }) };
@@ -73,8 +74,8 @@ export class Forecaster {
     attached: readonly AttachedService[],
   ): PromotionForecast | undefined {
     const imported = this.#history.table.get(service);
-    const input = this.#inputOf(service);
-    return imported && forecastPromotion(imported, input, attached, to);
+    const present = this.#presentOf(service);
+    return imported && forecastPromotion(imported, present, attached, to);
   }
 
   /** @returns undefined if the signal ended the calculation */
@@ -87,19 +88,24 @@ export class Forecaster {
   /** The endpoints of a service that a pause, or its end, would put into use or out of use. */
   checkEffectsOf(service: ServiceName): readonly CheckEffect[] {
     const [checked, paused] = [false, true].map((isPaused) =>
-      resolveService(this.#inputOf(service, isPaused)),
+      resolveService(this.#inputs.inputOf(this.#inputs.exportsOf(service, { isPaused }))),
     );
     return checked && paused ? findCheckEffects(checked, paused) : [];
   }
 
-  #inputOf(service: ServiceName, isPaused?: boolean): ResolveInput {
-    return this.#inputs.inputOf(this.#inputs.exportsOf(service, isPaused));
+  #presentOf(service: ServiceName): Present {
+    return {
+      self: this.#clusters.self,
+      members: this.#clusters.allFacts,
+      inputWith: (change) => this.#inputs.inputOf(this.#inputs.exportsOf(service, { change })),
+    };
   }
 
+  /** Visits the services that have clients: those that this cluster imports, or serves to outside clients. */
   async #forEachService(signal: AbortSignal, visit: (imported: ImportedService) => void): Promise<void> {
     let untilMs = performance.now() + SLICE_MS;
     for (const imported of this.#history.table.values()) {
-      visit(imported);
+      if (imported.namespaceExists || imported.outside?.exists) visit(imported);
       if (performance.now() < untilMs) continue;
       await nextTurn();
       if (signal.aborted) return;

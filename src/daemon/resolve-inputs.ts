@@ -42,6 +42,14 @@ export interface Exports {
   readonly admitted: readonly ServiceExportState[];
 }
 
+/** How the exports of a forecast differ from the present ones. */
+interface Assumptions {
+  /** Default: whether the checks are paused now. */
+  readonly isPaused?: boolean;
+  /** It must keep the addresses, because the grants remember which ones they refuse. */
+  readonly change?: ((state: ServiceExportState) => ServiceExportState) | undefined;
+}
+
 /** Collects what a service is resolved from. */
 export class ResolveInputs {
   readonly #sources: InputSources;
@@ -54,10 +62,13 @@ export class ResolveInputs {
     this.#history = history;
   }
 
-  /** @param isPaused by default, whether the checks are paused now */
-  exportsOf(service: ServiceName, isPaused = this.#self.pause !== undefined): Exports {
+  exportsOf(
+    service: ServiceName,
+    { isPaused = this.#self.pause !== undefined, change }: Assumptions = {},
+  ): Exports {
     const { store, grants } = this.#sources;
-    const sent = isPaused ? store.statesOf(service).map(withoutDownNodes) : store.statesOf(service);
+    const stored = change ? store.statesOf(service).map(change) : store.statesOf(service);
+    const sent = isPaused ? stored.map(withoutDownNodes) : stored;
     const reachable = sent.map((state) =>
       withReachableEndpoints(state, this.#self, this.#clusters.factsOf(state.cluster), grants.translations),
     );

@@ -59,6 +59,16 @@ export class Findings {
     };
   }
 
+  /** Marks the findings of a list that have begun in the present outage of gossip. These findings are the ones before the list. */
+  markSinceOutage(next: readonly Finding[], isInOutage: boolean): readonly Finding[] {
+    return next.map(({ isSinceOutage: _, ...finding }) => {
+      const before = this.#byKey.get(keyOf(finding));
+      return isInOutage && (before === undefined || before.isSinceOutage)
+        ? { ...finding, isSinceOutage: true }
+        : finding;
+    });
+  }
+
   /** The services of a cluster to which other findings apply than before. */
   changedFrom(before: Findings, cluster: ClusterId, table: Table): readonly ServiceName[] {
     const differing = (one: Findings, other: Findings) =>

@@ -317,10 +317,13 @@ export class HealthCheck implements Disposable {
   #ownFindings(peer: Peer, { findings, isOwn }: Published, hasChanged: boolean): Findings {
     // `updatePeer` clears the findings of a peer that is no longer checked.
     const isCleared = peer.findings.size !== findings.list.length - findings.ofProbes.list.length;
-    if (isOwn && !hasChanged && !isCleared) return findings;
+    const isInOutage = peer.contactLostMs !== undefined;
+    const hasOutageEnded = !isInOutage && findings.list.some(({ isSinceOutage }) => isSinceOutage);
+    if (isOwn && !hasChanged && !isCleared && !hasOutageEnded) return findings;
     // The turns of this process may not have reached an endpoint that the previous one has found.
     if (!isOwn) this.#probes.restore(peer.cluster, findings.ofProbes.list);
-    return Findings.of(inFairOrder([...peer.findings.values(), ...this.#probes.findingsIn(peer.cluster)]));
+    const list = inFairOrder([...peer.findings.values(), ...this.#probes.findingsIn(peer.cluster)]);
+    return Findings.of(findings.markSinceOutage(list, isInOutage));
   }
 
   /** @returns whether the services have changed */

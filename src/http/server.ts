@@ -203,7 +203,7 @@ function addForecast(server: FastifyInstance, sources: HttpSources, queue: Reque
     if (unknown !== undefined) return sendError(reply, 400, unknown);
     const withUsage = request.query.usage === "true";
     const forecast = await runAlone(() => sources.whatIf(losses, createCloseSignal(reply), withUsage));
-    const undrain = losses.find(({ isUndone }) => isUndone)?.name;
+    const undrain = losses.find(({ change }) => change === "undrain")?.name;
     const origin = withUsage && { cluster: sources.status().self.cluster };
     return render(
       request,
@@ -216,22 +216,23 @@ function addForecast(server: FastifyInstance, sources: HttpSources, queue: Reque
 
 type ForecastQuery = Partial<
   Record<
-    "without" | "planned" | "undrain" | "service" | "usage" | "pause" | "promote" | "to",
+    "without" | "planned" | "drain" | "undrain" | "service" | "usage" | "pause" | "promote" | "to",
     string | string[]
   >
 >;
 
 /** Leaves out what is malformed. */
-function readLosses({ without, undrain, planned, service }: ForecastQuery): readonly Loss[] {
+function readLosses({ without, undrain, planned, drain, service }: ForecastQuery): readonly Loss[] {
   if (service !== undefined && (typeof service !== "string" || !isServiceName(service))) return [];
-  const details = { ...(planned === "true" && { isPlanned: true }), ...(service && { service }) };
+  const change = drain === "true" ? "drain" : planned === "true" && "removal";
+  const details: Partial<Loss> = { ...(change && { change }), ...(service && { service }) };
   if (undrain === undefined)
     return [without ?? []]
       .flat()
       .flatMap((text) => readLoss(text) ?? [])
       .map((loss) => ({ ...loss, ...details }));
   const isValid = without === undefined && typeof undrain === "string" && isClusterId(undrain);
-  return isValid ? [{ kind: "cluster", name: undrain, isUndone: true, ...details }] : [];
+  return isValid ? [{ kind: "cluster", name: undrain, ...details, change: "undrain" }] : [];
 }
 
 /** Answers `/whatif?promote=shop/db&to=west`, which resolves only one service again. */

@@ -70,6 +70,8 @@ export interface ImportedEndpoint {
   readonly failedPorts?: readonly (Pick<EndpointPort, "port" | "protocol"> & {
     readonly failure: EndpointFailure;
   })[];
+  /** The failure began in an outage that `onIsolation: Freeze` covers, so it moves no traffic out of the cluster. */
+  readonly isCovered?: true;
   /** The {@link Demotion}s of this endpoint. If absent, those of its cluster apply. */
   readonly demotions?: readonly Demotion[];
   /** Priority and weight of the SRV record. If present, the endpoint has an SRV record even if it is not `listed`. */

@@ -1,5 +1,5 @@
 /** How the load on the pods of a service changes. Causeway sees no requests, so it calculates from pods and shares. */
-import type { TierCluster } from "../model/failover.ts";
+import type { TierCluster, TrafficRoute } from "../model/failover.ts";
 import type { ImportedCluster, ImportedService } from "../model/imported-service.ts";
 import { isDraining } from "../model/record.ts";
 import { countPodsIn } from "./table/compact-endpoints.ts";
@@ -30,8 +30,11 @@ export interface Load {
 /** Above this factor, a forecast warns. */
 export const HIGH_LOAD_FACTOR = 2;
 
-export function listUses(imported: ImportedService | undefined): readonly ClusterUse[] {
-  const shares = imported === undefined ? [] : sharesOf(routesOf(imported));
+export function listUses(
+  imported: ImportedService | undefined,
+  routes: readonly TrafficRoute[],
+): readonly ClusterUse[] {
+  const shares = sharesOf(routes);
   return (imported?.clusters ?? []).flatMap((exporter) => {
     const share = shares.find(({ cluster }) => cluster === exporter.cluster)?.reachedRatio;
     return share ? { cluster: exporter.cluster, pods: countServing(exporter), share } : [];

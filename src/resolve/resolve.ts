@@ -1,36 +1,20 @@
-import { findDuplicates } from "../model/duplicate-endpoints.ts";
 import { DEFAULT_WEIGHT, type FailoverPolicy, type FailoverRules, hasPolicy } from "../model/failover.ts";
-import type { Finding, FindingsOf, ServiceHealth } from "../model/health.ts";
-import type {
-  ImportedCluster,
-  ImportedEndpoint,
-  ImportedService,
-  SizeInput,
-} from "../model/imported-service.ts";
-import { MAX_PORT_LISTS_PER_SERVICE } from "../model/limits.ts";
-import { compareRegions, regionOf } from "../model/location.ts";
+import type { Finding, ServiceHealth } from "../model/health.ts";
+import type { ImportedCluster, ImportedService, SizeInput } from "../model/imported-service.ts";
 import type { ClusterId, ServiceName } from "../model/names.ts";
-import { isEndpointAddress } from "../model/network/address.ts";
-import {
-  allowsHandshakes,
-  type EndpointPort,
-  type IpFamily,
-  type Port,
-  type RefusedEndpoints,
-  type ServiceExportState,
-} from "../model/record.ts";
+import { allowsHandshakes, type IpFamily, type ServiceExportState } from "../model/record.ts";
 import type { Labels } from "../model/selector.ts";
 import type { Terms } from "../model/term.ts";
-import { withDefaultHolds } from "./default-hold.ts";
+import { decideEligibility, type Evidence } from "./decide-eligibility.ts";
 import { findConflicts } from "./merge/conflicts.ts";
 import { isApplicableKey } from "./merge/exportable-metadata.ts";
 import { mergeFamilies } from "./merge/ip-families.ts";
-import { mergePorts, portMapper } from "./merge/merge-ports.ts";
+import { mergePorts } from "./merge/merge-ports.ts";
 import { byPrecedence, type Exporter, toExporter } from "./merge/precedence.ts";
 import { type Selection, selectEndpoints } from "./outputs/select-endpoints.ts";
 import { withSizes } from "./return/with-sizes.ts";
-import { eligibilityOf } from "./selection/cluster-eligibility.ts";
-import { type ClusterFacts, effectivePeerState } from "./selection/cluster-facts.ts";
+import { type EligibilityRules, isCoveredByFreeze } from "./selection/cluster-eligibility.ts";
+import type { ClusterFacts } from "./selection/cluster-facts.ts";
 import { isOtherNetwork } from "./selection/cross-network.ts";
 import { withExportDrain } from "./selection/drain-and-weight.ts";
 import {
@@ -39,13 +23,11 @@ import {
   NO_POLICY,
   ONE_TIER,
 } from "./selection/effective-policy.ts";
-import { failuresOf } from "./selection/endpoint-failures.ts";
 import type { Flaps } from "./selection/flap-damping.ts";
-import { nearnessOf } from "./selection/locality.ts";
+import { importCluster } from "./selection/import-cluster.ts";
 import { isNodeLocal } from "./selection/node-local.ts";
 import type { Candidate } from "./selection/plan.ts";
 import { UNKNOWN_BAND } from "./selection/rtt-bands.ts";
-import { demoteStaleClusters } from "./selection/stale-clusters.ts";
 import { findTier } from "./selection/tier-order.ts";
 import { decideTerms } from "./terms/decide-terms.ts";
 import { findExclusion } from "./terms/term-effects.ts";
@@ -181,65 +163,73 @@ function sortExporters({ states, factsOf, admittedAtMsOf }: ResolveInput): reado
     .sort(byPrecedence);
 }
 
+/** Applies the rules in the order of README.md. */
 function selectFrom(
   input: ResolveInput,
   exporters: readonly Exporter[],
   { ports, labels, ipFamilies }: Pick<ImportedService, "ports" | "labels" | "ipFamilies">,
   terms: Terms | undefined,
 ): Selection {
-  const { service, self, failover, nowMs, isOutside = false } = input;
+  const { service, self, failover, isOutside = false } = input;
   const winner = exporters[0]!.state.record;
+  const { type } = winner;
+  const exclusions = exporters.map(({ state }) => input.terms && findExclusion(state, terms));
+  const isLocal = isNodeLocal(winner);
   const policy = findPolicy(input, labels, winner.trafficDistribution);
-  const ordered = exporters.map(({ state }) => {
+  const rules = eligibilityRulesOf(input, policy);
+  const evidence = exporters.map(({ state }, at): Evidence => {
     const facts = withExportDrain(input.factsOf(state.cluster), state.record);
     const health = healthOf(state, facts, input, policy.rules);
-    const imported = importCluster(state, facts, self, ports, health.findingsOf);
-    const exclusion = input.terms && findExclusion(state, terms);
-    return { facts, health, exclusion, imported, ...findTierAndWeight(imported, facts, policy) };
+    const checks = { findingsOf: health.findingsOf, isCovered: isCoveredByFreeze(facts, rules) };
+    const imported = importCluster(state, facts, self, ports, checks);
+    return {
+      facts,
+      health,
+      exclusion: exclusions[at],
+      imported,
+      ...findTierAndWeight(imported, facts, policy),
+    };
   });
-  // A time in the future comes from a wrong clock, and must not switch the hold off.
-  const { createdAtMs = 0 } = policy;
-  const policySinceMs = createdAtMs > nowMs ? 0 : createdAtMs;
-  const aloneSinceMs = failover?.allUnreachableSinceMs;
-  const isFrozen = policy.rules.onIsolation === "freeze" && aloneSinceMs !== undefined;
-  const rules = {
-    self: self.cluster,
-    nowMs,
-    expireAfterMs: input.expireAfterMs,
-    isolatedMsSince: input.isolatedMsSince,
-    recoveryDelay: policy.rules.recoveryDelay,
-    freezes: policy.rules.onIsolation === "freeze",
-    ...(isFrozen && { frozenSinceMs: aloneSinceMs }),
-  };
-  const listCandidates = (causesHold: (flaps: Flaps) => boolean): readonly Candidate[] => {
-    const flapsOf = (cluster: ClusterId) =>
-      failover?.flapsOf(cluster, policySinceMs, isOutside).filter(causesHold) ?? [];
-    return ordered.map(({ facts, health, exclusion, imported, policyTier, weight }) => {
-      return {
-        imported,
-        policyTier,
-        weight,
-        eligibility: exclusion ?? eligibilityOf(facts, { ...rules, flapsOf, health }),
-      };
-    });
-  };
-  const candidates =
-    policy === NO_POLICY
-      ? withDefaultHolds(listCandidates, { type: winner.type, ipFamilies })
-      : listCandidates(() => true);
-  const eligible = demoteStaleClusters(candidates, policy.rules);
+  const isOrdered = policy !== NO_POLICY;
+  const candidates = decideEligibility(evidence, rules, {
+    type,
+    ipFamilies,
+    hasPolicy: isOrdered,
+    probe: policy.rules.probe,
+  });
   const sizes = isOutside ? failover?.outsideSizes : failover?.sizes;
-  const hasSizes = sizes !== undefined && policy !== NO_POLICY && !isNodeLocal(winner);
-  return selectEndpoints(hasSizes ? withSizes(eligible, policy.rules, sizes) : eligible, {
+  const sized = sizes && isOrdered && !isLocal ? withSizes(candidates, policy.rules, sizes) : candidates;
+  return selectEndpoints(sized, {
     ...policy,
     service,
-    type: winner.type,
+    type,
     ipFamilies,
     importer: self.cluster,
-    usesAddresses: isOutside || winner.type === "Headless",
+    usesAddresses: isOutside || type === "Headless",
     haveOwnPodsFailed: failover?.haveOwnPodsFailed ?? false,
-    isNodeLocal: isNodeLocal(winner),
+    isNodeLocal: isLocal,
   });
+}
+
+function eligibilityRulesOf(
+  input: ResolveInput,
+  { rules, createdAtMs = 0 }: EffectivePolicy,
+): EligibilityRules {
+  const { self, nowMs, expireAfterMs, isolatedMsSince, failover, isOutside = false } = input;
+  // A time in the future comes from a wrong clock, and must not switch the hold off.
+  const policySinceMs = createdAtMs > nowMs ? 0 : createdAtMs;
+  const freezes = rules.onIsolation === "freeze";
+  const aloneSinceMs = failover?.allUnreachableSinceMs;
+  return {
+    self: self.cluster,
+    nowMs,
+    expireAfterMs,
+    isolatedMsSince,
+    recoveryDelay: rules.recoveryDelay,
+    flapsOf: (cluster) => failover?.flapsOf(cluster, policySinceMs, isOutside) ?? [],
+    freezes,
+    ...(freezes && aloneSinceMs !== undefined && { frozenSinceMs: aloneSinceMs }),
+  };
 }
 
 /** The results of the health check that apply to the clients for which a service is resolved. */
@@ -282,74 +272,4 @@ function findTierAndWeight(
     policyTier: source.kind === "members" ? ONE_TIER : findTier(rules, candidate),
     weight: rules.weights.find((each) => each.cluster === cluster)?.weight ?? weight,
   };
-}
-
-function importCluster(
-  state: ServiceExportState,
-  facts: ClusterFacts,
-  self: ClusterFacts,
-  ports: readonly Port[],
-  findingsOf: FindingsOf | undefined,
-): ImportedCluster {
-  const { endpoints, refused } = importEndpoints(
-    state,
-    ports,
-    findingsOf,
-    effectivePeerState(facts) === "unreachable",
-  );
-  const { cluster, record, version, countsFromMs, backingPods } = state;
-  return {
-    cluster,
-    own: cluster === self.cluster,
-    verdict: facts.verdict,
-    sinceMs: facts.sinceMs,
-    nearness: nearnessOf(self, facts),
-    region: regionOf(facts),
-    regionMatch: compareRegions(self, facts),
-    zone: facts.zone,
-    record,
-    ...(version && { version }),
-    ...(countsFromMs !== undefined && { countsFromMs }),
-    endpoints,
-    ...(refused && { refused }),
-    ...(backingPods && { backingPods }),
-  };
-}
-
-/** Omits endpoints that the API server would refuse: one invalid endpoint makes the write of the whole EndpointSlice fail. */
-function importEndpoints(
-  state: ServiceExportState,
-  merged: readonly Port[],
-  findingsOf: FindingsOf | undefined,
-  isUnreachable: boolean,
-): { readonly endpoints: readonly ImportedEndpoint[]; readonly refused: RefusedEndpoints | undefined } {
-  const mapPorts = portMapper(state.record, merged);
-  const lists = new Set<readonly EndpointPort[]>();
-  const endpoints: ImportedEndpoint[] = [];
-  let { refused } = state;
-  const podOf = findDuplicates(state.endpoints);
-  const duplicatesOf = Map.groupBy(podOf.keys(), (duplicate) => podOf.get(duplicate));
-  for (const endpoint of state.endpoints) {
-    if (podOf.has(endpoint)) continue;
-    const ports = mapPorts(endpoint.ports);
-    const fits = lists.has(ports) || lists.size < MAX_PORT_LISTS_PER_SERVICE;
-    if (!fits || !isEndpointAddress(endpoint)) {
-      const because = fits
-        ? "nothing can be sent to such an address"
-        : `more than ${MAX_PORT_LISTS_PER_SERVICE} lists of ports`;
-      const example = refused?.example ?? `${endpoint.address}: ${because}`;
-      refused = { count: (refused?.count ?? 0) + 1, example };
-      continue;
-    }
-    lists.add(ports);
-    const duplicates = duplicatesOf
-      .get(endpoint)
-      ?.map((each) => ({ endpoint: each, ports: mapPorts(each.ports) }));
-    const imported = { endpoint, ports, listed: endpoint.ready, ...(duplicates && { duplicates }) };
-    const mayFail = endpoint.ready && (endpoint.isNodeDown || findingsOf !== undefined);
-    const failures = mayFail && failuresOf(imported, findingsOf?.(endpoint, ports) ?? [], isUnreachable);
-    endpoints.push(failures ? { ...imported, ...failures } : imported);
-  }
-  // Copy the array to save memory: V8 reserves extra space in an array that grew by `push`.
-  return { endpoints: endpoints.slice(), refused };
 }

@@ -2,11 +2,19 @@ import type { AttachedService } from "../model/attached-service.ts";
 import type { ImportedService } from "../model/imported-service.ts";
 import type { ClusterId, ServiceName } from "../model/names.ts";
 import { MAX_TERM, type Promotion } from "../model/term.ts";
-import { attachImport } from "./attach/attach-import.ts";
 import { attachedObject } from "./report/attachment-report.ts";
 import { availabilityOf } from "./report/availability.ts";
-import { type ResolveInput, resolveService } from "./resolve.ts";
-import { compare, consequenceLine, type Forecast, forecastOf, listChanges } from "./what-if.ts";
+import {
+  attachedOutcomeOf,
+  compareOutcomes,
+  consequenceLine,
+  type Forecast,
+  forecastOf,
+  listChanges,
+  outcomeOf,
+  unchangedOutcome,
+} from "./what-if.ts";
+import type { Present } from "./what-if-inputs.ts";
 
 /** The response of `/whatif?promote=`: a forecast for one service, with its usage. Names of fields are a public interface. */
 export interface PromotionForecast extends Forecast {
@@ -25,17 +33,17 @@ export interface PromotionForecast extends Forecast {
 
 /**
  * Resolves a service again, as if a cluster had been promoted.
- * @param input the input from which `before` was resolved
  * @param to undefined: as if the term had been cleared
  */
 export function forecastPromotion(
   before: ImportedService,
-  input: ResolveInput,
+  present: Present,
   services: readonly AttachedService[],
   to: ClusterId | undefined,
 ): PromotionForecast {
   const { service } = before;
-  const self = input.self.cluster;
+  const { self } = present;
+  const input = present.inputWith();
   const followed: Promotion = {
     term: MAX_TERM,
     ...(to ? { cluster: to } : { cluster: self, isCleared: true }),
@@ -48,7 +56,8 @@ export function forecastPromotion(
   const released = states.find(
     ({ cluster, record }) => record.withheldEndpoints && (to ?? cluster) === cluster,
   )?.cluster;
-  const after = resolveService({
+  const unchanged = unchangedOutcome(before, present);
+  const outcome = outcomeOf({
     ...input,
     states,
     terms: input.terms && { ...input.terms, known: { followed } },
@@ -57,17 +66,17 @@ export function forecastPromotion(
     ({ ownEndpoints = [] }) => to !== undefined && to !== self && ownEndpoints.length > 0,
   );
   const attached = services.flatMap((each) => {
-    const { view } = attachImport(each, before, self);
-    if (view === undefined || keeping.includes(each)) return [];
-    const consequence = compare(view, attachImport(each, after, self).view, true);
+    const now = attachedOutcomeOf(each, unchanged, self);
+    if (now.first === undefined || keeping.includes(each)) return [];
+    const consequence = compareOutcomes(now, attachedOutcomeOf(each, outcome, self), true);
     return { service: each.service, import: service, ...consequence, losesOwnPods: false };
   });
-  const hasReadyEndpoint = after !== undefined && availabilityOf(after) === "ready";
+  const hasReadyEndpoint = outcome.last !== undefined && availabilityOf(outcome.last) === "ready";
   return {
     promote: service,
     ...(to !== undefined && { to }),
     without: [],
-    ...forecastOf(new Map([[service, compare(before, after, true)]]), attached),
+    ...forecastOf(new Map([[service, compareOutcomes(unchanged, outcome, true)]]), attached),
     hasReadyEndpoint: hasReadyEndpoint || released !== undefined,
     ...(released && { released }),
     cutOff: attached.flatMap((each) => (hasReadyEndpoint && each.kind === "nothing" ? each.service : [])),

@@ -1,18 +1,17 @@
 import type { AttachedService } from "../model/attached-service.ts";
-import { isDemoted } from "../model/failover.ts";
+import { isDemoted, type TierCluster, type TrafficRoute } from "../model/failover.ts";
 import type { ImportedService } from "../model/imported-service.ts";
-import { byText, type ServiceName } from "../model/names.ts";
-import type { Endpoint, ServiceExportState } from "../model/record.ts";
+import { byText, type ClusterId, type ServiceName } from "../model/names.ts";
 import { primaryOf } from "../model/term.ts";
 import { attachImport } from "./attach/attach-import.ts";
 import { type Load, listUses, loadOf, loadText, type Usage } from "./load.ts";
 import { attachedObject } from "./report/attachment-report.ts";
 import type { LostPart } from "./report/losses.ts";
 import { type ResolveInput, resolveService } from "./resolve.ts";
-import type { ClusterFacts } from "./selection/cluster-facts.ts";
 import { stateOf } from "./traffic/failover-text.ts";
 import { isUsed, partsOf, routesOfAllPorts } from "./traffic/routes.ts";
 import { type Split, splitOf, splitText } from "./traffic/shares.ts";
+import { assume, atEnd, type Present, withoutLost } from "./what-if-inputs.ts";
 
 /** Effect of a loss on one service. */
 export type Consequence = Movement & {
@@ -22,6 +21,10 @@ export type Consequence = Movement & {
   readonly shares?: Split["shares"];
   /** Present if ports or IP families have different shares. `before` and `after` are then only a summary. */
   readonly byPort?: { readonly before: string; readonly after: string };
+  /** Present if the result is reached only gradually, or after a hold: where the traffic goes at first. */
+  readonly atFirst?: string;
+  /** Only a promotion can move the traffic of this service. */
+  readonly hasPrimary?: true;
   /** Only on request. {@link forecastOf} moves it to a list of its own. */
   readonly usage?: Usage;
 };
@@ -29,8 +32,8 @@ export type Consequence = Movement & {
 /** `before` and `after` say where the traffic goes. */
 type Movement =
   | { readonly kind: "same" }
-  /** `hasPrimary`: only a promotion can move the traffic of this service. */
-  | { readonly kind: "nothing"; readonly before: string; readonly hasPrimary?: true }
+  /** `isFrozen`: the traffic would stay in a lost cluster because of `onIsolation: Freeze`. */
+  | { readonly kind: "nothing"; readonly before: string; readonly isFrozen?: true }
   /** Each remaining cluster is not eligible for traffic (for example, it is drained), or has only terminating endpoints. */
   | {
       readonly kind: "lastResort";
@@ -42,18 +45,78 @@ type Movement =
   /** The same clusters have the traffic, with fewer endpoints. */
   | { readonly kind: "reduced"; readonly clusters: string; readonly before: number; readonly after: number };
 
+/** A service directly after a change, and at the end of all holds and returns. */
+export interface Outcome {
+  readonly first: ImportedService | undefined;
+  readonly last: ImportedService | undefined;
+  /** Traffic that stays in these clusters is lost. */
+  readonly dead?: ReadonlySet<ClusterId> | undefined;
+}
+
+/** Resolves a service with other inputs. */
+export function outcomeOf(input: ResolveInput, dead?: ReadonlySet<ClusterId>): Outcome {
+  const first = resolveService(input);
+  return { first, last: isChanging(first) ? resolveService(atEnd(input)) : first, dead };
+}
+
+/** The same for an attached Service, from the outcome of its import. */
+export function attachedOutcomeOf(
+  attached: AttachedService,
+  { first, last, dead }: Outcome,
+  self: ClusterId,
+): Outcome {
+  const sizes = attached.sizes && { ...attached.sizes, isFinal: true };
+  return {
+    first: attachImport(attached, first, self).view,
+    last: attachImport({ ...attached, sizes }, last, self).view,
+    dead,
+  };
+}
+
 /**
- * Resolves a service again, without the endpoints in `losses`, and compares the results.
- * @param input the input from which `before` was resolved
+ * Compares the traffic now with that at the end of a change. A hold or return that ends anyway is no consequence of the change.
+ * @param unchanged the outcome without the change
  */
+export function compareOutcomes(
+  unchanged: Outcome,
+  { first, last, dead }: Outcome,
+  withUsage = false,
+): Consequence {
+  const before = unchanged.first!;
+  const atFirst = compare(before, first, withUsage, dead);
+  if (first === last && unchanged.last === before) return atFirst;
+  if (atFirst.kind === "same" && compare(unchanged.last!, last, false, dead).kind === "same") return atFirst;
+  const consequence = compare(before, last, withUsage, dead);
+  const [firstText, lastText] = [first, last].map((each) => splitText(momentOf(each, dead).split));
+  return consequence.kind === "same" || firstText === lastText
+    ? consequence
+    : { ...consequence, atFirst: firstText! };
+}
+
+/** Resolves a service again with the inputs after `losses`, and compares the results. */
 export function consequenceOf(
   before: ImportedService,
-  input: ResolveInput,
+  present: Present,
   losses: readonly LostPart[],
   withUsage = false,
 ): Consequence {
-  const after = resolveWithout(before, input, losses);
-  return after === before ? { kind: "same" } : compare(before, after, withUsage);
+  const assumed = assume(before, present, losses);
+  if (assumed === undefined) return { kind: "same" };
+  return compareOutcomes(
+    unchangedOutcome(before, present),
+    outcomeOf(assumed.input, assumed.dead),
+    withUsage,
+  );
+}
+
+export function unchangedOutcome(before: ImportedService, present: Present): Outcome {
+  return { first: before, last: isChanging(before) ? resolveService(atEnd(present.inputWith())) : before };
+}
+
+function isChanging(imported: ImportedService | undefined): boolean {
+  return (
+    imported?.clusters.some(({ size, eligibility }) => size || eligibility?.kind === "recovering") ?? false
+  );
 }
 
 type Change = Exclude<Consequence, { readonly kind: "same" }>;
@@ -70,20 +133,24 @@ export type AttachedConsequence<Kind = Change> = Kind & {
 export function attachedConsequences(
   services: readonly AttachedService[],
   before: ImportedService,
-  input: ResolveInput,
+  present: Present,
   losses: readonly LostPart[],
   withUsage = false,
 ): readonly AttachedConsequence<Consequence>[] {
   if (services.length === 0) return [];
-  const { self } = input;
-  const after = resolveWithout(before, input, losses);
+  const { self, members } = present;
+  const unchanged = unchangedOutcome(before, present);
+  const assumed = assume(before, present, losses);
+  const outcome = assumed ? outcomeOf(assumed.input, assumed.dead) : unchanged;
+  const own = members.find(({ cluster }) => cluster === self);
   return services.flatMap((attached) => {
-    const { view } = attachImport(attached, before, self.cluster);
-    if (view === undefined) return [];
-    const ownEndpoints = attached.ownEndpoints && failLost(attached.ownEndpoints, self, losses);
-    const consequence = compare(
-      view,
-      attachImport({ ...attached, ownEndpoints }, after, self.cluster).view,
+    const now = attachedOutcomeOf(attached, unchanged, self);
+    if (now.first === undefined) return [];
+    const ownEndpoints =
+      attached.ownEndpoints && own ? withoutLost(attached.ownEndpoints, own, losses) : attached.ownEndpoints;
+    const consequence = compareOutcomes(
+      now,
+      attachedOutcomeOf({ ...attached, ownEndpoints }, outcome, self),
       withUsage,
     );
     if (consequence.kind === "same" && !withUsage) return [];
@@ -92,49 +159,14 @@ export function attachedConsequences(
   });
 }
 
-/** @returns `before` if none of its endpoints is lost */
-function resolveWithout(
-  before: ImportedService,
-  input: ResolveInput,
-  losses: readonly LostPart[],
-): ImportedService | undefined {
-  const undone = losses.find(({ isUndone }) => isUndone);
-  if (undone !== undefined) {
-    const isDrained = before.clusters.some(
-      ({ cluster, eligibility }) => cluster === undone.cluster && eligibility && "by" in eligibility,
-    );
-    return isDrained ? resolveService(withoutDrain(input, undone)) : before;
-  }
-  const states = input.states.map((state): ServiceExportState => {
-    const endpoints = failLost(state.endpoints, input.factsOf(state.cluster), losses);
-    return endpoints === state.endpoints ? state : { ...state, endpoints };
-  });
-  return states.every((state, at) => state === input.states[at])
-    ? before
-    : resolveService({ ...input, states });
-}
-
-/** The result is the final state, in which later tiers no longer support the returning one. */
-function withoutDrain(input: ResolveInput, { cluster: drained, service }: LostPart): ResolveInput {
-  const states = input.states.map((state) => {
-    const { drain: _, ...record } = state.record;
-    return service !== undefined && state.cluster === drained ? { ...state, record } : state;
-  });
-  const factsOf: ResolveInput["factsOf"] = (cluster) => {
-    const { restriction: _, ...facts } = input.factsOf(cluster);
-    return service === undefined && cluster === drained ? facts : input.factsOf(cluster);
-  };
-  const failover = input.failover && { ...input.failover, sizes: undefined };
-  return { ...input, states, factsOf, ...(failover && { failover }) };
-}
-
-/** Compares the traffic of a service before and after a change. */
+/** Compares the traffic of a service before and after a change. @param dead see {@link Outcome} */
 export function compare(
   before: ImportedService,
   after: ImportedService | undefined,
   withUsage = false,
+  dead?: ReadonlySet<ClusterId>,
 ): Consequence {
-  const [was, is] = [momentOf(before), momentOf(after)];
+  const [was, is] = [momentOf(before), momentOf(after, dead)];
   const usage = { before: was.uses, after: is.uses };
   const load = loadOf([usage]);
   const movement = findMovement(was, is, load);
@@ -143,7 +175,8 @@ export function compare(
   const details = {
     load,
     ...(movement.kind === "moved" && { shares: is.split.shares }),
-    ...(movement.kind === "nothing" && primaryOf(before.terms?.followed) && { hasPrimary: true as const }),
+    ...(isStuck(movement) && primaryOf(before.terms?.followed) && { hasPrimary: true as const }),
+    ...(movement.kind === "nothing" && is.isFrozen && { isFrozen: true as const }),
     ...(byPort && { byPort }),
   };
   return { ...movement, ...(movement.kind !== "same" && details), ...(withUsage && { usage }) };
@@ -156,10 +189,24 @@ interface Moment {
   readonly endpointCount: number;
   /** Why each cluster with traffic is only a last resort. Undefined if one of them is not. */
   readonly lastResorts: string | undefined;
+  /** Whether `onIsolation: Freeze` keeps traffic in a dead cluster. */
+  readonly isFrozen: boolean;
 }
 
-function momentOf(imported: ImportedService | undefined): Moment {
-  const routes = imported === undefined ? [] : routesOfAllPorts(imported);
+/** Whether no other cluster would take the traffic. */
+export function isStuck(movement: Movement): boolean {
+  return (
+    movement.kind === "nothing" || (movement.kind === "lastResort" && movement.before === movement.after)
+  );
+}
+
+function momentOf(imported: ImportedService | undefined, dead?: ReadonlySet<ClusterId>): Moment {
+  const planned = imported === undefined ? [] : routesOfAllPorts(imported);
+  const isLost = ({ cluster, chosen }: TierCluster) => chosen > 0 && dead?.has(cluster) === true;
+  const routes = planned.map(
+    (route): TrafficRoute =>
+      partsOf(route).some(isLost) ? { ...route, tiers: [], active: { kind: "none" } } : route,
+  );
   const used = routes.filter(isUsed).map((route) => partsOf(route).filter(({ chosen }) => chosen > 0));
   const causes = used.flat().map((part) => {
     if (isDemoted(part)) return `${part.cluster} ${stateOf(imported!, part)}`;
@@ -167,7 +214,8 @@ function momentOf(imported: ImportedService | undefined): Moment {
   });
   return {
     split: splitOf(routes),
-    uses: listUses(imported),
+    uses: listUses(imported, routes),
+    isFrozen: planned.flatMap(partsOf).some((part) => isLost(part) && part.isFrozen),
     endpointCount: Math.min(...used.map((parts) => parts.reduce((sum, { chosen }) => sum + chosen, 0))),
     lastResorts: causes.includes(undefined) ? undefined : [...new Set(causes)].join("; "),
   };
@@ -175,7 +223,8 @@ function momentOf(imported: ImportedService | undefined): Moment {
 
 function findMovement(was: Moment, is: Moment, { podsBefore, podsAfter }: Load): Movement {
   const [before, after] = [splitText({ shares: was.split.shares }), splitText({ shares: is.split.shares })];
-  if (splitText(was.split) === splitText(is.split)) {
+  const isNewLastResort = was.lastResorts === undefined && Boolean(is.lastResorts);
+  if (splitText(was.split) === splitText(is.split) && !isNewLastResort) {
     if (is.endpointCount < was.endpointCount)
       return { kind: "reduced", clusters: before, before: was.endpointCount, after: is.endpointCount };
     // Behind a load balancer, the endpoints stay although pods are lost.
@@ -187,23 +236,6 @@ function findMovement(was: Moment, is: Moment, { podsBefore, podsAfter }: Load):
   return is.lastResorts === undefined
     ? { kind: "moved", before, after }
     : { kind: "lastResort", before, after, because: is.lastResorts };
-}
-
-/** @returns the same list if none of its endpoints is lost */
-function failLost(
-  endpoints: readonly Endpoint[],
-  { cluster, zone }: ClusterFacts,
-  losses: readonly LostPart[],
-): readonly Endpoint[] {
-  const here = losses.filter((each) => each.cluster === cluster && !each.isUndone);
-  const lossOf = (endpoint: Endpoint) =>
-    here.find((each) => each.zone === undefined || each.zone === (endpoint.zone ?? zone));
-  if (!endpoints.some(lossOf)) return endpoints;
-  return endpoints.flatMap((each) => {
-    const loss = lossOf(each);
-    if (loss === undefined) return each;
-    return loss.isPlanned ? [] : { ...each, ready: false, serving: false, terminating: false };
-  });
 }
 
 /** The response of `/whatif`. Names of fields are a public interface. */
@@ -300,15 +332,16 @@ export function listChanges(forecast: Forecast): readonly (Change & { readonly n
 const KINDS = ["nothing", "lastResort", "moved", "reduced"] as const;
 
 export function consequenceLine(name: string, consequence: Change): string {
-  const { load } = consequence;
-  return movementText(name, consequence) + (load === undefined ? "" : `; ${loadText(load)}`);
+  const { load, atFirst } = consequence;
+  const gradually = atFirst === undefined ? "" : `, gradually (at first ${atFirst})`;
+  return movementText(name, consequence) + gradually + (load === undefined ? "" : `; ${loadText(load)}`);
 }
 
 function movementText(name: string, consequence: Change): string {
   const { before, after } = { after: "", ...consequence, ...consequence.byPort };
   switch (consequence.kind) {
     case "nothing":
-      return `NO ENDPOINTS  ${name}: now ${before}${consequence.hasPrimary ? ", its primary" : ""}`;
+      return `NO ENDPOINTS  ${name}: now ${before}${consequence.hasPrimary ? ", its primary" : ""}${consequence.isFrozen ? ", where onIsolation: Freeze would keep it" : ""}`;
     case "lastResort":
       return `LAST RESORT   ${name}: ${before} -> ${after}, but ${consequence.because}`;
     case "moved":

@@ -6,7 +6,7 @@ import { listChanges } from "../../src/resolve/what-if.ts";
 import { CART, EAST } from "../resolve/builders.ts";
 import { ReturningService } from "./return-fixture.ts";
 
-const OF_CLUSTER: Loss = { kind: "cluster", name: EAST, isUndone: true };
+const OF_CLUSTER: Loss = { kind: "cluster", name: EAST, change: "undrain" };
 const OF_EXPORT: Loss = { ...OF_CLUSTER, service: CART };
 
 async function loadsAfter({ resolver }: ReturningService, end: Loss): Promise<readonly string[]> {

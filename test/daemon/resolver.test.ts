@@ -245,6 +245,7 @@ describe("Resolver", () => {
 
   test("stops a forecast when its signal fires", async () => {
     const fixture = new Fixture();
+    await fixture.members("connected", 0);
     for (let at = 0; at < 2_000; at += 1) {
       const state = makeState(WEST, {}, [makeEndpoint("10.2.0.1")]);
       fixture.states.set(parseServiceName(`shop/s-${at}`), [state]);

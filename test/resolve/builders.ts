@@ -17,6 +17,7 @@ import type {
 import type { SliceContext } from "../../src/resolve/outputs/plan-slices.ts";
 import { type FailoverInput, type ResolveInput, resolveService } from "../../src/resolve/resolve.ts";
 import type { ClusterFacts } from "../../src/resolve/selection/cluster-facts.ts";
+import type { Present } from "../../src/resolve/what-if-inputs.ts";
 import * as fc from "../support/fast-check.ts";
 
 export const CART = parseServiceName("shop/cart");
@@ -290,3 +291,13 @@ export const clusterIps: fc.Arbitrary<readonly string[]> = fc.constantFrom(
   ["10.96.0.7", "fd96::7"],
   ["fd96::7", "10.96.0.7"],
 );
+
+/** The present state for a forecast. The members are east, west, north and the exporters. */
+export function presentOf(input: ResolveInput): Present {
+  const ids = new Set([EAST, WEST, NORTH, ...input.states.map(({ cluster }) => cluster)]);
+  return {
+    self: input.self.cluster,
+    members: Array.from(ids, input.factsOf),
+    inputWith: (change = (state) => state) => ({ ...input, states: input.states.map(change) }),
+  };
+}

@@ -20,6 +20,7 @@ import {
   makeInput,
   makeState,
   NORTH,
+  presentOf,
   resolve,
   WEST,
   wishes,
@@ -51,8 +52,8 @@ function withoutEast(
     const setting = { self, failover: wishes(rules && { rules }) };
     const consequence = consequenceOf(
       resolve(states, setting),
-      makeInput(states, setting),
-      [{ cluster: EAST, isPlanned }],
+      presentOf(makeInput(states, setting)),
+      [{ cluster: EAST, ...(isPlanned && { change: "drain" }) }],
       true,
     );
     return { without: ["east"], ...forecastOf(new Map([[CART, consequence]])) };

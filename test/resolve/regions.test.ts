@@ -26,6 +26,7 @@ import {
   makeInput,
   makeState,
   NORTH,
+  presentOf,
   resolve,
   WEST,
   wishes,
@@ -266,7 +267,7 @@ test("reports give the shares of the hints, and name the clients that ignore hin
 function whatIf(without: string, facts: readonly ClusterFacts[]): string {
   const states = podsIn([["0"], ["0"], ["0"]]);
   const [before, losses] = [resolve(states, { facts }), [readLoss(without)!]];
-  const result = consequenceOf(before, makeInput(states, { facts }), locateLosses(losses, facts));
+  const result = consequenceOf(before, presentOf(makeInput(states, { facts })), locateLosses(losses, facts));
   const lines = [result.kind === "moved" ? result.after : result.kind, ...warningsForLosses(losses, facts)];
   return unknownLoss(losses, listKnownNames(facts, [before])) ?? lines.join("\n");
 }

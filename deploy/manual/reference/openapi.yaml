@@ -82,7 +82,8 @@ paths:
       summary: The effect of losing clusters, regions or zones, or of a promotion
       parameters:
         - {name: without, in: query, description: "CLUSTER, region:NAME or zone:[REGION/]NAME. Required unless promote or undrain is given.", schema: {type: array, minItems: 1, maxItems: 16, items: {type: string}}}
-        - {name: planned, in: query, description: "Predicts a drain, which makes no tier spill.", schema: {type: boolean}}
+        - {name: planned, in: query, description: "Predicts a removal on purpose, which makes no tier spill.", schema: {type: boolean}}
+        - {name: drain, in: query, description: "Predicts a drain, which keeps the endpoints as the last resort.", schema: {type: boolean}}
         - {name: undrain, in: query, description: "Predicts the end of this cluster's drain, once its traffic has fully returned.", schema: {type: string}}
         - {name: service, in: query, description: "NAMESPACE/NAME of the only service to predict. With undrain, the drain of its export ends.", schema: {type: string}}
         - {name: usage, in: query, description: Adds what is needed to sum up the load from several clusters., schema: {type: boolean}}
@@ -695,8 +696,10 @@ components:
               kind: {type: string}
               load: {$ref: "#/components/schemas/Load"}
               byPort: {$ref: "#/components/schemas/ByPort"}
+              atFirst: {$ref: "#/components/schemas/AtFirst"}
               before: {type: string}
               hasPrimary: {type: boolean, description: Only a promotion can move its traffic.}
+              isFrozen: {type: boolean, description: "Its traffic would stay in a lost cluster because of onIsolation: Freeze."}
         lastResort:
           type: array
           description: Services that would use their last resort.
@@ -708,9 +711,11 @@ components:
               kind: {type: string}
               load: {$ref: "#/components/schemas/Load"}
               byPort: {$ref: "#/components/schemas/ByPort"}
+              atFirst: {$ref: "#/components/schemas/AtFirst"}
               before: {type: string}
               after: {type: string}
               because: {type: string}
+              hasPrimary: {type: boolean, description: Only a promotion can move its traffic.}
         moved:
           type: array
           description: Services whose traffic would go to other clusters.
@@ -722,6 +727,7 @@ components:
               kind: {type: string}
               load: {$ref: "#/components/schemas/Load"}
               byPort: {$ref: "#/components/schemas/ByPort"}
+              atFirst: {$ref: "#/components/schemas/AtFirst"}
               before: {type: string}
               after: {type: string}
               shares: {type: array, description: The shares afterwards., items: {type: object}}
@@ -736,6 +742,7 @@ components:
               kind: {type: string}
               load: {$ref: "#/components/schemas/Load"}
               byPort: {$ref: "#/components/schemas/ByPort"}
+              atFirst: {$ref: "#/components/schemas/AtFirst"}
               clusters: {type: string}
               before: {type: integer}
               after: {type: integer}
@@ -751,6 +758,7 @@ components:
               kind: {type: string, enum: [nothing, lastResort, moved, reduced]}
               load: {$ref: "#/components/schemas/Load"}
               byPort: {$ref: "#/components/schemas/ByPort"}
+              atFirst: {$ref: "#/components/schemas/AtFirst"}
               shares: {type: array, items: {type: object}}
               losesOwnPods: {type: boolean, description: "Whether its own pods are lost. In a drain, they keep their traffic."}
               before: {description: "A text, or a number for reduced."}
@@ -767,6 +775,9 @@ components:
               object: {type: string}
               before: {type: array, items: {type: object}}
               after: {type: array, items: {type: object}}
+    AtFirst:
+      type: string
+      description: Where the traffic goes at first, if the result is reached only gradually or after a hold.
     ByPort:
       type: object
       description: Present if ports or IP families have different shares. The other fields then give the mean.

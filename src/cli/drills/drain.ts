@@ -185,7 +185,9 @@ function adviceWithout(
 
 function promotionLines(forecasts: readonly Answer<ForecastReport>[]): readonly string[] {
   const services = forecasts
-    .flatMap((each) => (each.error === undefined ? each.forecast.nothing : []))
+    .flatMap((each) =>
+      each.error === undefined ? [...each.forecast.nothing, ...each.forecast.lastResort] : [],
+    )
     .flatMap(({ service, hasPrimary }) => (hasPrimary ? service : []));
   return Array.from(
     new Set(services),

@@ -60,10 +60,10 @@ async function predict(session: Session, expectation: Expectation): Promise<Obse
   const { observer, loss, peer, isIsolated } = expectation;
   const before = await takeSnapshot(observer);
   if (expectation.isLost) return { ...expectation, before };
-  const isPlanned = peer?.state === "draining";
+  const isDrain = peer?.state === "draining";
   const ofLoss =
-    loss === undefined ? undefined : await readForecast(session, observer.daemon, [loss], { isPlanned });
-  const report = ofLoss && isPlanned ? forDrain(ofLoss) : ofLoss;
+    loss === undefined ? undefined : await readForecast(session, observer.daemon, [loss], { isDrain });
+  const report = ofLoss && isDrain ? forDrain(ofLoss) : ofLoss;
   const effect = isIsolated
     ? "would be isolated, and keep endpoints for every service"
     : "no traffic would move";

@@ -2,7 +2,7 @@ import type { ServiceName } from "../../model/names.ts";
 import { combineLoads } from "../../resolve/combine-forecasts.ts";
 import { HIGH_LOAD_FACTOR } from "../../resolve/load.ts";
 import { attachedObject } from "../../resolve/report/attachment-report.ts";
-import { consequenceLine, type Forecast, forecastText, listChanges } from "../../resolve/what-if.ts";
+import { consequenceLine, type Forecast, forecastText, isStuck, listChanges } from "../../resolve/what-if.ts";
 import { escapeStrings } from "../../text/safe-text.ts";
 import { type DaemonClient, parseResponse } from "../operate/daemon-client.ts";
 import { groupByObject, type Result, sourcesText } from "../operate/equal-results.ts";
@@ -22,6 +22,8 @@ export interface ForecastReport {
 interface ForecastOptions {
   /** Whether the clusters are drained or removed, and do not fail. Daemons up to 0.2.0 ignore it. */
   readonly isPlanned?: boolean;
+  /** Whether they are drained. Daemons up to 0.5.0 predict their removal instead. */
+  readonly isDrain?: boolean;
   readonly withUsage?: boolean;
   /** The only service to predict. Daemons up to 0.4.0 ignore it. */
   readonly service?: ServiceName | undefined;
@@ -37,10 +39,11 @@ export async function readForecast(
   session: Session,
   daemon: DaemonClient,
   without: readonly string[],
-  { isPlanned, withUsage, service, undrain }: ForecastOptions,
+  { isPlanned, isDrain, withUsage, service, undrain }: ForecastOptions,
 ): Promise<ForecastReport> {
   const query = without.map((loss) => `without=${encodeURIComponent(loss)}`);
-  if (isPlanned) query.push("planned=true");
+  if (isPlanned || isDrain) query.push("planned=true");
+  if (isDrain) query.push("drain=true");
   if (withUsage) query.push("usage=true");
   if (service) query.push(`service=${service}`);
   if (undrain) query.push(`undrain=${undrain}`);
@@ -59,17 +62,14 @@ export async function readForecast(
 export async function readForecasts(
   session: Session,
   without: readonly string[],
-  {
-    isDrain = false,
-    ...scope
-  }: Pick<ForecastOptions, "service" | "undrain"> & { readonly isDrain?: boolean } = {},
+  { isDrain = false, ...scope }: Pick<ForecastOptions, "service" | "undrain" | "isDrain"> = {},
 ): Promise<readonly Answer<ForecastReport>[]> {
   const withUsage = session.options.contexts.length > 1;
   return countAllClients(
     await session.queryAll(async (daemon) => {
       const report = await readForecast(session, daemon, without, {
         ...scope,
-        isPlanned: isDrain,
+        isDrain,
         withUsage,
       });
       return isDrain ? forDrain(report) : report;
@@ -88,8 +88,7 @@ export function countAllClients<T extends { readonly forecast: Forecast }>(
 }
 
 export function healthOfForecast(forecast: Forecast): Health {
-  const { nothing, attached = [] } = forecast;
-  if (nothing.length > 0 || attached.some(({ kind }) => kind === "nothing")) return "critical";
+  if (listChanges(forecast).some(isStuck)) return "critical";
   return listEndangered(forecast).length > 0 ? "warning" : "ok";
 }
 

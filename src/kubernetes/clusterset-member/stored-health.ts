@@ -55,7 +55,7 @@ function readHealth(member: ClusterSetMemberObject): StoredHealth {
 }
 
 function readFinding(value: unknown): Finding | readonly never[] {
-  const { cause, isRecovering, except, pods, family, ...texts } = fields(value);
+  const { cause, isRecovering, isSinceOutage, except, pods, family, ...texts } = fields(value);
   const known = CAUSES.find((each) => each === cause);
   const service = text(texts.service);
   if (known === undefined || !(isServiceName(service) || text(texts.node))) return [];
@@ -63,6 +63,7 @@ function readFinding(value: unknown): Finding | readonly never[] {
     cause: known,
     ...defined({
       isRecovering: isRecovering === true || undefined,
+      isSinceOutage: isSinceOutage === true || undefined,
       node: textOrNone(texts.node),
       namespace: textOrNone(texts.namespace),
       except: except === undefined ? undefined : items(except).map(text).filter(isServiceName),

@@ -21,12 +21,10 @@ export interface Loss {
   readonly kind: "cluster" | "region" | "zone";
   /** The name of a zone is `ZONE` or `REGION/ZONE`. The region `*` means all regions. */
   readonly name: string;
-  /** The endpoints are drained or removed instead. Unlike a failure, that makes no tier spill to the next one. */
-  readonly isPlanned?: boolean;
+  /** What is done on purpose instead of the failure. With `service`, the drain is that of its export. */
+  readonly change?: "removal" | "drain" | "undrain";
   /** Limits the forecast to one service. */
   readonly service?: ServiceName;
-  /** Predicts the end of the cluster's drain instead, or with `service` that of its export. */
-  readonly isUndone?: boolean;
 }
 
 /** What a {@link Loss} takes from one cluster. */

@@ -145,8 +145,8 @@ function countForMinReady(candidate: Candidate): number {
   return imported.backingPods?.ready ?? countPodsIn(imported, ({ endpoint }) => isWorking(endpoint));
 }
 
-function works({ endpoint, failure }: ImportedEndpoint): boolean {
-  return endpoint.ready && failure === undefined;
+function works({ endpoint, failure, isCovered }: ImportedEndpoint): boolean {
+  return endpoint.ready && (failure === undefined || isCovered === true);
 }
 
 /** Some pods that are silent or fail their probes stay in use, because they may only be overloaded. */

@@ -7,7 +7,7 @@ import { type ClusterFacts, effectivePeerState } from "./cluster-facts.ts";
 import { type Flaps, recoveryEndMs } from "./flap-damping.ts";
 
 /** All times are wall clock, ms. */
-interface EligibilityRules {
+export interface EligibilityRules {
   readonly self: ClusterId;
   readonly nowMs: number;
   readonly expireAfterMs: number;
@@ -32,6 +32,14 @@ export function eligibilityOf(facts: ClusterFacts, rules: EligibilityRules): Eli
   return facts.restriction ?? checkRecovery(facts.cluster, rules) ?? eligibility;
 }
 
+/** Whether `onIsolation: Freeze` keeps the traffic of a cluster: this one reaches no other, and used it until that outage. */
+export function isCoveredByFreeze(
+  { cluster, sinceMs, pathEvidence }: ClusterFacts,
+  { self, frozenSinceMs = Number.POSITIVE_INFINITY }: Pick<EligibilityRules, "self" | "frozenSinceMs">,
+): boolean {
+  return cluster !== self && pathEvidence !== "unresponsive" && sinceMs >= frozenSinceMs - SAME_OUTAGE_MS;
+}
+
 function checkReachability(facts: ClusterFacts, rules: EligibilityRules): Eligibility {
   const { cluster, sinceMs } = facts;
   const isSelf = cluster === rules.self;
@@ -46,9 +54,7 @@ function checkReachability(facts: ClusterFacts, rules: EligibilityRules): Eligib
       : { kind: "serving" };
   // The responses of other services do not count: the pods of this one may have been replaced.
   if (probed === undefined ? isResponsive : probed === "responsive") return { kind: "responsive", sinceMs };
-  const { frozenSinceMs = Number.POSITIVE_INFINITY } = rules;
-  const wasInUse = pathEvidence !== "unresponsive";
-  if (wasInUse && sinceMs >= frozenSinceMs - SAME_OUTAGE_MS) return { kind: "frozen", sinceMs };
+  if (isCoveredByFreeze(facts, rules)) return { kind: "frozen", sinceMs };
   return { kind: isExpired(facts, rules) ? "expired" : "unreachable", sinceMs, ...restricted };
 }
 

@@ -38,12 +38,16 @@ export class ClusterTracker {
   constructor(options: ClusterTrackerOptions) {
     this.#options = options;
     this.#restored = new Map(options.restored.map((each) => [each.cluster, each]));
-    this.#allUnreachableSinceMs = this.#findTotalOutage(options.restored);
+    this.#allUnreachableSinceMs = findTotalOutage(options.restored, options.self);
   }
 
-  /** Since when no other cluster is reachable. Undefined if another cluster is reachable, or if none exists. */
+  /** See {@link findTotalOutage}. */
   get allUnreachableSinceMs(): number | undefined {
     return this.#allUnreachableSinceMs;
+  }
+
+  get self(): ClusterId {
+    return this.#options.self;
   }
 
   get clusters(): Iterable<ClusterId> {
@@ -73,7 +77,7 @@ export class ClusterTracker {
       this.#countFlap(outsideFlapKey(cluster), seenFromOutside(facts), nowMs);
       this.#countFlap(silenceFlapKey(cluster), { verdict: facts.verdict }, nowMs);
     }
-    const allUnreachableSinceMs = this.#findTotalOutage(this.allFacts);
+    const allUnreachableSinceMs = findTotalOutage(this.allFacts, this.#options.self);
     if (allUnreachableSinceMs !== this.#allUnreachableSinceMs)
       for (const cluster of this.#facts.keys()) changed.add(cluster);
     this.#allUnreachableSinceMs = allUnreachableSinceMs;
@@ -193,17 +197,19 @@ export class ClusterTracker {
     else if (pathEvidence === "responsive" || (isReachable(verdict) && verdict !== "unknown"))
       this.flaps.recordRecovery(key, nowMs);
   }
+}
 
-  #findTotalOutage(
-    clusters: readonly Pick<ClusterFacts, "cluster" | "verdict" | "restoredVerdict" | "sinceMs">[],
-  ): number | undefined {
-    const others = clusters
-      .filter(({ cluster }) => cluster !== this.#options.self)
-      .map((facts) => ({ verdict: effectivePeerState(facts), sinceMs: facts.sinceMs }))
-      .filter(({ verdict }) => verdict !== "left" && verdict !== "revoked");
-    if (others.length === 0 || others.some(({ verdict }) => isReachable(verdict))) return undefined;
-    return Math.max(...others.map(({ sinceMs }) => sinceMs));
-  }
+/** Since when no other cluster is reachable. Undefined if another cluster is reachable, or if none exists. */
+export function findTotalOutage(
+  clusters: readonly Pick<ClusterFacts, "cluster" | "verdict" | "restoredVerdict" | "sinceMs">[],
+  self: ClusterId,
+): number | undefined {
+  const others = clusters
+    .filter(({ cluster }) => cluster !== self)
+    .map((facts) => ({ verdict: effectivePeerState(facts), sinceMs: facts.sinceMs }))
+    .filter(({ verdict }) => verdict !== "left" && verdict !== "revoked");
+  if (others.length === 0 || others.some(({ verdict }) => isReachable(verdict))) return undefined;
+  return Math.max(...others.map(({ sinceMs }) => sinceMs));
 }
 
 function outsideFlapKey(cluster: ClusterId): string {

@@ -132,7 +132,10 @@ function planGroup(
 }
 
 function toMember(candidate: Candidate, pool: EndpointPool, mayServe: boolean): Member {
-  const { ready, total } = candidate.imported.backingPods ?? { ready: pool.ready.length, total: pool.total };
+  const { ready, total } = candidate.imported.backingPods ?? {
+    ready: pool.ready.length + pool.covered,
+    total: pool.total,
+  };
   const pods = { ready: pool.ready.length > 0 ? ready : 0, total };
   return { ...candidate, pool, pods, mayServe };
 }

@@ -14,8 +14,10 @@ export interface EndpointPool {
   readonly failures: FailureCounts;
   /** Number of endpoints in `ready` that have failed. */
   readonly failedInUse: number;
-  /** Number of endpoints that only the health check of this cluster has left out. */
+  /** Number of endpoints that only the health check of this cluster has left out, except those in `covered`. */
   readonly leftOutHere: number;
+  /** Number of endpoints that are left out, but keep their part of the cluster's traffic because of `onIsolation: Freeze`. */
+  readonly covered: number;
   /** Number of endpoints, without terminating ones. Otherwise a rollout would count both a pod and its replacement. */
   readonly total: number;
 }
@@ -151,6 +153,8 @@ export function maxLeftOut(count: number, maxLeftOutRatio: number): number {
  * - Those that are silent, fail probes or wait for their hold. They may only be overloaded, and leaving them out would overload
  *   the others. So at most `maxLeftOutRatio` of the remaining endpoints are left out, rounded up, and never all.
  * - If all remaining endpoints wait for their hold: all of them if another cluster works, and otherwise none.
+ *
+ * Endpoints that `onIsolation: Freeze` covers stay in use if their cluster has no others.
  * @see envoyproxy/envoy api/envoy/config/cluster/v3/outlier_detection.proto, max_ejection_percent
  */
 function createPool(
@@ -162,7 +166,7 @@ function createPool(
   const ready = buckets.length === 1 ? buckets[0]!.ready : buckets.flatMap((bucket) => bucket.ready);
   const total = buckets.reduce((sum, bucket) => sum + bucket.total, 0);
   if (!ready.some(hasFailure))
-    return { ready, leftOut: NONE, total, failures: NO_FAILURES, failedInUse: 0, leftOutHere: 0 };
+    return { ready, leftOut: NONE, total, failures: NO_FAILURES, failedInUse: 0, leftOutHere: 0, covered: 0 };
   const byFailure = Map.groupBy(ready, (each) => failureAt(each, port));
   const having = (...failures: readonly EndpointFailure[]) =>
     failures.flatMap((each) => byFailure.get(each) ?? []);
@@ -176,7 +180,8 @@ function createPool(
       : findSubstitute() === "working"
         ? held
         : NONE;
-  const leftOut = [...(isFailedUsed ? [] : failed), ...stale, ...limited];
+  const unwanted = [...(isFailedUsed ? [] : failed), ...stale, ...limited];
+  const leftOut = unwanted.length < ready.length ? unwanted : unwanted.filter(({ isCovered }) => !isCovered);
   const excluded = new Set(leftOut);
   const isInUse = (each: ImportedEndpoint) => !excluded.has(each);
   return {
@@ -188,8 +193,9 @@ function createPool(
     ),
     failedInUse: [...failed, ...having("probeFailed", "silent")].filter(isInUse).length,
     leftOutHere: having("noRoute", "refuses", "silent", "recovering", "stale").filter(
-      (each) => !isInUse(each),
+      (each) => !isInUse(each) && !each.isCovered,
     ).length,
+    covered: leftOut.filter(({ isCovered }) => isCovered).length,
   };
 }
 

@@ -44,6 +44,7 @@ function isSameEndpoint(a: ImportedEndpoint, b: ImportedEndpoint): boolean {
   return (
     a.listed === b.listed &&
     a.failure === b.failure &&
+    a.isCovered === b.isCovered &&
     isSame(a.failedPorts, b.failedPorts) &&
     isSame(a.endpoint, b.endpoint) &&
     isSame(a.ports, b.ports) &&

@@ -20,6 +20,7 @@ import {
   makeInput,
   makeState,
   NORTH,
+  presentOf,
   WEST,
   wishes,
 } from "../builders.ts";
@@ -117,7 +118,7 @@ test("planAttachedSlices keeps the names of existing slices while a large servic
 test("attachedConsequences predicts the loss of own pods that are not exported, and omits Services that do not change", () => {
   const input = makeInput([west]);
   const without = (name: typeof EAST) =>
-    attachedConsequences([cart()], resolveService(input)!, input, [{ cluster: name }]);
+    attachedConsequences([cart()], resolveService(input)!, presentOf(input), [{ cluster: name }]);
   assert.deepEqual(without(EAST), [
     {
       service: CART,

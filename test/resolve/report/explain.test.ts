@@ -31,6 +31,7 @@ import {
   makeState,
   NORTH,
   NOW_MS,
+  presentOf,
   resolve,
   silentFor,
   WEST,
@@ -111,7 +112,7 @@ test("explain, whyNotServed and consequenceOf respect internalTrafficPolicy: Loc
     );
     const loss = { cluster: EAST } as const;
     const input = makeInput(states(true), setting);
-    const comes = consequenceOf(resolve(states(true), setting), input, [loss]);
+    const comes = consequenceOf(resolve(states(true), setting), presentOf(input), [loss]);
     assert.partialDeepStrictEqual(comes, { kind: "nothing", before: "east" });
   }
 });
@@ -373,7 +374,7 @@ for (const { without, comes } of LOSSES) {
     );
     const setting = { facts: FACTS, failover: wishes({ rules: { mode: "activePassive" } }) };
     assert.partialDeepStrictEqual(
-      consequenceOf(resolve(STATES, setting), makeInput(STATES, setting), losses),
+      consequenceOf(resolve(STATES, setting), presentOf(makeInput(STATES, setting)), losses),
       comes,
     );
   });
@@ -385,15 +386,17 @@ test("consequenceOf explains why the remaining endpoints are only a last resort"
   const left = [
     {
       of: east,
-      facts: [silentFor(EAST, MINUTE_MS)],
-      because: "east has been unreachable since 2026-10-31T23:59:00Z",
+      facts: [makeFacts(EAST, { restriction: { kind: "draining", reason: "", by: "itself" } })],
+      because: "east is draining (set by that cluster)",
     },
     { of: { ...east, endpoints: [ending] }, facts: [], because: "east has only terminating endpoints" },
   ];
   for (const { of, facts, because } of left) {
     const setting = { self: NORTH, facts };
     const states = [of, west];
-    const comes = consequenceOf(resolve(states, setting), makeInput(states, setting), [{ cluster: WEST }]);
+    const comes = consequenceOf(resolve(states, setting), presentOf(makeInput(states, setting)), [
+      { cluster: WEST, change: "removal" },
+    ]);
     assert.partialDeepStrictEqual(comes, { kind: "lastResort", before: "west", after: "east", because });
   }
 });
@@ -408,7 +411,11 @@ test("consequenceOf counts the endpoints that are left if the same clusters keep
     ),
   );
   const comes = (zone: string) =>
-    consequenceOf(resolve(states), makeInput(states), locateLosses([{ kind: "zone", name: zone }], FACTS));
+    consequenceOf(
+      resolve(states),
+      presentOf(makeInput(states)),
+      locateLosses([{ kind: "zone", name: zone }], FACTS),
+    );
   const reduced = { kind: "reduced", clusters: "east 50 %, west 50 %", before: 6, after: 2 } as const;
   assert.deepEqual(comes("eu-a"), { ...reduced, load: { podsBefore: 6, podsAfter: 2, factor: 3 } });
   assert.deepEqual(comes("eu-c"), { kind: "same" });

@@ -8,6 +8,7 @@ import { endpointsCondition } from "../../../src/resolve/report/endpoints-condit
 import { explain } from "../../../src/resolve/report/explain.ts";
 import { hasMoved, trafficOf } from "../../../src/resolve/report/traffic.ts";
 import { percent } from "../../../src/resolve/traffic/failover-text.ts";
+import { routesOf } from "../../../src/resolve/traffic/routes.ts";
 import { splitText } from "../../../src/resolve/traffic/shares.ts";
 import { compare, consequenceLine } from "../../../src/resolve/what-if.ts";
 import * as fc from "../../support/fast-check.ts";
@@ -168,7 +169,7 @@ test("status, explain and forecasts give each port and IP family the shares of t
             assert.deepEqual(explained.sort(), read.sort(), `explain, ${name} over ${family}`);
           }
         }
-        const [means, uses] = [reachOf(imported), listUses(imported)];
+        const [means, uses] = [reachOf(imported), listUses(imported, routesOf(imported))];
         assert.equal(uses.length, means.size);
         for (const { cluster, share } of uses)
           assert.ok(Math.abs(share - means.get(cluster as ClusterId)!) < 1e-9, `the load on ${cluster}`);

@@ -96,7 +96,12 @@ function consequences({ services, reduced: fewer = [], attached = [], clientClus
     serviceList("warning", "would have only a last resort", lastResort, ({ because }) =>
       shortenTimes(because),
     ),
-    serviceList("info", "would move", moved, ({ before, after }) => `${before} → ${after}`),
+    serviceList(
+      "info",
+      "would move",
+      moved,
+      ({ before, after, atFirst }) => `${before} → ${after}${atFirst ? ", gradually" : ""}`,
+    ),
     serviceList(
       "info",
       "would have fewer endpoints",

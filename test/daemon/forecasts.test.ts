@@ -1,0 +1,82 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Loss } from "../../src/resolve/report/losses.ts";
+import { forecastText } from "../../src/resolve/what-if.ts";
+import { EAST, NORTH, WEST } from "../resolve/builders.ts";
+import { memberOf } from "./resolver-fixture.ts";
+import { ReturningService } from "./return-fixture.ts";
+
+const WEST_FIRST = [{ kind: "clusters", clusters: [WEST] }] as const;
+const WEST_FAILS: Loss = { kind: "cluster", name: WEST };
+
+async function forecast({ resolver }: ReturningService, loss: Loss): Promise<string> {
+  const result = await resolver.forecaster.forecast([loss], new AbortController().signal);
+  return forecastText({ without: [loss.name], ...result! });
+}
+
+test("traffic that Freeze would keep in a lost cluster counts as having no endpoints", async () => {
+  const service = await new ReturningService().start(undefined, { tiers: WEST_FIRST, onIsolation: "freeze" });
+  assert.match(
+    await forecast(service, WEST_FAILS),
+    /NO ENDPOINTS +shop\/cart: now west, where onIsolation: Freeze/,
+  );
+  service.resolver.membersChanged(
+    [EAST, WEST, NORTH].map((id) => memberOf(id, "connected", 0)),
+    false,
+  );
+  await service.wait(0);
+  assert.match(await forecast(service, WEST_FAILS), /moves +shop\/cart: west -> east;/);
+});
+
+test("a forecast counts a service whose namespace is missing only if outside clients use it", async () => {
+  for (const [isOutside, expected] of [
+    [false, /of 0 services: .* 0 would move/],
+    [true, /of 1 service: .* 1 would move/],
+  ] as const) {
+    const service = Object.assign(new ReturningService(), { hasNamespace: false, isOutside });
+    await service.start(["r", "r"], { tiers: WEST_FIRST });
+    assert.match(await forecast(service, WEST_FAILS), expected);
+  }
+});
+
+test("the only exporter stays the last resort during its drain, also without a daemon", async () => {
+  const service = await new ReturningService().start(["", "rr"]);
+  const drain = { ...WEST_FAILS, change: "drain" } as const;
+  assert.match(await forecast(service, drain), /LAST RESORT +shop\/cart: west -> west, but west is draining/);
+  assert.match(await forecast(service, { ...drain, change: "removal" }), /NO ENDPOINTS/);
+  await service.members("unreachable", service.clock.wall());
+  assert.match(await forecast(service, drain), /0 would have no endpoints, .* 1 would not change/);
+  assert.equal(await service.setDrained(WEST), "0 + 2");
+});
+
+test("the forecast of an undrain says where traffic goes at first", async () => {
+  const service = await new ReturningService().start();
+  await service.setDrained(EAST);
+  await service.setPods("rrr");
+  const text = await forecast(service, { kind: "cluster", name: EAST, change: "undrain" });
+  assert.match(text, /west -> east, gradually \(at first east 50 %, west 50 %\); 6 pods -> 3/);
+  assert.equal(await service.setDrained(undefined), "3 + 3");
+});
+
+test("a return that ends anyway is no consequence of losing an idle cluster, but of losing its standby", async () => {
+  const service = await new ReturningService().start(["rrrrrr", "rrrrrr", "rrrrrr"]);
+  service.resolver.membersChanged(
+    [EAST, WEST, NORTH].map((id) => memberOf(id, "connected", 0)),
+    false,
+  );
+  await service.play("", "r");
+  assert.match(await forecast(service, { kind: "cluster", name: NORTH }), /1 would not change/);
+  assert.match(await forecast(service, WEST_FAILS), /-> east, gradually \(at first east 17 %, north 83 %\)/);
+});
+
+test("a forecast changes no state", async () => {
+  const service = await new ReturningService().start();
+  await service.play("", "r");
+  const [table, stored] = [service.resolver.table, service.resolver.history.list()];
+  for (const name of [EAST, WEST]) await forecast(service, { kind: "cluster", name });
+  await service.setPods();
+  assert.deepEqual(
+    [service.cart, service.resolver.history.list()],
+    [table.get(service.cart!.service), stored],
+  );
+});
