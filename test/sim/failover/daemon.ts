@@ -21,7 +21,7 @@ import { ScriptedGossip } from "./gossip.ts";
 export const CLUSTERSET_ZONE = "clusterset.local";
 export const OUTSIDE_ZONE = "global.example.com";
 /** The in-memory API server sends no bookmarks, so watches must not time out. */
-const QUIET_MS = 60 * 86_400_000;
+export const QUIET_MS = 60 * 86_400_000;
 const COMMAND = readConfig([`--config=${import.meta.dirname}/daemon.yaml`, "--check-config=settings"], {});
 const CONFIG = COMMAND.kind === "check" ? COMMAND.config : assert.fail();
 
@@ -33,23 +33,31 @@ export interface DaemonOptions {
   /** Whether the daemon writes ServiceEntries. */
   readonly hasIstio?: boolean;
   readonly dataPlane?: DataPlane;
+  /** Default: true. */
+  readonly isLeader?: boolean;
   /** The model on which the health check runs. Without it, the check is off. */
   readonly network?: Pick<HealthNetwork, "handshake" | "probe" | "prove">;
 }
 
-/** The daemon's own `Pipeline` with default settings, on a virtual clock and without sockets. It is always the leader. */
+interface Role {
+  isLeader: boolean;
+}
+
+/** The daemon's own `Pipeline` with default settings, on a virtual clock and without sockets. */
 export class SimulatedDaemon implements AsyncDisposable {
   readonly kubernetes: Kubernetes;
   readonly pipeline: Pipeline;
   readonly gossip: ScriptedGossip;
   readonly #clock: VirtualClock;
+  readonly #role: Role;
 
   /** @param prepare called before the first service is resolved */
   static async start(
     options: DaemonOptions,
     prepare?: (daemon: SimulatedDaemon) => void,
   ): Promise<SimulatedDaemon> {
-    const { member, client, clock, random } = options;
+    const { member, client, clock, random, isLeader = true } = options;
+    const role = { isLeader };
     const kubernetes = new Kubernetes({
       cluster: member.cluster,
       region: member.region,
@@ -58,14 +66,14 @@ export class SimulatedDaemon implements AsyncDisposable {
       clock,
       random,
       log: silentLog,
-      isLeader: () => true,
+      isLeader: () => role.isLeader,
       serviceEntryZone: options.hasIstio ? CLUSTERSET_ZONE : undefined,
       dataPlane: options.dataPlane ?? "auto",
       watchLimits: { idleMs: QUIET_MS },
       queueLimits: { maxRefusalMs: 20_000 },
     });
     await finish(clock, kubernetes.synced());
-    const daemon = new SimulatedDaemon(options, kubernetes);
+    const daemon = new SimulatedDaemon(options, kubernetes, role);
     const { pipeline, gossip } = daemon;
     prepare?.(daemon);
     await pipeline.restore();
@@ -75,7 +83,12 @@ export class SimulatedDaemon implements AsyncDisposable {
     return daemon;
   }
 
-  private constructor({ member, client, clock, random, network }: DaemonOptions, kubernetes: Kubernetes) {
+  private constructor(
+    { member, client, clock, random, network }: DaemonOptions,
+    kubernetes: Kubernetes,
+    role: Role,
+  ) {
+    this.#role = role;
     const config = { ...CONFIG, network: member.network };
     this.#clock = clock;
     this.kubernetes = kubernetes;
@@ -86,7 +99,14 @@ export class SimulatedDaemon implements AsyncDisposable {
       clock,
       client,
       kubernetes,
-      replica: { namespace: "causeway-system", isLeader: true, hasLiveLeader: false, describe: (own) => own },
+      replica: {
+        namespace: "causeway-system",
+        get isLeader() {
+          return role.isLeader;
+        },
+        hasLiveLeader: false,
+        describe: (own) => own,
+      },
       dns: { wasQueried: () => false },
       outside: { resolverFor: (namespace, grants) => outsideResolver(config, namespace, grants) },
       network: {
@@ -99,7 +119,7 @@ export class SimulatedDaemon implements AsyncDisposable {
     });
     // Its idle ticks would take most of the CPU time of a world that lets hours pass.
     if (network === undefined) this.pipeline.health[Symbol.dispose]();
-    this.gossip = new ScriptedGossip(member, this.pipeline, clock);
+    this.gossip = new ScriptedGossip({ ...member, ...kubernetes.location.current }, this.pipeline, clock);
   }
 
   get table(): Table {
@@ -109,6 +129,11 @@ export class SimulatedDaemon implements AsyncDisposable {
   /** The problems that the controllers report. */
   get warnings(): readonly ClusterWarning[] {
     return this.kubernetes.warnings();
+  }
+
+  becomeLeader(): void {
+    this.#role.isLeader = true;
+    this.pipeline.roleChanged();
   }
 
   explain(service: ServiceName): Explanation | undefined {

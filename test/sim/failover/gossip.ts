@@ -55,7 +55,7 @@ export class ScriptedGossip implements Members {
     isIsolated: false,
   };
   readonly #clock: Clock;
-  readonly #own: MemberRecord;
+  #own: MemberRecord;
   readonly #store: Store;
   readonly #received = new Map<ClusterId, Log>();
   #views: readonly MemberView[] = [];
@@ -105,8 +105,12 @@ export class ScriptedGossip implements Members {
     this.#onMembersChanged();
   }
 
-  handle({ kind }: GossipEvent): void {
-    if (kind === "complete") this.#store.ownComplete();
+  handle(event: GossipEvent): void {
+    if (event.kind === "complete") this.#store.ownComplete();
+    if (event.kind !== "ownLocation") return;
+    this.#own = { ...this.#own, ...event.location };
+    this.#store.setMember(this.#own);
+    this.setMembers(this.#views, this.view.isIsolated);
   }
 
   refused(): void {}

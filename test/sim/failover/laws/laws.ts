@@ -1,0 +1,258 @@
+/**
+ * The laws of `src/resolve/README.md`. Each compares two runs of one history, or two moments of one run, so that none needs a second
+ * copy of the rules.
+ */
+
+import assert from "node:assert/strict";
+import { messageOf } from "../../../../src/model/errors.ts";
+import type { ImportedCluster } from "../../../../src/model/imported-service.ts";
+import { parseClusterId } from "../../../../src/model/names.ts";
+import type { Random } from "../../../../src/runtime/random.ts";
+import { CART, EAST } from "../../../resolve/builders.ts";
+import { pick, seededRandom } from "../../world/random.ts";
+import { predict } from "./forecast-law.ts";
+import { type Cluster, describeState, randomSetup, randomStart, type Setup, type State } from "./history.ts";
+import { Run, type Views } from "./run.ts";
+import { OUTSIDE, readShares, type Shares } from "./shares.ts";
+import { CALM_SECONDS, randomSteps, type Step } from "./steps.ts";
+
+const STEPS = 30;
+/** `Freeze` covers the clusters that were lost within this time before the last one. */
+const SAME_OUTAGE_SECONDS = 60;
+
+interface History {
+  readonly setup: Setup;
+  readonly start: State;
+  readonly steps: readonly Step[];
+}
+
+/** What a run shows directly before a step, directly after it, and when the next one is due. */
+interface Moments {
+  readonly step: Step;
+  readonly before: Views;
+  readonly first: Views;
+  readonly last: Views;
+}
+
+interface Variant {
+  readonly setup?: Setup;
+  readonly hasIdlePort?: boolean;
+  readonly change?: (state: State) => State;
+  /** Called directly before each step. */
+  readonly prepare?: (run: Run, step: Step, at: number) => Promise<unknown>;
+}
+
+export async function checkLaws(seed: number): Promise<void> {
+  const random = seededRandom(`laws ${seed}`);
+  const start = randomStart(random);
+  const setup = randomSetup(
+    random,
+    start.clusters.map(({ id }) => id),
+  );
+  const history = { setup, start, steps: randomSteps(random, start, STEPS) };
+  const judge = new Judge(seed, history);
+  const base = await checkForecasts(history, judge);
+  for (const [at, moments] of base.entries()) {
+    judge.check("a loss attracts nothing", at, () => checkLoss(moments));
+    judge.check("Freeze freezes", at, () => checkFreeze(moments, setup));
+    judge.check("a pause erases no size", at, () => checkPauseKeepsSizes(moments));
+  }
+  await checkRestarts(history, base, judge, random);
+  await checkIdle(history, base, judge, random);
+  await checkPauses(history, base, judge);
+}
+
+class Judge {
+  readonly #seed: number;
+  readonly #history: History;
+
+  constructor(seed: number, history: History) {
+    this.#seed = seed;
+    this.#history = history;
+  }
+
+  /** @throws Error with the history up to the step, if the check throws */
+  check(law: string, at: number, check: () => void): void {
+    try {
+      check();
+    } catch (cause) {
+      const { setup, start, steps } = this.#history;
+      const lines = [
+        `seed ${this.#seed}, step ${at + 1}: the law "${law}" is broken: ${messageOf(cause)}`,
+        JSON.stringify(setup),
+        ...start.clusters.map((cluster) => JSON.stringify({ ...cluster, pods: undefined })),
+        `start: ${describeState(start)}`,
+        ...steps
+          .slice(0, at + 1)
+          .map(({ at: second, name, state }) => `${second} s: ${name}: ${describeState(state)}`),
+      ];
+      throw new Error(lines.join("\n"), { cause });
+    }
+  }
+}
+
+async function play({ setup, start, steps }: History, variant: Variant): Promise<readonly Moments[]> {
+  const { change = (state) => state, prepare } = variant;
+  await using run = new Run(variant.setup ?? setup, change(start), variant.hasIdlePort);
+  await run.begin();
+  const all: Moments[] = [];
+  for (const [at, step] of steps.entries()) {
+    const before = run.views;
+    await prepare?.(run, step, at);
+    await run.apply(change(step.state));
+    const first = run.views;
+    await run.advanceTo(step.until);
+    all.push({ step, before, first, last: run.views });
+  }
+  return all;
+}
+
+/** @returns the run without any variation */
+async function checkForecasts(history: History, judge: Judge): Promise<readonly Moments[]> {
+  const { steps } = history;
+  const isLong = (step: Step | undefined) => step === undefined || step.until - step.at >= CALM_SECONDS;
+  const checks = new Map<number, Awaited<ReturnType<typeof predict>>>();
+  const base = await play(history, {
+    prepare: async (run, step, at) => checks.set(at, await predict(run, step, isLong(steps[at - 1]))),
+  });
+  for (const [at, { step, first, last }] of base.entries()) {
+    // A forecast does not wait for the expiry of a dead cluster.
+    const hasExpiry = clustersOf(last).some(({ eligibility }) => eligibility?.kind === "expired");
+    judge.check("a forecast comes true", at, () =>
+      checks.get(at)?.(first, isLong(step) && !hasExpiry ? last : undefined),
+    );
+  }
+  return base;
+}
+
+function clustersOf(views: Views): readonly ImportedCluster[] {
+  return [...views.values()].flatMap(({ clusters, outsideClusters = [] }) => [
+    ...clusters,
+    ...outsideClusters,
+  ]);
+}
+
+function checkNoGain(cluster: string, { before, first }: Moments): void {
+  const [was, is] = [readShares(before), readShares(first)];
+  for (const [who, shares] of Object.entries(is).filter(([who]) => who !== OUTSIDE))
+    assert.ok(
+      (shares[cluster] ?? 0) <= (was[who]?.[cluster] ?? 0),
+      `${who}: from ${JSON.stringify(was[who])} to ${JSON.stringify(shares)}`,
+    );
+}
+
+function checkLoss(moments: Moments): void {
+  const { loses } = moments.step;
+  if (loses !== undefined) checkNoGain(loses, moments);
+}
+
+function checkFreeze(moments: Moments, { rules }: Setup): void {
+  const { loses, isSilence, state } = moments.step;
+  const others = state.clusters.slice(1);
+  const { silentSince = 0 } = others.find(({ id }) => id === loses) ?? {};
+  const isCovered = others.every(
+    (each) => (each.silentSince ?? Number.POSITIVE_INFINITY) <= silentSince + SAME_OUTAGE_SECONDS,
+  );
+  if (isSilence && isCovered && rules?.onIsolation === "freeze") checkNoGain(EAST, moments);
+}
+
+function checkPauseKeepsSizes({ step, before, first }: Moments): void {
+  if (step.prediction?.kind !== "pause") return;
+  const now = clustersOf(first);
+  for (const [at, { cluster, size }] of clustersOf(before).entries())
+    if (size !== undefined && size.counted > size.present)
+      assert.ok(now[at]!.size!.pods >= size.pods, cluster);
+}
+
+function assertSame(actual: Shares, expected: Shares): void {
+  for (const who of new Set([...Object.keys(actual), ...Object.keys(expected)]))
+    assert.deepEqual(
+      actual[who],
+      expected[who],
+      `${who}: ${JSON.stringify(actual[who])} instead of ${JSON.stringify(expected[who])}`,
+    );
+}
+
+async function checkRestarts(
+  history: History,
+  base: readonly Moments[],
+  judge: Judge,
+  random: Random,
+): Promise<void> {
+  if (!history.steps.some(({ replaces }) => replaces)) return;
+  const other = await play(history, {
+    prepare: async (run, { replaces }) => {
+      if (replaces === "restart") await run.restart();
+      else if (replaces === "leader") await run.changeLeader();
+      else if (random() < 0.1) await run.startFollower();
+    },
+  });
+  for (const [at, { last }] of other.entries())
+    judge.check("a restart changes nothing", at, () =>
+      assertSame(readShares(last), readShares(base[at]!.last)),
+    );
+}
+
+/** The variant has a further port without pods, a further tier without an export, or a further export in a last tier. */
+async function checkIdle(
+  history: History,
+  base: readonly Moments[],
+  judge: Judge,
+  random: Random,
+): Promise<void> {
+  const { setup, start } = history;
+  const spare = start.clusters.find(({ isExporter }) => !isExporter)?.id;
+  const { rules } = setup;
+  const exports = (state: State): State => {
+    const clusters = state.clusters.map(
+      (each): Cluster => (each.id === spare ? { ...each, isExporter: true } : each),
+    );
+    return { ...state, clusters };
+  };
+  const variants: Variant[] = [{ hasIdlePort: true }];
+  if (rules !== undefined) {
+    const empty = { kind: "clusters", clusters: [parseClusterId("mars")] } as const;
+    variants.push({ setup: { ...setup, rules: { ...rules, tiers: [empty, ...rules.tiers] } } });
+  }
+  const variant = spare === undefined ? pick(random, variants) : { change: exports };
+  for (const [at, { first, last }] of (await play(history, variant)).entries()) {
+    const shares = [first, last].map(readShares);
+    if (spare !== undefined && shares.some((each) => Object.values(each).some((ofPort) => spare in ofPort)))
+      return;
+    judge.check("what is idle changes nothing", at, () => assertSame(shares[1]!, readShares(base[at]!.last)));
+  }
+}
+
+async function checkPauses(history: History, base: readonly Moments[], judge: Judge): Promise<void> {
+  if (!history.steps.some(({ state }) => state.isPaused)) return;
+  const withoutChecks = ({ clusters, ...state }: State): State => ({
+    ...state,
+    isPaused: false,
+    clusters: clusters.map((each) => ({
+      ...each,
+      path: undefined,
+      pods: each.pods.map(({ address, zone, state }) => ({ address, zone, state })),
+    })),
+  });
+  let hasAgreed = false;
+  for (const [at, { step, last }] of (await play(history, { change: withoutChecks })).entries()) {
+    const paused = base[at]!.last;
+    hasAgreed = step.state.isPaused && (hasAgreed || haveReturnsEnded(paused, last));
+    if (hasAgreed)
+      judge.check("a pause is the same as no check", at, () =>
+        assertSame(readShares(paused), readShares(last)),
+      );
+  }
+}
+
+/** A hold in the paused run is no excuse, because the pause must have ended those that checks caused. */
+function haveReturnsEnded(paused: Views, unchecked: Views): boolean {
+  const hasReturn = ({ size }: ImportedCluster) =>
+    size !== undefined && Boolean(size.fade ?? size.former ?? size.settling ?? size.phase === "returning");
+  const isHeld = ({ eligibility }: ImportedCluster) => eligibility?.kind === "recovering";
+  return (
+    paused.has(CART) &&
+    ![paused, unchecked].flatMap(clustersOf).some(hasReturn) &&
+    !clustersOf(unchecked).some(isHeld)
+  );
+}

@@ -1,0 +1,29 @@
+import type { ImportedService } from "../../../../src/model/imported-service.ts";
+import { partsOf, routesOf } from "../../../../src/resolve/traffic/routes.ts";
+import { CART } from "../../../resolve/builders.ts";
+import type { Views } from "./run.ts";
+
+export const OUTSIDE = "outside clients";
+
+/** For each kind of client and each port, the planned share of each cluster that has one, in percent. */
+export type Shares = Readonly<Record<string, Readonly<Record<string, number>>>>;
+
+export function readShares(views: Views): Shares {
+  const ofPorts = Array.from(views, ([name, view]) => readPorts(name, view)).flat();
+  // Only the addresses are known for outside clients.
+  const outside = views.get(CART)?.outside?.clusters.filter(({ addresses }) => addresses.length > 0) ?? [];
+  const counts = Object.fromEntries(outside.map(({ cluster, addresses }) => [cluster, addresses.length]));
+  return { ...Object.fromEntries(ofPorts), [OUTSIDE]: counts };
+}
+
+function readPorts(name: string, view: ImportedService): readonly (readonly [string, Shares[string]])[] {
+  // Without a ready pod, the plan only says where terminating pods may serve.
+  const routes = routesOf(view).filter((route) => partsOf(route).some(({ meantRatio }) => meantRatio));
+  return routes.flatMap((route) => {
+    const parts = partsOf(route).filter(({ meantRatio }) => meantRatio);
+    const shares = Object.fromEntries(
+      parts.map(({ cluster, meantRatio }) => [cluster, Math.round(1e4 * meantRatio!) / 100]),
+    );
+    return route.ports.map((port) => [`${name}, port ${port}`, shares] as const);
+  });
+}
