@@ -26,6 +26,8 @@ export interface ImportSums {
   readonly traffic: Sums;
   /** Number of endpoints left out because they or their nodes do not respond, by cluster. */
   readonly leftOut: Sums;
+  /** Number of imports in the state `failed_over`. */
+  readonly failedOver: Sums;
   /** The services that are not in their normal state. */
   readonly services: readonly ServiceSample[];
 }
@@ -84,7 +86,10 @@ export function sumFacts(facts: readonly ImportFacts[]): ImportSums {
     for (const labels of problems) sums.problems.add(labels);
     sums.states.add({ type: fact.imported.type, state });
     if (to !== undefined) sums.traffic.add({ to });
-    for (const [{ peer }, count] of samples) if (peer !== undefined) sums.leftOut.add({ peer }, count);
+    for (const [labels, count] of samples) {
+      if (labels.peer !== undefined) sums.leftOut.add({ peer: labels.peer }, count);
+      if (labels.state === "failed_over") sums.failedOver.add({});
+    }
     services.push(...samples);
   }
   return { ...sums, services };
@@ -119,11 +124,18 @@ function leftOutSamples(imported: ImportedService): readonly ServiceSample[] {
 }
 
 function noSums(): ImportSums {
-  return { problems: new Sums(), states: new Sums(), traffic: new Sums(), leftOut: new Sums(), services: [] };
+  return {
+    problems: new Sums(),
+    states: new Sums(),
+    traffic: new Sums(),
+    leftOut: new Sums(),
+    failedOver: new Sums(),
+    services: [],
+  };
 }
 
 function addAll(sums: ImportSums, others: ImportSums, times?: number): void {
-  for (const name of ["problems", "states", "traffic", "leftOut"] as const)
+  for (const name of ["problems", "states", "traffic", "leftOut", "failedOver"] as const)
     sums[name].addAll(others[name], times);
 }
 

@@ -8,17 +8,17 @@ import type { Sample } from "./sums.ts";
 
 export const MAX_SERVICE_SERIES = 500;
 
-/** The worst first. The help text of `causeway_service_state` defines them. */
-export const SERVICE_STATES = [
+const WITH_ALERT = [
   "nothing_ready",
   "critical",
   "last_resort",
   "failed_over",
   "endpoints_left_out",
   "warning",
-  "drained",
-  "moved",
 ] as const;
+const WITHOUT_ALERT = ["drained", "moved"] as const;
+/** The worst first. The help text of `causeway_service_state` defines them. */
+export const SERVICE_STATES = [...WITH_ALERT, ...WITHOUT_ALERT] as const;
 export type ServiceState = (typeof SERVICE_STATES)[number];
 
 /** A series of `causeway_service_state`. Alerts subtract its value from a count, to find the services without a series. */
@@ -89,22 +89,16 @@ function isRestricted(eligibility: Eligibility | undefined): boolean {
   return eligibility !== undefined && ("by" in eligibility || "isRestricted" in eligibility);
 }
 
-/** Chooses the worst states first. Within a state the namespaces take turns, so that one tenant cannot displace the others. */
+/** The namespaces take turns, so that one tenant cannot displace the others. States without an alert get the series that are left. */
 export function chooseSamples(lists: readonly (readonly ServiceSample[])[]): readonly ServiceSample[] {
   if (lists.reduce((sum, { length }) => sum + length, 0) <= MAX_SERVICE_SERIES)
     return ([] as ServiceSample[]).concat(...lists);
   const groups = lists.map((list) => byState.getOrInsertComputed(list, groupByState));
   const chosen: ServiceSample[] = [];
-  for (const state of SERVICE_STATES) {
-    const byNamespace = new Map<string, ServiceSample[]>();
-    for (const group of groups) {
-      const { samples = [], namespaces = [] } = group.get(state) ?? {};
-      for (let at = 0; at < samples.length; at += 1) {
-        const same = byNamespace.get(namespaces[at]!);
-        if (same === undefined) byNamespace.set(namespaces[at]!, [samples[at]!]);
-        else same.push(samples[at]!);
-      }
-    }
+  for (const states of [WITH_ALERT, WITHOUT_ALERT]) {
+    const byNamespace = groupByNamespace(
+      states.flatMap((state) => groups.flatMap((group) => group.get(state) ?? [])),
+    );
     for (let turn = 0; byNamespace.size > 0; turn += 1) {
       for (const [namespace, samples] of byNamespace) {
         if (chosen.push(samples[turn]!) === MAX_SERVICE_SERIES) return chosen;
@@ -113,6 +107,18 @@ export function chooseSamples(lists: readonly (readonly ServiceSample[])[]): rea
     }
   }
   return chosen;
+}
+
+/** Keeps the order of `groups`, both for the namespaces and for the samples of each. */
+function groupByNamespace(groups: readonly Group[]): Map<string, ServiceSample[]> {
+  const byNamespace = new Map<string, ServiceSample[]>();
+  for (const { samples, namespaces } of groups)
+    for (let at = 0; at < samples.length; at += 1) {
+      const same = byNamespace.get(namespaces[at]!);
+      if (same === undefined) byNamespace.set(namespaces[at]!, [samples[at]!]);
+      else same.push(samples[at]!);
+    }
+  return byNamespace;
 }
 
 /** The namespace of each sample is also in an array, because reading the labels of 10,000 samples would double the time of a scrape. */

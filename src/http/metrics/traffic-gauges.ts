@@ -28,6 +28,11 @@ export const TRAFFIC_GAUGES: readonly MetricSpec[] = [
     read: ({ importSums }) => importSums.traffic.samples,
   },
   {
+    name: "causeway_imports_failed_over",
+    help: "Imported services whose traffic avoids an earlier tier that is not drained.",
+    read: ({ importSums }) => importSums.failedOver.samples,
+  },
+  {
     name: "causeway_import_endpoints_left_out",
     help: "Ready endpoints of a peer that receive no traffic because they do not answer probes or their nodes are down, summed over services.",
     labels: ["peer"],
@@ -35,7 +40,7 @@ export const TRAFFIC_GAUGES: readonly MetricSpec[] = [
   },
   {
     name: "causeway_service_state",
-    help: `Services that are not in their normal state: at most ${MAX_SERVICE_SERIES} series, chosen in this order. nothing_ready: no endpoint; critical: another critical problem, with its code; last_resort: only last-resort endpoints; failed_over: traffic avoids an earlier tier that is not drained; endpoints_left_out: their number for each peer; warning: another warning, with its code; drained: an exporter is drained or in maintenance; moved: a part of the traffic has moved.`,
+    help: `Services that are not in their normal state: at most ${MAX_SERVICE_SERIES} series, shared equally among namespaces, and within a namespace chosen in this order. nothing_ready: no endpoint; critical: another critical problem, with its code; last_resort: only last-resort endpoints; failed_over: traffic avoids an earlier tier that is not drained; endpoints_left_out: their number for each peer; warning: another warning, with its code; drained: an exporter is drained or in maintenance; moved: a part of the traffic has moved.`,
     labels: ["service_namespace", "service_name", "state", "code", "peer"],
     read: ({ importSums }, _counters, problems) =>
       chooseSamples([problemSamples(problems), importSums.services]),

@@ -133,6 +133,7 @@ test("createMetrics counts imports by state and distance, and problems by code",
     'causeway_import_traffic{to="shared"} 1',
     'causeway_import_traffic{to="further"} 1',
     'causeway_import_traffic{to="last_resort"} 3',
+    "causeway_imports_failed_over 0",
     'causeway_failover_policies{in_effect="true"} 3',
     'causeway_failover_policies{in_effect="false"} 1',
   ]);
