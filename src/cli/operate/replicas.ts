@@ -20,6 +20,8 @@ export interface Replica {
   readonly isRunning: boolean;
   /** The pod is being deleted. It still answers for some seconds. */
   readonly isTerminating?: true;
+  /** The pod will not run again, for example because its node has rejected or evicted it. */
+  readonly hasEnded?: true;
   readonly restarts: number;
   readonly image?: string | undefined;
   readonly metricsPort?: number | undefined;
@@ -42,6 +44,9 @@ export interface Pod extends KubeObject {
   };
   readonly status?: {
     readonly phase?: string;
+    /** Why the kubelet has rejected or evicted the pod, such as `OutOfpods`. */
+    readonly reason?: string;
+    readonly message?: string;
     readonly conditions?: readonly { readonly type: string; readonly message?: string }[];
     readonly containerStatuses?: readonly {
       readonly name: string;
@@ -71,14 +76,17 @@ export async function findReplicas(kubectl: Kubectl, namespace: string): Promise
 }
 
 /** Excludes other pods with the daemon's label: pods of Jobs, and evicted pods. */
-function isDaemon({ spec, status }: Pod): boolean {
-  const ports = spec.containers.find(({ name }) => name === DAEMON_CONTAINER)?.ports ?? [];
-  return (
-    ports.some(({ name }) => name === "gossip") && status?.phase !== "Failed" && status?.phase !== "Succeeded"
-  );
+function isDaemon(pod: Pod): boolean {
+  const ports = pod.spec.containers.find(({ name }) => name === DAEMON_CONTAINER)?.ports ?? [];
+  return ports.some(({ name }) => name === "gossip") && !hasEnded(pod);
 }
 
-export function replicaOf({ metadata, spec, status }: Pod, containerName = DAEMON_CONTAINER): Replica {
+function hasEnded({ status }: Pod): boolean {
+  return status?.phase === "Failed" || status?.phase === "Succeeded";
+}
+
+export function replicaOf(pod: Pod, containerName = DAEMON_CONTAINER): Replica {
+  const { metadata, spec, status } = pod;
   const { image, ports, resources } = spec.containers.find(({ name }) => name === containerName) ?? {};
   const container = status?.containerStatuses?.find(({ name }) => name === containerName);
   const { waiting, terminated } = container?.state ?? {};
@@ -103,6 +111,11 @@ export function replicaOf({ metadata, spec, status }: Pod, containerName = DAEMO
     restarts: container?.restartCount ?? 0,
     ...(metadata.deletionTimestamp !== undefined && { isTerminating: true }),
     ...(container?.ready !== true && { notReady: reason ?? (isRunning ? "not ready" : "Pending") }),
+    ...(hasEnded(pod) && {
+      hasEnded: true,
+      notReady: status?.reason ?? "ended",
+      failure: status?.message ?? failure,
+    }),
   };
 }
 
@@ -115,9 +128,7 @@ export function podStateText({ name, notReady = "ready", restarts, failure }: Re
 export async function findCertificatePods(kubectl: Kubectl, namespace: string): Promise<readonly Replica[]> {
   const path = `/api/v1/namespaces/${namespace}/pods?labelSelector=${CERTIFICATE_SELECTOR}`;
   const { items } = await readApi<{ readonly items: readonly Pod[] }>(kubectl, path);
-  return items
-    .filter(({ status }) => status?.phase !== "Failed" && status?.phase !== "Succeeded")
-    .map((pod) => replicaOf(pod, "certificate"));
+  return items.filter((pod) => !hasEnded(pod)).map((pod) => replicaOf(pod, "certificate"));
 }
 
 /** @returns undefined if there is no leader or the Lease cannot be read. This is no error, because any replica can answer. */

@@ -6,7 +6,7 @@ import { isForbidden } from "../kubectl.ts";
 import { oneLine, type Session } from "../operate/session.ts";
 import { countText } from "../operate/text.ts";
 import { type CaseResult, NO_PACKETS, type Outcome, secondsSince, skipped } from "./cases.ts";
-import type { RunningProbe } from "./probe.ts";
+import { PodNotStarted, type RunningProbe } from "./probe.ts";
 import type { Site } from "./sites.ts";
 
 /** Additional probe pods that exist in one cluster at the same time. */
@@ -36,9 +36,7 @@ export async function testNodes(
     if (!readConditions(node).some(({ type, status }) => type === "Ready" && status === "True"))
       return skipped("the node is not ready");
     const startedMs = performance.now();
-    const outcome = await probe
-      .onNode(node.metadata.name, runTests)
-      .then(summarize, (error: unknown) => ({ result: "failed", message: oneLine(error) }) as const);
+    const outcome = await probe.onNode(node, runTests).then(summarize, summarizeError);
     return { ...outcome, seconds: secondsSince(startedMs) };
   };
   const results: CaseResult[] = [];
@@ -51,6 +49,13 @@ export async function testNodes(
   };
   await Promise.all(Array.from({ length: CONCURRENT_NODES }, work));
   return results;
+}
+
+/** A full node says nothing about the network. A node of AWS Fargate is always full, because it runs only one pod. */
+function summarizeError(error: unknown): Pick<Outcome, "result" | "message"> {
+  if (error instanceof PodNotStarted && error.isNodeFull)
+    return skipped("the node has no room for another pod");
+  return { result: "failed", message: oneLine(error) };
 }
 
 function summarize(cases: readonly CaseResult[]): Pick<Outcome, "result" | "message"> {

@@ -1,4 +1,5 @@
 import type { KubeObject } from "../../setup/object-types.ts";
+import { fields, items } from "../../text/json.ts";
 import { EXPORTS, POLICIES } from "../inspect/namespace-objects.ts";
 import { DAEMON_CONTAINER } from "../operate/replicas.ts";
 
@@ -31,7 +32,7 @@ export interface ProbeSpec {
   readonly cluster: string;
   readonly image: string;
   /** Makes the pod an additional client on this node, which no Service selects. */
-  readonly client?: { readonly name: string; readonly node: string };
+  readonly client?: { readonly name: string; readonly node: KubeObject };
   /** Clusters in other networks reach a Service only by its node ports. */
   readonly serviceType: "ClusterIP" | "NodePort";
   /** `pod`: only the pod, to test existing imports. `exports`: also Services and ServiceExports. `all`: also a FailoverPolicy. */
@@ -86,10 +87,18 @@ export function probeObjects(probe: ProbeSpec): readonly KubeObject[] {
   ];
 }
 
+/** A pod with a `nodeName` is subject only to taints that evict. They are named, because some platforms deny a toleration of all taints. */
+function tolerationsFor({ spec }: KubeObject): readonly object[] {
+  return items(fields(spec).taints)
+    .map(fields)
+    .filter(({ effect }) => effect === "NoExecute")
+    .map(({ key, effect }) => ({ key, operator: "Exists", effect }));
+}
+
 /** The pod meets the restricted Pod Security Standard. */
 function podSpec({ image, cluster, client }: ProbeSpec): object {
   return {
-    ...(client && { nodeName: client.node, tolerations: [{ operator: "Exists", effect: "NoExecute" }] }),
+    ...(client && { nodeName: client.node.metadata.name, tolerations: tolerationsFor(client.node) }),
     automountServiceAccountToken: false,
     nodeSelector: { "kubernetes.io/os": "linux" },
     activeDeadlineSeconds: MAX_POD_SECONDS,

@@ -1,10 +1,11 @@
+import { DaemonError } from "../../model/errors.ts";
 import { type ServiceName, serviceName } from "../../model/names.ts";
 import { parseHostPort } from "../../model/network/host-port.ts";
 import type { KubeObject } from "../../setup/object-types.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { readApi } from "../kubectl.ts";
 import { DaemonClient } from "../operate/daemon-client.ts";
-import { findReplicas, type Pod, replicaOf } from "../operate/replicas.ts";
+import { findReplicas, type Pod, type Replica, replicaOf } from "../operate/replicas.ts";
 import { oneLine, type Session } from "../operate/session.ts";
 import { demoClient, type ProbeClient, podClient } from "./probe-clients.ts";
 import { PROBE_KINDS, type ProbeSpec, probeObjects, RUN_LABEL, SERVING_LABEL } from "./probe-objects.ts";
@@ -22,6 +23,22 @@ export interface RunningProbe {
   readonly client: ProbeClient;
   /** The node of the client's pod. Absent in the demo. */
   readonly node?: string | undefined;
+}
+
+const DENIED_BY_ADMISSION =
+  /admission webhook .* denied the request|ValidatingAdmissionPolicy .* denied request/;
+
+export class PodNotStarted extends Error {
+  /** The kubelet has rejected the pod for lack of room, with a reason such as `OutOfpods` or `OutOfmemory`. */
+  readonly isNodeFull: boolean;
+
+  constructor(cluster: string, { notReady = "", failure, image }: Replica) {
+    const advice = notReady.includes("ImagePull")
+      ? `. If ${image} needs a pull secret, use --namespace or --image`
+      : "";
+    super(`The probe pod in ${cluster} did not start: ${notReady}${failure ? ` (${failure})` : ""}${advice}`);
+    this.isNodeFull = notReady.startsWith("OutOf");
+  }
 }
 
 /** The test pod and test Services that one run of `causeway verify` creates in one cluster. */
@@ -87,7 +104,7 @@ export class Probe {
   }
 
   /** Runs an additional client pod on a node until `work` has ended. The probe must have started. */
-  async onNode<T>(node: string, work: (from: RunningProbe) => Promise<T>): Promise<T> {
+  async onNode<T>(node: KubeObject, work: (from: RunningProbe) => Promise<T>): Promise<T> {
     const { namespace, run } = this.#options;
     this.#clientCount += 1;
     const name = `${run}-client-${this.#clientCount}`;
@@ -152,21 +169,25 @@ export class Probe {
     const { id, kubectl } = this.site;
     const pod = await this.#session.waitFor(
       async () => replicaOf(await readApi<Pod>(kubectl, `/api/v1/namespaces/${this.namespace}/pods/${name}`)),
-      ({ notReady }) => notReady && `the probe pod in ${kubectl.context}: ${notReady}`,
+      ({ notReady, hasEnded }) =>
+        hasEnded ? undefined : notReady && `the probe pod in ${kubectl.context}: ${notReady}`,
     );
     if (pod.notReady === undefined)
       return { probe: this, client: podClient(pods, pod, this.#started!.zone), node: pod.node };
-    throw new Error(
-      `The probe pod in ${id} did not start: ${pod.notReady}. If ${pod.image} needs a pull secret, use --namespace or --image`,
-    );
+    throw new PodNotStarted(id, pod);
   }
 
   async #create(items: readonly KubeObject[]): Promise<void> {
     this.#session.signal.throwIfAborted();
-    await this.#pods.kubectl.run(
-      ["create", "--validate=false", "--filename=-"],
-      JSON.stringify({ apiVersion: "v1", kind: "List", items }),
-    );
+    const list = JSON.stringify({ apiVersion: "v1", kind: "List", items });
+    try {
+      await this.#pods.kubectl.run(["create", "--validate=false", "--filename=-"], list);
+    } catch (cause) {
+      if (!this.#ownsNamespace || !DENIED_BY_ADMISSION.test(oneLine(cause))) throw cause;
+      const advice =
+        "The temporary namespace has a random name: with -n, name one that is exempt from this policy";
+      throw new DaemonError("API_REFUSED", `${oneLine(cause)}. ${advice}`, { cause });
+    }
   }
 }
 

@@ -108,6 +108,27 @@ test("verify --all-nodes lists the nodes that it could not test, and deletes eac
   assert.equal(cluster.calls().match(/delete pod \S+-client-/g)?.length, 2);
 });
 
+test("verify --all-nodes skips a full node, and names a pull secret only if the image cannot be pulled", async () => {
+  await using cluster = await shopWith({ addresses: [ALIVE] });
+  const status = { conditions: [{ type: "Ready", status: "True" }] };
+  cluster.answer("get nodes", { items: [{ metadata: { name: "east-0" }, status }] });
+  const verifyWith = (podStatus: object, flags: string, exitStatus: number, expected: RegExp) => {
+    cluster.answer("-client-1", { ...readyPod("probe"), status: podStatus });
+    return expectCommand(`${VERIFY} --all-nodes ${flags}`, exitStatus, expected);
+  };
+  // These two would run into the time limit of the test if they waited for the pod.
+  await verifyWith(
+    { phase: "Failed", reason: "OutOfpods" },
+    "--timeout 1h",
+    0,
+    /- east, node east-0 +the node has no room/,
+  );
+  const evicted = { phase: "Failed", reason: "Evicted", message: "disk full" };
+  assert.doesNotMatch(await verifyWith(evicted, "--timeout 1h", 2, /Evicted\s+\(disk\s+full\)/), /secret/);
+  const containerStatuses = [{ name: "causeway", state: { waiting: { reason: "ImagePullBackOff" } } }];
+  await verifyWith({ phase: "Pending", containerStatuses }, "--timeout 5s", 2, /pull\s+secret/);
+});
+
 test("the probe sends requests only to other probes", async () => {
   for (const path of [`/echo/${ALIVE}`, `/connect/${ALIVE}`, "/resolve/localhost"])
     await assert.rejects(execute(path), /Use \/resolve/);
