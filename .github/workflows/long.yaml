@@ -17,7 +17,7 @@ jobs:
         suite:
           - test:cluster -- --bare --nodes real test/cluster/kubelet/*.bare.ts
           - test:cluster -- --bare --nodes real test/cluster/install/*.bare.ts
-          # These include the tests with Karmada and Fleet, which are built from their Go modules.
+          # These include the tests with Karmada, Fleet and Flux, which are built from their Go modules.
           - test:cluster -- --bare test/cluster/{failures,gitops,truth,with}/*.bare.ts
           - test:cluster -- --bare --clusters 3 test/cluster/operate/*.bare.ts
           # The speed of a shared runner varies too much for the time limits.
@@ -68,7 +68,7 @@ jobs:
           apt-get update -qq
           DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends \
             bind9-dnsutils binutils-aarch64-linux-gnu binutils-x86-64-linux-gnu chromium curl default-jdk-headless dnsperf gcc \
-            golang-github-containers-common iproute2 iptables musl-tools netcat-openbsd postgresql procps prometheus python3-venv \
-            qemu-user-static runc skopeo socat umoci
+            golang-github-containers-common iproute2 iptables musl-tools netcat-openbsd postgresql procps prometheus \
+            prometheus-alertmanager python3-venv qemu-user-static runc skopeo socat umoci
           npm ci --no-audit --no-fund
       - run: test/cluster/harness/real-nodes/delegate.sh npm run ${{ matrix.suite }}

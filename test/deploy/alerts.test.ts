@@ -5,7 +5,7 @@ import { DASHBOARDS } from "../../deploy/dashboards/generate.ts";
 import { COUNTERS, GAUGES, HISTOGRAMS } from "../../src/http/metrics/metric-list.ts";
 import { kindOf, PROBLEMS, runbookOf } from "../../src/model/problems.ts";
 import { causeway } from "../support/run-command.ts";
-import { ALERTS, MONITORING_MANIFESTS } from "./alerts.ts";
+import { ALERTS, MONITORING_MANIFESTS, RULES } from "./alerts.ts";
 import { DASHBOARD_QUERIES, readDashboard } from "./dashboard-queries.ts";
 import { RUNBOOKS } from "./runbooks.ts";
 
@@ -15,11 +15,14 @@ const ADDED = ["cluster", "pod", "instance", "job", "minor"];
 const LABELS = new Map<string, readonly string[]>([
   ...[...GAUGES, ...COUNTERS].map(({ name, labels = [] }) => [name, labels] as const),
   ...HISTOGRAMS.map(({ name }) => [`${name}_bucket`, ["le"]] as const),
+  ...RULES.filter((rule) => "record" in rule).map(
+    ({ record }) => [record, ["state", "code", "service_name"]] as const,
+  ),
 ]);
 
 test("alerts and dashboards use only metrics and labels that the daemon has", () => {
-  for (const query of [...ALERTS.map(({ expr }) => expr), ...DASHBOARD_QUERIES]) {
-    const known = [...query.matchAll(/causeway_\w+/g)].flatMap(
+  for (const query of [...RULES.map(({ expr }) => expr), ...DASHBOARD_QUERIES]) {
+    const known = [...query.matchAll(/causeway[_:][\w:]+/g)].flatMap(
       ([name]) => LABELS.get(name) ?? assert.fail(name),
     );
     const used = [...query.matchAll(/by \(([^)]*)\)|[{,] *(\w+)(?==|!~)/g)].flatMap(([, by, matched]) =>
@@ -35,10 +38,13 @@ test("alerts have the severity and the runbook of the problem in /status, and no
     const alert = ALERTS.find(({ annotations }) => annotations.runbook_url === runbookOf(code));
     assert.equal(alert?.labels.severity, kindOf(code).severity, code);
   }
-  for (const { expr, labels } of ALERTS) {
-    const [, severity, others = ""] = /severity="(\w+)", code!~"([^"]*)"/.exec(expr) ?? [];
-    if (severity === undefined) continue;
-    assert.equal(labels.severity, severity);
+  const expressions = RULES.map(({ expr }) => expr).join();
+  for (const severity of ["critical", "warning"]) {
+    const [, others = ""] = new RegExp(`severity="${severity}", code!~"([^"]*)"`).exec(expressions) ?? [];
+    assert.equal(
+      ALERTS.find(({ expr }) => expr.includes(`{state="${severity}"}`))?.labels.severity,
+      severity,
+    );
     assert.deepEqual(
       others.split("|").sort(),
       codes.filter((code) => kindOf(code).severity === severity).sort(),

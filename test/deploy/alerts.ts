@@ -6,7 +6,7 @@ export interface AlertRule {
   readonly alert: string;
   readonly expr: string;
   readonly for?: string;
-  readonly labels: { readonly severity: string };
+  readonly labels: { readonly severity: string; readonly namespace?: string };
   readonly annotations: {
     readonly summary: string;
     readonly description: string;
@@ -14,9 +14,16 @@ export interface AlertRule {
   };
 }
 
+interface RecordingRule {
+  readonly record: string;
+  readonly expr: string;
+}
+
+export type Rule = AlertRule | RecordingRule;
+
 interface Manifest {
   readonly metadata: { readonly labels: Readonly<Record<string, string>> };
-  readonly spec: { readonly groups?: readonly { readonly rules: readonly AlertRule[] }[] };
+  readonly spec: { readonly groups?: readonly { readonly rules: readonly Rule[] }[] };
 }
 
 const FILE = new URL("../../deploy/components/monitoring/alerts.yaml", import.meta.url);
@@ -28,6 +35,8 @@ export const MONITORING_MANIFESTS: readonly Manifest[] = parseAllDocuments(readF
   },
 );
 
-export const ALERTS: readonly AlertRule[] = MONITORING_MANIFESTS.flatMap(
-  ({ spec }) => spec.groups ?? [],
-).flatMap(({ rules }) => rules);
+export const RULES: readonly Rule[] = MONITORING_MANIFESTS.flatMap(({ spec }) => spec.groups ?? []).flatMap(
+  ({ rules }) => rules,
+);
+
+export const ALERTS: readonly AlertRule[] = RULES.filter((rule) => "alert" in rule);

@@ -29,51 +29,60 @@ spec:
   groups:
     - name: causeway
       rules:
-        # Alerts about services fire for each service that causeway_service_state names. After `or`, they subtract these from each
-        # replica's count, and fire once for the rest: the gauge has at most 500 series, and older daemons lack it.
-        - alert: CausewayServiceHasNobody
+        # One series for each service that causeway_service_state names. After `or`, these are subtracted from each replica's counts,
+        # which gives one series for the rest: the gauge has at most 500 series, and older daemons lack it.
+        - record: causeway:state:current
           expr: |
-            max by (cluster, service_namespace, service_name) (causeway_service_state{state="nothing_ready"})
-              or max by (cluster) (sum by (cluster, job, pod, instance) (
+            max by (cluster, state, code, peer, service_namespace, service_name) (causeway_service_state{state!~"drained|moved"})
+              or max by (cluster, state, code, peer) (sum by (cluster, state, code, peer, job, pod, instance) (
                 causeway_imports{state="nothing_ready"}
-                  or -causeway_service_state{state="nothing_ready"}
+                  or label_replace(causeway_import_traffic{to="last_resort"}, "state", "last_resort", "", "")
+                  or label_replace(causeway_imports_failed_over, "state", "failed_over", "", "")
+                  or label_replace(causeway_import_endpoints_left_out, "state", "endpoints_left_out", "", "")
+                  or label_replace(
+                    causeway_problems{severity="critical", code!~"NothingReady|PathBroken|NoSequencer|DnsSelfCheckFailed|ClusterDnsNotForwarding|CertificateExpires"}
+                      or causeway_problems{severity="warning", code!~"Isolated|LastResort|OnlyTerminating|PeerSilent|PeerLags"},
+                    "state", "$1", "severity", "(.*)"
+                  )
+                  or -causeway_service_state
               )) > 0
+        # A service that flaps must not reset `for`. If it had a state for more than 90 s of the last 10 minutes, it keeps that state
+        # for 3 minutes. Unlike `keep_firing_for`, this also works before the alert fires.
+        - record: causeway:state:sustained
+          expr: |
+            causeway:state:current
+              or max_over_time(causeway:state:current[3m])
+                and count_over_time(causeway:state:current{service_name!=""}[10m:15s]) > 6
+        - alert: CausewayServiceHasNobody
+          expr: max without (state) (causeway:state:sustained{state="nothing_ready"})
           for: 2m
-          labels: { severity: critical }
+          labels: { severity: critical, namespace: "{{ $labels.service_namespace }}" }
           annotations:
             summary: "{{ if $labels.service_name }}Service {{ $labels.service_namespace }}/{{ $labels.service_name }} has no endpoint that clients can use{{ else }}Imported services without an endpoint that clients can use: {{ $value }}{{ end }}"
             description: Connections fail. `kubectl causeway status` names each service and the reason.
             runbook_url: deploy/runbooks/services/CausewayServiceHasNobody.md
         - alert: CausewayOnLastResort
           expr: |
-            max by (cluster, service_namespace, service_name) (causeway_service_state{state="last_resort"})
-              or max by (cluster) (sum by (cluster, job, pod, instance) (
-                causeway_import_traffic{to="last_resort"}
-                  or -causeway_service_state{state="last_resort"}
-              )) > 0
-          for: 5m
-          labels: { severity: warning }
+            max without (state) (causeway:state:sustained{state="last_resort"})
+              unless on (cluster, service_namespace, service_name) causeway:state:sustained{code="NoReachableEndpoint"}
+          for: 8m
+          labels: { severity: warning, namespace: "{{ $labels.service_namespace }}" }
           annotations:
             summary: "{{ if $labels.service_name }}Service {{ $labels.service_namespace }}/{{ $labels.service_name }} has only last-resort endpoints{{ else }}Imported services that have only last-resort endpoints: {{ $value }}{{ end }}"
             description: No other endpoints are ready. The clusters of these are unreachable, draining, in maintenance or recovering from failures, or the endpoints are terminating. `kubectl causeway status` names each service and the reason.
             runbook_url: deploy/runbooks/services/CausewayOnLastResort.md
         - alert: CausewayServiceFailedOver
-          expr: max by (cluster, service_namespace, service_name) (causeway_service_state{state="failed_over"})
+          expr: max without (state) (causeway:state:sustained{state="failed_over"})
           for: 1h
-          labels: { severity: warning }
+          labels: { severity: warning, namespace: "{{ $labels.service_namespace }}" }
           annotations:
-            summary: Service {{ $labels.service_namespace }}/{{ $labels.service_name }} has used a later tier for an hour
+            summary: "{{ if $labels.service_name }}Service {{ $labels.service_namespace }}/{{ $labels.service_name }} has used a later tier for an hour{{ else }}Imported services that have used a later tier for an hour: {{ $value }}{{ end }}"
             description: An earlier tier exports it and is not drained, but gets no traffic. The service may have no standby left. `kubectl causeway explain NAMESPACE/SERVICE` gives the reason.
             runbook_url: deploy/runbooks/services/CausewayServiceFailedOver.md
         - alert: CausewayEndpointsLeftOut
-          expr: |
-            max by (cluster, peer, service_namespace, service_name) (causeway_service_state{state="endpoints_left_out"})
-              or max by (cluster, peer) (sum by (cluster, peer, job, pod, instance) (
-                causeway_import_endpoints_left_out
-                  or -causeway_service_state{state="endpoints_left_out"}
-              )) > 0
+          expr: max without (state) (causeway:state:sustained{state="endpoints_left_out"})
           for: 10m
-          labels: { severity: warning }
+          labels: { severity: warning, namespace: "{{ $labels.service_namespace }}" }
           annotations:
             summary: "Ready endpoints of {{ if $labels.service_name }}{{ $labels.service_namespace }}/{{ $labels.service_name }} in {{ end }}cluster {{ $labels.peer }} that do not answer probes from here: {{ $value }}"
             description: Other endpoints have their traffic. Possible causes are a node without network, a NetworkPolicy and a pod that hangs; `kubectl causeway explain NAMESPACE/SERVICE` names the endpoints.
@@ -126,7 +135,8 @@ spec:
             runbook_url: deploy/runbooks/daemon/CausewayApiWritesFail.md
         - alert: CausewayWatchdog
           expr: vector(1)
-          labels: { severity: info }
+          # With `info`, kube-prometheus would inhibit this alert while no other one fires.
+          labels: { severity: none }
           annotations:
             summary: The alerts of Causeway are evaluated
             description: This alert always fires. Send it to a receiver that reports its absence, or drop it.
@@ -149,7 +159,8 @@ spec:
             runbook_url: deploy/runbooks/peers/CausewayIsolated.md
         - alert: CausewayPeerSilent
           expr: max by (cluster, peer) (causeway_peer_state{state="unreachable"}) == 1
-          for: 5m
+          # The alerts of the peer's services wait equally long, so that one notification has the cause and its effects.
+          for: 2m
           labels: { severity: warning }
           annotations:
             summary: Cluster {{ $labels.peer }} is unreachable
@@ -250,27 +261,17 @@ spec:
             description: Other clusters refuse the certificates of an expired CA. Each of them must accept the new CA before it is used.
             runbook_url: deploy/runbooks/certificates/CausewayCaExpires.md
         - alert: CausewayProblem
-          expr: |
-            max by (cluster, code, service_namespace, service_name) (causeway_service_state{state="critical"})
-              or max by (cluster, code) (sum by (cluster, code, job, pod, instance) (
-                causeway_problems{severity="critical", code!~"NothingReady|PathBroken|NoSequencer|DnsSelfCheckFailed|ClusterDnsNotForwarding|CertificateExpires"}
-                  or -causeway_service_state{state="critical"}
-              )) > 0
+          expr: max without (state) (causeway:state:sustained{state="critical"})
           for: 2m
-          labels: { severity: critical }
+          labels: { severity: critical, namespace: "{{ $labels.service_namespace }}" }
           annotations:
             summary: The daemon reports the critical problem {{ $labels.code }}{{ if $labels.service_name }} of {{ $labels.service_namespace }}/{{ $labels.service_name }}{{ end }}
             description: Run `kubectl causeway status` to see the cause. If the cluster's API server is down (ApiUnavailable), repair that first, and do not restart the daemon.
             runbook_url: deploy/runbooks/problems/CausewayProblem.md
         - alert: CausewayWarning
-          expr: |
-            max by (cluster, code, service_namespace, service_name) (causeway_service_state{state="warning"})
-              or max by (cluster, code) (sum by (cluster, code, job, pod, instance) (
-                causeway_problems{severity="warning", code!~"Isolated|LastResort|OnlyTerminating|PeerSilent|PeerLags"}
-                  or -causeway_service_state{state="warning"}
-              )) > 0
+          expr: max without (state) (causeway:state:sustained{state="warning"})
           for: 1h
-          labels: { severity: warning }
+          labels: { severity: warning, namespace: "{{ $labels.service_namespace }}" }
           annotations:
             summary: The daemon has reported {{ $labels.code }}{{ if $labels.service_name }} of {{ $labels.service_namespace }}/{{ $labels.service_name }}{{ end }} for an hour
             description: Run `kubectl causeway status` to see the affected objects and the cause.

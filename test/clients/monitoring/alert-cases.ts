@@ -28,7 +28,7 @@ const perSecond = (rate: number) => `0+${60 * rate}x${STEPS}`;
 const problem = (code: string, severity: string) => ({
   [`causeway_problems{code="${code}",severity="${severity}"}`]: always(1),
 });
-const CART = { service_namespace: "shop", service_name: "cart" };
+const CART = { namespace: "shop", service_namespace: "shop", service_name: "cart" };
 const cartIs = (state: string, labels = "", value = 1) => ({
   [`causeway_service_state{service_namespace="shop",service_name="cart",state="${state}"${labels}}`]:
     always(value),
@@ -121,7 +121,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
   {
     title: "a service depends on a drained cluster",
     series: { 'causeway_import_traffic{to="last_resort"}': always(1), ...problem("LastResort", "warning") },
-    fires: ["OnLastResort", 5, "Imported services that have only last-resort endpoints: 1"],
+    fires: ["OnLastResort", 8, "Imported services that have only last-resort endpoints: 1"],
   },
   {
     title: "endpoints fail their probes",
@@ -144,7 +144,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
   {
     title: "a named service is on its last resort",
     series: { 'causeway_import_traffic{to="last_resort"}': always(1), ...cartIs("last_resort") },
-    fires: ["OnLastResort", 5, "Service shop/cart has only last-resort endpoints", CART],
+    fires: ["OnLastResort", 8, "Service shop/cart has only last-resort endpoints", CART],
   },
   {
     title: "endpoints of a named service fail their probes",
@@ -181,8 +181,28 @@ export const ALERT_CASES: readonly AlertCase[] = [
   },
   {
     title: "a service runs on its standby",
-    series: cartIs("failed_over"),
+    series: { causeway_imports_failed_over: always(1), ...cartIs("failed_over") },
     fires: ["ServiceFailedOver", 60, "Service shop/cart has used a later tier for an hour", CART],
+  },
+  {
+    title: "services without a series of their own run on their standby",
+    series: { causeway_imports_failed_over: always(3) },
+    fires: ["ServiceFailedOver", 60, "Imported services that have used a later tier for an hour: 3"],
+  },
+  {
+    title: "the only cluster of a service is lost",
+    series: {
+      'causeway_import_traffic{to="last_resort"}': always(1),
+      ...problem("NoReachableEndpoint", "critical"),
+      ...cartIs("last_resort"),
+      ...cartIs("critical", ',code="NoReachableEndpoint"'),
+    },
+    fires: [
+      "Problem",
+      2,
+      "The daemon reports the critical problem NoReachableEndpoint of shop/cart",
+      { ...CART, code: "NoReachableEndpoint" },
+    ],
   },
   { title: "a service is drained", minutes: STEPS, series: cartIs("drained") },
   {
@@ -232,7 +252,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
       'causeway_peer_state{peer="north",state="unreachable"}': always(1),
       ...problem("PeerSilent", "warning"),
     },
-    fires: ["PeerSilent", 5, "Cluster north is unreachable", { peer: "north" }],
+    fires: ["PeerSilent", 2, "Cluster north is unreachable", { peer: "north" }],
   },
   {
     title: "a peer acknowledges nothing",

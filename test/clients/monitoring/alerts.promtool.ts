@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { after, test } from "node:test";
 import { createMetrics } from "../../../src/http/metrics/metrics.ts";
 import type { MemberRecord } from "../../../src/model/member.ts";
-import { ALERTS } from "../../deploy/alerts.ts";
+import { ALERTS, RULES } from "../../deploy/alerts.ts";
 import { DASHBOARD_QUERIES } from "../../deploy/dashboard-queries.ts";
 import { counters, gauges, member } from "../../http/facts.ts";
 import { ALERT_CASES, type AlertCase, HEALTHY, type Series } from "./alert-cases.ts";
@@ -25,10 +25,11 @@ function assertAccepted(command: "check" | "test", content: object): void {
   assert.equal(status, 0, stdout + stderr);
 }
 
+/** @param interval time between evaluations, and between the samples of a test that has no `interval` */
 function assertRuleTests(interval: string, tests: readonly object[]): void {
   writeFileSync(
     `${folder.path}/rules.json`,
-    JSON.stringify({ groups: [{ name: "causeway", rules: ALERTS }] }),
+    JSON.stringify({ groups: [{ name: "causeway", rules: RULES }] }),
   );
   assertAccepted("test", {
     rule_files: ["rules.json"],
@@ -61,7 +62,7 @@ function onlyFired(minute: number, alerts: readonly string[]): object {
 function firstFires([name, minute, summary, labels]: NonNullable<AlertCase["fires"]>): readonly object[] {
   const rule = ALERTS.find(({ alert }) => alert === `Causeway${name}`) ?? assert.fail(name);
   const expected = {
-    exp_labels: { cluster: "east", ...rule.labels, ...labels },
+    exp_labels: { cluster: "east", severity: rule.labels.severity, ...labels },
     exp_annotations: { ...rule.annotations, summary },
   };
   return [
@@ -109,6 +110,112 @@ test("each named service has an alert of its own, and the other services share o
       promql_expr_test: [firing(6, "cart"), firing(11, "cart", "orders"), firing(12, "cart", "orders", "")],
     },
   ]);
+});
+
+/** The alert for each state of a service, with the further labels of its series, and its waiting time. */
+const SERVICE_ALERTS = [
+  ["ServiceHasNobody", 'state="nothing_ready"', 2],
+  ["Problem", 'state="critical",code="NoReachableEndpoint"', 2],
+  ["OnLastResort", 'state="last_resort"', 8],
+  ["EndpointsLeftOut", 'state="endpoints_left_out",peer="west"', 10],
+  ["ServiceFailedOver", 'state="failed_over"', 60],
+  ["Warning", 'state="warning",code="NoService"', 60],
+] as const;
+
+/** A short interval, and the defaults of kube-prometheus and of Prometheus. */
+const INTERVALS_SECONDS = [15, 30, 60];
+
+/** The series of a healthy daemon that reports a state of shop/cart at the seconds for which `hasState` is true. */
+function scrapedCart(
+  state: string,
+  intervalSeconds: number,
+  minutes: number,
+  hasState: (second: number) => boolean,
+): readonly object[] {
+  const seconds = Array.from(
+    { length: (60 * minutes) / intervalSeconds + 1 },
+    (_, at) => at * intervalSeconds,
+  );
+  return scraped('pod="a"', {
+    up: `1x${seconds.length}`,
+    [`causeway_service_state{service_namespace="shop",service_name="cart",${state}}`]: seconds
+      .map((second) => (hasState(second) ? "1" : "stale"))
+      .join(" "),
+  });
+}
+
+function expectValue(expr: string, minute: number, value: number): object {
+  return {
+    expr: `sum(${expr}) or vector(0)`,
+    eval_time: `${minute}m`,
+    exp_samples: [{ labels: "{}", value }],
+  };
+}
+
+/** The service fails for `bad` seconds and works for `good` seconds, until 15 minutes after the alert's waiting time. */
+function flapTest(
+  [alert, state, waitMinutes]: (typeof SERVICE_ALERTS)[number],
+  interval: number,
+  bad: number,
+  good: number,
+): object {
+  const end = waitMinutes + 15;
+  const hasState = (second: number) => second < 60 * end && second % (bad + good) < bad;
+  const firing = `ALERTS{alertname="Causeway${alert}",alertstate="firing",namespace="shop"}`;
+  return {
+    name: `${alert}: ${bad} s of ${bad + good} s, scraped every ${interval} s`,
+    input_series: scrapedCart(state, interval, end + 4, hasState),
+    promql_expr_test: [
+      expectValue(firing, end, 1),
+      expectValue(`changes((sum(${firing}) or vector(0))[${end}m:${interval}s])`, end, 1),
+      expectValue(firing, end + 4, 0),
+    ],
+  };
+}
+
+test("a service that flaps raises one continuous alert, which ends within four minutes of its recovery", () => {
+  assertRuleTests(
+    "30s",
+    SERVICE_ALERTS.map((alert) => flapTest(alert, 30, 90, 30)),
+  );
+  const rhythms = [
+    [90, 30],
+    [60, 60],
+    [150, 30],
+    [120, 120],
+  ] as const;
+  for (const interval of INTERVALS_SECONDS)
+    assertRuleTests(
+      `${interval}s`,
+      rhythms.map(([bad, good]) => flapTest(SERVICE_ALERTS[0], interval, bad, good)),
+    );
+});
+
+test("a single outage of 60 s raises no alert, even if a scrape sees its first and its last moment", () => {
+  for (const interval of INTERVALS_SECONDS) {
+    const lastSecond = interval < 60 ? 120 : 119;
+    const tests = SERVICE_ALERTS.map(([alert, state]) => ({
+      name: `${alert}, scraped every ${interval} s`,
+      input_series: scrapedCart(state, interval, 15, (second) => second >= 60 && second <= lastSecond),
+      promql_expr_test: [onlyFired(15, [])],
+    }));
+    assertRuleTests(`${interval}s`, tests);
+  }
+});
+
+test("a rollout raises no alert: terminating pods serve for 4 minutes, or four daemons start one after the other", () => {
+  const starting = (at: number) =>
+    scraped(`pod="p${at}"`, {
+      up: "1x30",
+      'causeway_problems{code="DnsNotSynced",severity="critical"}': `_x${2 * at + 1} 1 stale`,
+    });
+  assertRuleTests(
+    "30s",
+    [
+      { name: "service", input_series: scrapedCart('state="last_resort"', 30, 15, (second) => second < 240) },
+      { name: "daemon", input_series: [0, 1, 2, 3].flatMap(starting) },
+    ].map((each) => ({ ...each, promql_expr_test: [onlyFired(15, [])] })),
+  );
 });
 
 test("a Prometheus without the label cluster tells daemons that are down from missing ones", () => {

@@ -67,7 +67,7 @@ test("one cut link fires nothing, and the second one isolates the cluster", asyn
   using _second = shop.cut("west-north");
   await expectAlerts(
     "north CausewayIsolated",
-    "north CausewayOnLastResort",
+    "north CausewayProblem NoReachableEndpoint",
     "north CausewayPeerSilent east",
     "north CausewayPeerSilent west",
     "east CausewayPeerSilent north",

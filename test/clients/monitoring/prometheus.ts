@@ -1,14 +1,13 @@
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { stringify } from "yaml";
-import { ALERTS, type AlertRule } from "../../deploy/alerts.ts";
+import { type AlertRule, RULES } from "../../deploy/alerts.ts";
 import { eventually } from "../../support/eventually.ts";
 import { HANGS_AFTER_MS } from "../../support/until.ts";
+import { startServer } from "./server-process.ts";
 
 export interface Target {
   readonly cluster: string;
@@ -16,7 +15,7 @@ export interface Target {
   readonly address: string;
 }
 
-type Labels = Readonly<Record<string, string>>;
+export type Labels = Readonly<Record<string, string>>;
 
 export interface FiringAlert {
   /** The cluster, the alert, and its peer or code: `east CausewayPeerSilent west`. */
@@ -34,29 +33,35 @@ export interface Prometheus extends AsyncDisposable {
 
 const WAIT_SECONDS = 3;
 
-/** Runs Prometheus with the rules of alerts.yaml. Only their times differ: every `for` is 3 s, and rates are taken over 15 s. */
-export async function startPrometheus(targets: readonly Target[]): Promise<Prometheus> {
+export interface Setup {
+  readonly rules: readonly object[];
+  readonly scrapeInterval: string;
+  readonly evaluationInterval: string;
+  /** `host:port` of each. */
+  readonly alertmanagers: readonly string[];
+}
+
+/** The rules of alerts.yaml with other times: every `for` is 3 s, a state is kept for 3 s, and rates are taken over 15 s. */
+const QUICK: Setup = {
+  rules: RULES.map((rule) => ({
+    ...rule,
+    expr: rule.expr.replaceAll("[5m]", "[15s]").replaceAll("[3m]", `[${WAIT_SECONDS}s]`),
+    ...("alert" in rule && { for: `${WAIT_SECONDS}s` }),
+  })),
+  scrapeInterval: "2s",
+  evaluationInterval: "1s",
+  alertmanagers: [],
+};
+
+export async function startPrometheus(targets: readonly Target[], setup = QUICK): Promise<Prometheus> {
   await using parts = new AsyncDisposableStack();
   const folder = parts.use(mkdtempDisposableSync(`${tmpdir()}/causeway-prometheus-`)).path;
-  writeConfiguration(folder);
+  writeConfiguration(folder, setup);
   writeTargets(folder, targets);
-  const child = spawn(
-    "prometheus",
-    ["--config.file=prometheus.yaml", "--storage.tsdb.path=data", "--web.listen-address=127.0.0.1:0"],
-    { cwd: folder, stdio: ["ignore", "ignore", "pipe"] },
+  const { address } = parts.use(
+    await startServer("prometheus", ["--config.file=prometheus.yaml", "--storage.tsdb.path=data"], folder),
   );
-  await once(child, "spawn");
-  const exited = once(child, "exit");
-  parts.defer(async () => {
-    child.kill("SIGKILL");
-    await exited;
-  });
-  let log = "";
-  child.stderr.on("data", (chunk) => {
-    log += chunk;
-  });
   const get = async <T>(path: string): Promise<T> => {
-    const address = /"Listening on".* address=(\S+)/.exec(log)?.[1] ?? assert.fail(log);
     const response = await fetch(`http://${address}/api/v1/${path}`);
     if (!response.ok) assert.fail(`${path}: ${await response.text()}`);
     return ((await response.json()) as { data: T }).data;
@@ -101,15 +106,14 @@ export async function untilAlerts(
   }
 }
 
-function writeConfiguration(folder: string): void {
-  const rules = ALERTS.map((rule) => ({
-    ...rule,
-    expr: rule.expr.replaceAll("[5m]", "[15s]"),
-    for: `${WAIT_SECONDS}s`,
-  }));
+function writeConfiguration(
+  folder: string,
+  { rules, scrapeInterval, evaluationInterval, alertmanagers }: Setup,
+): void {
   writeFileSync(`${folder}/rules.yaml`, stringify({ groups: [{ name: "causeway", rules }] }));
   const configuration = {
-    global: { scrape_interval: "2s", evaluation_interval: "1s" },
+    global: { scrape_interval: scrapeInterval, evaluation_interval: evaluationInterval },
+    alerting: { alertmanagers: [{ static_configs: [{ targets: alertmanagers }] }] },
     rule_files: ["rules.yaml"],
     // The Prometheus operator names the job after the PodMonitor.
     scrape_configs: [
