@@ -19,7 +19,7 @@ jobs:
           - test:cluster -- --bare --nodes real test/cluster/install/*.bare.ts
           # These include the tests with Karmada, Fleet and Flux, which are built from their Go modules.
           - test:cluster -- --bare test/cluster/{failures,gitops,truth,with}/*.bare.ts
-          - test:cluster -- --bare --clusters 3 test/cluster/operate/*.bare.ts
+          - test:cluster -- --bare --clusters 3 test/cluster/{operate,recipes}/*.bare.ts
           # The speed of a shared runner varies too much for the time limits.
           - test:cluster -- --failures --untimed
           - test:cluster -- --situations
