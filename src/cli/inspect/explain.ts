@@ -13,7 +13,7 @@ import { listServices, resolveService, withServiceSuggestion } from "../operate/
 import { answerLines, type Session } from "../operate/session.ts";
 import { MARKS, markOf } from "../operate/text.ts";
 import { queryDaemonOrObjects } from "./daemon-or-objects.ts";
-import { findNameProblem, type NameProblem, suggestExport } from "./local-service.ts";
+import { findNameProblem, type KnownFacts, type NameProblem, suggestExport } from "./local-service.ts";
 import { type NamespaceReport, reportService, serviceLines } from "./namespace-report.ts";
 import type { Problem } from "./status-report.ts";
 
@@ -56,17 +56,13 @@ export const command: Command = defineCommand({
   async run(session, { namespace }, operand) {
     const service = await resolveService(session, operand, namespace);
     const zone = zoneOf(operand);
-    const complete = async (
-      context: string,
-      report: Report,
-      isUnexported: boolean,
-      zones?: readonly string[],
-    ): Promise<Report> => {
+    const complete = async (context: string, report: Report, known: KnownFacts): Promise<Report> => {
       const nameProblem =
         zone === undefined
           ? undefined
-          : await findNameProblem(session.kubectl(context), service, zone, zones);
-      const next = isUnexported ? await suggestExport(session, context, service) : undefined;
+          : await findNameProblem(session.kubectl(context), service, zone, known);
+      const next =
+        known.isImported || known.isLocal ? undefined : await suggestExport(session, context, service);
       const health = worstOf([report.health, nameProblem ? healthOf(nameProblem) : "ok"]);
       return { ...report, health, ...(nameProblem && { nameProblem }), ...(next && { next }) };
     };
@@ -74,17 +70,19 @@ export const command: Command = defineCommand({
       session,
       async (daemon) => {
         const status = await daemon.status();
-        const report = await readReport(daemon, status, service);
-        const isUnexported = "notImported" in report && !listServices(status).includes(service);
-        return complete(daemon.context, report, isUnexported, status.dns.zones);
+        return complete(daemon.context, await readReport(daemon, status, service), {
+          isImported: status.imports.some((each) => each.service === service),
+          // Older daemons do not have `attached`.
+          isLocal: [...status.exports, ...(status.attached ?? [])].some((each) => each.service === service),
+          zones: status.dns.zones,
+        });
       },
       async (kubectl) => {
         const report = await reportService(kubectl, service);
-        return complete(
-          kubectl.context,
-          report,
-          report.serviceImports.length + report.serviceExports.length === 0,
-        );
+        return complete(kubectl.context, report, {
+          isImported: report.serviceImports.length > 0,
+          isLocal: report.serviceExports.length > 0 || report.attachedServices !== undefined,
+        });
       },
     );
     const health = worstOf(clusters.map((cluster) => cluster.health));

@@ -15,6 +15,15 @@ export interface NameProblem {
   readonly message: string;
 }
 
+/** What Causeway knows about a service in one cluster. */
+export interface KnownFacts {
+  readonly isImported: boolean;
+  /** Whether the cluster has a ServiceExport or an attached Service of that name. */
+  readonly isLocal: boolean;
+  /** The zones of the daemon. Absent if the user may not query it. */
+  readonly zones?: readonly string[];
+}
+
 type LocalService = "absent" | "ordinary" | "attached" | "unknown";
 
 async function readLocalService(kubectl: Kubectl, service: ServiceName): Promise<LocalService> {
@@ -28,20 +37,21 @@ async function readLocalService(kubectl: Kubectl, service: ServiceName): Promise
   }
 }
 
-/**
- * @param zone the end of the name after `.svc`; empty for a short name such as `cart.shop`
- * @param served the zones of the daemon; undefined if the user may not query it
- */
+/** @param zone the end of the name after `.svc`; empty for a short name such as `cart.shop` */
 export async function findNameProblem(
   kubectl: Kubectl,
   service: ServiceName,
   zone: string,
-  served: readonly string[] | undefined,
+  { isImported, zones: served }: KnownFacts,
 ): Promise<NameProblem | undefined> {
   const zones = served?.length ? served : [DEFAULT_ZONE];
-  if (zones.includes(zone)) return undefined;
   const nameIn = (each: string) => `${nameOf(service)}.${namespaceOf(service)}.svc.${each}`;
-  const importName = `The name of the import is ${nameIn(zones.includes(DEFAULT_ZONE) ? DEFAULT_ZONE : zones[0]!)}`;
+  if (zones.includes(zone)) {
+    if (isImported || (await readLocalService(kubectl, service)) !== "attached") return undefined;
+    const message = `${nameIn(zone)} does not resolve: an attached Service has only its usual name, ${nameIn(CLUSTER_ZONE)}`;
+    return { severity: "critical", message };
+  }
+  const importName = `${isImported ? "The name of the import is" : "An import would have the name"} ${nameIn(zones.includes(DEFAULT_ZONE) ? DEFAULT_ZONE : zones[0]!)}`;
   if (zone !== "" && zone !== CLUSTER_ZONE)
     return served === undefined
       ? {

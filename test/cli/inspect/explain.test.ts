@@ -94,3 +94,14 @@ test("explain shows the reason of a drain as it was written, except for control 
   await using _ = await importing(resolve(states));
   await expectCommand("explain shop/cart", 0, /Büro\\u001b\\u000ax/);
 });
+
+test("explain says that an attached Service without an import of its name has no name in the zone", async () => {
+  await using cluster = await importing(resolve([IN_WEST]), { imports: [] });
+  cluster.answer(READ_SERVICE, { metadata: { annotations: { "causeway.dev/attach": "basket" } } });
+  await expectCommand(
+    "explain cart.shop.svc.clusterset.local",
+    2,
+    /has only its usual name, cart.shop.svc.cluster.local/,
+  );
+  await expectCommand("explain cart.shop.svc.cluster.local", 0);
+});
