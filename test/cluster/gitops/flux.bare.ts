@@ -1,68 +1,111 @@
+/** Follows deploy/with/flux/README.md with Flux's own controllers. Each test continues with the state of the one before. */
 import assert from "node:assert/strict";
-import { before, test } from "node:test";
-import { findFlux, readFluxCrds } from "../../clients/charts/flux.ts";
-import { fieldOf } from "../../clients/charts/helm.ts";
-import { readManifests } from "../../support/manifests.ts";
+import { after, before } from "node:test";
+import { findFlux } from "../../clients/charts/flux.ts";
 import { exportAndReachOrders, Shell, startShop } from "../install/user.ts";
 import { openClusters, type TestCluster } from "../support/test-cluster.ts";
-import { apply } from "./cluster-steps.ts";
+import { step } from "../with/pages.ts";
+import { assertUninstalls, MEMBERS, waitForField } from "./cluster-steps.ts";
+import { bootstrapFlux } from "./flux.ts";
+import { testManagedShop } from "./managed-shop.ts";
 import { Repository } from "./repository.ts";
 
-const flux = await findFlux();
+const KUSTOMIZATIONS = "/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations";
+const program = await findFlux();
 const { clusters } = openClusters();
 const [east, west] = [clusters[0]!, clusters[1]!];
 const shell = new Shell();
 const repository = new Repository(shell, "flux");
+const processes = new AsyncDisposableStack();
 
-function fluxCommand(verb: "build" | "diff", { id }: TestCluster, name: string): string {
-  const [kustomization] = readManifests(`${repository.clone}/clusters/${id}/${name}.yaml`);
-  return `"${flux}" --context ${id} ${verb} kustomization ${name} --path ${String(fieldOf(kustomization, "spec.path"))}`;
+function flux({ id }: TestCluster, args: string): Promise<string> {
+  return repository.run(`"${program}" --context ${id} --timeout 4m ${args}`);
 }
 
-/** Builds a Kustomization with Flux, and applies the result in place of kustomize-controller. */
-async function reconcile(cluster: TestCluster, name: string): Promise<void> {
-  const kubectl = `kubectl --context ${cluster.id}`;
-  await repository.run(`
-    ${kubectl} apply -f clusters/${cluster.id}
-    ${fluxCommand("build", cluster, name)} | ${kubectl} apply --server-side --field-manager kustomize-controller -f -
-    ${kubectl} -n causeway-system rollout status deployment causeway`);
+/** Fetches the newest commit in both clusters, and waits until these Kustomizations have applied it and are ready. */
+async function reconcile(...names: readonly string[]): Promise<void> {
+  const reconcileIn = async (cluster: TestCluster) => {
+    await flux(cluster, "reconcile kustomization flux-system --with-source");
+    for (const name of names) await flux(cluster, `reconcile kustomization ${name}`);
+  };
+  await Promise.all(clusters.map(reconcileIn));
+}
+
+async function manageShop(): Promise<void> {
+  await repository.pushAfter(
+    'for c in east west; do sed "s|./shop|./shop/$c|" "$DEPLOY/with/flux/shop.yaml" > clusters/$c/shop.yaml; done',
+  );
 }
 
 before(async () => {
   await repository.create();
-  await repository.run("mkdir -p clusters/east clusters/west");
-  const crds = await readFluxCrds(east.kubectl.withProgram(flux));
-  for (const cluster of clusters) {
-    await apply(cluster, [
-      ...crds,
-      { apiVersion: "v1", kind: "Namespace", metadata: { name: "flux-system" } },
-    ]);
-    await cluster.kubectl.ok("wait --for=condition=Established crd --all");
-  }
+  await repository.pushAfter(
+    "for c in east west; do mkdir -p clusters/$c && touch clusters/$c/.gitkeep; done",
+  );
+  for (const cluster of clusters) await bootstrapFlux(cluster, repository, processes);
   await startShop(shell, east, west);
 });
+after(() => processes.disposeAsync());
 
-test("the Flux page leads to an imported service", async () => {
+step("the Flux page leads to ready Kustomizations and an imported service", async () => {
   await repository.follow("Install");
-  for (const cluster of clusters) await reconcile(cluster, "causeway");
+  await reconcile("causeway");
   await repository.follow("Join");
-  for (const cluster of clusters) await reconcile(cluster, "causeway-members");
+  await reconcile("causeway-members");
   await exportAndReachOrders(shell, east, west);
 });
 
-test("install and uninstall name the Kustomization that would undo them", async () => {
+step("install and uninstall name the Kustomization that would undo them", async () => {
   for (const command of ["install", "uninstall --yes"])
     await assert.rejects(shell.run(`causeway ${command}`, east), /Flux \(Kustomization "causeway"\) manages/);
 });
 
-test("flux diff shows drift after an edit, but not from the daemon or a drain", async () => {
-  const diff = (name: string): Promise<string> =>
-    repository.run(`${fluxCommand("diff", east, name)} --progress-bar=false`);
-  await east.kubectl.ok(
-    'patch clustersetmember west --type merge -p {"spec":{"drain":{"reason":"upgrade"}}}',
-  );
-  assert.equal(await diff("causeway"), "");
-  assert.equal(await diff("causeway-members"), "");
+step("flux diff shows drift after an edit, but not from the daemon or a drain", async () => {
+  const diff = (name: string, path: string) =>
+    flux(east, `diff kustomization ${name} --path ${path} --progress-bar=false`);
+  const setDrain = (drain: object | null) =>
+    east.kubectl.ok("patch clustersetmember west --type merge -p", [JSON.stringify({ spec: { drain } })]);
+  await setDrain({ reason: "upgrade" });
+  await reconcile("causeway-members");
+  await waitForField(east, `${MEMBERS}/west`, "spec.drain.reason", /upgrade/);
+  assert.equal(await diff("causeway", "causeway/base"), "");
+  assert.equal(await diff("causeway-members", "causeway/members"), "");
+  await setDrain(null);
   await east.kubectl.ok("-n causeway-system scale deployment causeway --replicas 1");
-  await assert.rejects(diff("causeway"), /causeway drifted/);
+  await assert.rejects(diff("causeway", "causeway/base"), /causeway drifted/);
+  await reconcile("causeway");
+});
+
+testManagedShop(
+  { manageShop, reconcile: () => reconcile("causeway", "causeway-members", "shop") },
+  shell,
+  repository,
+  [east, west],
+);
+
+step("Flux removes an annotation that kubectl has set under its own field manager", async () => {
+  await east.kubectl.ok("-n shop annotate serviceexport orders causeway.dev/handshakes=off");
+  await reconcile("shop");
+  assert.doesNotMatch(await east.kubectl.ok("-n shop get serviceexport orders -o yaml"), /handshakes/);
+});
+
+step("the health checks of shop.yaml fail at an invalid export", async () => {
+  await repository.pushAfter(`cp "$DEPLOY/examples/cart-export.yaml" shop/east/
+    kubectl -n shop create service externalname cart --external-name cart.example --dry-run=client -o yaml > shop/east/cart.yaml`);
+  await reconcile();
+  await waitForField(
+    east,
+    `${KUSTOMIZATIONS}/shop`,
+    "status.conditions",
+    /ServiceExport\/shop\/cart status: 'Failed'/,
+  );
+  await repository.pushAfter("rm shop/east/cart*.yaml");
+  await reconcile("shop");
+});
+
+step("with a suspended Kustomization, uninstall --force drains first, and keeps CRDs and keys", async () => {
+  await assertUninstalls(east, west, async () => {
+    await flux(east, "suspend kustomization causeway");
+    await shell.run("causeway uninstall --yes --force --drain 10s", east);
+  });
 });

@@ -51,7 +51,7 @@ const KUBERNETES = [
 ] as const;
 export type Buildable = (typeof KUBERNETES)[number] | Exclude<keyof typeof GROUPS, "kubernetes" | System>;
 /** Groups of several programs that a test runs together. */
-type System = "karmada" | "fleet";
+type System = "karmada" | "fleet" | "flux";
 
 /** Programs that are built together, from one Go module. */
 interface Group {
@@ -69,6 +69,7 @@ export const NODE_MODULE = fileURLToPath(new URL("../node/", import.meta.url));
 export const ISTIOD_MODULE = fileURLToPath(new URL("istiod/", import.meta.url));
 export const CLUSTER_API_MODULE = fileURLToPath(new URL("cluster-api/", import.meta.url));
 export const KARMADA_FLEET_MODULE = fileURLToPath(new URL("karmada-fleet/", import.meta.url));
+export const FLUX_MODULE = fileURLToPath(new URL("flux/", import.meta.url));
 const GROUPS = {
   kubernetes: {
     name: "kubernetes",
@@ -118,6 +119,11 @@ const GROUPS = {
     ),
     rename: { fleetcli: "fleet" },
   },
+  flux: {
+    name: "flux",
+    module: FLUX_MODULE,
+    packages: ["github.com/fluxcd/kustomize-controller", "github.com/fluxcd/source-controller"],
+  },
 } satisfies Readonly<Record<string, Group>>;
 
 /**
@@ -138,7 +144,7 @@ export async function buildProgram(
   return join(await buildGroup(group, version, report, signal), file);
 }
 
-/** Builds the programs of Karmada or Fleet unless they are in the cache. @returns their folder */
+/** Builds the programs of Karmada, Fleet or Flux unless they are in the cache. @returns their folder */
 export function buildSystem(system: System, report: (text: string) => void): Promise<string> {
   return buildGroup(GROUPS[system], undefined, report, new AbortController().signal);
 }

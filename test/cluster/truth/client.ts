@@ -48,6 +48,17 @@ export class Client implements Disposable {
     await waitFor(server ? `responses of ${server.id}` : "the client to work", isWorking, WAIT);
   }
 
+  /** Asserts that the pods of `server` respond to all of the next requests. */
+  async assertOnly(server: TestCluster, count: number): Promise<void> {
+    const known = this.#requests.length;
+    await waitFor(`${count} requests`, async () => this.#requests[known + count - 1], WAIT);
+    const others = this.#requests.slice(known).filter(({ pod }) => pod === undefined || !isOf(server, pod));
+    assert.deepEqual(
+      others.map(({ output }) => output),
+      [],
+    );
+  }
+
   /** Asserts that no request fails during a change, after which the pods of `server` respond. @returns the number of requests */
   async assertNoLoss(server: TestCluster, change: () => Promise<unknown>): Promise<number> {
     await this.untilWorking();
