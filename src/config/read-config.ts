@@ -46,6 +46,26 @@ export function readConfig(argv: readonly string[], environment: NodeJS.ProcessE
   return check === undefined ? { kind: "run", config, configFile } : { kind: "check", config, withFiles };
 }
 
+/** Reads a file that has only some settings, and checks each by itself. @returns their values by key, as they are written */
+export function readSettingsFile(path: string): {
+  readonly values: ReadonlyMap<string, unknown>;
+  readonly problems: readonly string[];
+} {
+  const problems: string[] = [];
+  const values = readFile(path, problems) ?? new Map();
+  parseAll(givenValues(new Map(), {}, values), problems, new Set());
+  return { values, problems };
+}
+
+/** Checks the text of a complete configuration, without the files that it names. @param name stands in the messages */
+export function findFileProblems(text: string, name: string): readonly string[] {
+  const problems: string[] = [];
+  const invalidKeys = new Set<string>();
+  const values = flatten(parseDocument(text) ?? new YamlMap(), name, problems);
+  const config = parseAll(givenValues(new Map(), {}, values), problems, invalidKeys);
+  return [...problems, ...crossProblems(config, invalidKeys)];
+}
+
 export function invalidConfig(problems: readonly string[]): DaemonError {
   return new DaemonError(
     "CONFIG_INVALID",

@@ -1,5 +1,5 @@
 import { hash } from "node:crypto";
-import { Document, isMap, Scalar } from "yaml";
+import { Document, isMap } from "yaml";
 import { CA_SECRET, TLS_SECRET } from "../../controllers/certificate/secrets.ts";
 import { clustersetUri, parseSettings } from "../../setup/daemon-settings.ts";
 import { CRD_FILES, INSTALL_FILES, readManifests, releasedImage } from "../../setup/deploy-files.ts";
@@ -15,6 +15,8 @@ import {
   setServiceDefaults,
 } from "./gossip-service.ts";
 import { CERTIFICATE_CRD, findObject, type Installation, refuseOtherNamespace } from "./installation.ts";
+import { setPullSecrets } from "./pull-secret.ts";
+import { applySettings, checkCombination, quoted, type Settings } from "./settings-file.ts";
 import { keepUserChanges } from "./user-changes.ts";
 
 /** For an undefined option, the existing installation keeps its value. */
@@ -26,6 +28,9 @@ export interface InstallOptions extends GossipServiceOptions {
   readonly region?: string | undefined;
   readonly network?: string | undefined;
   readonly reverseRanges?: readonly string[] | undefined;
+  /** The options above take precedence over these. */
+  readonly settings?: Settings | undefined;
+  readonly pullSecrets?: readonly string[] | undefined;
   /** With `own`, cert-manager creates a CA for the cluster. */
   readonly issuer?: "own" | { readonly kind: string; readonly name: string } | undefined;
 }
@@ -42,6 +47,13 @@ export interface InstallPlan {
 }
 
 const CONTROLLER_FILE = "certificate-controller.yaml";
+/** As in the chart: the time that a pod gets after `lameduckSeconds`. */
+const SHUTDOWN_SECONDS = 15;
+/** The settings that need further permissions, which the chart also adds. */
+const ROLES_OF_SETTINGS = [
+  { key: "clusterProperties", value: "keep", file: "components/cluster-properties/cluster-properties.yaml" },
+  { key: "istio.serviceEntries", value: "write", file: "with/istio/rbac.yaml" },
+] as const;
 const MERGED_KINDS = ["Deployment", "PodDisruptionBudget", "Service"];
 
 /** Fills the options and the state of the cluster into the manifests of `deploy/`. */
@@ -66,7 +78,14 @@ export function planInstallation(options: InstallOptions, found: Installation): 
   const { clusterId } = options;
   updateSettings(settings, options, found);
   const settingsText = settings.toString({ lineWidth: 0, flowCollectionPadding: false });
+  if (options.settings) checkCombination(settingsText);
   configMap.setIn(["data", "daemon.yaml"], settingsText);
+  const lameduckSeconds = Number(settings.get("lameduckSeconds"));
+  if (lameduckSeconds > 0)
+    find("Deployment", "causeway")!.setIn(
+      ["spec", "template", "spec", "terminationGracePeriodSeconds"],
+      lameduckSeconds + SHUTDOWN_SECONDS,
+    );
 
   const service = find("Service", "causeway-gossip")!;
   setServiceDefaults(service, options, found);
@@ -76,9 +95,16 @@ export function planInstallation(options: InstallOptions, found: Installation): 
   if (found.hasOneNode || findObject(found, "Deployment", "causeway")?.spec.replicas === 1)
     budget.setIn(["spec", "minAvailable"], 0);
   const kept = documents.flatMap((document) => mergeLiveObject(document, found));
-  applyServiceOptions(service, options, found);
-  for (const document of documents)
-    if (document.get("kind") === "Deployment") setChecksum(document, settingsText);
+  const hasAdvertise = options.advertise !== undefined || options.settings?.has("gossip.advertise");
+  applyServiceOptions(
+    service,
+    { ...options, advertise: hasAdvertise ? readAdvertise(settings) : undefined },
+    found,
+  );
+  for (const deployment of documents.filter((each) => each.get("kind") === "Deployment")) {
+    setChecksum(deployment, settingsText);
+    setPullSecrets(deployment, options.pullSecrets, found);
+  }
   find("Certificate", CA_SECRET)?.setIn(["spec", "commonName"], clusterId);
   const certificate = find("Certificate", "causeway");
   certificate?.setIn(["spec", "uris"], [`${clustersetUri(settings)}/cluster/${clusterId}`]);
@@ -86,7 +112,11 @@ export function planInstallation(options: InstallOptions, found: Installation): 
 
   const pods = JSON.stringify(findObject(found, "Deployment", "causeway")?.spec.template ?? {});
   const advertise = /gossip[-_]advertise/i.test(pods) ? undefined : readAdvertise(settings);
-  return { clusterId, image, advertise, kept, objects: documents.map((each) => each.toJS() as KubeObject) };
+  const roles = ROLES_OF_SETTINGS.flatMap(({ key, value, file }) =>
+    readSetting(settings, key) === value ? readManifests(file, undefined, options.namespace) : [],
+  );
+  const objects = [...documents.map((each) => each.toJS() as KubeObject), ...roles];
+  return { clusterId, image, advertise, kept, objects };
 }
 
 function chooseImage(options: InstallOptions, found: Installation): string {
@@ -128,7 +158,7 @@ function chooseCertificateFiles(
 
 function updateSettings(settings: Document, options: InstallOptions, found: Installation): void {
   const before = clustersetUri(settings);
-  const quoted = (value: string) => Object.assign(new Scalar(value), { type: Scalar.QUOTE_DOUBLE });
+  if (options.settings) applySettings(settings, options.settings);
   for (const key of ["clusterId", "clusterset", "region", "network"] as const) {
     const value = options[key];
     if (value !== undefined && value !== settings.get(key)) settings.set(key, quoted(value));
@@ -149,10 +179,15 @@ function updateSettings(settings: Document, options: InstallOptions, found: Inst
     );
 }
 
-/** The setting is a list, or a text with commas. Its key may be nested or have a dot. */
+/** The key may be nested or have a dot. */
+function readSetting(settings: Document, key: string): unknown {
+  const all = fields(settings.toJS());
+  return key.split(".").reduce<unknown>((group, name) => fields(group)[name], all) ?? all[key];
+}
+
+/** The setting is a list, or a text with commas. */
 function readAdvertise(settings: Document): readonly string[] {
-  const { gossip, "gossip.advertise": dotted } = fields(settings.toJS());
-  const value = fields(gossip).advertise ?? dotted;
+  const value = readSetting(settings, "gossip.advertise");
   return Array.isArray(value) ? items(value).map((item) => text(item)) : parseList(text(value));
 }
 

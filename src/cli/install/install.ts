@@ -1,4 +1,5 @@
 import { NAMED_SETTINGS } from "../../config/config.ts";
+import { unwrapSingle } from "../../config/setting-types.ts";
 import { MANAGED_BY, MANAGED_BY_LABEL } from "../../model/well-known-labels.ts";
 import { fingerprints } from "../../setup/ca-fingerprints.ts";
 import { parseSettings } from "../../setup/daemon-settings.ts";
@@ -7,6 +8,7 @@ import { MEMBERS } from "../../setup/members.ts";
 import type { KubeObject, Service } from "../../setup/object-types.ts";
 import { CommandError, usageError } from "../../setup/usage-error.ts";
 import { text } from "../../text/json.ts";
+import { writtenText } from "../../text/plain-scalar.ts";
 import type { Values } from "../arguments.ts";
 import type { Kubectl } from "../kubectl.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
@@ -23,8 +25,10 @@ import { findObject, type Installation, readInstallation } from "./installation.
 import { internalAnnotations, loadBalancerLines } from "./load-balancer.ts";
 import { confirmLoss, forecastLoss, listImports } from "./loss-forecast.ts";
 import { readExpectedAddresses, readPublished } from "./published-identity.ts";
+import { findPullSecretFault, parsePullSecret } from "./pull-secret.ts";
 import { refuseOwned } from "./refuse-owned.ts";
 import { leftLines } from "./rejoin.ts";
+import { readSettings } from "./settings-file.ts";
 import { findSharedCrds } from "./shared-crds.ts";
 import { waitForDaemon } from "./wait-for-daemon.ts";
 
@@ -33,6 +37,9 @@ const HELP = `Installs Causeway in a cluster, or updates it. A repeated command 
 Usage: causeway install [OPTION …]
 
   --image IMAGE             image of the pods (default: that of this release; in a clone, the installed one)
+  --pull-secret NAME        Secret in the daemon's namespace with which the nodes pull the image; "none" removes it
+  --config FILE             settings of the daemon, as under config in the Helm chart; see causeway daemon --help. Each
+                            replaces the installed value, and null restores the default. Other options take precedence
   --cluster-id ID           unique in the clusterset (default: the ClusterProperty, or the name of the context)
   --clusterset NAME         the same in all clusters (default: default)
   --region NAME             region of the cluster (default: the label topology.kubernetes.io/region of its nodes)
@@ -55,6 +62,8 @@ Usage: causeway install [OPTION …]
 const SERVICE_TYPES = ["LoadBalancer", "NodePort", "ClusterIP"] as const;
 const OPTIONS = {
   image: { type: "string" },
+  "pull-secret": { type: "string" },
+  config: { type: "string", completion: "files" },
   "cluster-id": { type: "string" },
   clusterset: { type: "string" },
   region: { type: "string" },
@@ -106,8 +115,11 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
     ...(policy.isApplied ? readManifests(ADMISSION_POLICY_FILE, undefined, namespace) : []),
   ];
   const sharedCrds = await findSharedCrds(kubectl, objects, found.crds);
+  const [pullSecret] = options.pullSecrets ?? [];
+  const [fault, ...steps] = pullSecret ? await findPullSecretFault(session, daemon, pullSecret) : [];
   if (values["dry-run"]) {
     await output.objects(objects);
+    if (fault !== undefined) output.error(`! ${fault}`, ...steps);
     output.error(...policy.lines);
     for (const { metadata } of sharedCrds)
       output.error(
@@ -117,9 +129,11 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
       output.error("! The output lacks the change of the cluster's DNS server: see deploy/manual/dns.md");
     return "ok";
   }
+  if (fault !== undefined) throw usageError(fault, ...steps);
   output.progress(`✓ Kubernetes ${found.kubernetesVersion}`);
   if (found.crds.has(IMPORT_CRD)) await warnOfOtherImports(session, kubectl);
-  await confirmNetwork(session, daemon, { ...values, clusterId }, found);
+  const { network = networkOf(options.settings) } = options;
+  await confirmNetwork(session, daemon, { network, clusterId, yes: values.yes }, found);
   const { resolver } = viewOf(await readStatus(daemon));
   session.signal.throwIfAborted();
   await removeFormerMembers(session, kubectl, clusterId, found);
@@ -176,6 +190,8 @@ function readOptions(
   return {
     reverseRanges,
     image: values.image,
+    pullSecrets: parsePullSecret(values["pull-secret"]),
+    settings: values.config === undefined ? undefined : readSettings(values.config),
     clusterId: checkSetting("--cluster-id", "clusterId", values["cluster-id"]),
     clusterset: checkSetting("--clusterset", "clusterset", values.clusterset),
     region: checkSetting("--region", "region", values.region),
@@ -219,6 +235,11 @@ async function warnOfOtherImports(session: Session, kubectl: Kubectl): Promise<v
     session.output.progress(
       `! Another controller writes ServiceImports in this cluster: ${session.suggestKubectl(kubectl.context, "get", "svcim", "-A", selector)}`,
     );
+}
+
+/** @returns undefined if the settings leave the network as it is */
+function networkOf(settings: InstallOptions["settings"]): string | undefined {
+  return settings?.has("network") ? (writtenText(unwrapSingle(settings.get("network"))) ?? "") : undefined;
 }
 
 /** After a change of the network, a service of another cluster stays usable only if it has a load balancer or node ports. */

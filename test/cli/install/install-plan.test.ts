@@ -1,9 +1,12 @@
 import assert from "node:assert/strict";
+import { mkdtempDisposableSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { test } from "node:test";
 import { type InstallOptions, planInstallation } from "../../../src/cli/install/install-plan.ts";
 import { CERTIFICATE_CRD, type Installation } from "../../../src/cli/install/installation.ts";
+import { readSettings } from "../../../src/cli/install/settings-file.ts";
 import { readManifests } from "../../../src/setup/deploy-files.ts";
-import type { Deployment, KubeObject } from "../../../src/setup/object-types.ts";
+import type { ConfigMap, Deployment, KubeObject } from "../../../src/setup/object-types.ts";
 
 const EMPTY: Installation = {
   kubernetesVersion: "v1.34.3",
@@ -128,4 +131,39 @@ test("planInstallation adds the startup probe to an older Deployment, but no sec
   });
   containerOf(objects).startupProbe = { tcpSocket: { port: "http" }, failureThreshold: 9 };
   assert.deepEqual(containerOf(plan({}, { objects })).startupProbe, { failureThreshold: 9 });
+});
+
+function settingsOf(text: string): InstallOptions["settings"] {
+  using folder = mkdtempDisposableSync(`${tmpdir()}/causeway-settings-`);
+  writeFileSync(`${folder.path}/settings.yaml`, text);
+  return readSettings(`${folder.path}/settings.yaml`);
+}
+
+test("planInstallation replaces each spelling of a setting, and keeps the meaning of numbers and texts", () => {
+  const objects = plan({});
+  const installed = "# A comment.\ntls: {certificateFile: a, keyFile: b, caFile: c}\nlog.level: warn\ndns:\n";
+  Object.assign(objects.get("ConfigMap/causeway")!, { data: { "daemon.yaml": installed } });
+  const settings = settingsOf(
+    'zone: 1.10\nregion: "null"\nlog: {level: debug}\ndns.ttlSeconds: 7\nfailover.default: {minReady: 2}',
+  );
+  const { data } = plan({ settings }, { objects }).get("ConfigMap/causeway") as ConfigMap;
+  assert.equal(
+    data?.["daemon.yaml"],
+    '# A comment.\ntls: {certificateFile: a, keyFile: b, caFile: c}\nzone: 1.10\nregion: "null"\nlog:\n  level: "debug"\n' +
+      'dns:\n  ttlSeconds: 7\nfailover:\n  default:\n    minReady: 2\nclusterId: "east"\n',
+  );
+});
+
+test("planInstallation adds the permissions, grace period and node port that settings need, as the chart does", () => {
+  const settings = settingsOf(
+    "clusterProperties: keep\nistio.serviceEntries: write\nlameduckSeconds: 30\ngossip.advertise: [node:30731]",
+  );
+  const objects = plan({ settings, serviceType: "NodePort", namespace: "mcs" });
+  for (const each of [objects, plan({ namespace: "mcs" }, { objects })]) {
+    for (const role of ["causeway-properties", "causeway-istio"])
+      assert.match(JSON.stringify(each.get(`ClusterRoleBinding/${role}`)), /"namespace":"mcs"/);
+    assert.match(JSON.stringify(each.get("Deployment/causeway")?.spec), /"terminationGracePeriodSeconds":45/);
+    assert.match(JSON.stringify(each.get("Service/causeway-gossip")?.spec), /"nodePort":30731/);
+  }
+  assert.ok(!plan({}).has("ClusterRole/causeway-istio"));
 });

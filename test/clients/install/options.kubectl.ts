@@ -1,0 +1,98 @@
+/** `install --pull-secret` and `--config`. The tests build on each other. */
+
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { test } from "node:test";
+import { parse, stringify } from "yaml";
+import type { ConfigMap } from "../../../src/setup/object-types.ts";
+import { awaitCommand } from "../../cli/operate/expect-command.ts";
+import { ShellCommand } from "../../support/shell.ts";
+import { allCommandsOf, allYamlOf } from "../documents.ts";
+import { CORE, DEPLOYMENT, useEmptyClusters } from "./empty-clusters.ts";
+import { ok, refused } from "./expect-task.ts";
+import { readManual } from "./manual.ts";
+
+const { east, folder } = await useEmptyClusters();
+const INSTALL = "install --context=east --image=registry.example/causeway:1 --no-dns --no-wait";
+const PRODUCTION = readManual("production");
+
+function withConfig(text: string): string {
+  writeFileSync(`${folder}/settings.yaml`, text);
+  return `${INSTALL} --config=${folder}/settings.yaml`;
+}
+
+async function run(commands: string): Promise<void> {
+  using shell = new ShellCommand(`set -e\n${commands}`);
+  assert.equal(await shell.ended(), 0, shell.output);
+}
+
+async function readSettings(): Promise<Record<string, unknown>> {
+  return parse((await east.api.get<ConfigMap>(`${CORE}/configmaps/causeway`))!.data!["daemon.yaml"]!);
+}
+
+async function assertPullSecrets(expected: string | undefined): Promise<void> {
+  for (const path of [DEPLOYMENT, `${DEPLOYMENT}-certificate`]) {
+    const spec = JSON.stringify((await east.api.get(path))?.spec);
+    assert.equal(/"imagePullSecrets":\[\{"name":"(\w+)"\}\]/.exec(spec)?.[1], expected, path);
+    assert.equal(spec.includes("imagePullSecrets"), expected !== undefined, path);
+  }
+}
+
+test("install changes nothing if the settings or the pull secret are invalid, and its advice creates the Secret", async () => {
+  for (const [text, message] of [
+    ["failover: {defualt: {}}", /did you mean failover\.default\?/],
+    ["log: {level: loud}\nregion: a b", /region must be .*log\.level must be/s],
+    ["replica: {leaseMs: 1000}", /replica\.renewMs/],
+    ["clusterId: west", /use --cluster-id/],
+    ["gossip.listen: ':1'", /gossip\.listen is not allowed/],
+    ["config: {region: eu}", /keep only the keys below config/],
+    ["", /is empty/],
+  ] as const)
+    await refused(withConfig(text), message);
+  await refused(`${INSTALL} --config=${folder}/missing.yaml`, /missing\.yaml/);
+  await refused(`${INSTALL} --pull-secret=a/b`, /--pull-secret must be the name of a Secret/);
+  const advice = await refused(`${INSTALL} --pull-secret=registry`, /has no Secret registry/);
+  assert.equal(await east.api.get(CORE), undefined);
+  await run(advice.split("\n").slice(1).join("\n"));
+  await run("kubectl --context east -n causeway-system create secret generic opaque --from-literal=a=b");
+  await refused(
+    `${INSTALL} --pull-secret=opaque`,
+    /must have the type kubernetes\.io\/dockerconfigjson: got Opaque/,
+  );
+  assert.equal(await east.api.get(DEPLOYMENT), undefined);
+});
+
+test("the command of production.md installs a daemon with the settings of the chart, and a repeated install keeps them", async () => {
+  const { config } = parse(allYamlOf(PRODUCTION)[0]!);
+  assert.deepEqual(parse(allYamlOf(PRODUCTION)[1]!), config);
+  withConfig(stringify(config));
+  const [command] = /(?<=^kubectl causeway )install .*/m.exec(
+    allCommandsOf(PRODUCTION).replaceAll(/ *\\\n */g, " "),
+  )!;
+  const adapted = command
+    .replace("REGISTRY/causeway:VERSION", "registry.example/causeway:1")
+    .replace("settings.yaml", `${folder}/$&`)
+    // The embedded API server lacks that kind.
+    .replace(" --admission-policy", "");
+  await ok(`${adapted} --no-dns --no-wait`);
+  const before = await east.api.get(DEPLOYMENT);
+  await ok(INSTALL);
+  assert.deepEqual((await east.api.get(DEPLOYMENT))?.spec, before?.spec);
+  await assertPullSecrets("registry");
+  assert.partialDeepStrictEqual(await readSettings(), { ...config, clusterId: "east" });
+  await awaitCommand("status --context=east", 0);
+});
+
+test("install replaces only the named settings, restores a default for null, and removes the pull secret for none", async () => {
+  await ok(
+    `${withConfig("region: us\nfailover.default: null\nlog: {level: debug}")} --region=eu --pull-secret=none`,
+  );
+  const { region, failover, log, grants } = await readSettings();
+  assert.deepEqual([region, failover, log], ["eu", {}, { level: "debug" }]);
+  assert.notEqual(grants, undefined);
+  await assertPullSecrets(undefined);
+  await refused(
+    withConfig("trustDomain: example.org"),
+    /uninstall Causeway before you change the clusterset/,
+  );
+});
