@@ -8,6 +8,7 @@ import { daemonTimeMs, pathOf } from "../inspect/status-report.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import { findReplicas } from "../operate/replicas.ts";
 import { oneLine, type Session } from "../operate/session.ts";
+import { type Direction, directionLines } from "./direction-lines.ts";
 
 interface Cluster {
   readonly id: string;
@@ -24,6 +25,8 @@ export interface JoinedPath {
   readonly message: string;
 }
 
+type JudgedPath = JoinedPath & { readonly whyNotChecked?: string };
+
 /** What one replica reports. Each replica checks the paths from its own node. */
 export interface ReplicaView {
   readonly node: string | undefined;
@@ -37,27 +40,37 @@ const MAX_WAIT_MS = 15_000;
 const CLOCK_STEP_MS = 1_000;
 const PATH_MARKS = { working: "✓", notVerified: "!", notChecked: "-" } as const;
 
-/** Waits briefly until the daemons' path check works in all directions, and prints a line for each. */
+/** Waits briefly until the daemons' path check works in all directions, and prints the results. */
 export async function reportPaths(
   session: Session,
   clusters: readonly Cluster[],
 ): Promise<readonly JoinedPath[]> {
   const paths = (await Promise.all(clusters.map((here) => awaitPaths(session, here, clusters)))).flat();
-  session.output.progress(...paths.map(({ state, message }) => `${PATH_MARKS[state]} ${message}`));
-  return paths;
+  session.output.progress(...directionLines(paths.map(describePath), session.output.isWide));
+  return paths.map(({ from, to, state, message }) => ({ from, to, state, message }));
+}
+
+/** A path that is not verified keeps its line, which has the address that was tried. */
+function describePath({ state, message, whyNotChecked }: JudgedPath): Direction {
+  const line = `${PATH_MARKS[state]} ${message}`;
+  if (state === "working") return { line, shared: ["✓ pods reach the pods of the other cluster", ""] };
+  return {
+    line,
+    ...(whyNotChecked && { shared: ["- nothing checks the path between pods", `: ${whyNotChecked}`] }),
+  };
 }
 
 async function awaitPaths(
   session: Session,
   here: Cluster,
   all: readonly Cluster[],
-): Promise<readonly JoinedPath[]> {
+): Promise<readonly JudgedPath[]> {
   const { id: from, daemon } = here;
   const others = all.filter((each) => each !== here).map(({ id }) => id);
   const replicas = await findReplicas(daemon.kubectl, daemon.namespace).catch(() => []);
   const running = replicas.filter(({ notReady, isTerminating }) => !notReady && !isTerminating);
   const firstMs = new Map<string | undefined, number>();
-  const read = async (): Promise<readonly JoinedPath[]> => {
+  const read = async (): Promise<readonly JudgedPath[]> => {
     const reads = (running.length > 0 ? running : [undefined]).map(async (replica): Promise<ReplicaView> => {
       const { self, peers } = await daemon.status(replica);
       return {
@@ -93,7 +106,7 @@ export function judgePath(
   to: string,
   views: readonly ReplicaView[],
   translated?: readonly TranslatedRange[],
-): JoinedPath {
+): JudgedPath {
   const results = views.map((view) => ({ node: view.node, ...judgeReplica(to, view) }));
   const { notVerified, notChecked } = Object.groupBy(results, ({ state }) => state);
   const worst = notVerified ?? notChecked ?? results;
@@ -106,7 +119,13 @@ export function judgePath(
     notVerified: `pods of ${from} did not reach pods of ${to}${origin}: ${text}. ${pathCausesText(to, translated)}`,
     notChecked: `nothing checks that pods of ${from} reach pods of ${to}: ${text}`,
   };
-  return { from, to, state, message: messages[state] };
+  return {
+    from,
+    to,
+    state,
+    message: messages[state],
+    ...(state === "notChecked" && { whyNotChecked: text }),
+  };
 }
 
 function judgeReplica(

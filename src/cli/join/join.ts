@@ -20,6 +20,7 @@ import type { Session } from "../operate/session.ts";
 import { nextLines } from "../operate/text.ts";
 import { print } from "../output.ts";
 import { findVerifyFlags } from "../verify/granted-namespace.ts";
+import { type Direction, directionLines } from "./direction-lines.ts";
 import { waitUntilConnected } from "./join-connections.ts";
 import { reportPaths } from "./join-paths.ts";
 import { type PlannedCluster, type PodNetwork, readPodNetwork } from "./pod-range-overlap.ts";
@@ -98,8 +99,11 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
   for (const [here, members] of plans) {
     session.signal.throwIfAborted();
     await writeMembers(here, members);
-    output.progress(...othersOf(here, members).map((member) => describeMember(here, member)));
   }
+  const accepted = [...plans].flatMap(([here, members]) =>
+    othersOf(here, members).map((member) => describeMember(here, member)),
+  );
+  output.progress(...directionLines(accepted, output.isWide));
   const left = clusters.flatMap((here) =>
     leftLines(session, here.context, findMember(here, here.identity.cluster)),
   );
@@ -202,17 +206,22 @@ async function writeMembers(here: Cluster, members: readonly Member[]): Promise<
 function describeMember(
   { identity: { cluster }, daemon: { namespace }, hasConfiguredGrants }: Cluster,
   { metadata: { name }, spec }: Member,
-): string {
+): Direction {
   if (spec?.revoked)
-    return `! ${cluster} has revoked ${name}: remove spec.revoked from the ClusterSetMember to accept it`;
+    return {
+      line: `! ${cluster} has revoked ${name}: remove spec.revoked from the ClusterSetMember to accept it`,
+    };
   const translated = (spec?.translatedRanges ?? []).map(
     ({ from, to }) => `, with ${canonicalRange(from)} at ${canonicalRange(to)}`,
   );
-  const accepts = `✓ ${cluster} accepts ${name}${translated.join("")}, for`;
   const namespaces = spec?.grants?.namespaces;
-  if (namespaces !== undefined) return `${accepts} these namespaces: ${namespaces.join(", ") || "none"}`;
-  if (hasConfiguredGrants) return `${accepts} the namespaces that its configuration grants`;
-  return `${accepts} all namespaces except kube-*, openshift* and ${namespace}`;
+  const byDefault = hasConfiguredGrants
+    ? "the namespaces that its configuration grants"
+    : `all namespaces except kube-*, openshift* and ${namespace}`;
+  const granted =
+    namespaces === undefined ? byDefault : `these namespaces: ${namespaces.join(", ") || "none"}`;
+  const terms = `${translated.join("")}, for ${granted}`;
+  return { line: `✓ ${cluster} accepts ${name}${terms}`, shared: ["✓ one cluster accepts the other", terms] };
 }
 
 /**
