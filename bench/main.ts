@@ -52,7 +52,7 @@ const BENCHES: readonly {
     name: "scrape",
     about: "CPU time for /metrics with 10,000 failed services, compared with the last release",
   },
-  { name: "status", about: "the command `causeway status` with 50 clusters and 10,000 services" },
+  { name: "status", about: "the commands `status` and `services` with 50 clusters and 10,000 services" },
   {
     name: "failover",
     about: "failover when a cluster fails silently, returns or flaps, and when all peers are silent",

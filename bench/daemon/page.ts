@@ -29,7 +29,7 @@ async function measure(
 }
 
 const overview = async (search: string) =>
-  JSON.stringify(await buildOverview(facts, { search, offset: 0, limit: 10 }));
+  JSON.stringify(await buildOverview(facts, { search, offset: 0, limit: 50 }));
 
 await measure("page, first request", 1, () => overview(""));
 await measure("page, each refresh", 20, () => overview(""));

@@ -6,16 +6,18 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname } from "node:path";
+import { text } from "node:stream/consumers";
 import { STATUS_URLS_ANNOTATION } from "../../src/demo/cli-annotations.ts";
 import { annotateNamespace, seedRbac } from "../../src/demo/seed.ts";
 import { buildStatus } from "../../src/http/status/status.ts";
 import { startEmptyApi } from "../../test/cli/install/empty-api.ts";
 import { findKubectl } from "../../test/clients/kubectl.ts";
 import { facts, imported, member } from "../../test/http/facts.ts";
-import { printTime } from "../support/goal.ts";
+import { checkFigure, printTime } from "../support/goal.ts";
 
 // Measures `causeway status` from the start of the HTTP response until the command exits. A stub server returns a response that is
-// built once: 50 clusters, and 10,000 services with three exporters each. Every tenth service has no endpoints.
+// built once: 50 clusters, and 10,000 services with three exporters each. Every tenth service has no endpoints. It then compares
+// the CPU time and the peak memory of `causeway services` with those of `status --services`.
 
 const CLUSTERS = 50;
 const SERVICES = 10_000;
@@ -46,6 +48,10 @@ function buildAnswer(): Buffer {
   return Buffer.from(
     JSON.stringify(buildStatus(facts({ members, imports, objectsOf: () => objects })), undefined, 2),
   );
+}
+
+function median(values: readonly number[]): number {
+  return values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)]!;
 }
 
 await using parts = new AsyncDisposableStack();
@@ -90,5 +96,45 @@ for (const line of [
     assert.deepEqual(await once(child, "close"), [2, null]);
     timesMs.push(performance.now() - answeredMs);
   }
-  printTime(line, timesMs.sort((a, b) => a - b)[Math.floor(RUNS / 2)]!, " ms", 1_000);
+  printTime(line, median(timesMs), " ms", 1_000);
+}
+
+/** Makes the command write its own usage, without that of kubectl, to a further pipe. */
+const REPORT_USAGE = `import { writeSync } from "node:fs";
+  process.on("exit", () => writeSync(3, JSON.stringify(process.resourceUsage())));`;
+
+async function measure(line: string): Promise<{ readonly cpuMs: number; readonly peakMib: number }> {
+  const child = spawn(COMMAND, [...line.split(" "), "--request-timeout=60s"], {
+    env: { ...env, NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(REPORT_USAGE)}` },
+    stdio: ["ignore", "pipe", "inherit", "pipe"],
+  });
+  child.stdout!.resume();
+  const [usage, ended] = await Promise.all([
+    text(child.stdio[3] as NodeJS.ReadableStream),
+    once(child, "close"),
+  ]);
+  assert.deepEqual(ended, [2, null]);
+  const { userCPUTime, systemCPUTime, maxRSS } = JSON.parse(usage) as NodeJS.ResourceUsage;
+  return { cpuMs: (userCPUTime + systemCPUTime) / 1_000, peakMib: maxRSS / 1_024 };
+}
+
+for (const format of ["table", "json"]) {
+  const pairs = [];
+  for (let run = 0; run < RUNS; run += 1)
+    pairs.push([
+      await measure(`services -o ${format}`),
+      await measure(`status --services -o ${format}`),
+    ] as const);
+  for (const [what, field, unit] of [
+    ["CPU time", "cpuMs", "ms"],
+    ["peak memory", "peakMib", "MiB"],
+  ] as const) {
+    const [own, other] = [
+      median(pairs.map(([each]) => each[field])),
+      median(pairs.map(([, each]) => each[field])),
+    ];
+    checkFigure(`services -o ${format}, ${what} (${Math.round(own)} ${unit})`, own / other, " × status", {
+      atMost: 1,
+    });
+  }
 }

@@ -15,11 +15,15 @@ interface Entry {
 /** All commands except `demo` and `daemon`, which the shell script `causeway` starts with their own Node.js options. */
 const COMMANDS: Readonly<Record<string, Entry>> = {
   status: { summary: "show problems and peers", load: () => import("./inspect/status.ts") },
+  services: {
+    summary: "show what is shared where, and which services have no standby",
+    load: () => import("./inspect/services.ts"),
+  },
   trace: { summary: "show the time of each step of a change", load: () => import("./inspect/trace.ts") },
   ui: { summary: "serve the status page for a browser", load: () => import("./inspect/ui.ts") },
   peers: { summary: "show which cluster reaches which", load: () => import("./inspect/peers.ts") },
   explain: {
-    summary: "show where the traffic of a service goes, and why",
+    summary: "show where the traffic of a service goes, or why its name fails",
     load: () => import("./inspect/explain.ts"),
   },
   whatif: {
@@ -96,7 +100,7 @@ export const SUMMARIES: ReadonlyMap<string, string> = new Map([
 /** The help lists the commands by task. */
 const TASKS: Readonly<Record<string, readonly string[]>> = {
   "Get started": ["demo", "install", "join", "export"],
-  "See what is happening": ["status", "explain", "peers", "ui"],
+  "See what is happening": ["status", "services", "explain", "peers", "ui"],
   "Find and repair a fault": ["check", "verify", "trace", "docs", "gather"],
   "Plan and move traffic": ["whatif", "drain", "undrain", "pause", "resume", "promote", "game-day"],
   "Maintain an installation": ["certificate", "rotate-ca", "identity", "manifests", "uninstall"],

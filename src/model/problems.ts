@@ -218,6 +218,7 @@ export const PROBLEMS = {
     condition: "Understood",
   }),
   PeerNotFound: warning("peers", "Peer not found"),
+  PartlyRevoked: warning("peers", "Only some clusters have revoked a member"),
   ExportHeld: warning("services", "A ServiceExport was deleted with its CRD"),
   ObjectsHeld: warning("cluster", "Objects were deleted with their CRD"),
   KindForbidden: warning("cluster", "Permission missing"),

@@ -46,6 +46,10 @@ export const EDIT_MEMBER: StepCommand = {
   changes: "member",
 };
 export const REJOIN = repair('kubectl patch csm CLUSTER --type merge -p {"spec":{"leave":null}}');
+export const REVOKE: StepCommand = {
+  ...repair('kubectl patch csm CLUSTER --type merge -p {"spec":{"revoked":true}}'),
+  changes: "member",
+};
 export const EDIT_SERVICE = repair("kubectl -n NAMESPACE edit service NAME");
 export const EDIT_POLICY = repair("kubectl -n NAMESPACE edit failoverpolicy NAME");
 export const EDIT_SETTINGS = repair("kubectl -n causeway-system edit configmap causeway");

@@ -40,7 +40,7 @@ test("parseArguments joins the values of a repeated list", () => {
 
 test("status reports every context of a repeated --contexts, also if the flags stand first", async () => {
   await using _ = await fakeCluster({ leader: {} });
-  await expectCommand("--contexts=a status --contexts b", 0, /context a,/, /context b,/);
+  await expectCommand("--contexts=a status --contexts b -o wide", 0, /context a,/, /context b,/);
 });
 
 test("every command describes all its options, takes the common ones, and has one status for wrong use", async () => {

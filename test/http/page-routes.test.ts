@@ -102,3 +102,33 @@ test("Views.list does not wait for a daemon that hangs, and sends it only one re
   );
   assert.equal(hang.mock.callCount(), 1);
 });
+
+test("Views.list shows a view as unknown once it is old, and the others then call that cluster down", async (t) => {
+  t.mock.timers.enable({ apis: ["Date"] });
+  let isStopped = false;
+  const answerOf = (cluster: string, peer: string) => ({
+    status: 200,
+    body: JSON.stringify({
+      headline: { level: "ok", title: "Healthy" },
+      self: { cluster },
+      peers: [{ cluster: peer, verdict: isStopped ? "unreachable" : "connected", rttMs: 3 }],
+    }),
+  });
+  const views = new Views(
+    [
+      upstream("arn/east", async () => answerOf("east", "west")),
+      upstream("arn/west", () =>
+        isStopped ? new Promise(() => {}) : Promise.resolve(answerOf("west", "east")),
+      ),
+    ],
+    1,
+  );
+  await views.list();
+  isStopped = true;
+  t.mock.timers.tick(4_000);
+  assert.equal((await views.list())[1]?.level, "ok");
+  t.mock.timers.tick(77_000);
+  const [east, west] = await views.list();
+  assert.deepEqual([west?.level, west?.title, west?.peers], ["unknown", "The last answer is 81 s old", []]);
+  assert.match(String(east?.conclusion), /^west is down/);
+});

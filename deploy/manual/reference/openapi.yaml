@@ -306,6 +306,7 @@ components:
         primary: {type: string, description: "The promoted cluster, which alone receives traffic."}
         failover: {type: object, description: "The rule that applies, the active tier, and in choice the order of the clusters that it names."}
         traffic: {type: object, description: "Where the traffic goes, with shares and byPort as for an attached Service."}
+        leavesRegion: {type: boolean, description: "No policy applies, and traffic goes to another region although own pods are ready."}
         hasMoved: {type: boolean, description: "Traffic has left the preferred tier, or clusters or pods that have failed or are drained."}
         returning: {type: string, description: "While later tiers keep pods in use for a tier that is returning: its pods, and when it gets all its traffic."}
         load: {type: object, description: "While endpoints are left out: podsBefore, podsAfter, and the factor by which the load on each pod has grown."}
@@ -337,6 +338,8 @@ components:
               exportedAt: {type: string, format: date-time}
               endpoints: {type: integer}
               ready: {type: integer}
+              backingPods: {type: object, description: "The ready and total pods, if the endpoints are load balancers or nodes."}
+              hasFailed: {type: boolean, description: "The cluster is lost, or all its ready endpoints have failed at some port."}
               version: {$ref: "#/components/schemas/Version"}
         outside: {$ref: "#/components/schemas/OutsideName"}
         conflicts: {type: array, items: {type: object}}

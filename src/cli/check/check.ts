@@ -2,16 +2,24 @@ import { GROUPS, type Group } from "../../model/problems.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
 import { findDisagreements, policyViewOf } from "../operate/disagreements.ts";
+import { countHealth, withSources } from "../operate/equal-results.ts";
 import { parseChoices, parsePort } from "../operate/flags.ts";
 import { type Health, worstOf } from "../operate/health.ts";
+import type { Line } from "../operate/printer.ts";
 import { withReplicaPaths } from "../operate/replica-paths.ts";
-import { type Answer, answerLines, describeUnhealthy, type Session } from "../operate/session.ts";
+import {
+  type Answer,
+  answerLines,
+  describeUnhealthy,
+  noAnswerLine,
+  type Session,
+} from "../operate/session.ts";
 import { MARKS } from "../operate/text.ts";
 import { parseChoice } from "../options.ts";
 import { findVerifyFlags } from "../verify/granted-namespace.ts";
 import { checkCluster } from "./cluster-checks.ts";
 import { CommandsToCopy } from "./commands-to-copy.ts";
-import { type CheckFinding, findingLines, healthOfFindings } from "./finding.ts";
+import { type CheckFinding, findingLines, healthOfFindings, mergedFindingLines } from "./finding.ts";
 import type { DnsFix } from "./fix-dns.ts";
 import { checkFromPod } from "./in-cluster.ts";
 import { findKnownClusters, type KnownClusters } from "./known-clusters.ts";
@@ -20,6 +28,7 @@ import { readOwners } from "./owners.ts";
 import { problemFindings } from "./problem-remedies.ts";
 
 const HELP = `Checks an installation. Each finding ends with the command that repairs it, or else with the one that shows its cause.
+With several contexts, equal findings are printed once; -o wide lists each cluster.
 
 Usage: causeway check [OPTION …]
 
@@ -33,6 +42,8 @@ Usage: causeway check [OPTION …]
   --http-port PORT         with --in-cluster: port of the daemon's http.listen (default 8300)`;
 
 interface Report {
+  /** Absent if the daemon does not answer. */
+  readonly cluster?: string | undefined;
   readonly health: Health;
   readonly findings: readonly CheckFinding[];
 }
@@ -77,14 +88,32 @@ export const command: Command = defineCommand({
     const clusters = await (values.wait || isInPod ? session.waitFor(fixAndRead, missingOf) : read());
     const health = worstOf(clusters.map((cluster) => cluster.health));
     await session.output.result("check", { health, clusters }, () =>
-      answerLines(clusters, ({ context, health, findings }) => [
-        `${MARKS[health]} ${context}`,
-        ...findingLines(findings, session.output.isWide),
-      ]),
+      allLines(clusters, health, session.output.isWide),
     );
     return passes(clusters) ? "ok" : health;
   },
 });
+
+/** With several contexts, a summary comes first. Only `-o wide` then has a block for each cluster. */
+function allLines(answers: readonly Answer<Report>[], health: Health, isWide: boolean): readonly Line[] {
+  const blocks = () =>
+    answerLines(answers, ({ context, health, findings }) => [
+      `${MARKS[health]} ${context}`,
+      ...findingLines(findings, isWide),
+    ]);
+  if (answers.length === 1) return blocks();
+  const summary = `${MARKS[health]} ${answers.length} clusters: ${countHealth(answers)}`;
+  if (isWide) return [summary, "", ...blocks()];
+  const reports = withSources(
+    answers.filter((each) => each.error === undefined),
+    ({ cluster }) => cluster,
+  );
+  return [
+    summary,
+    ...answers.flatMap((each) => (each.error === undefined ? [] : `  ${noAnswerLine(each)}`)),
+    ...mergedFindingLines(reports, answers.length),
+  ];
+}
 
 /** Checks each cluster, and then compares the clusters with each other. */
 async function checkAll(
@@ -110,10 +139,12 @@ async function checkAll(
     const { context, commands, status, findings } = each;
     const compared =
       status && groups.includes("dns") ? compareOutsideAnswers(status, statuses, commands) : [];
-    const problems =
-      status && groups.includes("services") ? findDisagreements(policyViewOf(status), views) : [];
-    const disagreements = status ? problemFindings({ ...status, problems }, commands) : [];
-    return { context, ...reportOf([...findings, ...compared, ...disagreements]) };
+    const problems = status ? findDisagreements(policyViewOf(status), views) : [];
+    const disagreements = (status ? problemFindings({ ...status, problems }, commands) : []).filter(
+      ({ group }) => groups.includes(group),
+    );
+    const cluster = status?.self.cluster;
+    return { context, cluster, ...reportOf([...findings, ...compared, ...disagreements]) };
   });
 }
 

@@ -1,4 +1,11 @@
 import { GROUPS, type Group } from "../../model/problems.ts";
+import {
+  describeObjects,
+  groupProblems,
+  type Result,
+  type ResultGroup,
+  sourcesText,
+} from "../operate/equal-results.ts";
 import { type Health, worstOf } from "../operate/health.ts";
 import type { Line } from "../operate/printer.ts";
 import { MARKS, shorten } from "../operate/text.ts";
@@ -17,6 +24,8 @@ export type CheckFinding = {
   readonly group: Group;
   /** A constant that scripts can rely on: the name of a check, or a problem code of the daemon. */
   readonly code: string;
+  /** The service, cluster or other object with which the message begins. */
+  readonly object?: string;
   readonly message: string;
   readonly details?: readonly string[];
   readonly runbook?: string;
@@ -33,14 +42,44 @@ export function healthOfFindings(findings: readonly CheckFinding[]): Health {
   return worstOf(findings.map(({ result }) => (result === "info" ? "ok" : result)));
 }
 
+/** The findings of one cluster. */
+interface Findings {
+  /** How the output names the cluster. */
+  readonly source: string;
+  readonly findings: readonly CheckFinding[];
+}
+
+type Reported = Result & { readonly finding: CheckFinding };
+
+/** Prints equal findings about several objects once, unless `isWide` is set. */
 export function findingLines(findings: readonly CheckFinding[], isWide: boolean): readonly Line[] {
+  return mergedFindingLines([{ source: "", findings }], 1, isWide);
+}
+
+/**
+ * Like {@link findingLines}, and also prints the equal findings of several clusters once.
+ * @param sourceCount the number of clusters that were checked
+ */
+export function mergedFindingLines(
+  reports: readonly Findings[],
+  sourceCount: number,
+  isWide = false,
+): readonly Line[] {
+  const all = reports.flatMap(({ source, findings }) =>
+    findings.map((finding) => reportedBy(source, finding)),
+  );
   return GROUPS.flatMap((group) => {
     const byCode = Map.groupBy(
-      findings.filter((finding) => finding.group === group),
-      ({ code }) => code,
+      all.filter(({ finding }) => finding.group === group),
+      ({ finding }) => `${finding.code} ${finding.result}`,
     );
     return [...byCode.values()]
-      .flatMap((same) => shorten(same.map(linesOf), isWide, MAX_FINDINGS_PER_CODE).flat())
+      .flatMap((same) => {
+        const blocks = groupProblems(same[0]!.finding.code, same, isWide).map((each) =>
+          linesOf(each, sourceCount),
+        );
+        return shorten(blocks, isWide, MAX_FINDINGS_PER_CODE).flat();
+      })
       .map((line, at) => {
         const margin = `  ${(at === 0 ? group : "").padEnd(GROUP_WIDTH)}`;
         return typeof line === "string" ? margin + line : { verbatim: margin + line.verbatim };
@@ -48,15 +87,32 @@ export function findingLines(findings: readonly CheckFinding[], isWide: boolean)
   });
 }
 
-function linesOf(finding: CheckFinding): readonly Line[] {
-  const { code, message, details = [], runbook } = finding;
-  if (finding.result === "ok") return [`${MARKS.ok} ${message}`];
+/** Without an object, findings of one code are similar, but faults must be equal: each may have its own settings to copy. */
+function reportedBy(source: string, finding: CheckFinding): Reported {
+  const { code, result, message, object, details = [] } = finding;
+  if (object !== undefined) return { source, finding, object, text: message.slice(`${object}: `.length) };
+  const text = [message, ...details].join("\n");
+  return { source, finding, object: result === "ok" || result === "info" ? code : text, text };
+}
+
+function linesOf(group: ResultGroup<Reported>, sourceCount: number): readonly Line[] {
+  const [{ finding, text }] = group;
+  const { code, object, details = [], runbook } = finding;
+  const message = object === undefined ? finding.message : `${describeObjects(code, group)}: ${text}`;
+  const sources = sourcesText(group, sourceCount);
+  if (finding.result === "ok") return [`${MARKS.ok} ${message}${sources}`];
+  // Each cluster needs its own repair. One command is enough to show a common cause.
+  const repairs = group.flatMap(({ finding: each }) =>
+    "repair" in each ? [...(each.owner ? [`owner:   ${each.owner}`] : []), `repair:  ${each.repair}`] : [],
+  );
+  const remedies = "next" in finding ? [`next:    ${finding.next}`] : [...new Set(repairs)];
   return [
-    `${finding.result === "info" ? "-" : MARKS[finding.result]} ${code}: ${message}`,
+    `${finding.result === "info" ? "-" : MARKS[finding.result]} ${code}: ${message}${sources}`,
     // The details of `ClusterDns` contain settings to copy.
     ...details.map((line) => (code === "ClusterDns" ? { verbatim: `    ${line}` } : `    ${line}`)),
     ...(runbook === undefined ? [] : [`    runbook: causeway docs ${runbook}`]),
-    ...("owner" in finding ? [`    owner:   ${finding.owner}`] : []),
-    "repair" in finding ? `    repair:  ${finding.repair}` : `    next:    ${finding.next}`,
+    ...shorten(remedies, false, Math.max(MAX_FINDINGS_PER_CODE, sourceCount + 1)).map(
+      (line) => `    ${line}`,
+    ),
   ];
 }

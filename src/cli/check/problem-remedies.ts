@@ -20,6 +20,7 @@ export function problemFindings(
       group: kindOf(code).group,
       code,
       result: severity,
+      object,
       message: `${object}: ${message}`,
       ...(severity !== "info" && { runbook: runbookOf(code) }),
       ...commands.remedy(command, problem, peer?.cluster ?? self.cluster),

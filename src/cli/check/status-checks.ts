@@ -86,6 +86,7 @@ function* checkExports({ exports }: StatusDocument, commands: CommandsToCopy): I
       group: "services",
       code: "NotImportedEverywhere",
       result: "info",
+      object: service,
       message: `${service}: ${imported.message}`,
       next: commands.kubectl("-n", namespaceOf(service), "describe", "serviceexport", nameOf(service)),
     };

@@ -5,7 +5,7 @@ import { attachedObject } from "../../resolve/report/attachment-report.ts";
 import { consequenceLine, type Forecast, forecastText, isStuck, listChanges } from "../../resolve/what-if.ts";
 import { escapeStrings } from "../../text/safe-text.ts";
 import { type DaemonClient, parseResponse } from "../operate/daemon-client.ts";
-import { groupByObject, type Result, sourcesText } from "../operate/equal-results.ts";
+import { linesByObject, type Result, withSources } from "../operate/equal-results.ts";
 import { type Health, worstOf } from "../operate/health.ts";
 import { type Answer, answerLines, noAnswerLine, type Session } from "../operate/session.ts";
 import { countText, MARKS, shorten } from "../operate/text.ts";
@@ -142,23 +142,22 @@ export function allForecastLines(
   answers: readonly Answer<ForecastReport>[],
   isWide: boolean,
 ): readonly string[] {
-  const reports = answers.filter((each) => each.error === undefined);
+  const reports = withSources(
+    answers.filter((each) => each.error === undefined),
+    ({ cluster }) => cluster,
+  );
   const separate = () => answerLines(answers, (each) => forecastLines(each, isWide));
   if (answers.length === 1 || reports.length === 0) return separate();
   const changes = reports
-    .flatMap((report) => listChanges(report.forecast).map((change) => ({ source: nameOf(report), change })))
+    .flatMap((report) => listChanges(report.forecast).map((change) => ({ source: report.source, change })))
     .sort((a, b) => KINDS.indexOf(a.change.kind) - KINDS.indexOf(b.change.kind));
   const mark = MARKS[worstOf(answers.map((each) => (each.error === undefined ? markOf(each) : each.health)))];
   const summary = `${mark} ${summaryText(reports[0]!.forecast, reports.length, changes)}`;
   if (isWide) return [summary, "", ...separate()];
-  const once = (results: readonly Result[]) =>
-    shorten(
-      groupByObject(results).map((group) => group[0].text + sourcesText(group, answers.length)),
-      isWide,
-    );
+  const once = (results: readonly Result[]) => shorten(linesByObject(results, answers.length), false);
   const equalOnce = (linesOf: (report: ForecastReport) => readonly string[]) =>
     once(
-      reports.flatMap((each) => linesOf(each).map((text) => ({ source: nameOf(each), object: text, text }))),
+      reports.flatMap((each) => linesOf(each).map((text) => ({ source: each.source, object: text, text }))),
     );
   const details = [
     ...answers.flatMap((each) => (each.error === undefined ? [] : noAnswerLine(each))),
@@ -193,10 +192,6 @@ function summaryText(
   ];
   const assumed = undrain ? `With ${undrain} back in use` : `Without ${without.join(" and ")}`;
   return `${assumed}, for the clients in ${countText(clusterCount, "cluster")}: ${counts.join(", ")}`;
-}
-
-function nameOf({ context, cluster = context }: ForecastReport & { readonly context: string }): string {
-  return cluster;
 }
 
 /** A high load or an uncertain forecast has the mark of a warning, but does not change the exit status. */

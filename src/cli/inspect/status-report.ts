@@ -2,19 +2,19 @@ import type { StatusDocument } from "../../http/status/status-text.ts";
 import type { DataPlane } from "../../model/data-plane.ts";
 import { decodeReason } from "../../model/drain-reason.ts";
 import { notChecked, PATH_TEXTS, type PathView } from "../../model/path.ts";
-import { foldProblems, type Incident, UNVERIFIED_CLUSTER } from "../../problems/causes.ts";
-import { listEffects, movedText, objectsText } from "../../problems/incident-text.ts";
-import { nextStepOf } from "../../problems/next-step.ts";
+import { movedText } from "../../problems/incident-text.ts";
 import { isRelevantTo } from "../../problems/problem.ts";
 import { type Load, loadText } from "../../resolve/load.ts";
 import { attachmentCells } from "../../resolve/report/attachment-report.ts";
 import { splitText } from "../../resolve/traffic/shares.ts";
 import { listText } from "../../text/printable.ts";
 import { isMember } from "../operate/clusterset.ts";
+import type { Result } from "../operate/equal-results.ts";
 import { type Health, healthOf, worstOf } from "../operate/health.ts";
 import { fitTable } from "../operate/layout.ts";
 import type { Session } from "../operate/session.ts";
 import { countText, durationText, MARKS, shorten } from "../operate/text.ts";
+import { listIncidents, MAX_LINES_PER_KIND, problemLines, worstEffect } from "./problem-lines.ts";
 
 export type Peer = StatusDocument["peers"][number];
 export type Restriction = Peer["restriction"];
@@ -31,6 +31,8 @@ export interface StatusReport
   readonly imported: number;
   /** The imports whose traffic has left some clusters or pods. */
   readonly moved: readonly string[];
+  /** The imports without a policy whose traffic goes to another region, although own pods are ready. */
+  readonly leavingRegion: readonly string[];
   /** The imports whose primary has failed, with each standby that could be promoted. */
   readonly promotable: readonly Readonly<Record<"service" | "primary" | "standby", string>>[];
   /** The exports that are drained by their annotation. */
@@ -50,9 +52,6 @@ export interface StatusFilter {
   readonly namespace?: string | undefined;
   readonly listsServices: boolean;
 }
-
-/** Limits the output: one failure can affect thousands of services, and their problems would push the cause off the screen. */
-const MAX_PROBLEMS_PER_CODE = 5;
 
 const RESERVE_LIMITS: Readonly<Partial<Record<DataPlane, string>>> = {
   "ovn-kubernetes": "; a reserve with another target port needs a running daemon",
@@ -79,6 +78,7 @@ export function reportStatus(
     exported: exports.filter(({ valid }) => valid).length,
     imported: imports.filter(({ namespaceExists }) => namespaceExists).length,
     moved: imports.flatMap(({ service, hasMoved }) => (hasMoved ? service : [])),
+    leavingRegion: imports.flatMap(({ service, leavesRegion }) => (leavesRegion ? service : [])),
     promotable: imports.flatMap(({ service, primary, readyStandbys = [] }) =>
       primary && failed.has(service) ? readyStandbys.map((standby) => ({ service, primary, standby })) : [],
     ),
@@ -141,48 +141,30 @@ export function statusLines(
   report: StatusReport & { readonly context: string },
   session: Session,
 ): readonly string[] {
-  const { context, self, peers, health, exported, imported, moved, dataPlane } = report;
+  const { context, self, peers, health, exported, imported, moved } = report;
+  const limit = (lines: readonly string[]) => shorten(lines, session.output.isWide, MAX_LINES_PER_KIND);
   const origin = `${context === self.cluster ? "" : `context ${context}, `}clusterset ${self.clusterset}`;
   const counts = `${reachableText(peers)}, ${countText(exported, "service")} exported, ${imported} imported`;
-  const incidents = foldProblems(report.problems, self.cluster);
-  const problems = incidents.flatMap((incident) => incidentLines(incident, context, session));
-  const [effect] = incidents.flatMap((each) => listEffects(each, self.cluster));
-  const outdated = listIgnoringExportDrains(peers);
+  const incidents = listIncidents([{ ...report, source: self.cluster }]);
+  const problems = problemLines(incidents, 1, session);
   const move = moved.length === 0 ? [] : [movedText(moved)];
-  const headline = [...(effect === undefined ? [] : [effect]), ...move].join(". ");
+  const headline = [worstEffect(incidents) ?? [], move].flat().join(". ");
+  const location = self.location ? [{ kind: "place", text: `Location: ${self.location}` }] : [];
+  const notes = Map.groupBy([...location, ...listNotes(report)], ({ kind }) => kind);
   return [
     ...(health === "ok"
       ? [[`${MARKS.ok} ${self.cluster} (${origin}): ${counts}`, ...move].join(". "), ...problems]
       : [
           `${MARKS[health]} ${self.cluster}: ${headline || "No effect on clients is known"}`,
           ...problems,
-          ...promotionLines(report, context, session),
+          ...limit(promotionLines(report, context, session)).map((line) => `  ${line}`),
           "",
           `  ${self.cluster} (${origin}): ${counts}`,
         ]),
-    ...shorten(
-      [
-        ...report.loads.map((load) => `- ${load.service}: ${loadText(load)}`),
-        ...report.returns.map(({ service, message }) => `- ${service}: ${message}`),
-      ],
-      session.output.isWide,
-      MAX_PROBLEMS_PER_CODE,
-    ).map((line) => `  ${line}`),
-    ...[self, ...peers].flatMap(({ cluster, restriction }) =>
-      restriction ? `  - ${cluster} ${restrictionText(restriction)}` : [],
-    ),
-    ...(self.location ? [`  Location: ${self.location}`] : []),
-    ...shorten(
-      report.drains.map(
-        ({ service, cluster, restriction }) =>
-          `- ${service} in ${cluster} ${restrictionText(restriction, outdated)}`,
-      ),
-      session.output.isWide,
-      MAX_PROBLEMS_PER_CODE,
-    ).map((line) => `  ${line}`),
-    ...(dataPlane
-      ? [`  Data plane: ${dataPlane.name} (${dataPlane.basis})${RESERVE_LIMITS[dataPlane.name] ?? ""}`]
-      : []),
+    ...[
+      ...NOTE_KINDS.flatMap((kind) => limit(notes.get(kind)?.map(({ text }) => text) ?? [])),
+      ...regionLines([report]),
+    ].map((line) => `  ${line}`),
     ...[
       peerRows(report, session.output.isWide),
       exportRows(report),
@@ -192,47 +174,52 @@ export function statusLines(
   ];
 }
 
-/** The cause, the next step, and then further objects with that cause, and the consequences. */
-function incidentLines(
-  { severity, causes, consequences }: Incident,
-  context: string,
-  session: Session,
-): readonly string[] {
-  const { isWide } = session.output;
-  const mark = severity === "info" ? "-" : MARKS[severity];
-  const describe = (problem: Problem) =>
-    `${problem.code} ${problem.object}: ${isWide ? problem.message : (problem.brief ?? problem.message)}`;
-  const [first, ...others] = shorten(
-    causes.map((problem) => `${mark} ${describe(problem)}`),
-    isWide,
-    MAX_PROBLEMS_PER_CODE,
-  );
-  const { advice, words } = nextStepOf(causes[0]!);
-  const folded = Array.from(
-    Map.groupBy(consequences, ({ code }) => code),
-    // The cause names the cluster. "unverified cluster" would read like an attacker.
-    ([code, same]) =>
-      `${code} ${objectsText(same.filter(({ object }) => object !== UNVERIFIED_CLUSTER))}`.trimEnd(),
-  );
-  const results =
-    isWide || folded.length === 0
-      ? consequences.map(describe)
-      : [`${folded.join("; ")} (-o wide has details)`];
+const NOTE_KINDS = ["traffic", "clusterDrain", "exportDrain", "place"] as const;
+
+/** A line about a state that is no problem. */
+interface Note extends Omit<Result, "source"> {
+  readonly kind: (typeof NOTE_KINDS)[number];
+}
+
+export function listNotes({ self, peers, loads, returns, drains, dataPlane }: StatusReport): readonly Note[] {
+  const outdated = listIgnoringExportDrains(peers);
+  const note = (kind: Note["kind"], text: string, object = text): Note => ({ kind, object, text });
   return [
-    `  ${first}`,
-    ...(severity === "info" ? [] : [`    Next, ${advice}: ${session.suggest(context, ...words)}`]),
-    ...others.map((line) => `  ${line}`),
-    ...results.map((text) => `    As a result: ${text}`),
+    ...loads.map((load) => note("traffic", `- ${load.service}: ${loadText(load)}`, load.service)),
+    ...returns.map(({ service, message }) => note("traffic", `- ${service}: ${message}`)),
+    ...[self, ...peers].flatMap(({ cluster, restriction }) =>
+      restriction ? note("clusterDrain", `- ${cluster} ${restrictionText(restriction)}`) : [],
+    ),
+    ...drains.map(({ service, cluster, restriction }) =>
+      note("exportDrain", `- ${service} in ${cluster} ${restrictionText(restriction, outdated)}`),
+    ),
+    ...(dataPlane
+      ? [
+          note(
+            "place",
+            `Data plane: ${dataPlane.name} (${dataPlane.basis})${RESERVE_LIMITS[dataPlane.name] ?? ""}`,
+          ),
+        ]
+      : []),
+  ];
+}
+
+/** The default of the specification surprises users that expect local traffic, but it is no fault. */
+export function regionLines(reports: readonly StatusReport[]): readonly string[] {
+  const { size } = new Set(reports.flatMap(({ leavingRegion }) => leavingRegion));
+  if (size === 0) return [];
+  return [
+    `- ${countText(size, "service")} without a policy ${size === 1 ? "sends" : "send"} traffic to other regions while own pods are ready. To prefer near pods, set "failover: {default: {}}" in the configuration`,
   ];
 }
 
 /** A promotion needs the context of the standby. If that is another cluster, its id is the best guess for the name. */
-function promotionLines(
+export function promotionLines(
   { promotable, self }: StatusReport,
   context: string,
   session: Session,
 ): readonly string[] {
-  const lines = promotable.map(({ service, primary, standby }) => {
+  return promotable.map(({ service, primary, standby }) => {
     const command = session.suggest(
       standby === self.cluster ? context : standby,
       "promote",
@@ -242,7 +229,6 @@ function promotionLines(
     );
     return `${service} does not leave its primary ${primary} by itself. To fail over, make sure that ${primary} accepts no writes, make the copy in ${standby} writable, and run: ${command}`;
   });
-  return shorten(lines, session.output.isWide, MAX_PROBLEMS_PER_CODE).map((line) => `  ${line}`);
 }
 
 function peerRows({ self, peers }: StatusReport, isWide: boolean): readonly string[][] {
@@ -278,7 +264,7 @@ function peerRows({ self, peers }: StatusReport, isWide: boolean): readonly stri
   return [[...heading, ...(isWide ? ["REGION", "ZONE", "ADDRESSES", "CAUSE"] : [])], ...rows];
 }
 
-function exportRows({ exports = [] }: StatusReport): readonly string[][] {
+export function exportRows({ exports = [] }: StatusReport): readonly string[][] {
   return [
     ["EXPORT", "STATE", "ACKNOWLEDGED", "OTHER CLUSTERS"],
     ...exports.map(({ service, reason, ackedBy, peers, imported }) => [
@@ -290,7 +276,7 @@ function exportRows({ exports = [] }: StatusReport): readonly string[][] {
   ];
 }
 
-function importRows({ imports = [] }: StatusReport): readonly string[][] {
+export function importRows({ imports = [] }: StatusReport): readonly string[][] {
   return [
     ["IMPORT", "TYPE", "IP", "READY", "TRAFFIC", "STANDBY"],
     ...imports.map(({ service, type, ips, clusters, traffic, hasStandby, readyStandbys }) => [
@@ -310,6 +296,6 @@ function importRows({ imports = [] }: StatusReport): readonly string[][] {
   ];
 }
 
-function attachedRows({ attached = [] }: StatusReport): readonly string[][] {
+export function attachedRows({ attached = [] }: StatusReport): readonly string[][] {
   return [["ATTACHED SERVICE", "IMPORT", "STATE"], ...attached.map(attachmentCells)];
 }

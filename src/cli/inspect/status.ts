@@ -1,4 +1,5 @@
 import { bySeverity } from "../../model/problems.ts";
+import { isRelevantTo } from "../../problems/problem.ts";
 import { systemClock } from "../../runtime/clock.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.ts";
@@ -9,6 +10,7 @@ import { whyNoNamespace } from "../operate/names.ts";
 import { withReplicaPaths } from "../operate/replica-paths.ts";
 import { type Answer, answerLines, describeUnhealthy, type Session } from "../operate/session.ts";
 import { MARKS } from "../operate/text.ts";
+import { clustersetLines, summaryLine } from "./clusterset-status.ts";
 import { queryDaemonOrObjects } from "./daemon-or-objects.ts";
 import { type NamespaceReport, namespaceLines, reportNamespace } from "./namespace-report.ts";
 import { reportStatus, type StatusFilter, type StatusReport, statusLines } from "./status-report.ts";
@@ -19,12 +21,12 @@ type Reports = readonly Answer<Report>[];
 
 const WATCH_INTERVAL_MS = 2_000;
 
-const HELP = `Shows for each cluster the effect of its problems on clients, their causes, the next steps, and its peers. -o wide adds addresses,
-and the details of consequences.
+const HELP = `Shows the effect of a cluster's problems on clients, their causes, the next steps, and its peers. With several contexts, it shows
+each problem once, and one row for each cluster. -o wide shows each cluster in full, with addresses and all consequences.
 
 Usage: causeway status [--services] [-n NAMESPACE] [--wait | --watch]
 
-  --services               list the exported, imported and attached services too
+  --services               list the exported, imported and attached services too; the command services is shorter
   -n, --namespace NAME     list the services of this namespace, and ignore the problems of others. If you may not query
                            the daemon, the status is read from the objects of the namespace
   --wait                   wait until every cluster is healthy, at most for --timeout
@@ -51,7 +53,7 @@ export const command: Command = defineCommand({
   },
 });
 
-/** Reads the status of each context, and adds the services on which they disagree. */
+/** Reads the status of each context, and adds the services and members on which they disagree. */
 async function readReports(session: Session, filter: StatusFilter): Promise<Reports> {
   const { namespace, listsServices } = filter;
   const views = new Map<string, PolicyView>();
@@ -71,7 +73,7 @@ async function readReports(session: Session, filter: StatusFilter): Promise<Repo
   return reports.map((report) => {
     if (report.error !== undefined || "source" in report) return report;
     const added = findDisagreements(views.get(report.context)!, all).filter(
-      ({ object }) => namespace === undefined || object.startsWith(`${namespace}/`),
+      (problem) => namespace === undefined || isRelevantTo(namespace, problem),
     );
     const problems = [...report.problems, ...added].sort(bySeverity);
     return { ...report, problems, health: worstOf(problems.map(healthOf)) };
@@ -108,11 +110,25 @@ function reportLines(report: Report & { readonly context: string }, session: Ses
   ];
 }
 
+/** With several contexts, a summary comes first. Only `-o wide` then has a block for each daemon. */
+function allLines(answers: Reports, session: Session): readonly string[] {
+  const blocks = (some: Reports) => answerLines(some, (report) => reportLines(report, session));
+  if (answers.length === 1) return blocks(answers);
+  const reports = answers.filter((each) => each.error === undefined);
+  const ofDaemons = reports.flatMap((each) => ("source" in each || each.notFound !== undefined ? [] : each));
+  const summary = summaryLine(answers, ofDaemons);
+  if (session.output.isWide) return [summary, "", ...blocks(answers)];
+  const others = reports.filter((each) => "source" in each || each.notFound !== undefined);
+  return [
+    summary,
+    ...clustersetLines(answers, ofDaemons, session),
+    ...(others.length === 0 ? [] : ["", ...blocks(others)]),
+  ];
+}
+
 async function print(session: Session, clusters: Reports): Promise<Health> {
   const health = worstOf(clusters.map((cluster) => cluster.health));
-  await session.output.result("status", { health, clusters }, () =>
-    answerLines(clusters, (report) => reportLines(report, session)),
-  );
+  await session.output.result("status", { health, clusters }, () => allLines(clusters, session));
   return health;
 }
 
@@ -146,6 +162,7 @@ function stablePart(report: Reports[number]): unknown {
     report.exported,
     report.imported,
     report.moved,
+    report.leavingRegion.length,
     report.drains,
     report.returns,
     report.problems.map(({ code, object }) => [code, object]),

@@ -6,7 +6,7 @@ import { parseList } from "../options.ts";
 import { allForecastLines, readForecasts } from "./forecast.ts";
 
 const HELP = `Predicts where traffic would go without some clusters, regions or zones, and how the load on the remaining pods would grow.
-The load counts the clients of all given contexts. The command changes nothing.
+The load counts the clients of all given contexts. The command changes nothing. causeway status shows the regions.
 
 Usage: causeway whatif CLUSTER|region:NAME|zone:[REGION/]NAME …
 

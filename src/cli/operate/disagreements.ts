@@ -1,9 +1,13 @@
-/** Finds what only a command with several contexts can see: FailoverPolicies that contradict each other, and different primaries. */
+/**
+ * Finds what only a command with several contexts can see: FailoverPolicies that contradict each other, different
+ * primaries, and incomplete revocations.
+ */
 
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import { type Problem, problemOf } from "../../problems/problem.ts";
 import type { PolicyChoice } from "../../resolve/report/policy-choice.ts";
 import { listText } from "../../text/printable.ts";
+import { isMember } from "./clusterset.ts";
 
 const MAX_NAMED = 5;
 
@@ -12,6 +16,9 @@ export interface PolicyView {
   readonly cluster: string;
   /** This cluster and its peers. */
   readonly members: ReadonlySet<string>;
+  readonly revoked: ReadonlySet<string>;
+  /** The peers that are not revoked, and have not left. */
+  readonly accepted: readonly string[];
   /** By service. Services whose policy prefers the nearest clusters are absent: they differ on purpose. */
   readonly choices: ReadonlyMap<string, PolicyChoice | "none">;
   /** The primary of each imported service, and its term. */
@@ -30,6 +37,8 @@ export function policyViewOf({ self, peers, imports, problems }: StatusDocument)
   return {
     cluster: self.cluster,
     members: new Set([self, ...peers].map(({ cluster }) => cluster)),
+    revoked: new Set(peers.flatMap(({ cluster, verdict }) => (verdict === "revoked" ? cluster : []))),
+    accepted: peers.filter(isMember).map(({ cluster }) => cluster),
     choices: new Map(choices),
     primaries: new Map(
       imports
@@ -44,10 +53,18 @@ export function policyViewOf({ self, peers, imports, problems }: StatusDocument)
   };
 }
 
-/** @returns a problem for each service of `own` on which the clusters disagree */
+/** @returns a problem for each service and peer of `own` on which the clusters disagree */
 export function findDisagreements(own: PolicyView, all: readonly PolicyView[]): readonly Problem[] {
   const views = all.filter(({ cluster, members }) => own.members.has(cluster) && members.has(own.cluster));
-  return [...comparePrimaries(own, views), ...comparePolicies(own, views)];
+  return [...comparePrimaries(own, views), ...comparePolicies(own, views), ...compareRevocations(own, views)];
+}
+
+function compareRevocations(own: PolicyView, views: readonly PolicyView[]): readonly Problem[] {
+  return own.accepted.flatMap((peer) => {
+    const revoking = views.filter(({ revoked }) => revoked.has(peer));
+    const message = `It is revoked in ${listClusters(revoking)}, but its exports are still accepted here`;
+    return revoking.length === 0 ? [] : problemOf("PartlyRevoked", peer, message);
+  });
 }
 
 /** The daemons cannot compare their primaries while they have no contact. */

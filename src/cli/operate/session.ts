@@ -235,7 +235,7 @@ export function answerLines<T, L extends Line>(
     .slice(1);
 }
 
-/** Like {@link answerLines}, but contexts with equal lines share one block. */
+/** Like {@link answerLines}, but contexts with equal lines share one block. So `toLines` must not put `context` into a command. */
 export function equalAnswerLines<T>(
   answers: readonly Answer<T>[],
   toLines: (answer: T & { readonly context: string }) => readonly string[],

@@ -1,7 +1,7 @@
 import { namesText } from "../../problems/incident-text.ts";
 import type { View } from "./views.ts";
 
-type Witness = Pick<View, "context" | "cluster" | "peers">;
+type Witness = Pick<View, "context" | "cluster" | "lastCluster" | "peers">;
 
 /**
  * Explains from the views of all clusters why one of them does not reach some peers. A single daemon cannot tell whether it is
@@ -22,7 +22,9 @@ export function concludeFor(own: Witness, views: readonly Witness[]): string | u
   const byState = Map.groupBy(silent, (peer) => {
     if (witnessesOf(peer).length > 0) return "split";
     if (others.some(({ cluster }) => cluster === peer)) return "running";
-    return views.some(({ cluster, context }) => cluster === undefined && context === peer)
+    return views.some(
+      ({ cluster, context, lastCluster = context }) => cluster === undefined && lastCluster === peer,
+    )
       ? "down"
       : "unseen";
   });

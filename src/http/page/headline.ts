@@ -5,11 +5,11 @@ import type { showPeers, showSelf } from "../status/status.ts";
 
 export type Level = Severity | "ok" | "unknown";
 
-/** The first lines of the page: the effect on clients, and then its cause. */
+/** The first lines of the page: the clusters that are lost, the effect on clients, and then its cause. */
 export interface Headline {
   readonly level: Level;
   readonly title: string;
-  /** Absent if nothing is wrong. */
+  /** Absent if nothing is wrong, or if the title names the cause. */
   readonly cause?: string;
   readonly sentences: readonly string[];
 }
@@ -44,24 +44,30 @@ export function writeHeadline(facts: HeadlineFacts): Headline {
       );
     return { level: "ok", title, sentences: [...missing, ...notes] };
   }
-  const [title = `Every service that ${self.cluster} imports still has ready endpoints`, ...others] = effects;
+  const lost = peers.flatMap(({ cluster, verdict }) =>
+    verdict === "unreachable" || verdict === "suspect" ? cluster : [],
+  );
+  const loss =
+    lost.length === 0 ? [] : [`${namesText(lost)} ${lost.length === 1 ? "does" : "do"} not answer`];
+  const served = `Every service that ${self.cluster} imports still has ready endpoints`;
+  const title = [...loss, ...effects.slice(0, 1)].join(". ") || served;
+  const others = effects.length === 0 && lost.length > 0 ? [served] : effects.slice(1);
   return {
     level: worst?.severity ?? "warning",
     title,
-    ...(worst && { cause: causeOf(worst) }),
+    ...(worst && worst.code !== "PeerSilent" && { cause: causeOf(worst) }),
     sentences: [...others.map((effect) => `${effect}.`), ...notes],
   };
 }
 
 function causeOf({ code, causes }: Incident): string {
   const objects = objectsText(causes);
-  if (code === "PeerSilent") return `${objects} ${causes.length === 1 ? "does" : "do"} not answer.`;
   if (code === "NothingReady") return `${objects} ${causes.length === 1 ? "has" : "have"} no endpoints.`;
   return `${kindOf(code).title}: ${objects}.`;
 }
 
 /** Describes unusual states that the title and the cause do not name. */
-function listNotes({ self, peers, incidents, services }: HeadlineFacts): readonly string[] {
+function listNotes({ self, peers, services }: HeadlineFacts): readonly string[] {
   const describe = (members: readonly { readonly cluster: string }[], state: string) =>
     members.length === 0
       ? []
@@ -73,9 +79,6 @@ function listNotes({ self, peers, incidents, services }: HeadlineFacts): readonl
   const inState = (state: string) => peers.filter(({ verdict }) => verdict === state);
   return [
     ...(services.moved.length > 0 ? [`${movedText(services.moved)}.`] : []),
-    ...(incidents[0]?.severity === "critical" && incidents[0].code !== "PeerSilent"
-      ? describe(inState("unreachable"), "unreachable")
-      : []),
     ...describe(restricted("draining"), "draining"),
     ...describe(restricted("maintenance"), "in maintenance"),
     ...describe(inState("relayed"), "connected only through other clusters"),

@@ -1,5 +1,5 @@
 import type { ImportedService } from "../../model/imported-service.ts";
-import { byText } from "../../model/names.ts";
+import { byText, namespaceOf } from "../../model/names.ts";
 import { foldProblems } from "../../problems/causes.ts";
 import type { ImportFacts, StatusFacts } from "../../problems/facts.ts";
 import { findProblems } from "../../problems/find-problems.ts";
@@ -7,11 +7,13 @@ import type { Problem } from "../../problems/problem.ts";
 import { importProblems } from "../../problems/service-problems.ts";
 import { type AttachmentReport, attachedObject } from "../../resolve/report/attachment-report.ts";
 import { hasStandby } from "../../resolve/report/standby.ts";
+import { listReadyStandbys } from "../../resolve/report/term-report.ts";
 import { destinationOf, hasMoved, listDemoted, trafficOf } from "../../resolve/report/traffic.ts";
 import { zonesOf } from "../../resolve/table/compact-endpoints.ts";
 import { type Split, splitText } from "../../resolve/traffic/shares.ts";
 import { mapInSlices } from "../status/map-in-slices.ts";
-import { showPeers, showSelf } from "../status/status.ts";
+import { cellReader, type ServiceCell } from "../status/service-cells.ts";
+import { showImport, showPeers, showSelf } from "../status/status.ts";
 import { attachedCause, attachedNote, attachedState } from "./attached-rows.ts";
 import { type Headline, type Level, writeHeadline } from "./headline.ts";
 import { groupIncident, type ProblemGroup } from "./problem-groups.ts";
@@ -24,6 +26,8 @@ export interface Overview {
   readonly self: ReturnType<typeof showSelf> & { readonly services: number };
   readonly peers: ReturnType<typeof showPeers>;
   readonly zones: readonly string[];
+  /** The namespaces of exported services that this cluster lacks. Absent for daemons up to 0.5.0. */
+  readonly missingNamespaces?: readonly string[];
   readonly serviceCount: number;
   readonly matchCount: number;
   /** The requested range of the services that match the search, the worst first. */
@@ -40,6 +44,8 @@ export interface ServiceRow extends Pick<Split, "shares"> {
   readonly because: string;
   /** Whether the service fails with one cluster. */
   readonly lacksStandby?: boolean;
+  /** Absent for an attached Service, and for daemons up to 0.5.0. */
+  readonly exporters?: readonly ServiceCell[];
 }
 
 export interface OverviewQuery {
@@ -69,6 +75,7 @@ const STATES = {
 type State = keyof typeof STATES;
 
 const MAX_ZONES = 200;
+const MAX_NAMESPACES = 1_000;
 
 interface Summary extends ImportFacts {
   readonly state: State;
@@ -121,6 +128,8 @@ export async function buildOverview(
     ),
     partlyUnavailable: count("nothing"),
   };
+  const missing = summaries.filter(({ imported }) => !imported.namespaceExists);
+  const cellsOf = cellReader({ self, peers, api: facts.api });
   return {
     nowMs: facts.nowMs,
     headline: writeHeadline({ self, peers, incidents, services }),
@@ -130,12 +139,18 @@ export async function buildOverview(
     zones: shortenZones(new Set(summaries.flatMap(({ zones }) => zones)))
       .sort(byText)
       .slice(0, MAX_ZONES),
+    missingNamespaces: [...new Set(missing.map(({ imported }) => namespaceOf(imported.service)))].slice(
+      0,
+      MAX_NAMESPACES,
+    ),
     serviceCount: entries.length,
     matchCount: matches.length,
     services: worstFirst(matches)
       .take(offset + limit)
       .drop(offset)
-      .map(toRow)
+      .map((entry) =>
+        "report" in entry ? attachedRow(entry) : importRow(entry, cellsOf(showImport(entry, facts))),
+      )
       .toArray(),
   };
 }
@@ -213,9 +228,7 @@ function* worstFirst(entries: readonly Entry[]): Generator<Entry> {
     yield* byState.get(state)?.sort((a, b) => byText(serviceOf(a), serviceOf(b))) ?? [];
 }
 
-function toRow(entry: Entry): ServiceRow {
-  if (!("report" in entry)) return importRow(entry);
-  const { report, state } = entry;
+function attachedRow({ report, state }: Exclude<Entry, Summary>): ServiceRow {
   return {
     service: report.service,
     address: attachedNote(report),
@@ -229,13 +242,15 @@ function showSplit(split: Split): Pick<ServiceRow, "shares" | "sharesText"> {
   return { shares: split.shares, ...(split.byPort && { sharesText: splitText(split) }) };
 }
 
-/** A service that has failed already is not marked. */
+/** A service that has failed already is not marked, nor one with a standby that can be promoted. */
 function lacksStandby({ imported, state }: Summary): boolean {
   const { level } = STATES[state];
-  return (level === "ok" || level === "info") && !hasStandby(imported);
+  return (
+    (level === "ok" || level === "info") && !hasStandby(imported) && !listReadyStandbys(imported)?.length
+  );
 }
 
-function importRow(summary: Summary): ServiceRow {
+function importRow(summary: Summary, exporters: readonly ServiceCell[]): ServiceRow {
   const { imported, state, problems } = summary;
   const { service, type, ips } = imported;
   const isInUse = state !== "refused" && state !== "unused";
@@ -248,6 +263,7 @@ function importRow(summary: Summary): ServiceRow {
     ...showSplit(traffic),
     because: traffic.because,
     lacksStandby: lacksStandby(summary),
+    exporters,
   };
 }
 

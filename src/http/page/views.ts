@@ -19,10 +19,16 @@ export interface Upstream {
 export interface View extends Pick<Upstream, "context" | "flags">, Pick<Headline, "level" | "title"> {
   /** Absent while the daemon does not answer. */
   readonly cluster?: string;
+  /** Only while the daemon does not answer: the cluster that it named last. */
+  readonly lastCluster?: string | undefined;
+  readonly missingNamespaces?: Overview["missingNamespaces"];
   readonly peers: readonly Pick<Overview["peers"][number], "cluster" | "verdict" | "rttMs" | "path">[];
   /** Why this cluster does not reach some peers, as all views together show it. */
   readonly conclusion?: string | undefined;
 }
+
+/** Four refreshes of the page. The browser has the same limit. */
+const MAX_AGE_MS = 8_000;
 
 /**
  * Collects the views of all contexts in one response. With a request per context, hanging daemons would block the browser's few
@@ -31,6 +37,8 @@ export interface View extends Pick<Upstream, "context" | "flags">, Pick<Headline
 export class Views {
   readonly #views: Map<Upstream, View>;
   readonly #requests = new Map<Upstream, Promise<void>>();
+  /** When each daemon answered last. Only the wall clock counts the time in which a laptop sleeps. */
+  readonly #answeredMs = new Map<Upstream, number>();
   readonly #maxWaitMs: number;
 
   constructor(upstreams: readonly Upstream[], maxWaitMs = 1_000) {
@@ -38,13 +46,13 @@ export class Views {
     this.#views = new Map(upstreams.map((upstream) => [upstream, withoutAnswer(upstream, "Connecting")]));
   }
 
-  /** Returns the view of each daemon. A slow daemon keeps its previous view, and gets no new request while one is pending. */
+  /** Returns the view of each daemon. A slow daemon keeps its view for a few refreshes, and gets no new request while one is pending. */
   async list(): Promise<readonly View[]> {
     const requests = [...this.#views.keys()].map((upstream) =>
       this.#requests.getOrInsertComputed(upstream, () => this.#refresh(upstream)),
     );
     await Promise.race([Promise.all(requests), sleep(this.#maxWaitMs)]);
-    const views = [...this.#views.values()];
+    const views = Array.from(this.#views, ([upstream, view]) => this.#unlessOld(upstream, view));
     return views.map((view) => ({ ...view, conclusion: concludeFor(view, views) }));
   }
 
@@ -66,11 +74,19 @@ export class Views {
   }
 
   async #refresh(upstream: Upstream): Promise<void> {
-    this.#views.set(
-      upstream,
-      await requestView(upstream).catch((error: unknown) => withoutAnswer(upstream, messageOf(error))),
-    );
+    try {
+      this.#views.set(upstream, await requestView(upstream));
+      this.#answeredMs.set(upstream, Date.now());
+    } catch (error) {
+      this.#views.set(upstream, withoutAnswer(this.#views.get(upstream)!, messageOf(error)));
+    }
     this.#requests.delete(upstream);
+  }
+
+  #unlessOld(upstream: Upstream, view: View): View {
+    const ageMs = Date.now() - (this.#answeredMs.get(upstream) ?? 0);
+    if (view.cluster === undefined || ageMs <= MAX_AGE_MS) return view;
+    return withoutAnswer(view, `The last answer is ${Math.round(ageMs / 1_000)} s old`);
   }
 }
 
@@ -86,17 +102,28 @@ export async function requestOverview(upstream: Upstream, query: string): Promis
 }
 
 async function requestView(upstream: Upstream): Promise<View> {
-  const { headline, self, peers } = JSON.parse(await requestOverview(upstream, "?limit=0")) as Overview;
+  const { headline, self, peers, missingNamespaces } = JSON.parse(
+    await requestOverview(upstream, "?limit=0"),
+  ) as Overview;
   return {
     context: upstream.context,
     flags: upstream.flags,
     level: headline.level,
     title: headline.title,
     cluster: self.cluster,
+    missingNamespaces,
     peers: peers.map(({ cluster, verdict, rttMs, path }) => ({ cluster, verdict, rttMs, path })),
   };
 }
 
-function withoutAnswer({ context, flags }: Upstream, title: string): View {
-  return { context, flags, level: "unknown", title, peers: [] };
+function withoutAnswer(
+  {
+    context,
+    flags,
+    cluster,
+    lastCluster = cluster,
+  }: Pick<View, "context" | "flags" | "cluster" | "lastCluster">,
+  title: string,
+): View {
+  return { context, flags, lastCluster, level: "unknown", title, peers: [] };
 }

@@ -1,4 +1,4 @@
-import type { Failover } from "../../model/failover.ts";
+import { type Failover, hasFailedEndpoints, hasPolicy, type TierCluster } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
 import { regionOf } from "../../model/location.ts";
 import type { DialProblem, MemberView, Refusal } from "../../model/member.ts";
@@ -18,6 +18,7 @@ import { hasMoved, trafficOf } from "../../resolve/report/traffic.ts";
 import { countPodsIn } from "../../resolve/table/compact-endpoints.ts";
 import { eligibilityText } from "../../resolve/traffic/failover-text.ts";
 import { describeReturn } from "../../resolve/traffic/return-text.ts";
+import { partOf, partsOf, routesOf } from "../../resolve/traffic/routes.ts";
 import { showTime } from "../../runtime/format-time.ts";
 
 /** Version of the JSON document. New fields may be added to a version. Any other change needs a new version. */
@@ -180,15 +181,28 @@ export function showImport(
         load: loadAfterFailures(imported),
         returning: describeReturn(imported),
       }),
+    ...(leavesRegion(imported) && { leavesRegion: true }),
     drains: showDrains(imported),
     hasStandby: hasDetails && imported.namespaceExists ? hasStandby(imported) : undefined,
-    clusters: hasDetails ? imported.clusters.map(showCluster) : [],
+    clusters: hasDetails ? showClusters(imported) : [],
     outside: imported.outside,
     conflicts: imported.conflicts,
     problem: imported.problem,
     refusal,
     ...objectsOf(imported.service),
   };
+}
+
+/** Whether traffic goes to another region and to own pods, only because no policy prefers near ones. */
+function leavesRegion(imported: ImportedService): boolean {
+  const { namespaceExists, type, failover, trafficDistribution, clusters } = imported;
+  // `failover.default` would not change the names of a headless service, or a service with `trafficDistribution`.
+  if (!namespaceExists || hasPolicy(failover) || type === "Headless" || trafficDistribution) return false;
+  const own = clusters.filter((each) => each.own);
+  const far = clusters.filter(({ regionMatch }) => regionMatch === "other");
+  const hasTraffic = ({ cluster }: ImportedCluster) =>
+    (partOf(routesOf(imported), cluster)?.reachedRatio ?? 0) > 0;
+  return far.length > 0 && own.some(hasTraffic) && far.some(hasTraffic);
 }
 
 function showDrains({ clusters }: ImportedService) {
@@ -214,6 +228,20 @@ function showFailover(imported: ImportedService, { source, keepsOwn }: Failover)
 
 const TIER_NAMES = ["own cluster", "same zone", "same region", "rest"] as const;
 
+function showClusters(imported: ImportedService) {
+  const parts = routesOf(imported).flatMap(partsOf);
+  return imported.clusters.map((cluster) => {
+    const own = parts.filter((part) => part.cluster === cluster.cluster);
+    return { ...showCluster(cluster), hasFailed: hasFailed(cluster, own) };
+  });
+}
+
+/** A standby or a drained cluster has that reason in its routes, also while it is unreachable. */
+function hasFailed({ verdict, eligibility }: ImportedCluster, parts: readonly TierCluster[]): boolean {
+  const isUsedAnyway = eligibility?.kind === "responsive" || eligibility?.kind === "frozen";
+  return (verdict === "unreachable" && !isUsedAnyway) || parts.some(hasFailedEndpoints);
+}
+
 function showCluster(cluster: ImportedCluster) {
   return {
     cluster: cluster.cluster,
@@ -222,6 +250,7 @@ function showCluster(cluster: ImportedCluster) {
     tier: cluster.nearness,
     nearness: TIER_NAMES[cluster.nearness],
     standing: cluster.eligibility && eligibilityText(cluster.eligibility),
+    backingPods: cluster.backingPods,
     exportedAt: showTime(cluster.record.exportedAtMs),
     endpoints: countPodsIn(cluster),
     ready: countPodsIn(cluster, ({ endpoint }) => endpoint.ready),

@@ -23,7 +23,7 @@ test("allForecastLines begins with one summary, in which a service has its worst
   ];
   assert.deepEqual(allForecastLines(reports, false), [
     "✗ Without west, for the clients in 3 clusters: 2 services would have no endpoints, 0 only a last resort, 0 would move",
-    "  NO ENDPOINTS  shop/db: now west (in all clusters)",
+    "  NO ENDPOINTS  shop/db: now west",
     "  NO ENDPOINTS  shop/cart: now west (in south)",
     "  moves         shop/cart: west -> east (in east; similar in north)",
   ]);

@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { ImportedService } from "../../../src/model/imported-service.ts";
+import type { RegionMatch } from "../../../src/model/location.ts";
 import type { MemberRecord } from "../../../src/model/member.ts";
 import { explain } from "../../../src/resolve/report/explain.ts";
 import { ReturningService } from "../../daemon/return-fixture.ts";
@@ -31,7 +33,7 @@ test("status shows the cause beside many affected services, and -n ignores those
     "status",
     2,
     /^✗ east: Clients in east cannot reach shop\/s0, shop\/s1, shop\/s10 and 47 more\n.*\n.* explain shop\/s0 --context east\n/,
-    /45 more.*\n +! PeerSilent west/,
+    /NothingReady shop\/s0, .* and 47 more: .*\n.*\n +! PeerSilent west/,
     /^ {2}east .*0 of 1 peer reachable/m,
     /west +unreachable +60s +- +- +1 +0 +- /,
   );
@@ -181,4 +183,34 @@ test("status names the members that are too old to follow the drain of a service
   const imports = [{ imported: resolve([state, makeState(EAST, {}, [makeEndpoint("10.1.0.1")])]) }];
   await using _ = await fakeCluster({ leader: { status: () => facts({ members, imports }) } });
   await expectCommand("status", 0, /shop\/cart in west is draining \(for all clusters except north\)/);
+});
+
+test("status says in one line, without a warning, that services without a policy leave the region", async () => {
+  const states = [EAST, WEST].map((cluster, at) => makeState(cluster, {}, [makeEndpoint(`10.${at}.0.1`)]));
+  const inRegion = (imported: ImportedService, regionMatch: RegionMatch | undefined): ImportedService => ({
+    ...imported,
+    clusters: imported.clusters.map((each) => (each.own ? each : { ...each, regionMatch })),
+  });
+  let cart = inRegion(resolve(states), "other");
+  await using _ = await fakeCluster({ leader: { status: () => facts({ imports: [{ imported: cart }] }) } });
+  await expectCommand(
+    "status",
+    0,
+    /^✓ east.*\n {2}- 1 service without a policy sends traffic to other regions .*"failover: \{default: \{\}\}"/,
+  );
+  const withoutOwnPods = [makeState(EAST, {}, []), states[1]!];
+  for (const other of [
+    inRegion(resolve(states), "same"),
+    inRegion(resolve(states), undefined),
+    inRegion(resolve(withoutOwnPods), "other"),
+    inRegion(
+      resolve(states, {
+        failover: wishes({ rules: { tiers: [{ kind: "clusters", clusters: [EAST, WEST] }] } }),
+      }),
+      "other",
+    ),
+  ]) {
+    cart = other;
+    assert.doesNotMatch(await expectCommand("status", 0), /other regions/);
+  }
 });

@@ -57,7 +57,7 @@ test("an unknown context gets a suggestion or the known contexts, without the ar
 
 test("--all-contexts selects every context of the kubeconfig, also before the command", async () => {
   await using _ = await fakeCluster({ leader });
-  await expectCommand("--all-contexts status", 0, /^✓ east \(clusterset/, /context west,/);
+  await expectCommand("--all-contexts status", 0, /^✓ 2 clusters/, /✓ east .*\n +✓ west /);
 });
 
 test("whatif takes clusters as arguments, as drain does", async () => {

@@ -72,7 +72,7 @@ export async function inspectPage(page: Page, name: string): Promise<void> {
       });
     }
     const tooWide = await page
-      .locator("html, .card, #clusters > .scroll")
+      .locator(`html, .card, #clusters > .scroll${size === PHONE ? ", #services > .scroll" : ""}`)
       .evaluateAll((all) => all.filter((each) => each.scrollWidth > each.clientWidth).map(({ id }) => id));
     assert.deepEqual(tooWide, [], `${name} at ${size.width} px`);
   }

@@ -9,6 +9,7 @@ import { facts, imported, member } from "../../http/facts.ts";
 import { largeClusterset } from "../../http/page/large-clusterset.ts";
 import { serveSources, upstreamAt } from "../../http/sources.ts";
 import { CART, EAST, WEST } from "../../resolve/builders.ts";
+import { eventually } from "../../support/eventually.ts";
 import { click, inspectPage, openPage, startBrowser, untilText } from "./browser.ts";
 
 const browser = await startBrowser();
@@ -45,15 +46,15 @@ test("the page lists 50 clusters and 10,000 services in parts, the worst first",
   });
   await using ui = await serveUi([upstreamAt(daemon.url, "east"), ...others], 0, { failed: assert.ifError });
   await using page = await openPage(browser, `${ui.url}?context=east`);
-  await untilText(page, "#banner", /and 201 more may fail.*site-07 does not answer.*site-07 is down/);
+  await untilText(page, "#banner", /^site-07 does not answer.*and 201 more may fail.*site-07 is down/);
   assert.equal(await page.locator("#problems article").count(), 1);
   await untilText(page, "#problems summary", "As a result: No endpoint is known to answer (204)");
   await untilText(page, "#clusters tbody tr:nth-child(2)", /site-07.*unreachable/);
-  assert.equal(await page.locator("#services tbody tr", { hasText: "Last resort" }).count(), 10);
+  assert.equal(await page.locator("#services tbody tr", { hasText: "Last resort" }).count(), 50);
   await untilText(page, "#connections tbody tr:nth-child(50)", "site-49");
   await inspectPage(page, "large");
   await click(page, "Next");
-  await untilText(page, "#services", "11 to 20 of 10,000");
+  await untilText(page, "#services", "51 to 100 of 10,000");
   await page.getByRole("searchbox").fill("service-9999");
   await untilText(page, "#services tbody tr:only-child", "team-99/service-9999");
 });
@@ -153,4 +154,26 @@ test("the connections of three clusters fit on a phone during an outage", async 
     await page.locator("#connections > .scroll").evaluate((each) => each.scrollWidth - each.clientWidth),
     0,
   );
+});
+
+test("the page marks its data as old after a few refreshes without an answer, and as current after the next one", async () => {
+  const imports = [{ imported: imported("shop/cart") }];
+  await using daemon = await serveSources({ status: () => facts({ imports }) });
+  await using page = await openPage(browser, "about:blank");
+  await page.clock.install();
+  await page.goto(daemon.url);
+  await untilText(page, "#banner.ok", "Healthy");
+  await page.evaluate('Object.defineProperty(document, "hidden", { value: true, writable: true })');
+  await eventually("the data is old", async () => {
+    await page.clock.runFor(10_000);
+    return (await page.locator(".stale #services").count()) === 1;
+  });
+  await untilText(
+    page,
+    "#banner.unknown",
+    /No recent answer from the daemon of east.*Everything below is from/,
+  );
+  await inspectPage(page, "old");
+  await page.evaluate('document.hidden = false; document.dispatchEvent(new Event("visibilitychange"))');
+  await untilText(page, "#banner.ok", "Healthy");
 });

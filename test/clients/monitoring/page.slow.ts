@@ -74,7 +74,7 @@ describe("the page over the demo", () => {
     await untilText(
       page,
       "#banner",
-      /Requests from \w+ to shop\/db may fail.*west does not answer.*west is down/,
+      /^west does not answer\. Requests from \w+ to shop\/db may fail.*west is down/,
     );
     await untilText(
       page,

@@ -6,6 +6,8 @@ import { NAMESPACES } from "../../../src/embedded-kubernetes/api/kinds/resources
 import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
 import { exportService, status, unexportService } from "../../daemon/demo-clusters.ts";
 import { eventually } from "../../support/eventually.ts";
+import { causeway } from "../../support/run-command.ts";
+import { ShellCommand } from "../../support/shell.ts";
 import { CONTEXTS, untilUndisturbed, useDemo } from "./demo.ts";
 
 // With slow heartbeats and a long Lease, a busy machine causes no failure that the commands would report.
@@ -86,7 +88,7 @@ test("drain --service drains one export in all clusters, and undrain ends only t
   const cart = "--service shop/cart --contexts east,west";
   const drained = /shop\/cart in west is draining until .*: migration/;
   t.diagnostic(
-    await expectCommand(`drain west ${cart} --for 2h --reason migration`, 0, /of 1 service:/, drained),
+    await expectCommand(`drain west ${cart} --for 2h --reason migration`, 0, /1 would move/, drained),
   );
   await awaitCommand("status --services --context north", 0, drained, /shop\/cart .* east 100 %/);
   await expectCommand(
@@ -159,4 +161,26 @@ test("game-day undoes a failure that harms clients, without waiting for the prog
     /^link +! not run/m,
   );
   await untilUndisturbed(demo);
+});
+
+// This test runs last, because north stays revoked.
+test("status and check name a member that only some clusters have revoked, with commands that revoke it in the others", async () => {
+  await kubectl.ok('--context east patch csm north --type merge -p {"spec":{"revoked":true}}');
+  const both = "--contexts east,west";
+  const named = /! PartlyRevoked:? north: It is revoked in east, .* \(in west\)/;
+  const output = await awaitCommand(`status ${both}`, 1, named);
+  await expectCommand(
+    `check --only peers ${both}`,
+    1,
+    named,
+    /repair: +kubectl --context west patch csm north/,
+  );
+  const commands = output.match(/^ +kubectl .*/gm) ?? [];
+  assert.equal(commands.length, 1, output);
+  using shell = new ShellCommand(commands.join());
+  assert.equal(await shell.ended(), 0, shell.output);
+  await eventually("west has revoked north", async () =>
+    (await status(west)).peers.some(({ verdict }) => verdict === "revoked"),
+  );
+  assert.doesNotMatch((await causeway("status", ...both.split(" "))).stdout, /PartlyRevoked/);
 });

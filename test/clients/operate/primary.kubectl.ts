@@ -144,7 +144,7 @@ test("promote needs --force to cut off an attached Service that excludes the pri
   await expectCommand(
     `promote shop/replicas --to east ${CONTEXTS}`,
     2,
-    /✗ north: With east/,
+    /✗ .*north.*: With east/,
     /✗ the attached Service shop\/readers in north would have no endpoints/,
   );
   await expectCommand(`promote shop/replicas --to east --force ${CONTEXTS}`, 1);

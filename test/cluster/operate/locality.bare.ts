@@ -74,7 +74,7 @@ describe("two regions that both have a zone 0", { skip: clusters.length < 3 && "
       async () => (await west.serviceImport("shop", "cart"))?.status?.clusters?.[2],
       WAIT,
     );
-    for (const output of [installed.join(""), await run(`status ${CONTEXTS} --wait`)])
+    for (const output of [installed.join(""), await run(`status ${CONTEXTS} --wait -o wide`)])
       assert.deepEqual(output.match(/region \w+ \(.*/g), [
         "region eu (node labels), zones eu-a, eu-b (node labels)",
         "region eu (node labels), zone 0 (node labels)",

@@ -36,9 +36,9 @@ test("buildOverview puts a service without endpoints first, and one without a na
   });
   assert.deepEqual(headline, {
     level: "critical",
-    title: "Clients in east cannot reach c/empty",
+    title: "north does not answer. Clients in east cannot reach c/empty",
     cause: "c/empty has no endpoints.",
-    sentences: ["north is unreachable."],
+    sentences: [],
   });
   assert.deepEqual(
     services.map(({ state }) => state),
@@ -97,4 +97,17 @@ test("buildOverview marks the services without a standby, and finds them by a se
     );
   assert.deepEqual(await rowsFor(""), ["shop/cart false", "shop/db true"]);
   assert.deepEqual(await rowsFor("no standby"), ["shop/db true"]);
+});
+
+test("buildOverview begins with a lost cluster, also if no client is affected", async () => {
+  const { headline, services } = await overviewOf({
+    members: [member("north", { verdict: "unreachable" }), member("west")],
+    imports: [{ imported: imported("shop/cart") }],
+  });
+  assert.deepEqual(headline, {
+    level: "warning",
+    title: "north does not answer",
+    sentences: ["Every service that east imports still has ready endpoints."],
+  });
+  assert.deepEqual(services[0]?.exporters, [{ cluster: "west", readyPods: 1 }]);
 });

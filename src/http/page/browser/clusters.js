@@ -123,12 +123,12 @@ export function Connections({ views }) {
   ].sort();
   const isDense = clusters.length > MAX_COLUMNS_WITH_TEXT;
   const rows = views
-    .toSorted((a, b) => (a.cluster ?? a.context).localeCompare(b.cluster ?? b.context))
+    .toSorted((a, b) => nameOf(a).localeCompare(nameOf(b)))
     .map((view) =>
       h(
         "tr",
         { key: view.context },
-        h("th", { scope: "row" }, view.cluster ?? view.context),
+        h("th", { scope: "row" }, nameOf(view)),
         view.cluster === undefined
           ? h("td", { colSpan: clusters.length }, badge("unknown", "no answer"), note(view.title))
           : clusters.map((cluster) => connectionCell(view, cluster, isDense)),
@@ -150,6 +150,11 @@ export function Connections({ views }) {
       h("table", { class: isDense ? "dense" : "" }, tableHead(["From", ...clusters]), h("tbody", null, rows)),
     ),
   );
+}
+
+/** @param {View} view */
+export function nameOf({ cluster, lastCluster, context }) {
+  return cluster ?? lastCluster ?? context;
 }
 
 /**

@@ -5,10 +5,10 @@
 /** @import { Choices, Choose } from "./url-state.js" */
 import { Fragment, h, render } from "preact";
 import { useEffect } from "preact/hooks";
-import { Clusters, Connections } from "./clusters.js";
+import { Clusters, Connections, nameOf } from "./clusters.js";
 import { byLevel, Command, icon, note, timeText } from "./elements.js";
 import { Problems } from "./problems.js";
-import { POLL_MS, useRequest } from "./requests.js";
+import { isCurrent, POLL_MS, useRequest } from "./requests.js";
 import { Explanation, PAGE_SIZE, Services } from "./services.js";
 import { useChoices } from "./url-state.js";
 import { WhatIf } from "./what-if.js";
@@ -26,7 +26,7 @@ function App() {
   /** @type {Choose} */
   const choose = (changes) => chooseInUrl({ context: view?.context ?? "", ...changes });
   const base = view === undefined ? "" : `views/${views.indexOf(view)}/`;
-  const otherViews = views.length > 1 && answer.error === undefined ? views : [];
+  const otherViews = views.length > 1 && isCurrent(answer) ? views : [];
   return h(
     Fragment,
     null,
@@ -50,16 +50,17 @@ function App() {
 
 /**
  * @param {View} view
- * @param {boolean} isCurrent
+ * @param {boolean} isChosen
  * @param {Choose} choose
  */
-function viewButton({ context, cluster, level, title }, isCurrent, choose) {
+function viewButton(view, isChosen, choose) {
+  const { context, level, title } = view;
   const onClick = () => choose({ context, offset: 0 });
   return h(
     "button",
-    { title: `${title} (context ${context})`, "aria-pressed": isCurrent, onClick },
+    { title: `${title} (context ${context})`, "aria-pressed": isChosen, onClick },
     icon(level),
-    cluster ?? context,
+    nameOf(view),
   );
 }
 
@@ -69,34 +70,35 @@ function ClusterView({ base, view, views, choices, choose }) {
   const query = new URLSearchParams({ search, offset: String(offset), limit: String(PAGE_SIZE) });
   /** @type {Answer<Overview>} */
   const answer = useRequest(`${base}page/overview?${query}`, { intervalMs: POLL_MS });
-  const { value: overview, at, error } = answer;
+  const { value: overview, at } = answer;
   // A daemon does not know the name of its context. Most users name it after the cluster.
   const flags = view?.flags ?? (overview === undefined ? "" : `--context ${overview.self.cluster}`);
-  const name = overview?.self.cluster ?? view?.context;
+  const name = overview?.self.cluster ?? (view && nameOf(view));
   const headline =
-    overview === undefined || error !== undefined ? withoutAnswer(answer, name) : overview.headline;
+    overview === undefined || !isCurrent(answer) ? withoutAnswer(answer, name) : overview.headline;
   const connections = views.length > 0 && h(Connections, { views });
   const isMatrixWide = overview === undefined || overview.peers.length > MAX_PEERS_IN_COLUMN;
   const source =
     overview && at && `Seen from ${name} in clusterset ${overview.self.clusterset} at ${timeText(at)}`;
   return h(
     "main",
-    { class: error === undefined ? "" : "stale" },
-    h(Banner, { headline, flags, source, conclusion: error === undefined ? view?.conclusion : undefined }),
+    { class: isCurrent(answer) ? "" : "stale" },
+    h(Banner, {
+      headline,
+      flags,
+      source,
+      conclusion: isCurrent(answer) && views.length > 0 ? view?.conclusion : undefined,
+    }),
     overview && h(Problems, { problems: overview.problems, flags }),
     isMatrixWide && connections,
     overview &&
       h(
         "div",
         { class: "columns" },
-        h("div", null, !isMatrixWide && connections, h(Clusters, { overview })),
-        h(
-          "div",
-          null,
-          h(Services, { overview, choices, choose }),
-          h(WhatIf, { base, overview, without, choose }),
-        ),
+        h("div", null, h(Clusters, { overview })),
+        h("div", null, !isMatrixWide && connections, h(WhatIf, { base, overview, without, choose })),
       ),
+    overview && h(Services, { overview, views, choices, choose }),
     why !== "" && h(Explanation, { key: why, base, service: why, flags, choose }),
   );
 }
@@ -108,9 +110,12 @@ function ClusterView({ base, view, views, choices, choose }) {
  */
 function withoutAnswer({ error, at }, cluster) {
   const daemon = cluster === undefined ? "the daemon" : `the daemon of ${cluster}`;
-  if (error === undefined) return { level: "info", title: `Connecting to ${daemon}`, sentences: [] };
   const stale = at === undefined ? [] : [`Everything below is from ${timeText(at)}.`];
-  return { level: "unknown", title: `No answer from ${daemon}`, sentences: [`${error}.`, ...stale] };
+  if (error !== undefined)
+    return { level: "unknown", title: `No answer from ${daemon}`, sentences: [`${error}.`, ...stale] };
+  return at === undefined
+    ? { level: "info", title: `Connecting to ${daemon}`, sentences: [] }
+    : { level: "unknown", title: `No recent answer from ${daemon}`, sentences: stale };
 }
 
 /** @param {{ headline: Headline, flags: string, source?: string | undefined, conclusion?: string | undefined }} props */

@@ -1,12 +1,14 @@
 import { useEffect, useState } from "preact/hooks";
 
 /**
- * After an error, `value` and `at` are still those of the last successful request.
+ * After an error, `value` and `at` are still those of the last successful request. `isOld`: a request that is repeated has had no
+ * answer for several intervals, because it hangs or the tab was hidden.
  * @template T
- * @typedef {{ value?: T, at?: Date, error?: string }} Answer
+ * @typedef {{ value?: T, at?: Date, error?: string, isOld?: boolean }} Answer
  */
 
 export const POLL_MS = 2_000;
+const MAX_AGE_INTERVALS = 4;
 const TIMEOUT_MS = 15_000;
 /** A request is not sent if its URL changes again within this time, as it does while the user types. */
 const DEBOUNCE_MS = 80;
@@ -39,7 +41,19 @@ export function useRequest(url, { intervalMs, isText = false }) {
     setTimeout(() => void update(), DEBOUNCE_MS);
     return () => controller.abort();
   }, [url, intervalMs, isText]);
+  const { at } = answer;
+  useEffect(() => {
+    if (at === undefined || intervalMs === undefined) return undefined;
+    const markOld = () => setAnswer((last) => (last.at === at ? { ...last, isOld: true } : last));
+    const timer = setTimeout(markOld, MAX_AGE_INTERVALS * intervalMs);
+    return () => clearTimeout(timer);
+  }, [at, intervalMs]);
   return answer;
+}
+
+/** @param {Answer<unknown>} answer */
+export function isCurrent({ error, isOld }) {
+  return error === undefined && !isOld;
 }
 
 /**

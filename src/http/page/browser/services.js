@@ -1,20 +1,30 @@
 /** @import { Overview, ServiceRow } from "../overview.ts" */
+/** @import { View } from "../views.ts" */
+/** @import { CellMark } from "../../status/service-cells.ts" */
 /** @import { Answer } from "./requests.js" */
 /** @import { Choices, Choose } from "./url-state.js" */
 import { h } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import { badge, Card, Command, note, numberText, shortenTimes, tableHead } from "./elements.js";
+import { badge, Card, Command, note, numberText, shortenTimes, tableHead, timeText } from "./elements.js";
 import { useRequest } from "./requests.js";
 import { MAX_SEARCH_LENGTH } from "./url-state.js";
 
-export const PAGE_SIZE = 10;
+export const PAGE_SIZE = 50;
 const MAX_NAMED_SHARES = 4;
 /** Hues that identify clusters. Red, amber and green are not used, because they show health. */
 const HUES = [262, 200, 320, 232, 292, 350];
 const EXPLANATION_POLL_MS = 5_000;
 
-/** @param {{ overview: Overview, choices: Choices, choose: Choose }} props */
-export function Services({ overview, choices: { search, offset }, choose }) {
+/** @type {Record<CellMark, string>} */
+const MARK_LEVELS = { primary: "info", drained: "info", failed: "critical", old: "unknown" };
+
+/**
+ * A cluster, and the namespaces that it is known to lack.
+ * @typedef {{ cluster: string, missingNamespaces: readonly string[] }} Column
+ */
+
+/** @param {{ overview: Overview, views: readonly View[], choices: Choices, choose: Choose }} props */
+export function Services({ overview, views, choices: { search, offset }, choose }) {
   const { services, serviceCount, matchCount, self, peers } = overview;
   const clusters = [self, ...peers].map(({ cluster }) => cluster).sort();
   const field = h("input", {
@@ -26,16 +36,23 @@ export function Services({ overview, choices: { search, offset }, choose }) {
     onInput: (/** @type {{ currentTarget: HTMLInputElement }} */ { currentTarget }) =>
       choose({ search: currentTarget.value, offset: 0 }),
   });
-  const rows = services.map((row) => serviceRow(row, clusters, choose));
+  const columns = services.some(({ exporters }) => exporters) ? listColumns(overview, views) : [];
+  const rows = services.map((row) => serviceRow(row, clusters, columns, choose));
+  const titles = [
+    "Service",
+    "State",
+    ...columns.map(({ cluster }) => cluster),
+    `Traffic from ${self.cluster}`,
+    "Details",
+  ];
   return h(
     Card,
     { id: "services", title: "Services", aside: field },
     rows.length > 0
       ? h(
-          "table",
-          null,
-          tableHead(["Service", "State", `Traffic from ${self.cluster}`, "Details"]),
-          h("tbody", null, rows),
+          "div",
+          { class: "scroll", tabIndex: 0 },
+          h("table", null, tableHead(titles), h("tbody", null, rows)),
         )
       : h(
           "p",
@@ -44,26 +61,64 @@ export function Services({ overview, choices: { search, offset }, choose }) {
             ? "No cluster exports a service yet. Apply a ServiceExport."
             : "No service matches.",
         ),
-    rows.length > 0 && h("footer", null, note("Shares are calculated from the endpoints, not measured.")),
+    rows.length > 0 &&
+      h(
+        "footer",
+        null,
+        note("Numbers are ready pods. Shares are calculated from the endpoints, not measured."),
+      ),
     (matchCount > PAGE_SIZE || offset > 0) && pager(offset, matchCount, choose),
+  );
+}
+
+/**
+ * @param {Overview} overview
+ * @param {readonly View[]} views
+ * @returns {readonly Column[]}
+ */
+function listColumns({ self, peers, missingNamespaces }, views) {
+  const known = [{ cluster: self.cluster, missingNamespaces }, ...views];
+  const members = peers.filter(({ verdict }) => verdict !== "left" && verdict !== "revoked");
+  return [self, ...members]
+    .map(({ cluster }) => cluster)
+    .sort()
+    .map((cluster) => ({
+      cluster,
+      missingNamespaces: known.find((each) => each.cluster === cluster)?.missingNamespaces ?? [],
+    }));
+}
+
+/**
+ * @param {ServiceRow} row
+ * @param {Column} column
+ */
+function podsCell({ service, exporters }, { cluster, missingNamespaces }) {
+  const { readyPods, marks = [] } = exporters?.find((each) => each.cluster === cluster) ?? {};
+  const isMissing = exporters && missingNamespaces.some((namespace) => service.startsWith(`${namespace}/`));
+  if (readyPods === undefined && !isMissing) return h("td", { class: "pods none" });
+  return h(
+    "td",
+    { class: "pods", "data-label": cluster },
+    readyPods !== undefined && h("strong", null, numberText(readyPods)),
+    marks.map((mark) => h("p", { class: `mark ${MARK_LEVELS[mark]}` }, mark === "old" ? "last known" : mark)),
+    isMissing && note("not imported"),
   );
 }
 
 /**
  * @param {ServiceRow} row
  * @param {readonly string[]} clusters
+ * @param {readonly Column[]} columns
  * @param {Choose} choose
  */
-function serviceRow(
-  { service, address, level, state, shares, sharesText, because, lacksStandby },
-  clusters,
-  choose,
-) {
+function serviceRow(row, clusters, columns, choose) {
+  const { service, address, level, state, shares, sharesText, because, lacksStandby } = row;
   return h(
     "tr",
     { key: `${service} ${address}` },
     h("th", { scope: "row" }, service, note(address)),
     h("td", null, badge(level, state), lacksStandby && note("No standby")),
+    columns.map((column) => podsCell(row, column)),
     h(
       "td",
       { class: "traffic" },
@@ -122,7 +177,7 @@ function pager(offset, count, choose) {
 /** @param {{ base: string, service: string, flags: string, choose: Choose }} props */
 export function Explanation({ base, service, flags, choose }) {
   /** @type {Answer<string>} */
-  const { value, error } = useRequest(`${base}explain/${service}`, {
+  const { value, at, error, isOld } = useRequest(`${base}explain/${service}`, {
     intervalMs: EXPLANATION_POLL_MS,
     isText: true,
   });
@@ -133,6 +188,7 @@ export function Explanation({ base, service, flags, choose }) {
     "dialog",
     { ref: dialog, class: "card", "aria-label": title, closedby: "any", onClose: () => choose({ why: "" }) },
     h("header", null, h("h2", null, title), h("button", { onClick: () => dialog.current?.close() }, "Close")),
+    isOld && at && !error && h("footer", null, badge("unknown", `This is from ${timeText(at)}`)),
     h("pre", { tabIndex: 0 }, error ?? value ?? "Loading"),
     h("footer", null, h(Command, { command: `kubectl causeway explain ${service}`, flags })),
   );

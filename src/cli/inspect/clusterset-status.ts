@@ -1,0 +1,130 @@
+/** The text of `status` for several contexts. */
+import { byText } from "../../model/names.ts";
+import { movedText, namesText } from "../../problems/incident-text.ts";
+import { isMember } from "../operate/clusterset.ts";
+import { countHealth, linesByObject, withSources } from "../operate/equal-results.ts";
+import { worstOf } from "../operate/health.ts";
+import { fitTable } from "../operate/layout.ts";
+import { type Answer, noAnswerLine, type Session } from "../operate/session.ts";
+import { MARKS, shorten } from "../operate/text.ts";
+import { listIncidents, MAX_LINES_PER_KIND, problemLines, worstEffect } from "./problem-lines.ts";
+import {
+  attachedRows,
+  exportRows,
+  importRows,
+  isReachable,
+  listNotes,
+  pathOf,
+  promotionLines,
+  regionLines,
+  type StatusReport,
+} from "./status-report.ts";
+
+type Report = StatusReport & { readonly context: string; readonly source: string };
+
+/** One line on all contexts, with the worst effect on clients. @param reports those answers that come from a daemon */
+export function summaryLine(
+  answers: readonly Answer<Pick<StatusReport, "health">>[],
+  reports: readonly (StatusReport & { readonly context: string })[],
+): string {
+  const health = worstOf(answers.map((answer) => answer.health));
+  const clustersets = [...new Set(reports.map(({ self }) => self.clusterset))];
+  const origin =
+    clustersets.length === 0
+      ? ""
+      : ` of clusterset${clustersets.length === 1 ? "" : "s"} ${namesText(clustersets)}`;
+  const moved = reports.flatMap((report) => report.moved);
+  const sentences = [
+    `${answers.length} clusters${origin}: ${countHealth(answers)}`,
+    health !== "ok" && worstEffect(listIncidents(nameReports(reports))),
+    moved.length > 0 && movedText(moved),
+  ];
+  return `${MARKS[health]} ${sentences.filter(Boolean).join(". ")}`;
+}
+
+/** Each problem and each note once, and a table with one row for each cluster. */
+export function clustersetLines(
+  answers: readonly Answer<object>[],
+  unnamed: readonly (StatusReport & { readonly context: string })[],
+  session: Session,
+): readonly string[] {
+  const reports = nameReports(unnamed);
+  const limit = (lines: readonly string[]) => shorten([...new Set(lines)], false, MAX_LINES_PER_KIND);
+  const notes = reports.flatMap((report) =>
+    listNotes(report).map((note) => ({ ...note, source: report.source })),
+  );
+  return [
+    ...answers.flatMap((answer) => (answer.error === undefined ? [] : `  ${noAnswerLine(answer)}`)),
+    ...problemLines(listIncidents(reports), answers.length, session),
+    ...[
+      ...revocationLines(reports, session),
+      ...limit(reports.flatMap((report) => promotionLines(report, report.context, session))),
+      ...[...Map.groupBy(notes, ({ kind }) => kind).values()].flatMap((same) =>
+        limit(linesByObject(same, answers.length)),
+      ),
+      ...regionLines(reports),
+    ].map((line) => `  ${line}`),
+    ...[
+      clusterRows(reports),
+      mergeRows(reports, exportRows),
+      // Each cluster has its own addresses.
+      mergeRows(reports, (report) => importRows(report).map((row) => row.toSpliced(2, 1))),
+      mergeRows(reports, attachedRows),
+    ].flatMap((rows) => (rows.length > 1 ? ["", ...fitTable(rows, "  ")] : [])),
+  ];
+}
+
+function nameReports(reports: readonly (StatusReport & { readonly context: string })[]): readonly Report[] {
+  return withSources(reports, ({ self }) => self.cluster);
+}
+
+/** Lists all commands, because a revocation protects only the cluster in which it is set. */
+function revocationLines(reports: readonly Report[], session: Session): readonly string[] {
+  const missing = reports.flatMap(({ context, problems }) =>
+    problems.flatMap(({ code, object }) => (code === "PartlyRevoked" ? { context, cluster: object } : [])),
+  );
+  return [...Map.groupBy(missing, ({ cluster }) => cluster)].flatMap(([cluster, same]) => [
+    `To revoke ${cluster} in the other clusters too:`,
+    ...same.map(
+      ({ context }) =>
+        `  ${session.suggestKubectl(context, "patch", "csm", cluster, "--type", "merge", "-p", '{"spec":{"revoked":true}}')}`,
+    ),
+  ]);
+}
+
+function clusterRows(reports: readonly Report[]): readonly string[][] {
+  const rows = reports.map(({ source, health, self, peers, exported, imported }) => {
+    const members = peers.filter(isMember);
+    const checked = members.map((peer) => pathOf(peer).state).filter((state) => state !== "notChecked");
+    const working = checked.filter((state) => state === "working");
+    return [
+      `${MARKS[health]} ${source}`,
+      self.region || "-",
+      `${members.filter(isReachable).length} of ${members.length} reachable`,
+      checked.length === 0 ? "not checked" : `${working.length} of ${members.length} working`,
+      String(exported),
+      String(imported),
+      self.version,
+    ];
+  });
+  return [["CLUSTER", "REGION", "PEERS", "PATHS", "EXPORTED", "IMPORTED", "VERSION"], ...rows];
+}
+
+/** Joins the tables of all clusters. Equal rows become one, whose second column names these clusters. */
+function mergeRows(
+  reports: readonly Report[],
+  rowsOf: (report: Report) => readonly string[][],
+): readonly string[][] {
+  const tables = reports.map(rowsOf);
+  const all = tables.flatMap((rows, at) =>
+    rows.slice(1).map((row) => ({ row, source: reports[at]!.source })),
+  );
+  const merged = Array.from(Map.groupBy(all, ({ row }) => row.join("\t")).values(), (same) =>
+    same[0]!.row.toSpliced(
+      1,
+      0,
+      same.length === reports.length ? "all" : namesText(same.map(({ source }) => source)),
+    ),
+  );
+  return [tables[0]?.[0]?.toSpliced(1, 0, "IN") ?? [], ...merged.sort((a, b) => byText(a[0]!, b[0]!))];
+}

@@ -1,0 +1,118 @@
+import { cellReader, type ServiceCell, type Standby, standbyOf } from "../../http/status/service-cells.ts";
+import type { StatusDocument } from "../../http/status/status-text.ts";
+import { byText } from "../../model/names.ts";
+import { isRelevantTo } from "../../problems/problem.ts";
+import { isMember } from "../operate/clusterset.ts";
+import { type Health, healthOf, worstOf } from "../operate/health.ts";
+
+/**
+ * The states of a service, the worst first.
+ * - `failing`, `warning`: a problem of that severity affects it.
+ * - `moved`: traffic has left the clusters or pods that usually get it.
+ * - `degraded`: traffic is where it belongs, but an exporting cluster has failed, is drained, or sends no news.
+ * - `notImported`: no given context imports it, so its traffic is unknown.
+ */
+const STATES = ["noEndpoints", "failing", "warning", "moved", "degraded", "normal", "notImported"] as const;
+export type ServiceState = (typeof STATES)[number];
+
+const STANDBYS: readonly Standby[] = ["none", "byPromote", "automatic"];
+
+/** A row of `causeway services`. State and standby are the worst of all contexts. The field names are a public interface. */
+export interface ServiceRow {
+  readonly service: string;
+  readonly state: ServiceState;
+  /** Absent if no context can tell. */
+  readonly standby: Standby | undefined;
+  readonly exporters: readonly ServiceCell[];
+  /** Those of the given contexts' clusters that do not import the service. Absent if there are none. */
+  readonly notImportedIn?: readonly string[];
+}
+
+/** What one daemon reports. It is much smaller than the status, of which only a few may be in memory at a time. */
+export interface ClusterServices {
+  readonly cluster: string;
+  readonly clusterset: string;
+  readonly health: Health;
+  readonly members: readonly string[];
+  readonly rows: ReadonlyMap<string, ServiceRow>;
+}
+
+export function readServices(status: StatusDocument, namespace: string | undefined): ClusterServices {
+  const { self, peers } = status;
+  const problems = status.problems.filter((each) => namespace === undefined || isRelevantTo(namespace, each));
+  const problemsOf = Map.groupBy(problems, ({ object }) => object);
+  const broken = new Set<string>(
+    peers.flatMap(({ cluster, path }) => (path?.state === "broken" ? cluster : [])),
+  );
+  const cellsOf = cellReader(status);
+  const rows = new Map<string, ServiceRow>();
+  for (const imported of status.imports) {
+    const { service, namespaceExists, refusal, problem, traffic, hasMoved } = imported;
+    if (namespace !== undefined && !service.startsWith(`${namespace}/`)) continue;
+    const exporters = cellsOf(imported);
+    const own = problemsOf.get(service) ?? [];
+    const health = worstOf(own.map(healthOf));
+    const applies: Readonly<Record<ServiceState, unknown>> = {
+      noEndpoints: own.some(({ code }) => code === "NothingReady"),
+      failing: health === "critical" || traffic?.shares.some(({ cluster }) => broken.has(cluster)),
+      warning: health === "warning",
+      moved: hasMoved,
+      degraded: exporters.some(({ marks }) => marks?.some((mark) => mark !== "primary")),
+      normal: namespaceExists,
+      notImported: true,
+    };
+    const isImported = namespaceExists && refusal === undefined && problem === undefined;
+    rows.set(service, {
+      service,
+      state: STATES.find((state) => applies[state])!,
+      standby: standbyOf(imported),
+      exporters,
+      ...(!isImported && { notImportedIn: [self.cluster] }),
+    });
+  }
+  return {
+    cluster: self.cluster,
+    clusterset: self.clusterset,
+    health: worstOf(problems.map(healthOf)),
+    members: [self, ...peers.filter(isMember)].map(({ cluster }) => cluster),
+    rows,
+  };
+}
+
+/** @returns one row for each service, sorted by name */
+export function mergeServices(views: readonly ClusterServices[]): readonly ServiceRow[] {
+  const services = [...new Set(views.flatMap(({ rows }) => [...rows.keys()]))].sort(byText);
+  if (views.length === 1) return services.map((service) => views[0]!.rows.get(service)!);
+  return services.map((service) => {
+    const seen = views.flatMap(({ rows }) => rows.get(service) ?? []);
+    // A cluster does not know a service whose exporters it has revoked, or has not granted the namespace.
+    const notImportedIn = views.flatMap(({ cluster, rows }) =>
+      rows.has(service) ? (rows.get(service)!.notImportedIn ?? []) : cluster,
+    );
+    const cells = Map.groupBy(
+      seen.flatMap(({ exporters }) => exporters),
+      ({ cluster }) => cluster,
+    );
+    return {
+      service,
+      state: STATES.find((state) => seen.some((row) => row.state === state))!,
+      standby: STANDBYS.find((standby) => seen.some((row) => row.standby === standby)),
+      exporters: Array.from(cells.values(), chooseCell),
+      ...(notImportedIn.length > 0 && { notImportedIn: [...new Set(notImportedIn)] }),
+    };
+  });
+}
+
+/**
+ * Chooses what most clusters report, and in a tie the cell with more marks. The worst report would not do: one cluster that is
+ * cut off reports all others as failed.
+ */
+function chooseCell(cells: readonly ServiceCell[]): ServiceCell {
+  const markCount = ([cell]: readonly ServiceCell[]) => cell!.marks?.length ?? 0;
+  const groups = [...Map.groupBy(cells, ({ marks = [] }) => marks.join()).values()];
+  return groups.sort((a, b) => b.length - a.length || markCount(b) - markCount(a))[0]![0]!;
+}
+
+export function isNormal({ state }: ServiceRow): boolean {
+  return state === "normal" || state === "notImported";
+}

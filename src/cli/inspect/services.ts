@@ -1,0 +1,121 @@
+import { byText } from "../../model/names.ts";
+import { usageError } from "../../setup/usage-error.ts";
+import { isForbidden } from "../kubectl.ts";
+import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.ts";
+import { DaemonDownError } from "../operate/daemon-client.ts";
+import { parseChoices, parseNamespace } from "../operate/flags.ts";
+import { type Health, worstOf } from "../operate/health.ts";
+import { whyNoNamespace } from "../operate/names.ts";
+import { type Answer, noAnswerLine, type Session } from "../operate/session.ts";
+import { countText, MARKS } from "../operate/text.ts";
+import { screen } from "../output.ts";
+import {
+  type ClusterServices,
+  isNormal,
+  mergeServices,
+  readServices,
+  type ServiceRow,
+} from "./service-rows.ts";
+import { serviceTable } from "./service-table.ts";
+
+const FILTERS = {
+  "not-normal": (row: ServiceRow) => !isNormal(row),
+  "no-standby": ({ standby }: ServiceRow) => standby === "none",
+} as const;
+const FILTER_NAMES = Object.keys(FILTERS) as (keyof typeof FILTERS)[];
+
+const HELP = `Shows what is shared where: one row for each service, and one column for each cluster, with its ready pods. One context is
+enough. With several, the table also shows which of them do not import a service.
+
+Usage: causeway services [-n NAMESPACE] [--only LIST]
+
+  -n, --namespace NAME     only the services of this namespace (default: all namespaces)
+  --only no-standby        only services that the failure of one cluster would stop
+  --only not-normal        only services with a problem, with moved traffic, or with a failed or drained cluster
+
+If the ids of the clusters do not fit, the columns have numbers; -o wide always shows the ids.`;
+
+export const command: Command = defineCommand({
+  help: HELP,
+  options: { namespace: COMMON_OPTIONS.namespace, only: { type: "list", completion: FILTER_NAMES } },
+  async run(session, values) {
+    const { output } = session;
+    const namespace = parseNamespace("--namespace", values.namespace);
+    const filters = values.only && parseChoices("--only", values.only, FILTER_NAMES);
+    const answers = await readAll(session, namespace);
+    const views = answers.filter((each) => each.error === undefined);
+    const all = mergeServices(views);
+    if (all.length === 0 && namespace !== undefined) await checkNamespace(session, namespace);
+    const services = filters ? all.filter((row) => filters.some((name) => FILTERS[name](row))) : all;
+    const clusters = [...new Set(views.flatMap(({ members }) => members))].sort(byText);
+    const health = worstOf(answers.map((each) => each.health));
+    const contexts = answers.map((each) =>
+      each.error === undefined ? { context: each.context, cluster: each.cluster, health: each.health } : each,
+    );
+    await output.result("services", { health, contexts, clusters, services }, () => {
+      const errors = answers.flatMap((each) => (each.error === undefined ? [] : noAnswerLine(each)));
+      if (views.length === 0) return errors;
+      const width = screen.widthOf(process.stdout);
+      return [
+        ...(services.length === 0 ? [] : serviceTable(services, clusters, width, output.isWide)),
+        ...errors,
+        summaryLine(health, all, clusters.length),
+        ...nextLine(session, answers, services, namespace),
+      ];
+    });
+    return health;
+  },
+});
+
+/** @throws DaemonError if the contexts are in different clustersets */
+async function readAll(
+  session: Session,
+  namespace: string | undefined,
+): Promise<readonly Answer<ClusterServices>[]> {
+  const answers = await session.queryAll(
+    async (daemon) => {
+      const status = await daemon.detailedStatus(namespace).catch((error: unknown) => {
+        if (!isForbidden(error)) throw error;
+        const command = session.suggest(daemon.context, "status", "-n", namespace ?? "NAMESPACE");
+        throw new Error(`You may not query the daemon. For the services of your namespace, run: ${command}`);
+      });
+      return readServices(status, namespace);
+    },
+    (error) => (error instanceof DaemonDownError ? "critical" : "unknown"),
+  );
+  const [first, ...others] = answers.filter((each) => each.error === undefined);
+  const foreign = others.find(({ clusterset }) => clusterset !== first?.clusterset);
+  if (foreign)
+    throw usageError(`Contexts ${first?.context} and ${foreign.context} are in different clustersets`);
+  return answers;
+}
+
+/** @throws DaemonError if no context has the namespace */
+async function checkNamespace(session: Session, namespace: string): Promise<void> {
+  const reasons = await session.mapContexts((context) => whyNoNamespace(session.kubectl(context), namespace));
+  if (!reasons.includes(undefined)) throw usageError(reasons[0]!);
+}
+
+function summaryLine(health: Health, all: readonly ServiceRow[], clusterCount: number): string {
+  const [notNormal, lacking] = [FILTERS["not-normal"], FILTERS["no-standby"]].map(
+    (test) => all.filter(test).length,
+  );
+  return `${MARKS[health]} ${countText(all.length, "service")} in ${countText(clusterCount, "cluster")}: ${notNormal} not normal, ${lacking} without a standby`;
+}
+
+function nextLine(
+  session: Session,
+  answers: readonly Answer<ClusterServices>[],
+  services: readonly ServiceRow[],
+  namespace: string | undefined,
+): readonly string[] {
+  const contexts = answers.length === 1 ? answers[0]!.context : answers.map(({ context }) => context);
+  if (answers.some(({ health, error }) => error === undefined && health !== "ok"))
+    return [
+      `Next, see the problems: ${session.suggest(contexts, "status", ...(namespace ? ["-n", namespace] : []))}`,
+    ];
+  const unusual = services.find((row) => !isNormal(row));
+  return unusual
+    ? [`Next, see why: ${session.suggest(answers[0]!.context, "explain", unusual.service)}`]
+    : [];
+}
