@@ -272,7 +272,7 @@ export const PROBLEMS = {
   }),
   UnknownCluster: warning("services", "A policy names an unknown cluster"),
   UnknownRegion: warning("services", "A policy names an unknown region"),
-  RegionMissing: warning("services", "Traffic depends on a region that is unknown"),
+  RegionMissing: warning("services", "Traffic depends on an unknown or ambiguous location"),
   BoundaryBypassed: warning("services", "A service bypasses the boundary of the default policy"),
   NoMemberSelected: warning("services", "A policy's selector matches no cluster"),
   TierNeverUsed: warning("services", "A policy has a tier that is never used"),
