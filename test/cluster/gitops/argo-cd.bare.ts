@@ -1,19 +1,20 @@
 import assert from "node:assert/strict";
 import { dirname } from "node:path";
-import { after, before, test } from "node:test";
-import { fieldOf, findHelm } from "../../clients/charts/helm.ts";
+import { after, before } from "node:test";
+import { findHelm } from "../../clients/charts/helm.ts";
 import { exportAndReachOrders, Shell, startShop } from "../install/user.ts";
 import { installFromConda } from "../programs/conda.ts";
 import { openClusters, type TestCluster } from "../support/test-cluster.ts";
+import { step } from "../with/pages.ts";
 import {
   apply,
   assertUninstalls,
   defineKinds,
   importedUids,
-  MEMBERS,
   startOnNode,
   waitForField,
 } from "./cluster-steps.ts";
+import { testManagedShop } from "./managed-shop.ts";
 import { Repository } from "./repository.ts";
 
 const ARGO = "argoproj.io/v1alpha1";
@@ -82,9 +83,10 @@ async function startArgoCd(): Promise<void> {
     ARGOCD_PLUGINSOCKFILEPATH: shell.folder,
   };
   const client = "--namespace=argocd --repo-server-plaintext";
+  // With the default factor of the back-off, each repair of an Application would wait three times as long as the one before.
   const components = {
     "argocd-repo-server": "--disable-tls --address=127.0.0.1 --port=18081",
-    "argocd-application-controller": `${client} --repo-server=127.0.0.1:18081 --commit-server=127.0.0.1:18081 --persist-resource-health`,
+    "argocd-application-controller": `${client} --repo-server=127.0.0.1:18081 --commit-server=127.0.0.1:18081 --persist-resource-health --self-heal-backoff-factor=1`,
     "argocd-applicationset-controller": `${client} --argocd-repo-server=127.0.0.1:18081 --metrics-addr=0 --probe-addr=0`,
   };
   processes.use(startOnNode(east, "redis", [redis, "--bind", "127.0.0.1", "--save", ""]));
@@ -115,7 +117,7 @@ before(async () => {
 });
 after(() => processes.disposeAsync());
 
-test("the Argo CD page leads to healthy Applications and an imported service", async () => {
+step("the Argo CD page leads to healthy Applications and an imported service", async () => {
   for (const heading of ["Install", "Join"]) {
     await repository.follow(heading);
     await Promise.all(clusters.map(({ id }) => synced(`causeway-${id}`)));
@@ -129,7 +131,7 @@ test("the Argo CD page leads to healthy Applications and an imported service", a
   );
 });
 
-test("install and uninstall name the Application that would undo them", async () => {
+step("install and uninstall name the Application that would undo them", async () => {
   for (const command of ["install", "uninstall --yes"])
     await assert.rejects(
       shell.run(`causeway ${command}`, east),
@@ -137,38 +139,50 @@ test("install and uninstall name the Application that would undo them", async ()
     );
 });
 
-test("a drain is no drift, and stays when Argo CD repairs the member", async () => {
-  const patch = { spec: { drain: { reason: "upgrade" }, addresses: null } };
-  await east.kubectl.ok("patch clustersetmember west --type merge -p", [JSON.stringify(patch)]);
-  await waitForField(east, `${MEMBERS}/west`, "spec.addresses", /7300/);
-  await synced("causeway-east");
-  assert.equal(fieldOf(await east.api.find(`${MEMBERS}/west`), "spec.drain.reason"), "upgrade");
-});
+async function manageShop(): Promise<void> {
+  const applicationOf = ({ id }: TestCluster) => ({
+    apiVersion: ARGO,
+    kind: "Application",
+    metadata: named(`shop-${id}`),
+    spec: {
+      project: "default",
+      source: { repoURL: repository.url, path: `shop/${id}` },
+      destination: { name: id, namespace: "shop" },
+      syncPolicy: { automated: { prune: true, selfHeal: true } },
+    },
+  });
+  await apply(east, clusters.map(applicationOf));
+}
 
-test("an Application shows the health of exports and policies, and prunes nothing that the daemon wrote", async () => {
-  const first = await importedUids(east);
-  await repository.pushAfter(
-    'mkdir shop && cp "$DEPLOY"/examples/orders*.yaml "$DEPLOY"/examples/cart-*.yaml shop/',
-  );
-  const spec = {
-    project: "default",
-    source: { repoURL: `file://${repository.origin}`, path: "shop" },
-    destination: { name: "east", namespace: "shop" },
-    syncPolicy: { automated: { prune: true, selfHeal: true } },
-  };
-  await apply(east, [{ apiVersion: ARGO, kind: "Application", metadata: named("shop"), spec }]);
-  await synced("shop", /Progressing/); // The export of cart has no Service.
-  await repository.pushAfter(
-    "kubectl create service externalname cart --external-name cart.example --dry-run=client -o yaml > shop/cart.yaml",
-  );
-  await synced("shop", /Degraded/);
-  await repository.pushAfter("rm shop/cart.yaml shop/cart-export.yaml");
-  await synced("shop");
-  await waitForField(east, `${APPLICATIONS}/shop`, "status.resources", /"Healthy"},"kind":"FailoverPolicy"/);
-  assert.equal(await importedUids(east), first);
-});
+async function reconcile(): Promise<void> {
+  await Promise.all(clusters.flatMap(({ id }) => [synced(`causeway-${id}`), synced(`shop-${id}`)]));
+}
 
-test("a cluster that loses its label drains first, and keeps CRDs and keys", async () => {
+testManagedShop({ manageShop, reconcile }, shell, repository, [east, west]);
+
+step(
+  "an Application shows the health of exports and policies, and prunes nothing that the daemon wrote",
+  async () => {
+    const first = await importedUids(east);
+    await repository.pushAfter('cp "$DEPLOY"/examples/cart-*.yaml shop/east/');
+    await synced("shop-east", /Progressing/); // The export of cart has no Service.
+    await repository.pushAfter(
+      "kubectl create service externalname cart --external-name cart.example --dry-run=client -o yaml > shop/east/cart.yaml",
+    );
+    await synced("shop-east", /Degraded/);
+    await repository.pushAfter("rm shop/east/cart.yaml shop/east/cart-export.yaml");
+    await synced("shop-east");
+    await waitForField(
+      east,
+      `${APPLICATIONS}/shop-east`,
+      "status.resources",
+      /"Healthy"},"kind":"FailoverPolicy"/,
+    );
+    assert.equal(await importedUids(east), first);
+  },
+);
+
+step("a cluster that loses its label drains first, and keeps CRDs and keys", async () => {
   await assertUninstalls(east, west, async () => {
     await east.kubectl.ok("-n argocd label secret cluster-east causeway.dev/clusterset-");
     await waitForField(east, `${APPLICATIONS}/causeway-east`, "kind", /null/);
