@@ -90,6 +90,15 @@ test("an upgrade that replaces the pods loses no request", async (t) => {
   assert.deepEqual([...new Set(requests)], ["answered"]);
 });
 
+test("after kubectl set resources, Helm 4 needs the flag that the page names", async () => {
+  await east.kubectl.ok("-n causeway-system set resources deployment causeway --limits=memory=2Gi");
+  const upgrade =
+    "helm --kube-context east -n causeway-system upgrade causeway deploy/charts/causeway --reuse-values --wait";
+  await assert.rejects(shell.run(upgrade), /conflict with "kubectl-set"/);
+  await shell.run(`${upgrade} --set resources.limits.memory=2Gi --force-conflicts`);
+  await shell.run(upgrade);
+});
+
 test("helm uninstall drains first, and keeps CRDs and keys", async () => {
   await assertUninstalls(east, west, () => shell.run(commands("Uninstall")));
   await shell.run(
