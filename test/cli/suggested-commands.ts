@@ -28,7 +28,7 @@ export function commandsInPage(markdown: string): readonly Words[] {
     return language === "sh" ? all : [];
   });
   const spans = Array.from(markdown.replace(block, "").matchAll(/`([^`]+)`/g), ([, text = ""]) => text);
-  const start = new RegExp(String.raw`(?:^\s*|^\$ |; do |; |&& |[$<]\()${PROGRAM} +(.*)`, "s");
+  const start = new RegExp(String.raw`(?:^\s*|^\$ |; do |; |&& |[$<]\()${PROGRAM} +([^ …].*)`, "s");
   const whole = [...lines, ...spans].flatMap((text) => start.exec(text)?.[1] ?? []);
   // Pages leave out the program, as in `drain west --local`. Text that ends with an option only names it.
   const short = spans.filter(
