@@ -20,6 +20,7 @@ jobs:
           # These include the tests with Karmada, Fleet and Flux, which are built from their Go modules.
           - test:cluster -- --bare test/cluster/{failures,gitops,truth,with}/*.bare.ts
           - test:cluster -- --bare --clusters 3 test/cluster/{operate,recipes}/*.bare.ts
+          - test:cluster -- --bare test/cluster/autoscaler/autoscaler.bare.ts
           # The speed of a shared runner varies too much for the time limits.
           - test:cluster -- --failures --untimed
           - test:cluster -- --situations

@@ -4,7 +4,7 @@ import { createServer } from "node:net";
 const WORK_MS = 100;
 const sleeper = new Int32Array(new SharedArrayBuffer(4));
 
-createServer((socket) => {
+export const server = createServer((socket) => {
   socket.on("error", () => {}); // The client has given up.
   socket.write(`pod ip ${socket.localAddress}\n`);
   socket.destroy();

@@ -43,10 +43,24 @@ export async function until(what: string, check: () => unknown, timeoutMs = 120_
 }
 
 /** Waits until kube-proxy on a node sends connections to each of the pods. */
-export function untilRulesExist({ namespace }: NodeFacts, pods: readonly Pod[]): Promise<void> {
+export function untilRulesExist(node: NodeFacts, pods: readonly Pod[]): Promise<void> {
+  const parts = pods.map(({ address }) => `${address}:`);
+  return untilRulesContain(node, parts);
+}
+
+/**
+ * Waits until kube-proxy on a node has a rule for each ClusterIP. A connection before its rule would leave an entry of connection
+ * tracking that leads to no endpoint, and each connection from the same source port would be lost for two minutes.
+ */
+export function untilServiceRulesExist(node: NodeFacts, ips: readonly string[]): Promise<void> {
+  const parts = ips.map((ip) => `-A KUBE-SERVICES -d ${ip}/32 `);
+  return untilRulesContain(node, parts);
+}
+
+function untilRulesContain({ namespace }: NodeFacts, parts: readonly string[]): Promise<void> {
   return until("the rules of kube-proxy", async () => {
     const rules = await run("ip", ["netns", "exec", namespace, "iptables-save", "-t", "nat"]);
-    for (const { address } of pods) assert.ok(rules.includes(`${address}:`), address);
+    for (const part of parts) assert.ok(rules.includes(part), `no rule has "${part}"`);
   });
 }
 
