@@ -61,7 +61,7 @@ export class Findings {
 
   /** Marks the findings of a list that have begun in the present outage of gossip. These findings are the ones before the list. */
   markSinceOutage(next: readonly Finding[], isInOutage: boolean): readonly Finding[] {
-    return next.map(({ isSinceOutage: _, ...finding }) => {
+    return next.map(({ isSinceOutage: _outdated, ...finding }) => {
       const before = this.#byKey.get(keyOf(finding));
       return isInOutage && (before === undefined || before.isSinceOutage)
         ? { ...finding, isSinceOutage: true }
