@@ -91,7 +91,7 @@ test("a cluster stays dead", async () => {
   using _dead = east.daemon.stopped();
   await onCall.sees(west, {
     status: /Traffic goes to last resort: east/,
-    alert: "CausewayOnLastResort",
+    alert: "CausewayProblem NoReachableEndpoint",
     log: /its endpoints are removed where other clusters have ready ones peer=east .*shop\/web/,
   });
   await onCall.readsLog(west, /traffic moved .*to=north.us cause=east/);
