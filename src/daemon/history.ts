@@ -45,10 +45,17 @@ export class History {
     const [last, nowMs, time] = [this.table.get(service), this.#clock.wall(), this.#steadyClock.read()];
     return {
       flapsOf: (cluster, sinceMs, isOutside) => {
-        const ofPods = this.#podFailures.flapsOf(service, cluster, nowMs, sinceMs, isPaused);
+        const isSilent = this.#clusters.factsOf(cluster).verdict === "unreachable";
+        const ofPods = this.#podFailures.flapsOf(service, cluster, nowMs, sinceMs, { isPaused, isSilent });
         const outages = isPaused ? undefined : this.#clusters.flapsOf(cluster, nowMs, sinceMs, isOutside);
         const silences = this.#clusters.silencesOf(cluster, nowMs, sinceMs);
-        return ofPods.concat(outages ?? [], silences && isAwayFrom(last, cluster) ? silences : []);
+        // During a pause no check keeps traffic in a silent cluster, so each silence is an outage.
+        const isInPause =
+          isPaused && (silences?.lastFailureMs ?? 0) >= (this.#clusters.pausedSinceMs ?? nowMs);
+        return ofPods.concat(
+          outages ?? [],
+          silences && (isInPause || isAwayFrom(last, cluster)) ? silences : [],
+        );
       },
       sizes: this.sizes.inputOf(service, "import", last, time),
       outsideSizes: this.sizes.inputOf(service, "outside", last, time),

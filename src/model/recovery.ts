@@ -15,6 +15,11 @@ export function isAfterOutage(phase: SizePhase): boolean {
   return phase !== "steady" && phase !== "short";
 }
 
+export interface PodsSince {
+  readonly pods: number;
+  readonly sinceMs: number;
+}
+
 /** What is remembered about the pods of a service in one cluster. Times are monotonic, except in a {@link StoredSize}. */
 export interface SizeState {
   readonly phase: SizePhase;
@@ -25,12 +30,12 @@ export interface SizeState {
    * `pods` while the first pods of a tier start.
    */
   readonly counted: number;
-  /** The number of pods that becomes the size if it lasts. */
-  readonly settling?: { readonly pods: number; readonly sinceMs: number } | undefined;
+  /** The numbers of pods that become the size if they last, the oldest first. */
+  readonly settling?: readonly PodsSince[] | undefined;
   /** The clock by which missing pods fade out. It has a start while it runs, and else the time that it has run. */
   readonly fade?: { readonly sinceMs: number } | { readonly pausedAfterMs: number } | undefined;
   /** The size before its missing pods faded out, for as long as the warning lasts. */
-  readonly former?: { readonly pods: number; readonly sinceMs: number } | undefined;
+  readonly former?: PodsSince | undefined;
 }
 
 /** A {@link SizeState} at the time of a plan. */

@@ -87,10 +87,15 @@ export function compareOutcomes(
   if (first === last && unchanged.last === before) return atFirst;
   if (atFirst.kind === "same" && compare(unchanged.last!, last, false, dead).kind === "same") return atFirst;
   const consequence = compare(before, last, withUsage, dead);
-  const [firstText, lastText] = [first, last].map((each) => splitText(momentOf(each, dead).split));
-  return consequence.kind === "same" || firstText === lastText
-    ? consequence
-    : { ...consequence, atFirst: firstText! };
+  const end = momentOf(last, dead);
+  const [firstText, lastText] = [splitText(momentOf(first, dead).split), splitText(end.split)];
+  if (firstText === lastText) return consequence;
+  if (consequence.kind !== "same" && consequence.kind !== "reduced")
+    return { ...consequence, atFirst: firstText };
+  // The traffic ends where it is now, but moves in between.
+  const { usage, load = loadOf([{ before: end.uses, after: end.uses }]) } = consequence;
+  const movement = { kind: "moved", before: lastText, after: lastText, shares: end.split.shares } as const;
+  return { ...movement, atFirst: firstText, load, ...(usage && { usage }) };
 }
 
 /** Resolves a service again with the inputs after `losses`, and compares the results. */

@@ -80,3 +80,11 @@ test("a forecast changes no state", async () => {
     [table.get(service.cart!.service), stored],
   );
 });
+
+test("a forecast reports a move that ends where the traffic is now", async () => {
+  const service = await new ReturningService().start();
+  await service.play("", "r");
+  await service.setDrained(WEST);
+  const text = await forecast(service, { ...WEST_FAILS, change: "undrain" });
+  assert.match(text, /east -> east, gradually \(at first east 17 %, west 83 %\)/);
+});

@@ -329,3 +329,36 @@ test("with ActivePassive, the warning stays while the few pods that have returne
   await service.wait(600);
   assert.match(service.condition, /^InEffect/);
 });
+
+test("a size rises although pods are added and replaced all the time", async () => {
+  const growing = Array.from({ length: 17 }, (_, at) => 4 + at);
+  const churning = Array.from({ length: 12 }, (_, at) => 20 + (at % 2));
+  for (const counts of [growing, churning]) {
+    const service = await start(["rr", "r".repeat(30)]);
+    for (const count of counts) {
+      await service.setPods("r".repeat(count));
+      await service.wait(45);
+    }
+    assert.match(await service.play("", "rrr"), /^0 \+ 30, 3 \+ 1[67]$/);
+  }
+});
+
+test("pods that become ready one after the other are the size one minute after the last", async () => {
+  const service = await start(["rr", SIX]);
+  await service.play("rrrfff", "rrrrff", SIX);
+  await service.wait(54);
+  assert.equal(await service.play("", "r"), "0 + 6, 1 + 5");
+});
+
+test("an outage does not inherit the nearly finished fade of an earlier loss", async () => {
+  const service = await start(["r".repeat(20), "r".repeat(20)]);
+  await service.play("r".repeat(14) + FAILED, "r".repeat(14));
+  await service.wait(560);
+  assert.equal(await service.play("", "r"), "0 + 20, 1 + 19");
+});
+
+test("replacements that never start count, also if one of them is Pending", async () => {
+  const service = await start(["r".repeat(10), SIX]);
+  await service.play("rr", `rr${"-".repeat(8)}${"f".repeat(7)}`);
+  assert.equal(await service.wait(3_600), "2 + 4");
+});

@@ -16,7 +16,7 @@ export function returnWarning(imported: ImportedService): string | undefined {
   if (returning === undefined) return `${found.text}, add pods. ${IF_INTENDED}`;
   // The view of an attached Service has that Service's name, but a drain needs that of the export.
   const drain = `causeway drain ${returning.cluster} --service ${returning.record.service}`;
-  const advice = `raise minReady in the policy, or run: ${drain}`;
+  const advice = `raise minReady in the policy, or run${returning.own ? "" : ` in ${returning.cluster}`}: ${drain}`;
   return returning.own
     ? `${found.text}, add pods. Unless they belong to an attached Service, you can also ${advice}. ${IF_INTENDED}`
     : `${found.text}, ${advice}. ${IF_INTENDED}`;

@@ -1,33 +1,10 @@
 /** The rule of `deploy/manual/return.md`, as a pure function of numbers. All times are monotonic, ms. */
+
 import { type FailoverRules, isGradual } from "../../model/failover.ts";
 import { isAfterOutage, SIZE_PHASES, type SizePhase, type SizeState } from "../../model/recovery.ts";
 import { isEnough } from "../selection/tier-loads.ts";
-
-/** Another number of pods becomes the size once it has lasted this long. The surge of a rollout does not. */
-export const SETTLE_MS = 60_000;
-
-export interface Pods {
-  /** Those that exist, ready or not. */
-  readonly present: number;
-  /** Those that are ready, and not known to have failed. */
-  readonly working: number;
-}
-
-/** A cluster now, and when the service was last resolved. */
-export interface Observation {
-  readonly size: SizeState;
-  readonly before: Pods;
-  readonly now: Pods;
-  /** The pods that worked before, and exist without working now. */
-  readonly failed: number;
-  /** Whether a pod that worked before is deleted now. */
-  readonly hasDeleted: boolean;
-  /** False behind a load balancer, where a pod that was replaced looks like one that has failed. */
-  readonly isFailureCertain: boolean;
-  /** `held`: it waits for its hold. `takenOut`: it is drained or excluded, and does not count in its tier. */
-  readonly use: "normal" | "held" | "takenOut";
-  readonly weight: number;
-}
+import type { Observation, Pods } from "./observe-pods.ts";
+import { nextSettling, settle } from "./settling.ts";
 
 interface Tier {
   readonly phase: SizePhase;
@@ -54,14 +31,29 @@ export function nextSizes(
   const tier = describeTier(aged.filter(isInTier), serves);
   const counted = aged.map((each) => ({ ...each, size: followPods(each, tier, rules) }));
   const phase = nextPhase(counted.filter(isInTier), tier, rules);
-  return (phase === "steady" ? withoutReplacedPods(counted) : counted).map((each) =>
-    enterPhase(each, phase, tier, rules, nowMs),
-  );
+  return (phase === "steady" ? withoutReplacedPods(counted) : counted).map((each, at) => {
+    const { size, before } = aged[at]!;
+    // A loss in a tier that was not out has not faded yet, whatever earlier losses have.
+    const isNewLoss =
+      !isAfterOutage(size.phase) && countFading(each.size, each.now) > countFading(size, before);
+    return enterPhase(
+      isNewLoss ? { ...each, size: { ...each.size, fade: undefined } } : each,
+      phase,
+      tier,
+      rules,
+      nowMs,
+    );
+  });
 }
 
 /** The pods that count and do not fade: those that work, and those of the size that exist. */
-export function countLasting({ pods, counted }: SizeState, { present, working }: Pods): number {
+function countLasting({ pods, counted }: SizeState, { present, working }: Pods): number {
   return Math.max(working, Math.min(pods, counted, present));
+}
+
+/** The pods that count and fade: missing ones, and first pods that have not started. */
+export function countFading(size: SizeState, pods: Pods): number {
+  return Math.max(0, size.counted - countLasting(size, pods));
 }
 
 function isInTier({ use }: Observation): boolean {
@@ -75,16 +67,14 @@ function describeTier(clusters: readonly Observation[], serves: boolean): Tier {
     serves,
     isStarting:
       clusters.every(({ before }) => before.working === 0) || clusters.every(({ now }) => now.working === 0),
-    isScaledDown: serves && phase === "steady" && clusters.some(({ hasDeleted }) => hasDeleted),
+    isScaledDown: serves && phase === "steady" && clusters.some(({ deleted }) => deleted > 0),
     hasHold: clusters.some(({ use }) => use === "held"),
   };
 }
 
 /** Applies what has happened by itself since the last observation. */
 function endExpiredClocks({ size, before }: Observation, rules: FailoverRules, nowMs: number): SizeState {
-  let next = size;
-  if (size.settling && nowMs - size.settling.sinceMs >= SETTLE_MS)
-    next = { ...next, pods: settledSize(size, before), settling: undefined };
+  let next = settle(size, before, nowMs);
   if (size.fade && "sinceMs" in size.fade && nowMs - size.fade.sinceMs >= rules.returnMs) {
     const [had, left] = [Math.min(size.pods, size.counted), countLasting(size, before)];
     // With ActivePassive, only a tier that was out has got traffic back.
@@ -97,36 +87,61 @@ function endExpiredClocks({ size, before }: Observation, rules: FailoverRules, n
   return next;
 }
 
-function settledSize({ pods, counted }: SizeState, { working }: Pods): number {
-  return Math.max(working, Math.min(pods, counted));
+/** Decides which pods count. Each step works on the result of the one before. */
+function followPods(observation: Observation, tier: Tier, rules: FailoverRules): SizeState {
+  let { size } = observation;
+  for (const step of [afterFailures, afterInterruption, afterDeletions, withReplacements, withFirstPods])
+    size = { ...size, ...step({ ...observation, size }, tier, rules) };
+  return size;
 }
 
-/** Decides which pods count, from those that were added, have failed or were deleted. */
-function followPods(observation: Observation, tier: Tier, { returnMs }: FailoverRules): SizeState {
-  const { size, before, now, failed, hasDeleted, isFailureCertain, use } = observation;
-  let { pods, counted } = size;
-  // Pods that fail were needed, even if they were new.
-  if (failed > 0 && isFailureCertain) pods = Math.max(pods, before.working);
-  // A hold or a drain starts a return again, also after its pods have faded out.
-  if (size.former && (tier.hasHold || use === "takenOut")) {
-    pods = Math.max(pods, size.former.pods);
-    counted = pods;
-  }
-  if (!tier.serves) counted = Math.max(counted, pods);
-  const isScaledDown = tier.isScaledDown || (tier.serves && size.phase === "steady" && hasDeleted);
-  if (isScaledDown || returnMs === 0) counted = Math.min(counted, now.present);
-  // Starting pods count if they complete the size. Fewer are what is left after a scale-down.
-  counted = Math.max(counted, now.present >= pods ? pods : Math.min(pods, now.working + failed));
-  // The first pod of a tier must not get the traffic of all that start with it.
-  if (tier.isStarting && Math.min(before.working, now.working) === 0)
-    counted = Math.max(counted, now.present);
-  counted = Math.min(counted, Math.max(pods, now.present));
-  // These join the size as they become ready, or at once if nothing fades.
-  return {
-    ...size,
-    pods: Math.max(pods, returnMs === 0 ? counted : Math.min(counted, now.working)),
-    counted,
-  };
+type Counts = Partial<Pick<SizeState, "pods" | "counted">>;
+
+/** Pods that fail were needed, even if they were new. */
+function afterFailures({ size, before, failed, isFailureCertain }: Observation): Counts {
+  return failed > 0 && isFailureCertain ? { pods: Math.max(size.pods, before.working) } : {};
+}
+
+/** A hold or a drain starts a return again, also after its pods have faded out. */
+function afterInterruption(observation: Observation, tier: Tier): Counts {
+  const { size } = observation;
+  return size.former && isInterrupted(observation, tier)
+    ? { pods: formerSize(size), counted: formerSize(size) }
+    : {};
+}
+
+function isInterrupted({ use }: Observation, { hasHold }: Tier): boolean {
+  return hasHold || use === "takenOut";
+}
+
+/** After a scale-down, only the present pods count. If the tier is out, all deleted pods are missing instead. */
+function afterDeletions(
+  { size, now, deleted }: Observation,
+  tier: Tier,
+  { returnMs }: FailoverRules,
+): Counts {
+  const counted = tier.serves ? size.counted : Math.max(size.counted, size.pods);
+  const isScaledDown = tier.isScaledDown || (tier.serves && size.phase === "steady" && deleted > 0);
+  return { counted: isScaledDown || returnMs === 0 ? Math.min(counted, now.present) : counted };
+}
+
+/** Starting pods count if they bring the cluster close to its size. Fewer belong to a new, smaller size. */
+function withReplacements({ size, now, failed }: Observation, _tier: Tier, rules: FailoverRules): Counts {
+  const pods = isEnough(now.present, size.pods, rules) ? now.present : now.working + failed;
+  return { counted: Math.max(size.counted, Math.min(size.pods, pods)) };
+}
+
+/**
+ * The first pod of a tier must not get the traffic of all that start with it. So these count while they exist, and join the size as
+ * they become ready, or at once if nothing fades.
+ */
+function withFirstPods({ size, before, now }: Observation, tier: Tier, { returnMs }: FailoverRules): Counts {
+  const isFirst = tier.isStarting && Math.min(before.working, now.working) === 0;
+  const counted = Math.min(
+    Math.max(size.counted, isFirst ? now.present : 0),
+    Math.max(size.pods, now.present),
+  );
+  return { counted, pods: Math.max(size.pods, returnMs === 0 ? counted : Math.min(counted, now.working)) };
 }
 
 /** A tier with enough pods does not miss those of a drained cluster, and misses none once another cluster has grown. */
@@ -175,36 +190,17 @@ function enterPhase(
   const { size, now, use } = observation;
   const lacksNothing = tier.serves ? use !== "held" && now.working >= size.counted : size.counted === 0;
   const phase = lacksNothing ? "steady" : ofTier;
-  const isInterrupted = tier.hasHold || use === "takenOut";
-  const isNewLoss = size.phase === "steady" && phase !== "steady";
+  const fade = isInterrupted(observation, tier)
+    ? { pausedAfterMs: 0 }
+    : nextFade(size.fade, tier.serves, nowMs);
   return {
     phase,
     pods: size.pods,
     counted: size.counted,
     settling: nextSettling(observation, ofTier, nowMs),
-    fade:
-      size.counted > countLasting(size, now)
-        ? nextFade(isInterrupted || isNewLoss ? undefined : size.fade, tier.serves && !isInterrupted, nowMs)
-        : undefined,
+    fade: countFading(size, now) > 0 ? fade : undefined,
     former: nextFormer(observation, phase, tier, rules, nowMs),
   };
-}
-
-/**
- * A larger number must stay the same for the whole time, and a smaller one must not fall further. While a tier lacks pods, new ones
- * replace those, and raise no size.
- */
-function nextSettling(
-  { size, now, use }: Observation,
-  ofTier: SizePhase,
-  nowMs: number,
-): SizeState["settling"] {
-  const pods = settledSize(size, now);
-  const maySettle = pods > size.pods ? ofTier !== "short" && ofTier !== "returning" : use === "normal";
-  if (pods === size.pods || !maySettle) return undefined;
-  const { settling } = size;
-  const continues = settling && (pods === settling.pods || (settling.pods < pods && pods < size.pods));
-  return continues ? settling : { pods, sinceMs: nowMs };
 }
 
 function nextFade(fade: SizeState["fade"], runs: boolean, nowMs: number): SizeState["fade"] {

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import type { ImportedCluster, ImportedService, SizeInput } from "../../model/imported-service.ts";
 import { byText, type ClusterId, type ServiceName } from "../../model/names.ts";
 import type { SizeView, StoredSize } from "../../model/recovery.ts";
@@ -66,7 +67,10 @@ export class SizeHistory {
       const now = this.#clustersOf(service, view, table.get(service)).find(
         ({ cluster }) => cluster === size.cluster,
       );
-      if (now === undefined || !isStillTrue(size, now)) continue;
+      if (now === undefined) continue;
+      const isSame =
+        now.size !== undefined && isDeepStrictEqual(toStored(service, view, now, wallOffsetMs), size);
+      if (!isSame && !isStillTrue(size, now)) continue;
       if (isWorthStoring(now)) this.#listed.set(key, { size, neededAtMs: nowMs });
       else if (nowMs - neededAtMs < LINGER_MS) this.#listed.set(key, { size, neededAtMs });
     }

@@ -1,15 +1,10 @@
 /** Converts between the sizes of a result and those that another process can continue with. */
+import type { FailoverRules } from "../../model/failover.ts";
 import type { ImportedCluster, SizeInput } from "../../model/imported-service.ts";
 import type { ClusterId, ServiceName } from "../../model/names.ts";
-import {
-  type ClusterSize,
-  isAfterOutage,
-  type SizeState,
-  type SizeView,
-  type StoredSize,
-} from "../../model/recovery.ts";
+import type { ClusterSize, SizeState, SizeView, StoredSize } from "../../model/recovery.ts";
+import { hashText } from "../selection/hash.ts";
 import { countReadyPods } from "../table/compact-endpoints.ts";
-import type { Pods } from "./next-sizes.ts";
 
 /** Whether a new process would find another size. It finds that of a dead cluster whose pods are still listed as ready. */
 export function isWorthStoring(cluster: ImportedCluster): boolean {
@@ -26,9 +21,10 @@ export function toStored(
   { cluster, size }: ImportedCluster,
   wallOffsetMs: number,
 ): StoredSize {
-  const { phase, pods, counted, fade, former, policy } = size!;
+  const { phase, pods, counted, present, fade, former, policy } = size!;
   const key = { cluster, service, view, pods };
-  if (!isAfterOutage(phase) && !fade && !former) return { ...key, phase: "steady" };
+  const isDerivable = phase === "steady" || (phase === "short" && present >= pods);
+  if (isDerivable && !fade && !former) return { ...key, phase: "steady" };
   const hasFaded = fade && ("sinceMs" in fade || fade.pausedAfterMs > 0);
   const times = shiftTimes({ fade: hasFaded ? fade : undefined, former }, wallOffsetMs);
   return { ...key, phase: phase === "out" ? "returning" : phase, counted, policy, ...times };
@@ -43,19 +39,19 @@ export function isStillTrue({ pods }: StoredSize, cluster: ImportedCluster): boo
 
 /**
  * Chooses between the size of the last result and a stored one. A size from another policy is no history.
- * @param before the pods of the last result
+ * @param working the working pods of the last result
  */
 export function chooseHistory(
   last: ClusterSize | undefined,
   cluster: ClusterId,
   policy: number,
-  before: Pods,
+  working: number,
   input: SizeInput,
 ): SizeState | undefined {
   const own = last?.policy === policy ? last : undefined;
   const stored = input.stored?.get(cluster);
   if (stored === undefined || (stored.policy ?? policy) !== policy || !knowsMore(stored, own)) return own;
-  const { phase, pods, counted = Math.min(pods, before.working) } = stored;
+  const { phase, pods, counted = Math.min(pods, working) } = stored;
   return { phase, pods, counted, ...shiftTimes(stored, -input.wallOffsetMs, input.nowMs) };
 }
 
@@ -76,4 +72,13 @@ function shiftTimes(
     fade: fade && "sinceMs" in fade ? { sinceMs: shift(fade.sinceMs) } : fade,
     former: former && { pods: former.pods, sinceMs: shift(former.sinceMs) },
   };
+}
+
+const hashes = new WeakMap<FailoverRules, number>();
+
+/** Identifies the settings that say where traffic goes. An edit of these applies at once, so it ends all returns. */
+export function policyHash(rules: FailoverRules): number {
+  return hashes.getOrInsertComputed(rules, ({ tiers, after, mode, minReady, overprovisioning, weights }) =>
+    hashText(JSON.stringify([tiers, after, mode, minReady, overprovisioning, weights])),
+  );
 }

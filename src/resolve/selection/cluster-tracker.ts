@@ -34,6 +34,7 @@ export class ClusterTracker {
   readonly #rtts = new Map<ClusterId, ShortestRtt>();
   #facts: ReadonlyMap<ClusterId, ClusterFacts> = new Map();
   #allUnreachableSinceMs: number | undefined;
+  #pausedSinceMs: number | undefined;
 
   constructor(options: ClusterTrackerOptions) {
     this.#options = options;
@@ -44,6 +45,11 @@ export class ClusterTracker {
   /** See {@link findTotalOutage}. */
   get allUnreachableSinceMs(): number | undefined {
     return this.#allUnreachableSinceMs;
+  }
+
+  /** When this process has noticed the present pause of the checks. */
+  get pausedSinceMs(): number | undefined {
+    return this.#pausedSinceMs;
   }
 
   get self(): ClusterId {
@@ -67,6 +73,7 @@ export class ClusterTracker {
       members.map((member) => [member.cluster, this.#createFacts(member, this.#shortestRtt(member, nowMs))]),
     );
     for (const cluster of this.#rtts.keys()) if (!this.#facts.has(cluster)) this.#rtts.delete(cluster);
+    this.#pausedSinceMs = this.factsOf(this.self).pause && (this.#pausedSinceMs ?? nowMs);
     const changed = new Set<ClusterId>();
     for (const cluster of new Set([...before.keys(), ...this.#facts.keys()])) {
       if (isDeepStrictEqual(before.get(cluster), this.#facts.get(cluster))) continue;

@@ -181,9 +181,11 @@ function calculateLoads(
 }
 
 /** The present pods, without starting ones that do not count in the size. */
-function countExpected({ imported: { size, backingPods }, pool, pods }: Member): number {
+function countExpected({ imported: { size, backingPods }, eligibility, pool, pods }: Member): number {
   const starting = size === undefined ? 0 : Math.max(0, size.present - size.expected);
-  return Math.max(pods.total - starting, backingPods?.ready ?? pool.ready.length + pool.leftOut.length);
+  // A cluster that had expired before a restart can be listed with its old pods again.
+  const ready = hasFailed(eligibility) ? 0 : (backingPods?.ready ?? pool.ready.length + pool.leftOut.length);
+  return Math.max(pods.total - starting, ready);
 }
 
 /** @param candidates all clusters, because one that has lost all its endpoints is no member of the group */

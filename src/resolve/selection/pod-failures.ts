@@ -100,17 +100,18 @@ export class PodFailures {
     }
   }
 
-  /** The failures from which the cluster has recovered. */
+  /** The failures from which the cluster has recovered. A new silence of its daemon replaces an adopted one. */
   flapsOf(
     service: ServiceName,
     cluster: ClusterId,
     nowMs: number,
     sinceMs: number,
-    isPaused = false,
+    { isPaused = false, isSilent = false } = {},
   ): readonly Flaps[] {
     const flaps = this.#byService.get(service);
     if (flaps === undefined) return [];
-    const found = keysOf(cluster, isPaused).flatMap((key) => flaps.flapsOf(key, nowMs, sinceMs) ?? []);
+    const keys = keysOf(cluster, isPaused).filter((key) => !isSilent || key !== silenceFlapKey(cluster));
+    const found = keys.flatMap((key) => flaps.flapsOf(key, nowMs, sinceMs) ?? []);
     return found.map((each) => ({ ...each, isOfPods: true }));
   }
 

@@ -122,3 +122,26 @@ test("readRecovery skips invalid items and keeps the others", () => {
   });
   assert.deepEqual([sizes.length, failures.length], [1, 1]);
 });
+
+test("pods that fail soon after a scale-down still count after a restart", async () => {
+  const first = await new Replica().start(["r".repeat(12), "r".repeat(6)]);
+  assert.equal(await first.play("rrrrr", "rffff"), "5 + 0, 1 + 3");
+  assert.equal(await (await first.restart()).wait(3_600), "1 + 3");
+});
+
+test("the rollout of a drained cluster is stored once", async () => {
+  const replica = await new Replica().start();
+  await replica.setDrained(EAST);
+  const stored = new Set<string>();
+  for (const pods of ["rrrrrrf", "-rrrrrr", "frrrrrr", "rrrrrr"]) {
+    await replica.play(pods);
+    stored.add(JSON.stringify(replica.store()[0]!.status.recovery));
+  }
+  assert.equal(stored.size, 1);
+});
+
+test("an expired cluster whose old pods are relayed after a restart takes no traffic from its tier", async () => {
+  const first = await new Replica().start(["rrr", "", "rrrrrr"], { tiers: SHARED_TIER });
+  const second = await first.restart(first.store(), "unreachable");
+  assert.equal(await second.setPods("rrr", "r".repeat(9)), "3 + 0 + 0");
+});

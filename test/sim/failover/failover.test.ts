@@ -2,9 +2,11 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import type { DataPlane } from "../../../src/model/data-plane.ts";
+import { checkLaws } from "./laws/laws.ts";
 import { playFailover, WORLDS, type WorldName } from "./play.ts";
 
 const SEEDS = 8;
+const LAW_SEEDS = [50, 64, 95, 111];
 /** Seeds that have found a fault. */
 const REGRESSIONS = {
   9: "an IP family is removed while the derived Service has a selector",
@@ -87,6 +89,12 @@ test("the path check moves traffic in time, and only with evidence", async () =>
 
 test("probes move traffic from programs that hang, also beside other failures and across a restart", async () => {
   for (let seed = SEEDS; seed < 2 * SEEDS; seed += 1) await playFailover(seed, "probes");
+});
+
+test("each law applies to some of the histories", async () => {
+  const laws = new Set<string>();
+  for (const seed of LAW_SEEDS) for (const law of (await checkLaws(seed)).keys()) laws.add(law);
+  assert.equal(laws.size, 7);
 });
 
 test("sim:failover prints its usage for --help, and after the error for an unknown option", () => {

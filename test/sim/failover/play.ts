@@ -32,7 +32,7 @@ export const WORLDS = {
   day: (seed) => play(seed, new DayWorld(`day ${seed}`), DAY_STEPS),
   quiet: (seed) => play(seed, new QuietWorld(`quiet ${seed}`), QUIET_STEPS),
   terms: (seed) => play(seed, new TermWorld(`terms ${seed}`), TERM_STEPS),
-  laws: checkLaws,
+  laws: async (seed) => void (await checkLaws(seed)),
   networks: playTwoNetworks,
 } satisfies Record<string, (seed: number, dataPlane: DataPlane) => Promise<void>>;
 export type WorldName = keyof typeof WORLDS;

@@ -42,7 +42,8 @@ interface Variant {
   readonly prepare?: (run: Run, step: Step, at: number) => Promise<unknown>;
 }
 
-export async function checkLaws(seed: number): Promise<void> {
+/** @returns how often each law has been applied */
+export async function checkLaws(seed: number): Promise<ReadonlyMap<string, number>> {
   const random = seededRandom(`laws ${seed}`);
   const start = randomStart(random);
   const setup = randomSetup(
@@ -53,16 +54,21 @@ export async function checkLaws(seed: number): Promise<void> {
   const judge = new Judge(seed, history);
   const base = await checkForecasts(history, judge);
   for (const [at, moments] of base.entries()) {
-    judge.check("a loss attracts nothing", at, () => checkLoss(moments));
-    judge.check("Freeze freezes", at, () => checkFreeze(moments, setup));
-    judge.check("a pause erases no size", at, () => checkPauseKeepsSizes(moments));
+    const { loses, prediction } = moments.step;
+    if (loses !== undefined) judge.check("a loss attracts nothing", at, () => checkNoGain(loses, moments));
+    if (isFrozenSilence(moments.step, setup))
+      judge.check("Freeze freezes", at, () => checkNoGain(EAST, moments));
+    if (prediction?.kind === "pause")
+      judge.check("a pause erases no size", at, () => checkSizesStay(moments));
   }
   await checkRestarts(history, base, judge, random);
   await checkIdle(history, base, judge, random);
   await checkPauses(history, base, judge);
+  return judge.counts;
 }
 
 class Judge {
+  readonly counts = new Map<string, number>();
   readonly #seed: number;
   readonly #history: History;
 
@@ -73,6 +79,7 @@ class Judge {
 
   /** @throws Error with the history up to the step, if the check throws */
   check(law: string, at: number, check: () => void): void {
+    this.counts.set(law, (this.counts.get(law) ?? 0) + 1);
     try {
       check();
     } catch (cause) {
@@ -116,10 +123,12 @@ async function checkForecasts(history: History, judge: Judge): Promise<readonly 
     prepare: async (run, step, at) => checks.set(at, await predict(run, step, isLong(steps[at - 1]))),
   });
   for (const [at, { step, first, last }] of base.entries()) {
+    const check = checks.get(at);
+    if (check === undefined) continue;
     // A forecast does not wait for the expiry of a dead cluster.
     const hasExpiry = clustersOf(last).some(({ eligibility }) => eligibility?.kind === "expired");
     judge.check("a forecast comes true", at, () =>
-      checks.get(at)?.(first, isLong(step) && !hasExpiry ? last : undefined),
+      check(first, isLong(step) && !hasExpiry ? last : undefined),
     );
   }
   return base;
@@ -141,23 +150,16 @@ function checkNoGain(cluster: string, { before, first }: Moments): void {
     );
 }
 
-function checkLoss(moments: Moments): void {
-  const { loses } = moments.step;
-  if (loses !== undefined) checkNoGain(loses, moments);
-}
-
-function checkFreeze(moments: Moments, { rules }: Setup): void {
-  const { loses, isSilence, state } = moments.step;
+function isFrozenSilence({ loses, isSilence = false, state }: Step, { rules }: Setup): boolean {
   const others = state.clusters.slice(1);
   const { silentSince = 0 } = others.find(({ id }) => id === loses) ?? {};
   const isCovered = others.every(
     (each) => (each.silentSince ?? Number.POSITIVE_INFINITY) <= silentSince + SAME_OUTAGE_SECONDS,
   );
-  if (isSilence && isCovered && rules?.onIsolation === "freeze") checkNoGain(EAST, moments);
+  return isSilence && isCovered && rules?.onIsolation === "freeze";
 }
 
-function checkPauseKeepsSizes({ step, before, first }: Moments): void {
-  if (step.prediction?.kind !== "pause") return;
+function checkSizesStay({ before, first }: Moments): void {
   const now = clustersOf(first);
   for (const [at, { cluster, size }] of clustersOf(before).entries())
     if (size !== undefined && size.counted > size.present)
@@ -193,7 +195,7 @@ async function checkRestarts(
     );
 }
 
-/** The variant has a further port without pods, a further tier without an export, or a further export in a last tier. */
+/** The variant has a further port without pods, a further tier without an export, or a further export, until that gets traffic. */
 async function checkIdle(
   history: History,
   base: readonly Moments[],

@@ -16,7 +16,7 @@ import { VirtualClock } from "../../../support/virtual-clock.ts";
 import { seededRandom } from "../../world/random.ts";
 import { FailoverCluster } from "../cluster.ts";
 import { SimulatedDaemon } from "../daemon.ts";
-import { memberRecord } from "../gossip.ts";
+import { type Log, memberRecord } from "../gossip.ts";
 import { SECOND_MS, UNKNOWN_MS } from "../scene.ts";
 import type { Cluster, Setup, State } from "./history.ts";
 import { ADMIN, endpointOf, Peer, setNodes } from "./peer.ts";
@@ -36,8 +36,8 @@ export class Run implements AsyncDisposable {
   readonly #hasIdlePort: boolean;
   readonly #cluster: FailoverCluster;
   readonly #peers = new Map<ClusterId, Peer>();
-  /** Each export keeps the annotation of its last promotion. */
-  readonly #claims = new Map<ClusterId, TermClaim>();
+  /** The last log of each peer that has left it. */
+  readonly #sent = new Map<ClusterId, Log>();
   readonly #startedMs = new Map<SimulatedDaemon, number>();
   #state: State;
 
@@ -85,7 +85,16 @@ export class Run implements AsyncDisposable {
     this.#state = state;
     this.#writeObjects(before);
     await this.clock.advance(0);
-    for (const daemon of this.#startedMs.keys()) this.#inform(daemon);
+    const conclusionsOf = ({ clusters }: State) =>
+      clusters.map(({ path, pods }) => [
+        path,
+        pods.flatMap(({ address, finding }) => (finding ? [address, finding] : [])),
+      ]);
+    for (const daemon of this.#startedMs.keys()) {
+      this.#inform(daemon);
+      if (!isDeepStrictEqual(conclusionsOf(state), conclusionsOf(before)))
+        daemon.pipeline.resolver.enqueue([CART]);
+    }
     await this.#settle();
   }
 
@@ -158,13 +167,8 @@ export class Run implements AsyncDisposable {
 
   /** Writes what has changed to the API servers. */
   #writeObjects(before: State | undefined): void {
-    const { clusters, isPaused, primary } = this.#state;
+    const { clusters, isPaused } = this.#state;
     const [east] = clusters as [Cluster];
-    if (primary !== undefined)
-      this.#claims.set(primary.cluster, {
-        term: primary.term,
-        ...(primary.isCleared && { isCleared: true }),
-      });
     for (const [at, each] of clusters.entries()) {
       const { id, weight, drain } = each;
       if (isDeepStrictEqual(each, before?.clusters[at]) && isPaused === before?.isPaused) continue;
@@ -178,7 +182,7 @@ export class Run implements AsyncDisposable {
     }
     setNodes(this.#cluster.api, east);
     this.#cluster.setPods(CART, east.pods.map(endpointOf));
-    const { term, isCleared } = this.#claims.get(EAST) ?? { term: 0 };
+    const { term, isCleared } = this.#claimOf(EAST) ?? { term: 0 };
     const annotations = defined({
       [TERM_ANNOTATION]: isCleared ? `${term}:cleared` : String(term),
       [DRAIN_ANNOTATION]: east.drain === "export" ? "true" : undefined,
@@ -186,6 +190,14 @@ export class Run implements AsyncDisposable {
     this.#cluster.api.edit(EXPORTS, CART, (object) => {
       object.metadata = { ...fields(object.metadata), annotations: fields(annotations) };
     });
+  }
+
+  /** As after `causeway promote`, only one export has a term. */
+  #claimOf(cluster: ClusterId): TermClaim | undefined {
+    const { primary } = this.#state;
+    return primary?.cluster === cluster
+      ? { term: primary.term, ...(primary.isCleared && { isCleared: true }) }
+      : undefined;
   }
 
   /** Gives a daemon what gossip and the node check would. */
@@ -205,11 +217,12 @@ export class Run implements AsyncDisposable {
     const connected = clusters.filter(({ silentSince }) => silentSince === undefined);
     daemon.gossip.setMembers(members, 2 * connected.length <= clusters.length);
     for (const each of connected.slice(1)) {
-      const options = { ...this.#setup, claim: this.#claims.get(each.id), hasIdlePort: this.#hasIdlePort };
-      daemon.gossip.receive(this.#peers.get(each.id)!.logOf(each, options));
+      const options = { ...this.#setup, claim: this.#claimOf(each.id), hasIdlePort: this.#hasIdlePort };
+      this.#sent.set(each.id, this.#peers.get(each.id)!.logOf(each, options));
     }
+    // Any connected peer relays the logs of silent ones.
+    if (connected.length > 1) for (const log of this.#sent.values()) daemon.gossip.receive(log);
     const down = clusters[0]!.pods.filter(({ isNodeDown }) => isNodeDown);
     daemon.kubernetes.controllers!.exports.nodes.setDown(new Set(down.map((pod) => endpointOf(pod).node!)));
-    daemon.pipeline.resolver.enqueueAll();
   }
 }
