@@ -18,6 +18,7 @@ import { HANGING_PROGRAMS } from "./staged/probe-case.ts";
 import { REPORT_CASES } from "./staged/report-cases.ts";
 import { formatTable, type Result, staleEntryLines, summaryOf } from "./staged/results.ts";
 import { RETURN_CASES } from "./staged/return-cases.ts";
+import { SCALING_CASES } from "./staged/scaling-cases.ts";
 import {
   NETWORK_POLICIES,
   REUSED_SOURCE_PORTS,
@@ -41,6 +42,7 @@ const STEPS: readonly (Case | Group)[] = [
   ...REPORT_CASES,
   ...HARM_CASES,
   ...RETURN_CASES,
+  SCALING_CASES,
   NETWORK_POLICIES,
   SERVICE_CHANGES,
   ROLLOUT,
