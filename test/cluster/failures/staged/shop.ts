@@ -1,10 +1,17 @@
 import assert from "node:assert/strict";
-import { run } from "../../commands.ts";
 import type { NodeFacts } from "../../harness/facts.ts";
 import { resourcePath, type TestCluster } from "../../support/test-cluster.ts";
 import { isOf, type Request, Traffic } from "../../support/traffic.ts";
 import { readConntrack, type TrackedConnection } from "./conntrack.ts";
-import { createNamespace, deletePods, type Pod, SHOP_POD, startPods, until } from "./pods.ts";
+import {
+  createNamespace,
+  deletePods,
+  type Pod,
+  SHOP_POD,
+  startPods,
+  until,
+  untilServiceRulesExist,
+} from "./pods.ts";
 import { PORT_NAME, type Route, type Routes } from "./routes.ts";
 import { ALL_SERVICES, NO_STANDBY, type ServiceKind } from "./services.ts";
 
@@ -82,7 +89,7 @@ export class Shop implements AsyncDisposable {
     await this.#options.beforeExport?.(this);
     await Promise.all(this.services.map((service) => this.#export(service)));
     this.#ips.set(CONTROL, (await client.service(namespace, this.services[0]!.name))!.spec.clusterIP!);
-    await this.#untilRulesExist();
+    await untilServiceRulesExist(this.clientPod.node, [...this.#ips.values()]);
     const targets = Object.fromEntries([...this.#ips].map(([name, ip]) => [name, `tcp=${ip}`]));
     for (const { name, isResolved } of this.services)
       if (isResolved) targets[name] = `tcp=${name}.${namespace}.svc.clusterset.local`;
@@ -169,21 +176,31 @@ export class Shop implements AsyncDisposable {
     const lost = this.traffic.since(sinceMs).filter(({ pod }) => pod === undefined);
     let current: readonly TrackedConnection[] | undefined;
     for (const request of lost.filter((each) => !this.#losses.has(each))) {
-      const service = this.services.find(({ name }) => name === request.target);
-      const withdrawn = service === undefined ? [] : this.#withdrawnAt(service, request.atMs);
-      if (withdrawn.length > 0) current ??= await readConntrack(this.clientPod.node);
-      const staleEntry = [...(current ?? []), ...this.#rememberedFor(request)].find(
-        ({ source, sourcePort, destination, endpoint, existedAtMs, expiresAtMs }) =>
-          sourcePort === request.sourcePort &&
-          source === this.clientPod.address &&
-          destination === this.#ips.get(request.target) &&
-          existedAtMs < request.atMs &&
-          request.atMs < expiresAtMs &&
-          withdrawn.includes(endpoint),
-      );
+      if (this.#withdrawnFor(request).length > 0) current ??= await readConntrack(this.clientPod.node);
+      const staleEntry = this.findStaleEntry(request, current);
       this.#losses.set(request, { ...request, ...(staleEntry && { staleEntry }) });
     }
     return lost.map((request) => this.#losses.get(request)!);
+  }
+
+  /**
+   * Finds the older entry of connection tracking that has led a connection to a withdrawn endpoint.
+   * @param current entries besides the remembered ones
+   */
+  findStaleEntry(
+    request: Request,
+    current: readonly TrackedConnection[] = [],
+  ): TrackedConnection | undefined {
+    const withdrawn = this.#withdrawnFor(request);
+    return [...current, ...this.#rememberedFor(request)].find(
+      ({ source, sourcePort, destination, endpoint, existedAtMs, expiresAtMs }) =>
+        sourcePort === request.sourcePort &&
+        source === this.clientPod.address &&
+        destination === this.#ips.get(request.target) &&
+        existedAtMs < request.atMs &&
+        request.atMs < expiresAtMs &&
+        withdrawn.includes(endpoint),
+    );
   }
 
   /** A lost connection, and the current and remembered entries of connection tracking with its source port. */
@@ -211,8 +228,10 @@ export class Shop implements AsyncDisposable {
     );
   }
 
-  /** The addresses that a service has used before this time, and no longer used then. */
-  #withdrawnAt(service: ServiceKind, atMs: number): readonly string[] {
+  /** The addresses that the service of a request had used, and no longer used when the request began. */
+  #withdrawnFor({ target, atMs }: Request): readonly string[] {
+    const service = this.services.find(({ name }) => name === target);
+    if (service === undefined) return [];
     const earlier = this.routesOf(service, 0).filter((route) => route.atMs <= atMs);
     const used = new Set(earlier.flatMap(({ inUse }) => inUse));
     return [...used.difference(new Set(earlier.at(-1)!.inUse))];
@@ -227,19 +246,6 @@ export class Shop implements AsyncDisposable {
     ]);
     this.clientPod = started[0][0]!;
     this.#parts.defer(() => deletePods(client, namespace, started.flat()));
-  }
-
-  /**
-   * Waits until kube-proxy has a rule for each IP of this shop. A connection before its rule would leave an entry of connection
-   * tracking that leads to no endpoint, and each connection from the same source port would be lost for two minutes.
-   */
-  #untilRulesExist(): Promise<void> {
-    const { namespace } = this.clientPod.node;
-    return until(`the rules of kube-proxy for ${this.namespace}`, async () => {
-      const rules = await run("ip", ["netns", "exec", namespace, "iptables-save", "-t", "nat"]);
-      for (const [name, ip] of this.#ips)
-        assert.ok(rules.includes(`-A KUBE-SERVICES -d ${ip}/32 `), `no rule for ${name} (${ip})`);
-    });
   }
 
   async #export(service: ServiceKind): Promise<void> {

@@ -4,9 +4,10 @@ import type { TrafficStats } from "../../support/traffic.ts";
 import { addRule, rollOut } from "../../truth/faults.ts";
 import { AFTER_RESTART_MS, blockGossip } from "./cluster-cases.ts";
 import { SYSTEM, turnCheckOff } from "./daemon-pods.ts";
-import { until } from "./pods.ts";
+import { type Pod, until } from "./pods.ts";
 import { FIRST_CHECKS_MS, openSmallShop } from "./service-cases.ts";
 import { ACTIVE_PASSIVE } from "./services.ts";
+import type { Shop } from "./shop.ts";
 import { type Case, OBSERVED_MS, type Stage } from "./stage.ts";
 
 /** Pods change while their cluster cannot report it, and the pods of the main shop there respond. */
@@ -28,6 +29,7 @@ export const STALE_CASES: readonly Case[] = [
         isFailed,
       });
 
+      await shop.rememberEntries();
       // A node reuses an address only after 252 others, so this rule gives it to the other pod.
       const sinceMs = Date.now();
       await addRule(
@@ -35,14 +37,8 @@ export const STALE_CASES: readonly Case[] = [
         `PREROUTING -t nat -d ${deleted.address} -j DNAT --to-destination ${other.address}`,
         stage.undo,
       );
-      const assertNoneStrayed = () =>
-        assert.equal(
-          shop.traffic.since(sinceMs).filter(({ pod }) => pod === other.address).length,
-          0,
-          "connections have reached the other application",
-        );
       await sleep(OBSERVED_MS);
-      assertNoneStrayed();
+      assertStaysOut(shop, deleted, other, sinceMs);
       await stage.expectStatus(1, /may\s+now\s+be\s+another\s+pod/);
       await rollOut(stage.client, SYSTEM, "causeway");
       await sleep(AFTER_RESTART_MS);
@@ -50,7 +46,10 @@ export const STALE_CASES: readonly Case[] = [
       await outage.disposeAsync();
       await until("the withdrawal", () => assert.ok(!shop.routesOf(ACTIVE_PASSIVE)[0].listed.some(isFailed)));
       await shop.untilHealthy();
-      assertNoneStrayed();
+      const count = assertStaysOut(shop, deleted, other, sinceMs);
+      stage.notes.push(
+        `older entries of connection tracking led ${count} connections to the other application`,
+      );
     },
   },
   {
@@ -79,6 +78,25 @@ export const STALE_CASES: readonly Case[] = [
     },
   },
 ];
+
+/**
+ * Asserts that no slice has the address of the deleted pod in use, and that no connection has reached the other pod. The exception is
+ * a connection from the source port of one that the deleted pod has lost: its entry of connection tracking lasts for two minutes.
+ * @returns the number of those connections
+ */
+function assertStaysOut(shop: Shop, deleted: Pod, other: Pod, sinceMs: number): number {
+  for (const service of shop.services) {
+    const isUsed = shop.routesOf(service, sinceMs).some(({ inUse }) => inUse.includes(deleted.address));
+    assert.ok(!isUsed, `${service.name} has used ${deleted.address} again`);
+  }
+  const strayed = shop.traffic.since(sinceMs).filter(({ pod }) => pod === other.address);
+  const unexplained = strayed.filter((request) => shop.findStaleEntry(request) === undefined);
+  assert.ok(
+    unexplained.length === 0,
+    `connections have reached the other application: ${JSON.stringify(unexplained)}`,
+  );
+  return strayed.length;
+}
 
 async function loseContact(stage: Stage, undo: AsyncDisposableStack): Promise<void> {
   await blockGossip(stage, undo);
