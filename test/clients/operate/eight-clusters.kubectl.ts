@@ -105,6 +105,12 @@ test("whatif sums up the loss of a region, and lists each service once", async (
   assert.equal(output.match(/shop\/queue/g)?.length, 1);
 });
 
+test("explain says that a name in cluster.local does not reach the other clusters", async (t) => {
+  t.diagnostic(
+    await expectCommand("explain cart.shop.svc.cluster.local", 2, /cart\.shop\.svc\.clusterset\.local/),
+  );
+});
+
 test("drain with a pattern names the contexts, and services marks the drained cluster", async (t) => {
   const cart = `us-1 --service shop/cart ${PROD}`;
   assertShort(

@@ -1,4 +1,5 @@
 /** Eight clusters with 200 services. To use them by hand: `npm exec -c 'node test/clients/operate/eight-clusters.ts'`. */
+import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -11,6 +12,7 @@ import { eventually } from "../../support/eventually.ts";
 import { startDemoOnFreePorts } from "../../support/start-demo.ts";
 
 const FIRST_PORT_BASE = 17_900;
+const IMPORTS: ResourceName = "serviceimports.multicluster.x-k8s.io";
 const REGIONS = { eu: "eu-west-1", us: "us-east-1", ap: "ap-south-1" } as const;
 const IDS = ["eu-1", "eu-2", "eu-3", "us-1", "us-2", "us-3", "ap-1", "ap-2"];
 const NAMESPACES = "shop payments search media accounts billing shipping support catalog analytics".split(
@@ -21,9 +23,9 @@ const NAMES =
     " ",
   );
 /** The clusters in Asia lack this namespace. */
-export const MISSING_NAMESPACE = "analytics";
+const MISSING_NAMESPACE = "analytics";
 
-export interface EightClusters extends Demo {
+interface EightClusters extends Demo {
   /** Has contexts as EKS names them, and one more whose login fails. */
   readonly userKubeconfig: string;
 }
@@ -58,11 +60,23 @@ export async function startEightClusters(folder: string): Promise<EightClusters>
       for (const place of places)
         exportService(clusters[place % clusters.length]!, { namespace, name }, first * NAMES.length + at);
     }
+    // One namespace at a time, so that the API servers, which share this process, keep answering in time.
+    for (const { id, api } of clusters)
+      await eventually(
+        `${id} imports ${namespace}`,
+        () =>
+          api.storage.list(IMPORTS).filter(({ metadata }) => metadata.namespace === namespace).length ===
+          NAMES.length,
+      );
   }
   for (const cluster of demo.clusters)
-    await eventually(`${cluster.id} has all services`, async () => {
+    await eventually(`${cluster.id} is healthy`, async () => {
       const { imports, problems } = await status(cluster);
-      return imports.length === 200 && problems.every(({ severity }) => severity === "info");
+      assert.equal(imports.length, NAMESPACES.length * NAMES.length);
+      assert.deepEqual(
+        problems.filter(({ severity }) => severity !== "info"),
+        [],
+      );
     });
   const userKubeconfig = `${folder}/user-kubeconfig`;
   writeFileSync(userKubeconfig, JSON.stringify(kubeconfigOf(demo)), { mode: 0o600 });
