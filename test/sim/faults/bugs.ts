@@ -177,4 +177,32 @@ export const BUGS: readonly Bug[] = [
     becomes: '(probed ?? pathEvidence) === "responsive"',
     world: "day",
   },
+  {
+    name: "failover laws: own pods replace the silent ones of a frozen cluster",
+    file: "resolve/resolve.ts",
+    line: "isCovered: isCoveredByFreeze(facts, rules)",
+    becomes: "isCovered: false",
+    world: "laws",
+  },
+  {
+    name: "failover laws: a cluster that loses one of two zones is in the other one",
+    file: "kubernetes/informer/local-location.ts",
+    line: "const zones = [...this.#zones.withNodes, ...this.#zones.empty];",
+    becomes: "const zones = this.#zones.withNodes;",
+    world: "laws",
+  },
+  {
+    name: "failover laws: a pause does not end a hold of the node check",
+    file: "resolve/selection/pod-failures.ts",
+    line: "isPaused ? [READINESS] : [READINESS, NODE_CHECK]",
+    becomes: "[READINESS, NODE_CHECK]",
+    world: "laws",
+  },
+  {
+    name: "failover laws: a forecast ignores that the loss of the last peer starts Freeze",
+    file: "resolve/what-if-inputs.ts",
+    line: "members.map(({ cluster }) => factsOf(cluster)),",
+    becomes: "members,",
+    world: "laws",
+  },
 ];
