@@ -6,6 +6,7 @@ import { CART, EAST, makeEndpoint, makeState, WEST, wishes } from "../resolve/bu
 import { reachOf } from "../resolve/reach.ts";
 import { PROBE } from "../sim/failover/settings.ts";
 import { Fixture } from "./resolver-fixture.ts";
+import { ReturningService } from "./return-fixture.ts";
 
 const HOUR_MS = 3_600_000;
 
@@ -77,3 +78,17 @@ test("during a pause, responses keep no traffic in an unreachable cluster, and i
   await shop.members("connected", shop.clock.wall());
   assert.deepEqual(shop.clustersInUse, [EAST]);
 });
+
+for (const [flap, minReady, expected] of [
+  ["nnn", 1, "3 + 0"],
+  ["rnn", 2, "3 + 0"],
+  ["fff", 1, "0 + 3"],
+] as const)
+  test(`a pause ends only the holds of the node check (pods ${flap}, minReady ${minReady})`, async () => {
+    const recoveryDelay = { initialMs: HOUR_MS, maxMs: HOUR_MS };
+    const service = await new ReturningService().start(["rrr", "rrr"], { recoveryDelay, minReady });
+    assert.equal(await service.play(flap, "rrr"), "0 + 3, 0 + 3");
+    service.pause = { reason: "" };
+    service.resolver.memberPoliciesChanged();
+    assert.equal(await service.wait(0), expected);
+  });
