@@ -174,6 +174,7 @@ export function splitCommand(words: readonly string[]): {
 function describeUnknown(name: string): string {
   if (name === "demo" || name === "daemon")
     return `Options must follow the command ${name}: see causeway ${name} --help`;
+  if (["get", "list", "ls"].includes(name)) return `Command "${name}" is unknown: did you mean services?`;
   if (name.startsWith("-")) return `Option ${name} must follow the name of the command (see --help)`;
   return `Command "${name}" ${suggestion(name, SUMMARIES.keys())}`;
 }

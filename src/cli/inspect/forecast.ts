@@ -7,7 +7,13 @@ import { escapeStrings } from "../../text/safe-text.ts";
 import { type DaemonClient, parseResponse } from "../operate/daemon-client.ts";
 import { linesByObject, type Result, withSources } from "../operate/equal-results.ts";
 import { type Health, worstOf } from "../operate/health.ts";
-import { type Answer, answerLines, noAnswerLine, type Session } from "../operate/session.ts";
+import {
+  type Answer,
+  answerLines,
+  equalAnswerLines,
+  noAnswerLine,
+  type Session,
+} from "../operate/session.ts";
 import { countText, MARKS, shorten } from "../operate/text.ts";
 
 export interface ForecastReport {
@@ -147,7 +153,8 @@ export function allForecastLines(
     ({ cluster }) => cluster,
   );
   const separate = () => answerLines(answers, (each) => forecastLines(each, isWide));
-  if (answers.length === 1 || reports.length === 0) return separate();
+  if (answers.length === 1) return separate();
+  if (reports.length === 0) return equalAnswerLines(answers, () => []);
   const changes = reports
     .flatMap((report) => listChanges(report.forecast).map((change) => ({ source: report.source, change })))
     .sort((a, b) => KINDS.indexOf(a.change.kind) - KINDS.indexOf(b.change.kind));

@@ -46,3 +46,9 @@ test("equalAnswerLines prints one block for the contexts that have the same line
     ["east and west: 4", "", "north: 5"],
   );
 });
+
+test("allForecastLines prints the error of all contexts once", () => {
+  const error = "No region is called eu";
+  const answers = ["east", "west"].map((context) => ({ context, health: "unknown" as const, error }));
+  assert.deepEqual(allForecastLines(answers, false), [`? east and west: ${error}`]);
+});

@@ -145,3 +145,7 @@ test("services refuses to mix two clustersets", async () => {
   await using _ = await fakeCluster({ leader: { status } });
   await expectCommand("services --contexts east,west", 3, /east and west are in different clustersets/);
 });
+
+test("get and list point to services", async () => {
+  for (const name of ["get", "list"]) await expectCommand(name, 2, /did you mean services\?/);
+});
