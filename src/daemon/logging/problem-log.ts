@@ -13,9 +13,7 @@ export class ProblemLog {
 
   /** @param problems all current problems, not only new ones */
   update(problems: readonly Problem[]): void {
-    const logged = problems.filter(
-      ({ severity, code }) => severity === "critical" || kindOf(code).effect === "outdatedHere",
-    );
+    const logged = problems.filter(isLogged);
     const present = new Map(logged.map((problem) => [`${problem.code} ${problem.object}`, problem]));
     for (const [key, { severity, code, message }] of present)
       if (!this.#known.has(key))
@@ -24,6 +22,11 @@ export class ProblemLog {
       if (!present.has(key)) this.#log.info({ code }, `${titleOf(severity)} is over`);
     this.#known = present;
   }
+}
+
+function isLogged({ severity, code }: Problem): boolean {
+  const { effect } = kindOf(code);
+  return severity === "critical" || effect === "outdatedHere" || effect === "cutOff";
 }
 
 function titleOf(severity: Severity): string {
