@@ -162,7 +162,7 @@ export const PROBLEM_HELP: Readonly<Record<ProblemCode, Help>> = {
     "See which traffic the checks would move, before you end the pause", next("causeway resume --dry-run")],
   ConfigChanged: ["The configuration has changed since the daemon started", "Restart the daemon", RESTART],
   ClusterIdChanged: ["This cluster is already a member under another id",
-    "Restore that id, or follow \"Change a cluster id\" in `causeway docs install`", DESCRIBE_MEMBER],
+    "Restore that id, or follow \"Change a cluster id\" in `causeway docs install-options`", DESCRIBE_MEMBER],
   OtherController: ["Another controller imports services here. Failover and drains do not apply to its endpoints",
     "Turn it off, and delete its objects (see `causeway docs migrate`)",
     next("kubectl get endpointslices,serviceimports -A -L endpointslice.kubernetes.io/managed-by")],

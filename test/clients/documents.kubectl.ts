@@ -61,7 +61,9 @@ for (const replicas of [1, 2])
 
 const PAGES: readonly { path: string; until?: string }[] = [
   { path: "README.md", until: "## Install it" },
-  ...["tutorial", "services", "failover", "incident"].map((name) => ({ path: `deploy/manual/${name}.md` })),
+  ...["tutorial", "services", "failover", "incident", "tasks/drain"].map((name) => ({
+    path: `deploy/manual/${name}.md`,
+  })),
 ];
 
 for (const page of PAGES)

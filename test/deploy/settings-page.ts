@@ -8,7 +8,7 @@ const INTRODUCTION = `# Settings
 
 <!-- "npm run generate:settings" writes this page from src/config. -->
 
-The daemon reads these keys from \`daemon.yaml\` in ConfigMap \`causeway\`, once at its start: see [Change an installation](install.md#change-an-installation).
+The daemon reads these keys from \`daemon.yaml\` in ConfigMap \`causeway\`, once at its start: see [Change an installation](install-options.md#change-an-installation).
 A key such as \`gossip.heartbeatMs\` is also the flag \`--gossip-heartbeat-ms\` and the variable \`CAUSEWAY_GOSSIP_HEARTBEAT_MS\`. Flags take precedence over variables, and
 these over the file. \`causeway daemon --config FILE --check-config=settings\` checks a file, which may have up to 1 MiB.
 

@@ -66,7 +66,7 @@ admissionPolicy:
 # Other clusters connect to this Service, causeway-gossip.
 service:
   type: LoadBalancer
-  # An internal load balancer on AWS, Azure and Google Cloud. On AWS, a change needs a new Service: see `causeway docs install`.
+  # An internal load balancer on AWS, Azure and Google Cloud. On AWS, a change needs a new Service: see `causeway docs install-options`.
   internal: false
   port: 7300
   # With 0, Kubernetes chooses the node port.

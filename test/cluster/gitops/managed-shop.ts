@@ -93,7 +93,7 @@ export function testManagedShop(
     });
 
   step("a drain by the manual's annotation survives a reconciliation", async () => {
-    await shell.run(annotateAsIn("developers.md", { cart: "orders" }));
+    await shell.run(annotateAsIn("tasks/drain.md", { cart: "orders" }));
     await expectOnly(east);
     await west.kubectl.ok("-n shop annotate serviceexport orders causeway.dev/drain-");
     await untilBothServe();

@@ -17,5 +17,4 @@ test("the commands of install.md print its samples", () =>
           .replaceAll("REGISTRY", REGISTRY)
           .replaceAll("VERSION", VERSION),
       ),
-    "## The address",
   ));
