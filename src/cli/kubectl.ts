@@ -1,12 +1,12 @@
 import { mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter } from "node:path";
-import { unknownNameText } from "../config/suggest.ts";
 import { DaemonError, messageOf } from "../model/errors.ts";
 import { FIELD_MANAGER, ObjectApi } from "../setup/object-api.ts";
 import type { KubeObject } from "../setup/object-types.ts";
 import { KubectlProcess } from "./kubectl-process.ts";
 import { KubectlProxy } from "./kubectl-proxy.ts";
+import { unknownContextText } from "./operate/context-patterns.ts";
 import { hasTerminal } from "./output.ts";
 
 export interface KubectlOptions {
@@ -240,10 +240,7 @@ export class Kubectl implements AsyncDisposable {
   }
 
   async #unknownContextError(): Promise<DaemonError> {
-    return new DaemonError(
-      "API_REFUSED",
-      unknownNameText("context", this.context, await this.listContexts()),
-    );
+    return new DaemonError("API_REFUSED", unknownContextText(this.context, await this.listContexts()));
   }
 
   async #execute(args: readonly string[], readsTerminal: boolean, input?: string): Promise<string> {
@@ -271,6 +268,17 @@ export class Kubectl implements AsyncDisposable {
 /** Reads a path of the Kubernetes API. Unlike `kubectl get KIND`, this needs no discovery requests. */
 export async function readApi<T>(kubectl: Kubectl, path: string): Promise<T> {
   return JSON.parse(await kubectl.getRaw(path)) as T;
+}
+
+/**
+ * Like {@link readApi}. Other errors, such as a timeout, are thrown, because they do not show that the object is missing.
+ * @returns undefined if the object does not exist, or the user may not read it
+ */
+export function readOptionalApi<T>(kubectl: Kubectl, path: string): Promise<T | undefined> {
+  return readApi<T>(kubectl, path).catch((error: unknown) => {
+    if (/Error from server \((NotFound|Forbidden)\)/.test(messageOf(error))) return undefined;
+    throw error;
+  });
 }
 
 /** Whether the user may create objects of a kind. `kubectl auth can-i` would not do: it has the same exit status for "no" and for an error. */

@@ -52,7 +52,8 @@ export async function checkCluster(
           group,
           code: "NotChecked",
           result: "unknown",
-          message: oneLine(error),
+          // Without the context, several clusters can share one line.
+          message: oneLine(error).replace(` --context=${kubectl.context}`, ""),
           next: /forbidden/i.test(oneLine(error))
             ? commands.kubectl("auth", "can-i", "--list")
             : commands.kubectl("get", "--raw=/readyz?verbose"),

@@ -1,3 +1,4 @@
+import { unknownNameText } from "../../config/suggest.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { listText } from "../../text/printable.ts";
 
@@ -5,6 +6,15 @@ const MAX_LISTED = 20;
 
 export function isPattern(item: string | undefined): boolean {
   return item?.includes("*") === true;
+}
+
+/** Users often write the id of a cluster, which is only a part of the long name of its context. */
+export function unknownContextText(written: string, known: readonly string[]): string {
+  if (isPattern(written)) return `No context is called ${written}: a pattern needs --contexts, not --context`;
+  const containing = known.filter((context) => context.includes(written));
+  return containing.length === 1
+    ? `No context is called ${written}: did you mean ${containing[0]}?`
+    : unknownNameText("context", written, known);
 }
 
 /**

@@ -2,7 +2,7 @@ import type { StatusDocument } from "../../http/status/status-text.ts";
 import { DaemonError, messageOf } from "../../model/errors.ts";
 import { type HttpResponse, httpGet } from "../../runtime/http-get.ts";
 import { fields } from "../../text/json.ts";
-import type { Kubectl, KubectlServer } from "../kubectl.ts";
+import { isForbidden, type Kubectl, type KubectlServer } from "../kubectl.ts";
 import { findDaemonNamespace } from "./daemon-namespace.ts";
 import { withProblemFields } from "./released-daemons.ts";
 import { findReplicas, podStateText, type Replica } from "./replicas.ts";
@@ -123,7 +123,10 @@ export class DaemonClient implements AsyncDisposable {
 
   async #explainAbsence(): Promise<DaemonError> {
     const { kubectl, namespace } = this;
-    const deployment = await kubectl.get("deployment", "causeway", namespace).catch(() => undefined);
+    const deployment = await kubectl.get("deployment", "causeway", namespace).catch((error: unknown) => {
+      if (isForbidden(error)) return undefined;
+      throw error;
+    });
     const subject = `No daemon in namespace ${namespace}`;
     if (deployment === undefined) {
       const other = await this.findOtherNamespace();

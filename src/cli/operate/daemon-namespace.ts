@@ -1,19 +1,14 @@
-import { messageOf } from "../../model/errors.ts";
 import { isDnsLabel } from "../../model/names.ts";
 import { NAMESPACE } from "../../setup/deploy-files.ts";
 import { fields, items, text } from "../../text/json.ts";
-import { type Kubectl, readApi } from "../kubectl.ts";
+import { type Kubectl, readOptionalApi } from "../kubectl.ts";
 
 /** Every way to install Causeway creates this ClusterRoleBinding for the daemon's ServiceAccount. */
 export const BINDING_PATH = "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings/causeway";
 
 /** @returns the default namespace if Causeway is not installed, or the user may not read the ClusterRoleBinding */
 export async function findDaemonNamespace(kubectl: Kubectl): Promise<string> {
-  const binding = await readApi<unknown>(kubectl, BINDING_PATH).catch((error: unknown) => {
-    if (/Error from server \((NotFound|Forbidden)\)/.test(messageOf(error))) return undefined;
-    throw error;
-  });
-  return namespaceOfBinding(binding) ?? NAMESPACE;
+  return namespaceOfBinding(await readOptionalApi(kubectl, BINDING_PATH)) ?? NAMESPACE;
 }
 
 export function namespaceOfBinding(binding: unknown): string | undefined {

@@ -1,7 +1,7 @@
 import { STATUS_URLS_ANNOTATION } from "../../demo/cli-annotations.ts";
 import { DaemonError } from "../../model/errors.ts";
 import type { KubeObject } from "../../setup/object-types.ts";
-import { type Kubectl, readApi } from "../kubectl.ts";
+import { type Kubectl, readApi, readOptionalApi } from "../kubectl.ts";
 import { countText } from "./text.ts";
 
 /** A process of a cluster's daemon. */
@@ -140,13 +140,13 @@ async function findLeader(kubectl: Kubectl, namespace: string): Promise<string |
   return lease?.spec?.holderIdentity?.replace(/_[^_]*$/, "");
 }
 
-/** @returns undefined if the annotation is missing, or the namespace cannot be read */
+/** @returns undefined if the annotation or the namespace is missing, or the user may not read it */
 export async function readNamespaceAnnotation(
   kubectl: Kubectl,
   namespace: string,
   key: string,
 ): Promise<string | undefined> {
-  const found = await readApi<KubeObject>(kubectl, `/api/v1/namespaces/${namespace}`).catch(() => undefined);
+  const found = await readOptionalApi<KubeObject>(kubectl, `/api/v1/namespaces/${namespace}`);
   return found?.metadata.annotations?.[key];
 }
 

@@ -184,3 +184,24 @@ test("check reports a budget that blocks every drain, or protects no replica", a
   assert.match(await check([{}, {}], 2, 0), /all replicas.*\n.*"minAvailable":1/);
   assert.doesNotMatch((await check([{}, {}], 2, 1)) + (await check([{}], 2, 0)), /Budget/);
 });
+
+test("check and status do not conclude from a failed request that no daemon is installed", async () => {
+  for (const request of ["--raw=/api/v1/namespaces/causeway-system", "get deployment causeway"]) {
+    await using cluster = await fakeCluster({});
+    cluster.answer("--raw=/api/v1/namespaces/causeway-system", { metadata: {} });
+    cluster.answer(request, "Unable to connect to the server: i/o timeout");
+    cluster.answer("labelSelector", { items: [] });
+    for (const line of ["check --only daemon", "status"])
+      assert.doesNotMatch(await expectCommand(line, 3, /i\/o timeout/), /install|no daemon/i);
+    cluster.answer(request, 'Error from server (Forbidden): "causeway" is forbidden: User "dev"');
+    cluster.answer("labelSelector", { items: [] });
+    await expectCommand("status", 3, /No daemon in namespace causeway-system: install/);
+  }
+});
+
+test("check prints a request that fails in all contexts once", async () => {
+  await using cluster = await fakeCluster({ leader: {} });
+  cluster.answer("get customresourcedefinitions", "Unable to connect to the server: i/o timeout");
+  const printed = await expectCommand("check --only cluster --contexts east,west", 3);
+  assert.equal(printed.match(/i\/o timeout/g)?.length, 1);
+});

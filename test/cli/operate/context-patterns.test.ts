@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { expandContexts } from "../../../src/cli/operate/context-patterns.ts";
+import { expandContexts, unknownContextText } from "../../../src/cli/operate/context-patterns.ts";
 import { causeway } from "../../support/run-command.ts";
 import { expectCommand } from "./expect-command.ts";
 import { fakeCluster } from "./fake-cluster.ts";
@@ -18,6 +18,13 @@ test("expandContexts lets * match slashes and colons, and lists each context onc
 
 test("expandContexts prefers a context that has the pattern as its name", () => {
   assert.deepEqual(expandContexts(["prod*"], ["prod*", "prod-eu"]), ["prod*"]);
+});
+
+test("unknownContextText leads from the id of a cluster to its context, and from a pattern to --contexts", () => {
+  const textFor = (written: string) => unknownContextText(written, [EU, US]);
+  assert.equal(textFor("prod-eu"), `No context is called prod-eu: did you mean ${EU}?`);
+  assert.equal(textFor("prod"), `No context is called prod; known are ${EU}, ${US}`);
+  assert.match(textFor("*prod*"), /a pattern needs --contexts/);
 });
 
 test("a pattern without a match is wrong use, also beside one that matches, and no cluster gets a request", async () => {
