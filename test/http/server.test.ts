@@ -160,6 +160,8 @@ test("/whatif returns a forecast, and 400 for unknown names", async () => {
   }
   for (const [query, words] of [
     ["wset", "No cluster is called wset: did you mean west?\n"],
+    ["us", "No cluster is called us: did you mean region:us?\n"],
+    ["eu-a", "No cluster is called eu-a: did you mean zone:eu-a?\n"],
     ["mars", "No cluster is called mars; known are east, west\n"],
     ["west&without=region:europe", "No region is called europe; known are us\n"],
   ] as const) {

@@ -87,6 +87,9 @@ export function unknownLoss(losses: readonly Loss[], known: KnownNames): string 
     return `No whole cluster is in region ${region}: ${mixedRegionsText(partly)}`;
   if (kind === "region" && known.region.size === 0 && members.length > 0)
     return `The forecast needs regions: ${unknownRegionText(members)}`;
+  const otherKind = (["region", "zone"] as const).find((each) => known[each].has(name));
+  if (kind === "cluster" && otherKind)
+    return `No cluster is called ${name}: did you mean ${otherKind}:${name}?`;
   const names = [...known[kind]];
   const meant = names.filter((each) => each.endsWith(`/${name}`)).map((each) => `zone:${each}`);
   if (meant.length > 0) return `Several regions have a zone ${name}; write one of ${listText(meant.sort())}`;
