@@ -13,7 +13,7 @@ import { listServices, resolveService, withServiceSuggestion } from "../operate/
 import { answerLines, type Session } from "../operate/session.ts";
 import { MARKS, markOf } from "../operate/text.ts";
 import { queryDaemonOrObjects } from "./daemon-or-objects.ts";
-import { findNameProblem, type KnownFacts, type NameProblem, suggestExport } from "./local-service.ts";
+import { findNameProblem, type KnownFacts, type NameProblem, suggestNextStep } from "./local-service.ts";
 import { type NamespaceReport, reportService, serviceLines } from "./namespace-report.ts";
 import type { Problem } from "./status-report.ts";
 
@@ -36,7 +36,7 @@ type DaemonReport = {
 
 type Report = (DaemonReport | NamespaceReport) & {
   readonly nameProblem?: NameProblem;
-  /** The step that would export the service. */
+  /** The next step, if this cluster does not know the service. */
   readonly next?: string;
 };
 
@@ -62,7 +62,9 @@ export const command: Command = defineCommand({
           ? undefined
           : await findNameProblem(session.kubectl(context), service, zone, known);
       const next =
-        known.isImported || known.isLocal ? undefined : await suggestExport(session, context, service);
+        known.isImported || known.isLocal
+          ? undefined
+          : await suggestNextStep(session, context, service, known);
       const health = worstOf([report.health, nameProblem ? healthOf(nameProblem) : "ok"]);
       return { ...report, health, ...(nameProblem && { nameProblem }), ...(next && { next }) };
     };

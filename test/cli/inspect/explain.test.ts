@@ -105,3 +105,30 @@ test("explain says that an attached Service without an import of its name has no
   );
   await expectCommand("explain cart.shop.svc.cluster.local", 0);
 });
+
+test("explain follows a Service of type ExternalName, and does not suggest its export", async () => {
+  await using cluster = await importing(resolve([IN_WEST]));
+  const aliasFor = (externalName: string) => ({ metadata: {}, spec: { type: "ExternalName", externalName } });
+  const line = "explain cart.shop.svc.cluster.local";
+  cluster.answer(READ_SERVICE, aliasFor("cart.shop.svc.clusterset.local."));
+  await expectCommand(
+    line,
+    0,
+    /- cart.shop.svc.cluster.local is an alias for cart.shop.svc.clusterset.local:/,
+  );
+  cluster.answer(READ_SERVICE, aliasFor("cart.example"));
+  await expectCommand(line, 1, /! cart.shop.svc.cluster.local is an alias for cart.example:/);
+  cluster.answer("get services basket", aliasFor("cart.shop.svc.clusterset.local"));
+  const printed = await expectCommand("explain basket.shop.svc.cluster.local", 2);
+  await expectCommand(/Next, follow the alias: \S+ (.*)/.exec(printed)![1]!, 0, /goes to west/);
+});
+
+test("explain does not warn of an attached Service in a cluster that may have its own domain", async () => {
+  await using cluster = await importing(resolve([IN_WEST]));
+  cluster.answer(READ_SERVICE, { metadata: { annotations: { "causeway.dev/attach": "cart" } } });
+  await expectCommand(
+    "explain cart.shop.svc.corp.example",
+    0,
+    /only if this cluster's domain is corp.example/,
+  );
+});
