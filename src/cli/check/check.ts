@@ -11,7 +11,7 @@ import {
   type Answer,
   answerLines,
   describeUnhealthy,
-  noAnswerLine,
+  noAnswerLines,
   type Session,
 } from "../operate/session.ts";
 import { MARKS } from "../operate/text.ts";
@@ -110,7 +110,7 @@ function allLines(answers: readonly Answer<Report>[], health: Health, isWide: bo
   );
   return [
     summary,
-    ...answers.flatMap((each) => (each.error === undefined ? [] : `  ${noAnswerLine(each)}`)),
+    ...noAnswerLines(answers).map((line) => `  ${line}`),
     ...mergedFindingLines(reports, answers.length),
   ];
 }

@@ -5,7 +5,7 @@ import { isMember } from "../operate/clusterset.ts";
 import { countHealth, linesByObject, withSources } from "../operate/equal-results.ts";
 import { worstOf } from "../operate/health.ts";
 import { fitTable } from "../operate/layout.ts";
-import { type Answer, noAnswerLine, type Session } from "../operate/session.ts";
+import { type Answer, noAnswerLines, type Session } from "../operate/session.ts";
 import { MARKS, shorten } from "../operate/text.ts";
 import { listIncidents, MAX_LINES_PER_KIND, problemLines, worstEffect } from "./problem-lines.ts";
 import {
@@ -54,7 +54,7 @@ export function clustersetLines(
     listNotes(report).map((note) => ({ ...note, source: report.source })),
   );
   return [
-    ...answers.flatMap((answer) => (answer.error === undefined ? [] : `  ${noAnswerLine(answer)}`)),
+    ...noAnswerLines(answers).map((line) => `  ${line}`),
     ...problemLines(listIncidents(reports), answers.length, session),
     ...[
       ...revocationLines(reports, session),

@@ -7,13 +7,7 @@ import { escapeStrings } from "../../text/safe-text.ts";
 import { type DaemonClient, parseResponse } from "../operate/daemon-client.ts";
 import { linesByObject, type Result, withSources } from "../operate/equal-results.ts";
 import { type Health, worstOf } from "../operate/health.ts";
-import {
-  type Answer,
-  answerLines,
-  equalAnswerLines,
-  noAnswerLine,
-  type Session,
-} from "../operate/session.ts";
+import { type Answer, answerLines, noAnswerLines, type Session } from "../operate/session.ts";
 import { countText, MARKS, shorten } from "../operate/text.ts";
 
 export interface ForecastReport {
@@ -154,7 +148,7 @@ export function allForecastLines(
   );
   const separate = () => answerLines(answers, (each) => forecastLines(each, isWide));
   if (answers.length === 1) return separate();
-  if (reports.length === 0) return equalAnswerLines(answers, () => []);
+  if (reports.length === 0) return noAnswerLines(answers);
   const changes = reports
     .flatMap((report) => listChanges(report.forecast).map((change) => ({ source: report.source, change })))
     .sort((a, b) => KINDS.indexOf(a.change.kind) - KINDS.indexOf(b.change.kind));
@@ -167,7 +161,7 @@ export function allForecastLines(
       reports.flatMap((each) => linesOf(each).map((text) => ({ source: each.source, object: text, text }))),
     );
   const details = [
-    ...answers.flatMap((each) => (each.error === undefined ? [] : noAnswerLine(each))),
+    ...noAnswerLines(answers),
     ...equalOnce(({ forecast }) => (forecast.warnings ?? []).map((warning) => `warning: ${warning}`)),
     ...once(
       changes.map(({ source, change }) => ({

@@ -1,7 +1,7 @@
 import { cellReader, type ServiceCell, type Standby, standbyOf } from "../../http/status/service-cells.ts";
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import { byText } from "../../model/names.ts";
-import { isRelevantTo } from "../../problems/problem.ts";
+import { isRelevantTo, type Problem } from "../../problems/problem.ts";
 import { isMember } from "../operate/clusterset.ts";
 import { type Health, healthOf, worstOf } from "../operate/health.ts";
 
@@ -41,9 +41,11 @@ export function readServices(status: StatusDocument, namespace: string | undefin
   const { self, peers } = status;
   const problems = status.problems.filter((each) => namespace === undefined || isRelevantTo(namespace, each));
   const problemsOf = Map.groupBy(problems, ({ object }) => object);
-  const broken = new Set<string>(
-    peers.flatMap(({ cluster, path }) => (path?.state === "broken" ? cluster : [])),
-  );
+  const broken = new Set<string>([
+    ...peers.flatMap(({ cluster, path }) => (path?.state === "broken" ? cluster : [])),
+    // Only the problems have a path that another replica has lost.
+    ...problems.flatMap(({ code, object }) => (code === "PathBroken" ? object : [])),
+  ]);
   const cellsOf = cellReader(status);
   const rows = new Map<string, ServiceRow>();
   for (const imported of status.imports) {
@@ -79,6 +81,27 @@ export function readServices(status: StatusDocument, namespace: string | undefin
   };
 }
 
+/** Adds problems that the daemon cannot report, such as another cluster's different primary. */
+export function withProblems(
+  view: ClusterServices,
+  found: readonly Problem[],
+  namespace: string | undefined,
+): ClusterServices {
+  const problems = found.filter((each) => namespace === undefined || isRelevantTo(namespace, each));
+  const rows = new Map(view.rows);
+  for (const { object, severity } of problems) {
+    const row = rows.get(object);
+    if (row === undefined || severity === "info") continue;
+    const state = worstState([row.state, severity === "critical" ? "failing" : "warning"]);
+    rows.set(object, { ...row, state });
+  }
+  return { ...view, rows, health: worstOf([view.health, ...problems.map(healthOf)]) };
+}
+
+function worstState(states: readonly ServiceState[]): ServiceState {
+  return STATES.find((state) => states.includes(state))!;
+}
+
 /** @returns one row for each service, sorted by name */
 export function mergeServices(views: readonly ClusterServices[]): readonly ServiceRow[] {
   const services = [...new Set(views.flatMap(({ rows }) => [...rows.keys()]))].sort(byText);
@@ -95,7 +118,7 @@ export function mergeServices(views: readonly ClusterServices[]): readonly Servi
     );
     return {
       service,
-      state: STATES.find((state) => seen.some((row) => row.state === state))!,
+      state: worstState(seen.map(({ state }) => state)),
       standby: STANDBYS.find((standby) => seen.some((row) => row.standby === standby)),
       exporters: Array.from(cells.values(), chooseCell),
       ...(notImportedIn.length > 0 && { notImportedIn: [...new Set(notImportedIn)] }),

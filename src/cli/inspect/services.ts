@@ -3,10 +3,12 @@ import { usageError } from "../../setup/usage-error.ts";
 import { isForbidden } from "../kubectl.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.ts";
 import { DaemonDownError } from "../operate/daemon-client.ts";
+import { findDisagreements, type PolicyView, policyViewOf } from "../operate/disagreements.ts";
 import { parseChoices, parseNamespace } from "../operate/flags.ts";
 import { type Health, worstOf } from "../operate/health.ts";
 import { whyNoNamespace } from "../operate/names.ts";
-import { type Answer, noAnswerLine, type Session } from "../operate/session.ts";
+import { withReplicaPaths } from "../operate/replica-paths.ts";
+import { type Answer, noAnswerLines, type Session } from "../operate/session.ts";
 import { countText, MARKS } from "../operate/text.ts";
 import { screen } from "../output.ts";
 import {
@@ -15,6 +17,7 @@ import {
   mergeServices,
   readServices,
   type ServiceRow,
+  withProblems,
 } from "./service-rows.ts";
 import { serviceTable } from "./service-table.ts";
 
@@ -53,7 +56,7 @@ export const command: Command = defineCommand({
       each.error === undefined ? { context: each.context, cluster: each.cluster, health: each.health } : each,
     );
     await output.result("services", { health, contexts, clusters, services }, () => {
-      const errors = answers.flatMap((each) => (each.error === undefined ? [] : noAnswerLine(each)));
+      const errors = noAnswerLines(answers);
       if (views.length === 0) return errors;
       const width = screen.widthOf(process.stdout);
       return [
@@ -67,11 +70,15 @@ export const command: Command = defineCommand({
   },
 });
 
-/** @throws DaemonError if the contexts are in different clustersets */
+/**
+ * Finds the same problems as `status`, so that both commands have the same exit status.
+ * @throws DaemonError if the contexts are in different clustersets
+ */
 async function readAll(
   session: Session,
   namespace: string | undefined,
 ): Promise<readonly Answer<ClusterServices>[]> {
+  const policies = new Map<string, PolicyView>();
   const answers = await session.queryAll(
     async (daemon) => {
       const status = await daemon.detailedStatus(namespace).catch((error: unknown) => {
@@ -79,7 +86,8 @@ async function readAll(
         const command = session.suggest(daemon.context, "status", "-n", namespace ?? "NAMESPACE");
         throw new Error(`You may not query the daemon. For the services of your namespace, run: ${command}`);
       });
-      return readServices(status, namespace);
+      if (session.options.contexts.length > 1) policies.set(daemon.context, policyViewOf(status));
+      return readServices(await withReplicaPaths(daemon, status), namespace);
     },
     (error) => (error instanceof DaemonDownError ? "critical" : "unknown"),
   );
@@ -87,7 +95,12 @@ async function readAll(
   const foreign = others.find(({ clusterset }) => clusterset !== first?.clusterset);
   if (foreign)
     throw usageError(`Contexts ${first?.context} and ${foreign.context} are in different clustersets`);
-  return answers;
+  const all = [...policies.values()];
+  return answers.map((each) => {
+    const own = policies.get(each.context);
+    if (each.error !== undefined || own === undefined) return each;
+    return { ...each, ...withProblems(each, findDisagreements(own, all), namespace) };
+  });
 }
 
 /** @throws DaemonError if no context has the namespace */
@@ -115,7 +128,10 @@ function nextLine(
       `Next, see the problems: ${session.suggest(contexts, "status", ...(namespace ? ["-n", namespace] : []))}`,
     ];
   const unusual = services.find((row) => !isNormal(row));
-  return unusual
-    ? [`Next, see why: ${session.suggest(answers[0]!.context, "explain", unusual.service)}`]
-    : [];
+  if (unusual === undefined) return [];
+  // A drain may be set in only some clusters.
+  const reporting = answers.find(
+    (each) => each.error === undefined && each.rows.get(unusual.service)?.state === unusual.state,
+  );
+  return [`Next, see why: ${session.suggest(reporting!.context, "explain", unusual.service)}`];
 }

@@ -252,6 +252,17 @@ export function noAnswerLine({ context, health, error }: NoAnswer): string {
   return `${MARKS[health]} ${context}: ${error}`;
 }
 
+/** One line for each error, with the contexts that have it: an expired login often affects many. */
+export function noAnswerLines(answers: readonly Answer<object>[]): readonly string[] {
+  const failed = answers.filter((answer) => answer.error !== undefined);
+  return Array.from(Map.groupBy(failed, ({ error }) => error).values(), (same) => {
+    const contexts = same.map(({ context }) => context);
+    // If other contexts answer, the reader needs each name.
+    const names = same.length === answers.length ? namesText(contexts) : contexts.join(", ");
+    return noAnswerLine({ ...same[0]!, context: names });
+  });
+}
+
 /** Names the contexts that are not healthy yet, for {@link Session.waitFor}. */
 export function describeUnhealthy(
   answers: readonly { readonly context: string; readonly health: Health }[],

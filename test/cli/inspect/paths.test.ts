@@ -107,6 +107,11 @@ test("status is critical if only the node of a follower has lost its path, and n
   await expectCommand("status -n shop", 2, /PathBroken/);
 });
 
+test("services has no tick if only the node of a follower has lost its path", async () => {
+  await using _ = await replicasWith(WORKING, MISSED);
+  await expectCommand("services", 2, /^shop\/cart .*✗ failing$/m);
+});
+
 test("status does not name a follower that only repeats the leader's result", async () => {
   await using _ = await replicasWith(MISSED, BROKEN);
   await expectCommand("status", 2, /Checked from node node-0$/m);

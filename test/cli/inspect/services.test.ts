@@ -9,6 +9,7 @@ import type { StatusFacts } from "../../../src/problems/facts.ts";
 import { facts, imported, member } from "../../http/facts.ts";
 import { largeClusterset } from "../../http/page/large-clusterset.ts";
 import { EAST, makeEndpoint, makeState, NORTH, resolve, silentFor, WEST } from "../../resolve/builders.ts";
+import { following } from "../../resolve/term-builders.ts";
 import { expectCommand } from "../operate/expect-command.ts";
 import { fakeCluster } from "../operate/fake-cluster.ts";
 
@@ -137,6 +138,34 @@ test("services filters by namespace and state, and has the exit status of status
     2,
     /^✗ 1 service in 50 clusters: 1 not normal, 1 without a standby\nNext, .* status -n team-6 --context east$/m,
   );
+});
+
+test("services has no tick if two clusters use different primaries", async () => {
+  const selves = [EAST, WEST];
+  const status = () => {
+    const self = selves.pop()!;
+    const terms = following({ term: self === EAST ? 1 : 2, cluster: self }, { self });
+    return facts({
+      self: { ...facts().self, cluster: self },
+      members: CLUSTERS.map((id) => member(id, { self: id === self })),
+      imports: [{ imported: resolve(STATES, { self, terms }) }],
+    });
+  };
+  await using _ = await fakeCluster({ leader: { status } });
+  await expectCommand("services --contexts east,west --only not-normal", 2, /^shop\/cart .*✗ failing$/m);
+});
+
+test("services suggests explain in a context that sees what is not normal", async () => {
+  const restrictions = new Map([[NORTH, { kind: "draining", reason: "", by: "itself" } as const]]);
+  const status = () =>
+    facts({
+      restrictions,
+      members: CLUSTERS.map((id) => member(id)),
+      imports: [{ imported: resolve(STATES) }],
+    });
+  await using cluster = await fakeCluster({ leader: { status } });
+  cluster.answer("--context=east get", "Unable to connect to the server");
+  await expectCommand("services --contexts east,west", 3, /^Next, see why: .* shop\/cart --context west$/m);
 });
 
 test("services refuses to mix two clustersets", async () => {

@@ -214,3 +214,14 @@ test("status says in one line, without a warning, that services without a policy
     assert.doesNotMatch(await expectCommand("status", 0), /other regions/);
   }
 });
+
+test("status, check and services print the error of several contexts once, with each of their names", async () => {
+  await using cluster = await fakeCluster({ leader: {} });
+  cluster.answer("--context=lab", "The login has expired");
+  for (const name of ["status", "check --only cluster", "services"])
+    await expectCommand(
+      `${name} --contexts east,lab1,lab2,lab3,lab4`,
+      3,
+      /\? lab1, lab2, lab3, lab4: kubectl: The login has expired$/m,
+    );
+});
