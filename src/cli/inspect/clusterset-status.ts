@@ -58,7 +58,7 @@ export function clustersetLines(
     ...problemLines(listIncidents(reports), answers.length, session),
     ...[
       ...revocationLines(reports, session),
-      ...limit(reports.flatMap((report) => promotionLines(report, report.context, session))),
+      ...limit(reports.flatMap((report) => promotionLines(report, reports, session))),
       ...[...Map.groupBy(notes, ({ kind }) => kind).values()].flatMap((same) =>
         limit(linesByObject(same, answers.length)),
       ),

@@ -33,7 +33,7 @@ enough. With several, the table also shows which of them do not import a service
 Usage: causeway services [-n NAMESPACE] [--only LIST]
 
   -n, --namespace NAME     only the services of this namespace (default: all namespaces)
-  --only no-standby        only services that the failure of one cluster would stop
+  --only no-standby        only services that the failure of one cluster would stop, with no other cluster to promote
   --only not-normal        only services with a problem, with moved traffic, or with a failed or drained cluster
 
 If the ids of the clusters do not fit, the columns have numbers; -o wide always shows the ids.`;

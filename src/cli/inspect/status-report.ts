@@ -157,7 +157,7 @@ export function statusLines(
       : [
           `${MARKS[health]} ${self.cluster}: ${headline || "No effect on clients is known"}`,
           ...problems,
-          ...limit(promotionLines(report, context, session)).map((line) => `  ${line}`),
+          ...limit(promotionLines(report, [report], session)).map((line) => `  ${line}`),
           "",
           `  ${self.cluster} (${origin}): ${counts}`,
         ]),
@@ -213,20 +213,18 @@ export function regionLines(reports: readonly StatusReport[]): readonly string[]
   ];
 }
 
-/** A promotion needs the context of the standby. If that is another cluster, its id is the best guess for the name. */
+/**
+ * A promotion needs the context of the standby. If that is not among the given ones, its id is the best guess for the name.
+ * @param given the reports of the given contexts
+ */
 export function promotionLines(
-  { promotable, self }: StatusReport,
-  context: string,
+  { promotable }: StatusReport,
+  given: readonly (StatusReport & { readonly context: string })[],
   session: Session,
 ): readonly string[] {
   return promotable.map(({ service, primary, standby }) => {
-    const command = session.suggest(
-      standby === self.cluster ? context : standby,
-      "promote",
-      service,
-      "--to",
-      standby,
-    );
+    const context = given.find(({ self }) => self.cluster === standby)?.context ?? standby;
+    const command = session.suggest(context, "promote", service, "--to", standby);
     return `${service} does not leave its primary ${primary} by itself. To fail over, make sure that ${primary} accepts no writes, make the copy in ${standby} writable, and run: ${command}`;
   });
 }

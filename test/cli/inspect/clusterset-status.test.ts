@@ -1,0 +1,32 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { clustersetLines } from "../../../src/cli/inspect/clusterset-status.ts";
+import { reportStatus } from "../../../src/cli/inspect/status-report.ts";
+import { Printer } from "../../../src/cli/operate/printer.ts";
+import { DEFAULT_STATUS_PORT, Session } from "../../../src/cli/operate/session.ts";
+import { buildStatus } from "../../../src/http/status/status.ts";
+import { facts } from "../../http/facts.ts";
+import { EAST, NORTH, WEST } from "../../resolve/builders.ts";
+
+test("clustersetLines suggests a promotion once, with the context of the standby", async () => {
+  const reports = [NORTH, WEST].map((cluster) => ({
+    ...reportStatus(buildStatus(facts({ self: { ...facts().self, cluster } })), { listsServices: false }),
+    promotable: [{ service: "shop/db", primary: EAST, standby: WEST }],
+    context: `prod-${cluster}`,
+  }));
+  await using session = new Session(
+    {
+      contexts: reports.map(({ context }) => context),
+      namespace: undefined,
+      kubeconfig: undefined,
+      statusPort: DEFAULT_STATUS_PORT,
+      requestTimeoutMs: 0,
+      daemonTimeoutMs: 0,
+      waitTimeoutMs: 0,
+      signal: new AbortController().signal,
+    },
+    new Printer("table"),
+  );
+  const text = clustersetLines(reports, reports, session).join("\n");
+  assert.deepEqual(text.match(/promote .*/g), ["promote shop/db --to west --context prod-west"]);
+});
