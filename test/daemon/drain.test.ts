@@ -35,3 +35,11 @@ for (const [what, setDrained, end, otherEnd] of [
     assert.equal(await service.wait(600), "1 + 0");
   });
 }
+
+test("a drain ends at its time although the clock is set back", async () => {
+  const service = await new ReturningService().start(["rr", "rr"]);
+  service.drainEndsAtMs = service.clock.wall() + 60_000;
+  await service.setDrained(EAST);
+  service.clock.jump(-30_000);
+  assert.deepEqual([await service.wait(89), await service.wait(1)], ["0 + 2", "2 + 0"]);
+});

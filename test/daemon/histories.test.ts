@@ -3,11 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { FailoverRules } from "../../src/model/failover.ts";
-import { prioritizeEndpoints } from "../../src/resolve/outputs/endpoint-priorities.ts";
-import { EAST, HTTP, NORTH, WEST } from "../resolve/builders.ts";
+import { EAST, NORTH, WEST } from "../resolve/builders.ts";
 import { Replica } from "./replica-fixture.ts";
 import { EXPIRE_AFTER_MS, memberOf } from "./resolver-fixture.ts";
-import { SHARED_TIER } from "./return-fixture.ts";
+import { SHARED_TIER, xdsPercents } from "./return-fixture.ts";
 
 const ready = (count: number) => "r".repeat(count);
 const failed = (count: number) => "f".repeat(count);
@@ -30,11 +29,6 @@ interface History {
 }
 
 const restart = (service: Replica) => service.restart();
-
-function xdsPercents({ cart }: Replica): string {
-  const [first] = prioritizeEndpoints(cart!, HTTP, EAST, 1_000);
-  return first!.clusters.map(({ cluster, ratio }) => `${cluster} ${Math.round(100 * ratio)}`).join(", ");
-}
 
 function setMembers(
   service: Replica,

@@ -1,7 +1,7 @@
 import { Resolver } from "../../src/daemon/resolver.ts";
 import type { FailoverPolicy } from "../../src/model/failover.ts";
 import type { ImportedService } from "../../src/model/imported-service.ts";
-import type { MemberView, Pause, PeerState } from "../../src/model/member.ts";
+import type { MemberPolicy, MemberView, Pause, PeerState } from "../../src/model/member.ts";
 import type { ClusterId, ServiceName } from "../../src/model/names.ts";
 import { Translations } from "../../src/model/network/translation.ts";
 import type { PathEvidence } from "../../src/model/path.ts";
@@ -39,6 +39,7 @@ export class Fixture {
   hasNamespace = true;
   pause: Pause | undefined;
   drained: ClusterId | undefined;
+  drainEndsAtMs: number | undefined;
   probeResult: "responsive" | "unresponsive" | undefined;
   pathEvidence: PathEvidence | undefined;
   policies: readonly FailoverPolicy[] = [];
@@ -59,7 +60,7 @@ export class Fixture {
         pinned: false,
         revoked: false,
         ...(this.pause && { pause: this.pause }),
-        ...(cluster === this.drained && { duty: { kind: "draining", reason: "" } }),
+        ...(cluster === this.drained && this.#drainPolicy()),
       }),
       failoverIn: () => this.policies,
       labelsOf: () => ({}),
@@ -98,5 +99,12 @@ export class Fixture {
   get westDemotions(): readonly string[] {
     const west = this.cart?.clusters.find(({ cluster }) => cluster === WEST);
     return (west?.demotions ?? []).map(({ role }) => role);
+  }
+
+  /** Like `readPolicy`, this omits a drain that has ended. */
+  #drainPolicy(): Pick<MemberPolicy, "duty"> {
+    const endsAtMs = this.drainEndsAtMs;
+    if (endsAtMs !== undefined && endsAtMs <= this.clock.wall()) return {};
+    return { duty: { kind: "draining", reason: "", ...(endsAtMs && { endsAtMs }) } };
   }
 }

@@ -3,6 +3,7 @@ import type { ImportedService } from "../../src/model/imported-service.ts";
 import type { ClusterId } from "../../src/model/names.ts";
 import type { Endpoint, ServiceExportState } from "../../src/model/record.ts";
 import { OUTSIDE_ANNOTATION } from "../../src/model/well-known-labels.ts";
+import { prioritizeEndpoints } from "../../src/resolve/outputs/endpoint-priorities.ts";
 import { reportPolicy } from "../../src/resolve/report/policy-status.ts";
 import { withExternalEndpoints } from "../../src/resolve/selection/cross-network.ts";
 import { CART, EAST, HTTP, makeEndpoint, makeState, NORTH, WEST, wishes } from "../resolve/builders.ts";
@@ -44,6 +45,12 @@ export function countInUse(
 ): readonly number[] {
   const targets = findTargets(planReachable(imported), "IPv4", port);
   return CLUSTERS.slice(0, clusterCount).map((id) => targets.filter((each) => each === id).length);
+}
+
+/** The shares of the clusters for clients that follow weights exactly. */
+export function xdsPercents({ cart }: Pick<Fixture, "cart">): string {
+  const [first] = prioritizeEndpoints(cart!, HTTP, EAST, 1_000);
+  return first!.clusters.map(({ cluster, ratio }) => `${cluster} ${Math.round(100 * ratio)}`).join(", ");
 }
 
 /** A service whose policy prefers east to west, and west to north. Methods return the addresses in use, such as `1 + 5`. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Finding } from "../../src/model/health.ts";
+import type { Finding, FindingsOf } from "../../src/model/health.ts";
 import type { ClusterId } from "../../src/model/names.ts";
 import { importProblems } from "../../src/problems/service-problems.ts";
 import { explain } from "../../src/resolve/report/explain.ts";
@@ -14,6 +14,7 @@ import {
   resolve,
   silentFor,
   WEST,
+  type Wishes,
   wishes,
 } from "./builders.ts";
 import { reachOf } from "./reach.ts";
@@ -99,5 +100,34 @@ for (const [type, expected] of [
       held.map(({ cluster }) => cluster),
       expected,
     );
+  });
+}
+
+/** West is unreachable. One of its four pods responds, and the others may have been replaced. */
+function resolveStale(other = north, facts = makeFacts(NORTH), rules: Wishes["rules"] = {}) {
+  const pods = [1, 2, 3, 4].map((host) => makeEndpoint(`10.2.0.${host}`));
+  const findingsOf: FindingsOf = ({ address }) => (address === "10.2.0.1" ? [] : [{ cause: "noRoute" }]);
+  const failover = wishes({
+    rules: { mode: "activePassive", tiers: [{ kind: "clusters", clusters: [WEST] }], ...rules },
+    healthIn: (cluster) => (cluster === WEST ? { isResponsive: true, findingsOf } : {}),
+  });
+  return resolve([makeState(WEST, {}, pods), other], { failover, facts: [silentFor(WEST, 5_000), facts] });
+}
+
+test("an unreachable cluster loses its traffic if most of its pods have failed and another cluster works", () => {
+  assert.deepEqual([...reachOf(resolveStale()).keys()], [NORTH]);
+});
+
+for (const [situation, ...setting] of [
+  ["has its pods on dead nodes", makeState(NORTH, {}, [makeEndpoint("10.3.0.1", { isNodeDown: true })])],
+  ["has no ready pod", makeState(NORTH, {}, [makeEndpoint("10.3.0.1", { ready: false })])],
+  ["is unreachable too", north, silentFor(NORTH, 5_000)],
+  ["is forbidden by the policy", north, makeFacts(NORTH), { after: "nothing" }],
+] as const) {
+  test(`an unreachable cluster keeps its traffic on the pod that responds if the other one ${situation}`, () => {
+    const imported = resolveStale(setting[0], setting[1], setting[2]);
+    assert.deepEqual([...reachOf(imported).keys()], [WEST]);
+    const { eligibility } = imported.clusters.find(({ cluster }) => cluster === WEST)!;
+    assert.equal(eligibility?.kind, "responsive", "west is reported as a last resort");
   });
 }

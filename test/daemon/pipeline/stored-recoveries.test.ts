@@ -145,3 +145,21 @@ test("an expired cluster whose old pods are relayed after a restart takes no tra
   const second = await first.restart(first.store(), "unreachable");
   assert.equal(await second.setPods("rrr", "r".repeat(9)), "3 + 0 + 0");
 });
+
+test("a follower that reads of an outage after its end does not store it as still going on", async () => {
+  const leader = await new Replica().start(["rr", "rr"], WEST_FIRST);
+  const follower = Object.assign(await leader.restart(), { isLeader: false });
+  await leader.members("unreachable", leader.clock.wall());
+  for (const member of leader.store()) follower.receive(member);
+  await follower.wait(60);
+  follower.isLeader = true;
+  assert.doesNotMatch(JSON.stringify(follower.store()), /recovery/);
+});
+
+test("a follower holds no cluster for pods whose failure it has read of, but not seen", async () => {
+  const leader = await new Replica().start(["rr", "rr"], HOUR);
+  const follower = Object.assign(await leader.restart(), { isLeader: false });
+  await leader.setPods("ff");
+  for (const member of leader.store()) follower.receive(member);
+  assert.equal(await follower.wait(0), "2 + 0");
+});

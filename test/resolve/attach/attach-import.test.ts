@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { AttachedService } from "../../../src/model/attached-service.ts";
-import { parseServiceName } from "../../../src/model/names.ts";
+import { type ClusterId, parseServiceName } from "../../../src/model/names.ts";
 import type { Endpoint } from "../../../src/model/record.ts";
 import { attachImport } from "../../../src/resolve/attach/attach-import.ts";
 import { planAttachedSlices } from "../../../src/resolve/attach/attached-slices.ts";
@@ -10,7 +10,9 @@ import { explain } from "../../../src/resolve/report/explain.ts";
 import { explanationText } from "../../../src/resolve/report/explain-text.ts";
 import { reportAttachment } from "../../../src/resolve/report/report-attachment.ts";
 import { resolveService } from "../../../src/resolve/resolve.ts";
+import { routesOf } from "../../../src/resolve/traffic/routes.ts";
 import { attachedConsequences } from "../../../src/resolve/what-if.ts";
+import { toEndpoints } from "../../daemon/return-fixture.ts";
 import {
   CART,
   EAST,
@@ -21,14 +23,27 @@ import {
   makeState,
   NORTH,
   presentOf,
+  silentFor,
   WEST,
   wishes,
 } from "../builders.ts";
+import { following, promotionOf, termInput } from "../term-builders.ts";
 
 const OWN = makeEndpoint("10.1.0.1");
 const west = makeState(WEST, {}, [makeEndpoint("10.2.0.1")]);
 const north = makeState(NORTH, {}, [makeEndpoint("10.3.0.1")]);
 const east = (...endpoints: readonly Endpoint[]) => makeState(EAST, {}, endpoints);
+const SIX_IN_WEST = makeState(WEST, {}, toEndpoints("rrrrrr", 2));
+
+const SIZE = {
+  cluster: EAST,
+  service: CART,
+  view: "attached",
+  phase: "returning",
+  pods: 6,
+  counted: 6,
+} as const;
+const RETURNING_TO_SIX = { last: [], stored: new Map([[EAST, SIZE]]), nowMs: 0, wallOffsetMs: 0 };
 
 function cart(more: Partial<AttachedService> = {}): AttachedService {
   const request = { kind: "valid", import: CART } as const;
@@ -67,6 +82,30 @@ test("attachImport adds the reserve to own pods that are all on a dead node, and
   assert.match(
     describe(cart(), [east({ ...OWN, isNodeDown: true }), west]),
     /^traffic goes to east 50 %, west 50 %\nFailedEndpointsInUse: The node of the Service's own pod 10.1.0.1 does not respond/,
+  );
+});
+
+test("attachImport reports own pods on a dead node only once", () => {
+  const { problems } = attach(cart(), [east({ ...OWN, isNodeDown: true }), west]);
+  assert.deepEqual(
+    problems.map(({ reason }) => reason),
+    ["FailedEndpointsInUse"],
+  );
+});
+
+test("attachImport puts the own pods in a tier before the others, and offers only the next one as the reserve", () => {
+  const facts = [makeFacts(WEST, { restriction: { kind: "draining", reason: "", by: "itself" } })];
+  const { view } = attach(cart(), [west, north], { facts });
+  assert.deepEqual(
+    routesOf(view!)[0]!.tiers.map(({ title }) => title),
+    ["own cluster", "other clusters"],
+  );
+  const offered = planAttachedSlices(view!, true, { existing: new Set() }).filter(({ endpoints }) =>
+    endpoints.some(({ serving }) => serving),
+  );
+  assert.deepEqual(
+    offered.map(({ cluster }) => cluster),
+    [NORTH],
   );
 });
 
@@ -173,15 +212,7 @@ test("explain names ports that are matched only because neither has a name", () 
 });
 
 test("attachImport keeps a load balancer beside a returning pod, and reports that the pod gets too much", () => {
-  const size = {
-    cluster: EAST,
-    service: CART,
-    view: "attached",
-    phase: "returning",
-    pods: 6,
-    counted: 6,
-  } as const;
-  const attached = cart({ sizes: { last: [], stored: new Map([[EAST, size]]), nowMs: 0, wallOffsetMs: 0 } });
+  const attached = cart({ sizes: RETURNING_TO_SIX });
   const direct = resolveService(makeInput([west]))!;
   const clusters = direct.clusters.map((each) => ({ ...each, backingPods: { ready: 6, total: 6 } }));
   const imported = { ...direct, clusters };
@@ -191,4 +222,219 @@ test("attachImport keeps a load balancer beside a returning pod, and reports tha
     /east 50 %.*west 50 %, because east is returning: 1 of 6 pods, and gets/,
   );
   assert.match(report.problems[0]!.message, /still receive traffic although too few have returned/);
+});
+
+test("attachImport drops the hints of a Service during a return, because they would send all traffic to its own pod", () => {
+  const remote = makeState(
+    WEST,
+    {},
+    SIX_IN_WEST.endpoints.map((pod) => ({ ...pod, zone: "b" })),
+  );
+  const hintsOf = (more: Partial<AttachedService>) => {
+    const attached = cart({
+      ownEndpoints: [{ ...OWN, zone: "a" }],
+      trafficDistribution: "PreferClose",
+      ...more,
+    });
+    const { view } = attachImport(attached, resolveService(makeInput([remote])), EAST);
+    const planned = planAttachedSlices(view!, true, { existing: new Set() }).flatMap(
+      ({ endpoints }) => endpoints,
+    );
+    return [
+      view!.trafficDistribution,
+      planned.filter(({ ready }) => ready).map(({ forZones }) => forZones.length),
+    ];
+  };
+  assert.deepEqual(hintsOf({}), ["PreferClose", []]);
+  assert.deepEqual(hintsOf({ sizes: RETURNING_TO_SIX }), [undefined, [0, 0, 0, 0, 0]]);
+});
+
+const only = (...clusters: readonly ClusterId[]) => ({
+  request: { kind: "valid", import: CART, clusters } as const,
+});
+const preferring = (...clusters: readonly ClusterId[]) => ({
+  tiers: [{ kind: "clusters", clusters } as const],
+});
+const NO_SELECTOR = { ownEndpoints: undefined };
+
+function attach(attached: AttachedService, ...input: Parameters<typeof makeInput>) {
+  return attachImport(attached, resolveService(makeInput(...input)), EAST);
+}
+
+test("attachImport says why a Service gets no endpoints", () => {
+  const missing = "There is no import cart, because no cluster exports that service or is allowed to";
+  const local = makeState(WEST, { internalTrafficPolicy: "Local" }, west.endpoints);
+  for (const [more, states, reason, message] of [
+    [{}, [], "NotAttached", missing],
+    [NO_SELECTOR, [], "AttachedServiceDown", `${missing}, so the Service has no endpoints`],
+    [
+      {},
+      [local],
+      "NotAttached",
+      "Import cart has internalTrafficPolicy: Local, so its traffic cannot go to another cluster",
+    ],
+    [
+      { ports: [{ ...HTTP, protocol: "UDP" }] },
+      [west],
+      "NotAttached",
+      "Import cart has no port with the number or name of http 80/UDP: its ports are http 80/TCP",
+    ],
+  ] as const)
+    assert.deepEqual(attach(cart(more), states), {
+      view: undefined,
+      keepsOwn: false,
+      problems: [{ reason, message }],
+    });
+});
+
+test("attachImport names each port and cluster that the Service asks for and does not get", () => {
+  const attached = cart({
+    ...only(EAST, WEST, NORTH),
+    ...NO_SELECTOR,
+    ports: [HTTP, { ...HTTP, name: "admin", port: 81 }],
+  });
+  const failover = wishes({ rules: { ...preferring(WEST), after: "nothing" } });
+  assert.deepEqual(describe(attached, [west, north], { failover }).split("\nPartlyAttached: "), [
+    "traffic goes to west",
+    "Import cart has no port with the number or name of admin 81/TCP: its ports are http 80/TCP",
+    "Annotation causeway.dev/attach-clusters names east, from which import cart has no export",
+    "Annotation causeway.dev/attach-clusters names north, for which FailoverPolicy cart has no tier",
+  ]);
+});
+
+test("attachImport lets the annotation replace the order, mode and minReady of a policy", () => {
+  const failover = wishes({ rules: { ...preferring(NORTH), minReady: 2 } });
+  const states = [makeState(WEST, {}, toEndpoints("rr", 2)), makeState(NORTH, {}, toEndpoints("rr", 3))];
+  assert.equal(
+    describe(cart(NO_SELECTOR), states, { failover }),
+    "traffic goes to north, with west in reserve",
+  );
+  assert.equal(
+    describe(cart({ ...NO_SELECTOR, ...only(WEST, NORTH) }), states, { failover }),
+    "traffic goes to north 50 %, west 50 %",
+  );
+  const ownEndpoints = toEndpoints("rff", 1);
+  assert.equal(
+    describe(cart({ ownEndpoints, ...only(WEST) }), [east(...ownEndpoints), ...states], { failover }),
+    "traffic goes to east, with west in reserve",
+  );
+});
+
+test("attachImport returns to own pods gradually, unless the policy is ActivePassive or they are no primary", () => {
+  const added = (more: Partial<AttachedService>, setting: Parameters<typeof makeInput>[1]) => {
+    const { view } = attach(cart({ sizes: RETURNING_TO_SIX, ...more }), [SIX_IN_WEST], setting);
+    return planAttachedSlices(view!, true, { existing: new Set() }).flatMap(({ endpoints }) =>
+      endpoints.filter(({ ready }) => ready),
+    ).length;
+  };
+  for (const more of [{}, only(WEST)]) {
+    const settings = [
+      {},
+      { failover: wishes({ rules: {} }) },
+      { failover: wishes({ rules: { mode: "activePassive" } }) },
+      { terms: following(promotionOf(WEST, 1)) },
+    ];
+    assert.deepEqual(
+      settings.map((setting) => added(more, setting)),
+      [5, 5, 0, 0],
+    );
+  }
+});
+
+test("attachImport says why own pods should get no traffic, but only while one is ready", () => {
+  const drain = { kind: "draining", reason: "" } as const;
+  const inEast = (facts: Parameters<typeof makeFacts>[1]) => ({ facts: [makeFacts(EAST, facts)] });
+  for (const [reason, although, record, setting] of [
+    ["OwnPodsStay", "its export is draining", { drain }, {}],
+    [
+      "OwnPodsStay",
+      "this cluster is in maintenance",
+      {},
+      inEast({ restriction: { kind: "maintenance", reason: "", by: "itself" } }),
+    ],
+    ["OwnPodsStay", "this cluster has weight 0", {}, inEast({ weight: 0 })],
+    [
+      "OwnPodsStay",
+      "FailoverPolicy cart prefers other endpoints",
+      {},
+      { failover: wishes({ rules: preferring(WEST) }) },
+    ],
+    [
+      "OwnPodsStay",
+      "FailoverPolicy cart prefers other endpoints",
+      {},
+      { failover: wishes({ rules: { ...preferring(WEST), after: "nothing" } }) },
+    ],
+    ["SecondPrimary", "west is the primary", { drain }, { terms: following(promotionOf(WEST, 1)) }],
+    [
+      "SecondPrimary",
+      "this installation is not the primary",
+      {},
+      { terms: following(promotionOf(EAST, 1, { instanceUid: "old" })) },
+    ],
+    [
+      "SecondPrimary",
+      "this cluster was a standby",
+      { hasForgottenTerms: true, claim: { term: 1 } },
+      { terms: termInput() },
+    ],
+  ] as const) {
+    const problemsWith = (pods: string) => {
+      const ownEndpoints = toEndpoints(pods, 1);
+      return attach(cart({ ownEndpoints }), [makeState(EAST, record, ownEndpoints), west], setting).problems;
+    };
+    const message = `The Service's own pods still receive traffic although ${although}, because Kubernetes lists every ready pod: scale them down to move it`;
+    assert.deepEqual([problemsWith("rf"), problemsWith("f")], [[{ reason, message }], []], although);
+  }
+});
+
+test("attachImport has no objection to own pods in the primary, also if it exports none", () => {
+  for (const states of [[west], [east(OWN), west]])
+    assert.deepEqual(attach(cart(), states, { terms: following(promotionOf(EAST, 1)) }).problems, []);
+});
+
+test("attachImport takes the hints of the import only for a Service without own pods or hints", () => {
+  const hinted = makeState(WEST, { trafficDistribution: "PreferClose" }, west.endpoints);
+  const hintsOf = (more: Partial<AttachedService>) => attach(cart(more), [hinted]).view!.trafficDistribution;
+  const services = [NO_SELECTOR, {}, { ...NO_SELECTOR, trafficDistribution: "PreferSameNode" }];
+  assert.deepEqual(services.map(hintsOf), ["PreferClose", undefined, "PreferSameNode"]);
+});
+
+test("attachImport never adds the export of a Service to that Service, even if it has no endpoints now", () => {
+  const { view, keepsOwn } = attach(cart(NO_SELECTOR), [east(OWN), west]);
+  assert.equal(keepsOwn, true);
+  assert.partialDeepStrictEqual(view, {
+    type: "ClusterSetIP",
+    clusters: [
+      { cluster: EAST, own: true, verdict: "connected", record: { ports: [HTTP] } },
+      { cluster: WEST },
+    ],
+  });
+  assert.deepEqual(
+    view!.clusters.map(({ endpoints }) => endpoints.length),
+    [0, 1],
+  );
+});
+
+test("attachImport keeps an unreachable cluster out of the reserve, and keeps the weights", () => {
+  assert.equal(
+    describe(cart(), [west, north], { facts: [silentFor(WEST, 1)] }),
+    "traffic goes to east, with north in reserve",
+  );
+  assert.equal(
+    describe(cart(NO_SELECTOR), [SIX_IN_WEST, north], { facts: [makeFacts(WEST, { weight: 50 })] }),
+    "traffic goes to north 25 %, west 75 %",
+  );
+});
+
+test("planAttachedSlices names and labels slices for the Service, with its port names", () => {
+  const attached = cart({
+    service: parseServiceName("shop/front"),
+    ports: [{ ...HTTP, name: "web" }],
+    ...NO_SELECTOR,
+  });
+  const [slice] = planAttachedSlices(attach(attached, [west]).view!, false, { existing: new Set() });
+  assert.match(slice!.name, /^front-./);
+  assert.deepEqual(slice!.ports, [{ name: "web", protocol: "TCP", port: 8080 }]);
+  assert.partialDeepStrictEqual(slice!.labels, { "kubernetes.io/service-name": "front" });
 });

@@ -10,7 +10,11 @@ import type {
 import type { ClusterId } from "../../../src/model/names.ts";
 import type { PathEvidence } from "../../../src/model/path.ts";
 import { eligibilityOf } from "../../../src/resolve/selection/cluster-eligibility.ts";
-import { ClusterTracker, type RestoredFacts } from "../../../src/resolve/selection/cluster-tracker.ts";
+import {
+  ClusterTracker,
+  findTotalOutage,
+  type RestoredFacts,
+} from "../../../src/resolve/selection/cluster-tracker.ts";
 import { EAST, MINUTE_MS, NORTH, NOW_MS, WEST } from "../builders.ts";
 
 const NO_POLICY: MemberPolicy = { pinned: false, revoked: false };
@@ -250,4 +254,131 @@ test("onIsolation: Freeze keeps a demotion from before the isolation when the da
   assert.deepEqual(afterRestart(NOW_MS - 2 * MINUTE_MS), ["unreachable", "unreachable"]);
   // The path check can notice the isolation some seconds before gossip does.
   assert.deepEqual(afterRestart(NOW_MS - 5_000), ["frozen", "frozen"]);
+});
+
+const RESTORED_WEST = {
+  cluster: WEST,
+  verdict: "unreachable",
+  sinceMs: NOW_MS,
+  region: "",
+  zone: "",
+  network: "b",
+} as const;
+
+/** Gives west each state in turn, a second apart. The path check has the evidence that follows the state. */
+function playPath(steps: readonly string[], restored: readonly RestoredFacts[] = []): ClusterTracker {
+  let evidence: string | undefined;
+  const pathEvidenceOf = () => evidence as PathEvidence | undefined;
+  const tracker = new ClusterTracker({
+    self: EAST,
+    restored,
+    policyOf: () => NO_POLICY,
+    pathEvidenceOf,
+    expireAfterMs: 1,
+  });
+  for (const [at, step] of steps.entries()) {
+    const [state, found] = step.split(" ");
+    evidence = found;
+    tracker.update([member(EAST, "connected"), member(WEST, state as PeerState)], false, NOW_MS + at * 1_000);
+  }
+  return tracker;
+}
+
+for (const [steps, pathEvidence, isOnlyPathBroken] of [
+  [["connected responsive"], undefined, undefined],
+  [["connected lost"], "lost", undefined],
+  [["connected unresponsive"], "unresponsive", true],
+  [["relayed unresponsive"], "unresponsive", true],
+  [["restarting unresponsive"], "unresponsive", undefined],
+  [["connected unresponsive", "unreachable unresponsive"], "unresponsive", true],
+  [["connected lost", "unreachable lost"], undefined, undefined],
+  [["connected", "unreachable unresponsive"], undefined, undefined],
+  [["unreachable unresponsive"], undefined, undefined],
+  [["connected", "unreachable responsive"], "responsive", undefined],
+  [["connected", "left responsive"], undefined, undefined],
+] as const) {
+  test(`ClusterTracker.factsOf has the path evidence ${pathEvidence} after: ${steps.join(", ")}`, () => {
+    const tracker = playPath(steps);
+    const facts = tracker.factsOf(WEST);
+    assert.deepEqual([facts.pathEvidence, facts.isOnlyPathBroken], [pathEvidence, isOnlyPathBroken]);
+    assert.equal(tracker.factsOf(EAST).pathEvidence, undefined);
+  });
+}
+
+test("ClusterTracker counts a broken path for own clients, an outage also for outside ones, and each silence", () => {
+  const endsOf = (...steps: readonly string[]) => {
+    const tracker = playPath(steps);
+    const nowMs = NOW_MS + MINUTE_MS;
+    const flaps = [
+      tracker.flapsOf(WEST, nowMs),
+      tracker.flapsOf(WEST, nowMs, 0, true),
+      tracker.silencesOf(WEST, nowMs, 0),
+    ];
+    return flaps.map((each) => (each ? each.lastFailureMs - NOW_MS : "-")).join(" ");
+  };
+  assert.equal(endsOf("connected unresponsive", "connected"), "1000 - -");
+  assert.equal(endsOf("connected lost", "connected"), "1000 - -");
+  assert.equal(endsOf("unreachable responsive", "connected"), "- - 1000");
+  assert.equal(endsOf("unreachable", "unreachable responsive", "connected"), "1000 1000 2000");
+  assert.equal(endsOf("unreachable", "unknown", "left", "connected"), "3000 3000 3000");
+});
+
+test("ClusterTracker.factsOf uses the restored state and round trip only until there are new ones", () => {
+  const tracker = open({}, [{ ...RESTORED_WEST, rttMs: 19 }]);
+  const factsAfter = (rttMs: number, atMs: number) => {
+    tracker.update([member(EAST, "connected", { rttMs }), member(WEST, "connected", { rttMs })], false, atMs);
+    return tracker.factsOf(WEST);
+  };
+  assert.partialDeepStrictEqual(tracker.factsOf(WEST), {
+    restoredVerdict: "unreachable",
+    sinceMs: NOW_MS,
+    network: "b",
+    rttBand: 2,
+  });
+  const { restoredVerdict, rttBand } = factsAfter(21, 0);
+  assert.deepEqual([restoredVerdict, rttBand, tracker.factsOf(EAST).rttBand], [undefined, 2, undefined]);
+  assert.equal(factsAfter(300, 1).rttBand, 2);
+  tracker.update([], false, 2);
+  assert.equal(factsAfter(300, 3).rttBand, 6);
+  assert.deepEqual(tracker.factsOf(NORTH), {
+    ...tracker.factsOf(NORTH),
+    network: "",
+    sinceMs: 0,
+    verdict: "unknown",
+  });
+});
+
+test("ClusterTracker.pausedSinceMs is the start of the present pause of this cluster", () => {
+  const paused = { pause: { reason: "", endsAtMs: 500 } };
+  const policies: Record<string, Partial<MemberPolicy>> = { west: paused };
+  const tracker = open(policies);
+  const sinceAt = (nowMs: number, east: Partial<MemberPolicy>) => {
+    Object.assign(policies, { east });
+    tracker.update([member(EAST, "connected"), member(WEST, "connected")], false, nowMs);
+    return tracker.pausedSinceMs;
+  };
+  assert.deepEqual(
+    [sinceAt(1, paused), sinceAt(2, paused), sinceAt(3, {}), sinceAt(4, paused)],
+    [1, 1, undefined, 4],
+  );
+  assert.deepEqual(
+    [EAST, WEST].map((cluster) => tracker.nextChangeMs(cluster, 4)),
+    [500, undefined],
+  );
+});
+
+test("ClusterTracker.update returns all clusters when the last one is lost, because Freeze may now cover them", () => {
+  const tracker = open();
+  const update = (north: PeerState) =>
+    tracker.update([member(WEST, "unreachable"), member(NORTH, north)], false, NOW_MS);
+  update("connected");
+  assert.deepEqual(update("unreachable"), new Set([WEST, NORTH]));
+});
+
+test("findTotalOutage ignores clusters that have left or are revoked", () => {
+  const west = { cluster: WEST, verdict: "unreachable", sinceMs: 1 } as const;
+  for (const verdict of ["left", "revoked"] as const) {
+    const north = { cluster: NORTH, verdict, sinceMs: 2 };
+    assert.deepEqual([findTotalOutage([west, north], EAST), findTotalOutage([north], EAST)], [1, undefined]);
+  }
 });

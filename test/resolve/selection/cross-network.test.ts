@@ -5,6 +5,7 @@ import { planSlices } from "../../../src/resolve/outputs/plan-slices.ts";
 import { explain } from "../../../src/resolve/report/explain.ts";
 import { explanationText } from "../../../src/resolve/report/explain-text.ts";
 import { withReachableEndpoints } from "../../../src/resolve/selection/cross-network.ts";
+import { toEndpoints } from "../../daemon/return-fixture.ts";
 import { EAST, makeContext, makeEndpoint, makeFacts, makeState, resolve, WEST, wishes } from "../builders.ts";
 
 const BALANCER: ExternalAddresses = {
@@ -135,4 +136,38 @@ test("assignRoles counts the pods behind external addresses", () => {
   };
   assert.equal(activeWith(2), 0, "no tier reaches minReady, so the nearest is used");
   assert.notEqual(activeWith(3), 0);
+});
+
+for (const [pods, conditions, ready, total] of [
+  ["rtf", "ready serving", 1, 2],
+  ["tf", "serving terminating", 0, 1],
+  ["f", "", 0, 1],
+  ["rn", "ready serving", 1, 2],
+  ["nnf", "ready serving isNodeDown", 2, 3],
+] as const) {
+  test(`withReachableEndpoints makes a load balancer "${conditions}" for the pods ${pods}`, () => {
+    const state = makeState(WEST, { externalAddresses: BALANCER }, toEndpoints(pods, 2));
+    const { endpoints, backingPods } = withReachableEndpoints(state, HERE, THERE);
+    const names = ["ready", "serving", "terminating", "isNodeDown"] as const;
+    assert.equal(names.filter((name) => endpoints[0]![name]).join(" "), conditions);
+    assert.deepEqual(backingPods, { ready, total });
+  });
+}
+
+test("withReachableEndpoints neither adds nor refuses an address for an export without pods", () => {
+  for (const state of [west(BALANCER, []), west(undefined, [])])
+    assert.deepEqual(withReachableEndpoints(state, HERE, THERE), state);
+});
+
+test("withReachableEndpoints says why the pods of another network cannot be used", () => {
+  for (const [type, cause] of [
+    ["Headless", "a headless Service has no other addresses than its pods'"],
+    ["ClusterSetIP", "its Service has neither a load balancer nor node ports"],
+  ] as const) {
+    const { refused } = withReachableEndpoints(makeState(WEST, { type }, toEndpoints("rf", 2)), HERE, THERE);
+    assert.deepEqual(refused, {
+      count: 2,
+      example: `10.2.0.1: it is in network "b" and this cluster in "a", and ${cause}`,
+    });
+  }
 });

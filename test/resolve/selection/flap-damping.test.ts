@@ -108,3 +108,32 @@ test("FlapDamping.sweep keeps a limited number of entries without a recent failu
   log.sweep(HOUR_MS);
   assert.equal(log.size, 4_096);
 });
+
+test("FlapDamping.flapsOf counts only the failures since a time, and one that was going on then", () => {
+  const flaps = new FlapDamping();
+  for (const atMs of [10, 20, 30]) {
+    flaps.recordFailure("west", atMs);
+    flaps.recordRecovery("west", atMs + 5);
+  }
+  const counts = [20, 21, 35, 36].map((sinceMs) => flaps.flapsOf("west", 100, sinceMs)?.count);
+  assert.deepEqual(counts, [2, 1, 1, undefined]);
+});
+
+test("FlapDamping.adopt takes over what another process has listed, but replaces no own entry", () => {
+  const [first, second] = [new FlapDamping(), new FlapDamping()];
+  for (const key of ["west", "west probes"]) first.recordFailure(key, 10);
+  first.recordRecovery("west", 20);
+  const adoptAll = () => first.list().map((failure) => second.adopt(failure));
+  assert.deepEqual(
+    [adoptAll(), adoptAll()],
+    [
+      [true, true],
+      [false, false],
+    ],
+  );
+  assert.deepEqual(second.list(), first.list());
+  assert.deepEqual(
+    ["west", "west probes", "north"].map((key) => second.isFailing(key)),
+    [false, true, false],
+  );
+});

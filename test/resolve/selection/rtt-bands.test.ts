@@ -50,3 +50,11 @@ test("ShortestRtt reports a shorter round trip at once, and a longer one after a
   for (let atMs = 5_000; atMs < 60_000; atMs += 5_000) assert.equal(shortest.add(80, atMs), 2);
   assert.equal(shortest.add(80, 60_000), 80);
 });
+
+test("ShortestRtt remembers the shortest round trip for a minute, however often it is measured", () => {
+  const shortest = new ShortestRtt();
+  const results = Array.from({ length: 61 }, (_, second) =>
+    shortest.add(second === 1 ? 10 : 90, second * 1_000),
+  );
+  assert.deepEqual(results.slice(-2), [10, 90]);
+});

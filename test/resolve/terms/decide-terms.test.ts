@@ -361,3 +361,77 @@ test("clusters that exchange their reports agree on the highest promotion, whate
     }),
   );
 });
+
+test("decideTerms records the oldest export at the first promotion, and an older one only once its cluster agrees", () => {
+  const consentOf = (followed: Promotion | undefined, oldest: ServiceExportState, exportedAtMs = 101) => {
+    const known = { ...(followed && { followed }), consent: { cluster: WEST, exportedAtMs } };
+    return decide([oldest, exportOf(WEST, "4", promotionOf(WEST, 4))], { known }).known.consent?.cluster;
+  };
+  const fourth = promotionOf(WEST, 4);
+  assert.equal(consentOf(undefined, exportOf(NORTH, "0")), NORTH);
+  assert.equal(consentOf(CLEARED, exportOf(NORTH, "0")), NORTH);
+  assert.equal(consentOf(CLEARED, exportOf(NORTH)), WEST);
+  assert.equal(consentOf(SECOND, exportOf(NORTH, "0")), WEST);
+  assert.equal(consentOf(fourth, exportOf(NORTH, undefined, SECOND)), WEST);
+  assert.equal(consentOf(fourth, exportOf(NORTH, undefined, fourth)), NORTH);
+  assert.equal(consentOf(fourth, exportOf(NORTH, undefined, fourth), 99), WEST);
+});
+
+test("decideTerms prefers the report that depends on no revoked cluster, and then on the fewest clusters", () => {
+  const viaAfter = (known: readonly ClusterId[], reported: readonly ClusterId[], revoked?: ClusterId) =>
+    decide([], {
+      known: { followed: { ...SECOND, via: known } },
+      isRevoked: (cluster) => cluster === revoked,
+      ...reportsOf({ followed: { ...SECOND, via: reported } }, NORTH),
+    }).followed?.via;
+  assert.deepEqual(viaAfter([ASTER], []), [ASTER]);
+  assert.deepEqual(viaAfter([ASTER, EAST], []), [NORTH]);
+  assert.deepEqual(viaAfter([ASTER], [ASTER, EAST, EAST], ASTER), [EAST, EAST, NORTH]);
+  assert.deepEqual(viaAfter([EAST, EAST, EAST], [ASTER], ASTER), [EAST, EAST, EAST]);
+  assert.deepEqual(
+    decide([], { known: { followed: FIRST }, ...reportsOf({ followed: SECOND }, WEST) }).followed,
+    SECOND,
+  );
+});
+
+test("decideTerms reaches a high term by way of a lower report", () => {
+  const reports = new Map([
+    [WEST, { followed: promotionOf(WEST, 1_800) }],
+    [NORTH, { followed: promotionOf(NORTH, 900) }],
+  ]);
+  assert.equal(decide([], { known: { followed: FIRST }, reports }).result, "west 1800");
+});
+
+test("decideTerms accepts a waiting claim if the first promotion is dated at most 5 s after it", () => {
+  const known = { ignored: { term: 2, sinceMs: 1_000, awaits: EAST } };
+  const resultFor = (sinceMs: number) =>
+    decide([exportOf(EAST, "1", { ...FIRST, sinceMs }), exportOf(WEST, "2")], { self: WEST, known }).result;
+  assert.deepEqual([6_000, 6_001].map(resultFor), ["west 2", "east 1"]);
+});
+
+test("decideTerms lets no claim that is too high take the late consent from a waiting one", () => {
+  const known = { ignored: { term: 2, sinceMs: 0, awaits: EAST } };
+  assert.equal(
+    decide([exportOf(EAST, "0"), exportOf(WEST, "2"), exportOf(NORTH, "5000")], { self: WEST, known }).result,
+    "west 2",
+  );
+});
+
+test("decideTerms forgets an ignored claim when its annotation is removed, and awaits no consent for a jump", () => {
+  const { known } = decide([exportOf(WEST), exportOf(EAST, "5000")]);
+  assert.deepEqual(known, { ignored: { term: 5_000, sinceMs: NOW_MS } });
+  assert.deepEqual(decide([exportOf(EAST)], { known }).known, {});
+  assert.deepEqual(decide([exportOf(EAST)], { known, hasSynced: () => false }).known, known);
+});
+
+test("decideTerms returns nothing for a service without claims, and names outdated members only for a primary", () => {
+  const termsOf = (annotation?: string) =>
+    decideTerms(
+      [{ state: exportOf(EAST, annotation), exportedAtMs: 1 }],
+      termInput({ known: {}, outdated: [WEST] }),
+    );
+  assert.deepEqual(
+    [undefined, "0", "1:cleared", "1"].map((each) => termsOf(each)?.outdated),
+    [undefined, [], [], [WEST]],
+  );
+});

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type KnownTerms, type Promotion, parseTermClaim } from "../../../src/model/term.ts";
-import { markUnusable } from "../../../src/resolve/terms/own-export.ts";
+import { decideTerms } from "../../../src/resolve/terms/decide-terms.ts";
+import { markUnusable, withNamespace } from "../../../src/resolve/terms/own-export.ts";
 import { EAST, HTTP, makeEndpoint, makeState, NORTH, resolve, WEST } from "../builders.ts";
 import { NOW_MS, promotionOf, type TermSetting, termInput } from "../term-builders.ts";
 
@@ -58,6 +59,34 @@ test("a primary that learns its own promotion again is used only if its namespac
 test("a rebuilt primary withholds nothing, so that its pods keep their names", () => {
   const { known } = settle("", { namespace: NEW, ...reported({ ...FIRST, instanceUid: "former" }, WEST) });
   assert.deepEqual([known?.loss?.kind, known?.followed?.namespaceUid], ["rebuilt", undefined]);
+});
+
+test("withNamespace marks only an own promotion, and allows 5 s between the clocks", () => {
+  const uidOf = (promotion: Promotion, createdAtMs: number) =>
+    withNamespace({ ...promotion, sinceMs: 0 }, termInput({ namespace: { uid: "uid", createdAtMs } }), true)
+      .namespaceUid;
+  assert.deepEqual([uidOf(FIRST, 5_000), uidOf(FIRST, 5_001)], ["uid", "deleted"]);
+  for (const other of [
+    { term: 1, cluster: WEST },
+    { ...FIRST, isCleared: true },
+  ] as const)
+    assert.equal(uidOf(other, 0), undefined);
+});
+
+test("a promotion that is not from a report takes the present namespace, whatever its age", () => {
+  const namespace = { uid: "uid", createdAtMs: NOW_MS + 60_000 };
+  const terms = decideTerms(
+    [{ state: makeState(EAST, { claim: { term: 3 } }), exportedAtMs: 1 }],
+    termInput({ namespace, known: { followed: FIRST }, ...reported(promotionOf(NORTH, 2)) }),
+  );
+  assert.partialDeepStrictEqual(terms?.followed, { term: 3, namespaceUid: "uid" });
+});
+
+test("a standby has forgotten the terms until it follows a new one", () => {
+  const { known } = settle("3", {}, true);
+  assert.deepEqual([known?.isForgotten, settle("3", {}).known?.isForgotten], [true, undefined]);
+  const state = makeState(EAST, { claim: { term: 4 }, hasForgottenTerms: true });
+  assert.equal(decideTerms([{ state, exportedAtMs: 1 }], termInput({ known }))!.isForgotten, undefined);
 });
 
 test("markUnusable leaves an importer that ignores the mark no address of a primary in a new namespace", () => {
