@@ -333,8 +333,8 @@ export function isUsable({ eligibility, weight }: Candidate): boolean {
   return isEligible(eligibility) && weight > 0;
 }
 
-function countsInTotal({ eligibility, weight }: Candidate): boolean {
-  return isExpected(eligibility) && weight > 0;
+function countsInTotal({ eligibility }: Candidate): boolean {
+  return isExpected(eligibility);
 }
 
 /** Whether the cluster is a better choice than failed endpoints: it may be used, and is not known to have failed. */
