@@ -1,0 +1,103 @@
+/** Finds a test that notices each mutant, with few runs of the slow tests. */
+import { matchesGlob } from "node:path";
+import { groupApart, type Mutant } from "./mutants.ts";
+import type { Failure, ProjectCopy, Selection } from "./project-copy.ts";
+
+/** The code that is mutated, with the quick tests that notice most of its mutants. */
+export const NEAREST_TESTS: Readonly<Record<string, readonly string[]>> = {
+  "src/health/conclusions.ts": [
+    "health/*conclusions",
+    "health/{false-evidence,gentle,overload,two-faults}",
+    "health/{failures,stored-findings}",
+  ],
+  "src/resolve/attach/*.ts": ["resolve/attach/*", "resolve/duplicate-endpoints", "daemon/return{,-advice}"],
+  "src/resolve/return/*.ts": ["resolve/return/*", "daemon/{return,histories,pipeline/stored-recoveries}"],
+  "src/resolve/selection/*.ts": [
+    "resolve/selection/!(primary)",
+    "resolve/{decide-eligibility,regions,outside,traffic/*}",
+    "daemon/{hold,pause,drain,return,histories,pipeline/stored-recoveries}",
+  ],
+  "src/resolve/terms/*.ts": ["resolve/terms/*", "resolve/selection/primary"],
+};
+/** The folders of `npm test` that use this code, the quickest first. */
+const FOLDERS = ["resolve", "problems", "daemon", "health", "sim/failover", "xds", "http", "kubernetes"];
+const MAX_CPU_SECONDS = { few: 60, all: 1_800 };
+
+export type OnNoticed = (mutant: Mutant, failure: Failure) => void;
+
+/** @returns the mutants that the nearest tests do not notice */
+export function runNearestTests(
+  copy: ProjectCopy,
+  mutants: readonly Mutant[],
+  onNoticed: OnNoticed,
+): readonly Mutant[] {
+  return Object.entries(NEAREST_TESTS).flatMap(([source, patterns]) => {
+    const inSource = mutants.filter(({ file }) => matchesGlob(file, source));
+    return inSource.length === 0 ? [] : testEach(copy, inSource, copy.findTests(patterns), onNoticed);
+  });
+}
+
+/** @returns the mutants that no test notices */
+export function runAllTests(
+  copy: ProjectCopy,
+  mutants: readonly Mutant[],
+  onNoticed: OnNoticed,
+): readonly Mutant[] {
+  return groupApart(mutants).flatMap((group) => testTogether(copy, group, onNoticed));
+}
+
+function testEach(
+  copy: ProjectCopy,
+  mutants: readonly Mutant[],
+  files: readonly string[],
+  onNoticed: OnNoticed,
+): readonly Mutant[] {
+  const selection = { files, maxCpuSeconds: MAX_CPU_SECONDS.few };
+  const broken = copy.test([], selection);
+  if (broken) throw new Error(`A test fails without a mutant: ${failureText(broken)}`);
+  return mutants.filter((mutant) => {
+    const own = mutant.file.replace(/^src(.*)ts$/, "test$1test.ts");
+    const ownFirst = files.toSorted((a, b) => Number(b === own) - Number(a === own));
+    const failure = copy.test([mutant], { ...selection, files: ownFirst });
+    if (failure) onNoticed(mutant, failure);
+    return !failure;
+  });
+}
+
+/** Runs all tests once, with all mutants planted. So a mutant can survive because another one hides it. */
+function testTogether(
+  copy: ProjectCopy,
+  mutants: readonly Mutant[],
+  onNoticed: OnNoticed,
+): readonly Mutant[] {
+  let left = mutants;
+  let files = copy.findTests(FOLDERS.map((folder) => `${folder}/**/*`));
+  let skipped: readonly string[] = [];
+  while (left.length > 0 && files.length > 0) {
+    const failure = copy.test(left, { files, skipped, maxCpuSeconds: MAX_CPU_SECONDS.all });
+    if (failure === undefined) break;
+    const { file, test, ran } = failure;
+    const selection = { files: [file], only: test, maxCpuSeconds: MAX_CPU_SECONDS.few };
+    const isBroken = copy.test([], selection) !== undefined;
+    if (isBroken) console.error(`Ignored, because it fails without a mutant: ${failureText(failure)}`);
+    const causes = isBroken ? [] : findCauses(copy, left, selection);
+    for (const mutant of causes) onNoticed(mutant, failure);
+    left = left.filter((each) => !causes.includes(each));
+    skipped = file === files[0] ? [...skipped, ...ran] : ran;
+    files = files.slice(files.indexOf(file) + (test === undefined ? 1 : 0));
+  }
+  return left;
+}
+
+/** Halves a group that has failed, down to the mutants that fail by themselves. A failure by chance does not repeat that often. */
+function findCauses(copy: ProjectCopy, mutants: readonly Mutant[], selection: Selection): readonly Mutant[] {
+  const fails = (some: readonly Mutant[]) => copy.test(some, selection) !== undefined;
+  if (mutants.length === 1) return fails(mutants) ? mutants : [];
+  const middle = mutants.length >> 1;
+  const halves = [mutants.slice(0, middle), mutants.slice(middle)];
+  return halves.flatMap((half) => (fails(half) ? findCauses(copy, half, selection) : []));
+}
+
+export function failureText({ file, test = "while loading" }: Failure): string {
+  return `${file}: ${test}`;
+}
