@@ -28,3 +28,14 @@ test("Timers reports each item when it is due, with a single timer", async () =>
   await clock.advance(100);
   assert.deepEqual([rung.length, clock.sleeperCount], [2, 0]);
 });
+
+test("Timers reports no item early if the wall clock is set back", async () => {
+  const clock = new VirtualClock();
+  const rungAtMs: number[] = [];
+  using timers = new Timers<string>(clock, () => rungAtMs.push(clock.wall()));
+  const dueMs = clock.wall() + 60;
+  timers.set("a", dueMs);
+  clock.jump(-30);
+  await clock.advance(100);
+  assert.deepEqual(rungAtMs, [dueMs]);
+});

@@ -161,3 +161,7 @@ test("PodFailures forgets a failure after the longest hold", () => {
   failures.update(CART, resultOf("r,r"), statesOf("r,r"), 1 + MAX_HOLD_SECONDS * 1_000);
   assert.equal(describe(failures), "");
 });
+
+test("PodFailures.flapsOf returns nothing for a cluster without failures, although another one had some", () => {
+  assert.deepEqual(play("r,r f,r r,r").flapsOf(CART, WEST, 1, 0), []);
+});
