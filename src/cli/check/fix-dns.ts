@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { type DnsChange, stepsOf } from "../../setup/cluster-dns/dns-plan.ts";
+import { type DnsChange, type DnsPlan, stepsOf } from "../../setup/cluster-dns/dns-plan.ts";
 import { applyDnsChanges, planClusterDns } from "../../setup/cluster-dns/forwarding.ts";
 import { showConfigMap } from "../../setup/cluster-dns/platforms.ts";
 import { textOf } from "../../setup/cluster-dns/server-blocks.ts";
@@ -50,7 +50,7 @@ export class DnsFix {
     const { output } = session;
     const { context, kubectl, namespace } = daemon;
     const view = viewOf(await readStatus(daemon));
-    const { force, yes } = this.#options;
+    const { force } = this.#options;
     const plan = await planClusterDns(kubectl.api, namespace, view, session.suggestKubectl(context), force);
     const texts = plan.changes.map(({ after }) => after);
     const before = this.#offered.get(context);
@@ -61,15 +61,22 @@ export class DnsFix {
         ...diffLines(change),
       );
     if (texts.length === 0) output.progress(`${context}: no change that this command can make`, "");
-    else if (yes || (await confirm(session))) {
-      await applyDnsChanges(kubectl.api, plan.changes);
-      output.progress(
-        "Changed. CoreDNS can take two minutes to load it.",
-        ...warningLines(stepsOf(plan)),
-        "",
-      );
-    } else output.progress("Not changed.", "");
+    else
+      await this.#apply(daemon, plan).catch((error: unknown) => {
+        // An outdated block still forwards, so a failed update does not change the exit status.
+        const isUpdate =
+          plan.missingZones.length === 0 && plan.outdatedBlocks.some(({ isChanged }) => isChanged);
+        if (!isUpdate || session.signal.aborted) throw error;
+        output.progress(...warningLines([oneLine(error)]), "");
+      });
     this.#offered.set(context, texts);
+  }
+
+  async #apply({ kubectl }: DaemonClient, plan: DnsPlan): Promise<void> {
+    const { output } = this.#session;
+    if (!this.#options.yes && !(await confirm(this.#session))) return output.progress("Not changed.", "");
+    await applyDnsChanges(kubectl.api, plan.changes);
+    output.progress("Changed. CoreDNS can take two minutes to load it.", ...warningLines(stepsOf(plan)), "");
   }
 }
 

@@ -5,6 +5,7 @@ import { before, test } from "node:test";
 import type { ConfigMap } from "../../../src/setup/object-types.ts";
 import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
 import { eventually } from "../../support/eventually.ts";
+import { causeway } from "../../support/run-command.ts";
 import { ShellCommand } from "../../support/shell.ts";
 import { CORE, COREDNS, COREFILE, DEPLOYMENT, useEmptyClusters } from "./empty-clusters.ts";
 import { ok, refused } from "./expect-task.ts";
@@ -120,6 +121,27 @@ test("check mentions an outdated block with the same exit status, and check --fi
     await expectCommand("check --only=dns", 0, /- ClusterDnsOutdated: .*repair: .*check --fix dns/s);
     await expectCommand(command, 0, /ConfigMap kube-system\/coredns/);
     assert.equal(await readCorefile(), current);
+  }
+});
+
+test("check --fix fails without a confirmation or a permission, unless the block forwards and is only outdated", async () => {
+  await ok(INSTALL);
+  const outdated = (await readCorefile()).replace("prefer_udp", "force_tcp");
+  for (const [Corefile, isFailure] of [
+    [COREFILE, true],
+    [outdated, false],
+  ] as const) {
+    await east.api.patch(COREDNS, { data: { Corefile } });
+    using _ = east.server.faults.add({ verbs: ["patch"], name: "coredns" }, { kind: "answer", code: 403 });
+    for (const [command, cause] of [
+      [FIX.replace(" --yes", ""), /--fix needs --yes/],
+      [FIX, /HTTP 403/],
+    ] as const) {
+      const { code, stdout, stderr } = await causeway(...command.split(" "));
+      assert.match(stdout + stderr, cause);
+      assert.equal(code !== 0, isFailure, stdout + stderr);
+      assert.equal(await readCorefile(), Corefile);
+    }
   }
 });
 
