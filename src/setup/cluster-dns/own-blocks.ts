@@ -124,16 +124,20 @@ function updateOptions(block: ServerBlock, template: Template): readonly Edit[] 
   return isOutdated(block) ? [{ ...transport, text: "prefer_udp" }] : [];
 }
 
-/** Replaces unedited options of `cache` by those for this version of CoreDNS. */
+/** In an unedited `cache`, replaces the options that differ for this version of CoreDNS. Comments and layout stay. */
 function updateCache({ body }: Statement, template: Template): readonly Edit[] {
-  const wanted = directiveOf(template, "cache");
-  const isForOtherVersion = (cache: Statement) =>
-    contentOf(cache) !== contentOf(wanted) &&
-    COREDNS_TEMPLATES.some((other) => contentOf(directiveOf(other, "cache")) === contentOf(cache));
-  const text = readTemplate(template).slice(wanted.start, wanted.end);
+  const wanted = directiveOf(template, "cache").body;
+  const isUnedited = (cache: Statement) =>
+    COREDNS_TEMPLATES.some((each) => contentOf(directiveOf(each, "cache")) === contentOf(cache));
   return named(body, "cache")
-    .filter(isForOtherVersion)
-    .map(({ start, end }) => ({ start, end, text }));
+    .filter(isUnedited)
+    .flatMap((cache) => cache.body)
+    .flatMap((option) => {
+      const [replacement] = named(wanted, nameOf(option));
+      if (contentOf(option) === contentOf(replacement!)) return [];
+      const text = readTemplate(template).slice(replacement!.start, replacement!.end);
+      return { start: option.start, end: option.end, text };
+    });
 }
 
 function directiveOf(template: Template, name: string): Statement {

@@ -70,6 +70,17 @@ test("planClusterDns turns an unedited block into the one for the version of Cor
   assert.equal(await afterInstall(FOR_NEWER, "v1.14.3"), CURRENT);
 });
 
+test("planClusterDns keeps the comments, indentation and line ends of a block whose options it replaces", async () => {
+  const edit = (block: string) =>
+    block
+      .replace("servfail 0", "# reviewed\n        servfail 0 # keep")
+      .replaceAll("    ", "\t")
+      .replaceAll("\n", "\r\n");
+  assert.equal(await afterInstall(edit(RELEASED)), edit(CURRENT));
+  assert.equal(await afterInstall(edit(RELEASED), "v1.14.4"), edit(FOR_NEWER));
+  assert.equal(await afterInstall(edit(FOR_NEWER), "v1.14.3"), edit(CURRENT));
+});
+
 test("removeForwarding removes a block without markers, with either transport", async () => {
   for (const block of [RELEASED, CURRENT]) {
     const cluster = new DnsObjects(coreDns(mainBlock() + block));
