@@ -253,7 +253,7 @@ export const PROBLEM_HELP: Readonly<Record<ProblemCode, Help>> = {
   FrameTooLarge: ["A peer sent a message above the size limit", PROTOCOL],
   NoStream: ["A peer connected, and then sent nothing", THERE, CHECK_THERE],
   MemoryFull: ["The daemon's heap is nearly full, so new exports of other clusters wait",
-    "Raise the daemon's memory limit. With Helm, change only the value `resources.limits.memory`", RAISE_MEMORY],
+    "Raise the daemon's memory limit. With Helm, set the value `resources.limits.memory`; otherwise change the Deployment", RAISE_MEMORY],
   OverQuota: ["A peer's exports exceed a limit, so some or their changes are not imported",
     "Export less from that cluster (see `causeway docs limits`)"],
   ReadsTooSlowly: ["A peer does not read its messages fast enough", "Check the CPU of its daemon, and the bandwidth to it"],
