@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { DASHBOARDS } from "../../deploy/dashboards/generate.ts";
 import { COUNTERS, GAUGES, HISTOGRAMS } from "../../src/http/metrics/metric-list.ts";
 import { kindOf, PROBLEMS, runbookOf } from "../../src/model/problems.ts";
+import { MANUAL_ROUTING } from "../clients/monitoring/routings.ts";
 import { causeway } from "../support/run-command.ts";
 import { ALERTS, MONITORING_MANIFESTS, RULES } from "./alerts.ts";
 import { DASHBOARD_QUERIES, readDashboard } from "./dashboard-queries.ts";
@@ -92,4 +93,11 @@ test("the causeway commands in the runbooks exist, with their options", async ()
     assert.equal(code, 0, command);
     for (const option of command.match(/--\S+/g) ?? []) assert.ok(stdout.includes(option), command);
   }
+});
+
+test("the alerts that the manual groups for a lost cluster wait equally long, so that one page has them all", () => {
+  const [, names = ""] = /alertname=~\\"(.*?)\\"/.exec(JSON.stringify(MANUAL_ROUTING)) ?? [];
+  const grouped = ALERTS.filter(({ alert }) => new RegExp(`^${names}$`).test(alert));
+  assert.ok(grouped.some(({ alert }) => alert === "CausewayPathBroken"));
+  assert.deepEqual(new Set(grouped.map((alert) => alert.for)), new Set(["2m"]));
 });

@@ -143,7 +143,7 @@ spec:
             runbook_url: deploy/runbooks/daemon/CausewayWatchdog.md
         - alert: CausewayPathBroken
           expr: max by (cluster) (causeway_problems{code="PathBroken"}) > 0
-          for: 1m
+          for: 2m
           labels: { severity: critical }
           annotations:
             summary: "Clusters that receive traffic, but whose pods can no longer be reached: {{ $value }}"
@@ -159,7 +159,7 @@ spec:
             runbook_url: deploy/runbooks/peers/CausewayIsolated.md
         - alert: CausewayPeerSilent
           expr: max by (cluster, peer) (causeway_peer_state{state="unreachable"}) == 1
-          # The alerts of the peer's services wait equally long, so that one notification has the cause and its effects.
+          # The alerts of the peer's path and services wait equally long, so that one notification has the cause and its effects.
           for: 2m
           labels: { severity: warning }
           annotations:

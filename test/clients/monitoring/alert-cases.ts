@@ -278,7 +278,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
   {
     title: "the path to a peer's pods is broken",
     series: problem("PathBroken", "critical"),
-    fires: ["PathBroken", 1, "Clusters that receive traffic, but whose pods can no longer be reached: 1"],
+    fires: ["PathBroken", 2, "Clusters that receive traffic, but whose pods can no longer be reached: 1"],
   },
   {
     title: "DNS of one replica does not answer",

@@ -24,7 +24,12 @@ export interface Routing {
 export interface Notification {
   readonly receiver: string;
   readonly status: "firing" | "resolved";
-  readonly alerts: readonly { readonly labels: Labels; readonly annotations: Labels }[];
+  readonly alerts: readonly {
+    readonly status: "firing" | "resolved";
+    readonly startsAt: string;
+    readonly labels: Labels;
+    readonly annotations: Labels;
+  }[];
 }
 
 export interface Alertmanager extends AsyncDisposable {

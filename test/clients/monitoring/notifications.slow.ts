@@ -9,21 +9,11 @@ import { eventually } from "../../support/eventually.ts";
 import { type Notification, startAlertmanager } from "./alertmanager.ts";
 import { replicasOf, targetsOf } from "./monitored-shop.ts";
 import { startPrometheus } from "./prometheus.ts";
-import { INFO_INHIBITOR, KUBE_PROMETHEUS_ROUTING, MANUAL_ROUTING } from "./routings.ts";
+import { INFO_INHIBITOR, KUBE_PROMETHEUS_ROUTING, MANUAL_ROUTING, speedUp } from "./routings.ts";
 import { openShop } from "./shop.ts";
 
 /** The clocks of these programs cannot be moved, so all times of their configuration and of the tests are divided by this factor. */
 const SPEED = Number(process.env.ALERT_SPEED ?? 4);
-const UNIT_SECONDS = { s: 1, m: 60, h: 3_600, d: 86_400 } as const;
-
-function speedUp<T>(configuration: T): T {
-  const text = JSON.stringify(configuration).replaceAll(
-    /(?<=["[:])(\d+)([smhd])(?=["\]:])/g,
-    (_, count: string, unit: keyof typeof UNIT_SECONDS) =>
-      `${(1_000 * Number(count) * UNIT_SECONDS[unit]) / SPEED}ms`,
-  );
-  return JSON.parse(text) as T;
-}
 
 function pass(seconds: number): Promise<void> {
   return sleep((1_000 * seconds) / SPEED);
@@ -32,11 +22,14 @@ function pass(seconds: number): Promise<void> {
 const parts = new AsyncDisposableStack();
 after(() => parts.disposeAsync());
 const { demo, west, kubectl } = parts.use(await openShop({ replicas: 2 }));
-const manual = parts.use(await startAlertmanager(speedUp(MANUAL_ROUTING)));
-const kubePrometheus = parts.use(await startAlertmanager(speedUp(KUBE_PROMETHEUS_ROUTING)));
+const manual = parts.use(await startAlertmanager(speedUp(MANUAL_ROUTING, SPEED)));
+const kubePrometheus = parts.use(await startAlertmanager(speedUp(KUBE_PROMETHEUS_ROUTING, SPEED)));
 const prometheus = parts.use(
   await startPrometheus(targetsOf(...demo.clusters), {
-    ...speedUp({ rules: [...RULES, INFO_INHIBITOR], scrapeInterval: "30s", evaluationInterval: "30s" }),
+    ...speedUp(
+      { rules: [...RULES, INFO_INHIBITOR], scrapeInterval: "30s", evaluationInterval: "30s" },
+      SPEED,
+    ),
     alertmanagers: [manual.address, kubePrometheus.address],
   }),
 );
@@ -72,12 +65,15 @@ beforeEach(() => {
 
 test("the watchdog keeps arriving while all is well, also under the inhibitions of kube-prometheus", async () => {
   await pass(420);
-  // The first notification can overtake an inhibition.
-  for (const alertmanager of [manual, kubePrometheus])
-    assert.deepEqual(summarize(alertmanager.sentTo("heartbeat").slice(1, 3)), [
-      "firing CausewayWatchdog",
-      "firing CausewayWatchdog",
-    ]);
+  // The first notification can overtake an inhibition. It can also be late: if Prometheus has not yet discovered an Alertmanager,
+  // it sends the alert again after a minute of real time.
+  for (const alertmanager of [manual, kubePrometheus]) {
+    await eventually("a third notification", () => alertmanager.sentTo("heartbeat").length >= 3);
+    assert.deepEqual(
+      new Set(summarize(alertmanager.sentTo("heartbeat"))),
+      new Set(["firing CausewayWatchdog"]),
+    );
+  }
 });
 
 test("a single outage of 60 s, and a rollout of a service and of all daemons, notify nobody", async () => {
@@ -93,7 +89,7 @@ test("a single outage of 60 s, and a rollout of a service and of all daemons, no
   assert.deepEqual(summarize(kubePrometheus.sentTo("critical")), []);
 });
 
-test("a service that flaps notifies its team once, also by an AlertmanagerConfig, and is resolved within five minutes", async () => {
+test("a service that flaps raises one continuous alert, which reaches its team and is resolved within five minutes", async () => {
   for (let round = 0; round < 5; round += 1) {
     await pass(30);
     await failOrders(90);
@@ -104,7 +100,14 @@ test("a service that flaps notifies its team once, also by an AlertmanagerConfig
     const ofEast = manual.sentTo(receiver).filter(({ alerts }) => alerts[0]?.labels.cluster === "east");
     assert.deepEqual(summarize(ofEast), [firing, resolved], receiver);
   }
-  assert.deepEqual(summarize(kubePrometheus.sentTo("shop-team")), [firing, resolved]);
+  // This route groups the alerts of all clusters. They are scraped at different times, so a notification can repeat some of them.
+  const ofTeam = kubePrometheus.sentTo("shop-team").flatMap(({ alerts }) => alerts);
+  for (const cluster of ["east", "west", "north"]) {
+    const own = ofTeam.filter(({ labels }) => labels.cluster === cluster);
+    const states = new Set(own.map(({ status, labels }) => `${status} ${labels.alertname}`));
+    assert.deepEqual([...states], [firing, resolved], cluster);
+    assert.equal(new Set(own.map(({ startsAt }) => startsAt)).size, 1, cluster);
+  }
   assert.deepEqual(
     servicesIn(kubePrometheus.sentTo("critical"), "CausewayServiceHasNobody"),
     new Set(["orders"]),

@@ -78,3 +78,15 @@ export const INFO_INHIBITOR = {
     unless group by (namespace) (ALERTS{severity=~"critical|warning", alertstate="firing"})`,
   labels: { severity: "none" },
 };
+
+const UNIT_SECONDS = { s: 1, m: 60, h: 3_600, d: 86_400 } as const;
+
+/** Divides all times in a configuration of Prometheus or Alertmanager by a factor. */
+export function speedUp<T>(configuration: T, factor: number): T {
+  const text = JSON.stringify(configuration).replaceAll(
+    /(?<=["[:])(\d+)([smhd])(?=["\]:])/g,
+    (_, count: string, unit: keyof typeof UNIT_SECONDS) =>
+      `${(1_000 * Number(count) * UNIT_SECONDS[unit]) / factor}ms`,
+  );
+  return JSON.parse(text) as T;
+}

@@ -4,10 +4,14 @@ import { dirname } from "node:path";
 import { after, before, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expectCommand } from "../../cli/operate/expect-command.ts";
+import { startAlertmanager } from "../../clients/monitoring/alertmanager.ts";
+import { MANUAL_ROUTING, speedUp } from "../../clients/monitoring/routings.ts";
+import { eventually } from "../../support/eventually.ts";
 import { readFacts } from "../harness/facts.ts";
 import { IMAGE } from "../harness/images.ts";
 import { Shell, startShop } from "../install/user.ts";
 import { seconds } from "../log.ts";
+import { unplug } from "../support/packets.ts";
 import { openClusters } from "../support/test-cluster.ts";
 import { Client } from "./client.ts";
 import {
@@ -92,6 +96,26 @@ for (const { name, apply, cause } of FAULTS) {
     t.diagnostic(`the report ended ${seconds(repairedMs)} after the repair`);
   });
 }
+
+// The demo of notifications.slow.ts has no path check, so a dead cluster raises fewer alerts there.
+test("the manual's routes send the alerts of a dead cluster in one page, which names it", async () => {
+  await untilHealthy();
+  await using alertmanager = await startAlertmanager(speedUp(MANUAL_ROUTING, 30));
+  await using _cut = await unplug(scene.server.facts.nodes);
+  await alertmanager.fire(
+    await reports.untilAlerts("CausewayPeerSilent", "CausewayPathBroken", "CausewayProblem"),
+  );
+  // The group of a lost cluster has the longest wait, so no other page arrives later.
+  await eventually("a page names the cluster", () =>
+    alertmanager
+      .sentTo("platform-pager")
+      .some(({ alerts }) => alerts.some(({ labels }) => labels.peer === scene.server.id)),
+  );
+  const pages = alertmanager
+    .sentTo("platform-pager")
+    .map(({ alerts }) => alerts.map(({ labels }) => labels.alertname));
+  assert.equal(pages.length, 1, JSON.stringify(pages));
+});
 
 for (const { name, apply } of HARMLESS_CHANGES) {
   test(`status never exits with 2 during ${name}`, async (t) => {

@@ -7,7 +7,7 @@ import { kindOf, runbookOf } from "../../../src/model/problems.ts";
 import { foldProblems } from "../../../src/problems/causes.ts";
 import type { Problem } from "../../../src/problems/problem.ts";
 import { openPage, startBrowser, untilText } from "../../clients/monitoring/browser.ts";
-import { type Prometheus, startPrometheus } from "../../clients/monitoring/prometheus.ts";
+import { type Labels, type Prometheus, startPrometheus } from "../../clients/monitoring/prometheus.ts";
 import { startUi } from "../../clients/monitoring/ui.ts";
 import { causeway } from "../../support/run-command.ts";
 import { DAEMON_HTTP_PORT } from "../harness/daemon.ts";
@@ -103,6 +103,15 @@ export class Reports implements AsyncDisposable {
         ({ labels, annotations }) => labels.code === code || annotations.runbook_url === runbookOf(code),
       )?.labels.alertname;
     return waitFor(`an alert for ${code}`, find, WAIT);
+  }
+
+  /** Waits until alerts with these names fire. @returns the labels of all alerts that fire then */
+  untilAlerts(...names: readonly string[]): Promise<readonly Labels[]> {
+    const find = async () => {
+      const all = (await this.#prometheus.alerts()).map(({ labels }) => labels);
+      return names.every((name) => all.some(({ alertname }) => alertname === name)) ? all : undefined;
+    };
+    return waitFor(names.join(", "), find, WAIT);
   }
 
   /** Waits until no report shows a critical problem, and the path works. An earlier fault then cannot satisfy the next test. */
