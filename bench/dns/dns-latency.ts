@@ -28,8 +28,12 @@ const { values } = parseArgs({
     servers: { type: "string", default: "ffi,dgram,knot,coredns,canned-ffi,canned-dgram" },
   },
 });
-/** Limits of the daemon's latency for each backend, as a multiple of Knot's. */
-const AT_MOST = { ffi: { p50Micros: 1.2, p99Micros: 1.2 }, dgram: { p50Micros: 1.4, p99Micros: 10 } };
+/**
+ * Limits of the daemon's latency, as a multiple of that of the loop with the same system calls, whose cost differs between
+ * processors.
+ */
+const AT_MOST = { ffi: { p50Micros: 1.2, p99Micros: 1.5 }, dgram: { p50Micros: 1.4, p99Micros: 3 } };
+const FIGURES = ["p50Micros", "p99Micros"] as const;
 const SERVER_CORE = 0;
 const CLIENT_CORE = 1;
 
@@ -57,34 +61,30 @@ for (const [name, one] of medians) {
   const figures = [one.p50Micros, one.p99Micros, one.p999Micros, one.maxMicros, one.lost, one.late];
   console.log([name.padEnd(10), ...figures.map((figure) => figure.toFixed(0).padStart(8))].join(" "));
 }
-for (const name of CANNED) {
-  const [p50, p99] = (["p50Micros", "p99Micros"] as const).map((of) =>
-    percentile(ratiosToKnot(name, of), 0.5),
-  );
-  if (runs.has(name))
-    console.log(`  ${name}, socket only: p50 ${p50!.toFixed(2)}, p99 ${p99!.toFixed(2)} × knot`);
+for (const name of ["ffi", "dgram", ...CANNED, SECOND_KNOT] as const) {
+  if (!runs.has(name) || !runs.has("knot")) continue;
+  const [p50, p99] = FIGURES.map((figure) => percentile(ratios(name, "knot", figure), 0.5).toFixed(2));
+  console.log(`  ${name}: p50 ${p50}, p99 ${p99} × knot`);
 }
-for (const name of ["ffi", "dgram", SECOND_KNOT] as const) {
-  for (const figure of ["p50Micros", "p99Micros"] as const) {
-    const ratios = ratiosToKnot(name, figure);
-    if (ratios.length === 0) continue;
-    const label = `${name}, ${figure.slice(0, 3)}`;
-    const median = percentile(ratios, 0.5);
-    if (name === SECOND_KNOT) console.log(`  ${label}: ${median.toFixed(2)} × knot`);
-    else checkFigure(label, median, " × knot", { atMost: AT_MOST[name][figure] });
-    console.log(
-      `    in single rounds ${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}`,
-    );
+for (const name of ["ffi", "dgram"] as const) {
+  const loop = `canned-${name}` as const;
+  if (!runs.has(name) || !runs.has(loop)) continue;
+  for (const figure of FIGURES) {
+    const all = ratios(name, loop, figure);
+    const goal = { atMost: AT_MOST[name][figure] };
+    checkFigure(`${name}, ${figure.slice(0, 3)}`, percentile(all, 0.5), ` × ${loop}`, goal);
+    console.log(`    in single rounds ${Math.min(...all).toFixed(2)} to ${Math.max(...all).toFixed(2)}`);
   }
 }
 
 /** Calculates one ratio per round, because a slow phase of the machine affects both servers of a round. */
-function ratiosToKnot(name: ServerName | typeof SECOND_KNOT, figure: "p50Micros" | "p99Micros"): number[] {
-  const knot = runs.get("knot") ?? [];
-  return (runs.get(name) ?? []).flatMap((own, round) => {
-    const theirs = knot[round];
-    return theirs === undefined ? [] : [own[figure] / theirs[figure]];
-  });
+function ratios(
+  name: ServerName | typeof SECOND_KNOT,
+  other: ServerName,
+  figure: (typeof FIGURES)[number],
+): number[] {
+  const theirs = runs.get(other)!;
+  return runs.get(name)!.map((own, round) => own[figure] / theirs[round]![figure]);
 }
 
 function measure({ udp }: BenchServer): Promise<Latencies> {

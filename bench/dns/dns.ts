@@ -70,12 +70,13 @@ interface LoadGoal {
   readonly atLeast: number;
 }
 
-/** Limits against regression. The ratios differ between processors, so each is just below the lowest that was measured. */
+/**
+ * Limits against regression. The cost of a system call differs between processors, so over UDP each backend is compared with the
+ * loop that makes the same calls. No such loop exists for TCP.
+ */
 const GOALS: readonly LoadGoal[] = [
-  { load: "UDP", ours: "ffi", theirs: "knot", atLeast: 0.85 },
-  { load: "UDP", ours: "ffi", theirs: "coredns", atLeast: 4.5 },
-  { load: "UDP", ours: "dgram", theirs: "knot", atLeast: 0.28 },
-  { load: "UDP", ours: "dgram", theirs: "coredns", atLeast: 2.4 },
+  { load: "UDP", ours: "ffi", theirs: "canned-ffi", atLeast: 0.75 },
+  { load: "UDP", ours: "dgram", theirs: "canned-dgram", atLeast: 0.45 },
   { load: "TCP", ours: "ffi", theirs: "coredns", atLeast: 1 },
   { load: "TCP", ours: "dgram", theirs: "coredns", atLeast: 1 },
 ];
@@ -131,7 +132,7 @@ async function measureLoad(load: Load, servers: readonly BenchServer[], question
     checkFigure(`${ours} per CPU second`, own.perCpuSecond / other.perCpuSecond, ` × ${theirs}`, { atLeast });
   }
   const coredns = medians.get("coredns");
-  for (const name of ["knot", ...CANNED] as const) {
+  for (const name of ["ffi", "dgram", "knot", ...CANNED] as const) {
     const other = medians.get(name);
     if (other === undefined || coredns === undefined) continue;
     console.log(`    ${name}: ${(other.perCpuSecond / coredns.perCpuSecond).toFixed(1)} × coredns`);
