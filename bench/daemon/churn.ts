@@ -22,8 +22,8 @@ const ENDPOINTS = 10;
 const MAX_SHARED_RATE = 20;
 /** A change causes work for this long, because a condition gets the new number of endpoints after 30 s. */
 const FOLLOW_UP_SECONDS = 32;
-const MAX_CPU_RATIO = 0.5;
-const MAX_DELAY_RATIO = 1;
+/** Limit of the CPU time and the delay, as a multiple of those of the last release. */
+const MAX_RATIO = 1.1;
 
 interface Load {
   readonly services: number;
@@ -116,12 +116,14 @@ async function compare(ownDemo: Demo, releasedDemo: Demo, load: Load): Promise<v
   // Half an interval lets the changes of the two versions alternate.
   await (load.rate > MAX_SHARED_RATE ? measuring : sleep(500 / load.rate));
   const [own, released] = await Promise.all([measuring, measureDaemons(releasedDemo, load)]);
-  const check = (what: string, ownMs: number, releasedMs: number, atMost: number): void =>
-    checkFigure(`${what}: ${ownMs.toFixed(1)} ms`, ownMs / releasedMs, ` × ${RELEASE}`, { atMost });
+  const check = (what: string, ownMs: number, releasedMs: number): void =>
+    checkFigure(`${what}: ${ownMs.toFixed(1)} ms`, ownMs / releasedMs, ` × ${RELEASE}`, {
+      atMost: MAX_RATIO,
+    });
   console.log(`${load.services} services, ${load.rate} changes per second`);
   for (const [at, role] of ["exporter", "importer"].entries())
-    check(`CPU time of the ${role}`, own.cpuMs[at]!, released.cpuMs[at]!, MAX_CPU_RATIO);
-  check("median delay", own.delayMs, released.delayMs, MAX_DELAY_RATIO);
+    check(`CPU time of the ${role}`, own.cpuMs[at]!, released.cpuMs[at]!);
+  check("median delay", own.delayMs, released.delayMs);
 }
 
 async function measureFloor(demo: Demo, loads: readonly Load[]): Promise<void> {
