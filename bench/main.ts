@@ -58,6 +58,11 @@ const BENCHES: readonly {
     about: "failover when a cluster fails silently, returns or flaps, and when all peers are silent",
   },
   {
+    name: "real-failover",
+    about: "failover of 500 services with real API servers and kube-proxy; needs root and Go",
+    isLong: true,
+  },
+  {
     name: "spread",
     about:
       "time until 10 and 50 clusters have a change, compared with models of memberlist, chitchat, Corrosion",
@@ -108,7 +113,7 @@ const BENCHES: readonly {
 
 function listBenches(): string {
   return BENCHES.map(
-    ({ name, about, isLong }) => `  ${name.padEnd(12)} ${about}${isLong === true ? " (long)" : ""}`,
+    ({ name, about, isLong }) => `  ${name.padEnd(14)} ${about}${isLong === true ? " (long)" : ""}`,
   ).join("\n");
 }
 

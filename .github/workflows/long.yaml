@@ -41,6 +41,7 @@ jobs:
           - bench -- churn
           - bench -- failover xds floor
           - bench -- failover --clusters 16 --services 500,5000 --deaths 1
+          - bench -- real-failover
           - bench -- dns dns-latency dns-load
     runs-on: ubuntu-24.04
     timeout-minutes: 360

@@ -184,7 +184,7 @@ export class ClusterPair implements Pair<TestCluster>, AsyncDisposable {
 }
 
 export function isWrite({ verb }: AuditEvent): boolean {
-  return verb !== "get" && verb !== "list";
+  return !["get", "list", "watch"].includes(verb);
 }
 
 /** The administrator's access to the API server from the nodes of both clusters. It runs on the node of the daemon. */

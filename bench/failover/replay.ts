@@ -2,13 +2,15 @@ import { fork } from "node:child_process";
 import { once } from "node:events";
 import type { RunningCluster } from "../../src/demo/demo.ts";
 import type { EndpointSlice } from "../../src/embedded-kubernetes/api/kinds/service-types.ts";
-import { type SliceAccess, sliceAccess, TrivialClient } from "../support/trivial-client.ts";
+import {
+  CONCURRENT_WRITES,
+  type SliceAccess,
+  sliceAccess,
+  TrivialClient,
+} from "../support/trivial-client.ts";
 import { SLICES } from "./slice-watch.ts";
 
 // The floor of a failover: a process that sends the daemon's writes, and parses the responses and the watch events.
-
-/** As many as the daemon sends in one namespace. */
-const CONCURRENT_WRITES = 4;
 
 interface Task {
   readonly access: SliceAccess;

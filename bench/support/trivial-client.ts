@@ -6,6 +6,8 @@ import { json } from "node:stream/consumers";
 import type { RunningCluster } from "../../src/demo/demo.ts";
 import type { EndpointSlice } from "../../src/embedded-kubernetes/api/kinds/service-types.ts";
 
+/** As many as the daemon sends in one namespace. */
+export const CONCURRENT_WRITES = 4;
 /** The first events of a watch can cause thousands of writes at once, and the server would drop so many connections. */
 const MAX_CONNECTIONS = 100;
 

@@ -1,0 +1,164 @@
+import { parseArgs } from "node:util";
+import { unplug } from "../../test/cluster/support/packets.ts";
+import { Scene } from "../../test/cluster/support/scene.ts";
+import type { TestCluster } from "../../test/cluster/support/test-cluster.ts";
+import { isOf, type Traffic } from "../../test/cluster/support/traffic.ts";
+import { waitFor } from "../../test/cluster/wait.ts";
+import { integer } from "../../test/sim/options.ts";
+import { ClusterPair } from "../bulk-import/cluster-pair.ts";
+import { serviceNames } from "../bulk-import/comparison.ts";
+import { seconds } from "../failover/cluster-death.ts";
+import { percentile } from "../support/demo.ts";
+import { checkFigure } from "../support/goal.ts";
+import { ManyImports, WAIT } from "./many-imports.ts";
+import { type Change, OrdinaryService } from "./ordinary-service.ts";
+import { prepareReplay } from "./replay.ts";
+
+// Two clusters with real API servers and kube-proxies export the same services (test/README.md lists the requirements). West prefers
+// east, and a pod in west connects to the first and the last service. East loses power. Then a trivial client sends the same writes
+// as west's daemon, with the same concurrency. An ordinary Service of west changes its endpoint before and during both.
+// Options: `--services 500`, and `--runs 3` for the number of failovers of each.
+
+const CHANGES_AT_REST = 20;
+/** The clients have moved once they lose no connection for this time, which is above their timeout and kube-proxy's interval. */
+const MOVED_MS = 4_000;
+const MAX_TIME_RATIO = 1.3;
+
+/** Times are wall clock, ms. */
+interface Failover {
+  readonly startedMs: number;
+  /** The names of the EndpointSlices, in the order of their writes. */
+  readonly written: readonly string[];
+  readonly firstWriteMs: number;
+  readonly lastWriteMs: number;
+  /** For the first and the last service. */
+  readonly lastLostMs: readonly number[];
+  /** Those that began between the first write and the last. */
+  readonly changes: readonly Change[];
+}
+
+interface Bench {
+  readonly imports: ManyImports;
+  readonly clients: Traffic;
+  readonly ordinary: OrdinaryService;
+}
+
+/** The programs of the cluster also stop, so that they leave the cores to the other one. */
+async function powerOff({ facts, daemon, apiServer }: TestCluster): Promise<AsyncDisposable> {
+  const parts = new AsyncDisposableStack();
+  parts.use(await unplug(facts.nodes));
+  for (const program of [daemon, apiServer]) parts.use(program.paused());
+  return parts;
+}
+
+/** Until the clients have moved, it sends no request that would slow the API server. */
+async function measure(
+  { imports, clients, ordinary }: Bench,
+  start: () => Promise<unknown>,
+): Promise<Failover> {
+  const startedMs = Date.now();
+  const haveMoved = async () => {
+    const recent = clients.since(Date.now() - MOVED_MS);
+    const isAnswered = recent.every(({ pod }) => pod !== undefined && isOf(imports.west, pod));
+    return (recent.length > 0 && isAnswered) || undefined;
+  };
+  const moving = Promise.all([start(), waitFor("the clients to move", haveMoved, WAIT)]);
+  const changes = await ordinary.changeDuring(moving);
+  const lastLostMs = clients.targets.map((target) => startedMs + clients.stats(target, startedMs).lastLostMs);
+  await imports.untilServedBy(imports.west);
+  const writes = imports
+    .listWrites(startedMs)
+    .filter(({ objectRef }) => objectRef!.resource === "endpointslices");
+  const firstWriteMs = Math.min(...writes.map((each) => Date.parse(each.requestReceivedTimestamp)));
+  const lastWriteMs = Math.max(...writes.map((each) => Date.parse(each.stageTimestamp)));
+  return {
+    startedMs,
+    written: writes.map(({ objectRef }) => objectRef!.name!),
+    firstWriteMs,
+    lastWriteMs,
+    lastLostMs,
+    changes: changes.filter(({ atMs }) => atMs >= firstWriteMs && atMs <= lastWriteMs),
+  };
+}
+
+/** East stays without power until `off` is disposed of. */
+async function measureDaemon(bench: Bench, off: AsyncDisposableStack): Promise<Failover> {
+  const { imports } = bench;
+  await imports.untilServedBy(imports.east);
+  const failover = await measure(bench, async () => off.use(await powerOff(imports.east)));
+  printFailover("daemon", failover);
+  console.log(
+    `    the first write came ${seconds(failover.firstWriteMs - failover.startedMs)} after the failure`,
+  );
+  return failover;
+}
+
+function printFailover(who: string, { written, firstWriteMs, lastWriteMs, lastLostMs }: Failover): void {
+  const [first, last] = lastLostMs.map((atMs) => seconds(atMs - firstWriteMs));
+  console.log(`  ${who}: ${written.length} writes in ${seconds(lastWriteMs - firstWriteMs)}`);
+  console.log(
+    `    last lost connection, after the first write: ${first} for the first service, ${last} for the last`,
+  );
+}
+
+function printDelays(when: string, changes: readonly Change[]): void {
+  const delays = changes.map(({ delayMs }) => delayMs);
+  const [median, slowest] = [0.5, 1].map((share) => seconds(percentile(delays, share)));
+  console.log(`  ${when}: median ${median}, slowest ${slowest}, of ${delays.length} changes`);
+}
+
+function medianWriteMs(failovers: readonly Failover[]): number {
+  const times = failovers.map(({ firstWriteMs, lastWriteMs }) => lastWriteMs - firstWriteMs);
+  return percentile(times, 0.5);
+}
+
+const { values } = parseArgs({
+  options: { services: { type: "string", default: "500" }, runs: { type: "string", default: "3" } },
+});
+const names = serviceNames(values.services);
+// More failures in a row would give east a long hold.
+const runCount = integer("--runs", values.runs, 1, 5);
+
+await using pair = await ClusterPair.start({ withDaemons: true });
+const scene = await Scene.open(pair.both);
+const imports = new ManyImports(scene, names);
+const [, ownPods] = await Promise.all(pair.both.map((cluster) => scene.deploy(cluster, { replicas: 2 })));
+using ordinary = await OrdinaryService.create(scene, imports.west, ownPods!);
+await imports.createServices();
+const withoutImports = await ordinary.changeTimes(CHANGES_AT_REST);
+await imports.export();
+await imports.untilServedBy(imports.east);
+const withImports = await ordinary.changeTimes(CHANGES_AT_REST);
+const slicesAtRest = await imports.listSlices();
+using clients = await imports.startClients();
+const bench = { imports, clients, ordinary };
+
+const ofDaemon: Failover[] = [];
+while (ofDaemon.length < runCount - 1) {
+  await using off = new AsyncDisposableStack();
+  ofDaemon.push(await measureDaemon(bench, off));
+}
+await using staysOff = new AsyncDisposableStack();
+ofDaemon.push(await measureDaemon(bench, staysOff));
+
+using _paused = imports.west.daemon.paused();
+const moved = new Map((await imports.listSlices()).map((slice) => [slice.metadata.name, slice]));
+const written = ofDaemon.at(-1)!.written.map((name) => moved.get(name)!);
+const ofFloor: Failover[] = [];
+while (ofFloor.length < runCount) {
+  const replay = await prepareReplay(imports, slicesAtRest, written);
+  await imports.untilQuiet();
+  const failover = await measure(bench, replay);
+  printFailover("trivial client", failover);
+  ofFloor.push(failover);
+}
+
+const changesDuring = (failovers: readonly Failover[]) => failovers.flatMap(({ changes }) => changes);
+console.log("A new endpoint of an ordinary Service is in use after");
+printDelays(`beside ${names.length} other Services`, withoutImports);
+printDelays(`with ${names.length} imports as well`, withImports);
+printDelays("during the failover", changesDuring(ofDaemon));
+printDelays("during the writes of the trivial client", changesDuring(ofFloor));
+checkFigure("first write to last, median", medianWriteMs(ofDaemon) / medianWriteMs(ofFloor), " × floor", {
+  atMost: MAX_TIME_RATIO,
+});
