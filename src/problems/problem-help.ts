@@ -195,7 +195,7 @@ export const PROBLEM_HELP: Readonly<Record<ProblemCode, Help>> = {
   TermIgnored: ["An export's term lacks consent, or is far too high",
     "Promote that export, or remove its annotation `causeway.dev/term`"],
   NotConsented: ["Another cluster was promoted, so this export gets no traffic, although it has no term annotation",
-    'If it is a standby, set its annotation `causeway.dev/term` to "0". Otherwise run `causeway promote SERVICE --clear`, so that clients reach every copy'],
+    'If it is a standby, set its annotation `causeway.dev/term` to "0". Otherwise read the conditions of its ServiceExport'],
   TermNotStored: ["A term is in use but not stored, so a restart could return to a former primary",
     "Apply the current CRDs, or stay within the limit that the message names"],
   NotAttached: ["The annotation `causeway.dev/attach` has no effect, so the Service does not fail over", ATTACH],
