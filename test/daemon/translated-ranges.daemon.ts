@@ -118,7 +118,7 @@ test("a translation applies to slices and names without a restart, only in its c
   );
   await eventually("orders follows", () => inSlices(west, `${IMPORT_LABEL}=orders`).startsWith("10.201."));
   assert.deepEqual(clusterSetIps(), ips);
-  assert.equal(inSlices(east), pods);
+  await eventually("east has its own addresses", () => inSlices(east) === pods);
 });
 
 test("reverse names and attached Services have the translated addresses", async () => {

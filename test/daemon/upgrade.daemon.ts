@@ -160,8 +160,10 @@ for (const release of RELEASES)
       for (const [document, released] of Object.entries(releasedInterface(release).documents))
         await eventually(`/${document} has all fields`, async () => {
           const all = [];
-          for (const id of CLUSTERS)
-            all.push(await (await get(id, DOCUMENT_PATHS[document as "status"])).json());
+          const route = DOCUMENT_PATHS[document as "status"];
+          // Traffic that stays on a lost cluster has no endpoints. On a drained one, it has a last resort.
+          const urls = document === "whatif" ? [route, `${route}&drain=true`] : [route];
+          for (const id of CLUSTERS) for (const url of urls) all.push(await (await get(id, url)).json());
           const today = typesByPath({ all });
           for (const [path, types] of Object.entries(released)) {
             const found = [...(today.get(`all[].${path}`) ?? [])];

@@ -110,7 +110,7 @@ test("drain refuses to leave an attached Service without a cluster, and says tha
   await expectCommand(
     "drain west --contexts east,west",
     2,
-    /NO ENDPOINTS +Service shop\/cart-west/,
+    /LAST RESORT +Service shop\/cart-west: west -> west, but west is draining/,
     /west was not drained/,
   );
   await expectCommand(

@@ -115,7 +115,7 @@ test("drain says to promote another cluster than the primary first, and that ope
   await expectCommand(
     `drain east ${CONTEXTS}`,
     2,
-    /now east, its primary/,
+    /LAST RESORT +shop\/cart: east -> east, but east is draining/,
     /Promote another cluster first: causeway promote shop\/cart --to/,
   );
   await expectCommand(`drain west ${CONTEXTS}`, 0, /Open connections to west stay/);
