@@ -90,6 +90,9 @@ export class SendScheduler {
     if (state === undefined || compareVersions(held.mark, state.head.head.mark) > 0)
       this.#incoming.receiveHeld(held);
     else if (isConflict(held, heldOf(held.log, state))) this.#receiveConflict(held);
+    // The peer sends beacons only after it has learned that this replica has the records.
+    else if (compareMarks(held.mark, state.head.head.mark) > 0)
+      this.#acks.acknowledge(heldOf(held.log, state));
   }
 
   /**

@@ -83,3 +83,16 @@ test("Dissemination.headAccepted sends a followed log as soon as this cluster ha
   west.send(log.snapshot());
   assert.equal(north.receivedOf("delta").length, 1);
 });
+
+test("a neighbour that only announces a later beacon is sent the stored version, so that it sends the next beacons", () => {
+  const { north, log } = connectWestAndNorth({ limits: { meshMax: 2, meshAgain: 2 } });
+  const stored = log.held;
+  north.send({ kind: "ack", held: [stored] });
+  assert.deepEqual(north.receivedOf("ack"), []);
+  log.beacon += 1n;
+  north.send({ kind: "ack", held: [log.heldAs(log.mark)] });
+  assert.deepEqual(
+    north.receivedOf("ack").flatMap(({ held }) => held),
+    [stored],
+  );
+});
