@@ -70,7 +70,7 @@ export class Core {
     context.at = at;
     this.#parts.status.invalidate();
     if (lateMs > context.limits.wakeDelayMaxMs) this.#wokeLate(lateMs);
-    if (handshake.renewIdentity()) ownLog.certificateChanged();
+    if (handshake.renewIdentity()) ownLog.renewHead();
     this.#dispatch(event);
     return this.#takeEffects();
   }

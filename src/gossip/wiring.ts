@@ -76,8 +76,8 @@ export function createParts(options: CoreOptions, at: Instant) {
   const ownLog = new OwnLog(context, { ...base, isLeader });
   const logs = new ReplicatedLogs(context, { ...options, ownLog, replicas });
   const handshake = new Handshake(context, { ...base, ownLog, logs });
-  const failureReports = new FailureReports(context, { ...base, handshake, logs });
-  const liveness = new IndirectLiveness(context, { ...base, handshake, logs, failureReports });
+  const failureReports = new FailureReports(context, { ...base, handshake, logs, ownLog });
+  const liveness = new IndirectLiveness(context, { ...base, handshake, logs });
   const hostChecks = new HostChecks(context, { ...base, failureReports, probes: liveness.probes });
   const detection = { liveness, failureReports, hostChecks };
   const links = new Links(context, { ...base, ...detection, ownLog, logs, handshake }, seeds);

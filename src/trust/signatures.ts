@@ -3,7 +3,7 @@ import { DaemonError } from "../model/errors.ts";
 import type { ClusterId } from "../model/names.ts";
 import { isoTime } from "../runtime/format-time.ts";
 import { sha256, toBinary, toBytes } from "../wire/binary.ts";
-import type { CertificateChain, Loss, SignedHead } from "../wire/frames.ts";
+import type { CertificateChain, Loss, ReportKind, SignedHead } from "../wire/frames.ts";
 import { decodeHead, encodeHead, type Head, type VerifiedHead } from "../wire/heads.ts";
 import {
   type IdentifyOptions,
@@ -92,15 +92,21 @@ export function signProbe(identity: OwnIdentity, question: ProbeQuestion) {
 
 type LossStatement = Pick<Loss, "cluster" | "epoch" | "beacon" | "reporter">;
 
-export function signLoss(identity: OwnIdentity, loss: LossStatement) {
-  return { signature: identity.sign(lossText(loss)), leafSha256: toBytes(sha256(identity.leaf)) };
+/** Each kind of report has its own prefix, so that a relay cannot pass one off as the other. */
+const REPORT_PREFIXES: Readonly<Record<ReportKind, string>> = {
+  losses: "causeway/loss/v1",
+  failedHosts: "causeway/host/v1",
+};
+
+export function signLoss(identity: OwnIdentity, loss: LossStatement, kind: ReportKind = "losses") {
+  return { signature: identity.sign(lossText(loss, kind)), leafSha256: toBytes(sha256(identity.leaf)) };
 }
 
-function lossText({ cluster, epoch, beacon, reporter }: LossStatement): Uint8Array {
+function lossText({ cluster, epoch, beacon, reporter }: LossStatement, kind: ReportKind): Uint8Array {
   const mark = Buffer.alloc(16);
   mark.writeBigUInt64BE(epoch);
   mark.writeBigUInt64BE(beacon, 8);
-  return Buffer.concat([Buffer.from(`causeway/loss/v1\0${cluster}\0${reporter}\0`), mark]);
+  return Buffer.concat([Buffer.from(`${REPORT_PREFIXES[kind]}\0${cluster}\0${reporter}\0`), mark]);
 }
 
 function probeText({ asker, nonce }: ProbeQuestion): Uint8Array {
@@ -206,8 +212,8 @@ export class HeadVerifier {
     return this.#isSignedBy(target, probeText(question), signed, nowMs);
   }
 
-  isLossSigned(loss: Loss, nowMs: number): boolean {
-    return this.#isSignedBy(loss.reporter, lossText(loss), loss, nowMs);
+  isLossSigned(loss: Loss, nowMs: number, kind: ReportKind = "losses"): boolean {
+    return this.#isSignedBy(loss.reporter, lossText(loss, kind), loss, nowMs);
   }
 
   #isSignedBy(

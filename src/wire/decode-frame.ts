@@ -25,6 +25,7 @@ import {
   type Frame,
   HELD_DIGEST_BYTES,
   PREFIX_BYTES,
+  type ReportKind,
   ROOT_INDEX,
   type TreeNode,
   WANT_LISTS_MAX_BYTES,
@@ -99,7 +100,8 @@ export function decodeFrame(bytes: Uint8Array): Frame {
     case "probeReply":
       return decodeProbeReply(invalid, body.value);
     case "losses":
-      return decodeLosses(invalid, body.value);
+    case "failedHosts":
+      return decodeReports(invalid, body.case, body.value);
     case "trust":
       return {
         kind: "trust",
@@ -322,9 +324,9 @@ function decodeProbeReply(invalid: FieldError, wire: Wire.ProbeReply): Frame {
   };
 }
 
-function decodeLosses(invalid: FieldError, wire: Wire.Losses): Frame {
+function decodeReports(invalid: FieldError, kind: ReportKind, wire: Wire.Losses): Frame {
   return {
-    kind: "losses",
+    kind,
     losses: wire.losses.map(({ cluster, epoch, beacon, reporter, signature, leafSha256 }) => ({
       cluster: clusterId(invalid, "cluster", cluster),
       epoch,

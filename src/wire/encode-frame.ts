@@ -94,7 +94,8 @@ function bodyOf(frame: Exclude<Frame, { kind: "unknown" }>): Body {
       return { case: "probeReply", value: { nonce, target, signature, leafSha256, ...heard } };
     }
     case "losses":
-      return { case: "losses", value: { losses: [...frame.losses] } };
+    case "failedHosts":
+      return { case: frame.kind, value: { losses: [...frame.losses] } };
     case "trust":
       return { case: "trust", value: { certificates: frame.certificates.map(certificateToWire) } };
     case "beacons":

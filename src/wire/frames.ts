@@ -185,6 +185,14 @@ export interface Loss {
   readonly leafSha256: Uint8Array;
 }
 
+/** `losses`: the reporters have found the clusters unreachable. `failedHosts`: the clusters' hosts acknowledge no data. */
+export type ReportKind = "losses" | "failedHosts";
+
+export interface Reports {
+  readonly kind: ReportKind;
+  readonly losses: readonly Loss[];
+}
+
 /** Why a session ends: see `proto/gossip.proto`. */
 export type GoAwayReason =
   | "other"
@@ -212,7 +220,7 @@ export type Frame =
   | Heartbeat
   | ProbeRequest
   | ProbeReply
-  | { readonly kind: "losses"; readonly losses: readonly Loss[] }
+  | Reports
   | { readonly kind: "trust"; readonly certificates: readonly CertificateChain[] }
   | GoAway
   | { readonly kind: "beacons"; readonly beacons: readonly Beacon[] }

@@ -3,12 +3,19 @@ import { randomSample } from "../../src/gossip/overlay/random-sample.ts";
 import type { Random } from "../../src/runtime/random.ts";
 import { detectionTimes, startIdleSet } from "./detection.ts";
 import type { Fault } from "./faults/faults.ts";
-import { clusterNames, type Simulation } from "./simulation.ts";
+import { clusterNames, type Simulation, SMALL_OVERLAY } from "./simulation.ts";
 import { type Program, THIS_PROGRAM } from "./world/program.ts";
 import { between, pick, seededRandom } from "./world/random.ts";
 
 /** Maximum time from the failure of a cluster until all others find it unreachable, by the shape of the set. */
-const DETECTED_WITHIN_MS = { two: 3_500, mesh: 3_500, cutLink: 7_500, outboundOnly: 7_500 };
+const DETECTED_WITHIN_MS = {
+  two: 3_500,
+  mesh: 3_500,
+  cutLink: 7_500,
+  outboundOnly: 7_500,
+  overlay: 5_000,
+  hubs: 6_500,
+};
 type Shape = keyof typeof DETECTED_WITHIN_MS;
 
 const STALL_MS = 700;
@@ -17,6 +24,7 @@ const RESTART_MAX_MS = 10_000;
 /** An older relay requests probes from only six other clusters. */
 const OLDER_RELAY_CLUSTERS_MAX = 7;
 const OBSERVED_MS = 15_000;
+const OVERLAY_COUNT = 12;
 
 interface Trial {
   readonly shape: Shape;
@@ -45,7 +53,7 @@ export function checkDetection(
 
 function startTrial(seed: number, random: Random, programOf: (name: string) => Program): Trial {
   const shape = pick(random, Object.keys(DETECTED_WITHIN_MS) as Shape[]);
-  const names = clusterNames(shape === "two" ? 2 : pick(random, [3, 3, 3, 4, 5, 9]));
+  const names = clusterNames(countOf(shape, random));
   const [target, observer] = randomSample(random, names, 2) as [string, string];
   const set = startIdleSet(names.length, {
     seed: `${seed} detection`,
@@ -53,6 +61,8 @@ function startTrial(seed: number, random: Random, programOf: (name: string) => P
     outboundOnly: shape === "outboundOnly" ? [target, observer] : [],
     replicated: names.length <= 5 && random() < 0.5 ? names.filter(() => random() < 0.7) : [],
     programOf,
+    ...(shape === "overlay" && { limits: SMALL_OVERLAY, isSettled: false }),
+    ...(shape === "hubs" && { hubs: names.slice(0, between(random, 2, 3)), isSettled: false }),
   });
   if (shape === "cutLink") {
     for (const a of hostsOf(set, target))
@@ -62,6 +72,11 @@ function startTrial(seed: number, random: Random, programOf: (name: string) => P
   }
   set.advance(between(random, 0, 5_000));
   return { shape, set, target, isCurrent: (name) => programOf(name) === THIS_PROGRAM };
+}
+
+function countOf(shape: Shape, random: Random): number {
+  if (shape === "two") return 2;
+  return shape === "overlay" ? OVERLAY_COUNT : pick(random, [3, 3, 3, 4, 5, 9]);
 }
 
 function checkTolerated({ shape, set, isCurrent }: Trial, random: Random): void {
@@ -116,6 +131,7 @@ function hasTimeLimit({ shape, set, target, isCurrent }: Trial, observer: string
   return (
     isCurrent(observer) &&
     shape !== "mesh" &&
+    set.isMesh &&
     !hasOlderReplicas &&
     set.clusters.length <= OLDER_RELAY_CLUSTERS_MAX
   );

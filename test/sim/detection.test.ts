@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { countFalseDemotions, detectionTimes, startIdleSet } from "./detection.ts";
+import { countFalseDemotions, detectionTimes, silentDeath, startIdleSet } from "./detection.ts";
 import type { Fault } from "./faults/faults.ts";
 import { clusterNames, secondOf } from "./simulation.ts";
 import { THIS_PROGRAM } from "./world/program.ts";
@@ -13,10 +13,7 @@ function isolate(forMs: number): Fault {
 }
 
 function fail(a: string): Fault[] {
-  return [
-    { atMs: 0, kind: "crash", a, isSilent: true, forMs: 60_000 },
-    { atMs: 0, kind: "isolate", a, forMs: 60_000 },
-  ];
+  return silentDeath(a, 60_000);
 }
 
 test("a silent cluster is unreachable for all others within 2.5 s", () => {

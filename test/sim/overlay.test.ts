@@ -1,19 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Fault } from "./faults/faults.ts";
-import { clusterNames, Simulation } from "./simulation.ts";
+import { clusterNames, Simulation, SMALL_OVERLAY } from "./simulation.ts";
 
-/** With these limits, an overlay starts at 7 clusters instead of 65. */
-const LIMITS = {
-  meshMax: 6,
-  meshAgain: 4,
-  nearLinks: 2,
-  farLinks: 2,
-  linksMax: 8,
-  busyMs: 10_000,
-  beaconMs: 5_000,
-  beaconBatchMs: 1_000,
-};
+const LIMITS = { ...SMALL_OVERLAY, beaconMs: 5_000 };
 const COUNT = 14;
 const DEAD = "c0005";
 
@@ -89,16 +79,6 @@ test("a change reaches all clusters of an overlay with at most 5 copies per clus
   );
   assert.equal(holding.length, COUNT);
   assert.ok(deltas() - before <= 5 * COUNT, `${deltas() - before} copies`);
-});
-
-test("all clusters of an overlay detect a silent crash within 20 s", () => {
-  const simulation = runWithFault(
-    { atMs: 20_000, kind: "crash", a: DEAD, isSilent: true, forMs: 60_000 },
-    22_000,
-  );
-  const seen = seenAfterMs(simulation, DEAD, "unreachable");
-  assert.equal(seen.length, COUNT - 1);
-  assert.ok(Math.max(...seen) <= 20_000, seen.join());
 });
 
 test("a cut link in an overlay makes no cluster unreachable", () => {

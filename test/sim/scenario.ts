@@ -4,7 +4,7 @@ import type { Random } from "../../src/runtime/random.ts";
 import { assertAgreement, assertFailuresDetected, assertNoRootMismatch, assertQuiet } from "./agreement.ts";
 import { checkDetection } from "./detection-rules.ts";
 import { FAULT_KINDS, type Fault, type FaultKind, scheduleFaults } from "./faults/faults.ts";
-import { clusterNames, Simulation, secondOf } from "./simulation.ts";
+import { clusterNames, Simulation, SMALL_OVERLAY, secondOf } from "./simulation.ts";
 import type { SimCluster } from "./world/cluster.ts";
 import type { Program } from "./world/program.ts";
 import { between, seededRandom } from "./world/random.ts";
@@ -40,16 +40,6 @@ const SETTLE_MS = 30_000;
 /** Interval of the checks. Most runs agree early, and then end. */
 const SETTLE_STEP_MS = 6_000;
 const DAY_MS = 86_400_000;
-/** With these limits, an overlay starts at 7 clusters instead of 65. */
-const OVERLAY = {
-  meshMax: 6,
-  meshAgain: 4,
-  nearLinks: 2,
-  farLinks: 2,
-  linksMax: 8,
-  busyMs: 10_000,
-  beaconBatchMs: 1_000,
-} satisfies Partial<GossipLimits>;
 /** With these limits, even small logs use several chunks, tree syncs, flow control and bulk streams. */
 const SMALL = {
   chunkBytes: 500,
@@ -124,7 +114,7 @@ function limitsOf(scenario: Scenario): Partial<GossipLimits> {
   return {
     ...SHORT_TIMEOUTS,
     ...(seed % 2 === 1 && SMALL),
-    ...(clusterCount > OVERLAY.meshMax && OVERLAY),
+    ...(clusterCount > SMALL_OVERLAY.meshMax && SMALL_OVERLAY),
     ...(hasRareBeacons(scenario) && RARE_BEACONS),
   };
 }

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { createHash, type Hash } from "node:crypto";
 import type { GossipEvent, Note } from "../../src/gossip/context/effects.ts";
 import { GOSSIP_LIMITS, type GossipLimits } from "../../src/gossip/context/limits.ts";
+import type { TopologyPreset } from "../../src/gossip/overlay/topology.ts";
 import { parseClusterId } from "../../src/model/names.ts";
 import type { Random } from "../../src/runtime/random.ts";
 import { assertAgreement } from "./agreement.ts";
@@ -27,6 +28,8 @@ export interface SimulationOptions {
   /** Names of services. Each cluster exports a random subset of them. */
   readonly services?: readonly string[];
   readonly limits?: Partial<GossipLimits>;
+  /** Configured hubs. Default: none, so the number of clusters determines the topology. */
+  readonly hubs?: readonly string[];
   readonly path?: Partial<Path>;
   /** One-way latency, ms. Default: `path.latencyMs`. */
   readonly latencyOf?: (from: string, to: string) => number;
@@ -44,6 +47,17 @@ export interface SimulationOptions {
   /** The code that a cluster runs. Default: this version. */
   readonly programOf?: (name: string) => Program;
 }
+
+/** With these limits, an overlay starts at 7 clusters instead of 65. */
+export const SMALL_OVERLAY = {
+  meshMax: 6,
+  meshAgain: 4,
+  nearLinks: 2,
+  farLinks: 2,
+  linksMax: 8,
+  busyMs: 10_000,
+  beaconBatchMs: 1_000,
+} satisfies Partial<GossipLimits>;
 
 const SERVICES = ["shop/cart", "shop/orders", "shop/db", "pay/api", "pay/jobs"];
 const STATUS_EVERY_MS = 10_000;
@@ -171,7 +185,8 @@ export class Simulation implements World {
 
   /** Whether the set is a mesh: all pairs of clusters that can connect keep a session. */
   get isMesh(): boolean {
-    return this.#options.clusterCount <= (this.#options.limits?.meshMax ?? GOSSIP_LIMITS.meshMax);
+    const { clusterCount, limits, hubs } = this.#options;
+    return hubs === undefined && clusterCount <= (limits?.meshMax ?? GOSSIP_LIMITS.meshMax);
   }
 
   /** Asserts that all clusters are in contact, and have the current exports of each other. */
@@ -226,7 +241,10 @@ export class Simulation implements World {
   /** @param host required for a second replica, or for a second cluster with the same id */
   #add(id: string, host: Pick<ClusterOptions, "name" | "firstReplica"> = {}): SimCluster {
     const { clusterCount, limits, outboundOnly = [], regionOf = () => "", seed } = this.#options;
-    const { slowClaims = 0.1 } = this.#options;
+    const { slowClaims = 0.1, hubs } = this.#options;
+    const topology: TopologyPreset = hubs
+      ? { kind: "hubs", hubs: hubs.map((hub) => parseClusterId(hub)) }
+      : { kind: "auto" };
     const { name = id, firstReplica } = host;
     const others = clusterNames(clusterCount).filter((other) => other !== (firstReplica?.name ?? name));
     const seeds = this.#options.seedsOf?.(name) ?? others.flatMap((other) => this.#hostsOf(other));
@@ -239,6 +257,7 @@ export class Simulation implements World {
       region: regionOf(id),
       slowClaims,
       limits: { ...GOSSIP_LIMITS, ...limits },
+      topology,
       program: this.#options.programOf?.(name) ?? THIS_PROGRAM,
       timeline: this.timeline,
       network: this.network,

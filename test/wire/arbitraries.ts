@@ -379,7 +379,10 @@ const small = fc.oneof(
     asker: clusterId,
     hops: fc.integer({ min: 0, max: 15 }),
   }),
-  record({ kind: fc.constant("losses" as const), losses: fc.array(loss, { maxLength: 3 }) }),
+  record({
+    kind: fc.constantFrom("losses" as const, "failedHosts" as const),
+    losses: fc.array(loss, { maxLength: 3 }),
+  }),
   record({ kind: fc.constant("heard" as const), clusters: fc.array(clusterId, { maxLength: 3 }) }),
   record({
     kind: fc.constant("heard" as const),

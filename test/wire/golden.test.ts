@@ -10,7 +10,13 @@ interface Corpus {
   readonly signed: Readonly<Record<string, string>>;
 }
 
-const v1 = JSON.parse(readFileSync(new URL("golden/v1.json", import.meta.url), "utf8")) as Corpus;
+function read(file: string): Corpus {
+  return JSON.parse(readFileSync(new URL(`golden/${file}`, import.meta.url), "utf8")) as Corpus;
+}
+
+const v1 = read("v1.json");
+/** The second file has the frames that release 0.6.0 added to version 1 of the protocol. */
+const frames = { ...v1.frames, ...read("v1-0.6.0.json").frames };
 
 /** Compares Buffers and other typed arrays by their content. */
 function plain(value: unknown): unknown {
@@ -22,11 +28,11 @@ function plain(value: unknown): unknown {
 
 for (const [name, frame] of Object.entries(FRAMES)) {
   test(`decodeFrame reads the ${name} of version 1`, () => {
-    assert.deepEqual(plain(decodeFrame(Buffer.from(v1.frames[name]!, "hex"))), plain(frame));
+    assert.deepEqual(plain(decodeFrame(Buffer.from(frames[name]!, "hex"))), plain(frame));
   });
 
   test(`encodeFrame encodes ${name} like version 1`, () => {
-    assert.equal(Buffer.from(encodeFrame(frame)).toString("hex"), v1.frames[name]);
+    assert.equal(Buffer.from(encodeFrame(frame)).toString("hex"), frames[name]);
   });
 }
 

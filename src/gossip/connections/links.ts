@@ -152,10 +152,11 @@ export class Links {
   }
 
   sessionOpened(session: Session): void {
-    const { self, replicas, membership, liveness } = this.#parts;
+    const { self, replicas, membership, liveness, failureReports } = this.#parts;
     this.#context.counters.event("sessionOpened");
     if (session.cluster === self.cluster) replicas.sessionOpened(session);
     membership.get(session.cluster)?.sessionOpened(session);
+    failureReports.sessionOpened(session);
     liveness.update();
     membership.changed();
   }

@@ -42,8 +42,9 @@ export type GossipEvent =
   | { readonly kind: "claimFailed"; readonly message: string }
   /** This replica became the leader, or stopped being the leader. */
   | { readonly kind: "role" }
-  /** The addresses of this cluster's replicas changed. */
+  /** The services changed that are no longer imported, and whose names clients still look up at this replica. */
   | { readonly kind: "missedServices"; readonly services: readonly ServiceName[] }
+  /** The addresses of this cluster's replicas changed. */
   | { readonly kind: "replicaAddresses"; readonly addresses: readonly string[] }
   /** The addresses at which other clusters reach this one changed. */
   | {

@@ -39,6 +39,8 @@ export const GOSSIP_LIMITS = {
   relayMs: 10,
   /** Time for which beacons are collected in one batch, in an overlay. */
   beaconBatchMs: 5_000,
+  /** Minimum time between two batches of failure reports, and between two batches of the beacons that refute them. */
+  urgentBatchMs: 25,
   /** Delay before a newer version of a log is requested from a peer. In this time, the version may arrive without a request. */
   meshFetchDelayMs: 2_000,
   overlayFetchDelayMs: 50,

@@ -20,6 +20,7 @@ export class Timer {
   }
 
   set(atMs: number): void {
+    if (atMs === this.#atMs) return;
     this.#atMs = atMs;
     this.#deadlines.set(this, atMs);
   }

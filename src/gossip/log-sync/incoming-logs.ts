@@ -11,6 +11,7 @@ import type { Violations } from "../connections/violations.ts";
 import type { Context } from "../context/context.ts";
 import type { OwnLog } from "../logs/own-log.ts";
 import type { ReplicatedLogs } from "../logs/replicated-logs.ts";
+import type { FailureReports } from "../membership/failure-reports.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { Dissemination } from "../overlay/dissemination.ts";
 import type { IndirectLiveness } from "../relays/indirect-liveness.ts";
@@ -27,6 +28,7 @@ export interface IncomingLogsParts {
   readonly membership: Membership;
   readonly liveness: IndirectLiveness;
   readonly dissemination: Dissemination;
+  readonly failureReports: FailureReports;
   readonly violations: Violations;
   readonly policyOf: (cluster: ClusterId) => MemberPolicy;
 }
@@ -118,7 +120,7 @@ export class IncomingLogs {
   }
 
   store(log: LogId, state: LogState): void {
-    const { store, replicas, ownLog, dissemination, membership, violations } = this.#parts;
+    const { store, replicas, ownLog, dissemination, failureReports, membership, violations } = this.#parts;
     const { cluster, mark } = state.head.head;
     const before = store.markOf(log.origin);
     const isBeacon = before !== undefined && compareVersions(before, mark) === 0;
@@ -139,6 +141,7 @@ export class IncomingLogs {
       return;
     }
     dissemination.headAccepted(log, this.session, isBeacon);
+    failureReports.headStored(cluster);
     if (!hasMemberChanged) return;
     const record = store.memberRecordOf(cluster);
     if (record !== undefined) membership.get(record.cluster)?.setRecord(record);

@@ -189,8 +189,8 @@ export class OwnLog {
     this.claims.start(minEpoch, "spec.minEpoch of this cluster's ClusterSetMember requires it");
   }
 
-  /** Signs the head again at once. Call it when the certificate changed. */
-  certificateChanged(): void {
+  /** Signs the head again at once, with a later beacon and the current certificate. */
+  renewHead(): void {
     if (this.#epoch !== undefined) this.#signAgain();
   }
 

@@ -35,6 +35,8 @@ type Phase =
   | {
       readonly kind: "probing";
       readonly state: "connected" | "relayed" | "restarting";
+      /** Whether others have reported the loss of the peer. */
+      readonly isReported?: true;
       readonly cause: string;
       readonly untilMs: number;
       /** When the suspicion timeout began. Undefined if it will begin once the probes have failed. */
@@ -107,6 +109,11 @@ export class FailureDetector {
     return this.#phase.kind === "connected";
   }
 
+  /** Whether the peer counts as alive without a session. It may be being probed. */
+  get isRelayed(): boolean {
+    return this.assessment.state === "relayed";
+  }
+
   get isProbing(): boolean {
     return this.#phase.kind === "probing";
   }
@@ -134,6 +141,7 @@ export class FailureDetector {
   /** Whether only a signed nonce proves that the peer is alive: a relay may replay heads from before the failure. */
   get needsNonce(): boolean {
     const { kind } = this.#phase;
+    if (this.#phase.kind === "probing") return this.#phase.isReported === true;
     return kind === "suspect" || kind === "unreachable" || kind === "restarting";
   }
 
@@ -143,7 +151,7 @@ export class FailureDetector {
 
   /** Call it when the last session failed. The suspicion timeout begins now. */
   disconnected(cause: string, nowMs: number): void {
-    if (this.#phase.kind === "connected") this.#probe("connected", cause, nowMs, nowMs);
+    if (this.#phase.kind === "connected") this.#phase = this.#probing("connected", cause, nowMs, nowMs);
   }
 
   /** Call it when the last session was closed because one side no longer wanted it. The peer still counts as alive. */
@@ -157,13 +165,13 @@ export class FailureDetector {
    */
   reportedLost(cause: string, nowMs: number): boolean {
     if (this.#phase.kind !== "relayed") return false;
-    this.#probe("relayed", cause, nowMs);
+    this.#phase = { ...this.#probing("relayed", cause, nowMs), isReported: true };
     return true;
   }
 
   /** Call it when the heartbeat timeout has expired. The suspicion timeout begins later, when the probes fail. */
   silent(cause: string, nowMs: number): void {
-    if (this.#phase.kind === "connected") this.#probe("connected", cause, nowMs);
+    if (this.#phase.kind === "connected") this.#phase = this.#probing("connected", cause, nowMs);
   }
 
   /**
@@ -171,14 +179,14 @@ export class FailureDetector {
    * local health does not lengthen it, because the evidence comes from the kernel and not from this process.
    */
   hostFailed(cause: string, suspectedBy: ReadonlySet<ClusterId>, rttMs: number, nowMs: number): void {
-    if (!this.isConnected && !this.isProbing) return;
+    if (!this.isConnected && !this.isProbing && !this.isRelayed) return;
     const timeoutMs = this.#suspicionTimeoutMs(suspectedBy, this.#lateHeartbeats.lossMultiplier(nowMs));
     this.#suspectEarly(cause, Math.max(timeoutMs, DIAL_ROUND_TRIPS * rttMs), nowMs);
   }
 
   /** Suspects a relayed peer with which no relay has a session any more (see `RelayChecks`). */
   lostByRelays(cause: string, timeoutMs: number, nowMs: number): void {
-    if (this.assessment.state === "relayed") this.#suspectEarly(cause, timeoutMs, nowMs);
+    if (this.isRelayed) this.#suspectEarly(cause, timeoutMs, nowMs);
   }
 
   messageReceived(): void {
@@ -231,10 +239,10 @@ export class FailureDetector {
         this.probesFailed(nowMs);
         break;
       case "restarting":
-        this.#probe("restarting", "It did not return in the time that it announced", nowMs);
+        this.#phase = this.#probing("restarting", "It did not return in the time that it announced", nowMs);
         break;
       case "relayed":
-        this.#probe("relayed", "Other clusters relay no new heads of it", nowMs);
+        this.#phase = this.#probing("relayed", "Other clusters relay no new heads of it", nowMs);
         break;
       case "suspect":
         this.#phase = { kind: "unreachable", cause: phase.cause };
@@ -252,14 +260,14 @@ export class FailureDetector {
     this.#phase = { kind: "relayed", untilMs: nowMs + this.#timeouts.relayedMs };
   }
 
-  #probe(
+  #probing(
     state: "connected" | "relayed" | "restarting",
     cause: string,
     nowMs: number,
     suspectedAtMs?: number,
-  ): void {
+  ): Extract<Phase, { kind: "probing" }> {
     const untilMs = nowMs + this.#limits.probeMs;
-    this.#phase = { kind: "probing", state, cause, untilMs, suspectedAtMs, suspectedBy: new Set() };
+    return { kind: "probing", state, cause, untilMs, suspectedAtMs, suspectedBy: new Set() };
   }
 
   #suspect(cause: string, suspectedBy: ReadonlySet<ClusterId>, suspectedAtMs: number, nowMs: number): void {

@@ -142,6 +142,10 @@ export class Peer {
     return this.#detector.isConnected;
   }
 
+  get isRelayed(): boolean {
+    return this.#detector.isRelayed;
+  }
+
   get isRestarting(): boolean {
     return this.#detector.isRestarting;
   }
@@ -194,9 +198,8 @@ export class Peer {
     const previous = this.#relayedMark;
     if (previous !== undefined && compareMarks(mark, previous) <= 0) return;
     this.#relayedMark = mark;
-    if (previous === undefined) return;
     if (this.#detector.needsNonce) this.#parts.probes.schedule(this.cluster);
-    else this.onIndirectSignOfLife("beacon", instanceUid);
+    else if (previous !== undefined) this.onIndirectSignOfLife("beacon", instanceUid);
   }
 
   /** Forgets the newest relayed head. If the peer's key was compromised, an attacker may have signed it. */
@@ -231,11 +234,9 @@ export class Peer {
   }
 
   /** Call it when `HostChecks` has found that the peer's host has failed. */
-  hostFailed(confirmedBy: ReadonlySet<ClusterId>): void {
-    const { nowMs } = this.#context;
-    const cause = `No message since ${this.#context.timeText(this.#hostAnsweredMs ?? nowMs)}, and its host acknowledges no data`;
+  hostFailed(cause: string, confirmedBy: ReadonlySet<ClusterId>, rttMs: number): void {
     this.#dialAll();
-    this.#update(() => this.#detector.hostFailed(cause, confirmedBy, this.sessions.rttMs ?? 0, nowMs));
+    this.#update(() => this.#detector.hostFailed(cause, confirmedBy, rttMs, this.#context.nowMs));
   }
 
   /** Call it when `RelayChecks` has found that no relay has a session with the peer. */
@@ -243,14 +244,14 @@ export class Peer {
     this.#update(() => this.#detector.lostByRelays(cause, timeoutMs, this.#context.nowMs));
   }
 
-  /** Call it when a probe reply or a new connection shows that the peer's host works. Ends a suspicion set by `hostFailed`. */
-  hostAnswered(): void {
-    this.#hostAnsweredMs = this.#context.nowMs;
-    if (this.#detector.isSuspectedEarly && this.sessions.open.length > 0) this.messageReceived();
+  /** Call it when the peer has signed the probe of a host check, or a head that refutes the reports about it. */
+  hostCheckAnswered(): void {
+    this.#hostAnswered();
+    if (this.#detector.isSuspectedEarly) this.onIndirectSignOfLife("nonce");
   }
 
   sessionStarted(session: Session): void {
-    this.hostAnswered();
+    this.#hostAnswered();
     this.sessions.add(session);
     this.dialer.reset();
   }
@@ -336,6 +337,12 @@ export class Peer {
   /** A session that ends during its handshake postpones the verdict until this time, so that the peer can try again. */
   get #lastAttemptEndsMs(): number {
     return this.sessions.lastAttemptMs + this.#context.limits.suspicionTimeoutMinMs;
+  }
+
+  /** A probe reply or a new connection shows that the peer's host works, so the open sessions are kept. */
+  #hostAnswered(): void {
+    this.#hostAnsweredMs = this.#context.nowMs;
+    if (this.#detector.isSuspectedEarly && this.sessions.open.length > 0) this.messageReceived();
   }
 
   #expire(): void {

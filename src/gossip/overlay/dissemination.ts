@@ -13,8 +13,8 @@ import type { WantedSessions } from "./wanted-sessions.ts";
 const EAGER_NEAR = 2;
 const EAGER_FAR = 2;
 /**
- * Number of neighbours that receive each beacon: a signed message that only proves that a cluster is alive. Successive beacons go
- * to different neighbours. A cluster may miss two beacons in a row, because each is valid for three beacon intervals.
+ * Number of neighbours to which each beacon is relayed: a signed message that only proves that a cluster is alive. Successive
+ * beacons go to different neighbours. A cluster may miss two beacons in a row, because each is valid for three beacon intervals.
  */
 const BEACON_COPIES = 3;
 
@@ -24,7 +24,7 @@ const BEACON_COPIES = 3;
  * - In a full mesh, each origin sends its own log. Other clusters relay the log only to peers that have subscribed to (follow)
  *   it.
  * - In other topologies, every cluster sends new records to a few neighbours at once. It announces the records to its other
- *   neighbours, which request them if necessary (Plumtree, SRDS 2007). Beacons are sent in batches.
+ *   neighbours, which request them if necessary (Plumtree, SRDS 2007). Beacons are relayed in batches.
  */
 export class Dissemination {
   readonly #context: Context;
@@ -36,6 +36,8 @@ export class Dissemination {
   readonly #nextBeacons: Timer;
   readonly #newRecords = new Map<ClusterId, Set<Session>>();
   readonly #newBeacons = new Set<ClusterId>();
+  readonly #urgentBeacons = new Set<ClusterId>();
+  #beaconsSentAtMs = Number.NEGATIVE_INFINITY;
   #sentVersion: Version | undefined;
 
   constructor(context: Context, store: Store, sessions: Sessions, wantedSessions: WantedSessions) {
@@ -53,10 +55,9 @@ export class Dissemination {
     const isBeacon =
       mark !== undefined && this.#sentVersion !== undefined && compareVersions(mark, this.#sentVersion) === 0;
     this.#sentVersion = mark;
-    if (this.#wantedSessions.isMesh || mark === undefined) {
+    // All neighbours need the newest beacon, because a failure report that names an older one is ignored.
+    if (this.#wantedSessions.isMesh || mark === undefined || isBeacon) {
       for (const session of this.#sessions.all) session.withLogs((logs) => logs.scheduler.push(this.#own));
-    } else if (isBeacon) {
-      this.#scheduleBeacon(this.#own.origin);
     } else {
       this.#send(this.#own, new Set());
     }
@@ -86,6 +87,14 @@ export class Dissemination {
     } else {
       this.#scheduleRecords(log.origin, from);
     }
+  }
+
+  /** Sends the newest beacon of a cluster to all neighbours, without the delay of a batch. */
+  hurryBeacon(origin: ClusterId): void {
+    const { nowMs, limits } = this.#context;
+    this.#nextBeacons.set(Math.max(nowMs, this.#beaconsSentAtMs + limits.urgentBatchMs));
+    this.#urgentBeacons.add(origin);
+    this.#newBeacons.add(origin);
   }
 
   /**
@@ -138,12 +147,16 @@ export class Dissemination {
   }
 
   #sendBeacons(): void {
+    this.#beaconsSentAtMs = this.#context.nowMs;
     const changed = [...this.#newBeacons].map((origin): LogId => ({ origin, scope: "" }));
+    const urgent = new Set(this.#urgentBeacons);
     this.#newBeacons.clear();
+    this.#urgentBeacons.clear();
     const { open } = this.#sessions;
     for (const [index, session] of open.entries()) {
       const sent = changed.filter(
-        (log) => this.#wantedSessions.isHub || this.#isTurn(log, index, open.length),
+        (log) =>
+          this.#wantedSessions.isHub || urgent.has(log.origin) || this.#isTurn(log, index, open.length),
       );
       session.withLogs((logs) => {
         for (const log of sent) logs.pushBeacon(log);

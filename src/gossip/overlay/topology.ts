@@ -26,12 +26,17 @@ const OUTSIDE_LINKS = 2;
 /** Number of unreachable clusters that are dialed, so that the two halves of a clusterset connect again after a partition. */
 const UNREACHABLE_LINKS = 2;
 /** Number of hubs with which every other cluster has a session. */
-export const HUB_LINKS = 2;
+const HUB_LINKS = 2;
 /**
  * A cluster in the same region with an unknown round-trip time is assumed to need this share of the time of the slowest near
  * neighbour. Near neighbours are those that were chosen for their short round-trip time.
  */
 const UNMEASURED_RATIO = 0.5;
+
+/** Chooses the hubs with which a cluster has sessions, if it is no hub itself. */
+export function hubsOf(cluster: ClusterId, hubs: readonly ClusterId[]): readonly ClusterId[] {
+  return byRendezvous(cluster, hubs, String).slice(0, HUB_LINKS);
+}
 
 /** Chooses the clusters that this one has sessions with. The choice is stable: only members and round-trip times change it. */
 export class Topology {
@@ -106,9 +111,9 @@ export class Topology {
     const unreachable = new Set(
       candidates.filter(({ isUnreachable }) => isUnreachable).map(({ cluster }) => cluster),
     );
-    const reachable = byRendezvous(this.#self, others, String).filter((hub) => !unreachable.has(hub));
+    const reachable = others.filter((hub) => !unreachable.has(hub));
     return new Set([
-      ...reachable.slice(0, HUB_LINKS),
+      ...hubsOf(this.#self, reachable),
       ...others.filter((hub) => unreachable.has(hub)).slice(0, UNREACHABLE_LINKS),
     ]);
   }

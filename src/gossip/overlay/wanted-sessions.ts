@@ -1,12 +1,12 @@
 import { type Location, regionOf } from "../../model/location.ts";
+import { isReachable } from "../../model/member.ts";
 import type { ClusterId } from "../../model/names.ts";
 import type { Context } from "../context/context.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { Self } from "../membership/own-member.ts";
 import type { Session } from "../session/session.ts";
 import type { Sessions } from "../session/sessions.ts";
-import { byRendezvous } from "./rendezvous.ts";
-import { HUB_LINKS, Topology, type TopologyPreset } from "./topology.ts";
+import { hubsOf, Topology, type TopologyPreset } from "./topology.ts";
 
 /** Neighbours are chosen again after this time, because round-trip times change. */
 const REVIEW_MS = 10_000;
@@ -72,10 +72,33 @@ export class WantedSessions {
 
   /** Whether a session should exist: this cluster has chosen the peer, or the peer has this cluster as one of its hubs. */
   isExpected(cluster: ClusterId): boolean {
-    return (
-      this.has(cluster) ||
-      byRendezvous(cluster, this.hubs, String).slice(0, HUB_LINKS).includes(this.#self.cluster)
-    );
+    return this.has(cluster) || hubsOf(cluster, this.hubs).includes(this.#self.cluster);
+  }
+
+  /** Whether two clusters may have a session with each other. With hubs, one of them must be a hub. */
+  mayBeNeighbours(a: ClusterId, b: ClusterId): boolean {
+    const { hubs } = this;
+    return hubs.length === 0 || hubs.includes(a) || hubs.includes(b);
+  }
+
+  /**
+   * Counts the reachable peers that should have a session with a cluster, up to `maxCount`. Without hubs, all peers count: a
+   * cluster of an overlay has more neighbours than any caller needs.
+   */
+  countNeighbours(cluster: ClusterId, maxCount: number): number {
+    const usableHubs = this.hubs.filter((hub) => {
+      const isReached = isReachable(this.#membership.get(hub)?.state ?? "unreachable");
+      return isReached || hub === cluster || hub === this.#self.cluster;
+    });
+    const isServed = (by: ClusterId, other: ClusterId): boolean =>
+      usableHubs.includes(by) && (usableHubs.includes(other) || hubsOf(other, usableHubs).includes(by));
+    let count = 0;
+    for (const { cluster: other, state } of this.#membership.all) {
+      if (count === maxCount) break;
+      if (other === cluster || !isReachable(state)) continue;
+      if (this.hubs.length === 0 || isServed(other, cluster) || isServed(cluster, other)) count += 1;
+    }
+    return count;
   }
 
   isFull({ cluster }: Session, isJoining: boolean): boolean {

@@ -5,7 +5,6 @@ import type { Held, LogId } from "../../wire/frames.ts";
 import type { VerifiedHead } from "../../wire/heads.ts";
 import type { Context } from "../context/context.ts";
 import type { Timer } from "../context/timer-queue.ts";
-import type { FailureReports } from "../membership/failure-reports.ts";
 import { randomSample } from "../overlay/random-sample.ts";
 import type { Session } from "../session/session.ts";
 import { IndirectProbes, type IndirectProbesParts } from "./indirect-probes.ts";
@@ -15,7 +14,6 @@ import { UnverifiedClusters } from "./unverified-clusters.ts";
 
 interface IndirectLivenessParts extends IndirectProbesParts {
   readonly store: Store;
-  readonly failureReports: FailureReports;
 }
 
 /** Changes of sessions within this time are handled together. */
@@ -87,10 +85,9 @@ export class IndirectLiveness {
   }
 
   receiveRelayedHead(session: Session, { head }: VerifiedHead): void {
-    const { store, membership, failureReports, wantedSessions } = this.#parts;
+    const { store, membership, wantedSessions } = this.#parts;
     const newest = store.floorOf(head.cluster);
     if (newest !== undefined && compareMarks(head.mark, newest) < 0) return; // A relay may replay old heads.
-    failureReports.clear(head.cluster);
     this.relays.recordHead(head.cluster, session);
     const peer = membership.get(head.cluster);
     peer?.receiveRelayedHead(head);

@@ -117,10 +117,14 @@ export class IndirectProbes {
     return this.#send(target, relays, hops, undefined);
   }
 
-  /** Sends the probe of a host check to a connected peer, both directly and through relays. */
+  /** Sends the probe of a host check, on the sessions with the peer and through relays. */
   probeEarly({ cluster, sessions }: Peer): void {
-    const relays = this.#relays.choose(cluster, this.#context.limits.probeRelays);
-    this.#send(cluster, [...sessions.open, ...relays], 0, "host");
+    this.#send(
+      cluster,
+      [...sessions.open, ...this.#relays.forProbe(cluster, false)],
+      this.#usualHops,
+      "host",
+    );
   }
 
   /** Sends the probes of a relay check. Each has its own nonce, because a relay drops a probe that it is relaying already. */
@@ -169,7 +173,9 @@ export class IndirectProbes {
   #probeScheduled(): void {
     for (const target of [...this.#scheduled].slice(0, SCHEDULED_AT_ONCE)) {
       this.#scheduled.delete(target);
-      this.probeThrough(target, this.#relays.forProbe(target, false), HOPS_MAX);
+      // A running probe may have been sent before the target returned, so the next one waits for its end.
+      if (this.isProbing(target)) this.#scheduled.add(target);
+      else this.probeThrough(target, this.#relays.forProbe(target, false), HOPS_MAX);
     }
     if (this.#scheduled.size > 0) this.#nextScheduled.set(this.#context.nowMs + SCHEDULED_EVERY_MS);
   }
@@ -244,7 +250,7 @@ export class IndirectProbes {
     ) {
       probe.timeout.clear();
       this.#probes.delete(key);
-      if (check === "host") this.#parts.membership.get(target)?.hostAnswered();
+      if (check === "host") this.#parts.membership.get(target)?.hostCheckAnswered();
       else if (check === "relay") this.#relayChecks.probeSucceeded(target);
       else this.#liveness.probeSucceeded(target);
       return;

@@ -1,7 +1,7 @@
 import type { ClusterId } from "../../model/names.ts";
 import { quote, toPrintable } from "../../text/printable.ts";
 import { type BinaryText, sha256 } from "../../wire/binary.ts";
-import type { Frame, GoAwayReason, Held, Hello, LogId, Loss, Nack } from "../../wire/frames.ts";
+import type { Frame, GoAwayReason, Held, Hello, LogId, Nack } from "../../wire/frames.ts";
 import type { Handshake } from "../connections/handshake.ts";
 import type { Links } from "../connections/links.ts";
 import type { Context } from "../context/context.ts";
@@ -14,7 +14,6 @@ import { IncomingLogs, type IncomingLogsParts } from "../log-sync/incoming-logs.
 import type { LogReceiver } from "../log-sync/log-receiver.ts";
 import { LogSync } from "../log-sync/log-sync.ts";
 import { isSyncFrame, type SyncFrame } from "../log-sync/sync-stream.ts";
-import type { FailureReports } from "../membership/failure-reports.ts";
 import type { HostChecks } from "../membership/host-checks.ts";
 import type { Self } from "../membership/own-member.ts";
 import type { StallBypass } from "../overlay/stall-bypass.ts";
@@ -34,7 +33,6 @@ export interface SessionParts extends IncomingLogsParts {
   readonly handshake: Handshake;
   readonly links: Links;
   readonly wantedSessions: WantedSessions;
-  readonly failureReports: FailureReports;
   readonly hostChecks: HostChecks;
   readonly stallBypass: StallBypass;
 }
@@ -133,6 +131,10 @@ export class Session {
 
   get rttMs(): number | undefined {
     return this.#silence.rttMs;
+  }
+
+  get isLossy(): boolean {
+    return this.#silence.isLossy;
   }
 
   get logReceiver(): LogReceiver | undefined {
@@ -260,7 +262,7 @@ export class Session {
     sizeBytes: number,
     logSync: LogSync,
   ): void {
-    const { liveness, replicas, stallBypass } = this.#parts;
+    const { hostChecks, liveness, replicas, stallBypass } = this.#parts;
     if (frame.kind === "helloAck") {
       this.#open();
     } else if (frame.kind === "heartbeat") {
@@ -269,25 +271,14 @@ export class Session {
       this.bulk.requested();
     } else if (frame.kind === "probeRequest" || frame.kind === "probeReply") {
       liveness.probes.receive(this, frame);
-    } else if (frame.kind === "losses") {
-      this.#receiveLosses(frame.losses);
+    } else if (frame.kind === "losses" || frame.kind === "failedHosts") {
+      hostChecks.receiveReports(this, frame);
     } else if (frame.kind === "heard") {
       replicas.receiveReport(this, frame);
     } else if (isSyncFrame(frame)) {
       this.#synchronise(frame, "session", sizeBytes, logSync);
       if (frame.kind === "heads" && frame.forwardTo !== undefined) stallBypass.forward(this, frame.forwardTo);
     }
-  }
-
-  /** Handles failure reports (`losses`). In a full mesh, relayed reports are ignored, so no signature needs to be checked. */
-  #receiveLosses(losses: readonly Loss[]): void {
-    const { wantedSessions, failureReports, hostChecks } = this.#parts;
-    if (!wantedSessions.isMesh) {
-      failureReports.receive(this, losses);
-      return;
-    }
-    for (const { cluster, reporter } of losses)
-      if (reporter === this.cluster) hostChecks.receiveReport(this, cluster);
   }
 
   #synchronise(frame: SyncFrame, channel: Channel, sizeBytes: number, logSync: LogSync): void {

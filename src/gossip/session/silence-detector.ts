@@ -11,6 +11,10 @@ export const MISSED_BEATS = 3;
 /** The sender's jitter lengthens an interval by at most this factor. */
 const JITTER_FACTOR = 1.1;
 const RETRANSMISSION_MIN_MS = 250;
+/** A round trip counts as delayed if it takes twice as long as the shortest one, and at least this much longer. */
+const DELAY_MIN_MS = 150;
+/** One delayed round trip exceeds this share for two heartbeats, and constant loss all the time. */
+const LOSSY_SHARE = 0.1;
 /** A gap between heartbeats is tolerated up to this many standard deviations above the mean gap. */
 const SIGMAS = 8;
 /** Weight of a new sample in a moving average. */
@@ -42,6 +46,8 @@ export class SilenceDetector {
   #rttMs: number | undefined;
   /** The shortest round trip. Unlike the average, it does not grow when packets are lost. */
   #rttMinMs: number | undefined;
+  /** Moving average of the share of round trips that were delayed. */
+  #delayedShare = 0;
 
   constructor(silenceMaxMs: number, nowMs: number) {
     this.#silenceMaxMs = silenceMaxMs;
@@ -55,6 +61,11 @@ export class SilenceDetector {
 
   get rttMs(): number | undefined {
     return this.#rttMs;
+  }
+
+  /** Whether recent round trips were so long that packets were probably lost. */
+  get isLossy(): boolean {
+    return this.#delayedShare > LOSSY_SHARE;
   }
 
   /** When the next heartbeat counts as late. The time allows for one TCP retransmission, which takes two round trips. */
@@ -120,6 +131,8 @@ export class SilenceDetector {
   #addRtt(rttMs: number): void {
     if (rttMs < 0) return; // The peer reported a wrong `echoAgeUs`.
     this.#rttMinMs = Math.min(this.#rttMinMs ?? rttMs, rttMs);
+    const isDelayed = rttMs - this.#rttMinMs > Math.max(this.#rttMinMs, DELAY_MIN_MS);
+    this.#delayedShare += WEIGHT * (Number(isDelayed) - this.#delayedShare);
     this.#rttMs = (this.#rttMs ?? rttMs) + WEIGHT * (rttMs - (this.#rttMs ?? rttMs));
   }
 }

@@ -163,6 +163,14 @@ export declare type Frame = Message<"causeway.gossip.v1.Frame"> & {
      */
     value: Heard;
     case: "heard";
+  } | {
+    /**
+     * Without a full mesh: signed reports of hosts that acknowledge no data. At most 128, because older versions skip this frame.
+     *
+     * @generated from field: causeway.gossip.v1.Losses failed_hosts = 18;
+     */
+    value: Losses;
+    case: "failedHosts";
   } | { case: undefined; value?: undefined };
 };
 
@@ -1303,9 +1311,9 @@ export declare type ProbeReply = Message<"causeway.gossip.v1.ProbeReply"> & {
 export declare const ProbeReplySchema: GenMessage<ProbeReply>;
 
 /**
- * Reports of lost clusters. They are relayed, so that clusters without a session with the lost one learn of the failure. A report
- * does not change the state of the lost cluster: a receiver with reports from three clusters probes it.
- * In a full mesh, they report a failed host check (see README.md), and are not relayed.
+ * Reports of lost clusters, or of failed hosts (see "Host checks" in README.md). A report does not change the state of a cluster,
+ * and can only start a check. Without a full mesh, reports are relayed to all clusters. In a full mesh, `Frame.losses` has the
+ * reports of failed hosts, and they are not relayed.
  *
  * @generated from message causeway.gossip.v1.Losses
  */
@@ -1360,7 +1368,7 @@ export declare type Loss = Message<"causeway.gossip.v1.Loss"> & {
 
   /**
    * The reporter's signature over ASCII `causeway/loss/v1`, a zero byte, cluster, a zero byte, reporter, a zero byte, epoch and
-   * beacon (8 bytes each, big endian).
+   * beacon (8 bytes each, big endian). In `Frame.failed_hosts`, the text begins with `causeway/host/v1`.
    *
    * @generated from field: bytes signature = 5;
    */

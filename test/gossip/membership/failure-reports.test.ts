@@ -1,44 +1,187 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Context } from "../../../src/gossip/context/context.ts";
+import { GOSSIP_LIMITS } from "../../../src/gossip/context/limits.ts";
+import { TimerQueue } from "../../../src/gossip/context/timer-queue.ts";
 import { FailureReports } from "../../../src/gossip/membership/failure-reports.ts";
 import type { Session } from "../../../src/gossip/session/session.ts";
-import { signLoss } from "../../../src/trust/signatures.ts";
-import type { Loss } from "../../../src/wire/frames.ts";
+import { type ClusterId, parseClusterId } from "../../../src/model/names.ts";
+import type { Loss, ReportKind, Reports } from "../../../src/wire/frames.ts";
 import { testIdentity } from "../../support/test-identities.ts";
 import { Origin } from "../origin.ts";
-import { advanceAlive, statesOf } from "../scenarios.ts";
-import { NORTH, TestCore, WEST } from "../test-core.ts";
+import { signReport } from "../reports.ts";
+import { advanceAlive, SOUTH, signedReply, statesOf } from "../scenarios.ts";
+import { EAST, NORTH, TestCore, type TestCoreOptions, WEST } from "../test-core.ts";
 
-test("FailureReports forwards reports about 1,024 clusters, and about more when these have expired", () => {
-  const context = { nowMs: 0, wallMs: 0 };
-  const mark = { epoch: 1n, beacon: 1n };
-  let forwardedCount = 0;
-  const parts = {
-    store: { self: "east", markOf: () => mark },
-    sessions: { open: [{ send: () => (forwardedCount += 1) }] },
-    wantedSessions: { hubs: [] },
-    logs: { heads: { isLossSigned: () => true } },
-  };
-  const reports = new FailureReports(context as Context, parts as never);
-  const receive = (cluster: string) =>
-    reports.receive({ mayCheck: () => true } as Session, [{ ...mark, cluster, reporter: "west" } as Loss]);
+const REPORTERS = [NORTH, SOUTH, parseClusterId("centre")];
 
-  for (let number = 0; number < 1_100; number += 1) receive(`lost-${number}`);
-  assert.equal(forwardedCount, 1_024);
-  context.nowMs = 60_000;
-  receive("north");
-  assert.equal(forwardedCount, 1_025);
-});
-
-test("FailureReports probes a relayed peer when its only hub reports it", () => {
-  const east = new TestCore({ topology: { kind: "hubs", hubs: [NORTH] } });
-  const [west, north] = [east.accept(WEST).greet(), east.accept(NORTH).greet()];
+/** East is in an overlay, and has sessions with the three reporters but none with west. */
+function relayWest({ limits, ...options }: TestCoreOptions = {}) {
+  const east = new TestCore({ limits: { meshMax: 2, meshAgain: 2, ...limits }, ...options });
+  const west = east.accept(WEST).greet();
+  const peers = REPORTERS.map((cluster) => east.accept(cluster).greet());
   const log = new Origin(WEST).export({ "shop/cart": 1 });
   west.send(log.snapshot());
   west.send({ kind: "goAway", reason: "linkNotWanted", message: "", withinMs: 0, retryAfterMs: 0 });
-  const loss = { cluster: WEST, epoch: log.mark.epoch, beacon: log.mark.beacon, reporter: NORTH };
-  north.send({ kind: "losses", losses: [{ ...loss, ...signLoss(testIdentity(NORTH), loss) }] });
-  advanceAlive(east, [north], 8_000);
+  const advance = (ms: number): void => advanceAlive(east, peers, ms);
+  advance(1_500);
+  for (const peer of peers) peer.received();
+  const reports = (kind: ReportKind, reporters: readonly ClusterId[] = REPORTERS): Reports => ({
+    kind,
+    losses: reporters.map((reporter) => signReport(kind, testIdentity(reporter), WEST, log.mark)),
+  });
+  return { east, north: peers[0]!, south: peers[1]!, log, reports, advance };
+}
+
+test("FailureReports relays reports about 1,024 clusters in a few frames, and about more when these have expired", () => {
+  const context = { nowMs: 0, wallMs: 0, limits: GOSSIP_LIMITS, timers: new TimerQueue() };
+  const mark = { epoch: 1n, beacon: 1n };
+  const sentCounts: number[] = [];
+  const parts = {
+    store: { self: "east", markOf: () => mark },
+    sessions: { open: [{ send: ({ losses }: Reports) => sentCounts.push(losses.length) }] },
+    wantedSessions: { mayBeNeighbours: () => true },
+    logs: { heads: { isLossSigned: () => true } },
+  };
+  const reports = new FailureReports(context as Context, parts as never);
+  const receive = (clusters: readonly string[]): number[] => {
+    const losses = clusters.map((cluster) => ({ ...mark, cluster, reporter: "west" }) as Loss);
+    reports.receive({ mayCheck: () => true } as Session, { kind: "losses", losses });
+    context.timers.runDue(context.nowMs + GOSSIP_LIMITS.relayMs);
+    return sentCounts.splice(0);
+  };
+
+  assert.deepEqual(
+    receive(Array.from({ length: 1_100 }, (_, number) => `lost-${number}`)),
+    Array(8).fill(128),
+  );
+  context.nowMs = 60_000;
+  assert.deepEqual(receive(["north"]), [1]);
+});
+
+test("FailureReports relays each report of a failed host once, and starts no probe without a session", () => {
+  const { east, north, south, reports, advance } = relayWest();
+  north.send(reports("failedHosts"), reports("failedHosts"));
+  advance(3_000);
+  const frames = south.received().filter(({ kind }) => kind === "failedHosts" || kind === "probeRequest");
+  assert.deepEqual(
+    frames.map((frame) => frame.kind === "failedHosts" && frame.losses.length),
+    [3],
+  );
+  assert.deepEqual(statesOf(east), ["connected", "relayed"]);
+});
+
+test("FailureReports ignores reports that a relay has forged, or whose kind it has changed", () => {
+  const { east, north, south, reports, advance } = relayWest();
+  const own = reports("losses", [NORTH]).losses[0]!;
+  north.send({ kind: "losses", losses: REPORTERS.slice(1).map((reporter) => ({ ...own, reporter })) });
+  north.send({ ...reports("failedHosts"), kind: "losses" });
+  advance(3_000);
+  assert.deepEqual(south.receivedOf("losses"), []);
+  assert.deepEqual(statesOf(east), ["connected", "relayed"]);
+});
+
+test("three reports of a lost peer make it unreachable after a probe and a dial have failed, and two do not", () => {
+  const { east, north, reports, advance } = relayWest();
+  north.send(reports("failedHosts"), reports("losses", REPORTERS.slice(1)));
+  advance(2_000);
+  assert.deepEqual(north.receivedOf("probeRequest"), []);
+  north.send(reports("losses", [NORTH]));
+  assert.equal(north.receivedOf("probeRequest").length, 1);
+  east.dials.length = 0;
+  advance(750);
+  assert.deepEqual(statesOf(east), ["connected", "relayed", "suspect"]);
+  assert.ok(east.dials.some(({ target }) => target.expect === WEST));
+  advance(250);
+  assert.equal(east.member(WEST).verdict, "unreachable");
+});
+
+for (const [afterMs, states] of [
+  [250, ["connected", "relayed"]],
+  [750, ["connected", "relayed", "suspect", "relayed"]],
+] as const) {
+  test(`a signed answer ${afterMs} ms after three reports keeps the peer reachable`, () => {
+    const { east, north, reports, advance } = relayWest();
+    north.send(reports("failedHosts"), reports("losses"));
+    const [request] = north.receivedOf("probeRequest");
+    advance(afterMs);
+    north.send(signedReply(request!.nonce));
+    advance(5_000);
+    assert.deepEqual(statesOf(east), states);
+  });
+}
+
+test("a later beacon refutes three reports, and is relayed at once", () => {
+  const { east, north, south, log, reports, advance } = relayWest();
+  south.send({ kind: "ack", held: [log.held] });
+  north.send(reports("failedHosts"), reports("losses"));
+  log.beacon += 1n;
+  north.send({ kind: "heads", heads: [log.signed()] });
+  advance(250);
+  assert.equal(south.receivedOf("beacons").length, 1);
+  advance(5_000);
+  assert.deepEqual(statesOf(east), ["connected", "relayed"]);
+});
+
+for (const hasFastDetection of [true, false]) {
+  test(`a beacon from before the failure does not stop the ${hasFastDetection ? "fast" : "conservative"} detection`, () => {
+    const { east, north, log, reports, advance } = relayWest({ limits: { hasFastDetection } });
+    log.beacon += 1n;
+    north.send({ kind: "heads", heads: [log.signed()] });
+    log.beacon += 1n;
+    north.send(reports("failedHosts"), reports("losses"), { kind: "heads", heads: [log.signed()] });
+    advance(20_000);
+    assert.equal(east.member(WEST).verdict, "unreachable");
+  });
+}
+
+test("without reports of a failed host, three reports of a lost peer leave it the usual time to answer", () => {
+  const { east, north, reports, advance } = relayWest();
+  north.send(reports("losses"));
+  advance(2_750);
+  assert.deepEqual(statesOf(east), ["connected", "relayed", "suspect"]);
+  advance(15_000);
+  assert.equal(east.member(WEST).verdict, "unreachable");
+});
+
+for (const [kind, beacons] of [
+  ["failedHosts", [1n, 1n, 1n]],
+  ["losses", [0n, 0n, 1n]],
+] as const) {
+  test(`FailureReports refutes ${kind} about this cluster after ${beacons.indexOf(1n) + 1} of them`, () => {
+    const { east, north } = relayWest();
+    const mark = east.store.markOf(EAST)!;
+    const signed = REPORTERS.map((reporter) => {
+      north.send({ kind, losses: [signReport(kind, testIdentity(reporter), EAST, mark)] });
+      return east.store.markOf(EAST)!.beacon - mark.beacon;
+    });
+    assert.deepEqual(signed, beacons);
+  });
+}
+
+for (const [kind, reporters] of [
+  ["failedHosts", [SOUTH]],
+  ["losses", REPORTERS],
+] as const) {
+  test(`FailureReports limits the heads that repeated ${kind} make this cluster sign`, () => {
+    const { east, north } = relayWest({ limits: { failureReportsBurst: 2 } });
+    const mark = () => east.store.markOf(EAST)!;
+    const before = mark().beacon;
+    for (let count = 0; count < 5; count += 1)
+      north.send({
+        kind,
+        losses: reporters.map((each) => signReport(kind, testIdentity(each), EAST, mark())),
+      });
+    assert.equal(mark().beacon - before, 2n);
+  });
+}
+
+test("the report of the only hub starts the check of a relayed peer, and that of another cluster does not", () => {
+  const { east, north, reports, advance } = relayWest({ topology: { kind: "hubs", hubs: [NORTH] } });
+  north.send(reports("failedHosts", [SOUTH]), reports("losses", [SOUTH]));
+  advance(3_000);
+  assert.deepEqual(statesOf(east), ["connected", "relayed"]);
+  north.send(reports("failedHosts", [NORTH]), reports("losses", [NORTH]));
+  advance(1_500);
   assert.deepEqual(statesOf(east), ["connected", "relayed", "suspect", "unreachable"]);
 });

@@ -151,3 +151,21 @@ test("IndirectProbes.receive relays a probe towards the peer that sent the targe
   north.send(signedReply(nonce, SOUTH));
   assert.ok(south.receivedOf("probeReply")[0]!.signature.length > 0);
 });
+
+test("IndirectProbes.schedule probes a peer that has returned while an earlier probe was running", () => {
+  const { east, west, north, log } = connectWestAndNorth({ limits: { meshMax: 2, meshAgain: 2 } });
+  advanceAlive(east, [west, north], 1_500);
+  west.fail();
+  while (east.member(WEST).verdict !== "unreachable") advanceAlive(east, [north], 250);
+  advanceAlive(east, [north], 2_000);
+  north.received();
+  for (let count = 0; count < 2; count += 1) {
+    log.beacon += 1n;
+    north.send({ kind: "heads", heads: [log.signed()] });
+  }
+  const [first] = north.receivedOf("probeRequest");
+  north.send(unsignedReply(first!.nonce));
+  advanceAlive(east, [north], 250);
+  north.send(signedReply(north.receivedOf("probeRequest")[0]!.nonce));
+  assert.equal(east.member(WEST).verdict, "relayed");
+});

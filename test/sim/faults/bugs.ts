@@ -107,7 +107,7 @@ export const BUGS: readonly Bug[] = [
   {
     name: "a silent peer with an open session is not suspected",
     file: "gossip/membership/failure-detector.ts",
-    line: 'if (this.#phase.kind === "connected") this.#probe("connected", cause, nowMs);',
+    line: 'if (this.#phase.kind === "connected") this.#phase = this.#probing("connected", cause, nowMs);',
     becomes: "",
   },
   {

@@ -11,6 +11,7 @@ import { decodeFrame } from "../../../src/wire/decode-frame.ts";
 import { encodeFrame } from "../../../src/wire/encode-frame.ts";
 import type { Frame, SignedHead } from "../../../src/wire/frames.ts";
 import { encodeHead, type Head } from "../../../src/wire/heads.ts";
+import { signReport } from "../../gossip/reports.ts";
 import { pick } from "../world/random.ts";
 
 /**
@@ -29,14 +30,13 @@ export const LIES = [
   "equivocate",
   /** Sends forged heads of other clusters. */
   "forge",
-  /** Reports that other clusters have been silent for a long time. */
+  /** Reports that all other clusters have failed, and answers probes as if they had been silent for a long time. */
   "slander",
   "flood",
 ] as const;
 
 export type Lie = (typeof LIES)[number];
 
-/** Share of the frames that are changed. */
 const LIES_RATIO = 0.3;
 const REMEMBERED_COUNT = 200;
 const FLOOD_COUNT = 300;
@@ -46,15 +46,18 @@ export class MaliciousMember {
   readonly #random: Random;
   readonly #identity: () => OwnIdentity;
   readonly #lies: readonly Lie[];
+  readonly #ratio: number;
   readonly #past: Uint8Array[] = [];
   /** Delayed frames. Each is sent after the next frame of its link. */
   readonly #late = new Map<Link, Uint8Array>();
   #count = 0;
 
-  constructor(random: Random, identity: () => OwnIdentity, lies: readonly Lie[]) {
+  /** @param ratio share of the frames that are changed */
+  constructor(random: Random, identity: () => OwnIdentity, lies: readonly Lie[], ratio = LIES_RATIO) {
     this.#random = random;
     this.#identity = identity;
     this.#lies = lies;
+    this.#ratio = ratio;
   }
 
   /** @returns the frames that are sent instead of this one */
@@ -64,7 +67,7 @@ export class MaliciousMember {
     const frame = decodeFrame(bytes);
     if (frame.kind === "heads" || frame.kind === "delta" || frame.kind === "beacons") this.#remember(bytes);
     // The handshake remains correct, because peers would otherwise refuse the session.
-    const isUnchanged = frame.kind === "hello" || frame.kind === "helloAck" || this.#random() >= LIES_RATIO;
+    const isUnchanged = frame.kind === "hello" || frame.kind === "helloAck" || this.#random() >= this.#ratio;
     const frames = isUnchanged
       ? [bytes]
       : this.#lie(pick(this.#random, this.#lies), frame, bytes, link, store);
@@ -87,6 +90,7 @@ export class MaliciousMember {
       case "forge":
         return [bytes, ...this.#forge(store)];
       case "slander":
+        if (frame.kind === "heartbeat") return [bytes, ...this.#reportAll(store)];
         return [frame.kind === "probeReply" ? slander(frame) : bytes];
       case "flood":
         return this.#random() < 0.1 ? Array.from({ length: FLOOD_COUNT }, () => bytes) : [bytes];
@@ -136,6 +140,16 @@ export class MaliciousMember {
     const altered: SignedHead = { head: encodeHead(later), signature: signed.signature };
     const heads = [this.#random() < 0.5 ? this.#sign(later).signed : altered];
     return [encodeFrame({ kind: "heads", heads })];
+  }
+
+  #reportAll(store: Store): readonly Uint8Array[] {
+    const victims = [...store.origins()].filter((origin: ClusterId) => origin !== store.self);
+    return (["failedHosts", "losses"] as const).map((kind) => {
+      const losses = victims.map((cluster) =>
+        signReport(kind, this.#identity(), cluster, store.logOf(cluster)!.head.head.mark),
+      );
+      return encodeFrame({ kind, losses });
+    });
   }
 
   #sign(head: Head) {

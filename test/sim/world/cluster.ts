@@ -4,6 +4,7 @@ import type { GossipLimits } from "../../../src/gossip/context/limits.ts";
 import type { Channel, LinkPeer } from "../../../src/gossip/context/transport.ts";
 import type { Core } from "../../../src/gossip/core.ts";
 import type { Self } from "../../../src/gossip/membership/own-member.ts";
+import type { TopologyPreset } from "../../../src/gossip/overlay/topology.ts";
 import type { HeadMark, RestoredMember } from "../../../src/model/member.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
 import type { LogState } from "../../../src/store/log-state.ts";
@@ -46,6 +47,7 @@ export interface ClusterOptions {
   /** Ratio of epoch claims that the API server answers slowly. */
   readonly slowClaims: number;
   readonly limits: GossipLimits;
+  readonly topology: TopologyPreset;
   readonly program: Program;
   readonly timeline: Timeline;
   readonly network: Network;

@@ -30,7 +30,7 @@ export class Daemon {
   #wakeAtMs: number | undefined;
 
   constructor(cluster: SimCluster, options: ClusterOptions, incarnation: number, random: Random) {
-    const { program, seeds, limits, signatures } = options;
+    const { program, seeds, limits, topology, signatures } = options;
     this.#cluster = cluster;
     this.#options = options;
     this.#random = random;
@@ -54,6 +54,7 @@ export class Daemon {
         policyOf: () => ({ pinned: false, revoked: false }),
         random,
         limits,
+        topology,
         knownHeads: signatures,
       },
       this.#instant(),

@@ -1,6 +1,6 @@
 import { parseClusterId, parseServiceName } from "../../../src/model/names.ts";
 import type { Endpoint, ServiceRecord } from "../../../src/model/record.ts";
-import { signHead } from "../../../src/trust/signatures.ts";
+import { signHead, signLoss } from "../../../src/trust/signatures.ts";
 import { type BinaryText, sha256 } from "../../../src/wire/binary.ts";
 import type { Delta, Frame } from "../../../src/wire/frames.ts";
 import { serviceKey } from "../../../src/wire/keys.ts";
@@ -114,6 +114,8 @@ export const DELTA: Delta = {
 };
 
 /** Frames as this version encodes them, at least one of each kind. */
+const LOSS = { cluster: WEST, epoch: 7n, beacon: 9n, reporter: EAST };
+
 export const FRAMES: Readonly<Record<string, Exclude<Frame, { kind: "unknown" }>>> = {
   hello: {
     kind: "hello",
@@ -199,14 +201,15 @@ export const FRAMES: Readonly<Record<string, Exclude<Frame, { kind: "unknown" }>
     kind: "losses",
     losses: [
       {
-        cluster: WEST,
-        epoch: 7n,
-        beacon: 9n,
-        reporter: EAST,
+        ...LOSS,
         signature: HEAD.signed.signature,
         leafSha256: Buffer.from(DIGEST, "latin1"),
       },
     ],
+  },
+  failedHosts: {
+    kind: "failedHosts",
+    losses: [{ ...LOSS, ...signLoss(testIdentity(EAST), LOSS, "failedHosts") }],
   },
   trust: { kind: "trust", certificates: [CERTIFICATE] },
   heard: { kind: "heard", clusters: [WEST] },
