@@ -1,18 +1,13 @@
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
 import { exitOnBrokenPipe } from "../../src/demo/broken-pipe.ts";
-import { extractRelease } from "../../test/released/source.ts";
 import { countFalseDemotions, type LossySet } from "../../test/sim/detection.ts";
 import { integer } from "../../test/sim/options.ts";
-import { loadProgram, type Program, THIS_PROGRAM } from "../../test/sim/world/program.ts";
+import { type Program, THIS_PROGRAM } from "../../test/sim/world/program.ts";
 import { RELEASE } from "../support/bundles.ts";
 import { checkFigure } from "../support/goal.ts";
+import { allowedBeside, loadRelease } from "./released-program.ts";
 
 const HOUR_MS = 3_600_000;
-/** A change of the code also changes which packets are lost, so the counts of two versions differ by chance. */
-const TOLERANCE = { ratio: 1.5, count: 3 };
 
 const USAGE = `Counts how often running clusters are found unreachable while all links lose packets, in this version and in ${RELEASE}.
 The daemons' own cores run in virtual time, at a round trip of 100 ms. Each hour is a new set, in which the loss has just begun.
@@ -45,15 +40,6 @@ function readOptions(): (LossySet & { readonly hours: number }) | undefined {
   };
 }
 
-async function loadRelease(): Promise<Program> {
-  const folder = mkdtempSync(join(tmpdir(), "causeway-links-"));
-  try {
-    return await loadProgram(dirname(extractRelease(folder, RELEASE)));
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
-}
-
 function measure(name: string, program: Program, set: LossySet, hours: number): number {
   let count = 0;
   for (let hour = 0; hour < hours; hour += 1)
@@ -83,7 +69,7 @@ async function main(): Promise<void> {
   const current = measure("this version", THIS_PROGRAM, set, hours);
   const released = measure(RELEASE, await loadRelease(), set, hours);
   checkFigure("false demotions", current, "", {
-    atMost: Math.max(TOLERANCE.count, TOLERANCE.ratio * released),
+    atMost: allowedBeside(released),
   });
 }
 

@@ -21,6 +21,7 @@ const ACKNOWLEDGEMENT_BYTES = 52;
 const TARGETS_KB = new Map([
   [10, 2],
   [50, 4],
+  [100, 2.5],
 ]);
 /** Target for all other sizes, up to 1,000 clusters. */
 const DEFAULT_TARGET_KB = 8;
@@ -159,6 +160,6 @@ const { values } = parseArgs({
 });
 if (values.idle !== undefined) measureIdle(Number(values.idle));
 else {
-  for (const count of [10, 50]) measureIdle(count);
+  for (const count of TARGETS_KB.keys()) measureIdle(count);
   measureHealing(Number(values.minutes), Number(values.clusters));
 }

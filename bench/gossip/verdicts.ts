@@ -1,32 +1,45 @@
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { GOSSIP_LIMITS } from "../../src/gossip/context/limits.ts";
 import { isReachable } from "../../src/model/member.ts";
-import { detectionTimes, startIdleSet } from "../../test/sim/detection.ts";
+import { detectionTimes, silentDeath, startIdleSet } from "../../test/sim/detection.ts";
 import type { Fault } from "../../test/sim/faults/faults.ts";
 import { integer } from "../../test/sim/options.ts";
-import type { Simulation, SimulationOptions } from "../../test/sim/simulation.ts";
-import { loadProgram, THIS_PROGRAM } from "../../test/sim/world/program.ts";
+import { clusterNames, type Simulation, type SimulationOptions } from "../../test/sim/simulation.ts";
+import { loadProgram, type Program, THIS_PROGRAM } from "../../test/sim/world/program.ts";
+import { RELEASE } from "../support/bundles.ts";
 import { percentile } from "../support/demo.ts";
 import { checkFigure } from "../support/goal.ts";
+import { LargeSetMistakes, measureLargeDeaths } from "./large-sets.ts";
+import { allowedBeside, loadRelease } from "./released-program.ts";
 
 // Measures how soon a failed cluster is found unreachable, and counts running clusters that are found unreachable by mistake. The
 // daemon's own core runs in virtual time, so the figures are the same on every machine.
 //
 //   --clusters 16      measures only silent deaths, in a set of this size
+//   --hubs 3           with --clusters: the set has this many hubs
+//   --deaths 5         clusters that fail in a set without a full mesh, default 20
+//   --overlay 32       measures only false demotions, in an overlay of this size
 //   --rtt 250          round trip in ms, default 100
 //   --loss 10          packet loss in percent, default 0
 //   --conservative     as with `gossip.failureDetection: conservative`
 //   --beside FOLDER    measures only a rolling update from the copy of `src` in this folder
 
 const MESH_DEAD_MS = 15_000;
-const OVERLAY_DEAD_MS = 45_000;
 const RELAYED_DEAD_MS = 60_000;
+/** With these limits, sets that are quick to simulate form an overlay too. */
+const EARLY_OVERLAY = { meshMax: 16, meshAgain: 12 };
+/** Number of faults of each kind in an overlay. */
+const OVERLAY_TRIALS = 12;
 const TARGET = "c0001";
 const PAUSE: Fault = { atMs: 0, kind: "stop", a: TARGET, forMs: 3_000 };
 
 const { values } = parseArgs({
   options: {
     clusters: { type: "string" },
+    hubs: { type: "string" },
+    deaths: { type: "string", default: "20" },
+    overlay: { type: "string" },
     rtt: { type: "string", default: "100" },
     loss: { type: "string", default: "0" },
     conservative: { type: "boolean", default: false },
@@ -38,29 +51,23 @@ const path = {
   lossRatio: integer("--loss", values.loss, 0, 50) / 100,
 };
 
-function startSet(count: number, run: number, options: Partial<SimulationOptions> = {}): Simulation {
-  const limits = { hasFastDetection: !values.conservative };
-  return startIdleSet(count, { seed: `detection ${count} ${run}`, path, limits, ...options });
+function optionsOf(count: number, run: number): Partial<SimulationOptions> {
+  return { seed: `detection ${count} ${run}`, path, limits: { hasFastDetection: !values.conservative } };
 }
 
-/** @returns times in ms until the clusters that had a session with a failed cluster, and the rest, found it unreachable */
-function measureDeaths(count: number, isSilent = true): Record<"neighbours" | "rest", number[]> {
-  const result = { neighbours: [] as number[], rest: [] as number[] };
-  for (let run = 0; run < 300 / count; run += 1) {
+function startSet(count: number, run: number, options: Partial<SimulationOptions> = {}): Simulation {
+  return startIdleSet(count, { ...optionsOf(count, run), ...options });
+}
+
+/** @returns times in ms until the other clusters of a full mesh found a failed cluster unreachable */
+function measureMeshDeaths(count: number, isSilent = true): number[] {
+  const forMs = MESH_DEAD_MS;
+  const crash: Fault = { atMs: 0, kind: "crash", a: TARGET, isSilent: false, forMs };
+  return Array.from({ length: Math.ceil(300 / count) }, (_, run) => {
     const set = startSet(count, run);
-    const members = set
-      .cluster(TARGET)
-      .core!.members()
-      .filter(({ self }) => !self);
-    const forMs = set.isMesh ? MESH_DEAD_MS : OVERLAY_DEAD_MS;
-    // A silent cluster does not even refuse connections.
-    const faults: Fault[] = [{ atMs: 0, kind: "crash", a: TARGET, isSilent, forMs }];
-    if (isSilent) faults.push({ atMs: 0, kind: "isolate", a: TARGET, forMs });
-    const times = detectionTimes(set, TARGET, faults, forMs - 1);
-    for (const { cluster, verdict } of members)
-      result[verdict === "connected" ? "neighbours" : "rest"].push(times.get(cluster) ?? Infinity);
-  }
-  return result;
+    const times = detectionTimes(set, TARGET, isSilent ? silentDeath(TARGET, forMs) : [crash], forMs - 1);
+    return set.clusters.flatMap(({ name }) => (name === TARGET ? [] : (times.get(name) ?? Infinity)));
+  }).flat();
 }
 
 function printDeaths(what: string, tookMs: readonly number[], targetSeconds: number): void {
@@ -70,20 +77,24 @@ function printDeaths(what: string, tookMs: readonly number[], targetSeconds: num
   });
 }
 
-function measureSilentDeaths(count: number): void {
-  const { neighbours, rest } = measureDeaths(count);
-  printDeaths(`silent death, ${count} clusters`, neighbours, targetSecondsOf(count));
-  if (rest.length > 0) printDeaths("  clusters without a session", rest, 30);
+function measureSilentDeaths(count: number, hubCount = 0): void {
+  if (hubCount === 0 && count <= GOSSIP_LIMITS.meshMax) {
+    printDeaths(`silent death, ${count} clusters`, measureMeshDeaths(count), meshSecondsOf(count));
+    return;
+  }
+  const deathCount = Math.min(integer("--deaths", values.deaths, 1, 500), Math.ceil((count - hubCount) / 2));
+  const hubs = hubCount > 0 && { hubs: clusterNames(hubCount) };
+  const { neighbours, rest } = measureLargeDeaths(count, deathCount, { ...optionsOf(count, 0), ...hubs });
+  const what = `silent death, ${count} clusters${hubs ? `, ${hubCount} hubs` : ""}`;
+  printDeaths(what, neighbours, hubs ? 5 : 4);
+  if (rest.length > 0) printDeaths("  clusters without a session", rest, hubs ? 6.5 : 5);
 }
 
 /** Of three clusters, two have no session with each other. One of them fails. */
 function measureRelayedDeaths(): void {
   const observer = "c0002";
   const forMs = RELAYED_DEAD_MS;
-  const death: Fault[] = [
-    { atMs: 0, kind: "crash", a: TARGET, isSilent: true, forMs },
-    { atMs: 0, kind: "isolate", a: TARGET, forMs },
-  ];
+  const death = silentDeath(TARGET, forMs);
   for (const isCut of [true, false]) {
     const tookMs = Array.from({ length: 50 }, (_, run) => {
       const set = startSet(3, run, { isSettled: false, outboundOnly: isCut ? [] : [TARGET, observer] });
@@ -96,10 +107,9 @@ function measureRelayedDeaths(): void {
   }
 }
 
-function targetSecondsOf(count: number): number {
+function meshSecondsOf(count: number): number {
   if (count < 5) return 4;
-  if (count <= 16) return 2.5;
-  return count <= 64 ? 3 : 12;
+  return count <= 16 ? 2.5 : 3;
 }
 
 /** Counts how often a cluster was found unreachable. @param except a cluster that counts neither as observer nor as peer */
@@ -122,9 +132,12 @@ function countMistakes(fault: Fault, clusterCount = 8, except?: string): number 
   return count;
 }
 
+function outage(forMs: number): Fault {
+  return { atMs: 0, kind: "isolate", a: TARGET, forMs };
+}
+
 function measureMistakes(): void {
   const none = { atMost: 0 };
-  const outage = (forMs: number): Fault => ({ atMs: 0, kind: "isolate", a: TARGET, forMs });
   checkFigure("a process pauses for 3 s: demotions", countMistakes(PAUSE), "", none);
   checkFigure(
     "30 % loss begins: demotions",
@@ -142,6 +155,44 @@ function measureMistakes(): void {
     console.log(
       `  network outage of ${forMs} ms: ${countMistakes(outage(forMs))} demotions of 280 possible; in a set of two ${countMistakes(outage(forMs), 2)} of 40`,
     );
+}
+
+/**
+ * Compares an overlay with a full mesh for outages, and with the last release for lossy links. In a second overlay, half of the
+ * clusters run that release.
+ */
+async function measureOverlayMistakes(count: number): Promise<void> {
+  const options = optionsOf(count, 0);
+  const limits = { ...options.limits, ...EARLY_OVERLAY };
+  const released = await loadRelease();
+  const start = (programOf: (name: string) => Program): LargeSetMistakes =>
+    new LargeSetMistakes(count, { ...options, limits, programOf });
+  const releasedCount = start(() => released).countDuringLoss(0.3);
+  const meshPercent = new Map(
+    [2_000, 3_000].map((forMs) => [forMs, Math.floor((100 * countMistakes(outage(forMs))) / 280)]),
+  );
+  for (const isMixed of [false, true]) {
+    console.log(`  ${count} clusters${isMixed ? `, half of them ${RELEASE}` : ""}: false demotions`);
+    const programOf = (name: string): Program =>
+      isMixed && Number(name.slice(1)) % 2 === 1 ? released : THIS_PROGRAM;
+    const set = start(programOf);
+    const check = (what: string, kind: "stop" | "isolate", forMs: number, atMost = 0): void =>
+      checkFigure(`  ${what} of ${forMs} ms`, 100 * set.shareAfter(kind, forMs, OVERLAY_TRIALS), " %", {
+        atMost,
+      });
+    check("pause", "stop", 3_000);
+    check("network outage", "isolate", 1_500);
+    for (const [forMs, percent] of meshPercent) check("network outage", "isolate", forMs, percent);
+    // The outages have switched some host checks off, so this needs a new set.
+    checkFigure(
+      `  30 % loss begins (${RELEASE}: ${releasedCount})`,
+      start(programOf).countDuringLoss(0.3),
+      "",
+      {
+        atMost: allowedBeside(releasedCount),
+      },
+    );
+  }
 }
 
 /** Replaces the daemons of 8 clusters one by one. After each, a daemon of either version pauses. */
@@ -172,11 +223,16 @@ async function measureRollingUpdate(folder: string): Promise<void> {
 
 if (values.beside !== undefined) {
   await measureRollingUpdate(values.beside);
+} else if (values.overlay !== undefined) {
+  await measureOverlayMistakes(integer("--overlay", values.overlay, EARLY_OVERLAY.meshMax + 1, 1_000));
 } else if (values.clusters !== undefined) {
-  measureSilentDeaths(integer("--clusters", values.clusters, 2, 1_000));
+  const count = integer("--clusters", values.clusters, 2, 1_000);
+  measureSilentDeaths(count, integer("--hubs", values.hubs ?? "0", 0, count - 1));
 } else {
   measureMistakes();
-  printDeaths("broken connections, 16 clusters", measureDeaths(16, false).neighbours, 2.5);
+  printDeaths("broken connections, 16 clusters", measureMeshDeaths(16, false), 2.5);
   measureRelayedDeaths();
-  for (const count of [2, 3, 16, 64, 100]) measureSilentDeaths(count);
+  for (const count of [2, 3, 16, 64, 100, 255]) measureSilentDeaths(count);
+  measureSilentDeaths(100, 3);
+  await measureOverlayMistakes(70);
 }
