@@ -54,7 +54,7 @@ export class History {
           isPaused && (silences?.lastFailureMs ?? 0) >= (this.#clusters.pausedSinceMs ?? nowMs);
         return ofPods.concat(
           outages ?? [],
-          silences && (isInPause || isAwayFrom(last, cluster)) ? silences : [],
+          silences && (isInPause || isAwayFrom(last, cluster, isPaused)) ? silences : [],
         );
       },
       sizes: this.sizes.inputOf(service, "import", last, time),
@@ -124,9 +124,13 @@ export class History {
   }
 }
 
-/** Whether a service has left a cluster because that was unreachable, or still waits for its hold. */
-function isAwayFrom(imported: ImportedService | undefined, cluster: ClusterId): boolean {
+/**
+ * Whether a service has left a cluster because that was unreachable, or still waits for its hold. During a pause, any other reason
+ * counts too, so that a drain does not hide the hold of an outage.
+ */
+function isAwayFrom(imported: ImportedService | undefined, cluster: ClusterId, isPaused: boolean): boolean {
   const kind = imported?.clusters.find((each) => each.cluster === cluster)?.eligibility?.kind;
+  if (kind === "draining" || kind === "maintenance" || kind === "notPrimary") return isPaused;
   return kind === "unreachable" || kind === "expired" || kind === "recovering";
 }
 

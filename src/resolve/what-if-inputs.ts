@@ -97,7 +97,7 @@ export function withoutLost(
   });
 }
 
-/** Gossip reports a dead cluster as unreachable, and none of its pods responds. */
+/** Gossip reports a dead cluster as unreachable, none of its pods responds, and the new outage ends the hold of an earlier one. */
 function withDeadClusters(
   input: ResolveInput,
   dead: ReadonlySet<ClusterId>,
@@ -116,9 +116,12 @@ function withDeadClusters(
       sinceMs,
     };
   };
-  const healthIn = input.failover?.healthIn;
-  const failover: FailoverInput | undefined = input.failover && {
-    ...input.failover,
+  const { failover: present } = input;
+  const healthIn = present?.healthIn;
+  const failover: FailoverInput | undefined = present && {
+    ...present,
+    flapsOf: (cluster, ...rest) =>
+      present.flapsOf(cluster, ...rest).filter(({ isOfPods }) => isOfPods || !dead.has(cluster)),
     ...(healthIn && { healthIn: (cluster) => (dead.has(cluster) ? {} : healthIn(cluster)) }),
     allUnreachableSinceMs: findTotalOutage(
       members.map(({ cluster }) => factsOf(cluster)),

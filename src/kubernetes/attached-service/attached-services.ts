@@ -1,6 +1,11 @@
 import { type AttachedService, MAX_ATTACHED_PER_IMPORT } from "../../model/attached-service.ts";
 import { isServiceName, nameOf, type ServiceName } from "../../model/names.ts";
-import { type Attachment, attachImport, notAttached, OWN_FIRST } from "../../resolve/attach/attach-import.ts";
+import {
+  type Attachment,
+  attachImport,
+  findSizedOwnPods,
+  notAttached,
+} from "../../resolve/attach/attach-import.ts";
 import type { AttachmentReport } from "../../resolve/report/attachment-report.ts";
 import { reportAttachment } from "../../resolve/report/report-attachment.ts";
 import { SteadyClock } from "../../runtime/steady-clock.ts";
@@ -111,7 +116,7 @@ export class AttachedServices {
     nextChangeMs: number | undefined;
   } {
     const attachment = this.attachmentOf(key);
-    const own = attachment?.view?.clusters.find(({ policyTier }) => policyTier?.index === OWN_FIRST.index);
+    const own = attachment?.view && findSizedOwnPods(attachment.view);
     // Without a view, the import may be missing only for the moment.
     if (attachment === undefined || attachment.view !== undefined)
       this.#context.sizes.recordAttached(key, own);

@@ -147,6 +147,12 @@ export function attachImport(
   };
 }
 
+/** The own pods in the view of an attached Service, if they have a size of their own. */
+export function findSizedOwnPods(view: ImportedService): ImportedCluster | undefined {
+  const own = view.clusters.find(({ policyTier }) => policyTier?.index === OWN_FIRST.index);
+  return own && whyNotPrimary(view, own.cluster) === undefined ? own : undefined;
+}
+
 /** Kubernetes uses every ready pod of the Service, whatever the plan says. */
 function withAllOwnPods(route: TrafficRoute, self: ClusterId): TrafficRoute {
   const own = partOf([route], self);

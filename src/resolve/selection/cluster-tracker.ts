@@ -40,6 +40,8 @@ export class ClusterTracker {
     this.#options = options;
     this.#restored = new Map(options.restored.map((each) => [each.cluster, each]));
     this.#allUnreachableSinceMs = findTotalOutage(options.restored, options.self);
+    const isolatedSinceMs = findIsolation(options.restored, options.self);
+    if (isolatedSinceMs !== undefined) this.#isolation.update(true, isolatedSinceMs);
   }
 
   /** See {@link findTotalOutage}. */
@@ -206,17 +208,31 @@ export class ClusterTracker {
   }
 }
 
+type KnownState = Pick<ClusterFacts, "cluster" | "verdict" | "restoredVerdict" | "sinceMs">;
+
 /** Since when no other cluster is reachable. Undefined if another cluster is reachable, or if none exists. */
-export function findTotalOutage(
-  clusters: readonly Pick<ClusterFacts, "cluster" | "verdict" | "restoredVerdict" | "sinceMs">[],
+export function findTotalOutage(clusters: readonly KnownState[], self: ClusterId): number | undefined {
+  const { otherCount, lostAtMs } = listLosses(clusters, self);
+  return lostAtMs[otherCount - 1];
+}
+
+/** Since when at most half of the members are reachable, this cluster included. Undefined if more are. */
+function findIsolation(clusters: readonly KnownState[], self: ClusterId): number | undefined {
+  const { otherCount, lostAtMs } = listLosses(clusters, self);
+  return lostAtMs[Math.floor(otherCount / 2)];
+}
+
+/** Counts the other members, and lists since when each unreachable one has been so, the earliest first. */
+function listLosses(
+  clusters: readonly KnownState[],
   self: ClusterId,
-): number | undefined {
+): { readonly otherCount: number; readonly lostAtMs: readonly number[] } {
   const others = clusters
     .filter(({ cluster }) => cluster !== self)
     .map((facts) => ({ verdict: effectivePeerState(facts), sinceMs: facts.sinceMs }))
     .filter(({ verdict }) => verdict !== "left" && verdict !== "revoked");
-  if (others.length === 0 || others.some(({ verdict }) => isReachable(verdict))) return undefined;
-  return Math.max(...others.map(({ sinceMs }) => sinceMs));
+  const lost = others.filter(({ verdict }) => !isReachable(verdict));
+  return { otherCount: others.length, lostAtMs: lost.map(({ sinceMs }) => sinceMs).sort((a, b) => a - b) };
 }
 
 function outsideFlapKey(cluster: ClusterId): string {

@@ -1,11 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { AttachedService } from "../../../src/model/attached-service.ts";
-import { type ClusterId, parseServiceName } from "../../../src/model/names.ts";
+import { parseServiceName } from "../../../src/model/names.ts";
 import type { Endpoint } from "../../../src/model/record.ts";
 import { attachImport } from "../../../src/resolve/attach/attach-import.ts";
 import { planAttachedSlices } from "../../../src/resolve/attach/attached-slices.ts";
-import { attachmentText } from "../../../src/resolve/report/attachment-report.ts";
 import { explain } from "../../../src/resolve/report/explain.ts";
 import { explanationText } from "../../../src/resolve/report/explain-text.ts";
 import { reportAttachment } from "../../../src/resolve/report/report-attachment.ts";
@@ -28,38 +27,19 @@ import {
   wishes,
 } from "../builders.ts";
 import { following, promotionOf, termInput } from "../term-builders.ts";
-
-const OWN = makeEndpoint("10.1.0.1");
-const west = makeState(WEST, {}, [makeEndpoint("10.2.0.1")]);
-const north = makeState(NORTH, {}, [makeEndpoint("10.3.0.1")]);
-const east = (...endpoints: readonly Endpoint[]) => makeState(EAST, {}, endpoints);
-const SIX_IN_WEST = makeState(WEST, {}, toEndpoints("rrrrrr", 2));
-
-const SIZE = {
-  cluster: EAST,
-  service: CART,
-  view: "attached",
-  phase: "returning",
-  pods: 6,
-  counted: 6,
-} as const;
-const RETURNING_TO_SIX = { last: [], stored: new Map([[EAST, SIZE]]), nowMs: 0, wallOffsetMs: 0 };
-
-function cart(more: Partial<AttachedService> = {}): AttachedService {
-  const request = { kind: "valid", import: CART } as const;
-  const own = { ownEndpoints: [OWN], trafficDistribution: undefined };
-  return { service: CART, request, ports: [HTTP], ipFamilies: ["IPv4"], ...own, ...more };
-}
-
-/** Where the traffic goes, and then the problems. */
-function describe(attached: AttachedService, ...input: Parameters<typeof makeInput>): string {
-  const imported = resolveService(makeInput(...input));
-  const report = reportAttachment(CART, attached.request, imported, attachImport(attached, imported, EAST));
-  return [
-    attachmentText(report),
-    ...report.problems.map(({ reason, message }) => `${reason}: ${message}`),
-  ].join("\n");
-}
+import {
+  attach,
+  cart,
+  describe,
+  east,
+  NO_SELECTOR,
+  north,
+  OWN,
+  only,
+  preferring,
+  SIX_IN_WEST,
+  west,
+} from "./fixture.ts";
 
 test("attachImport moves no traffic in a drain of this cluster, and reports that", () => {
   const facts = [makeFacts(EAST, { restriction: { kind: "draining", reason: "", by: "itself" } })];
@@ -211,56 +191,6 @@ test("explain names ports that are matched only because neither has a name", () 
   );
 });
 
-test("attachImport keeps a load balancer beside a returning pod, and reports that the pod gets too much", () => {
-  const attached = cart({ sizes: RETURNING_TO_SIX });
-  const direct = resolveService(makeInput([west]))!;
-  const clusters = direct.clusters.map((each) => ({ ...each, backingPods: { ready: 6, total: 6 } }));
-  const imported = { ...direct, clusters };
-  const report = reportAttachment(CART, attached.request, imported, attachImport(attached, imported, EAST));
-  assert.match(
-    attachmentText(report),
-    /east 50 %.*west 50 %, because east is returning: 1 of 6 pods, and gets/,
-  );
-  assert.match(report.problems[0]!.message, /still receive traffic although too few have returned/);
-});
-
-test("attachImport drops the hints of a Service during a return, because they would send all traffic to its own pod", () => {
-  const remote = makeState(
-    WEST,
-    {},
-    SIX_IN_WEST.endpoints.map((pod) => ({ ...pod, zone: "b" })),
-  );
-  const hintsOf = (more: Partial<AttachedService>) => {
-    const attached = cart({
-      ownEndpoints: [{ ...OWN, zone: "a" }],
-      trafficDistribution: "PreferClose",
-      ...more,
-    });
-    const { view } = attachImport(attached, resolveService(makeInput([remote])), EAST);
-    const planned = planAttachedSlices(view!, true, { existing: new Set() }).flatMap(
-      ({ endpoints }) => endpoints,
-    );
-    return [
-      view!.trafficDistribution,
-      planned.filter(({ ready }) => ready).map(({ forZones }) => forZones.length),
-    ];
-  };
-  assert.deepEqual(hintsOf({}), ["PreferClose", []]);
-  assert.deepEqual(hintsOf({ sizes: RETURNING_TO_SIX }), [undefined, [0, 0, 0, 0, 0]]);
-});
-
-const only = (...clusters: readonly ClusterId[]) => ({
-  request: { kind: "valid", import: CART, clusters } as const,
-});
-const preferring = (...clusters: readonly ClusterId[]) => ({
-  tiers: [{ kind: "clusters", clusters } as const],
-});
-const NO_SELECTOR = { ownEndpoints: undefined };
-
-function attach(attached: AttachedService, ...input: Parameters<typeof makeInput>) {
-  return attachImport(attached, resolveService(makeInput(...input)), EAST);
-}
-
 test("attachImport says why a Service gets no endpoints", () => {
   const missing = "There is no import cart, because no cluster exports that service or is allowed to";
   const local = makeState(WEST, { internalTrafficPolicy: "Local" }, west.endpoints);
@@ -318,27 +248,6 @@ test("attachImport lets the annotation replace the order, mode and minReady of a
     describe(cart({ ownEndpoints, ...only(WEST) }), [east(...ownEndpoints), ...states], { failover }),
     "traffic goes to east, with west in reserve",
   );
-});
-
-test("attachImport returns to own pods gradually, unless the policy is ActivePassive or they are no primary", () => {
-  const added = (more: Partial<AttachedService>, setting: Parameters<typeof makeInput>[1]) => {
-    const { view } = attach(cart({ sizes: RETURNING_TO_SIX, ...more }), [SIX_IN_WEST], setting);
-    return planAttachedSlices(view!, true, { existing: new Set() }).flatMap(({ endpoints }) =>
-      endpoints.filter(({ ready }) => ready),
-    ).length;
-  };
-  for (const more of [{}, only(WEST)]) {
-    const settings = [
-      {},
-      { failover: wishes({ rules: {} }) },
-      { failover: wishes({ rules: { mode: "activePassive" } }) },
-      { terms: following(promotionOf(WEST, 1)) },
-    ];
-    assert.deepEqual(
-      settings.map((setting) => added(more, setting)),
-      [5, 5, 0, 0],
-    );
-  }
 });
 
 test("attachImport says why own pods should get no traffic, but only while one is ready", () => {

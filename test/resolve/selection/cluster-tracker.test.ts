@@ -151,6 +151,22 @@ test("ClusterTracker.nextChangeMs is when a restriction ends or a cluster expire
   assert.equal(tracker.nextChangeMs(NORTH, NOW_MS), NOW_MS + 15 * MINUTE_MS);
 });
 
+test("ClusterTracker.isolatedMs continues an isolation that began before a restart", () => {
+  const stored = (cluster: ClusterId, verdict: PeerState, minutesAgo: number): RestoredFacts => ({
+    cluster,
+    verdict,
+    sinceMs: NOW_MS - minutesAgo * MINUTE_MS,
+    region: "",
+    zone: "",
+    network: "",
+  });
+  const isolatedMinutes = (north: PeerState) =>
+    open({}, [stored(WEST, "unreachable", 30), stored(NORTH, north, 20)]).isolatedMs(0, NOW_MS) / MINUTE_MS;
+  assert.equal(isolatedMinutes("unreachable"), 20);
+  assert.equal(isolatedMinutes("connected"), 0);
+  assert.equal(isolatedMinutes("left"), 30);
+});
+
 test("ClusterTracker.factsOf has the restored location until the cluster reports its location", () => {
   const place = { region: "eu", zone: "eu-a", network: "lan" };
   const labels = { tier: "gold" };

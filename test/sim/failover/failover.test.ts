@@ -91,6 +91,11 @@ test("probes move traffic from programs that hang, also beside other failures an
   for (let seed = SEEDS; seed < 2 * SEEDS; seed += 1) await playFailover(seed, "probes");
 });
 
+test("a forecast ends the hold of a cluster that fails again under Freeze", () =>
+  playFailover(7_000_125, "laws"));
+
+test("a drain does not hide the hold of an outage during a pause", () => playFailover(7_000_388, "laws"));
+
 test("each law applies to some of the histories", async () => {
   const laws = new Set<string>();
   for (const seed of LAW_SEEDS) for (const law of (await checkLaws(seed)).keys()) laws.add(law);

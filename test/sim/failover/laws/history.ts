@@ -111,6 +111,11 @@ export function withNewPods(cluster: Cluster, count: number, state: Pod["state"]
   return { ...cluster, pods: [...cluster.pods, ...added] };
 }
 
+/** Whether east reaches at most half of the members, itself included. */
+export function isIsolated({ clusters }: State): boolean {
+  return 2 * clusters.filter(({ silentSince }) => silentSince === undefined).length <= clusters.length;
+}
+
 export function describeState({ clusters, isPaused, primary }: State): string {
   const letterOf = ({ state, isNodeDown, finding }: Pod) =>
     state !== "ready" ? state[0] : isNodeDown ? "N" : finding ? finding.cause[0]!.toUpperCase() : "r";

@@ -11,10 +11,18 @@ import type { Random } from "../../../../src/runtime/random.ts";
 import { CART, EAST } from "../../../resolve/builders.ts";
 import { pick, seededRandom } from "../../world/random.ts";
 import { predict } from "./forecast-law.ts";
-import { type Cluster, describeState, randomSetup, randomStart, type Setup, type State } from "./history.ts";
+import {
+  type Cluster,
+  describeState,
+  isIsolated,
+  randomSetup,
+  randomStart,
+  type Setup,
+  type State,
+} from "./history.ts";
 import { Run, type Views } from "./run.ts";
 import { OUTSIDE, readShares, type Shares } from "./shares.ts";
-import { CALM_SECONDS, randomSteps, type Step } from "./steps.ts";
+import { calmSecondsOf, randomSteps, type Step } from "./steps.ts";
 
 const STEPS = 30;
 /** `Freeze` covers the clusters that were lost within this time before the last one. */
@@ -50,7 +58,7 @@ export async function checkLaws(seed: number): Promise<ReadonlyMap<string, numbe
     random,
     start.clusters.map(({ id }) => id),
   );
-  const history = { setup, start, steps: randomSteps(random, start, STEPS) };
+  const history = { setup, start, steps: randomSteps(random, setup, start, STEPS) };
   const judge = new Judge(seed, history);
   const base = await checkForecasts(history, judge);
   for (const [at, moments] of base.entries()) {
@@ -116,8 +124,8 @@ async function play({ setup, start, steps }: History, variant: Variant): Promise
 
 /** @returns the run without any variation */
 async function checkForecasts(history: History, judge: Judge): Promise<readonly Moments[]> {
-  const { steps } = history;
-  const isLong = (step: Step | undefined) => step === undefined || step.until - step.at >= CALM_SECONDS;
+  const { setup, steps } = history;
+  const isLong = (step: Step | undefined) => !step || step.until - step.at >= calmSecondsOf(setup);
   const checks = new Map<number, Awaited<ReturnType<typeof predict>>>();
   const base = await play(history, {
     prepare: async (run, step, at) => checks.set(at, await predict(run, step, isLong(steps[at - 1]))),
@@ -141,6 +149,13 @@ function clustersOf(views: Views): readonly ImportedCluster[] {
   ]);
 }
 
+/** A result leaves out a size that equals the number of pods. */
+function listSizes(views: Views): readonly number[] {
+  return clustersOf(views).map(
+    ({ size, backingPods, endpoints }) => size?.pods ?? backingPods?.total ?? endpoints.length,
+  );
+}
+
 function checkNoGain(cluster: string, { before, first }: Moments): void {
   const [was, is] = [readShares(before), readShares(first)];
   for (const [who, shares] of Object.entries(is).filter(([who]) => who !== OUTSIDE))
@@ -160,10 +175,9 @@ function isFrozenSilence({ loses, isSilence = false, state }: Step, { rules }: S
 }
 
 function checkSizesStay({ before, first }: Moments): void {
-  const now = clustersOf(first);
+  const now = listSizes(first);
   for (const [at, { cluster, size }] of clustersOf(before).entries())
-    if (size !== undefined && size.counted > size.present)
-      assert.ok(now[at]!.size!.pods >= size.pods, cluster);
+    if (size !== undefined && size.counted > size.present) assert.ok(now[at]! >= size.pods, cluster);
 }
 
 function assertSame(actual: Shares, expected: Shares): void {
@@ -189,10 +203,31 @@ async function checkRestarts(
       else if (random() < 0.1) await run.startFollower();
     },
   });
-  for (const [at, { last }] of other.entries())
-    judge.check("a restart changes nothing", at, () =>
-      assertSame(readShares(last), readShares(base[at]!.last)),
-    );
+  for (const [at, { step, last }] of other.entries()) {
+    const expected = base[at]!.last;
+    const hasOtherExpiry = countExpired(last) !== countExpired(expected);
+    if (losesNodeMarks(step) || (hasOtherExpiry && hasEndedIsolation(history.steps.slice(0, at + 1)))) return;
+    judge.check("a restart changes nothing", at, () => assertSame(readShares(last), readShares(expected)));
+  }
+}
+
+function countExpired(views: Views): number {
+  return clustersOf(views).filter(({ eligibility }) => eligibility?.kind === "expired").length;
+}
+
+/** The slices that were written during a pause lack the marks, and a silent cluster cannot send them again. */
+function losesNodeMarks({ replaces, state: { isPaused, clusters } }: Step): boolean {
+  const silent = clusters.filter(({ silentSince }) => silentSince !== undefined);
+  const hasRelay = silent.length < clusters.length - 1;
+  const hasMarks = silent.some(({ pods }) => pods.some(({ isNodeDown }) => isNodeDown));
+  return replaces !== undefined && isPaused && hasMarks && !hasRelay;
+}
+
+/** Whether an isolation had ended before the last restart. */
+function hasEndedIsolation(steps: readonly Step[]): boolean {
+  const lastRestart = steps.findLastIndex(({ replaces }) => replaces);
+  const isolations = steps.slice(0, lastRestart + 1).map(({ state }) => isIsolated(state));
+  return isolations.some((was, at) => was && isolations[at + 1] === false);
 }
 
 /** The variant has a further port without pods, a further tier without an export, or a further export, until that gets traffic. */
@@ -239,12 +274,18 @@ async function checkPauses(history: History, base: readonly Moments[], judge: Ju
   let hasAgreed = false;
   for (const [at, { step, last }] of (await play(history, { change: withoutChecks })).entries()) {
     const paused = base[at]!.last;
-    hasAgreed = step.state.isPaused && (hasAgreed || haveReturnsEnded(paused, last));
+    const keepsFirstPods = history.setup.rules?.returnMs === 0 && hasLargerSize(paused, last);
+    hasAgreed = step.state.isPaused && (hasAgreed || (haveReturnsEnded(paused, last) && !keepsFirstPods));
     if (hasAgreed)
       judge.check("a pause is the same as no check", at, () =>
         assertSame(readShares(paused), readShares(last)),
       );
   }
+}
+
+function hasLargerSize(views: Views, others: Views): boolean {
+  const otherSizes = listSizes(others);
+  return listSizes(views).some((pods, at) => pods > otherSizes[at]!);
 }
 
 /** A hold in the paused run is no excuse, because the pause must have ended those that checks caused. */

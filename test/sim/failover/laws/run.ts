@@ -18,7 +18,7 @@ import { FailoverCluster } from "../cluster.ts";
 import { SimulatedDaemon } from "../daemon.ts";
 import { type Log, memberRecord } from "../gossip.ts";
 import { SECOND_MS, UNKNOWN_MS } from "../scene.ts";
-import type { Cluster, Setup, State } from "./history.ts";
+import { type Cluster, isIsolated, type Setup, type State } from "./history.ts";
 import { ADMIN, endpointOf, Peer, setNodes } from "./peer.ts";
 
 const BASKET = parseServiceName("shop/basket");
@@ -221,7 +221,7 @@ export class Run implements AsyncDisposable {
       });
     });
     const connected = clusters.filter(({ silentSince }) => silentSince === undefined);
-    daemon.gossip.setMembers(members, 2 * connected.length <= clusters.length);
+    daemon.gossip.setMembers(members, isIsolated(this.#state));
     for (const each of connected.slice(1)) {
       const options = { ...this.#setup, claim: this.#claimOf(each.id), hasIdlePort: this.#hasIdlePort };
       this.#sent.set(each.id, this.#peers.get(each.id)!.logOf(each, options));

@@ -1,3 +1,4 @@
+import { DEFAULT_RULES } from "../../../../src/model/failover.ts";
 import type { ClusterId } from "../../../../src/model/names.ts";
 import type { Loss } from "../../../../src/resolve/report/losses.ts";
 import type { Random } from "../../../../src/runtime/random.ts";
@@ -8,12 +9,11 @@ import {
   MAX_HOLD_SECONDS,
   type Pod,
   RETURN_SECONDS,
+  type Setup,
   type State,
   withNewPods,
 } from "./history.ts";
 
-/** After this time without a change, all holds and returns have ended. */
-export const CALM_SECONDS = MAX_HOLD_SECONDS + RETURN_SECONDS + 10;
 /** A restart is compared this much later. */
 const RESTART_SECONDS = 65;
 /** The leader stores its history every five seconds. */
@@ -43,7 +43,12 @@ export interface Step extends Change {
   readonly until: number;
 }
 
-export function randomSteps(random: Random, start: State, count: number): readonly Step[] {
+/** After this time without a change, all holds and returns have ended. Attached Services also return without a policy. */
+export function calmSecondsOf({ rules }: Setup): number {
+  return (rules ? MAX_HOLD_SECONDS + RETURN_SECONDS : DEFAULT_RULES.returnMs / 1_000) + 10;
+}
+
+export function randomSteps(random: Random, setup: Setup, start: State, count: number): readonly Step[] {
   const steps: Step[] = [];
   const changes = new Changes(random, start);
   while (steps.length < count) {
@@ -51,7 +56,7 @@ export function randomSteps(random: Random, start: State, count: number): readon
     if (change === undefined) continue;
     const at = changes.now;
     const isAwaited = change.prediction !== undefined && random() < 0.7;
-    changes.now += change.replaces ? RESTART_SECONDS : isAwaited ? CALM_SECONDS : pick(random, GAPS);
+    changes.now += change.replaces ? RESTART_SECONDS : isAwaited ? calmSecondsOf(setup) : pick(random, GAPS);
     changes.state = change.state;
     steps.push({ ...change, at, until: changes.now });
   }
@@ -71,10 +76,12 @@ class Changes {
   now = 0;
   state: State;
   readonly #random: Random;
+  readonly #start: State;
   #hostCount = 20;
 
   constructor(random: Random, start: State) {
     this.#random = random;
+    this.#start = start;
     this.state = start;
   }
 
@@ -287,10 +294,13 @@ class Changes {
         ? this.#silenced(each, false)
         : { ...each, pods: each.pods.map((pod): Pod => (isLost(pod) ? { ...pod, state: "unready" } : pod)) },
     );
+    // A cluster counts a zone for a day after its last node, so the forecast expects its daemon to survive.
+    const hadMoreZones = ({ id }: Cluster) => this.#start.clusters.find((each) => each.id === id)!.zones[1];
+    const isPredictable = loss.kind !== "zone" || !hit.filter(isWhole).some(hadMoreZones);
     return {
       name: `the ${loss.kind} ${loss.name} fails`,
       state: this.#with(...changed),
-      prediction: { kind: "whatif", loss },
+      ...(isPredictable && { prediction: { kind: "whatif", loss } }),
     };
   }
 
