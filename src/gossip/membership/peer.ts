@@ -8,6 +8,7 @@ import type { Links } from "../connections/links.ts";
 import type { Replicas } from "../connections/replicas.ts";
 import type { Context } from "../context/context.ts";
 import type { Timer } from "../context/timer-queue.ts";
+import type { WantedSessions } from "../overlay/wanted-sessions.ts";
 import type { IndirectProbes } from "../relays/indirect-probes.ts";
 import type { Session } from "../session/session.ts";
 import { MISSED_BEATS } from "../session/silence-detector.ts";
@@ -33,6 +34,7 @@ export interface PeerParts {
   readonly failureReports: FailureReports;
   readonly replicas: Replicas;
   readonly links: Links;
+  readonly wantedSessions: WantedSessions;
 }
 
 /** Another cluster: its state, and the sessions with its replicas. */
@@ -198,6 +200,8 @@ export class Peer {
     const previous = this.#relayedMark;
     if (previous !== undefined && compareMarks(mark, previous) <= 0) return;
     this.#relayedMark = mark;
+    // In a full mesh, the peer is dialed anyway. After a partition, all clusters would probe each other through relays as well.
+    if (previous === undefined && this.#parts.wantedSessions.isMesh) return;
     if (this.#detector.needsNonce) this.#parts.probes.schedule(this.cluster);
     else if (previous !== undefined) this.onIndirectSignOfLife("beacon", instanceUid);
   }
@@ -290,6 +294,13 @@ export class Peer {
       // The peer is alive, so only this session is broken. End it, because no new session is dialed while it exists.
       session.end("other", "No message for too long");
     }
+  }
+
+  /** Handles a session that the peer ends in order to connect again. The peer is alive, so it gets as much time as a silent one. */
+  sessionGivenUp(session: Session, cause: string): void {
+    if (!this.#detector.isConnected || this.sessions.open.some((other) => other !== session)) return;
+    this.#probe();
+    this.#update(() => this.#detector.silent(cause, this.#context.nowMs));
   }
 
   messageReceived(): void {

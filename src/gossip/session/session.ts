@@ -244,10 +244,10 @@ export class Session {
     if (frame.kind === "unknown") return;
     if (frame.kind === "goAway") {
       this.#parts.handshake.receiveGoAway(this, frame);
-      this.#parts.links.close(
-        this.link,
-        `${this.cluster} ended the session with the message ${quote(toPrintable(frame.message))}`,
-      );
+      const cause = `${this.cluster} ended the session with the message ${quote(toPrintable(frame.message))}`;
+      if (frame.reason === "other" || frame.reason === "duplicateSession")
+        this.#parts.membership.get(this.cluster)?.sessionGivenUp(this, cause);
+      this.#parts.links.close(this.link, cause);
     } else if (frame.kind === "hello") {
       this.#receiveHello(frame);
     } else if (this.#logSync === undefined) {

@@ -45,6 +45,17 @@ test("Peer closes a silent session on a path that loses packets, if only the pee
   assert.equal(east.member(WEST).verdict, "suspect");
 });
 
+test("Peer that has given up a session gets the whole suspicion timeout after the probes", () => {
+  const [givenUp, broken] = [new TestCore(), new TestCore()];
+  givenUp
+    .accept(WEST)
+    .greet()
+    .send({ kind: "goAway", reason: "other", message: "No message", withinMs: 0, retryAfterMs: 0 });
+  broken.accept(WEST).greet().fail();
+  assert.equal(timeUntil(broken, "unreachable"), 1_500);
+  assert.equal(timeUntil(givenUp, "unreachable"), 3_000);
+});
+
 test("Peer.isAwaited delays the answer to a probe, so that the asker does not give up the peer first", () => {
   const east = new TestCore();
   const west = east.accept(WEST).greet();
