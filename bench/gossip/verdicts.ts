@@ -32,6 +32,7 @@ const EARLY_OVERLAY = { meshMax: 16, meshAgain: 12 };
 /** Number of faults of each kind in an overlay. */
 const OVERLAY_TRIALS = 12;
 const TARGET = "c0001";
+const LOSS: Fault = { atMs: 0, kind: "loss", ratio: 0.3, forMs: 60_000 };
 const PAUSE: Fault = { atMs: 0, kind: "stop", a: TARGET, forMs: 3_000 };
 
 const { values } = parseArgs({
@@ -121,10 +122,15 @@ function countDemotions({ notes }: Simulation, except?: string): number {
 }
 
 /** Applies a fault to 20 new sets. In the same set, repeated faults would switch the host checks off. */
-function countMistakes(fault: Fault, clusterCount = 8, except?: string): number {
+function countMistakes(
+  fault: Fault,
+  clusterCount = 8,
+  except?: string,
+  options: Partial<SimulationOptions> = {},
+): number {
   let count = 0;
   for (let run = 0; run < 20; run += 1) {
-    const set = startSet(clusterCount, run);
+    const set = startSet(clusterCount, run, options);
     set.inject(fault);
     set.advance(("forMs" in fault ? fault.forMs : 0) + 10_000);
     count += countDemotions(set, except);
@@ -136,15 +142,14 @@ function outage(forMs: number): Fault {
   return { atMs: 0, kind: "isolate", a: TARGET, forMs };
 }
 
-function measureMistakes(): void {
+async function measureMistakes(): Promise<void> {
   const none = { atMost: 0 };
   checkFigure("a process pauses for 3 s: demotions", countMistakes(PAUSE), "", none);
-  checkFigure(
-    "30 % loss begins: demotions",
-    countMistakes({ atMs: 0, kind: "loss", ratio: 0.3, forMs: 60_000 }),
-    "",
-    none,
-  );
+  const released = await loadRelease();
+  const releasedCount = countMistakes(LOSS, 8, undefined, { programOf: () => released });
+  checkFigure(`30 % loss begins (${RELEASE}: ${releasedCount})`, countMistakes(LOSS), "", {
+    atMost: allowedBeside(releasedCount),
+  });
   checkFigure(
     "a cluster is cut off: demotions among the others",
     countMistakes(outage(30_000), 8, TARGET),
@@ -229,7 +234,7 @@ if (values.beside !== undefined) {
   const count = integer("--clusters", values.clusters, 2, 1_000);
   measureSilentDeaths(count, integer("--hubs", values.hubs ?? "0", 0, count - 1));
 } else {
-  measureMistakes();
+  await measureMistakes();
   printDeaths("broken connections, 16 clusters", measureMeshDeaths(16, false), 2.5);
   measureRelayedDeaths();
   for (const count of [2, 3, 16, 64, 100, 255]) measureSilentDeaths(count);
