@@ -122,7 +122,10 @@ function withDeadClusters(
     ...present,
     flapsOf: (cluster, ...rest) =>
       present.flapsOf(cluster, ...rest).filter(({ isOfPods }) => isOfPods || !dead.has(cluster)),
-    ...(healthIn && { healthIn: (cluster) => (dead.has(cluster) ? {} : healthIn(cluster)) }),
+    ...(healthIn && {
+      healthIn: (cluster) =>
+        dead.has(cluster) ? { findingsOf: healthIn(cluster).findingsOf } : healthIn(cluster),
+    }),
     allUnreachableSinceMs: findTotalOutage(
       members.map(({ cluster }) => factsOf(cluster)),
       input.self.cluster,

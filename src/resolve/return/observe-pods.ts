@@ -44,10 +44,7 @@ export function observe(
   const { imported, eligibility, weight } = candidate;
   const last = input.last.find(({ cluster }) => cluster === imported.cluster);
   const now = podsOf(imported, eligibility);
-  // A new process takes the pods that Kubernetes reports as those that have worked until now.
-  const before = last
-    ? podsOf(last, last.eligibility)
-    : { ...now, working: Math.min(now.present, countReadyPods(imported)) };
+  const before = last ? podsOf(last, last.eligibility) : assumePodsBefore(imported, now, input);
   const { failed, deleted } = findLostPods(last, candidate, before, now);
   const known = chooseHistory(last?.size, imported.cluster, policyHash(rules), before.working, input);
   const hasLostTraffic = failed > 0 || (!serves && before.working > 0);
@@ -64,6 +61,12 @@ export function observe(
     use: useOf(candidate),
     weight,
   };
+}
+
+/** A new process takes the pods that Kubernetes reports as those that have worked until now, unless a stored size says less. */
+function assumePodsBefore(imported: ImportedCluster, now: Pods, { stored }: SizeInput): Pods {
+  const atMost = Math.max(now.working, stored?.get(imported.cluster)?.pods ?? now.present);
+  return { ...now, working: Math.min(now.present, countReadyPods(imported), atMost) };
 }
 
 function useOf({ eligibility, weight }: Candidate): Observation["use"] {

@@ -96,6 +96,12 @@ test("a forecast ends the hold of a cluster that fails again under Freeze", () =
 
 test("a drain does not hide the hold of an outage during a pause", () => playFailover(7_000_388, "laws"));
 
+test("a restart does not count the pods that a cluster got while its path was broken", () =>
+  playFailover(8_000_133, "laws"));
+
+test("a forecast keeps the failures that the health check has found in a lost cluster", () =>
+  playFailover(8_000_300, "laws"));
+
 test("each law applies to some of the histories", async () => {
   const laws = new Set<string>();
   for (const seed of LAW_SEEDS) for (const law of (await checkLaws(seed)).keys()) laws.add(law);

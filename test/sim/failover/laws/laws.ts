@@ -253,11 +253,20 @@ async function checkIdle(
   }
   const variant = spare === undefined ? pick(random, variants) : { change: exports };
   for (const [at, { first, last }] of (await play(history, variant)).entries()) {
-    const shares = [first, last].map(readShares);
-    if (spare !== undefined && shares.some((each) => Object.values(each).some((ofPort) => spare in ofPort)))
-      return;
-    judge.check("what is idle changes nothing", at, () => assertSame(shares[1]!, readShares(base[at]!.last)));
+    if (spare !== undefined && [first, last].some((views) => hasPlannedShare(spare, views))) return;
+    judge.check("what is idle changes nothing", at, () =>
+      assertSame(readShares(last), readShares(base[at]!.last)),
+    );
   }
+}
+
+/** A cluster that lacks a port has a share of the outside clients, although its addresses are left out of their answer. */
+function hasPlannedShare(cluster: string, views: Views): boolean {
+  const outside = views.get(CART)?.outside?.clusters.find((each) => each.cluster === cluster);
+  return (
+    Object.values(readShares(views)).some((ofPort) => cluster in ofPort) ||
+    outside?.because.startsWith("it lacks a port") === true
+  );
 }
 
 async function checkPauses(history: History, base: readonly Moments[], judge: Judge): Promise<void> {
