@@ -147,7 +147,7 @@ async function measureMistakes(): Promise<void> {
   checkFigure("a process pauses for 3 s: demotions", countMistakes(PAUSE), "", none);
   const released = await loadRelease();
   const releasedCount = countMistakes(LOSS, 8, undefined, { programOf: () => released });
-  checkFigure(`30 % loss begins (${RELEASE}: ${releasedCount})`, countMistakes(LOSS), "", {
+  checkFigure(`30 % loss begins: demotions (${RELEASE}: ${releasedCount})`, countMistakes(LOSS), "", {
     atMost: allowedBeside(releasedCount),
   });
   checkFigure(

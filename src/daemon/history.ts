@@ -125,8 +125,8 @@ export class History {
 }
 
 /**
- * Whether a service has left a cluster because that was unreachable, or still waits for its hold. During a pause, any other reason
- * counts too, so that a drain does not hide the hold of an outage.
+ * Whether a service has left a cluster because that was unreachable, or still waits for its hold. During a pause, a drain,
+ * maintenance or another primary count too, so that they do not hide the hold of an outage.
  */
 function isAwayFrom(imported: ImportedService | undefined, cluster: ClusterId, isPaused: boolean): boolean {
   const kind = imported?.clusters.find((each) => each.cluster === cluster)?.eligibility?.kind;

@@ -200,7 +200,7 @@ export class Peer {
     const previous = this.#relayedMark;
     if (previous !== undefined && compareMarks(mark, previous) <= 0) return;
     this.#relayedMark = mark;
-    // In a full mesh, the peer is dialed anyway. After a partition, all clusters would probe each other through relays as well.
+    // A full mesh soon has a session or a second head. After a partition, all its clusters would otherwise probe each other.
     if (previous === undefined && this.#parts.wantedSessions.isMesh) return;
     if (this.#detector.needsNonce) this.#parts.probes.schedule(this.cluster);
     else if (previous !== undefined) this.onIndirectSignOfLife("beacon", instanceUid);
@@ -296,7 +296,7 @@ export class Peer {
     }
   }
 
-  /** Handles a session that the peer ends in order to connect again. The peer is alive, so it gets as much time as a silent one. */
+  /** Handles a session that the peer has found silent, or has replaced. The peer is alive, so it gets as much time as a silent one. */
   sessionGivenUp(session: Session, cause: string): void {
     if (!this.#detector.isConnected || this.sessions.open.some((other) => other !== session)) return;
     this.#probe();

@@ -2,12 +2,12 @@
 import type { FailoverRules } from "../../model/failover.ts";
 import type { ImportedCluster, ImportedEndpoint, SizeInput } from "../../model/imported-service.ts";
 import { countPods, isPresent, isWorking } from "../../model/pods.ts";
-import type { SizeState } from "../../model/recovery.ts";
+import type { SizeState, StoredSize } from "../../model/recovery.ts";
 import { countsInSize, hasFailed, isEligible } from "../selection/cluster-eligibility.ts";
 import type { Candidate } from "../selection/plan.ts";
 import { isEnough } from "../selection/tier-loads.ts";
 import { addressesOf, countPodsIn, countReadyPods } from "../table/compact-endpoints.ts";
-import { chooseHistory, policyHash } from "./stored-sizes.ts";
+import { chooseHistory, findStoredSize, policyHash } from "./stored-sizes.ts";
 
 export interface Pods {
   /** Those that exist, ready or not. */
@@ -44,9 +44,12 @@ export function observe(
   const { imported, eligibility, weight } = candidate;
   const last = input.last.find(({ cluster }) => cluster === imported.cluster);
   const now = podsOf(imported, eligibility);
-  const before = last ? podsOf(last, last.eligibility) : assumePodsBefore(imported, now, input);
+  const policy = policyHash(rules);
+  const before = last
+    ? podsOf(last, last.eligibility)
+    : assumePodsBefore(imported, now, findStoredSize(imported.cluster, policy, input));
   const { failed, deleted } = findLostPods(last, candidate, before, now);
-  const known = chooseHistory(last?.size, imported.cluster, policyHash(rules), before.working, input);
+  const known = chooseHistory(last?.size, imported.cluster, policy, before.working, input);
   const hasLostTraffic = failed > 0 || (!serves && before.working > 0);
   const lacksHistory = !known && !hasLostTraffic && !isEnough(before.working, before.present, rules);
   const pods = lacksHistory ? now.present : before.present;
@@ -64,8 +67,8 @@ export function observe(
 }
 
 /** A new process takes the pods that Kubernetes reports as those that have worked until now, unless a stored size says less. */
-function assumePodsBefore(imported: ImportedCluster, now: Pods, { stored }: SizeInput): Pods {
-  const atMost = Math.max(now.working, stored?.get(imported.cluster)?.pods ?? now.present);
+function assumePodsBefore(imported: ImportedCluster, now: Pods, stored: StoredSize | undefined): Pods {
+  const atMost = Math.max(now.working, stored?.pods ?? now.present);
   return { ...now, working: Math.min(now.present, countReadyPods(imported), atMost) };
 }
 

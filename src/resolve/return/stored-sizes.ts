@@ -49,10 +49,15 @@ export function chooseHistory(
   input: SizeInput,
 ): SizeState | undefined {
   const own = last?.policy === policy ? last : undefined;
-  const stored = input.stored?.get(cluster);
-  if (stored === undefined || (stored.policy ?? policy) !== policy || !knowsMore(stored, own)) return own;
+  const stored = findStoredSize(cluster, policy, input);
+  if (stored === undefined || !knowsMore(stored, own)) return own;
   const { phase, pods, counted = Math.min(pods, working) } = stored;
   return { phase, pods, counted, ...shiftTimes(stored, -input.wallOffsetMs, input.nowMs) };
+}
+
+export function findStoredSize(cluster: ClusterId, policy: number, input: SizeInput): StoredSize | undefined {
+  const stored = input.stored?.get(cluster);
+  return (stored?.policy ?? policy) === policy ? stored : undefined;
 }
 
 /** A process that has started after a failure has seen fewer pods, or has not seen them fail. */

@@ -40,8 +40,6 @@ export class ClusterTracker {
     this.#options = options;
     this.#restored = new Map(options.restored.map((each) => [each.cluster, each]));
     this.#allUnreachableSinceMs = findTotalOutage(options.restored, options.self);
-    const isolatedSinceMs = findIsolation(options.restored, options.self);
-    if (isolatedSinceMs !== undefined) this.#isolation.update(true, isolatedSinceMs);
   }
 
   /** See {@link findTotalOutage}. */
@@ -68,13 +66,13 @@ export class ClusterTracker {
 
   /** @returns the clusters whose facts changed */
   update(members: readonly MemberView[], isolated: boolean, nowMs: number): ReadonlySet<ClusterId> {
-    this.#isolation.update(isolated, nowMs);
     this.flaps.sweep(nowMs);
     const before = this.#facts;
     this.#facts = new Map(
       members.map((member) => [member.cluster, this.#createFacts(member, this.#shortestRtt(member, nowMs))]),
     );
     for (const cluster of this.#rtts.keys()) if (!this.#facts.has(cluster)) this.#rtts.delete(cluster);
+    this.#recordIsolation(isolated, nowMs);
     this.#pausedSinceMs = this.factsOf(this.self).pause && (this.#pausedSinceMs ?? nowMs);
     const changed = new Set<ClusterId>();
     for (const cluster of new Set([...before.keys(), ...this.#facts.keys()])) {
@@ -127,6 +125,14 @@ export class ClusterTracker {
   /** The recent times that the cluster was unreachable, also those in which some of its services kept their traffic. */
   silencesOf(cluster: ClusterId, nowMs: number, sinceMs: number): Flaps | undefined {
     return this.flaps.flapsOf(silenceFlapKey(cluster), nowMs, sinceMs);
+  }
+
+  /** After a restart, gossip counts unknown clusters as reachable, so their stored states say whether an isolation continues. */
+  #recordIsolation(isolated: boolean, nowMs: number): void {
+    const all = this.allFacts;
+    const hasStoredState = all.some(({ restoredVerdict }) => restoredVerdict !== undefined);
+    const sinceMs = hasStoredState ? findIsolation(all, this.self) : undefined;
+    this.#isolation.update(isolated || sinceMs !== undefined, sinceMs ?? nowMs);
   }
 
   #createFacts(

@@ -111,8 +111,10 @@ export class PodFailures {
     const flaps = this.#byService.get(service);
     if (flaps === undefined) return [];
     const keys = keysOf(cluster, isPaused).filter((key) => !isSilent || key !== silenceFlapKey(cluster));
-    const found = keys.flatMap((key) => flaps.flapsOf(key, nowMs, sinceMs) ?? []);
-    return found.map((each) => ({ ...each, isOfPods: true }));
+    return keys.flatMap((key) => {
+      const found = flaps.flapsOf(key, nowMs, sinceMs);
+      return found && key !== silenceFlapKey(cluster) ? { ...found, isOfPods: true } : (found ?? []);
+    });
   }
 
   list(): readonly StoredFailure[] {

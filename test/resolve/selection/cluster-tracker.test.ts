@@ -7,7 +7,7 @@ import type {
   PeerState,
   TrafficRestriction,
 } from "../../../src/model/member.ts";
-import type { ClusterId } from "../../../src/model/names.ts";
+import { type ClusterId, parseClusterId } from "../../../src/model/names.ts";
 import type { PathEvidence } from "../../../src/model/path.ts";
 import { eligibilityOf } from "../../../src/resolve/selection/cluster-eligibility.ts";
 import {
@@ -160,8 +160,13 @@ test("ClusterTracker.isolatedMs continues an isolation that began before a resta
     zone: "",
     network: "",
   });
-  const isolatedMinutes = (north: PeerState) =>
-    open({}, [stored(WEST, "unreachable", 30), stored(NORTH, north, 20)]).isolatedMs(0, NOW_MS) / MINUTE_MS;
+  const isolatedMinutes = (north: PeerState) => {
+    const members = [stored(WEST, "unreachable", 30), stored(NORTH, north, 20)];
+    const tracker = open({}, [...members, stored(parseClusterId("no-member"), "unreachable", 0)]);
+    const views = members.map(({ cluster, sinceMs }) => member(cluster, "unknown", { sinceMs }));
+    tracker.update([member(EAST, "connected"), ...views], false, NOW_MS - MINUTE_MS);
+    return tracker.isolatedMs(0, NOW_MS) / MINUTE_MS;
+  };
   assert.equal(isolatedMinutes("unreachable"), 20);
   assert.equal(isolatedMinutes("connected"), 0);
   assert.equal(isolatedMinutes("left"), 30);

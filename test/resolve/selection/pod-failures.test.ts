@@ -136,10 +136,11 @@ test("PodFailures keeps adopted failures until a result has no policy, and hides
   const failures = new PodFailures();
   for (const [at, cause] of [undefined, "minReady", "nodes", "nodesMinReady", "silence", "probes"].entries())
     failures.adopt(CART, { cluster: WEST, cause, count: at + 1, isFailing: false, lastFailureMs: 0 });
-  const counts = (options = {}) =>
-    failures.flapsOf(CART, WEST, 0, 0, options).flatMap(({ count, isOfPods }) => (isOfPods ? count : []));
+  const counts = (options = {}) => failures.flapsOf(CART, WEST, 0, 0, options).map(({ count }) => count);
   failures.update(CART, undefined, [], 0);
   assert.deepEqual(counts(), [1, 2, 3, 4, 5, 6]);
+  const ofCluster = failures.flapsOf(CART, WEST, 0, 0).filter(({ isOfPods }) => !isOfPods);
+  assert.deepEqual(ofCluster, [{ count: 5, lastFailureMs: 0 }]);
   assert.deepEqual(counts({ isPaused: true }), [1, 2, 5]);
   assert.deepEqual(counts({ isSilent: true }), [1, 2, 3, 4, 6]);
   failures.update(CART, resolve(statesOf("r,r")), statesOf("r,r"), 0);

@@ -4,9 +4,11 @@
  */
 
 import assert from "node:assert/strict";
+import { isDeepStrictEqual } from "node:util";
 import { messageOf } from "../../../../src/model/errors.ts";
 import type { ImportedCluster } from "../../../../src/model/imported-service.ts";
 import { parseClusterId } from "../../../../src/model/names.ts";
+import { isPresent } from "../../../../src/model/pods.ts";
 import type { Random } from "../../../../src/runtime/random.ts";
 import { CART, EAST } from "../../../resolve/builders.ts";
 import { pick, seededRandom } from "../../world/random.ts";
@@ -152,7 +154,8 @@ function clustersOf(views: Views): readonly ImportedCluster[] {
 /** A result leaves out a size that equals the number of pods. */
 function listSizes(views: Views): readonly number[] {
   return clustersOf(views).map(
-    ({ size, backingPods, endpoints }) => size?.pods ?? backingPods?.total ?? endpoints.length,
+    ({ size, backingPods, endpoints }) =>
+      size?.pods ?? backingPods?.total ?? endpoints.filter(({ endpoint }) => isPresent(endpoint)).length,
   );
 }
 
@@ -203,10 +206,11 @@ async function checkRestarts(
       else if (random() < 0.1) await run.startFollower();
     },
   });
-  for (const [at, { step, last }] of other.entries()) {
-    const expected = base[at]!.last;
-    const hasOtherExpiry = countExpired(last) !== countExpired(expected);
-    if (losesNodeMarks(step) || (hasOtherExpiry && hasEndedIsolation(history.steps.slice(0, at + 1)))) return;
+  for (const [at, { last }] of other.entries()) {
+    const [steps, expected] = [history.steps.slice(0, at + 1), base[at]!.last];
+    const hasExpiredEarly = countExpired(last) > countExpired(expected) && hasForgottenIsolation(steps);
+    const differs = !isDeepStrictEqual(readShares(last), readShares(expected));
+    if (hasExpiredEarly || (differs && steps.some(losesNodeMarks))) return;
     judge.check("a restart changes nothing", at, () => assertSame(readShares(last), readShares(expected)));
   }
 }
@@ -223,11 +227,14 @@ function losesNodeMarks({ replaces, state: { isPaused, clusters } }: Step): bool
   return replaces !== undefined && isPaused && hasMarks && !hasRelay;
 }
 
-/** Whether an isolation had ended before the last restart. */
-function hasEndedIsolation(steps: readonly Step[]): boolean {
+/** Whether a cluster had come back during an isolation, before the last restart. */
+function hasForgottenIsolation(steps: readonly Step[]): boolean {
   const lastRestart = steps.findLastIndex(({ replaces }) => replaces);
-  const isolations = steps.slice(0, lastRestart + 1).map(({ state }) => isIsolated(state));
-  return isolations.some((was, at) => was && isolations[at + 1] === false);
+  const countSilent = ({ clusters }: State) =>
+    clusters.filter(({ silentSince }) => silentSince !== undefined).length;
+  return steps
+    .slice(0, Math.max(0, lastRestart))
+    .some(({ state }, at) => isIsolated(state) && countSilent(steps[at + 1]!.state) < countSilent(state));
 }
 
 /** The variant has a further port without pods, a further tier without an export, or a further export, until that gets traffic. */
@@ -283,7 +290,11 @@ async function checkPauses(history: History, base: readonly Moments[], judge: Ju
   let hasAgreed = false;
   for (const [at, { step, last }] of (await play(history, { change: withoutChecks })).entries()) {
     const paused = base[at]!.last;
-    const keepsFirstPods = history.setup.rules?.returnMs === 0 && hasLargerSize(paused, last);
+    const hasStartingPod = step.state.clusters.some(({ pods }) =>
+      pods.some(({ state }) => state === "unready"),
+    );
+    const keepsFirstPods =
+      history.setup.rules?.returnMs === 0 && hasStartingPod && hasLargerSize(paused, last);
     hasAgreed = step.state.isPaused && (hasAgreed || (haveReturnsEnded(paused, last) && !keepsFirstPods));
     if (hasAgreed)
       judge.check("a pause is the same as no check", at, () =>
