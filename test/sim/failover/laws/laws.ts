@@ -210,9 +210,18 @@ async function checkRestarts(
     const [steps, expected] = [history.steps.slice(0, at + 1), base[at]!.last];
     const hasExpiredEarly = countExpired(last) > countExpired(expected) && hasForgottenIsolation(steps);
     const differs = !isDeepStrictEqual(readShares(last), readShares(expected));
-    if (hasExpiredEarly || (differs && steps.some(losesNodeMarks))) return;
+    const hasMoreFailures = countRepeatedFailures(last) > countRepeatedFailures(expected);
+    if (hasExpiredEarly || (differs && (hasMoreFailures || steps.some(losesNodeMarks)))) return;
     judge.check("a restart changes nothing", at, () => assertSame(readShares(last), readShares(expected)));
   }
+}
+
+/** The repeated failures for which clusters wait in a hold. */
+function countRepeatedFailures(views: Views): number {
+  return clustersOf(views).reduce(
+    (sum, { eligibility }) => sum + (eligibility?.kind === "recovering" ? eligibility.flapCount - 1 : 0),
+    0,
+  );
 }
 
 function countExpired(views: Views): number {
