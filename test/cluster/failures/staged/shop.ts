@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import type { NodeFacts } from "../../harness/facts.ts";
+import { type EndpointSlice, endpointsOf } from "../../support/objects.ts";
 import { resourcePath, type TestCluster } from "../../support/test-cluster.ts";
 import { isOf, type Request, Traffic } from "../../support/traffic.ts";
 import { readConntrack, type TrackedConnection } from "./conntrack.ts";
@@ -24,6 +25,7 @@ export const CONTROL = "control";
 export const CLIENT_TIMEOUT_MS = 1_000;
 /** A shop is healthy after this time without a lost connection. */
 const HEALTHY_MS = 1_000;
+const OWN_POD_COUNT = 2;
 
 export interface ShopOptions {
   readonly namespace: string;
@@ -242,7 +244,7 @@ export class Shop implements AsyncDisposable {
     const node = client.facts.nodes[0]!;
     const started = await Promise.all([
       startPods(client, namespace, "client", [node]),
-      startPods(client, namespace, APP, [node, node], SHOP_POD),
+      startPods(client, namespace, APP, Array<NodeFacts>(OWN_POD_COUNT).fill(node), SHOP_POD),
     ]);
     this.clientPod = started[0][0]!;
     this.#parts.defer(() => deletePods(client, namespace, started.flat()));
@@ -269,17 +271,30 @@ export class Shop implements AsyncDisposable {
         ...(cluster === client && { type: "ClusterIP" }),
       };
       await cluster.create(resourcePath("services", namespace), { metadata: { name }, spec });
+      if (cluster === client && service.unreadyOwnEndpoints !== undefined)
+        await this.#addUnreadyEndpoints(name, service.unreadyOwnEndpoints);
       await cluster.export(namespace, name);
       this.#parts.defer(async () => {
         await cluster.unexport(namespace, name);
         await cluster.api.delete(resourcePath("services", namespace, name));
       });
     }
-    if (service.unreadyOwnEndpoints !== undefined)
-      await listUnusedAddresses(client, namespace, name, service.unreadyOwnEndpoints, { ready: false });
     await until(`the ClusterSet IP of ${name}`, async () => {
       const ip = (await client.serviceImport(namespace, name))?.spec.ips?.[0];
       this.#ips.set(name, ip ?? assert.fail("it has none"));
+    });
+  }
+
+  /** The daemon must see them together with the ready ones. Later ones would be starting pods, which move no traffic. */
+  async #addUnreadyEndpoints(name: string, count: number): Promise<void> {
+    const { namespace, client } = this;
+    await listUnusedAddresses(client, namespace, name, count, { ready: false });
+    await until(`the ready endpoints of ${name}`, async () => {
+      const slices = await client.api.list<EndpointSlice>(
+        resourcePath("endpointslices", namespace),
+        `labelSelector=kubernetes.io/service-name=${name}`,
+      );
+      assert.equal(endpointsOf(slices).filter(({ conditions }) => conditions?.ready).length, OWN_POD_COUNT);
     });
   }
 }
