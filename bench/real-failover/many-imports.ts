@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { SOURCE_SERVICE_LABEL } from "../../src/model/well-known-labels.ts";
 import { type AuditEvent, auditEvents } from "../../test/cluster/support/audit.ts";
 import { helloService, REQUEST } from "../../test/cluster/support/hello.ts";
-import type { EndpointSlice } from "../../test/cluster/support/objects.ts";
+import type { EndpointSlice, PodObject } from "../../test/cluster/support/objects.ts";
 import type { Scene } from "../../test/cluster/support/scene.ts";
 import type { TestCluster } from "../../test/cluster/support/test-cluster.ts";
 import { isOf, Traffic } from "../../test/cluster/support/traffic.ts";
@@ -13,7 +13,7 @@ import { isWrite } from "../bulk-import/cluster-pair.ts";
 const REQUESTS_AT_ONCE = 8;
 /** The daemon has finished its delayed work, such as conditions and Events, after this time without a write. */
 const QUIET_MS = 15_000;
-export const WAIT = { timeoutMs: 1_200_000, everyMs: 1_000 };
+export const WAIT = { timeoutMs: 600_000, everyMs: 1_000 };
 
 /** Both clusters export the same services. West prefers east, and has its own pods as the standby. */
 export class ManyImports {
@@ -81,8 +81,11 @@ export class ManyImports {
         .filter((each) => each.conditions?.ready);
       return ready.length > 0 && ready.every(({ addresses }) => isOf(server, addresses[0]!));
     };
-    const areAllServed = async () =>
-      groupByService(await this.listSlices()).filter(isServed).length === this.#names.length || undefined;
+    const areAllServed = async () => {
+      await this.#markPodsReady(server);
+      const served = groupByService(await this.listSlices()).filter(isServed);
+      return served.length === this.#names.length || undefined;
+    };
     await this.untilQuiet();
     await waitFor(`${server.id} to serve all services`, areAllServed, WAIT);
     await this.untilQuiet();
@@ -91,6 +94,16 @@ export class ManyImports {
   async untilQuiet(): Promise<void> {
     do await sleep(QUIET_MS);
     while (this.listWrites(Date.now() - QUIET_MS).length > 0);
+  }
+
+  /** Kubernetes marks the pods of a silent node as not ready. A kubelet undoes that when it is back, but the stand-in nodes do not. */
+  async #markPodsReady({ id, api }: TestCluster): Promise<void> {
+    for (const { metadata, status } of await api.list<PodObject>(this.#scene.path("pods"))) {
+      if (!status?.conditions?.some((each) => each.type === "Ready" && each.status !== "True")) continue;
+      console.log(`    pod ${metadata.name} of ${id} is marked as ready again`);
+      const conditions = status.conditions.map((each) => ({ ...each, status: "True" }));
+      await api.merge(`${this.#scene.path("pods", metadata.name)}/status`, { status: { conditions } });
+    }
   }
 
   async #writeEach(write: (cluster: TestCluster, name: string) => Promise<unknown>): Promise<void> {
