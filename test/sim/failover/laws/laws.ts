@@ -6,9 +6,10 @@
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
 import { messageOf } from "../../../../src/model/errors.ts";
-import type { ImportedCluster } from "../../../../src/model/imported-service.ts";
+import type { ImportedCluster, ImportedService } from "../../../../src/model/imported-service.ts";
 import { parseClusterId } from "../../../../src/model/names.ts";
 import { isPresent } from "../../../../src/model/pods.ts";
+import { isAfterOutage } from "../../../../src/model/recovery.ts";
 import type { Random } from "../../../../src/runtime/random.ts";
 import { CART, EAST } from "../../../resolve/builders.ts";
 import { pick, seededRandom } from "../../world/random.ts";
@@ -65,9 +66,12 @@ export async function checkLaws(seed: number): Promise<ReadonlyMap<string, numbe
   const base = await checkForecasts(history, judge);
   for (const [at, moments] of base.entries()) {
     const { loses, prediction } = moments.step;
-    if (loses !== undefined) judge.check("a loss attracts nothing", at, () => checkNoGain(loses, moments));
+    if (loses !== undefined)
+      judge.check("a loss attracts nothing", at, () => checkNoGain(loses, moments, hasOnlyFailedPods));
     if (isFrozenSilence(moments.step, setup))
-      judge.check("Freeze freezes", at, () => checkNoGain(EAST, moments));
+      judge.check("Freeze freezes", at, () =>
+        checkNoGain(EAST, moments, (view) => hasOnlyFailedPods(view) || hasLostStandby(loses, view)),
+      );
     if (prediction?.kind === "pause")
       judge.check("a pause erases no size", at, () => checkSizesStay(moments));
   }
@@ -159,13 +163,35 @@ function listSizes(views: Views): readonly number[] {
   );
 }
 
-function checkNoGain(cluster: string, { before, first }: Moments): void {
-  const [was, is] = [readShares(before), readShares(first)];
+/** @param isExcepted whether the law does not apply to a view after the step */
+function checkNoGain(
+  cluster: string,
+  { before, first }: Moments,
+  isExcepted: (view: ImportedService) => boolean,
+): void {
+  const judged = new Map(first.entries().filter(([, view]) => !isExcepted(view)));
+  const [was, is] = [readShares(before), readShares(judged)];
   for (const [who, shares] of Object.entries(is).filter(([who]) => who !== OUTSIDE))
     assert.ok(
       (shares[cluster] ?? 0) <= (was[who]?.[cluster] ?? 0),
       `${who}: from ${JSON.stringify(was[who])} to ${JSON.stringify(shares)}`,
     );
+}
+
+function hasWorkingPod({ endpoints }: ImportedCluster): boolean {
+  return endpoints.some(({ endpoint, failure }) => endpoint.ready && failure === undefined);
+}
+
+function hasOnlyFailedPods({ clusters }: ImportedService): boolean {
+  return !clusters.some((each) => each.policyTier !== undefined && hasWorkingPod(each));
+}
+
+/** Whether the own pods are in a return, and the last pod of a standby has failed. */
+function hasLostStandby(standby: string | undefined, { clusters }: ImportedService): boolean {
+  const isReturning = clusters.some(
+    ({ own, size }) => own && size && (isAfterOutage(size.phase) || size.fade),
+  );
+  return isReturning && clusters.some((each) => each.cluster === standby && !hasWorkingPod(each));
 }
 
 function isFrozenSilence({ loses, isSilence = false, state }: Step, { rules }: Setup): boolean {
