@@ -73,6 +73,7 @@ export async function flappingCost(delay: Partial<RecoveryDelay>): Promise<Flapp
       labelsOf: () => ({}),
       clusterIpsOf: () => ["10.96.0.1"],
       familiesInUse: () => [],
+      location: { nodeZones: [] },
       namespaceExists: () => true,
     },
     onResolved(changes) {

@@ -25,8 +25,7 @@ export interface InputSources {
   readonly kubernetes: Pick<
     Kubernetes,
     "policyOf" | "failoverIn" | "labelsOf" | "clusterIpsOf" | "familiesInUse" | "namespaceExists"
-  > &
-    Partial<Pick<Kubernetes, "location">>;
+  > & { readonly location: Pick<Kubernetes["location"], "nodeZones"> };
   readonly terms: Pick<TermExchange, "inputOf" | "follow">;
   /** Call `Resolver.membersChanged` after its evidence has changed. */
   readonly health: () => Pick<HealthCheck, "evidenceOf" | "healthOf">;
@@ -82,7 +81,7 @@ export class ResolveInputs {
       service,
       states: admitted,
       self: this.#self,
-      nodeZones: kubernetes.location?.nodeZones,
+      nodeZones: kubernetes.location.nodeZones,
       factsOf: (cluster) => this.#factsOf(cluster, isPaused),
       admittedAtMsOf: (cluster) => kubernetes.policyOf(cluster).admittedAtMs,
       clusterIps: kubernetes.clusterIpsOf(service),

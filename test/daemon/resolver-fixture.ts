@@ -66,6 +66,7 @@ export class Fixture {
       labelsOf: () => ({}),
       clusterIpsOf: () => this.clusterIps,
       familiesInUse: () => [],
+      location: { nodeZones: [] },
       namespaceExists: () => this.hasNamespace,
     },
     health: () => ({

@@ -51,6 +51,7 @@ async function importAll(clusters: number, services: number): Promise<readonly [
       labelsOf: () => ({}),
       clusterIpsOf: () => [],
       familiesInUse: () => [],
+      location: { nodeZones: [] },
       namespaceExists: () => false,
     },
     onResolved: () => {},
