@@ -8,23 +8,23 @@ import { isDeepStrictEqual } from "node:util";
 import { messageOf } from "../../../../src/model/errors.ts";
 import type { ImportedCluster, ImportedService } from "../../../../src/model/imported-service.ts";
 import { parseClusterId } from "../../../../src/model/names.ts";
-import { isPresent } from "../../../../src/model/pods.ts";
-import { isAfterOutage } from "../../../../src/model/recovery.ts";
 import type { Random } from "../../../../src/runtime/random.ts";
 import { CART, EAST } from "../../../resolve/builders.ts";
 import { pick, seededRandom } from "../../world/random.ts";
-import { predict } from "./forecast-law.ts";
 import {
-  type Cluster,
-  describeState,
-  isIsolated,
-  randomSetup,
-  randomStart,
-  type Setup,
-  type State,
-} from "./history.ts";
+  countExpired,
+  countRepeatedFailures,
+  hasForgottenIsolation,
+  hasLargerSize,
+  hasLostStandby,
+  hasOnlyFailedPods,
+  isInUse,
+  losesNodeMarks,
+} from "./exceptions.ts";
+import { predict } from "./forecast-law.ts";
+import { type Cluster, describeState, randomSetup, randomStart, type Setup, type State } from "./history.ts";
 import { Run, type Views } from "./run.ts";
-import { OUTSIDE, readShares, type Shares } from "./shares.ts";
+import { clustersOf, listSizes, OUTSIDE, readShares, type Shares } from "./shares.ts";
 import { calmSecondsOf, randomSteps, type Step } from "./steps.ts";
 
 const STEPS = 30;
@@ -148,21 +148,6 @@ async function checkForecasts(history: History, judge: Judge): Promise<readonly 
   return base;
 }
 
-function clustersOf(views: Views): readonly ImportedCluster[] {
-  return [...views.values()].flatMap(({ clusters, outsideClusters = [] }) => [
-    ...clusters,
-    ...outsideClusters,
-  ]);
-}
-
-/** A result leaves out a size that equals the number of pods. */
-function listSizes(views: Views): readonly number[] {
-  return clustersOf(views).map(
-    ({ size, backingPods, endpoints }) =>
-      size?.pods ?? backingPods?.total ?? endpoints.filter(({ endpoint }) => isPresent(endpoint)).length,
-  );
-}
-
 /** @param isExcepted whether the law does not apply to a view after the step */
 function checkNoGain(
   cluster: string,
@@ -176,22 +161,6 @@ function checkNoGain(
       (shares[cluster] ?? 0) <= (was[who]?.[cluster] ?? 0),
       `${who}: from ${JSON.stringify(was[who])} to ${JSON.stringify(shares)}`,
     );
-}
-
-function hasWorkingPod({ endpoints }: ImportedCluster): boolean {
-  return endpoints.some(({ endpoint, failure }) => endpoint.ready && failure === undefined);
-}
-
-function hasOnlyFailedPods({ clusters }: ImportedService): boolean {
-  return !clusters.some((each) => each.policyTier !== undefined && hasWorkingPod(each));
-}
-
-/** Whether the own pods are in a return, and the last pod of a standby has failed. */
-function hasLostStandby(standby: string | undefined, { clusters }: ImportedService): boolean {
-  const isReturning = clusters.some(
-    ({ own, size }) => own && size && (isAfterOutage(size.phase) || size.fade),
-  );
-  return isReturning && clusters.some((each) => each.cluster === standby && !hasWorkingPod(each));
 }
 
 function isFrozenSilence({ loses, isSilence = false, state }: Step, { rules }: Setup): boolean {
@@ -242,36 +211,6 @@ async function checkRestarts(
   }
 }
 
-/** The repeated failures for which clusters wait in a hold. */
-function countRepeatedFailures(views: Views): number {
-  return clustersOf(views).reduce(
-    (sum, { eligibility }) => sum + (eligibility?.kind === "recovering" ? eligibility.flapCount - 1 : 0),
-    0,
-  );
-}
-
-function countExpired(views: Views): number {
-  return clustersOf(views).filter(({ eligibility }) => eligibility?.kind === "expired").length;
-}
-
-/** The slices that were written during a pause lack the marks, and a silent cluster cannot send them again. */
-function losesNodeMarks({ replaces, state: { isPaused, clusters } }: Step): boolean {
-  const silent = clusters.filter(({ silentSince }) => silentSince !== undefined);
-  const hasRelay = silent.length < clusters.length - 1;
-  const hasMarks = silent.some(({ pods }) => pods.some(({ isNodeDown }) => isNodeDown));
-  return replaces !== undefined && isPaused && hasMarks && !hasRelay;
-}
-
-/** Whether a cluster had come back during an isolation, before the last restart. */
-function hasForgottenIsolation(steps: readonly Step[]): boolean {
-  const lastRestart = steps.findLastIndex(({ replaces }) => replaces);
-  const countSilent = ({ clusters }: State) =>
-    clusters.filter(({ silentSince }) => silentSince !== undefined).length;
-  return steps
-    .slice(0, Math.max(0, lastRestart))
-    .some(({ state }, at) => isIsolated(state) && countSilent(steps[at + 1]!.state) < countSilent(state));
-}
-
 /** The variant has a further port without pods, a further tier without an export, or a further export, until that gets traffic. */
 async function checkIdle(
   history: History,
@@ -295,20 +234,11 @@ async function checkIdle(
   }
   const variant = spare === undefined ? pick(random, variants) : { change: exports };
   for (const [at, { first, last }] of (await play(history, variant)).entries()) {
-    if (spare !== undefined && [first, last].some((views) => hasPlannedShare(spare, views))) return;
+    if (spare !== undefined && [first, last].some((views) => isInUse(spare, views))) return;
     judge.check("what is idle changes nothing", at, () =>
       assertSame(readShares(last), readShares(base[at]!.last)),
     );
   }
-}
-
-/** A cluster that lacks a port has a share of the outside clients, although its addresses are left out of their answer. */
-function hasPlannedShare(cluster: string, views: Views): boolean {
-  const outside = views.get(CART)?.outside?.clusters.find((each) => each.cluster === cluster);
-  return (
-    Object.values(readShares(views)).some((ofPort) => cluster in ofPort) ||
-    outside?.because.startsWith("it lacks a port") === true
-  );
 }
 
 async function checkPauses(history: History, base: readonly Moments[], judge: Judge): Promise<void> {
@@ -336,11 +266,6 @@ async function checkPauses(history: History, base: readonly Moments[], judge: Ju
         assertSame(readShares(paused), readShares(last)),
       );
   }
-}
-
-function hasLargerSize(views: Views, others: Views): boolean {
-  const otherSizes = listSizes(others);
-  return listSizes(views).some((pods, at) => pods > otherSizes[at]!);
 }
 
 /** A hold in the paused run is no excuse, because the pause must have ended those that checks caused. */

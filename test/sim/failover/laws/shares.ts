@@ -1,4 +1,5 @@
-import type { ImportedService } from "../../../../src/model/imported-service.ts";
+import type { ImportedCluster, ImportedService } from "../../../../src/model/imported-service.ts";
+import { isPresent } from "../../../../src/model/pods.ts";
 import { partsOf, routesOf } from "../../../../src/resolve/traffic/routes.ts";
 import { CART } from "../../../resolve/builders.ts";
 import type { Views } from "./run.ts";
@@ -26,4 +27,19 @@ function readPorts(name: string, view: ImportedService): readonly (readonly [str
     );
     return route.ports.map((port) => [`${name}, port ${port}`, shares] as const);
   });
+}
+
+export function clustersOf(views: Views): readonly ImportedCluster[] {
+  return [...views.values()].flatMap(({ clusters, outsideClusters = [] }) => [
+    ...clusters,
+    ...outsideClusters,
+  ]);
+}
+
+/** A result leaves out a size that equals the number of pods. */
+export function listSizes(views: Views): readonly number[] {
+  return clustersOf(views).map(
+    ({ size, backingPods, endpoints }) =>
+      size?.pods ?? backingPods?.total ?? endpoints.filter(({ endpoint }) => isPresent(endpoint)).length,
+  );
 }
