@@ -153,9 +153,11 @@ export class ClusterTracker {
     };
     const state = effectivePeerState(states);
     const pathEvidence = self ? undefined : this.#pathEvidenceOf(cluster, state);
+    const before = this.#facts.get(cluster);
+    // After a restart, an unreachable cluster has this evidence only if its path broke first.
+    const wasOnlyPathBroken = before ? before.isOnlyPathBroken : state === "unreachable";
     const isOnlyPathBroken =
-      pathEvidence === "unresponsive" &&
-      (state === "connected" || state === "relayed" || this.#facts.get(cluster)?.isOnlyPathBroken);
+      pathEvidence === "unresponsive" && (state === "connected" || state === "relayed" || wasOnlyPathBroken);
     return {
       cluster,
       ...locationOf(reported),

@@ -102,6 +102,9 @@ test("a restart does not count the pods that a cluster got while its path was br
 test("a forecast keeps the failures that the health check has found in a lost cluster", () =>
   playFailover(8_000_300, "laws"));
 
+test("a restart does not turn a broken path into an outage for outside clients", () =>
+  playFailover(9_000_346, "laws"));
+
 test("each law applies to some of the histories", async () => {
   const laws = new Set<string>();
   for (const seed of LAW_SEEDS) for (const law of (await checkLaws(seed)).keys()) laws.add(law);
