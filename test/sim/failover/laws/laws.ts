@@ -28,6 +28,7 @@ import { clustersOf, listSizes, OUTSIDE, readShares, type Shares } from "./share
 import { calmSecondsOf, randomSteps, type Step } from "./steps.ts";
 
 const STEPS = 30;
+const STORE_SECONDS = 5;
 /** `Freeze` covers the clusters that were lost within this time before the last one. */
 const SAME_OUTAGE_SECONDS = 60;
 
@@ -206,9 +207,17 @@ async function checkRestarts(
     const hasExpiredEarly = countExpired(last) > countExpired(expected) && hasForgottenIsolation(steps);
     const differs = !isDeepStrictEqual(readShares(last), readShares(expected));
     const hasMoreFailures = countRepeatedFailures(last) > countRepeatedFailures(expected);
-    if (hasExpiredEarly || (differs && (hasMoreFailures || steps.some(losesNodeMarks)))) return;
+    const isUnstored = steps.some(({ replaces }, index) => replaces && hasJustChanged(base[index - 1]));
+    if (hasExpiredEarly || (differs && (hasMoreFailures || isUnstored || steps.some(losesNodeMarks)))) return;
     judge.check("a restart changes nothing", at, () => assertSame(readShares(last), readShares(expected)));
   }
+}
+
+/** Whether the shares have changed by themselves so late in a short step that the leader may not have stored it. */
+function hasJustChanged(moments: Moments | undefined): boolean {
+  if (moments === undefined) return false;
+  const { step, first, last } = moments;
+  return step.until - step.at < 2 * STORE_SECONDS && !isDeepStrictEqual(readShares(first), readShares(last));
 }
 
 /** The variant has a further port without pods, a further tier without an export, or a further export, until that gets traffic. */
