@@ -40,8 +40,10 @@ export class OutputReader {
     using targets = new RequestedTargets(options, (found) => {
       for (const [name, priorities] of found) xds.set(name, encodeEndpoints(name, priorities));
     });
-    targets.setRequested(new Map(services.flatMap(xdsTargetsOf).map((name) => [name, true])));
-    await clock.advance(0);
+    const names = new Map(services.flatMap(xdsTargetsOf).map((name) => [name, true]));
+    targets.setRequested(names);
+    // On a busy machine, the targets are sent in several turns of the event loop, at least one in each.
+    for (let turn = 0; turn <= names.size && xds.size < names.size; turn += 1) await clock.advance(0);
     return {
       objectsOf: (resource) => api.keys(resource).map((key) => api.get(resource, key)!),
       ask: (zone, packet) => this.#dns[zone].ask(packet, "tcp") ?? assert.fail("no reply"),
