@@ -32,7 +32,6 @@ const EARLY_OVERLAY = { meshMax: 16, meshAgain: 12 };
 /** Number of faults of each kind in an overlay. */
 const OVERLAY_TRIALS = 12;
 const TARGET = "c0001";
-const LOSS: Fault = { atMs: 0, kind: "loss", ratio: 0.3, forMs: 60_000 };
 const PAUSE: Fault = { atMs: 0, kind: "stop", a: TARGET, forMs: 3_000 };
 
 const { values } = parseArgs({
@@ -122,15 +121,10 @@ function countDemotions({ notes }: Simulation, except?: string): number {
 }
 
 /** Applies a fault to 20 new sets. In the same set, repeated faults would switch the host checks off. */
-function countMistakes(
-  fault: Fault,
-  clusterCount = 8,
-  except?: string,
-  options: Partial<SimulationOptions> = {},
-): number {
+function countMistakes(fault: Fault, clusterCount = 8, except?: string): number {
   let count = 0;
   for (let run = 0; run < 20; run += 1) {
-    const set = startSet(clusterCount, run, options);
+    const set = startSet(clusterCount, run);
     set.inject(fault);
     set.advance(("forMs" in fault ? fault.forMs : 0) + 10_000);
     count += countDemotions(set, except);
@@ -142,14 +136,15 @@ function outage(forMs: number): Fault {
   return { atMs: 0, kind: "isolate", a: TARGET, forMs };
 }
 
-async function measureMistakes(): Promise<void> {
+function measureMistakes(): void {
   const none = { atMost: 0 };
   checkFigure("a process pauses for 3 s: demotions", countMistakes(PAUSE), "", none);
-  const released = await loadRelease();
-  const releasedCount = countMistakes(LOSS, 8, undefined, { programOf: () => released });
-  checkFigure(`30 % loss begins: demotions (${RELEASE}: ${releasedCount})`, countMistakes(LOSS), "", {
-    atMost: allowedBeside(releasedCount),
-  });
+  checkFigure(
+    "30 % loss begins: demotions",
+    countMistakes({ atMs: 0, kind: "loss", ratio: 0.3, forMs: 60_000 }),
+    "",
+    none,
+  );
   checkFigure(
     "a cluster is cut off: demotions among the others",
     countMistakes(outage(30_000), 8, TARGET),
@@ -234,7 +229,7 @@ if (values.beside !== undefined) {
   const count = integer("--clusters", values.clusters, 2, 1_000);
   measureSilentDeaths(count, integer("--hubs", values.hubs ?? "0", 0, count - 1));
 } else {
-  await measureMistakes();
+  measureMistakes();
   printDeaths("broken connections, 16 clusters", measureMeshDeaths(16, false), 2.5);
   measureRelayedDeaths();
   for (const count of [2, 3, 16, 64, 100, 255]) measureSilentDeaths(count);
