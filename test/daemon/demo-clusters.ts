@@ -85,6 +85,14 @@ export async function ready(cluster: RunningCluster): Promise<void> {
   await eventually(`${cluster.id} is ready`, isReady);
 }
 
+export async function crashAndRestart(cluster: RunningCluster, whileDown?: () => void): Promise<void> {
+  cluster.daemon.kill("SIGKILL");
+  await eventually("the daemon has ended", () => !cluster.daemon.isRunning);
+  whileDown?.();
+  cluster.daemon.startAgain();
+  await ready(cluster);
+}
+
 export async function status(cluster: RunningCluster): Promise<Status> {
   return (await (await get(cluster, "/status")).json()) as Status;
 }

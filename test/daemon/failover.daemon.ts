@@ -5,7 +5,7 @@ import { DEMO_HOST } from "../../src/demo/ports.ts";
 import { DEPLOYMENTS, NODES, SERVICES } from "../../src/embedded-kubernetes/api/kinds/resources.ts";
 import type { KubeObject, ResourceName } from "../../src/embedded-kubernetes/api/objects.ts";
 import { eventually } from "../support/eventually.ts";
-import { type DemoClusters, dig, openDemoClusters, status, ready as untilReady } from "./demo-clusters.ts";
+import { crashAndRestart, type DemoClusters, dig, openDemoClusters, status } from "./demo-clusters.ts";
 import { EVENTS, IMPORTS, MEMBERS, SLICES } from "./kinds.ts";
 
 interface FailoverPolicy extends KubeObject {
@@ -178,13 +178,6 @@ describe("failover", () => {
     return eventually(`the status of ${name} has ${expected}`, () =>
       expected.test(JSON.stringify(api.storage.get(MEMBERS, { name })?.status)),
     );
-  }
-
-  async function crashAndRestart(cluster: RunningCluster): Promise<void> {
-    cluster.daemon.kill("SIGKILL");
-    await eventually("the daemon has ended", () => !cluster.daemon.isRunning);
-    cluster.daemon.startAgain();
-    await untilReady(cluster);
   }
 
   test("a cluster that loses one of its two zones announces none, also after a restart", async () => {

@@ -55,6 +55,14 @@ export function releasedState(release: Release, cluster: string): string {
   return gunzipSync(readFileSync(new URL(`${release}/${cluster}.json.gz`, import.meta.url))).toString();
 }
 
+const RECOVERY_TIME = /("(?:at|smallerSince)": ?")(\d{4}-[^"]+Z)"/g;
+
+/** The recorded state, with its holds and returns begun `agoMs` ago. Their recorded times would make a test depend on the date. */
+export function releasedStateAfter(release: Release, cluster: string, agoMs: number): string {
+  const begun = new Date(Date.now() - agoMs).toISOString();
+  return releasedState(release, cluster).replace(RECOVERY_TIME, `$1${begun}"`);
+}
+
 /** @param resource such as `services`, `serviceimports.multicluster.x-k8s.io` */
 export function releasedObjects(release: Release, cluster: string, resource: string): readonly KubeObject[] {
   const { objects } = JSON.parse(releasedState(release, cluster)) as StoredState;

@@ -1,15 +1,12 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
 import { type AddressInfo, createServer, isIPv4 } from "node:net";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import type { RunningCluster } from "../../src/demo/demo.ts";
-import { DEMO_HOST } from "../../src/demo/ports.ts";
-import { DEPLOYMENTS } from "../../src/embedded-kubernetes/api/kinds/resources.ts";
-import type { KubeObject, ResourceName } from "../../src/embedded-kubernetes/api/objects.ts";
-import { fields } from "../../src/text/json.ts";
+import type { RunningCluster } from "../../../src/demo/demo.ts";
+import { DEMO_HOST } from "../../../src/demo/ports.ts";
+import { DEPLOYMENTS } from "../../../src/embedded-kubernetes/api/kinds/resources.ts";
+import type { KubeObject } from "../../../src/embedded-kubernetes/api/objects.ts";
+import { fields } from "../../../src/text/json.ts";
 import {
   DOCUMENT_PATHS,
   EARLY_RELEASES,
@@ -20,53 +17,31 @@ import {
   releasedInterface,
   releasedObjects,
   releasedState,
+  releasedStateAfter,
   typesByPath,
-} from "../released/released.ts";
-import { extractRelease, whyNoRelease } from "../released/source.ts";
-import { eventually } from "../support/eventually.ts";
+} from "../../released/released.ts";
+import { eventually } from "../../support/eventually.ts";
 import {
+  crashAndRestart,
   type DemoClusters,
   dig,
   exportService,
   openDemoClusters,
-  ready,
   status,
-  verdictOf,
-} from "./demo-clusters.ts";
-import { EXPORTS, IMPORTS, MEMBERS, type ServiceImport, SLICES } from "./kinds.ts";
+} from "../demo-clusters.ts";
+import { EXPORTS, IMPORTS, MEMBERS, type ServiceImport, SLICES } from "../kinds.ts";
+import {
+  addressesIn,
+  addressesOf,
+  allConnected,
+  CART,
+  CLUSTERS,
+  endpointsIn,
+  SERVICES,
+  type Service,
+} from "./observe.ts";
 
-interface Service extends KubeObject {
-  readonly spec: { readonly clusterIPs?: readonly string[] };
-}
-const SERVICES: ResourceName<Service> = "services";
 const POLICIES = "failoverpolicies.causeway.dev";
-const CLUSTERS = ["east", "west", "north"];
-const DERIVED = { labelSelector: "causeway.dev/managed-by=causeway" };
-const CART = { namespace: "shop", name: "cart" };
-
-/** Name, uid and addresses of each ServiceImport and derived Service. */
-function addressesOf(imports: readonly ServiceImport[], services: readonly Service[]): readonly string[] {
-  const line = ({ kind, metadata }: KubeObject, ips: readonly string[] = []) =>
-    [kind, metadata.namespace, metadata.name, metadata.uid, ...ips].join(" ");
-  return [
-    ...imports.map((each) => line(each, each.spec?.ips)),
-    ...services.map((each) => line(each, each.spec.clusterIPs)),
-  ].sort();
-}
-
-function addressesIn({ api }: RunningCluster): readonly string[] {
-  return addressesOf(api.storage.list(IMPORTS), api.storage.list(SERVICES, DERIVED));
-}
-
-/** The IPv4 addresses in the EndpointSlices that have some labels. */
-function endpointsIn({ api }: RunningCluster, labelSelector: string): readonly string[] {
-  return api.storage
-    .list(SLICES, { labelSelector })
-    .flatMap(({ endpoints }) => endpoints ?? [])
-    .flatMap(({ addresses }) => addresses)
-    .filter((address) => isIPv4(address))
-    .sort();
-}
 
 /** The clusters whose endpoints of an import are ready or serving. */
 function exportersInUse({ api }: RunningCluster, name: string): readonly string[] {
@@ -77,22 +52,20 @@ function exportersInUse({ api }: RunningCluster, name: string): readonly string[
   return [...new Set(sources)].sort();
 }
 
-async function allConnected(clusters: DemoClusters): Promise<void> {
-  for (const id of CLUSTERS)
-    for (const peer of CLUSTERS)
-      if (peer !== id)
-        await eventually(
-          `${id} is connected to ${peer}`,
-          async () => (await verdictOf(clusters.of(id), peer)) === "connected",
-        );
-}
-
 /** Settings with which the path check finds the daemons of all peers closed. */
 async function checksOfClosedPort(): Promise<object> {
   await using server = createServer().listen(0, DEMO_HOST);
   await once(server, "listening");
   const { port } = server.address() as AddressInfo;
   return { listen: `${DEMO_HOST}:0`, advertise: [`${DEMO_HOST}:${port}`] };
+}
+
+/** Restarts a daemon without the stored results of its path to a peer. */
+async function forgetPath(cluster: RunningCluster, peer: string): Promise<void> {
+  await crashAndRestart(cluster, () => {
+    const forgotten = { status: { health: null, conditions: null } };
+    cluster.api.storage.patchStatus(MEMBERS, { name: peer }, forgotten);
+  });
 }
 
 for (const release of RELEASES)
@@ -104,7 +77,10 @@ for (const release of RELEASES)
     before(async () => {
       const settings = isEarly ? {} : { checks: await checksOfClosedPort() };
       clusters = await openDemoClusters([], settings, {
-        stateOf: (cluster) => releasedState(release, cluster),
+        stateOf: (cluster) =>
+          RELEASES_WITH_RETURNS.includes(release)
+            ? releasedStateAfter(release, cluster, 60_000)
+            : releasedState(release, cluster),
       });
       await allConnected(clusters);
     });
@@ -155,6 +131,9 @@ for (const release of RELEASES)
     });
 
     test("appear with the same fields and metrics over HTTP", async () => {
+      // This field exists only for a path that is not verified. One that has worked is reported as broken after seconds.
+      if (releasedInterface(release).documents.status?.["peers[].path.percentInUse"])
+        await forgetPath(clusters.of("north"), "east");
       const get = async (id: string, path: string) =>
         fetch(`http://${DEMO_HOST}:${clusters.of(id).ports.http}${path}`);
       for (const [document, released] of Object.entries(releasedInterface(release).documents))
@@ -285,118 +264,5 @@ for (const release of RELEASES)
       await eventually(async () => assert.deepEqual([readyFrom(east.id), readyFrom(west.id)], [2, 3]));
       west.daemon.kill("SIGKILL");
       await eventually(async () => assert.deepEqual([readyFrom(east.id), readyFrom(west.id)], [2, 0]));
-    });
-  });
-
-for (const release of RELEASES)
-  describe(`daemons of ${release}`, {
-    skip: whyNoRelease(),
-  }, () => {
-    let folder: string;
-    let clusters: DemoClusters;
-    let isReleased: (cluster: string) => boolean = () => true;
-
-    before(async () => {
-      folder = mkdtempSync(join(tmpdir(), "causeway-released-"));
-      const program = extractRelease(folder, release);
-      clusters = await openDemoClusters(
-        [],
-        {},
-        { programOf: (cluster) => (isReleased(cluster) ? program : undefined) },
-      );
-      exportService(clusters.of("east"), "orders");
-      await allConnected(clusters);
-    });
-    after(async () => {
-      await clusters[Symbol.asyncDispose]();
-      rmSync(folder, { recursive: true });
-    });
-
-    const NAMES = ["cart", "orders"].map((name) => `${name}.shop.svc.clusterset.local`);
-    const answers = async () => {
-      const all = [];
-      for (const id of CLUSTERS) for (const name of NAMES) all.push(await dig(clusters.of(id), name));
-      return all;
-    };
-
-    async function replaceDaemon(id: string): Promise<void> {
-      const cluster = clusters.of(id);
-      const before = cluster.daemon.pid;
-      cluster.daemon.kill("SIGTERM");
-      await eventually(`${id} runs again`, () => cluster.daemon.isRunning && cluster.daemon.pid !== before);
-      await ready(cluster);
-    }
-
-    test("can be upgraded one by one and downgraded again without a change of addresses", async () => {
-      await eventually(
-        "all names resolve",
-        async () => !(await answers()).some((a) => a.startsWith("rcode")),
-      );
-      // The DNS server can answer before the addresses are written to the ServiceImports.
-      await eventually("all imports have addresses", () =>
-        CLUSTERS.every((id) => addressesIn(clusters.of(id)).length === 2 * NAMES.length),
-      );
-      const addresses = CLUSTERS.map((id) => addressesIn(clusters.of(id)));
-      const names = await answers();
-      const order = [...CLUSTERS, ...CLUSTERS.toReversed()];
-      for (const [step, id] of order.entries()) {
-        const upgraded = new Set(step < 3 ? order.slice(0, step + 1) : CLUSTERS.slice(0, 5 - step));
-        isReleased = (cluster) => !upgraded.has(cluster);
-        await replaceDaemon(id);
-        await allConnected(clusters);
-        assert.deepEqual(await answers(), names, `answers after step ${step + 1}, ${id}`);
-        assert.deepEqual(
-          CLUSTERS.map((each) => addressesIn(clusters.of(each))),
-          addresses,
-          `addresses after step ${step + 1}, ${id}`,
-        );
-      }
-    });
-
-    test("exchange exports with newer ones in both directions", async () => {
-      isReleased = (cluster) => cluster !== "east";
-      await replaceDaemon("east");
-      exportService(clusters.of("east"), "db");
-      exportService(clusters.of("west"), "db");
-      for (const id of CLUSTERS)
-        await eventually(
-          `${id} knows the pods of both`,
-          async () => (await dig(clusters.of(id), "db.shop.svc.clusterset.local")).split(" ").length === 4,
-        );
-    });
-
-    test("do not export the slices of an attached Service, which a newer one updates again", async () => {
-      const [east, west, north] = [clusters.of("east"), clusters.of("west"), clusters.of("north")];
-      const runInEast = async (wantsRelease: boolean) => {
-        if (isReleased("east") === wantsRelease) return;
-        isReleased = (cluster) => cluster !== "east" || wantsRelease;
-        await replaceDaemon("east");
-      };
-      const attached = () => endpointsIn(east, "causeway.dev/attached-cluster=west");
-      const imported = (cluster: RunningCluster, from: string) =>
-        endpointsIn(
-          cluster,
-          `multicluster.kubernetes.io/service-name=cart,multicluster.kubernetes.io/source-cluster=${from}`,
-        );
-      await runInEast(false);
-      east.api.storage.patch(SERVICES, CART, {
-        metadata: { annotations: { "causeway.dev/attach": "cart" } },
-      });
-      await eventually("cart has the two pods of west in reserve", () => attached().length === 2);
-      const reserve = attached();
-
-      await runInEast(true);
-      for (const { api } of [east, west]) api.storage.patch(DEPLOYMENTS, CART, { spec: { replicas: 3 } });
-      // The new pods show that the released daemon has read the Service's slices, and has written its import.
-      await eventually("east imports the new pod of west", () => imported(east, "west").length === 3);
-      await eventually("east exports its three pods, and no others", () => {
-        const own = endpointsIn(east, "kubernetes.io/service-name=cart,!causeway.dev/attached-cluster");
-        return own.length === 3 && imported(north, "east").join() === own.join();
-      });
-      if (EARLY_RELEASES.includes(release)) assert.deepEqual(attached(), reserve);
-      else await eventually("the released daemon updates the slices", () => attached().length === 3);
-
-      await runInEast(false);
-      await eventually("cart has the three pods of west in reserve", () => attached().length === 3);
     });
   });

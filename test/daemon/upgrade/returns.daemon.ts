@@ -4,18 +4,17 @@ import { isIPv4 } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import type { RunningCluster } from "../../src/demo/demo.ts";
-import { DEPLOYMENTS } from "../../src/embedded-kubernetes/api/kinds/resources.ts";
-import { RELEASES_WITH_RETURNS, type Release, releasedState } from "../released/released.ts";
-import { extractRelease, whyNoRelease } from "../released/source.ts";
-import { eventually } from "../support/eventually.ts";
-import { openDemoClusters, ready, status, verdictOf } from "./demo-clusters.ts";
-import { MEMBERS, SLICES } from "./kinds.ts";
+import type { RunningCluster } from "../../../src/demo/demo.ts";
+import { DEPLOYMENTS } from "../../../src/embedded-kubernetes/api/kinds/resources.ts";
+import { RELEASES_WITH_RETURNS, releasedStateAfter } from "../../released/released.ts";
+import { extractRelease, whyNoRelease } from "../../released/source.ts";
+import { eventually } from "../../support/eventually.ts";
+import { openDemoClusters, ready, status, verdictOf } from "../demo-clusters.ts";
+import { MEMBERS, SLICES } from "../kinds.ts";
+import { CART } from "./observe.ts";
 
-const CART = { namespace: "shop", name: "cart" };
 /** A daemon that starts slowly must not count as a failed cluster, which would begin a hold of its own. */
 const PATIENT = { gossip: { unknownSeconds: 120 } };
-const TIME = /("(?:at|smallerSince)": ?")(\d{4}-[^"]+Z)"/g;
 
 /** The ready addresses of an import in east and in west, such as `1 + 5`. */
 function inUse({ api }: RunningCluster, name: string): string {
@@ -39,16 +38,11 @@ function expectInUse(cluster: RunningCluster, name: string, expected: string): P
   return eventually(async () => assert.equal(inUse(cluster, name), expected, name));
 }
 
-/** The recorded state, with its holds and returns begun `agoMs` ago. */
-function stateAfter(release: Release, cluster: string, agoMs: number): string {
-  return releasedState(release, cluster).replace(TIME, `$1${new Date(Date.now() - agoMs).toISOString()}"`);
-}
-
 for (const release of RELEASES_WITH_RETURNS)
   describe(`returns of ${release}`, () => {
     test("a return, a hold, a pause and the drain of a service continue", async () => {
       await using clusters = await openDemoClusters([], PATIENT, {
-        stateOf: (id) => stateAfter(release, id, 60_000),
+        stateOf: (id) => releasedStateAfter(release, id, 60_000),
       });
       const [east, west] = [clusters.of("east"), clusters.of("west")];
       await eventually(async () => assert.equal(await verdictOf(east, "west"), "connected"));
@@ -66,7 +60,7 @@ for (const release of RELEASES_WITH_RETURNS)
     });
 
     test("a return and a hold end at their stored times", async () => {
-      const stateOf = (id: string) => stateAfter(release, id, 36_000_000);
+      const stateOf = (id: string) => releasedStateAfter(release, id, 36_000_000);
       await using clusters = await openDemoClusters([], PATIENT, { stateOf });
       await expectInUse(clusters.of("east"), "search", "1 + 0");
       await expectInUse(clusters.of("east"), "stock", "6 + 0");
