@@ -2,7 +2,7 @@ import { parseArgs } from "node:util";
 import { unplug } from "../../test/cluster/support/packets.ts";
 import { Scene } from "../../test/cluster/support/scene.ts";
 import type { TestCluster } from "../../test/cluster/support/test-cluster.ts";
-import { isOf, type Traffic } from "../../test/cluster/support/traffic.ts";
+import { isOf } from "../../test/cluster/support/traffic.ts";
 import { waitFor } from "../../test/cluster/wait.ts";
 import { integer } from "../../test/sim/options.ts";
 import { ClusterPair } from "../bulk-import/cluster-pair.ts";
@@ -39,7 +39,6 @@ interface Failover {
 
 interface Bench {
   readonly imports: ManyImports;
-  readonly clients: Traffic;
   readonly ordinary: OrdinaryService;
 }
 
@@ -51,11 +50,13 @@ async function powerOff({ facts, daemon, apiServer }: TestCluster): Promise<Asyn
   return parts;
 }
 
-/** Until the clients have moved, it sends no request that would slow the API server. */
-async function measure(
-  { imports, clients, ordinary }: Bench,
-  start: () => Promise<unknown>,
-): Promise<Failover> {
+/**
+ * Until the clients have moved, it sends no request that would slow the API server. They run only during a failover: each lost
+ * connection leaves an entry in the connection tracking, which sends a later one with the same source port to the lost cluster.
+ */
+async function measure({ imports, ordinary }: Bench, start: () => Promise<unknown>): Promise<Failover> {
+  using clients = await imports.startClients();
+  await waitFor("the clients to start", async () => clients.since(0)[0]);
   const startedMs = Date.now();
   const haveMoved = async () => {
     const recent = clients.since(Date.now() - MOVED_MS);
@@ -104,7 +105,8 @@ function printFailover(who: string, { written, firstWriteMs, lastWriteMs, lastLo
 function printDelays(when: string, changes: readonly Change[]): void {
   const delays = changes.map(({ delayMs }) => delayMs);
   const [median, slowest] = [0.5, 1].map((share) => seconds(percentile(delays, share)));
-  console.log(`  ${when}: median ${median}, slowest ${slowest}, of ${delays.length} changes`);
+  const text = `median ${median}, slowest ${slowest}, of ${delays.length} changes`;
+  console.log(`  ${when}: ${delays.length > 0 ? text : "no change began in that time"}`);
 }
 
 function medianWriteMs(failovers: readonly Failover[]): number {
@@ -130,8 +132,7 @@ await imports.export();
 await imports.untilServedBy(imports.east);
 const withImports = await ordinary.changeTimes(CHANGES_AT_REST);
 const slicesAtRest = await imports.listSlices();
-using clients = await imports.startClients();
-const bench = { imports, clients, ordinary };
+const bench = { imports, ordinary };
 
 const ofDaemon: Failover[] = [];
 while (ofDaemon.length < runCount - 1) {
