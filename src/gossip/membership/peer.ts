@@ -200,7 +200,7 @@ export class Peer {
     const previous = this.#relayedMark;
     if (previous !== undefined && compareMarks(mark, previous) <= 0) return;
     this.#relayedMark = mark;
-    // A full mesh soon has a session or a second head. After a partition, all its clusters would otherwise probe each other.
+    // In a full mesh, dials and the periodic search find the peer. A probe here would double the traffic after a partition.
     if (previous === undefined && this.#parts.wantedSessions.isMesh) return;
     if (this.#detector.needsNonce) this.#parts.probes.schedule(this.cluster);
     else if (previous !== undefined) this.onIndirectSignOfLife("beacon", instanceUid);
@@ -296,8 +296,8 @@ export class Peer {
     }
   }
 
-  /** Handles a session that the peer has found silent, or has replaced. The peer is alive, so it gets as much time as a silent one. */
-  sessionGivenUp(session: Session, cause: string): void {
+  /** Handles a session that the peer has ended while it keeps running. It gets as much time as a silent peer. */
+  sessionEndedByPeer(session: Session, cause: string): void {
     if (!this.#detector.isConnected || this.sessions.open.some((other) => other !== session)) return;
     this.#probe();
     this.#update(() => this.#detector.silent(cause, this.#context.nowMs));

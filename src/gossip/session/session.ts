@@ -246,7 +246,7 @@ export class Session {
       this.#parts.handshake.receiveGoAway(this, frame);
       const cause = `${this.cluster} ended the session with the message ${quote(toPrintable(frame.message))}`;
       if (frame.reason === "other" || frame.reason === "duplicateSession")
-        this.#parts.membership.get(this.cluster)?.sessionGivenUp(this, cause);
+        this.#parts.membership.get(this.cluster)?.sessionEndedByPeer(this, cause);
       this.#parts.links.close(this.link, cause);
     } else if (frame.kind === "hello") {
       this.#receiveHello(frame);

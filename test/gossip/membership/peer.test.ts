@@ -45,16 +45,14 @@ test("Peer closes a silent session on a path that loses packets, if only the pee
   assert.equal(east.member(WEST).verdict, "suspect");
 });
 
-test("Peer that has given up a session gets the whole suspicion timeout after the probes", () => {
-  const [givenUp, broken] = [new TestCore(), new TestCore()];
-  givenUp
-    .accept(WEST)
-    .greet()
-    .send({ kind: "goAway", reason: "other", message: "No message", withinMs: 0, retryAfterMs: 0 });
-  broken.accept(WEST).greet().fail();
-  assert.equal(timeUntil(broken, "unreachable"), 1_500);
-  assert.equal(timeUntil(givenUp, "unreachable"), 3_000);
-});
+for (const reason of ["other", "duplicateSession"] as const)
+  test(`Peer that ends a session with the reason ${reason} gets the whole suspicion timeout after the probes`, () => {
+    const [ended, broken] = [new TestCore(), new TestCore()];
+    ended.accept(WEST).greet().send({ kind: "goAway", reason, message: "", withinMs: 0, retryAfterMs: 0 });
+    broken.accept(WEST).greet().fail();
+    assert.equal(timeUntil(broken, "unreachable"), 1_500);
+    assert.equal(timeUntil(ended, "unreachable"), 3_000);
+  });
 
 test("Peer.isAwaited delays the answer to a probe, so that the asker does not give up the peer first", () => {
   const east = new TestCore();
