@@ -56,7 +56,7 @@ async function powerOff({ facts, daemon, apiServer }: TestCluster): Promise<Asyn
  */
 async function measure({ imports, ordinary }: Bench, start: () => Promise<unknown>): Promise<Failover> {
   using clients = await imports.startClients();
-  await waitFor("the clients to start", async () => clients.since(0)[0]);
+  await waitFor("the clients to start", async () => clients.since(0)[0], WAIT);
   const startedMs = Date.now();
   const haveMoved = async () => {
     const recent = clients.since(Date.now() - MOVED_MS);
