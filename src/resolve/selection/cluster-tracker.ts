@@ -154,7 +154,7 @@ export class ClusterTracker {
     const state = effectivePeerState(states);
     const pathEvidence = self ? undefined : this.#pathEvidenceOf(cluster, state);
     const before = this.#facts.get(cluster);
-    // After a restart, an unreachable cluster has this evidence only if its path broke first.
+    // Without earlier facts, an unreachable cluster has this evidence only if its path broke before the outage.
     const wasOnlyPathBroken = before ? before.isOnlyPathBroken : state === "unreachable";
     const isOnlyPathBroken =
       pathEvidence === "unresponsive" && (state === "connected" || state === "relayed" || wasOnlyPathBroken);

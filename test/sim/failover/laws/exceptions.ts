@@ -1,32 +1,52 @@
+/** The exceptions to the laws. `src/resolve/README.md` has a sentence for each. */
+
+import { isDeepStrictEqual } from "node:util";
 import type { ImportedCluster, ImportedService } from "../../../../src/model/imported-service.ts";
 import { isAfterOutage } from "../../../../src/model/recovery.ts";
 import { routesOf } from "../../../../src/resolve/traffic/routes.ts";
 import { CART } from "../../../resolve/builders.ts";
-import { isIsolated, type State } from "./history.ts";
-import type { Views } from "./run.ts";
+import { isIsolated, SAME_OUTAGE_SECONDS, type Setup, type State } from "./history.ts";
+import type { Moments, Views } from "./run.ts";
 import { clustersOf, listSizes, readShares } from "./shares.ts";
-import type { Step } from "./steps.ts";
+import { calmSecondsOf, type Step } from "./steps.ts";
 
-export function hasOnlyFailedPods({ clusters }: ImportedService): boolean {
-  return !clusters.some((each) => each.policyTier !== undefined && hasWorkingPod(each));
+/** Whether no endpoint can take over, so that the failed ones are used again. Without a policy, no cluster needs a tier. */
+export function hasOnlyFailedPods({ clusters, failover }: ImportedService): boolean {
+  const usable = clusters.filter(({ policyTier }) => failover === undefined || policyTier !== undefined);
+  return !usable.some((each) => hasReadyPod(each, [undefined, "recovering", "stale"]));
+}
+
+/** Whether the limit for overloads keeps a failed pod of a frozen cluster in use, besides the share of those that it has lost since. */
+export function isKeptByLimit(cluster: string, { clusters }: ImportedService): boolean {
+  const found = clusters.find((each) => each.cluster === cluster);
+  if (found?.eligibility?.kind !== "frozen" || hasReadyPod(found)) return false;
+  const failedEarlier = { endpoints: found.endpoints.filter(({ isCovered }) => !isCovered) };
+  return hasReadyPod(failedEarlier, ["silent", "probeFailed", "recovering"]);
 }
 
 /** Whether the own pods are in a return, and the last pod of a standby has failed. */
-export function hasLostStandby(standby: string | undefined, { clusters }: ImportedService): boolean {
-  const isReturning = clusters.some(
-    ({ own, size }) => own && size && (isAfterOutage(size.phase) || size.fade),
-  );
-  return isReturning && clusters.some((each) => each.cluster === standby && !hasWorkingPod(each));
+export function hasLostStandby(cluster: string | undefined, { clusters }: ImportedService): boolean {
+  const [own, lost] = [clusters.find((each) => each.own), clusters.find((each) => each.cluster === cluster)];
+  if (own?.size === undefined || lost === undefined) return false;
+  const isReturning = isAfterOutage(own.size.phase) || own.size.fade !== undefined;
+  return isReturning && lost.policyTier?.index !== own.policyTier?.index && !hasReadyPod(lost);
 }
 
-function hasWorkingPod({ endpoints }: ImportedCluster): boolean {
-  return endpoints.some(({ endpoint, failure }) => endpoint.ready && failure === undefined);
+/** @param failures the states that count. Default: only working pods */
+function hasReadyPod(
+  { endpoints }: Pick<ImportedCluster, "endpoints">,
+  failures: readonly ImportedCluster["endpoints"][number]["failure"][] = [undefined],
+): boolean {
+  return endpoints.some(({ endpoint, failure }) => endpoint.ready && failures.includes(failure));
 }
 
-/** Whether the cluster's tier has traffic. A cluster that lacks a port has a share of the outside clients, but no addresses. */
+/** Whether an export has traffic, counts in the size of a tier that has some, or has a share of the outside clients without their port. */
 export function isInUse(cluster: string, views: Views): boolean {
   const outside = views.get(CART)?.outside?.clusters.find((each) => each.cluster === cluster);
-  const tiers = [...views.values()].flatMap((view) => routesOf(view)).flatMap(({ tiers }) => tiers);
+  const counting = [...views.values()].filter(({ clusters }) =>
+    clusters.some((each) => each.cluster === cluster && !isDrained(each)),
+  );
+  const tiers = counting.flatMap((view) => routesOf(view)).flatMap(({ tiers }) => tiers);
   return (
     Object.values(readShares(views)).some((ofPort) => cluster in ofPort) ||
     tiers.some(
@@ -36,37 +56,97 @@ export function isInUse(cluster: string, views: Views): boolean {
   );
 }
 
+function isDrained({ eligibility, weight }: ImportedCluster): boolean {
+  return eligibility?.kind === "draining" || weight === 0;
+}
+
+/**
+ * Whether a limit of what is stored explains why the runs with and without restarts differ.
+ * @param base the run without restarts, up to the same step
+ * @param views those of the run with restarts, at the end of that step
+ */
+export function isBeyondStored(setup: Setup, base: readonly Moments[], views: Views): boolean {
+  const { step, last: expected } = base.at(-1)!;
+  const steps = base.map((each) => each.step);
+  const isRecent = ({ until }: Step) => until + calmSecondsOf(setup) >= step.at;
+  const hasFailedAgain = !step.replaces && countRepeatedFailures(views) > countRepeatedFailures(expected);
+  const hasUnstoredChange = steps.some(
+    (each, at) => each.replaces && isRecent(each) && at > 0 && hasLateChange(base[at - 1]!),
+  );
+  const hasLostMarks = steps.some(losesNodeMarks) && steps.filter(isRecent).some(hasSilentMarks);
+  return (
+    hasFailedAgain ||
+    hasUnstoredChange ||
+    hasLostMarks ||
+    lacksExpiredAddresses(views, expected) ||
+    freezesBrokenPath(steps, views)
+  );
+}
+
+/** Whether a cluster is frozen although its path broke first, within the time that counts as one outage. */
+function freezesBrokenPath(steps: readonly Step[], views: Views): boolean {
+  return steps.at(-1)!.state.clusters.some(({ id, path, silentSince = 0 }, at) => {
+    const earlier = steps.findLast((step) => step.at < silentSince - SAME_OUTAGE_SECONDS);
+    const hasBrokenLate = path === "unresponsive" && earlier?.state.clusters[at]?.path !== "unresponsive";
+    return (
+      hasBrokenLate &&
+      clustersOf(views).some(({ cluster, eligibility }) => cluster === id && eligibility?.kind === "frozen")
+    );
+  });
+}
+
 /** The repeated failures for which clusters wait in a hold. */
-export function countRepeatedFailures(views: Views): number {
+function countRepeatedFailures(views: Views): number {
   return clustersOf(views).reduce(
     (sum, { eligibility }) => sum + (eligibility?.kind === "recovering" ? eligibility.flapCount - 1 : 0),
     0,
   );
 }
 
-export function countExpired(views: Views): number {
-  return clustersOf(views).filter(({ eligibility }) => eligibility?.kind === "expired").length;
+function hasLateChange({ stored, last }: Moments): boolean {
+  return !isDeepStrictEqual(readShares(stored), readShares(last));
 }
 
-/** Whether a cluster had come back during an isolation, before the last restart. */
-export function hasForgottenIsolation(steps: readonly Step[]): boolean {
+/** Whether an expired cluster is a last resort without a restart, and has no addresses with one. */
+function lacksExpiredAddresses(views: Views, expected: Views): boolean {
+  const shares = Object.values(readShares(expected));
+  return clustersOf(views).some(
+    ({ cluster, eligibility, endpoints }) =>
+      eligibility?.kind === "expired" && endpoints.length === 0 && shares.some((each) => cluster in each),
+  );
+}
+
+/** Whether more clusters have expired, and one had come back during an isolation before the last restart. */
+export function hasExpiredEarly(steps: readonly Step[], views: Views, expected: Views): boolean {
+  const countExpired = (some: Views) =>
+    clustersOf(some).filter(({ eligibility }) => eligibility?.kind === "expired").length;
   const lastRestart = steps.findLastIndex(({ replaces }) => replaces);
-  const countSilent = ({ clusters }: State) =>
-    clusters.filter(({ silentSince }) => silentSince !== undefined).length;
-  return steps
+  const hasComeBack = steps
     .slice(0, Math.max(0, lastRestart))
     .some(({ state }, at) => isIsolated(state) && countSilent(steps[at + 1]!.state) < countSilent(state));
+  return hasComeBack && countExpired(views) > countExpired(expected);
+}
+
+function countSilent({ clusters }: State): number {
+  return clusters.filter(({ silentSince }) => silentSince !== undefined).length;
 }
 
 /** The slices that were written during a pause lack the marks, and a silent cluster cannot send them again. */
-export function losesNodeMarks({ replaces, state: { isPaused, clusters } }: Step): boolean {
-  const silent = clusters.filter(({ silentSince }) => silentSince !== undefined);
-  const hasRelay = silent.length < clusters.length - 1;
-  const hasMarks = silent.some(({ pods }) => pods.some(({ isNodeDown }) => isNodeDown));
-  return replaces !== undefined && isPaused && hasMarks && !hasRelay;
+function losesNodeMarks(step: Step): boolean {
+  const { replaces, state } = step;
+  const hasRelay = countSilent(state) < state.clusters.length - 1;
+  return replaces !== undefined && state.isPaused && hasSilentMarks(step) && !hasRelay;
 }
 
-export function hasLargerSize(views: Views, others: Views): boolean {
-  const otherSizes = listSizes(others);
-  return listSizes(views).some((pods, at) => pods > otherSizes[at]!);
+function hasSilentMarks({ state }: Step): boolean {
+  return state.clusters.some(
+    ({ silentSince, pods }) => silentSince !== undefined && pods.some(({ isNodeDown }) => isNodeDown),
+  );
+}
+
+/** Whether starting pods have entered the size while a check kept their tier out, and cannot fade out. */
+export function keepsFirstPods({ rules }: Setup, { state }: Step, paused: Views, unchecked: Views): boolean {
+  const hasStartingPod = state.clusters.some(({ pods }) => pods.some((pod) => pod.state === "unready"));
+  const sizes = listSizes(unchecked);
+  return rules?.returnMs === 0 && hasStartingPod && listSizes(paused).some((pods, at) => pods > sizes[at]!);
 }

@@ -10,6 +10,8 @@ import { randomRules } from "../settings.ts";
 export const SOUTH = parseClusterId("south");
 export const RETURN_SECONDS = 120;
 export const MAX_HOLD_SECONDS = 300;
+/** `Freeze` covers the clusters that were lost within this time before the last one. */
+export const SAME_OUTAGE_SECONDS = 60;
 
 export interface Pod {
   readonly address: string;

@@ -12,38 +12,35 @@ import type { Random } from "../../../../src/runtime/random.ts";
 import { CART, EAST } from "../../../resolve/builders.ts";
 import { pick, seededRandom } from "../../world/random.ts";
 import {
-  countExpired,
-  countRepeatedFailures,
-  hasForgottenIsolation,
-  hasLargerSize,
+  hasExpiredEarly,
   hasLostStandby,
   hasOnlyFailedPods,
+  isBeyondStored,
   isInUse,
-  losesNodeMarks,
+  isKeptByLimit,
+  keepsFirstPods,
 } from "./exceptions.ts";
 import { predict } from "./forecast-law.ts";
-import { type Cluster, describeState, randomSetup, randomStart, type Setup, type State } from "./history.ts";
-import { Run, type Views } from "./run.ts";
+import {
+  type Cluster,
+  describeState,
+  randomSetup,
+  randomStart,
+  SAME_OUTAGE_SECONDS,
+  type Setup,
+  type State,
+} from "./history.ts";
+import { type Moments, Run, type Views } from "./run.ts";
 import { clustersOf, listSizes, OUTSIDE, readShares, type Shares } from "./shares.ts";
 import { calmSecondsOf, randomSteps, type Step } from "./steps.ts";
 
 const STEPS = 30;
 const STORE_SECONDS = 5;
-/** `Freeze` covers the clusters that were lost within this time before the last one. */
-const SAME_OUTAGE_SECONDS = 60;
 
 interface History {
   readonly setup: Setup;
   readonly start: State;
   readonly steps: readonly Step[];
-}
-
-/** What a run shows directly before a step, directly after it, and when the next one is due. */
-interface Moments {
-  readonly step: Step;
-  readonly before: Views;
-  readonly first: Views;
-  readonly last: Views;
 }
 
 interface Variant {
@@ -68,7 +65,9 @@ export async function checkLaws(seed: number): Promise<ReadonlyMap<string, numbe
   for (const [at, moments] of base.entries()) {
     const { loses, prediction } = moments.step;
     if (loses !== undefined)
-      judge.check("a loss attracts nothing", at, () => checkNoGain(loses, moments, hasOnlyFailedPods));
+      judge.check("a loss attracts nothing", at, () =>
+        checkNoGain(loses, moments, (view) => hasOnlyFailedPods(view) || isKeptByLimit(loses, view)),
+      );
     if (isFrozenSilence(moments.step, setup))
       judge.check("Freeze freezes", at, () =>
         checkNoGain(EAST, moments, (view) => hasOnlyFailedPods(view) || hasLostStandby(loses, view)),
@@ -123,8 +122,10 @@ async function play({ setup, start, steps }: History, variant: Variant): Promise
     await prepare?.(run, step, at);
     await run.apply(change(step.state));
     const first = run.views;
+    await run.advanceTo(Math.max(step.at, step.until - STORE_SECONDS));
+    const stored = run.views;
     await run.advanceTo(step.until);
-    all.push({ step, before, first, last: run.views });
+    all.push({ step, before, first, stored, last: run.views });
   }
   return all;
 }
@@ -204,20 +205,11 @@ async function checkRestarts(
   });
   for (const [at, { last }] of other.entries()) {
     const [steps, expected] = [history.steps.slice(0, at + 1), base[at]!.last];
-    const hasExpiredEarly = countExpired(last) > countExpired(expected) && hasForgottenIsolation(steps);
+    if (hasExpiredEarly(steps, last, expected)) return;
     const differs = !isDeepStrictEqual(readShares(last), readShares(expected));
-    const hasMoreFailures = countRepeatedFailures(last) > countRepeatedFailures(expected);
-    const isUnstored = steps.some(({ replaces }, index) => replaces && hasJustChanged(base[index - 1]));
-    if (hasExpiredEarly || (differs && (hasMoreFailures || isUnstored || steps.some(losesNodeMarks)))) return;
+    if (differs && isBeyondStored(history.setup, base.slice(0, at + 1), last)) return;
     judge.check("a restart changes nothing", at, () => assertSame(readShares(last), readShares(expected)));
   }
-}
-
-/** Whether the shares have changed by themselves so late in a short step that the leader may not have stored it. */
-function hasJustChanged(moments: Moments | undefined): boolean {
-  if (moments === undefined) return false;
-  const { step, first, last } = moments;
-  return step.until - step.at < 2 * STORE_SECONDS && !isDeepStrictEqual(readShares(first), readShares(last));
 }
 
 /** The variant has a further port without pods, a further tier without an export, or a further export, until that gets traffic. */
@@ -264,12 +256,8 @@ async function checkPauses(history: History, base: readonly Moments[], judge: Ju
   let hasAgreed = false;
   for (const [at, { step, last }] of (await play(history, { change: withoutChecks })).entries()) {
     const paused = base[at]!.last;
-    const hasStartingPod = step.state.clusters.some(({ pods }) =>
-      pods.some(({ state }) => state === "unready"),
-    );
-    const keepsFirstPods =
-      history.setup.rules?.returnMs === 0 && hasStartingPod && hasLargerSize(paused, last);
-    hasAgreed = step.state.isPaused && (hasAgreed || (haveReturnsEnded(paused, last) && !keepsFirstPods));
+    const areAlike = haveReturnsEnded(paused, last) && !keepsFirstPods(history.setup, step, paused, last);
+    hasAgreed = step.state.isPaused && (hasAgreed || areAlike);
     if (hasAgreed)
       judge.check("a pause is the same as no check", at, () =>
         assertSame(readShares(paused), readShares(last)),

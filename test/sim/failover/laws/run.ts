@@ -20,6 +20,7 @@ import { type Log, memberRecord } from "../gossip.ts";
 import { SECOND_MS, UNKNOWN_MS } from "../scene.ts";
 import { type Cluster, isIsolated, type Setup, type State } from "./history.ts";
 import { ADMIN, endpointOf, Peer, setNodes } from "./peer.ts";
+import type { Step } from "./steps.ts";
 
 const BASKET = parseServiceName("shop/basket");
 /** The history begins after the first pods have become the sizes. */
@@ -27,6 +28,16 @@ const START_MS = 70 * SECOND_MS;
 
 /** The import, and the two Services that are attached to it. */
 export type Views = ReadonlyMap<string, ImportedService>;
+
+/** What a run shows directly before a step, directly after it, and when the next one is due. */
+export interface Moments {
+  readonly step: Step;
+  readonly before: Views;
+  readonly first: Views;
+  /** So long before `last` that the leader has stored it by then. */
+  readonly stored: Views;
+  readonly last: Views;
+}
 
 /** Plays states of a history on the real pipeline of east. The other clusters and the conclusions of the checks are scripted. */
 export class Run implements AsyncDisposable {
