@@ -224,7 +224,9 @@ export class Resolver implements Disposable {
     const { clock, self } = this.#options;
     const suspects = this.#members.filter(({ verdict }) => verdict === "suspect");
     const before = suspects.map(({ cluster }) => this.#clusters.factsOf(cluster));
+    const { allUnreachableSinceMs } = this.#clusters;
     const changed = this.#clusters.update(this.#members, this.#isIsolated, clock.wall());
+    if (this.#clusters.allUnreachableSinceMs !== allUnreachableSinceMs) this.#enqueueWithFreeze();
     if (changed.has(self)) {
       this.#prepared = undefined;
       this.enqueueAll();
@@ -235,6 +237,14 @@ export class Resolver implements Disposable {
       this.#peersChanged(changed, new Set(suspected.map(({ cluster }) => cluster)));
     }
     return changed;
+  }
+
+  /** Only `onIsolation: Freeze` depends on whether all other clusters are unreachable. */
+  #enqueueWithFreeze(): void {
+    const freezing = [...this.table.values()].filter(
+      ({ failover }) => failover?.rules.onIsolation === "freeze",
+    );
+    this.enqueue(freezing.map(({ service }) => service));
   }
 
   /** @param suspected clusters whose only change is that they are suspected now */

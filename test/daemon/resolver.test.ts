@@ -95,6 +95,38 @@ describe("Resolver during a suspicion timeout", () => {
     assert.deepEqual(prepared.cart, unprepared.cart);
   });
 
+  for (const onIsolation of ["preferLocal", "freeze"] as const)
+    test(`prepares the loss of the only peer, unless it freezes: ${onIsolation}`, async ({ mock }) => {
+      const [prepared, unprepared] = [new Fixture(), new Fixture()];
+      for (const fixture of [prepared, unprepared]) {
+        fixture.policies = wishes({ rules: { onIsolation } }).policies;
+        await fixture.members("connected", 0);
+        await fixture.exportCart(EAST, WEST);
+      }
+      await prepared.members("suspect", prepared.clock.wall());
+      const reads = mock.method(prepared.states, "get");
+      for (const fixture of [prepared, unprepared])
+        await fixture.members("unreachable", fixture.clock.wall(), true);
+      assert.equal(reads.mock.callCount() > 0, onIsolation === "freeze");
+      assert.deepEqual(prepared.cart, unprepared.cart);
+    });
+
+  test("freezes a service when the last peer is lost, although that peer does not export it", async () => {
+    const fixture = new Fixture();
+    fixture.policies = wishes({ rules: { onIsolation: "freeze" } }).policies;
+    await fixture.exportCart(EAST, WEST);
+    const lostMs = fixture.clock.wall();
+    const westWhileNorthIs = async (state: PeerState) => {
+      const peers = [memberOf(WEST, "unreachable", lostMs), memberOf(NORTH, state, lostMs)];
+      fixture.resolver.membersChanged([memberOf(EAST, "connected", 0), ...peers], false);
+      await fixture.resolver.settled();
+      return fixture.cart?.clusters.find(({ cluster }) => cluster === WEST)?.eligibility?.kind;
+    };
+    assert.equal(await westWhileNorthIs("connected"), "unreachable");
+    assert.equal(await westWhileNorthIs("unreachable"), "frozen");
+    assert.equal(await westWhileNorthIs("connected"), "unreachable");
+  });
+
   test("resolves each service of a failing cluster only once", async ({ mock }) => {
     const fixture = await start("connected");
     const reads = mock.method(fixture.states, "get");

@@ -84,10 +84,7 @@ export class ClusterTracker {
       this.#countFlap(outsideFlapKey(cluster), seenFromOutside(facts), nowMs);
       this.#countFlap(silenceFlapKey(cluster), { verdict: facts.verdict }, nowMs);
     }
-    const allUnreachableSinceMs = findTotalOutage(this.allFacts, this.#options.self);
-    if (allUnreachableSinceMs !== this.#allUnreachableSinceMs)
-      for (const cluster of this.#facts.keys()) changed.add(cluster);
-    this.#allUnreachableSinceMs = allUnreachableSinceMs;
+    this.#allUnreachableSinceMs = findTotalOutage(this.allFacts, this.#options.self);
     return changed;
   }
 

@@ -231,14 +231,6 @@ test("ClusterTracker.pausedSinceMs is the start of the present pause of this clu
   );
 });
 
-test("ClusterTracker.update returns all clusters when the last one is lost, because Freeze may now cover them", () => {
-  const tracker = open();
-  const update = (north: PeerState) =>
-    tracker.update([member(WEST, "unreachable"), member(NORTH, north)], false, NOW_MS);
-  update("connected");
-  assert.deepEqual(update("unreachable"), new Set([WEST, NORTH]));
-});
-
 test("findTotalOutage ignores clusters that have left or are revoked", () => {
   const west = { cluster: WEST, verdict: "unreachable", sinceMs: 1 } as const;
   for (const verdict of ["left", "revoked"] as const) {
