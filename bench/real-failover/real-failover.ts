@@ -2,7 +2,7 @@ import { parseArgs } from "node:util";
 import { unplug } from "../../test/cluster/support/packets.ts";
 import { Scene } from "../../test/cluster/support/scene.ts";
 import type { TestCluster } from "../../test/cluster/support/test-cluster.ts";
-import { isOf } from "../../test/cluster/support/traffic.ts";
+import { isOf, type Request } from "../../test/cluster/support/traffic.ts";
 import { waitFor } from "../../test/cluster/wait.ts";
 import { integer } from "../../test/sim/options.ts";
 import { ClusterPair } from "../bulk-import/cluster-pair.ts";
@@ -40,6 +40,8 @@ interface Failover {
 interface Bench {
   readonly imports: ManyImports;
   readonly ordinary: OrdinaryService;
+  /** The target and source port of each connection that was lost so far. */
+  readonly lostPorts: Set<string>;
 }
 
 /** The programs of the cluster also stop, so that they leave the cores to the other one. */
@@ -51,10 +53,24 @@ async function powerOff({ facts, daemon, apiServer }: TestCluster): Promise<Asyn
 }
 
 /**
- * Until the clients have moved, it sends no request that would slow the API server. They run only during a failover: each lost
- * connection leaves an entry in the connection tracking, which sends a later one with the same source port to the lost cluster.
+ * A lost connection leaves an entry in the connection tracking for two minutes, which sends a later one with the same source port
+ * to the lost cluster too. No write changes that, so such a connection does not count.
  */
-async function measure({ imports, ordinary }: Bench, start: () => Promise<unknown>): Promise<Failover> {
+function findLastLostMs(requests: readonly Request[], lostPorts: Set<string>): number {
+  let lastMs = Number.NaN;
+  for (const { atMs, target, pod, sourcePort } of requests.toSorted((a, b) => a.atMs - b.atMs)) {
+    if (pod !== undefined || lostPorts.has(`${target} ${sourcePort}`)) continue;
+    lostPorts.add(`${target} ${sourcePort}`);
+    lastMs = atMs;
+  }
+  return lastMs;
+}
+
+/** Until the clients have moved, it sends no request that would slow the API server. */
+async function measure(
+  { imports, ordinary, lostPorts }: Bench,
+  start: () => Promise<unknown>,
+): Promise<Failover> {
   using clients = await imports.startClients();
   await waitFor("the clients to start", async () => clients.since(0)[0], WAIT);
   const startedMs = Date.now();
@@ -65,7 +81,12 @@ async function measure({ imports, ordinary }: Bench, start: () => Promise<unknow
   };
   const moving = Promise.all([start(), waitFor("the clients to move", haveMoved, WAIT)]);
   const changes = await ordinary.changeDuring(moving);
-  const lastLostMs = clients.targets.map((target) => startedMs + clients.stats(target, startedMs).lastLostMs);
+  const lastLostMs = clients.targets.map((name) =>
+    findLastLostMs(
+      clients.since(0).filter(({ target }) => target === name),
+      lostPorts,
+    ),
+  );
   await imports.untilServedBy(imports.west);
   const writes = imports
     .listWrites(startedMs)
@@ -132,7 +153,7 @@ await imports.export();
 await imports.untilServedBy(imports.east);
 const withImports = await ordinary.changeTimes(CHANGES_AT_REST);
 const slicesAtRest = await imports.listSlices();
-const bench = { imports, ordinary };
+const bench = { imports, ordinary, lostPorts: new Set<string>() };
 
 const ofDaemon: Failover[] = [];
 while (ofDaemon.length < runCount - 1) {
