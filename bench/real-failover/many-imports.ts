@@ -20,7 +20,8 @@ export class ManyImports {
   readonly east: TestCluster;
   readonly west: TestCluster;
   readonly #scene: Scene;
-  readonly #names: readonly string[];
+  /** In the order of their last failover. */
+  #names: readonly string[];
 
   constructor(scene: Scene, names: readonly string[]) {
     [this.east, this.west] = scene.clusters as [TestCluster, TestCluster];
@@ -59,6 +60,17 @@ export class ManyImports {
       `tcp=${(await this.west.serviceImport(namespace, name))!.spec.ips![0]}`;
     const targets = { first: await targetOf(this.#names[0]!), last: await targetOf(this.#names.at(-1)!) };
     return new Traffic(this.west, targets, { namespace, pod: REQUEST });
+  }
+
+  /** The daemon's order is not that of the names. It stays the same, so the next clients use its first and last service. */
+  async followOrderOf(sliceNames: readonly string[]): Promise<void> {
+    const serviceOf = new Map(
+      (await this.listSlices()).map(({ metadata }) => [
+        metadata.name,
+        metadata.labels![SOURCE_SERVICE_LABEL]!,
+      ]),
+    );
+    this.#names = [...new Set([...sliceNames.map((name) => serviceOf.get(name)!), ...this.#names])];
   }
 
   /** The imported slices of west. */

@@ -17,6 +17,7 @@ import { prepareReplay } from "./replay.ts";
 // Two clusters with real API servers and kube-proxies export the same services (test/README.md lists the requirements). West prefers
 // east, and a pod in west connects to the first and the last service. East loses power. Then a trivial client sends the same writes
 // as west's daemon, with the same concurrency. An ordinary Service of west changes its endpoint before and during both.
+// The first failover shows which services are the first and the last, so its lost connections are those of any two.
 // Options: `--services 500`, and `--runs 3` for the number of failovers of each.
 
 const CHANGES_AT_REST = 20;
@@ -108,6 +109,7 @@ async function measureDaemon(bench: Bench, off: AsyncDisposableStack): Promise<F
   const { imports } = bench;
   await imports.untilServedBy(imports.east);
   const failover = await measure(bench, async () => off.use(await powerOff(imports.east)));
+  await imports.followOrderOf(failover.written);
   printFailover("daemon", failover);
   console.log(
     `    the first write came ${seconds(failover.firstWriteMs - failover.startedMs)} after the failure`,
