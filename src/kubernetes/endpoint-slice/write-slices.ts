@@ -22,6 +22,7 @@ import { EndpointMoves, isRead, type MovedSlices } from "./endpoint-moves.ts";
 import type { FinalWrites } from "./final-writes.ts";
 import { type KeptPorts, PortHandover, withKeptPorts } from "./port-handover.ts";
 import { isAsPlanned, sliceMetadata } from "./slice-metadata.ts";
+import { inWriteOrder, isDemoting, UNUSABLE, usability } from "./write-order.ts";
 
 /** The owner reference of a slice: Kubernetes deletes the slice together with this object. */
 export interface SliceOwner {
@@ -288,38 +289,6 @@ function canRemove(
   if (isSettled && cluster === context.cluster && isRead(successor.labels) !== isRead(slice.meta.labels))
     return true;
   return !incomplete.has(successor.cluster) && !hasPortToKeep;
-}
-
-/**
- * Sorts the slices by {@link usability}. Among slices of equal usability, new slices come first, and slices that lose ports or
- * endpoints to another slice come last.
- */
-function inWriteOrder(
-  plans: readonly SlicePlan[],
-  observedOf: (plan: SlicePlan) => EndpointSliceObject | undefined,
-  { handover, moves }: Run,
-): readonly SlicePlan[] {
-  const ranked = plans.map((plan) => {
-    const observed = observedOf(plan);
-    const isGiving =
-      observed !== undefined && (moves.isLosing(plan.name) || handover.portsToKeep(observed).length > 0);
-    const change = observed === undefined ? 0 : isGiving ? 2 : 1;
-    return { plan, rank: 3 * usability(plan) + change };
-  });
-  return ranked.sort((a, b) => a.rank - b.rank).map(({ plan }) => plan);
-}
-
-const UNUSABLE = 2;
-
-/** 0 if an endpoint is ready, 1 if none is ready but one is serving, else {@link UNUSABLE}. */
-function usability({ endpoints }: SlicePlan): number {
-  if (endpoints.some(({ ready }) => ready)) return 0;
-  return endpoints.some(({ serving }) => serving) ? 1 : UNUSABLE;
-}
-
-/** Whether the plan marks an endpoint as not ready although the exporting cluster reports it as ready. */
-function isDemoting({ endpoints }: SlicePlan): boolean {
-  return endpoints.some(({ endpoint, ready }) => endpoint.ready && !ready);
 }
 
 /** The cluster whose endpoints a slice holds; undefined if the label has no valid cluster id. */
