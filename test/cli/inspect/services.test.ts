@@ -15,6 +15,8 @@ import { fakeCluster } from "../operate/fake-cluster.ts";
 
 const CLUSTERS = [EAST, NORTH, WEST];
 const STATES = CLUSTERS.map((cluster, at) => makeState(cluster, {}, [makeEndpoint(`10.${at}.0.1`)]));
+/** Each context asks this pod once. A pod with another name would be asked again, as a second replica. */
+const OWN_POD = facts().self.replica.name;
 
 /** The status of one of three clusters, for which some others are unreachable. */
 function statusOf(self: ClusterId, lost: readonly ClusterId[] = [], more: Partial<StatusFacts> = {}) {
@@ -151,7 +153,7 @@ test("services has no tick if two clusters use different primaries", async () =>
       imports: [{ imported: resolve(STATES, { self, terms }) }],
     });
   };
-  await using _ = await fakeCluster({ leader: { status } });
+  await using _ = await fakeCluster({ [OWN_POD]: { status } });
   await expectCommand("services --contexts east,west --only not-normal", 2, /^shop\/cart .*✗ failing$/m);
 });
 
@@ -171,7 +173,7 @@ test("services suggests explain in a context that sees what is not normal", asyn
 test("services refuses to mix two clustersets", async () => {
   const clustersets = ["prod", "test"];
   const status = () => facts({ self: { ...facts().self, clusterset: clustersets.pop()! } });
-  await using _ = await fakeCluster({ leader: { status } });
+  await using _ = await fakeCluster({ [OWN_POD]: { status } });
   await expectCommand("services --contexts east,west", 3, /east and west are in different clustersets/);
 });
 
