@@ -272,8 +272,6 @@ export interface RestoredMember extends Location {
   /** Absent if an older version of the daemon has written the status. */
   readonly proof?: HeadProof;
   readonly trustedFromMs?: number;
-  /** Since when the path to its pods was broken. */
-  readonly pathBrokenSinceMs?: number;
 }
 
 /** A cluster counts as reachable until there is evidence against it, so `unknown` and `suspect` are reachable. */

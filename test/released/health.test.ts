@@ -50,6 +50,19 @@ for (const [what, isAffected, result, isDeaf] of [
     assert.deepEqual(world.avoided(), []);
   });
 
+test("a path that version 0.2.0 has stored as broken is lost with gossip, unless it broke earlier", () => {
+  const evidenceOf = (verdict: string, brokenAt: string, health = {}) => {
+    const condition = { type: "PodsReachable", status: "False", reason: "Unresponsive" };
+    const conditions = [{ ...condition, lastTransitionTime: `2026-01-01T${brokenAt}Z` }];
+    const status = { verdict, since: "2026-01-01T09:00:00Z", conditions, health };
+    return stored.readStoredHealth({ status } as unknown as ClusterSetMemberObject).evidence;
+  };
+  assert.equal(evidenceOf("unreachable", "08:59:55"), "lost");
+  assert.equal(evidenceOf("unreachable", "08:58:00"), "unresponsive");
+  assert.equal(evidenceOf("connected", "09:10:00"), "unresponsive");
+  assert.equal(evidenceOf("unreachable", "08:59:55", { evidence: "unresponsive" }), "unresponsive");
+});
+
 test("version 0.3.0 sends no handshakes to an export that forbids them", { skip }, async () => {
   const { decodeService } = await importOld<typeof records>("src/wire/services/service-record.ts");
   const { startWorld } = await importOld<typeof worlds>("test/health/world.ts");

@@ -2,10 +2,11 @@ import { CAUSES, type Finding, MAX_STORED_FINDINGS, type StoredHealth } from "..
 import type { MemberView } from "../../model/member.ts";
 import { isServiceName } from "../../model/names.ts";
 import type { PathState } from "../../model/path.ts";
+import { SAME_OUTAGE_MS } from "../../resolve/selection/cluster-eligibility.ts";
 import { defined, fields, items, type JsonObject, text, textOrNone, timeMs } from "../../text/json.ts";
 import { type DesiredCondition, readConditions } from "../objects/conditions.ts";
 import { isIpFamily } from "../objects/decode-endpoints.ts";
-import type { ClusterSetMemberObject } from "../objects/types.ts";
+import type { ClusterSetMemberObject, Condition } from "../objects/types.ts";
 
 const TYPE = "PodsReachable";
 /** Replaces the reason `Broken` if the endpoints prove the failure, and the cluster is demoted. */
@@ -43,15 +44,23 @@ function readHealth(member: ClusterSetMemberObject): StoredHealth {
   const isBroken =
     condition?.reason === UNRESPONSIVE ||
     (condition?.status !== "True" && (evidence === "unresponsive" || evidence === STORED_LOST));
+  const isLost =
+    evidence === STORED_LOST || (evidence !== "unresponsive" && hasBrokenWithGossip(member, condition));
   return {
     hasWorked:
       hasWorked === true || (hasWorked === undefined && (condition?.status ?? "Unknown") !== "Unknown"),
     hasControl: hasControl === true,
     ...(evidence === "responsive" && { evidence }),
-    ...(isBroken && { evidence: evidence === STORED_LOST ? "lost" : "unresponsive" }),
+    ...(isBroken && { evidence: isLost ? "lost" : "unresponsive" }),
     ...(Array.isArray(responsive) && { responsive: new Set(responsive.map(text).filter(isServiceName)) }),
     ...(Array.isArray(findings) && { findings: findings.slice(0, MAX_STORED_FINDINGS).flatMap(readFinding) }),
   };
+}
+
+/** Version 0.2.0 stores no evidence, so only the times tell whether the path broke in the same outage as gossip. */
+function hasBrokenWithGossip({ status }: ClusterSetMemberObject, condition: Condition | undefined): boolean {
+  const brokenSinceMs = timeMs(condition?.lastTransitionTime) ?? Number.POSITIVE_INFINITY;
+  return status.verdict === "unreachable" && brokenSinceMs >= (timeMs(status.since) ?? 0) - SAME_OUTAGE_MS;
 }
 
 function readFinding(value: unknown): Finding | readonly never[] {
@@ -82,10 +91,4 @@ export function healthJson({ findings = [], responsive, ...rest }: StoredHealth)
     ...(responsive && { responsive: [...responsive].sort() }),
     findings: findings.map((finding) => ({ ...finding })),
   };
-}
-
-/** @returns undefined unless the condition reports a broken path */
-export function readPathBrokenSinceMs(member: ClusterSetMemberObject): number | undefined {
-  const condition = readConditions(member).find(({ type }) => type === TYPE);
-  return condition?.status === "False" ? timeMs(condition.lastTransitionTime) : undefined;
 }

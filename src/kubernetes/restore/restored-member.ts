@@ -3,7 +3,6 @@ import type { PeerState, RestoredMember } from "../../model/member.ts";
 import { isClusterId } from "../../model/names.ts";
 import { defined, fields, integer, items, text, textOrNone, timeMs } from "../../text/json.ts";
 import { readHead, readProof } from "../clusterset-member/stored-head.ts";
-import { readPathBrokenSinceMs } from "../clusterset-member/stored-health.ts";
 import type { ClusterSetMemberObject } from "../objects/types.ts";
 
 /** Peer states in `status.verdict` of a cluster that has joined. Before the first join, the value is `unknown`. */
@@ -38,7 +37,6 @@ export function readRestoredMember(member: ClusterSetMemberObject): RestoredMemb
     head: readHead(status.head),
     proof: readProof(fields(status.head).proof),
     trustedFromMs: timeMs(status.certificatesNotBefore),
-    pathBrokenSinceMs: readPathBrokenSinceMs(member),
   });
 }
 

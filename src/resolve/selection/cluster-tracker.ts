@@ -4,7 +4,6 @@ import type { MemberPolicy, MemberView, PeerState, RestoredMember } from "../../
 import { isReachable } from "../../model/member.ts";
 import type { ClusterId } from "../../model/names.ts";
 import type { PathEvidence } from "../../model/path.ts";
-import { SAME_OUTAGE_MS } from "./cluster-eligibility.ts";
 import { type ClusterFacts, effectivePeerState, seenFromOutside } from "./cluster-facts.ts";
 import { trafficRestrictionOf, weightOf } from "./drain-and-weight.ts";
 import { FlapDamping, type Flaps } from "./flap-damping.ts";
@@ -14,7 +13,7 @@ import { rttBandOf, ShortestRtt } from "./rtt-bands.ts";
 /** State of a cluster from before this daemon restarted. It applies until the daemon receives current data. */
 export type RestoredFacts = Pick<
   RestoredMember,
-  "cluster" | "verdict" | "sinceMs" | keyof Location | "network" | "rttMs" | "pathBrokenSinceMs"
+  "cluster" | "verdict" | "sinceMs" | keyof Location | "network" | "rttMs"
 >;
 
 interface ClusterTrackerOptions {
@@ -177,15 +176,9 @@ export class ClusterTracker {
     if (isReachable(state)) return evidence === "responsive" ? undefined : evidence;
     if (evidence === "lost") return undefined;
     const before = this.#facts.get(cluster);
-    const wasKnown =
-      before === undefined ? this.#hadPathBrokenFirst(cluster) : evidence === before.pathEvidence;
+    // After a restart, the evidence is the stored one. A path that broke together with gossip is stored as `lost`.
+    const wasKnown = before === undefined || evidence === before.pathEvidence;
     return state === "unreachable" && (evidence === "responsive" || wasKnown) ? evidence : undefined;
-  }
-
-  /** Whether the path had broken before the outage that made the cluster unreachable, all before this daemon restarted. */
-  #hadPathBrokenFirst(cluster: ClusterId): boolean {
-    const { pathBrokenSinceMs = Number.POSITIVE_INFINITY, sinceMs = 0 } = this.#restored.get(cluster) ?? {};
-    return pathBrokenSinceMs < sinceMs - SAME_OUTAGE_MS;
   }
 
   #rttBandOf(cluster: ClusterId, rttMs: number | undefined): number | undefined {

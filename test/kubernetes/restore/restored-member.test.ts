@@ -33,15 +33,6 @@ test("readRestoredMember reads the proof that memberStatus wrote", () => {
   }
 });
 
-test("readRestoredMember reads since when the path was broken", () => {
-  const read = (status: string) => {
-    const conditions = [{ type: "PodsReachable", status, lastTransitionTime: "1970-01-01T00:01:00Z" }];
-    return readRestoredMember({ meta: META, spec: {}, status: { verdict: "unreachable", conditions } });
-  };
-  assert.equal(read("False")?.pathBrokenSinceMs, 60_000);
-  assert.equal(read("True")?.pathBrokenSinceMs, undefined);
-});
-
 test("readRestoredMember accepts any status", () => {
   const read = (status: JsonObject, name = "west") =>
     readRestoredMember({ meta: { ...META, name }, spec: {}, status } satisfies ClusterSetMemberObject);

@@ -63,15 +63,12 @@ test("onIsolation: Freeze keeps a cluster as it was before the isolation, whatev
 });
 
 test("onIsolation: Freeze keeps a demotion from before the isolation when the daemon restarts", () => {
-  const afterRestart = (pathBrokenSinceMs: number) => {
-    const location = { region: "", zone: "", network: "" };
-    const west = { cluster: WEST, verdict: "unreachable", sinceMs: NOW_MS, ...location } as const;
-    const steps = (["unknown", "unreachable"] as const).map((state) => [state, "unresponsive"] as const);
-    return eligibilities(steps, true, [{ ...west, pathBrokenSinceMs }]);
+  const afterRestart = (stored: PathEvidence) => {
+    const steps = (["unknown", "unreachable"] as const).map((state) => [state, stored] as const);
+    return eligibilities(steps, true, [RESTORED_WEST]);
   };
-  assert.deepEqual(afterRestart(NOW_MS - 2 * MINUTE_MS), ["unreachable", "unreachable"]);
-  // The path check can notice the isolation some seconds before gossip does.
-  assert.deepEqual(afterRestart(NOW_MS - 5_000), ["frozen", "frozen"]);
+  assert.deepEqual(afterRestart("unresponsive"), ["unreachable", "unreachable"]);
+  assert.deepEqual(afterRestart("lost"), ["frozen", "frozen"]);
 });
 
 /** Gives west each state in turn, a second apart. The path check has the evidence that follows the state. */
@@ -102,7 +99,7 @@ for (const [steps, pathEvidence, isOnlyPathBroken] of [
   [["connected unresponsive", "unreachable unresponsive"], "unresponsive", true],
   [["connected lost", "unreachable lost"], undefined, undefined],
   [["connected", "unreachable unresponsive"], undefined, undefined],
-  [["unreachable unresponsive"], undefined, undefined],
+  [["unreachable lost"], undefined, undefined],
   [["connected", "unreachable responsive"], "responsive", undefined],
   [["connected", "left responsive"], undefined, undefined],
 ] as const) {
@@ -133,6 +130,5 @@ test("ClusterTracker counts a broken path for own clients, an outage also for ou
 });
 
 test("ClusterTracker.factsOf knows after a restart that only the path had broken before an outage", () => {
-  const restored = [{ ...RESTORED_WEST, pathBrokenSinceMs: NOW_MS - 2 * MINUTE_MS }];
-  assert.equal(playPath(["unknown unresponsive"], restored).factsOf(WEST).isOnlyPathBroken, true);
+  assert.equal(playPath(["unknown unresponsive"], [RESTORED_WEST]).factsOf(WEST).isOnlyPathBroken, true);
 });

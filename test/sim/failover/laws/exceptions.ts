@@ -5,7 +5,7 @@ import type { ImportedCluster, ImportedService } from "../../../../src/model/imp
 import { isAfterOutage } from "../../../../src/model/recovery.ts";
 import { routesOf } from "../../../../src/resolve/traffic/routes.ts";
 import { CART } from "../../../resolve/builders.ts";
-import { isIsolated, SAME_OUTAGE_SECONDS, type Setup, type State } from "./history.ts";
+import { isIsolated, type Setup, type State } from "./history.ts";
 import type { Moments, Views } from "./run.ts";
 import { clustersOf, listSizes, readShares } from "./shares.ts";
 import { calmSecondsOf, type Step } from "./steps.ts";
@@ -73,26 +73,14 @@ export function isBeyondStored(setup: Setup, base: readonly Moments[], views: Vi
   const hasUnstoredChange = steps.some(
     (each, at) => each.replaces && isRecent(each) && at > 0 && hasLateChange(base[at - 1]!),
   );
+  const hasRestartedAlone = steps.some(restartsWithoutRelay);
   const hasLostMarks = steps.some(losesNodeMarks) && steps.filter(isRecent).some(hasSilentMarks);
   return (
     hasFailedAgain ||
     hasUnstoredChange ||
     hasLostMarks ||
-    lacksExpiredAddresses(views, expected) ||
-    freezesBrokenPath(steps, views)
+    (hasRestartedAlone && lacksExpiredAddresses(views, expected))
   );
-}
-
-/** Whether a cluster is frozen although its path broke first, within the time that counts as one outage. */
-function freezesBrokenPath(steps: readonly Step[], views: Views): boolean {
-  return steps.at(-1)!.state.clusters.some(({ id, path, silentSince = 0 }, at) => {
-    const earlier = steps.findLast((step) => step.at < silentSince - SAME_OUTAGE_SECONDS);
-    const hasBrokenLate = path === "unresponsive" && earlier?.state.clusters[at]?.path !== "unresponsive";
-    return (
-      hasBrokenLate &&
-      clustersOf(views).some(({ cluster, eligibility }) => cluster === id && eligibility?.kind === "frozen")
-    );
-  });
 }
 
 /** The repeated failures for which clusters wait in a hold. */
@@ -133,9 +121,11 @@ function countSilent({ clusters }: State): number {
 
 /** The slices that were written during a pause lack the marks, and a silent cluster cannot send them again. */
 function losesNodeMarks(step: Step): boolean {
-  const { replaces, state } = step;
-  const hasRelay = countSilent(state) < state.clusters.length - 1;
-  return replaces !== undefined && state.isPaused && hasSilentMarks(step) && !hasRelay;
+  return restartsWithoutRelay(step) && step.state.isPaused && hasSilentMarks(step);
+}
+
+function restartsWithoutRelay({ replaces, state }: Step): boolean {
+  return replaces !== undefined && countSilent(state) === state.clusters.length - 1;
 }
 
 function hasSilentMarks({ state }: Step): boolean {

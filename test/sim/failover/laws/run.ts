@@ -169,12 +169,6 @@ export class Run implements AsyncDisposable {
   #scriptChecks({ pipeline: { health } }: SimulatedDaemon): void {
     const find = (cluster: ClusterId) => this.#state.clusters.find(({ id }) => id === cluster);
     health.evidenceOf = (cluster) => find(cluster)?.path;
-    // The leader stores since when a path has been broken.
-    health.viewOf = (cluster) => ({
-      state: find(cluster)?.path === "unresponsive" ? "broken" : "working",
-      message: "",
-      tried: [],
-    });
     health.healthOf = (_service, cluster) => ({
       isResponsive: find(cluster)?.path === "responsive",
       findingsOf: ({ address }) =>
