@@ -193,7 +193,11 @@ describe("failover", () => {
 
   test("a cluster that returns with fewer pods shares its traffic, also after a restart", async () => {
     scale(east, 0);
-    await eventually("west takes over", () => reached(east) === "west");
+    // Clients reach west through the reserve before the daemon has noticed the outage.
+    await eventually(
+      "the daemon moves the traffic to west",
+      () => east.api.storage.get(POLICIES, CART)?.status?.active?.startsWith("west") === true,
+    );
     scale(east, 1);
     await untilStored(east, "east", /smallerSince/);
     await crashAndRestart(east);
@@ -211,6 +215,7 @@ describe("failover", () => {
     for (const { daemon } of [east, west]) daemon.kill("SIGKILL");
     await crashAndRestart(north);
     assert.match(await ask(north, "/explain/shop/cart"), /^west: .*weight 7$/m);
-    assert.match(await ask(north, "/status"), /draining.*an upgrade/);
+    // The daemon is ready a moment before it lists its peers.
+    await eventually(async () => assert.match(await ask(north, "/status"), /draining.*an upgrade/));
   });
 });

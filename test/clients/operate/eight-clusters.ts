@@ -11,7 +11,7 @@ import { status } from "../../daemon/demo-clusters.ts";
 import { eventually } from "../../support/eventually.ts";
 import { startDemoOnFreePorts } from "../../support/start-demo.ts";
 
-const FIRST_PORT_BASE = 17_900;
+const FIRST_PORT_BASE = 12_300;
 const IMPORTS: ResourceName = "serviceimports.multicluster.x-k8s.io";
 const REGIONS = { eu: "eu-west-1", us: "us-east-1", ap: "ap-south-1" } as const;
 const IDS = ["eu-1", "eu-2", "eu-3", "us-1", "us-2", "us-3", "ap-1", "ap-2"];
@@ -71,7 +71,8 @@ export async function startEightClusters(folder: string): Promise<EightClusters>
   }
   for (const cluster of demo.clusters)
     await eventually(`${cluster.id} is healthy`, async () => {
-      const { imports, problems } = await status(cluster);
+      const { imports, exports, problems } = await status(cluster);
+      for (const { imported } of exports) assert.doesNotMatch(imported!.message, /not reported/);
       assert.equal(imports.length, NAMESPACES.length * NAMES.length);
       assert.deepEqual(
         problems.filter(({ severity }) => severity !== "info"),

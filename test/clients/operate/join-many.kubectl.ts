@@ -8,7 +8,7 @@ import { expectCommand } from "../../cli/operate/expect-command.ts";
 import { startDemoOnFreePorts } from "../../support/start-demo.ts";
 import { findKubectl } from "../kubectl.ts";
 
-const FIRST_PORT_BASE = 17_900;
+const FIRST_PORT_BASE = 11_300;
 
 test("join prints the equal results of four clusters once, and repeats the pattern in its next step", async (t) => {
   using folder = mkdtempDisposableSync(`${tmpdir()}/causeway-join-`);

@@ -93,6 +93,10 @@ for (const release of RELEASES_WITH_RETURNS)
       };
       east.api.storage.create("failoverpolicies.causeway.dev", policy);
       for (const cluster of [east, west]) scale(cluster, 6);
+      await eventually("the daemon knows all pods", async () => {
+        const cart = (await status(east)).imports.find(({ service }) => service === "shop/cart");
+        return cart?.clusters.filter((each) => each.ready === 6).length === 2;
+      });
       await expectInUse(east, "cart", "6 + 0");
       scale(east, 0);
       await expectInUse(east, "cart", "0 + 6");
