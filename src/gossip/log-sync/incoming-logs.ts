@@ -132,6 +132,7 @@ export class IncomingLogs {
       this.logs.evidenceFor(log.origin, isCurrent),
       this.#parts.policyOf(log.origin).pinned,
     );
+    this.logs.signers.headStored(state.head.head);
     this.receiveSignOfLife(state.head);
     this.#context.counters.event("headAccepted");
     replicas.checkCatchUp();

@@ -42,6 +42,8 @@ export class LogSync {
    * cluster that wrote it.
    */
   #firstDigestMs: number;
+  /** Whether the peer has ever lacked a certificate. Its logs then no longer show which certificates it has. */
+  #hasLackedCertificate = false;
 
   constructor(context: Context, incoming: IncomingLogs, peerLimits: ReceiveLimits) {
     const { logs, session } = incoming;
@@ -198,7 +200,15 @@ export class LogSync {
     return newest !== undefined && compareVersions(newest, held!.mark) === 0;
   }
 
+  /** Whether the peer holds an earlier head that was signed with the same certificate. */
+  #hasCertificateOf({ head }: VerifiedHead): boolean {
+    const held = this.scheduler.heldOf({ origin: head.cluster, scope: head.scope });
+    if (held === undefined || this.#hasLackedCertificate) return false;
+    return this.#incoming.logs.signers.isSignedAlike(head, held.mark);
+  }
+
   #repeatCertificate(log: LogId): void {
+    this.#hasLackedCertificate = true;
     const leaf = this.#incoming.logs.get(log)?.head.head.leafSha256;
     if (leaf !== undefined) for (const stream of Object.values(this.#streams)) stream.repeatCertificate(leaf);
   }
@@ -216,7 +226,9 @@ export class LogSync {
       else if (message?.kind === "beacon") beacons.push(message.head);
       else records = message;
     }
-    const needed = records === undefined ? heads : [...heads, records.head];
+    // If the peer lacks the certificate after all, it answers records with a nack. A head alone gets no answer.
+    const needed =
+      records === undefined || this.#hasCertificateOf(records.head) ? heads : [...heads, records.head];
     stream.queueCertificates(needed, this.scheduler.headsPendingOn(channel));
     if (heads.length > 0) stream.queue.push({ kind: "heads", heads: heads.map(({ signed }) => signed) });
     if (beacons.length > 0) stream.queue.push({ kind: "beacons", beacons: beacons.map(toBeacon) });

@@ -16,6 +16,7 @@ import { Deltas } from "../log-sync/deltas.ts";
 import type { Self } from "../membership/own-member.ts";
 import { type HeadAllowance, HeadRate } from "./head-rate.ts";
 import type { OwnLog } from "./own-log.ts";
+import { SignerHistory } from "./signer-history.ts";
 
 interface ReplicatedLogsParts {
   readonly self: Self;
@@ -35,6 +36,7 @@ export class ReplicatedLogs {
   readonly own: LogId;
   readonly deltas: Deltas;
   readonly heads: HeadVerifier;
+  readonly signers = new SignerHistory();
   readonly #context: Context;
   readonly #parts: ReplicatedLogsParts;
   readonly #store: Store;
@@ -57,6 +59,7 @@ export class ReplicatedLogs {
     // Load the logs that the store already has. This happens only in the simulator.
     for (const { head } of this.#states()) {
       this.heads.learn(head.certificate, context.wallMs);
+      this.signers.headStored(head.head);
       this.#sightings.remember(head.head.cluster, undefined);
     }
   }
@@ -177,6 +180,7 @@ export class ReplicatedLogs {
 
   forget(origin: ClusterId): void {
     this.#headRates.delete(origin);
+    this.signers.forget(origin);
   }
 
   #states(): LogState[] {
