@@ -7,8 +7,8 @@ import { Traffic } from "../../test/cluster/support/traffic.ts";
 import { waitFor } from "../../test/cluster/wait.ts";
 
 const NAME = "ordinary";
-/** kube-proxy syncs at most once per second. A random pause keeps the changes from aligning with that interval. */
-const MAX_PAUSE_MS = 1_000;
+/** kube-proxy syncs at most once in this time. */
+const MIN_SYNC_PERIOD_MS = 1_000;
 
 export interface Change {
   readonly atMs: number;
@@ -47,9 +47,13 @@ export class OrdinaryService implements Disposable {
     return service;
   }
 
+  /** Each change waits until the one before no longer delays kube-proxy. */
   async changeTimes(count: number): Promise<readonly Change[]> {
     const changes: Change[] = [];
-    while (changes.length < count) changes.push(await this.#change());
+    while (changes.length < count) {
+      await sleep(MIN_SYNC_PERIOD_MS);
+      changes.push(await this.#change());
+    }
     return changes;
   }
 
@@ -70,7 +74,8 @@ export class OrdinaryService implements Disposable {
   }
 
   async #change(): Promise<Change> {
-    await sleep(Math.random() * MAX_PAUSE_MS);
+    // A random pause keeps the changes from aligning with the syncs.
+    await sleep(Math.random() * MIN_SYNC_PERIOD_MS);
     this.#pods = this.#pods.toReversed();
     const atMs = Date.now();
     await this.#cluster.api.merge(this.#slicePath, { endpoints: [{ addresses: [this.#pods[0]] }] });

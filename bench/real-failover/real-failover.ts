@@ -17,7 +17,7 @@ import { prepareReplay } from "./replay.ts";
 // Two clusters with real API servers and kube-proxies export the same services (test/README.md lists the requirements). West prefers
 // east, and a pod in west connects to the first and the last service. East loses power. Then a trivial client sends the same writes
 // as west's daemon, with the same concurrency. An ordinary Service of west changes its endpoint before and during both.
-// The first failover shows which services are the first and the last, so its lost connections are those of any two.
+// The first failover shows which services are the first and the last, so only the later ones report lost connections.
 // Options: `--services 500`, and `--runs 3` for the number of failovers of each.
 
 const CHANGES_AT_REST = 20;
@@ -105,21 +105,25 @@ async function measure(
 }
 
 /** East stays without power until `off` is disposed of. */
-async function measureDaemon(bench: Bench, off: AsyncDisposableStack): Promise<Failover> {
+async function measureDaemon(bench: Bench, off: AsyncDisposableStack, isFirst: boolean): Promise<Failover> {
   const { imports } = bench;
   await imports.untilServedBy(imports.east);
   const failover = await measure(bench, async () => off.use(await powerOff(imports.east)));
   await imports.followOrderOf(failover.written);
-  printFailover("daemon", failover);
+  printWrites("daemon", failover);
+  if (!isFirst) printLosses(failover);
   console.log(
     `    the first write came ${seconds(failover.firstWriteMs - failover.startedMs)} after the failure`,
   );
   return failover;
 }
 
-function printFailover(who: string, { written, firstWriteMs, lastWriteMs, lastLostMs }: Failover): void {
-  const [first, last] = lastLostMs.map((atMs) => seconds(atMs - firstWriteMs));
+function printWrites(who: string, { written, firstWriteMs, lastWriteMs }: Failover): void {
   console.log(`  ${who}: ${written.length} writes in ${seconds(lastWriteMs - firstWriteMs)}`);
+}
+
+function printLosses({ firstWriteMs, lastLostMs }: Failover): void {
+  const [first, last] = lastLostMs.map((atMs) => seconds(atMs - firstWriteMs));
   console.log(
     `    last lost connection, after the first write: ${first} for the first service, ${last} for the last`,
   );
@@ -142,7 +146,7 @@ const { values } = parseArgs({
 });
 const names = serviceNames(values.services);
 // More failures in a row would give east a long hold.
-const runCount = integer("--runs", values.runs, 1, 5);
+const runCount = integer("--runs", values.runs, 2, 5);
 
 await using pair = await ClusterPair.start({ withDaemons: true });
 const scene = await Scene.open(pair.both);
@@ -160,10 +164,10 @@ const bench = { imports, ordinary, lostPorts: new Set<string>() };
 const ofDaemon: Failover[] = [];
 while (ofDaemon.length < runCount - 1) {
   await using off = new AsyncDisposableStack();
-  ofDaemon.push(await measureDaemon(bench, off));
+  ofDaemon.push(await measureDaemon(bench, off, ofDaemon.length === 0));
 }
 await using staysOff = new AsyncDisposableStack();
-ofDaemon.push(await measureDaemon(bench, staysOff));
+ofDaemon.push(await measureDaemon(bench, staysOff, false));
 
 using _paused = imports.west.daemon.paused();
 const moved = new Map((await imports.listSlices()).map((slice) => [slice.metadata.name, slice]));
@@ -173,7 +177,8 @@ while (ofFloor.length < runCount) {
   const replay = await prepareReplay(imports, slicesAtRest, written);
   await imports.untilQuiet();
   const failover = await measure(bench, replay);
-  printFailover("trivial client", failover);
+  printWrites("trivial client", failover);
+  printLosses(failover);
   ofFloor.push(failover);
 }
 
