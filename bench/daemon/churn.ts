@@ -20,6 +20,8 @@ const NAMESPACE = "many";
 const ENDPOINTS = 10;
 /** Up to this rate, both versions run at the same time, so that a busy machine slows both. Above it, they would compete for two cores. */
 const MAX_SHARED_RATE = 20;
+/** Measurements at different times differ by a fifth, so the versions take turns this often, and the median ratio counts. */
+const TURNS = 3;
 /** A change causes work for this long, because a condition gets the new number of endpoints after 30 s. */
 const FOLLOW_UP_SECONDS = 32;
 /** Limit of the CPU time and the delay, as a multiple of those of the last release. */
@@ -37,6 +39,11 @@ interface Cost {
   readonly cpuMs: readonly number[];
   /** Median time from a change to the write of the imported slice. */
   readonly delayMs: number;
+}
+
+interface Comparison {
+  readonly own: Cost;
+  readonly released: Cost;
 }
 
 function pairOf(demo: Demo): readonly [exporter: RunningCluster, importer: RunningCluster] {
@@ -111,19 +118,38 @@ async function measureDaemons(demo: Demo, load: Load): Promise<Cost> {
   return cost;
 }
 
-async function compare(ownDemo: Demo, releasedDemo: Demo, load: Load): Promise<void> {
-  const measuring = measureDaemons(ownDemo, load);
-  // Half an interval lets the changes of the two versions alternate.
-  await (load.rate > MAX_SHARED_RATE ? measuring : sleep(500 / load.rate));
-  const [own, released] = await Promise.all([measuring, measureDaemons(releasedDemo, load)]);
-  const check = (what: string, ownMs: number, releasedMs: number): void =>
-    checkFigure(`${what}: ${ownMs.toFixed(1)} ms`, ownMs / releasedMs, ` × ${RELEASE}`, {
-      atMost: MAX_RATIO,
+async function measureBoth(ownDemo: Demo, releasedDemo: Demo, load: Load): Promise<readonly Comparison[]> {
+  if (load.rate <= MAX_SHARED_RATE) {
+    const [own, released] = await Promise.all([
+      measureDaemons(ownDemo, load),
+      // Half an interval lets the changes of the two versions alternate.
+      sleep(500 / load.rate).then(() => measureDaemons(releasedDemo, load)),
+    ]);
+    return [{ own, released }];
+  }
+  const turns: Comparison[] = [];
+  while (turns.length < TURNS)
+    turns.push({
+      own: await measureDaemons(ownDemo, load),
+      released: await measureDaemons(releasedDemo, load),
     });
+  return turns;
+}
+
+async function compare(ownDemo: Demo, releasedDemo: Demo, load: Load): Promise<void> {
+  const turns = await measureBoth(ownDemo, releasedDemo, load);
+  const median = (figureOf: (turn: Comparison) => number) => percentile(turns.map(figureOf), 0.5);
+  const check = (what: string, msOf: (cost: Cost) => number): void =>
+    checkFigure(
+      `${what}: ${median(({ own }) => msOf(own)).toFixed(1)} ms`,
+      median(({ own, released }) => msOf(own) / msOf(released)),
+      ` × ${RELEASE}`,
+      { atMost: MAX_RATIO },
+    );
   console.log(`${load.services} services, ${load.rate} changes per second`);
   for (const [at, role] of ["exporter", "importer"].entries())
-    check(`CPU time of the ${role}`, own.cpuMs[at]!, released.cpuMs[at]!);
-  check("median delay", own.delayMs, released.delayMs);
+    check(`CPU time of the ${role}`, ({ cpuMs }) => cpuMs[at]!);
+  check("median delay", ({ delayMs }) => delayMs);
 }
 
 async function measureFloor(demo: Demo, loads: readonly Load[]): Promise<void> {

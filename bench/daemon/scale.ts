@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Demo, RunningCluster } from "../../src/demo/demo.ts";
 import { extractRelease } from "../../test/released/source.ts";
 import { RELEASE } from "../support/bundles.ts";
-import { clusterOf, metrics, withDemo, withDemoOf } from "../support/demo.ts";
+import { clusterOf, metrics, percentile, withDemo, withDemoOf } from "../support/demo.ts";
 import { checkFigure } from "../support/goal.ts";
 import { createNamespace, exportOne, untilImported } from "../support/many-services.ts";
 import { cpuSecondsOf } from "../support/process-usage.ts";
@@ -16,6 +16,9 @@ import { cpuSecondsOf } from "../support/process-usage.ts";
 /** A cluster can export at most 10,000 services, and the demo already exports some. */
 const [IMPORTS = 9_990, ENDPOINTS = 15] = process.argv.slice(2).map(Number);
 const REST_MS = 60_000;
+/** Periodic work raises the memory for some seconds, so the memory at rest is the median of a minute. */
+const SAMPLE_COUNT = 13;
+const SAMPLE_EVERY_MS = 5_000;
 /** A namespace that only the exporter and the importer have. */
 const NAMESPACE = "many";
 /** Number of exports between two pauses. The pauses let the API servers in this process answer requests. */
@@ -46,6 +49,16 @@ async function partsOf(cluster: RunningCluster): Promise<string> {
   return `${heap}, ${mib("nodejs_external_memory_bytes")} outside of it`;
 }
 
+async function memoryAtRest(cluster: RunningCluster): Promise<Memory> {
+  const samples = [memoryOf(cluster)];
+  while (samples.length < SAMPLE_COUNT) {
+    await sleep(SAMPLE_EVERY_MS);
+    samples.push(memoryOf(cluster));
+  }
+  const resident = samples.map(({ now }) => now);
+  return { ...samples.at(-1)!, now: percentile(resident, 0.5) };
+}
+
 async function exportAll(cluster: RunningCluster): Promise<void> {
   for (let at = 0; at < IMPORTS; at += 1) {
     exportOne(cluster, at, ENDPOINTS, NAMESPACE);
@@ -71,7 +84,7 @@ async function measure(demo: Demo): Promise<Memory & { readonly halfRatio: numbe
     `  ${IMPORTS} services of ${ENDPOINTS} endpoints imported after ${(allMs / 1_000).toFixed(0)} s; ${await partsOf(importer)}`,
   );
   await sleep(REST_MS);
-  const after = memoryOf(importer);
+  const after = await memoryAtRest(importer);
   console.log(`  the importer: ${after.now.toFixed(0)} MiB, peak ${after.peak.toFixed(0)} MiB`);
   console.log(`  ${after.files.toFixed(0)} MiB of it mapped files; ${await partsOf(importer)}`);
   const { now, peak } = memoryOf(exporter);
@@ -85,7 +98,7 @@ async function measure(demo: Demo): Promise<Memory & { readonly halfRatio: numbe
 
 const own = await withDemo({}, measure);
 checkFigure("half of them have an address after", own.halfRatio, " of that time", { atMost: 0.6 });
-checkFigure("importer, 60 s after the last import", own.now, " MiB", { atMost: REST_TARGET_MIB });
+checkFigure("importer, second minute after the last import", own.now, " MiB", { atMost: REST_TARGET_MIB });
 checkFigure("importer, peak", own.peak, " MiB", { atMost: PEAK_TARGET_MIB });
 
 console.log(`The release ${RELEASE}`);
