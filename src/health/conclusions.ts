@@ -282,7 +282,7 @@ export function explainPath(
   isHeardSince: (atMs: number) => boolean,
   nowMs: number,
 ): PathEvidence | undefined {
-  const { daemons, pods, contactLostMs, state } = peer;
+  const { pods, contactLostMs, state } = peer;
   if (!showsBrokenPath(peer, control, nowMs)) {
     if (contactLostMs === undefined) return undefined;
     // After a restart, the stored evidence lasts until the first results are in.
@@ -290,10 +290,10 @@ export function explainPath(
       peer.evidence === "responsive" && !pods.hasResponded && nowMs - contactLostMs < CONFIRM_MS;
     return isRestored || outlivesDaemon(pods, peer, nowMs) ? "responsive" : undefined;
   }
-  if (peer.evidence === "unresponsive" || state === "restarting" || state === "relayed")
-    return "unresponsive";
-  const sinceMs = daemons.streak?.firstMs ?? nowMs;
-  return state === "connected" && isHeardSince(sinceMs + SETTLE_MS / 2) ? "unresponsive" : "lost";
+  if (peer.evidence === "unresponsive" || state === "restarting") return "unresponsive";
+  const sinceMs = lastStreakOf(peer)?.firstMs ?? nowMs;
+  const isInContact = state === "connected" || state === "relayed";
+  return isInContact && isHeardSince(sinceMs + SETTLE_MS / 2) ? "unresponsive" : "lost";
 }
 
 /** Whether a scope responds although gossip has lost contact with the peer. That counts for at most {@link MAX_OUTAGE_MS}. */
