@@ -226,9 +226,9 @@ export class LogSync {
       else if (message?.kind === "beacon") beacons.push(message.head);
       else records = message;
     }
-    // If the peer lacks the certificate after all, it answers records with a nack. A head alone gets no answer.
-    const needed =
-      records === undefined || this.#hasCertificateOf(records.head) ? heads : [...heads, records.head];
+    // Only a delta is repeated at once if the peer lacks the certificate after all.
+    const isKnown = records?.frame.kind === "delta" && this.#hasCertificateOf(records.head);
+    const needed = records === undefined || isKnown ? heads : [...heads, records.head];
     stream.queueCertificates(needed, this.scheduler.headsPendingOn(channel));
     if (heads.length > 0) stream.queue.push({ kind: "heads", heads: heads.map(({ signed }) => signed) });
     if (beacons.length > 0) stream.queue.push({ kind: "beacons", beacons: beacons.map(toBeacon) });
