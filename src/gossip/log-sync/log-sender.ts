@@ -64,6 +64,7 @@ export class LogSender {
   readonly #deltas: Deltas;
   readonly #limits: LogSenderLimits;
   #held: Held | undefined;
+  #requestedFrom: HeadMark | undefined;
   /** The state that the peer has once everything sent has arrived. */
   #sent: Sent | undefined;
   /** Hash (`baseOf`) of the last head that was sent. A beacon is sent only for the same head. */
@@ -92,6 +93,14 @@ export class LogSender {
 
   get held(): Held | undefined {
     return this.#held;
+  }
+
+  /**
+   * The head that the peer held at its last request, unless it has refused something since. {@link held} is less certain: it may
+   * include a beacon that the peer could not verify.
+   */
+  get requestedFrom(): HeadMark | undefined {
+    return this.#requestedFrom;
   }
 
   get isBusy(): boolean {
@@ -130,6 +139,7 @@ export class LogSender {
     const { reason, held, to } = nack;
     const wasSyncing = this.#treeSync !== undefined;
     this.restart(held);
+    this.#requestedFrom = undefined;
     this.#needsTreeSync = reason === "rootMismatch" || reason === "stagingFull";
     const isRetried = reason === "certificateUnknown" && this.#unknownLeaf !== this.#sentLeaf;
     this.#unknownLeaf = reason === "certificateUnknown" ? this.#sentLeaf : undefined;
@@ -146,6 +156,7 @@ export class LogSender {
     const sync = this.#treeSync;
     if (want.version === undefined) {
       this.restart(want.held);
+      this.#requestedFrom = want.held?.mark;
       this.#needsRecords = true;
       this.#pause = undefined;
     } else if (sync !== undefined && compareVersions(sync.state.head.head.mark, want.version) === 0) {

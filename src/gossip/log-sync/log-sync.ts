@@ -42,8 +42,6 @@ export class LogSync {
    * cluster that wrote it.
    */
   #firstDigestMs: number;
-  /** Whether the peer has ever lacked a certificate. Its logs then no longer show which certificates it has. */
-  #hasLackedCertificate = false;
 
   constructor(context: Context, incoming: IncomingLogs, peerLimits: ReceiveLimits) {
     const { logs, session } = incoming;
@@ -200,15 +198,13 @@ export class LogSync {
     return newest !== undefined && compareVersions(newest, held!.mark) === 0;
   }
 
-  /** Whether the peer holds an earlier head that was signed with the same certificate. */
+  /** Whether the peer's request shows that it has verified an earlier head with the same certificate. */
   #hasCertificateOf({ head }: VerifiedHead): boolean {
-    const held = this.scheduler.heldOf({ origin: head.cluster, scope: head.scope });
-    if (held === undefined || this.#hasLackedCertificate) return false;
-    return this.#incoming.logs.signers.isSignedAlike(head, held.mark);
+    const mark = this.scheduler.requestedFromOf({ origin: head.cluster, scope: head.scope });
+    return mark !== undefined && this.#incoming.logs.signers.isSignedAlike(head, mark);
   }
 
   #repeatCertificate(log: LogId): void {
-    this.#hasLackedCertificate = true;
     const leaf = this.#incoming.logs.get(log)?.head.head.leafSha256;
     if (leaf !== undefined) for (const stream of Object.values(this.#streams)) stream.repeatCertificate(leaf);
   }

@@ -1,3 +1,4 @@
+import type { HeadMark } from "../../model/member.ts";
 import { compareVersions, type Version } from "../../model/record.ts";
 import { compareMarks, heldOf, type LogState, prefixOf } from "../../store/log-state.ts";
 import {
@@ -61,6 +62,11 @@ export class SendScheduler {
   /** The state of a log that the peer holds; undefined if the peer has not reported it. */
   heldOf(log: LogId): Held | undefined {
     return this.#scheduled.get(logKey(log))?.sender.held ?? this.#peerHeld.get(logKey(log));
+  }
+
+  /** See {@link LogSender.requestedFrom}. */
+  requestedFromOf(log: LogId): HeadMark | undefined {
+    return this.#scheduled.get(logKey(log))?.sender.requestedFrom;
   }
 
   /** Why the peer does not accept the changes of this cluster's own log. */

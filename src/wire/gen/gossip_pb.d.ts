@@ -641,7 +641,7 @@ export declare const CertificateSchema: GenMessage<Certificate>;
 
 /**
  * Certificates for heads that follow on this stream. Each is sent at most once, unless the receiver reports it as unknown.
- * A delta may come without it, if the receiver holds an earlier head with the same certificate.
+ * A delta may come without it, if the request has named a head with the same certificate.
  *
  * @generated from message causeway.gossip.v1.Trust
  */
