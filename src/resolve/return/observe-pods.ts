@@ -50,8 +50,7 @@ export function observe(
     : assumePodsBefore(imported, now, findStoredSize(imported.cluster, policy, input));
   const { failed, deleted } = findLostPods(last, candidate, before, now);
   const known = chooseHistory(last?.size, imported.cluster, policy, before.working, input);
-  const hasLostTraffic = failed > 0 || (!serves && before.working > 0);
-  const lacksHistory = !known && !hasLostTraffic && !isEnough(before.working, before.present, rules);
+  const lacksHistory = !known && failed === 0 && !beginsHistory(before, serves, rules);
   const pods = lacksHistory ? now.present : before.present;
   return {
     size: known ?? { phase: "steady", pods, counted: pods },
@@ -64,6 +63,11 @@ export function observe(
     use: useOf(candidate),
     weight,
   };
+}
+
+/** Whether these pods show a size: enough of them work, or their tier is out although some work. */
+export function beginsHistory({ working, present }: Pods, serves: boolean, rules: FailoverRules): boolean {
+  return isEnough(working, present, rules) || (!serves && working > 0);
 }
 
 /** A new process takes the pods that Kubernetes reports as those that have worked until now, unless a stored size says less. */

@@ -2,9 +2,9 @@ import type { FailoverRules } from "../../model/failover.ts";
 import type { SizeInput } from "../../model/imported-service.ts";
 import type { ClusterSize, SizeState } from "../../model/recovery.ts";
 import type { Candidate } from "../selection/plan.ts";
-import { EPSILON, isEnough } from "../selection/tier-loads.ts";
+import { EPSILON } from "../selection/tier-loads.ts";
 import { countFading, nextSizes, passedMsOf } from "./next-sizes.ts";
-import { countForMinReady, observe, type Pods } from "./observe-pods.ts";
+import { beginsHistory, countForMinReady, observe, type Pods } from "./observe-pods.ts";
 import { SETTLE_MS } from "./settling.ts";
 import { policyHash } from "./stored-sizes.ts";
 
@@ -50,7 +50,7 @@ function sizeTier(
   }
   return observed.flatMap(({ now, lacksHistory }, at) => {
     const state = states[at]!;
-    const isUnknown = lacksHistory && !isEnough(now.working, now.present, rules);
+    const isUnknown = lacksHistory && !beginsHistory(now, serves, rules);
     return isUnknown || isAtRest(state, now)
       ? []
       : [[tier[at]!, describe(state, now, rules, input)] as const];

@@ -30,6 +30,13 @@ test("withSizes stores nothing while all pods work, or while it is unknown how m
   assert.equal(sizeAfter("rrrr", undefined, "rrrf")?.pods, 4);
 });
 
+test("withSizes begins a size at once if a few pods start to work during a hold", () => {
+  const eligibility = { kind: "recovering", untilMs: NOW_MS + 5_000, flapCount: 1 } as const;
+  const held = { ...makeCandidate(makeCluster("rf")), eligibility };
+  const [result] = withSizes([held], DEFAULT_RULES, { last: [makeCluster("ff")], ...TIME });
+  assert.partialDeepStrictEqual(result?.imported.size, { phase: "out", pods: 2 });
+});
+
 test("withSizes fades missing pods out one by one, in at most 20 steps", () => {
   for (const [pods, passedMs, expected, nextMs] of [
     [6, 119_999, 6, 120_000],
