@@ -7,7 +7,7 @@ import { routesOf } from "../../../../src/resolve/traffic/routes.ts";
 import { CART } from "../../../resolve/builders.ts";
 import { isIsolated, type Setup, type State } from "./history.ts";
 import type { Moments, Views } from "./run.ts";
-import { clustersOf, listSizes, readShares } from "./shares.ts";
+import { clustersByName, clustersOf, readShares, sizeOf } from "./shares.ts";
 import { calmSecondsOf, type Step } from "./steps.ts";
 
 /** Whether no endpoint can take over, so that the failed ones are used again. Without a policy, no cluster needs a tier. */
@@ -137,6 +137,9 @@ function hasSilentMarks({ state }: Step): boolean {
 /** Whether starting pods have entered the size while a check kept their tier out, and cannot fade out. */
 export function keepsFirstPods({ rules }: Setup, { state }: Step, paused: Views, unchecked: Views): boolean {
   const hasStartingPod = state.clusters.some(({ pods }) => pods.some((pod) => pod.state === "unready"));
-  const sizes = listSizes(unchecked);
-  return rules?.returnMs === 0 && hasStartingPod && listSizes(paused).some((pods, at) => pods > sizes[at]!);
+  const others = clustersByName(unchecked);
+  const isLarger = [...clustersByName(paused)].some(
+    ([name, each]) => sizeOf(each) > sizeOf(others.get(name) ?? each),
+  );
+  return rules?.returnMs === 0 && hasStartingPod && isLarger;
 }

@@ -31,7 +31,7 @@ import {
   type State,
 } from "./history.ts";
 import { type Moments, Run, type Views } from "./run.ts";
-import { clustersOf, listSizes, OUTSIDE, readShares, type Shares } from "./shares.ts";
+import { clustersByName, clustersOf, OUTSIDE, readShares, type Shares, sizeOf } from "./shares.ts";
 import { calmSecondsOf, randomSteps, type Step } from "./steps.ts";
 
 const STEPS = 30;
@@ -175,9 +175,10 @@ function isFrozenSilence({ loses, isSilence = false, state }: Step, { rules }: S
 }
 
 function checkSizesStay({ before, first }: Moments): void {
-  const now = listSizes(first);
-  for (const [at, { cluster, size }] of clustersOf(before).entries())
-    if (size !== undefined && size.counted > size.present) assert.ok(now[at]! >= size.pods, cluster);
+  const now = clustersByName(first);
+  for (const [name, { size }] of clustersByName(before))
+    if (size !== undefined && size.counted > size.present)
+      assert.ok(now.has(name) && sizeOf(now.get(name)!) >= size.pods, name);
 }
 
 function assertSame(actual: Shares, expected: Shares): void {

@@ -36,10 +36,17 @@ export function clustersOf(views: Views): readonly ImportedCluster[] {
   ]);
 }
 
+/** The clusters of all views by a name that stays the same, even if one result has no plan for outside clients. */
+export function clustersByName(views: Views): ReadonlyMap<string, ImportedCluster> {
+  const named = new Map<string, ImportedCluster>();
+  for (const [name, { clusters, outsideClusters = [] }] of views) {
+    for (const each of clusters) named.set(`${name}: ${each.cluster}`, each);
+    for (const each of outsideClusters) named.set(`${name}, ${OUTSIDE}: ${each.cluster}`, each);
+  }
+  return named;
+}
+
 /** A result leaves out a size that equals the number of pods. */
-export function listSizes(views: Views): readonly number[] {
-  return clustersOf(views).map(
-    ({ size, backingPods, endpoints }) =>
-      size?.pods ?? backingPods?.total ?? endpoints.filter(({ endpoint }) => isPresent(endpoint)).length,
-  );
+export function sizeOf({ size, backingPods, endpoints }: ImportedCluster): number {
+  return size?.pods ?? backingPods?.total ?? endpoints.filter(({ endpoint }) => isPresent(endpoint)).length;
 }
