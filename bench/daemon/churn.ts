@@ -20,8 +20,8 @@ const NAMESPACE = "many";
 const ENDPOINTS = 10;
 /** Up to this rate, both versions run at the same time, so that a busy machine slows both. Above it, they would compete for two cores. */
 const MAX_SHARED_RATE = 20;
-/** Measurements at different times differ by a fifth, so the versions take turns this often, and the median ratio counts. */
-const TURNS = 3;
+/** Two processes of one version can differ by a fifth. So each run starts new ones, and the median ratio counts. */
+const RUNS = 3;
 /** A change causes work for this long, because a condition gets the new number of endpoints after 30 s. */
 const FOLLOW_UP_SECONDS = 32;
 /** Limit of the CPU time and the delay, as a multiple of those of the last release. */
@@ -118,34 +118,28 @@ async function measureDaemons(demo: Demo, load: Load): Promise<Cost> {
   return cost;
 }
 
-async function measureBoth(ownDemo: Demo, releasedDemo: Demo, load: Load): Promise<readonly Comparison[]> {
-  if (load.rate <= MAX_SHARED_RATE) {
-    const [own, released] = await Promise.all([
-      measureDaemons(ownDemo, load),
-      // Half an interval lets the changes of the two versions alternate.
-      sleep(500 / load.rate).then(() => measureDaemons(releasedDemo, load)),
-    ]);
-    return [{ own, released }];
-  }
-  const turns: Comparison[] = [];
-  while (turns.length < TURNS)
-    turns.push({
-      own: await measureDaemons(ownDemo, load),
-      released: await measureDaemons(releasedDemo, load),
-    });
-  return turns;
+async function compare(ownDemo: Demo, releasedDemo: Demo, load: Load): Promise<Comparison> {
+  const measuring = measureDaemons(ownDemo, load);
+  // Half an interval lets the changes of the two versions alternate.
+  await (load.rate > MAX_SHARED_RATE ? measuring : sleep(500 / load.rate));
+  const [own, released] = await Promise.all([measuring, measureDaemons(releasedDemo, load)]);
+  return { own, released };
 }
 
-async function compare(ownDemo: Demo, releasedDemo: Demo, load: Load): Promise<void> {
-  const turns = await measureBoth(ownDemo, releasedDemo, load);
-  const median = (figureOf: (turn: Comparison) => number) => percentile(turns.map(figureOf), 0.5);
-  const check = (what: string, msOf: (cost: Cost) => number): void =>
+function checkRuns(load: Load, runs: readonly Comparison[]): void {
+  const check = (what: string, msOf: (cost: Cost) => number): void => {
+    const times = runs.map(({ own }) => msOf(own));
+    const ratios = runs.map(({ own, released }) => msOf(own) / msOf(released));
     checkFigure(
-      `${what}: ${median(({ own }) => msOf(own)).toFixed(1)} ms`,
-      median(({ own, released }) => msOf(own) / msOf(released)),
+      `${what}: ${percentile(times, 0.5).toFixed(1)} ms`,
+      percentile(ratios, 0.5),
       ` × ${RELEASE}`,
-      { atMost: MAX_RATIO },
+      {
+        atMost: MAX_RATIO,
+      },
     );
+    console.log(`    each run: ${ratios.map((ratio) => ratio.toFixed(2)).join(", ")}`);
+  };
   console.log(`${load.services} services, ${load.rate} changes per second`);
   for (const [at, role] of ["exporter", "importer"].entries())
     check(`CPU time of the ${role}`, ({ cpuMs }) => cpuMs[at]!);
@@ -183,11 +177,15 @@ const seconds = integer("--seconds", values.seconds, 1, 600);
 using bundles = await buildBundles();
 for (const services of serviceCounts) {
   const loads = rates.map((rate) => ({ services, rate, seconds }));
-  await withDemoOf(bundles.own, async (own) => {
-    await withDemoOf(bundles.released, async (released) => {
-      await Promise.all([prepare(own, services), prepare(released, services)]);
-      for (const load of loads) await compare(own, released, load);
+  const results = new Map(loads.map((load): [Load, Comparison[]] => [load, []]));
+  for (let run = 1; run <= RUNS; run += 1)
+    await withDemoOf(bundles.own, async (own) => {
+      await withDemoOf(bundles.released, async (released) => {
+        await Promise.all([prepare(own, services), prepare(released, services)]);
+        for (const [load, runs] of results) runs.push(await compare(own, released, load));
+      });
+      if (run < RUNS) return;
+      for (const [load, runs] of results) checkRuns(load, runs);
+      await measureFloor(own, loads);
     });
-    await measureFloor(own, loads);
-  });
 }
