@@ -5,6 +5,7 @@ import { after, test } from "node:test";
 import type { Result } from "../../src/health/handshake/result.ts";
 import * as stored from "../../src/kubernetes/clusterset-member/stored-health.ts";
 import type { ClusterSetMemberObject } from "../../src/kubernetes/objects/types.ts";
+import type { JsonObject } from "../../src/text/json.ts";
 import * as records from "../../src/wire/services/service-record.ts";
 import * as worlds from "../health/world.ts";
 import { CART, EAST, makeState, WEST } from "../resolve/builders.ts";
@@ -54,8 +55,8 @@ test("a path that version 0.2.0 has stored as broken is lost with gossip, unless
   const evidenceOf = (verdict: string, brokenAt: string, health = {}) => {
     const condition = { type: "PodsReachable", status: "False", reason: "Unresponsive" };
     const conditions = [{ ...condition, lastTransitionTime: `2026-01-01T${brokenAt}Z` }];
-    const status = { verdict, since: "2026-01-01T09:00:00Z", conditions, health };
-    return stored.readStoredHealth({ status } as unknown as ClusterSetMemberObject).evidence;
+    const status: JsonObject = { verdict, since: "2026-01-01T09:00:00Z", conditions, health };
+    return stored.readStoredHealth({ status } as ClusterSetMemberObject).evidence;
   };
   assert.equal(evidenceOf("unreachable", "08:59:55"), "lost");
   assert.equal(evidenceOf("unreachable", "08:58:00"), "unresponsive");
