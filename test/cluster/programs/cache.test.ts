@@ -65,3 +65,12 @@ test("cached removes folders that were unused for a month when it creates a new 
   await cached("etcd-3", fill);
   assert.deepEqual(folders().toSorted(), ["etcd-2", "etcd-3"]);
 });
+
+test("cached keeps a running build whose folder has the time of an old archive", async () => {
+  const folder = await cached("base-layer", async (into) => {
+    utimesSync(into, 0, 0);
+    await cached("etcd-1", fill);
+    await fill(into);
+  });
+  assert.equal(readFileSync(join(folder, "program"), "utf8"), "content");
+});

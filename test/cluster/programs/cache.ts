@@ -1,7 +1,7 @@
 import {
   existsSync,
   mkdirSync,
-  mkdtempSync,
+  mkdtempDisposableSync,
   readdirSync,
   renameSync,
   rmSync,
@@ -31,17 +31,21 @@ export async function cached(key: string, make: (into: string) => Promise<void>)
   if (!existsSync(folder)) {
     mkdirSync(cache, { recursive: true });
     removeUnused(cache);
-    const fresh = mkdtempSync(join(cache, "building-"));
-    try {
-      await make(fresh);
-      moveIntoPlace(fresh, folder);
-    } finally {
-      rmSync(fresh, { recursive: true, force: true });
-    }
+    // Unpacking an archive can give a folder an old time. The outer folder keeps a parallel build from removing it as unused.
+    using building = mkdtempDisposableSync(join(cache, "building-"));
+    const fresh = join(building.path, "result");
+    mkdirSync(fresh);
+    await make(fresh);
+    markAsUsed(fresh);
+    moveIntoPlace(fresh, folder);
   }
+  markAsUsed(folder);
+  return folder;
+}
+
+function markAsUsed(folder: string): void {
   const now = new Date();
   utimesSync(folder, now, now);
-  return folder;
 }
 
 function moveIntoPlace(fresh: string, folder: string): void {
