@@ -12,7 +12,7 @@ import type { buildStatus } from "../src/http/status/status.ts";
 import { parseClusterId } from "../src/model/names.ts";
 import { until } from "./support/until.ts";
 
-const MAIN = new URL("../src/main.ts", import.meta.url).pathname;
+const MAIN = `${import.meta.dirname}/../src/main.ts`;
 
 type Status = ReturnType<typeof buildStatus>;
 

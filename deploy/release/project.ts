@@ -39,7 +39,13 @@ export async function runTool(program: string, args: readonly string[], cwd = PR
 
 /** Copies the files that the code needs and the bundler does not write, such as manifests and the status page. */
 export function copyAssets(into: string): void {
-  const exclude = ["**/*.ts", "src/**/*.md", "src/cli/*causeway", "src/**/tsconfig*", "deploy/Dockerfile*"];
+  const exclude = [
+    "**/*.ts",
+    "src/**/*.md",
+    "src/cli/{*causeway,node}",
+    "src/**/tsconfig*",
+    "deploy/Dockerfile*",
+  ];
   for (const file of globSync("{src,deploy}/**/{*,.*}", { cwd: PROJECT, exclude })) {
     // The charts contain symbolic links, which npm would omit.
     if (!lstatSync(join(PROJECT, file)).isDirectory())

@@ -26,7 +26,7 @@ function buildPrevious(): Promise<string> {
     await runTool("git", ["archive", `--output=${folder}/source.tar`, PREVIOUS]);
     const build = `tar -xf ../source.tar
       npm ci --ignore-scripts --prefer-offline --no-audit
-      node_modules/.bin/node deploy/release/root-files.ts ../image`;
+      node_modules/node-linux-${process.arch}/bin/node deploy/release/root-files.ts ../image`;
     await runTool("sh", ["-ec", build], `${folder}/source`);
   });
 }
