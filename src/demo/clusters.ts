@@ -27,11 +27,13 @@ export interface DemoPorts {
   readonly api: number;
   readonly gossip: number;
   readonly http: number;
+  /** The simulated client pod, which sends requests for the user. */
+  readonly client: number;
 }
 
 export const DEFAULT_PORT_BASE = 5_300;
 /** Each port is the sum of the port base, one of these offsets and the number of the cluster, which starts from 1. */
-const OFFSETS = { dns: 0, api: 1_000, gossip: 2_000, http: 3_000 } as const;
+const OFFSETS = { dns: 0, client: 500, api: 1_000, gossip: 2_000, http: 3_000 } as const;
 /** Peers connect to a daemon through a proxy (`links.ts`). The daemon's gossip port is the proxy's port plus this offset. */
 const DAEMON_OFFSET = 50;
 /** Difference between the ports of successive replicas. */
@@ -77,6 +79,7 @@ export function demoClusters(portBase: number, places = PLACES): readonly DemoCl
         api: portBase + OFFSETS.api + number,
         gossip: portBase + OFFSETS.gossip + number,
         http: portBase + OFFSETS.http + number,
+        client: portBase + OFFSETS.client + number,
       },
     };
   });
@@ -87,8 +90,8 @@ export function portBehind(gossip: number): number {
   return gossip + DAEMON_OFFSET;
 }
 
-/** Ports of a replica. All replicas use the same API server. */
-export function replicaPorts({ dns, api, gossip, http }: DemoPorts, replica: number): DemoPorts {
+/** Ports of a replica. All replicas use the same API server and client. */
+export function replicaPorts({ dns, api, gossip, http, client }: DemoPorts, replica: number): DemoPorts {
   const offset = REPLICA_OFFSET * replica;
-  return { dns: dns + offset, api, gossip: gossip + offset, http: http + offset };
+  return { dns: dns + offset, api, gossip: gossip + offset, http: http + offset, client };
 }

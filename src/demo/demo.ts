@@ -19,6 +19,9 @@ import { claimFolder } from "./folder-lock.ts";
 import { inFile, readState, writeState } from "./kept-state.ts";
 import { Links } from "./links.ts";
 import { DEMO_HOST, requireFreePorts } from "./ports.ts";
+import { Power } from "./power.ts";
+import { Client } from "./requests/client.ts";
+import { serveClient } from "./requests/client-server.ts";
 import { annotateNamespace, seedCrds, seedExample, seedRbac } from "./seed.ts";
 
 export interface DemoOptions {
@@ -100,7 +103,12 @@ export async function startDemo(options: DemoOptions): Promise<Demo> {
     return { ...required(all[0]), others: all.slice(1) };
   });
   if (options.hasLinks) parts.use(await openLinks(running, `${folder}/links`));
-  parts.use(serveCommands(running, folder));
+  const power = parts.use(
+    new Power(`${folder}/power`, new Map(running.map((each) => [each.id, daemonsOf(each)]))),
+  );
+  for (const cluster of running)
+    parts.use(await serveClient(new Client(cluster, running, power), cluster.ports.client));
+  parts.use(serveCommands(running, power, folder));
   const opened = parts.move();
   const claimed = claims.move();
   return {
@@ -116,7 +124,7 @@ export async function startDemo(options: DemoOptions): Promise<Demo> {
 }
 
 /** Makes the daemons reachable for commands such as `causeway status`, and lets `causeway game-day` request failures. */
-function serveCommands(running: readonly RunningCluster[], folder: string): Faults {
+function serveCommands(running: readonly RunningCluster[], power: Power, folder: string): Faults {
   const targets = running.map((cluster) => {
     const {
       id,
@@ -125,9 +133,13 @@ function serveCommands(running: readonly RunningCluster[], folder: string): Faul
     const replicas = [cluster, ...cluster.others];
     const urls = replicas.map(({ ports }, replica) => `${id}-${replica}=http://${DEMO_HOST}:${ports.http}`);
     annotateNamespace(storage, { [STATUS_URLS_ANNOTATION]: urls.join(",") });
-    return { id, storage, daemons: replicas.map(({ daemon }) => daemon) };
+    return { id, storage, daemons: daemonsOf(cluster) };
   });
-  return new Faults(targets, folder);
+  return new Faults(targets, power, folder);
+}
+
+function daemonsOf(cluster: RunningCluster): readonly DaemonProcess[] {
+  return [cluster, ...cluster.others].map(({ daemon }) => daemon);
 }
 
 function openLinks(running: readonly RunningCluster[], folder: string): Promise<Links> {

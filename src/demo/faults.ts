@@ -6,6 +6,7 @@ import { messageOf } from "../model/errors.ts";
 import { FAULT_ANNOTATION, FAULT_STATE_ANNOTATION, NO_FAULT } from "./cli-annotations.ts";
 import { credentialFiles } from "./credentials.ts";
 import type { DaemonProcess } from "./daemon-process.ts";
+import type { Power } from "./power.ts";
 import { annotateNamespace, DAEMON_NAMESPACE } from "./seed.ts";
 
 export interface FaultTarget {
@@ -17,13 +18,15 @@ export interface FaultTarget {
 /** Injects the faults that `causeway game-day` requests with an annotation, one at a time. */
 export class Faults implements AsyncDisposable {
   readonly #targets: readonly FaultTarget[];
+  readonly #power: Power;
   readonly #folder: string;
   readonly #subscriptions = new DisposableStack();
   #undo = new DisposableStack();
   #queue = Promise.resolve();
 
-  constructor(targets: readonly FaultTarget[], folder: string) {
+  constructor(targets: readonly FaultTarget[], power: Power, folder: string) {
     this.#targets = targets;
+    this.#power = power;
     this.#folder = folder;
     for (const { storage } of targets) this.#watch(storage);
   }
@@ -57,7 +60,7 @@ export class Faults implements AsyncDisposable {
     previous.dispose();
     const [kind, name = "", peer = ""] = request.split(" ");
     if (kind === "zone") this.#failZone(name);
-    else if (kind === "cluster") this.#pause(this.#find(name));
+    else if (kind === "cluster") this.#cutPower(this.#find(name));
     else if (kind === "link") this.#cutLink(this.#find(name), this.#find(peer));
     else if (kind === "certificate") await this.#expireCertificate(this.#find(name));
     else if (kind !== NO_FAULT)
@@ -86,11 +89,9 @@ export class Faults implements AsyncDisposable {
     setReady("Unknown");
   }
 
-  #pause({ daemons }: FaultTarget): void {
-    for (const daemon of daemons) {
-      this.#undo.defer(() => daemon.kill("SIGCONT"));
-      daemon.kill("SIGSTOP");
-    }
+  #cutPower({ id }: FaultTarget): void {
+    this.#undo.defer(() => this.#power.set(id, true));
+    this.#power.set(id, false);
   }
 
   #cutLink(one: FaultTarget, other: FaultTarget): void {

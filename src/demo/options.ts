@@ -15,7 +15,8 @@ export const DEMO_HELP = `Runs three Kubernetes clusters on this machine, each w
 
 Usage: ${DEMO_COMMAND} [--port-base N] [--replicas N] [--keep-state | --separate]
 
-  --port-base N   DNS at N+1 to N+3, APIs at N+1001 on, gossip at N+2001 on, HTTP at N+3001 on (default ${DEFAULT_PORT_BASE})
+  --port-base N   DNS at N+1 to N+3, clients at N+501 on, APIs at N+1001 on, gossip at N+2001 on,
+                  HTTP at N+3001 on (default ${DEFAULT_PORT_BASE})
   --replicas N    replicas of each daemon, 1 to ${MAX_REPLICAS}; the ports of each replica are 10 higher (default 1)
   --keep-state    restore the clusters from the last demo with --keep-state, and save them at the end. Without this option, the demo
                   starts with new clusters and deletes a saved state

@@ -8,7 +8,6 @@ import { untilReady } from "../../src/demo/ready.ts";
 import { walkthrough } from "../../src/demo/walkthrough.ts";
 import { followPage } from "../support/samples.ts";
 import { startDemoOnFreePorts } from "../support/start-demo.ts";
-import { until } from "../support/until.ts";
 import { adaptTo, runInShell } from "./documents.ts";
 import { findKubectl } from "./kubectl.ts";
 
@@ -18,10 +17,7 @@ const EXPORT_KUBECONFIG = "export KUBECONFIG=.causeway/kubeconfig\n";
 /** Returns the commands that the demo prints. They are the indented lines of its output. */
 function printedCommands(demo: Demo): string {
   const lines = walkthrough(demo, 1).split("\n");
-  return lines
-    .filter((line) => line.startsWith("  "))
-    .map((line) => line.replace(/^ {2}export KUBECONFIG=.*/, EXPORT_KUBECONFIG.trim()))
-    .join("\n");
+  return lines.filter((line) => line.startsWith("  ")).join("\n");
 }
 
 for (const replicas of [1, 2])
@@ -45,17 +41,13 @@ for (const replicas of [1, 2])
     });
 
     test("the link that the demo prints leads to the status page", async () => {
-      const response = await fetch(/http:\S+/.exec(walkthrough(demo, 1))![0]);
+      const response = await fetch(/(?<=Status page: )\S+/.exec(walkthrough(demo, 1))![0]);
       assert.match(await response.text(), /^<!doctype html>/i);
     });
 
-    test("every command that the demo prints succeeds", async () => {
-      const pidOfWest = () => demo.clusters.find(({ id }) => id === "west")?.daemon.pid;
-      const before = pidOfWest();
+    test("the commands that the demo prints show an answer of east, a failure, and an answer of west", async () => {
       const printed = await runInShell(folder, kubectl, printedCommands(demo));
-      assert.match(printed, /^west +unreachable/m);
-      // The last command restarts the daemon: the next commands need its new process id.
-      await until("west's daemon has restarted", () => pidOfWest() !== before);
+      assert.match(printed, /^Hello from east: .*east, which has no power.*Hello from west: /s);
     });
   });
 

@@ -6,8 +6,8 @@ import type { Demo } from "../../src/demo/demo.ts";
 /** Runs the commands of a document as a reader would paste them. */
 
 const PROJECT = fileURLToPath(new URL("../..", import.meta.url));
-const FIRST_PORT = /\b(53|63|73|83)0([123])\b/g;
-const PORT_KINDS = { 53: "dns", 63: "api", 73: "gossip", 83: "http" } as const;
+const FIRST_PORT = /\b(53|58|63|73|83)0([123])\b/g;
+const PORT_KINDS = { 53: "dns", 58: "client", 63: "api", 73: "gossip", 83: "http" } as const;
 const RUN_TIMEOUT_MS = 120_000;
 
 /**

@@ -37,9 +37,9 @@ function facts({ clusters, kubeconfig }: Demo) {
 
 test("startDemo creates the examples so that kubectl apply does not change them", async () => {
   await using demo = await start({});
-  const tooLong = walkthrough(demo, 1)
-    .split("\n")
-    .filter((line) => line.length > 110 && !line.includes(basename(folder)));
+  const banner = walkthrough(demo, 1).split("\n");
+  assert.ok(banner.length < 24);
+  const tooLong = banner.filter((line) => line.length > 80 && !line.includes(basename(folder)));
   assert.deepEqual(tooLong, [], "the demo's output fits into a terminal, except for the user's paths");
   const storage = demo.clusters[0]?.api.storage;
   const { annotations } = storage?.get(SERVICES, { namespace: "shop", name: "cart" })?.metadata ?? {};

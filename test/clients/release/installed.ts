@@ -33,7 +33,10 @@ export async function expectWorkingDemo(
   const text = await readUntil(demo, "Ctrl-C stops the demo.");
   const pids = [...text.matchAll(/pid (\d+)/g)].map(([, pid]) => Number(pid));
   assert.equal(pids.length, 3);
-  assert.match(text, /apply -f \.causeway\/examples\/orders-export\.yaml/);
+  assert.match(text, /the files in \.causeway\/examples$/m);
+  await eventually(async () =>
+    assert.match(await (await fetch(/http:\S+/.exec(text)![0])).text(), /^Hello from /),
+  );
   const resolver = new Resolver();
   resolver.setServers([`127.0.0.1:${ports.dns}`]);
   // On a busy machine, the daemon can lose its peers for a moment.
