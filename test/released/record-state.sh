@@ -80,6 +80,21 @@ kubectl --context east -n shop annotate serviceexport mail causeway.dev/term=0
 # north reaches the pods of east at another range.
 kubectl --context north patch csm east --type merge -p '{"spec":{"translatedRanges":[{"from":"10.10.0.0/16","to":"10.201.0.0/16"}]}}'
 
+restart_with() { # CLUSTER SETTING VALUE
+  sed -i "/^$2:/d" ".causeway/$1/daemon.yaml"
+  echo "$2: $3" >> ".causeway/$1/daemon.yaml"
+  kill "$(grep 'daemon starting' ".causeway/$1/daemon.log" | tail -n 1 | sed -E 's/.*"pid":([0-9]+).*/\1/')"
+  sleep 20
+}
+
+# east serves outside clients, and north loses the only node of a second zone.
+printf '%s\n' 'apiVersion: v1' 'kind: Node' \
+  'metadata: {name: north-2, labels: {topology.kubernetes.io/region: us, topology.kubernetes.io/zone: us-b}}' |
+  kubectl --context north apply -f -
+restart_with east outside \
+  "{listen: '127.0.0.1:0', zone: global.example.com, nameServers: [ns.example.com], namespaces: [shop], allow: [127.0.0.0/8]}"
+kubectl --context north delete node north-2
+
 # In east: a return of search with one of six pods, and the hold of stock after a failure. West drains drafts, and pauses its checks.
 pods() { # CLUSTER NAME NETWORK READY…
   local cluster=$1 name=$2 network=$3 host=0
@@ -102,6 +117,9 @@ for name in search stock drafts; do
   pods east $name 10.10.$((subnet += 1)) true true true true true true
   pods west $name 10.20.$subnet true true true true true true
 done
+for cluster in east west; do
+  kubectl --context $cluster -n shop patch serviceexport search --type merge -p '{"spec":{"exportedAnnotations":{"dns.causeway.dev/outside":"Pods"}}}'
+done
 policy() {
   printf '%s\n' 'apiVersion: causeway.dev/v1alpha1' 'kind: FailoverPolicy' "metadata: {name: $1, namespace: shop}" \
     "spec: {targetRef: {name: $1}, hold: {$2}}" | kubectl --context east apply -f -
@@ -117,12 +135,7 @@ src/cli/causeway drain west --service shop/drafts --contexts east,west,north --y
 kubectl --context west patch csm west --type merge -p '{"spec":{"pause":{"reason":"a test of the upgrade"}}}'
 
 # Results of the path check, which connects only to loopback addresses in the demo. At the end, north advertises a closed port.
-restart_with_checks() {
-  sed -i '/^checks:/d' ".causeway/$1/daemon.yaml"
-  echo "checks: {listen: '127.0.0.1:$2', advertise: ['127.0.0.1:$3']}" >> ".causeway/$1/daemon.yaml"
-  kill "$(grep 'daemon starting' ".causeway/$1/daemon.log" | tail -n 1 | sed -E 's/.*"pid":([0-9]+).*/\1/')"
-  sleep 20
-}
+restart_with_checks() { restart_with "$1" checks "{listen: '127.0.0.1:$2', advertise: ['127.0.0.1:$3']}"; }
 restart_with_checks east 9301 9301
 restart_with_checks west 9302 9302
 restart_with_checks north 9303 9303
