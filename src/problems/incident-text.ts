@@ -49,9 +49,9 @@ function effectOf({ code, effect }: Problem): Effect | undefined {
   return effect ?? kindOf(code).effect;
 }
 
-/** For example `Traffic of shop/cart has moved`. */
+/** For example `New connections to shop/cart have moved`. Open connections stay where they are. */
 export function movedText(services: readonly string[]): string {
-  return `Traffic of ${namesText(services)} has moved`;
+  return `New connections to ${namesText(services)} have moved`;
 }
 
 export function objectsText(problems: readonly Problem[]): string {

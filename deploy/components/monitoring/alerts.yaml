@@ -77,7 +77,7 @@ spec:
           labels: { severity: warning, namespace: "{{ $labels.service_namespace }}" }
           annotations:
             summary: "{{ if $labels.service_name }}Service {{ $labels.service_namespace }}/{{ $labels.service_name }} has used a later tier for an hour{{ else }}Imported services that have used a later tier for an hour: {{ $value }}{{ end }}"
-            description: An earlier tier exports it and is not drained, but gets no traffic. The service may have no standby left. `kubectl causeway explain NAMESPACE/SERVICE` gives the reason.
+            description: An earlier tier exports it and is not drained, but gets no new connections. The service may have no standby left. `kubectl causeway explain NAMESPACE/SERVICE` gives the reason.
             runbook_url: deploy/runbooks/services/CausewayServiceFailedOver.md
         - alert: CausewayEndpointsLeftOut
           expr: max without (state) (causeway:state:sustained{state="endpoints_left_out"})
@@ -85,7 +85,7 @@ spec:
           labels: { severity: warning, namespace: "{{ $labels.service_namespace }}" }
           annotations:
             summary: "Ready endpoints of {{ if $labels.service_name }}{{ $labels.service_namespace }}/{{ $labels.service_name }} in {{ end }}cluster {{ $labels.peer }} that do not answer probes from here: {{ $value }}"
-            description: Other endpoints have their traffic. Possible causes are a node without network, a NetworkPolicy and a pod that hangs; `kubectl causeway explain NAMESPACE/SERVICE` names the endpoints.
+            description: New connections go to other endpoints; open ones stay. Possible causes are a node without network, a NetworkPolicy and a pod that hangs; `kubectl causeway explain NAMESPACE/SERVICE` names the endpoints.
             runbook_url: deploy/runbooks/services/CausewayEndpointsLeftOut.md
         - alert: CausewayDaemonDown
           expr: sum by (cluster) (up{job=~".*causeway.*"}) == 0
@@ -164,7 +164,7 @@ spec:
           labels: { severity: warning }
           annotations:
             summary: Cluster {{ $labels.peer }} is unreachable
-            description: Its endpoints are used only for services that have no others. `kubectl causeway status` shows the cause and the last connection error.
+            description: New connections go there only for services that have no other endpoints; open ones stay. `kubectl causeway status` shows the cause and the last connection error.
             runbook_url: deploy/runbooks/peers/CausewayPeerSilent.md
         - alert: CausewayPeerLags
           expr: max by (cluster, peer) (causeway_peer_lag_seconds) > 30

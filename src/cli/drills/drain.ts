@@ -5,7 +5,12 @@ import { parseClusterId, type ServiceName } from "../../model/names.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { allForecastLines, type ForecastReport, readForecasts } from "../inspect/forecast.ts";
 import { daemonTimeMs } from "../inspect/status-report.ts";
-import { type Cluster, identifyClusters, membersWithoutContext } from "../operate/clusterset.ts";
+import {
+  type Cluster,
+  identifyClusters,
+  membersWithoutContext,
+  unaskedLines,
+} from "../operate/clusterset.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
 import { parseDurationMs } from "../operate/flags.ts";
 import { worstOf } from "../operate/health.ts";
@@ -25,9 +30,11 @@ import {
 } from "./export-drain.ts";
 import { LOAD_HELP, LOAD_OPTIONS, parseMaxLoad, whyTooMuchLoad } from "./load-limit.ts";
 import { drainStateLine, readDrainStates, writeDrain } from "./member-drain.ts";
+import { openConnectionLines, readOpenConnections } from "./open-connections.ts";
 
-const HELP = `Moves traffic away from a cluster. It first predicts the effect in each context, and changes nothing if a service
-has no other cluster to go to. It warns if the remaining pods would get much more load.
+const HELP = `Moves new connections away from a cluster. It first predicts the effect in each context, and changes nothing if a
+service has no other cluster to go to. It warns if the remaining pods would get much more load. It ends with the step
+that moves the open connections, and does not run it.
 
 Usage: causeway drain CLUSTER [--service SERVICE] [--for TIME] [--reason TEXT] [OPTION …]
 
@@ -135,9 +142,23 @@ export const command: Command = defineCommand({
       predicted === "ok" && outdated.length === 0 ? "ok" : "warning",
     ]);
     const changed = targets.map(({ daemon }) => daemon.context);
-    await output.result("drain", { health, ...named, changed, forecasts, clusters }, () => [
+    const unconfirmed = membersWithoutContext(all).filter((id) => id !== cluster);
+    const isFollowed =
+      !values.local && outdated.length === 0 && clusters.every((each) => each.health === "ok");
+    const attached = forecasts.flatMap((each) => (each.error === undefined ? (each.staying ?? []) : []));
+    const openConnections = isFollowed
+      ? await readOpenConnections(session, targets[0]!, service, attached)
+      : undefined;
+    const result = { health, ...named, changed, forecasts, clusters, unconfirmed, openConnections };
+    await output.result("drain", result, () => [
       ...clusters.map((state) => drainStateLine(state, subject, outdated)),
-      `Open connections to ${subject} stay until their clients or pods close them.`,
+      ...unaskedLines(
+        unconfirmed,
+        values.local
+          ? "this drain does not apply there"
+          : "a cluster follows once its daemon receives the drain",
+      ),
+      ...openConnectionLines(session, subject, openConnections, changed[0]!, unconfirmed),
     ]);
     return health;
   },

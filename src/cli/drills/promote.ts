@@ -1,10 +1,16 @@
 import { DaemonError } from "../../model/errors.ts";
 import { parseClusterId, type ServiceName } from "../../model/names.ts";
+import { namesText } from "../../problems/incident-text.ts";
 import { type PromotionForecast, promotionForecastText } from "../../resolve/what-if-promoted.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { escapeStrings } from "../../text/safe-text.ts";
 import { countAllClients, isOverloaded } from "../inspect/forecast.ts";
-import { type Cluster, checkOneClusterset, membersWithoutContext } from "../operate/clusterset.ts";
+import {
+  type Cluster,
+  checkOneClusterset,
+  membersWithoutContext,
+  unaskedLines,
+} from "../operate/clusterset.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.ts";
 import { type DaemonClient, parseResponse } from "../operate/daemon-client.ts";
 import { type Health, worstOf } from "../operate/health.ts";
@@ -12,14 +18,16 @@ import { listServices, resolveService, withServiceSuggestion } from "../operate/
 import { type Answer, equalAnswerLines, oneLine } from "../operate/session.ts";
 import { MARKS } from "../operate/text.ts";
 import { LOAD_HELP, LOAD_OPTIONS, parseMaxLoad, whyTooMuchLoad } from "./load-limit.ts";
+import { CLIENTS_PAGE } from "./open-connections.ts";
 import { type PromotionPlan, planPromotion, type Site } from "./promotion-plan.ts";
 import { type Confirmation, judgeConfirmation, listUnknownTerms, pending } from "./promotion-result.ts";
 import { readExplanation, writePromotion } from "./promotion-steps.ts";
 
-const HELP = `Makes one cluster the primary of a service: clients in all clusters use only its endpoints, until the next promotion.
+const HELP = `First stop the writes in the old primary, and close its connections: Causeway does not fence.
+
+Makes one cluster the primary of a service: clients in all clusters use only its endpoints, until the next promotion.
 It predicts the effect in each context, raises the term of the primary's export, and confirms that each context follows.
 For the present primary, it only confirms. The first promotion also needs the context of the oldest export.
-Open connections stay, so a database needs its own fencing.
 
 Usage: causeway promote NAMESPACE/NAME --to CLUSTER [OPTION …]
        causeway promote NAMESPACE/NAME --clear [OPTION …]
@@ -59,6 +67,12 @@ export const command: Command = defineCommand({
     const answers = await session.queryAll((daemon) => readSite(daemon, service, to));
     const sites = answers.filter((answer) => answer.error === undefined);
     checkOneClusterset(sites);
+    const replaced = to === undefined ? "" : namesText(listReplaced(sites, to));
+    if (replaced !== "")
+      output.progress(
+        `First stop the writes in ${replaced}, and close the connections there: Causeway does not fence. Then make the copy in ${to} writable.`,
+        "",
+      );
     const forecasts = listForecasts(answers);
     if (forecasts.length > 0) output.progress(...equalAnswerLines(forecasts, forecastLines), "");
     if (sites.length === 0)
@@ -115,13 +129,15 @@ export const command: Command = defineCommand({
       },
     );
     const unconfirmed = membersWithoutContext(sites);
-    if (unconfirmed.length > 0)
-      remarks.unshift(
-        `Not confirmed in ${unconfirmed.join(", ")}: a cluster follows once its daemon receives the term, unless it has a higher one.`,
-      );
-    if (!plan.isRepeated && to !== undefined)
+    remarks.unshift(
+      ...unaskedLines(
+        unconfirmed,
+        "a cluster follows once its daemon receives the term, unless it has a higher one",
+      ),
+    );
+    if (replaced !== "")
       remarks.push(
-        `Open connections to other clusters than ${to} stay until their clients or pods close them.`,
+        `Open connections to ${replaced} stay. If the copy there still runs, close them now, and keep it from accepting writes: ${CLIENTS_PAGE}`,
       );
     const warnings = [...obstacles, ...listUnknownTerms(plan, sites)];
     // Unknown terms leave the exit status as it is: every failover has a cluster out of contact, and scripts repeat the command.
@@ -134,6 +150,14 @@ export const command: Command = defineCommand({
     ]);
   },
 });
+
+/** The other clusters to which clients may write now: the primary, or all exporters if there is none. */
+function listReplaced(sites: readonly Site[], to: string): readonly string[] {
+  return sites
+    .flatMap(({ explanation }) => explanation ?? [])
+    .flatMap(({ terms, clusters }) => terms?.primary ?? clusters.map(({ cluster }) => cluster))
+    .filter((cluster) => cluster !== to);
+}
 
 /** `--clear` removes term 0 only in its contexts. */
 function listRemainingConsents(sites: readonly Site[]): string[] {

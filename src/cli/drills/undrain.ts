@@ -17,6 +17,7 @@ import {
 } from "./export-drain.ts";
 import { parseMaxLoad, whyTooMuchLoad } from "./load-limit.ts";
 import { type DrainState, drainStateLine, readDrain, readDrainStates, writeDrain } from "./member-drain.ts";
+import { CLIENTS_PAGE } from "./open-connections.ts";
 
 const HELP = `Ends the drain of a cluster in each context in which it is set. It first predicts the load on each pod once all
 traffic has returned.
@@ -86,9 +87,11 @@ export const command: Command = defineCommand({
             (states) => (isSettled(states) ? undefined : "every cluster to report the end of the drain"),
           );
     const health = worstOf(clusters.map((state) => state.health));
-    await output.result("undrain", { health, ...named, changed, clusters }, () =>
-      clusters.map((state) => drainStateLine(state, subject)),
-    );
+    const step = `Open connections stay in the other clusters. Moving them back is optional, and works once the failback to ${cluster} has ended: ${CLIENTS_PAGE}`;
+    await output.result("undrain", { health, ...named, changed, clusters }, () => [
+      ...clusters.map((state) => drainStateLine(state, subject)),
+      ...(health === "ok" && changed.length > 0 ? [step] : []),
+    ]);
     return health;
   },
 });

@@ -17,7 +17,7 @@ import { findNameProblem, type KnownFacts, type NameProblem, suggestNextStep } f
 import { type NamespaceReport, reportService, serviceLines } from "./namespace-report.ts";
 import type { Problem } from "./status-report.ts";
 
-const HELP = `Shows where the traffic of a service goes, and why each endpoint is used or not. The name is that of an import or of an
+const HELP = `Shows where new connections to a service go, and why each endpoint is used or not. The name is that of an import or of an
 attached Service. For a DNS name, it also says if Causeway does not serve that name. If you may not query the daemon, it
 shows the conditions and EndpointSlices in the namespace of the service.
 

@@ -276,7 +276,7 @@ export function exportRows({ exports = [] }: StatusReport): readonly string[][] 
 
 export function importRows({ imports = [] }: StatusReport): readonly string[][] {
   return [
-    ["IMPORT", "TYPE", "IP", "READY", "TRAFFIC", "STANDBY"],
+    ["IMPORT", "TYPE", "IP", "READY", "NEW CONNECTIONS", "STANDBY"],
     ...imports.map(({ service, type, ips, clusters, traffic, hasStandby, readyStandbys }) => [
       service,
       type,

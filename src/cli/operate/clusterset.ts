@@ -63,3 +63,8 @@ export function membersWithoutContext(clusters: readonly Cluster[]): readonly st
   );
   return [...members.difference(new Set(clusters.map(({ id }) => id)))];
 }
+
+/** Names the members for which the result of a command does not speak. */
+export function unaskedLines(members: readonly string[], meaning: string): readonly string[] {
+  return members.length === 0 ? [] : [`Not confirmed in ${members.join(", ")}: ${meaning}.`];
+}

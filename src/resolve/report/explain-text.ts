@@ -68,7 +68,7 @@ function withShares(route: ExplainedRoute, clusters: readonly ExplainedCluster[]
 function routeText({ family, ports, active, because }: ExplainedRoute): string {
   const names = ports.map((port) => port || "unnamed port").join(", ");
   const where = ports.length === 0 ? family : `${family} ${names}`;
-  return `traffic over ${where} goes to ${active}${because === "" ? "" : `, because ${because}`}`;
+  return `a new connection over ${where} goes to ${active}${because === "" ? "" : `, because ${because}`}`;
 }
 
 function addressText({

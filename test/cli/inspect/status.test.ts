@@ -135,7 +135,10 @@ test("status begins with the effect of a dead cluster, its cause and the next st
   const self = { ...large.self, isolated: true };
   await using _ = await fakeCluster({ leader: { status: () => ({ ...large, self, members }) } });
   const lines = (await expectCommand("status", 2)).split("\n");
-  assert.match(lines[0]!, /^✗ east: Requests from east to \S+ may fail\. Traffic of \S+ and \S+ has moved$/);
+  assert.match(
+    lines[0]!,
+    /^✗ east: Requests from east to \S+ may fail\. New connections to \S+ and \S+ have moved$/,
+  );
   assert.match(lines[1]!, /^ {2}✗ PeerSilent site-07: unreachable since/);
   assert.match(lines[2]!, /^ {4}Next, find out whether that cluster .* check --context east$/);
   assert.match(lines[3]!, /^ {4}As a result: PathBroken site-07; NoReachableEndpoint \S+; Isolated east/);

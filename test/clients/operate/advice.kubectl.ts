@@ -36,6 +36,28 @@ test("the commands with which the runbooks move traffic work in the cluster that
   }
 });
 
+test("drain ends with the restart of the Deployments that are safe to restart, and does not run it", async () => {
+  const setStrategy = (type: string) =>
+    west.api.storage.patch(
+      "deployments.apps",
+      { namespace: "shop", name: "cart" },
+      { spec: { strategy: { type } } },
+    );
+  const drain = async (flags: string, ...patterns: readonly RegExp[]) =>
+    expectCommand(`drain west ${flags}`, 0, /^Open connections to west stay.* docs clients$/m, ...patterns);
+  const rollout = (verb: string) => `kubectl --context west -n shop rollout ${verb} deployment/cart`;
+  const printed = await drain(CONTEXTS, /^Next, move the open connections.*gracefully, one at a time/m);
+  assert.equal(printed.trimEnd().split("\n").at(-1), `  ${rollout("restart")} && ${rollout("status")}`);
+  assert.doesNotMatch(await kubectl.ok("--context west -n shop get deployment cart -o json"), /restartedAt/);
+  await drain("--context west", /^Next, once status in east and north shows the drain/m);
+  assert.doesNotMatch(await drain("--local --context east", /north: this drain does not apply/), /rollout/);
+  setStrategy("Recreate");
+  assert.doesNotMatch(await drain("--context west", /shop\/cart: a restart would stop all pods/), /rollout/);
+  setStrategy("RollingUpdate");
+  await expectCommand(`undrain west ${CONTEXTS}`, 0, /optional, and works once the failback to west/);
+  await untilUndisturbed(demo);
+});
+
 test("status, check and explain name a policy whose selector matches nothing, and stay healthy", async (t) => {
   const policy = {
     apiVersion: "causeway.dev/v1alpha1",

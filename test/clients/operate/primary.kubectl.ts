@@ -215,7 +215,8 @@ test("status with several contexts compares the primaries of clusters without co
     await expectCommand(
       "promote shop/split --to west --contexts west,north",
       0,
-      /Open connections to other clusters than west stay/,
+      /^First stop the writes in east, and close the connections there: Causeway does not fence/,
+      /Open connections to east stay/,
     );
     await awaitCommand(
       `status ${CONTEXTS} -o json`,

@@ -118,8 +118,15 @@ test("drain says to promote another cluster than the primary first, and that ope
     /LAST RESORT +shop\/cart: east -> east, but east is draining/,
     /Promote another cluster first: causeway promote shop\/cart --to/,
   );
-  await expectCommand(`drain west ${CONTEXTS}`, 0, /Open connections to west stay/);
-  await expectCommand(`undrain west ${CONTEXTS}`, 0);
+  const forced = await expectCommand(
+    `drain east --force ${CONTEXTS}`,
+    1,
+    /Open connections to east stay.* docs clients/,
+    /shop\/cart: new connections still go there/,
+  );
+  assert.doesNotMatch(forced, /rollout/);
+  await expectCommand(`undrain east ${CONTEXTS}`, 0);
+  await expectCommand(`drain west --dry-run ${CONTEXTS}`, 0);
 });
 
 test("promote keeps the term of the present primary", async () => {

@@ -11,11 +11,13 @@ function textWith(isIpv6Ready: boolean): string {
 }
 
 test("explanationText describes both IP families once if they agree", () => {
-  assert.deepEqual(textWith(true).match(/^traffic .*/gm), ["traffic over IPv4 and IPv6 http goes to west"]);
+  assert.deepEqual(textWith(true).match(/^a new connection .*/gm), [
+    "a new connection over IPv4 and IPv6 http goes to west",
+  ]);
   assert.match(textWith(true), /10\.2\.0\.1 {2}chosen: .*\n {2}the same over IPv6: fd00::1\n/);
 });
 
 test("explanationText describes each IP family if they differ", () => {
-  assert.equal(textWith(false).match(/^traffic /gm)?.length, 2);
+  assert.equal(textWith(false).match(/^a new connection /gm)?.length, 2);
   assert.match(textWith(false), /fd00::1 {2}left out/);
 });

@@ -92,7 +92,7 @@ test("explain, whyNotServed and consequenceOf respect internalTrafficPolicy: Loc
   const failover = wishes({ rules: {} });
   const lines = explanationText(explain(resolve(states(true), { failover }))).split("\n");
   assert.deepEqual(lines.slice(1, 4), [
-    "traffic over IPv4 http goes to east (each pod's own node)",
+    "a new connection over IPv4 http goes to east (each pod's own node)",
     "rule: internalTrafficPolicy: Local: a pod reaches only the endpoints on its own node",
     "not applied: FailoverPolicy cart",
   ]);
@@ -232,7 +232,7 @@ test("explanationText begins with where the traffic goes and why", () => {
   const lines = explanationText(explain(resolve(states, { facts: FACTS, failover }))).split("\n");
   assert.deepEqual(lines.slice(0, 3), [
     "shop/cart (ClusterSetIP 10.96.0.7)",
-    "traffic over IPv4 http goes to west (same region), because east (own cluster) has 0 of 1 endpoints ready",
+    "a new connection over IPv4 http goes to west (same region), because east (own cluster) has 0 of 1 endpoints ready",
     "rule: FailoverPolicy cart: own cluster, same zone, same region, then other clusters by round trip",
   ]);
 });
@@ -286,7 +286,10 @@ test("serviceText of a headless service names all clusters to whose addresses it
   const exported = STATES.map((state) => makeState(state.cluster, { type: "Headless" }, state.endpoints));
   const db = resolve(exported, { facts: FACTS, failover: wishes({ rules: {} }) });
   assert.equal(serviceText(db), "east, north, west (all tiers)");
-  assert.match(explanationText(explain(db)), /^traffic over IPv4 goes to east, north, west \(all tiers\)$/m);
+  assert.match(
+    explanationText(explain(db)),
+    /^a new connection over IPv4 goes to east, north, west \(all tiers\)$/m,
+  );
 });
 
 test("serviceText and whyNotServed explain why a cluster in another network cannot be used", () => {

@@ -42,7 +42,7 @@ export function Services({ overview, views, choices: { search, offset }, choose 
     "Service",
     "State",
     ...columns.map(({ cluster }) => cluster),
-    `Traffic from ${self.cluster}`,
+    `New connections from ${self.cluster}`,
     "Details",
   ];
   return h(
@@ -183,7 +183,7 @@ export function Explanation({ base, service, flags, choose }) {
   });
   const dialog = useRef(/** @type {HTMLDialogElement | null} */ (null));
   useEffect(() => dialog.current?.showModal(), []);
-  const title = `Traffic of ${service}`;
+  const title = `New connections to ${service}`;
   return h(
     "dialog",
     { ref: dialog, class: "card", "aria-label": title, closedby: "any", onClose: () => choose({ why: "" }) },

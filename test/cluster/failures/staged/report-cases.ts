@@ -96,7 +96,7 @@ export const REPORT_CASES: readonly Case[] = [
         const { lost, lastLostMs } = udp.stats("udp", sinceMs);
         assert.ok(lost > 0 && udp.since(sinceMs + lastLostMs + quietMs - CLIENT_TIMEOUT_MS).length > 0);
       });
-      await stage.expectStatus(1, /Traffic of .*udp\/no-standby has moved/);
+      await stage.expectStatus(1, /New connections to .*udp\/no-standby have moved/);
     },
   },
 ];

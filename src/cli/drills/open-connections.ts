@@ -1,0 +1,121 @@
+/** The last step of a drain. Causeway moves only new connections, so the user must close the open ones. */
+import type { StatusDocument } from "../../http/status/status-text.ts";
+import { namespaceOf, type ServiceName } from "../../model/names.ts";
+import { namesText } from "../../problems/incident-text.ts";
+import { CLI_COMMAND } from "../../runtime/command-names.ts";
+import type { Cluster } from "../operate/clusterset.ts";
+import type { Session } from "../operate/session.ts";
+import { MARKS, nextLines, shorten } from "../operate/text.ts";
+import { findRestarts, type Restarts } from "./restartable-deployments.ts";
+
+export const CLIENTS_PAGE = `${CLI_COMMAND} docs clients`;
+
+/** A daemon can report a drain shortly before it has resolved all services again. */
+const RESOLVE_WAIT_MS = 2_000;
+
+/** Names of fields are a public interface. */
+export interface OpenConnections {
+  /** The services whose pods in the drained cluster still get new connections. */
+  readonly staying: readonly ServiceName[];
+  /** Absent if the Deployments could not be read. */
+  readonly restarts?: Restarts;
+}
+
+/**
+ * @param service the only drained service
+ * @param attached the attached Services whose local pods keep their traffic
+ * @returns undefined if a daemon does not answer
+ */
+export async function readOpenConnections(
+  session: Session,
+  drained: Cluster,
+  service: ServiceName | undefined,
+  attached: readonly ServiceName[],
+): Promise<OpenConnections | undefined> {
+  const isDrained = (each: Use) => (service ?? each.service) === each.service;
+  const answers = await session.poll(
+    () =>
+      session.queryAll(async (daemon) => ({
+        uses: listUses(await daemon.detailedStatus(service && namespaceOf(service)), drained.id),
+      })),
+    (all) => all.every((each) => each.error !== undefined || !each.uses.filter(isDrained).some(isPending)),
+    RESOLVE_WAIT_MS,
+  );
+  if (answers.some(({ error }) => error !== undefined)) return undefined;
+  const uses = answers.flatMap((each) => (each.error === undefined ? each.uses : []));
+  const select = (matches: (each: Use) => boolean) => uses.filter(matches).map((each) => each.service);
+  const staying = new Set([...select((each) => isDrained(each) && each.isUsed), ...attached]);
+  const moved = new Set(select((each) => isDrained(each) && each.primary === undefined)).difference(staying);
+  const needed = [...staying, ...select(({ primary }) => primary === drained.id)];
+  // The drain is set, and must not fail for want of a permission that only this advice needs.
+  const restarts = await findRestarts(drained.daemon.kubectl, [...moved], needed).catch(() => undefined);
+  return { staying: [...staying], ...(restarts && { restarts }) };
+}
+
+/** How the clients of one cluster use an export of the drained cluster. */
+interface Use {
+  readonly service: ServiceName;
+  readonly primary: string | undefined;
+  readonly isUsed: boolean;
+  readonly isLastResort: boolean;
+}
+
+function listUses({ imports, problems }: StatusDocument, drained: string): readonly Use[] {
+  const outdated = new Set(
+    problems.flatMap(({ code, service }) =>
+      code === "ImportRefused" || code === "WrongEndpoints" ? service : [],
+    ),
+  );
+  return imports
+    .filter(({ clusters }) => clusters.some(({ cluster, endpoints }) => cluster === drained && endpoints > 0))
+    .map(({ service, primary, traffic }) => ({
+      service,
+      primary,
+      isUsed: outdated.has(service) || (traffic?.shares.some(({ cluster }) => cluster === drained) ?? false),
+      isLastResort: traffic?.to === "last_resort",
+    }));
+}
+
+function isPending({ isUsed, isLastResort }: Use): boolean {
+  return isUsed && !isLastResort;
+}
+
+/**
+ * @param open undefined if it is not certain that the new connections of all clusters have moved
+ * @param context that of the drained cluster
+ * @param unconfirmed the members that were not asked
+ */
+export function openConnectionLines(
+  session: Session,
+  subject: string,
+  open: OpenConnections | undefined,
+  context: string,
+  unconfirmed: readonly string[],
+): readonly string[] {
+  const facts = `Open connections to ${subject} stay until their clients or pods close them. See: ${CLIENTS_PAGE}`;
+  if (open === undefined) return [facts];
+  const { staying, restarts } = open;
+  const warnings = [
+    ...(staying.length === 0 ? [] : [`${namesText(staying)}: new connections still go there`]),
+    ...Array.from(
+      Map.groupBy(restarts?.others ?? [], ({ because }) => because),
+      ([because, same]) => `${namesText(same.map(({ service }) => service))}: ${because}`,
+    ),
+  ];
+  const commands = (restarts?.deployments ?? ["NAMESPACE/NAME"]).map((deployment) => {
+    const [namespace = "", name] = deployment.split("/");
+    const rollout = (verb: string) =>
+      session.suggestKubectl(context, "-n", namespace, "rollout", verb, `deployment/${name}`);
+    return `${rollout("restart")} && ${rollout("status")}`;
+  });
+  const when = unconfirmed.length === 0 ? "" : `once status in ${namesText(unconfirmed)} shows the drain, `;
+  const which = restarts
+    ? "each of these Deployments whose servers shut down gracefully"
+    : "each Deployment of a drained service that has rolling updates and shuts down gracefully";
+  const step = `${when}move the open connections. Restart ${which}, one at a time, and wait until the old pods are gone`;
+  return [
+    facts,
+    ...warnings.map((warning) => `${MARKS.warning} No restart is suggested for ${warning}.`),
+    ...(commands.length === 0 ? [] : nextLines(step, ...shorten(commands, session.output.isWide))),
+  ];
+}

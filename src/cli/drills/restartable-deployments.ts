@@ -1,0 +1,89 @@
+/** Finds the Deployments whose restart closes the connections to a service without an outage. */
+import { namespaceOf, type ServiceName } from "../../model/names.ts";
+import type { KubeObject } from "../../setup/object-types.ts";
+import { type Kubectl, readApi } from "../kubectl.ts";
+
+type Labels = Readonly<Record<string, string>>;
+
+interface Service extends KubeObject {
+  readonly spec: { readonly selector?: Labels };
+}
+
+interface Deployment extends KubeObject {
+  readonly spec: {
+    readonly replicas?: number;
+    readonly paused?: boolean;
+    readonly strategy?: {
+      readonly type?: string;
+      readonly rollingUpdate?: { readonly maxUnavailable?: number | string };
+    };
+    readonly template: {
+      readonly metadata?: { readonly labels?: Labels };
+      readonly spec: { readonly terminationGracePeriodSeconds?: number };
+    };
+  };
+}
+
+export interface Restarts {
+  /** As `namespace/name`. */
+  readonly deployments: readonly string[];
+  /** The services that these restarts do not cover. */
+  readonly others: readonly { readonly service: ServiceName; readonly because: string }[];
+}
+
+/**
+ * @param staying services whose pods must keep running
+ * @throws DaemonError if the user may not list Services and Deployments
+ */
+export async function findRestarts(
+  kubectl: Kubectl,
+  moved: readonly ServiceName[],
+  staying: readonly ServiceName[],
+): Promise<Restarts> {
+  const [namespace, ...more] = new Set(moved.map(namespaceOf));
+  if (namespace === undefined) return { deployments: [], others: [] };
+  const scope = more.length === 0 ? `namespaces/${namespace}/` : "";
+  const [services, deployments] = await Promise.all([
+    readApi<{ readonly items: readonly Service[] }>(kubectl, `/api/v1/${scope}services`),
+    readApi<{ readonly items: readonly Deployment[] }>(kubectl, `/apis/apps/v1/${scope}deployments`),
+  ]);
+  const selectors = new Map(services.items.map((each) => [keyOf(each), each.spec.selector]));
+  const running = Map.groupBy(
+    deployments.items.filter(({ spec }) => spec.replicas !== 0),
+    ({ metadata }) => metadata.namespace,
+  );
+  const deploymentsOf = (service: ServiceName) =>
+    running.get(namespaceOf(service))?.filter((each) => isSelected(each, selectors.get(service))) ?? [];
+  const needed = new Set(staying.flatMap(deploymentsOf));
+  const obstacleOf = (each: Deployment) =>
+    needed.has(each) ? "the pods also belong to a service that stays" : whyNotGraceful(each);
+  return {
+    deployments: [...new Set(moved.flatMap(deploymentsOf))].filter((each) => !obstacleOf(each)).map(keyOf),
+    others: moved.flatMap((service) => {
+      const all = deploymentsOf(service);
+      const because = all.length === 0 ? "no Deployment runs the pods" : all.map(obstacleOf).find(Boolean);
+      return because === undefined ? [] : { service, because };
+    }),
+  };
+}
+
+function keyOf({ metadata }: KubeObject): string {
+  return `${metadata.namespace}/${metadata.name}`;
+}
+
+/** A Service with an empty selector selects no pods. */
+function isSelected({ spec }: Deployment, selector: Labels = {}): boolean {
+  const required = Object.entries(selector);
+  const labels = spec.template.metadata?.labels;
+  return required.length > 0 && required.every(([key, value]) => labels?.[key] === value);
+}
+
+/** No object shows whether a program finishes its requests after SIGTERM. The user must know that. */
+function whyNotGraceful({ spec }: Deployment): string | undefined {
+  const { replicas = 1, paused, strategy, template } = spec;
+  const maxUnavailable = strategy?.rollingUpdate?.maxUnavailable;
+  if (strategy?.type === "Recreate" || maxUnavailable === "100%" || Number(maxUnavailable) >= replicas)
+    return "a restart would stop all pods at once";
+  if (template.spec.terminationGracePeriodSeconds === 0) return "the pods get no time to shut down";
+  return paused ? "the Deployment is paused" : undefined;
+}
