@@ -108,8 +108,7 @@ function forbiddenImports(folder: string): ForbiddenImport[] {
 }
 
 /** Reports read where traffic goes from `resolve/traffic`, and must not work it out again. */
-const REPORTS = /^(cli|http|problems|resolve\/report)(\/|$)/;
-const FORECASTS = "resolve/{what-if*,load,combine-forecasts}.ts";
+const REPORTS = /^(cli|http|problems|resolve\/(report|forecast))(\/|$)/;
 const NO_SELECTION: ForbiddenImport = {
   regex:
     "/(selection/(cluster-eligibility|endpoint-failures|plan|port-groups|tier-loads)|outputs/(endpoint-roles|plan-slices))",
@@ -117,13 +116,12 @@ const NO_SELECTION: ForbiddenImport = {
   allowTypeImports: true,
 };
 const NO_REPORTS: ForbiddenImport = {
-  regex: "(^\\./|/resolve/)(report/|what-if|load\\.ts)|^(\\.\\./)+problems/",
+  regex: "(^\\.\\.?/|/resolve/)(report|forecast)/|^(\\.\\./)+problems/",
   message: "Code that decides where traffic goes may not import reports.",
 };
 
 function restrictImports(files: string, patterns: ForbiddenImport[]): OxlintOverride {
-  const isReport = REPORTS.test(files) || files === FORECASTS;
-  const ofRole = isReport ? [NO_SELECTION] : /^(health|resolve)\//.test(files) ? [NO_REPORTS] : [];
+  const ofRole = REPORTS.test(files) ? [NO_SELECTION] : /^(health|resolve)\//.test(files) ? [NO_REPORTS] : [];
   return {
     files: [files],
     rules: { "no-restricted-imports": ["error", { patterns: [...patterns, ...ofRole] }] },
@@ -158,7 +156,8 @@ export default defineConfig({
   ...(rules as OxlintConfig),
   overrides: [
     ...FOLDERS.flat().flatMap(restrictFolder),
-    restrictImports(FORECASTS, forbiddenImports("resolve")),
+    // A forecast calls the resolver, so this sub-folder is above its parent.
+    restrictImports("resolve/forecast/**", forbiddenImports("resolve")),
     forbidDemo("cli/{install,join}/**", "cli"),
     forbidDemo("controllers/**", "controllers"),
     forbidDemo("setup/**", "setup"),

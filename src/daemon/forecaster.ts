@@ -1,6 +1,16 @@
 import type { AttachedService } from "../model/attached-service.ts";
 import type { ImportedService } from "../model/imported-service.ts";
 import type { ClusterId, ServiceName } from "../model/names.ts";
+import type { Present } from "../resolve/forecast/assumed-inputs.ts";
+import type { AttachedConsequence, Consequence } from "../resolve/forecast/consequence.ts";
+import { type Forecast, forecastOf } from "../resolve/forecast/forecast.ts";
+import { attachedConsequences, consequenceOf } from "../resolve/forecast/loss-forecast.ts";
+import {
+  type CheckEffect,
+  findCheckEffects,
+  type PauseForecast,
+} from "../resolve/forecast/pause-forecast.ts";
+import { forecastPromotion, type PromotionForecast } from "../resolve/forecast/promotion-forecast.ts";
 import {
   type KnownNames,
   type Loss,
@@ -10,17 +20,6 @@ import {
 } from "../resolve/report/losses.ts";
 import { resolveService } from "../resolve/resolve.ts";
 import type { ClusterTracker } from "../resolve/selection/cluster-tracker.ts";
-import {
-  type AttachedConsequence,
-  attachedConsequences,
-  type Consequence,
-  consequenceOf,
-  type Forecast,
-  forecastOf,
-} from "../resolve/what-if.ts";
-import type { Present } from "../resolve/what-if-inputs.ts";
-import { type CheckEffect, findCheckEffects, type PauseForecast } from "../resolve/what-if-paused.ts";
-import { forecastPromotion, type PromotionForecast } from "../resolve/what-if-promoted.ts";
 import { nextTurn, SLICE_MS } from "../runtime/event-loop.ts";
 import type { History } from "./history.ts";
 import type { ResolveInputs } from "./resolve-inputs.ts";

@@ -1,7 +1,7 @@
 import { createMetrics } from "../http/metrics/metrics.ts";
 import { serveHttp } from "../http/server.ts";
 import { formatHostPort } from "../model/network/host-port.ts";
-import { forecastOf } from "../resolve/what-if.ts";
+import { forecastOf } from "../resolve/forecast/forecast.ts";
 import { toBindAddress } from "./bind-address.ts";
 import type { DaemonContext } from "./context.ts";
 import { gatherCounters } from "./facts/counter-facts.ts";

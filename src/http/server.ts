@@ -1,12 +1,13 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { type ClusterId, isClusterId, isServiceName, type ServiceName } from "../model/names.ts";
 import type { StatusFacts } from "../problems/facts.ts";
+import type { Forecast } from "../resolve/forecast/forecast.ts";
+import { forecastText } from "../resolve/forecast/forecast-text.ts";
+import { type PauseForecast, pauseForecastText } from "../resolve/forecast/pause-forecast.ts";
+import { type PromotionForecast, promotionForecastText } from "../resolve/forecast/promotion-forecast.ts";
 import type { Explanation } from "../resolve/report/explain.ts";
 import { explanationText } from "../resolve/report/explain-text.ts";
 import { type KnownNames, type Loss, readLoss, unknownLoss } from "../resolve/report/losses.ts";
-import { type Forecast, forecastText } from "../resolve/what-if.ts";
-import { type PauseForecast, pauseForecastText } from "../resolve/what-if-paused.ts";
-import { type PromotionForecast, promotionForecastText } from "../resolve/what-if-promoted.ts";
 import { escapeStrings, toJson } from "../text/safe-text.ts";
 import { type ServiceTrace, traceText } from "../tracing/service-trace.ts";
 import { chooseType } from "./accept.ts";

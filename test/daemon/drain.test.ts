@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { loadText } from "../../src/resolve/load.ts";
+import { listChanges } from "../../src/resolve/forecast/forecast.ts";
+import { loadText } from "../../src/resolve/forecast/load.ts";
 import type { Loss } from "../../src/resolve/report/losses.ts";
-import { listChanges } from "../../src/resolve/what-if.ts";
 import { CART, EAST } from "../resolve/builders.ts";
 import { ReturningService } from "./return-fixture.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { forecastText } from "../../src/resolve/forecast/forecast-text.ts";
 import type { Loss } from "../../src/resolve/report/losses.ts";
-import { forecastText } from "../../src/resolve/what-if.ts";
 import { EAST, NORTH, WEST } from "../resolve/builders.ts";
 import { memberOf } from "./resolver-fixture.ts";
 import { ReturningService } from "./return-fixture.ts";

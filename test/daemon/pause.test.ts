@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Pause } from "../../src/model/member.ts";
-import { pauseForecastText } from "../../src/resolve/what-if-paused.ts";
+import { pauseForecastText } from "../../src/resolve/forecast/pause-forecast.ts";
 import { CART, EAST, makeEndpoint, makeState, WEST, wishes } from "../resolve/builders.ts";
 import { reachOf } from "../resolve/reach.ts";
 import { PROBE } from "../sim/failover/settings.ts";

@@ -14,10 +14,10 @@ import type {
   ServiceExportState,
   ServiceRecord,
 } from "../../src/model/record.ts";
+import type { Present } from "../../src/resolve/forecast/assumed-inputs.ts";
 import type { SliceContext } from "../../src/resolve/outputs/plan-slices.ts";
 import { type FailoverInput, type ResolveInput, resolveService } from "../../src/resolve/resolve.ts";
 import type { ClusterFacts } from "../../src/resolve/selection/cluster-facts.ts";
-import type { Present } from "../../src/resolve/what-if-inputs.ts";
 import * as fc from "../support/fast-check.ts";
 
 export const CART = parseServiceName("shop/cart");

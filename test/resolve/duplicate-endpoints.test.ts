@@ -3,13 +3,13 @@ import { test } from "node:test";
 import { answersOf } from "../../src/dns/table/answers.ts";
 import type { Endpoint, ServiceType } from "../../src/model/record.ts";
 import { attachImport } from "../../src/resolve/attach/attach-import.ts";
+import { compare } from "../../src/resolve/forecast/consequence.ts";
 import { planSlices } from "../../src/resolve/outputs/plan-slices.ts";
 import { trafficOf } from "../../src/resolve/report/traffic.ts";
 import { withReachableEndpoints } from "../../src/resolve/selection/cross-network.ts";
 import { Packer } from "../../src/resolve/table/compact-endpoints.ts";
 import { isSameService } from "../../src/resolve/table/compare-services.ts";
 import { splitText } from "../../src/resolve/traffic/shares.ts";
-import { compare } from "../../src/resolve/what-if.ts";
 import { CART, EAST, HTTP, makeContext, makeEndpoint, makeState, resolve, WEST, wishes } from "./builders.ts";
 
 const NAMED = makeEndpoint("10.1.0.1", { hostname: "cart-0" });

@@ -5,6 +5,7 @@ import type { ImportedService } from "../../src/model/imported-service.ts";
 import type { Location } from "../../src/model/location.ts";
 import type { ServiceExportState, ServiceRecord } from "../../src/model/record.ts";
 import { importProblems } from "../../src/problems/service-problems.ts";
+import { consequenceOf } from "../../src/resolve/forecast/loss-forecast.ts";
 import { explain } from "../../src/resolve/report/explain.ts";
 import { explanationText } from "../../src/resolve/report/explain-text.ts";
 import {
@@ -18,7 +19,6 @@ import { reportPolicy } from "../../src/resolve/report/policy-status.ts";
 import { trafficOf } from "../../src/resolve/report/traffic.ts";
 import type { ClusterFacts } from "../../src/resolve/selection/cluster-facts.ts";
 import { splitText } from "../../src/resolve/traffic/shares.ts";
-import { consequenceOf } from "../../src/resolve/what-if.ts";
 import {
   EAST,
   makeEndpoint,

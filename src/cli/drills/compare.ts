@@ -1,7 +1,7 @@
 import type { StatusDocument } from "../../http/status/status-text.ts";
+import type { Forecast } from "../../resolve/forecast/forecast.ts";
 import type { Traffic } from "../../resolve/report/traffic.ts";
 import { splitText } from "../../resolve/traffic/shares.ts";
-import type { Forecast } from "../../resolve/what-if.ts";
 import { isReachable } from "../inspect/status-report.ts";
 import { parseShares } from "../operate/released-daemons.ts";
 import { restrictionOf } from "./member-drain.ts";

@@ -1,5 +1,5 @@
-import { HIGH_LOAD_FACTOR, loadText } from "../../resolve/load.ts";
-import { type Forecast, listChanges } from "../../resolve/what-if.ts";
+import { type Forecast, listChanges } from "../../resolve/forecast/forecast.ts";
+import { HIGH_LOAD_FACTOR, loadText } from "../../resolve/forecast/load.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import type { Answer, Session } from "../operate/session.ts";
 import { MARKS, shorten } from "../operate/text.ts";

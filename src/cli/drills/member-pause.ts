@@ -1,5 +1,5 @@
 import type { StatusDocument } from "../../http/status/status-text.ts";
-import { type CheckEffect, effectText, type PauseForecast } from "../../resolve/what-if-paused.ts";
+import { type CheckEffect, effectText, type PauseForecast } from "../../resolve/forecast/pause-forecast.ts";
 import { findOwnMember, MEMBERS, type Member } from "../../setup/members.ts";
 import { fields } from "../../text/json.ts";
 import { daemonTimeMs } from "../inspect/status-report.ts";

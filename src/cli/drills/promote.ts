@@ -1,7 +1,7 @@
 import { DaemonError } from "../../model/errors.ts";
 import { parseClusterId, type ServiceName } from "../../model/names.ts";
 import { namesText } from "../../problems/incident-text.ts";
-import { type PromotionForecast, promotionForecastText } from "../../resolve/what-if-promoted.ts";
+import { type PromotionForecast, promotionForecastText } from "../../resolve/forecast/promotion-forecast.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { escapeStrings } from "../../text/safe-text.ts";
 import { countAllClients, isOverloaded } from "../inspect/forecast.ts";

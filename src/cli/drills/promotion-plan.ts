@@ -5,11 +5,11 @@ import type { StatusDocument } from "../../http/status/status-text.ts";
 import type { ServiceName } from "../../model/names.ts";
 import { formatTermClaim, MAX_SHORT_TERM } from "../../model/term.ts";
 import { TERM_ANNOTATION } from "../../model/well-known-labels.ts";
+import type { PromotionForecast } from "../../resolve/forecast/promotion-forecast.ts";
 import { attachedObject } from "../../resolve/report/attachment-report.ts";
 import type { Explanation } from "../../resolve/report/explain.ts";
 import { type ExplainedTerms, isReplaced } from "../../resolve/report/term-report.ts";
 import { MAX_TERM_JUMP } from "../../resolve/terms/order.ts";
-import type { PromotionForecast } from "../../resolve/what-if-promoted.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { isMember } from "../operate/clusterset.ts";
 

@@ -1,4 +1,4 @@
-import type { Forecast } from "../../resolve/what-if.ts";
+import type { Forecast } from "../../resolve/forecast/forecast.ts";
 import { forDrain, forecastLines, listEndangered, readForecast } from "../inspect/forecast.ts";
 import type { Cluster } from "../operate/clusterset.ts";
 import type { Health } from "../operate/health.ts";

@@ -1,8 +1,10 @@
 import type { ServiceName } from "../../model/names.ts";
-import { combineLoads } from "../../resolve/combine-forecasts.ts";
-import { HIGH_LOAD_FACTOR } from "../../resolve/load.ts";
+import { combineLoads } from "../../resolve/forecast/combine-loads.ts";
+import { isStuck } from "../../resolve/forecast/consequence.ts";
+import { type Forecast, listChanges } from "../../resolve/forecast/forecast.ts";
+import { consequenceLine, forecastText } from "../../resolve/forecast/forecast-text.ts";
+import { HIGH_LOAD_FACTOR } from "../../resolve/forecast/load.ts";
 import { attachedObject } from "../../resolve/report/attachment-report.ts";
-import { consequenceLine, type Forecast, forecastText, isStuck, listChanges } from "../../resolve/what-if.ts";
 import { escapeStrings } from "../../text/safe-text.ts";
 import { type DaemonClient, parseResponse } from "../operate/daemon-client.ts";
 import { linesByObject, type Result, withSources } from "../operate/equal-results.ts";

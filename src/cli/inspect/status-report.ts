@@ -4,7 +4,7 @@ import { decodeReason } from "../../model/drain-reason.ts";
 import { notChecked, PATH_TEXTS, type PathView } from "../../model/path.ts";
 import { movedText } from "../../problems/incident-text.ts";
 import { isRelevantTo } from "../../problems/problem.ts";
-import { type Load, loadText } from "../../resolve/load.ts";
+import { type Load, loadText } from "../../resolve/forecast/load.ts";
 import { attachmentCells } from "../../resolve/report/attachment-report.ts";
 import { splitText } from "../../resolve/traffic/shares.ts";
 import { listText } from "../../text/printable.ts";

@@ -1,7 +1,7 @@
 import { SERVICE_IMPORTS, SERVICES } from "../../kubernetes/objects/resources.ts";
 import { namespaceOf, type ServiceName, serviceName } from "../../model/names.ts";
 import { ATTACH_ANNOTATION, MANAGED_BY, MANAGED_BY_LABEL } from "../../model/well-known-labels.ts";
-import type { Forecast } from "../../resolve/what-if.ts";
+import type { Forecast } from "../../resolve/forecast/forecast.ts";
 import type { ObjectApi } from "../../setup/object-api.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { fields, items, text } from "../../text/json.ts";

@@ -19,6 +19,7 @@ import type {
 } from "../../problems/facts.ts";
 import { findOwnProblems } from "../../problems/own-problems.ts";
 import type { Problem } from "../../problems/problem.ts";
+import { pausedChecksText } from "../../resolve/forecast/pause-forecast.ts";
 import { attachmentLine } from "../../resolve/report/attachment-report.ts";
 import { type Explanation, explain, type NetworkFacts } from "../../resolve/report/explain.ts";
 import {
@@ -29,7 +30,6 @@ import {
 } from "../../resolve/report/policy-warnings.ts";
 import { trafficRestrictionOf } from "../../resolve/selection/drain-and-weight.ts";
 import { Table } from "../../resolve/table/table.ts";
-import { pausedChecksText } from "../../resolve/what-if-paused.ts";
 import { systemClock } from "../../runtime/clock.ts";
 import { VERSION } from "../version.ts";
 import { findCaExpiry } from "./ca-expiry.ts";

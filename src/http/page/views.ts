@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { messageOf } from "../../model/errors.ts";
-import { combineLoads } from "../../resolve/combine-forecasts.ts";
-import type { Forecast } from "../../resolve/what-if.ts";
+import { combineLoads } from "../../resolve/forecast/combine-loads.ts";
+import type { Forecast } from "../../resolve/forecast/forecast.ts";
 import { concludeFor } from "./conclusion.ts";
 import type { Headline } from "./headline.ts";
 import type { Overview } from "./overview.ts";

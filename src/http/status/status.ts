@@ -9,7 +9,7 @@ import { primaryOf } from "../../model/term.ts";
 import type { ImportFacts, SeedFacts, StatusFacts } from "../../problems/facts.ts";
 import { findProblems } from "../../problems/find-problems.ts";
 import { importProblems } from "../../problems/service-problems.ts";
-import { loadAfterFailures } from "../../resolve/load.ts";
+import { loadAfterFailures } from "../../resolve/forecast/load.ts";
 import { choiceOf } from "../../resolve/report/policy-choice.ts";
 import { serviceText } from "../../resolve/report/policy-status.ts";
 import { hasStandby } from "../../resolve/report/standby.ts";

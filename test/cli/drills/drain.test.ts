@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { HttpSources } from "../../../src/http/server.ts";
 import type { MemberRecord } from "../../../src/model/member.ts";
-import type { Load } from "../../../src/resolve/load.ts";
+import type { Load } from "../../../src/resolve/forecast/load.ts";
 import { facts, member } from "../../http/facts.ts";
 import { CART } from "../../resolve/builders.ts";
 import { expectCommand } from "../operate/expect-command.ts";

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { allForecastLines, healthOfForecast } from "../../../src/cli/inspect/forecast.ts";
 import { equalAnswerLines } from "../../../src/cli/operate/session.ts";
 import { parseServiceName } from "../../../src/model/names.ts";
-import type { Forecast } from "../../../src/resolve/what-if.ts";
+import type { Forecast } from "../../../src/resolve/forecast/forecast.ts";
 import { CART } from "../../resolve/builders.ts";
 
 const DB = parseServiceName("shop/db");

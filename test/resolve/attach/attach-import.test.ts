@@ -5,12 +5,12 @@ import { parseServiceName } from "../../../src/model/names.ts";
 import type { Endpoint } from "../../../src/model/record.ts";
 import { attachImport } from "../../../src/resolve/attach/attach-import.ts";
 import { planAttachedSlices } from "../../../src/resolve/attach/attached-slices.ts";
+import { attachedConsequences } from "../../../src/resolve/forecast/loss-forecast.ts";
 import { explain } from "../../../src/resolve/report/explain.ts";
 import { explanationText } from "../../../src/resolve/report/explain-text.ts";
 import { reportAttachment } from "../../../src/resolve/report/report-attachment.ts";
 import { resolveService } from "../../../src/resolve/resolve.ts";
 import { routesOf } from "../../../src/resolve/traffic/routes.ts";
-import { attachedConsequences } from "../../../src/resolve/what-if.ts";
 import { toEndpoints } from "../../daemon/return-fixture.ts";
 import {
   CART,

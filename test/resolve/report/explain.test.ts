@@ -4,6 +4,10 @@ import type { FailoverRules } from "../../../src/model/failover.ts";
 import { DEFAULT_RULES } from "../../../src/model/failover.ts";
 import { parseServiceName, type ServiceName } from "../../../src/model/names.ts";
 import type { ServiceExportState } from "../../../src/model/record.ts";
+import type { Consequence } from "../../../src/resolve/forecast/consequence.ts";
+import { forecastOf } from "../../../src/resolve/forecast/forecast.ts";
+import { forecastText } from "../../../src/resolve/forecast/forecast-text.ts";
+import { consequenceOf } from "../../../src/resolve/forecast/loss-forecast.ts";
 import { planSlices } from "../../../src/resolve/outputs/plan-slices.ts";
 import { availabilityOf, isServed, whyNotServed } from "../../../src/resolve/report/availability.ts";
 import { type ExplainedEndpoint, explain } from "../../../src/resolve/report/explain.ts";
@@ -15,7 +19,6 @@ import { withReachableEndpoints } from "../../../src/resolve/selection/cross-net
 import { activeText } from "../../../src/resolve/traffic/failover-text.ts";
 import { routesOf } from "../../../src/resolve/traffic/routes.ts";
 import { sharesOf } from "../../../src/resolve/traffic/shares.ts";
-import { type Consequence, consequenceOf, forecastOf, forecastText } from "../../../src/resolve/what-if.ts";
 import * as fc from "../../support/fast-check.ts";
 import {
   atDefaultPort,

@@ -3,14 +3,15 @@ import { test } from "node:test";
 import type { FailoverRules } from "../../../src/model/failover.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
 import type { Port } from "../../../src/model/record.ts";
-import { listUses } from "../../../src/resolve/load.ts";
+import { compare } from "../../../src/resolve/forecast/consequence.ts";
+import { consequenceLine } from "../../../src/resolve/forecast/forecast-text.ts";
+import { listUses } from "../../../src/resolve/forecast/load.ts";
 import { endpointsCondition } from "../../../src/resolve/report/endpoints-condition.ts";
 import { explain } from "../../../src/resolve/report/explain.ts";
 import { hasMoved, trafficOf } from "../../../src/resolve/report/traffic.ts";
 import { percent } from "../../../src/resolve/traffic/failover-text.ts";
 import { routesOf } from "../../../src/resolve/traffic/routes.ts";
 import { splitText } from "../../../src/resolve/traffic/shares.ts";
-import { compare, consequenceLine } from "../../../src/resolve/what-if.ts";
 import * as fc from "../../support/fast-check.ts";
 import {
   EAST,

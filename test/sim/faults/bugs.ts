@@ -200,7 +200,7 @@ export const BUGS: readonly Bug[] = [
   },
   {
     name: "failover laws: a forecast ignores that the loss of the last peer starts Freeze",
-    file: "resolve/what-if-inputs.ts",
+    file: "resolve/forecast/assumed-inputs.ts",
     line: "members.map(({ cluster }) => factsOf(cluster)),",
     becomes: "members,",
     world: "laws",

@@ -1,5 +1,5 @@
-/** @import { Forecast } from "../../../resolve/what-if.ts" */
-/** @import { Load } from "../../../resolve/load.ts" */
+/** @import { Forecast } from "../../../resolve/forecast/forecast.ts" */
+/** @import { Load } from "../../../resolve/forecast/load.ts" */
 /** @import { Level } from "../headline.ts" */
 /** @import { Overview } from "../overview.ts" */
 /** @import { Answer } from "./requests.js" */

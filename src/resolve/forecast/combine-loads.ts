@@ -1,6 +1,6 @@
+import { attachedObject } from "../report/attachment-report.ts";
+import type { Forecast } from "./forecast.ts";
 import { type Load, loadOf } from "./load.ts";
-import { attachedObject } from "./report/attachment-report.ts";
-import type { Forecast } from "./what-if.ts";
 
 /**
  * Counts the clients of all clusters in the load of each forecast. A cluster whose own traffic does not move still adds to the load

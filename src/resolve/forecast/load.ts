@@ -1,10 +1,10 @@
 /** How the load on the pods of a service changes. Causeway sees no requests, so it calculates from pods and shares. */
-import type { TierCluster, TrafficRoute } from "../model/failover.ts";
-import type { ImportedCluster, ImportedService } from "../model/imported-service.ts";
-import { isDraining } from "../model/record.ts";
-import { countPodsIn } from "./table/compact-endpoints.ts";
-import { partsOf, routesOf } from "./traffic/routes.ts";
-import { sharesOf } from "./traffic/shares.ts";
+import type { TierCluster, TrafficRoute } from "../../model/failover.ts";
+import type { ImportedCluster, ImportedService } from "../../model/imported-service.ts";
+import { isDraining } from "../../model/record.ts";
+import { countPodsIn } from "../table/compact-endpoints.ts";
+import { partsOf, routesOf } from "../traffic/routes.ts";
+import { sharesOf } from "../traffic/shares.ts";
 
 /** The ready pods of a cluster that receives traffic, and its part of the traffic of one client cluster, 0 to 1. */
 interface ClusterUse {

@@ -1,11 +1,11 @@
 /** The inputs that the resolver would have after a loss, a drain or the end of a drain. */
-import type { ImportedService } from "../model/imported-service.ts";
-import type { ClusterId } from "../model/names.ts";
-import type { Endpoint, ServiceExportState } from "../model/record.ts";
-import type { LostPart } from "./report/losses.ts";
-import type { FailoverInput, ResolveInput } from "./resolve.ts";
-import type { ClusterFacts } from "./selection/cluster-facts.ts";
-import { findTotalOutage } from "./selection/cluster-tracker.ts";
+import type { ImportedService } from "../../model/imported-service.ts";
+import type { ClusterId } from "../../model/names.ts";
+import type { Endpoint, ServiceExportState } from "../../model/record.ts";
+import type { LostPart } from "../report/losses.ts";
+import type { FailoverInput, ResolveInput } from "../resolve.ts";
+import type { ClusterFacts } from "../selection/cluster-facts.ts";
+import { findTotalOutage } from "../selection/cluster-tracker.ts";
 
 const DRAIN = { kind: "draining", reason: "" } as const;
 

@@ -1,8 +1,8 @@
-import type { ImportedService } from "../model/imported-service.ts";
-import type { ClusterId, ServiceName } from "../model/names.ts";
-import { listText } from "../text/printable.ts";
-import { isSameService } from "./table/compare-services.ts";
-import { listUsedEndpoints, type UsedEndpoints } from "./traffic/used-endpoints.ts";
+import type { ImportedService } from "../../model/imported-service.ts";
+import type { ClusterId, ServiceName } from "../../model/names.ts";
+import { listText } from "../../text/printable.ts";
+import { isSameService } from "../table/compare-services.ts";
+import { listUsedEndpoints, type UsedEndpoints } from "../traffic/used-endpoints.ts";
 
 const MAX_ADDRESSES = 8;
 

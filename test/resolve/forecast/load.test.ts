@@ -1,17 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { FailoverRules } from "../../src/model/failover.ts";
-import type { ClusterId } from "../../src/model/names.ts";
-import type { ServiceExportState } from "../../src/model/record.ts";
-import { combineLoads } from "../../src/resolve/combine-forecasts.ts";
-import {
-  compare,
-  consequenceLine,
-  consequenceOf,
-  type Forecast,
-  forecastOf,
-  forecastText,
-} from "../../src/resolve/what-if.ts";
+import type { FailoverRules } from "../../../src/model/failover.ts";
+import type { ClusterId } from "../../../src/model/names.ts";
+import type { ServiceExportState } from "../../../src/model/record.ts";
+import { combineLoads } from "../../../src/resolve/forecast/combine-loads.ts";
+import { compare } from "../../../src/resolve/forecast/consequence.ts";
+import { type Forecast, forecastOf } from "../../../src/resolve/forecast/forecast.ts";
+import { consequenceLine, forecastText } from "../../../src/resolve/forecast/forecast-text.ts";
+import { consequenceOf } from "../../../src/resolve/forecast/loss-forecast.ts";
 import {
   CART,
   EAST,
@@ -24,7 +20,7 @@ import {
   resolve,
   WEST,
   wishes,
-} from "./builders.ts";
+} from "../builders.ts";
 
 const OWN_THEN_WEST: Partial<FailoverRules> = {
   mode: "activePassive",

@@ -1,20 +1,13 @@
-import type { AttachedService } from "../model/attached-service.ts";
-import type { ImportedService } from "../model/imported-service.ts";
-import type { ClusterId, ServiceName } from "../model/names.ts";
-import { MAX_TERM, type Promotion } from "../model/term.ts";
-import { attachedObject } from "./report/attachment-report.ts";
-import { availabilityOf } from "./report/availability.ts";
-import {
-  attachedOutcomeOf,
-  compareOutcomes,
-  consequenceLine,
-  type Forecast,
-  forecastOf,
-  listChanges,
-  outcomeOf,
-  unchangedOutcome,
-} from "./what-if.ts";
-import type { Present } from "./what-if-inputs.ts";
+import type { AttachedService } from "../../model/attached-service.ts";
+import type { ImportedService } from "../../model/imported-service.ts";
+import type { ClusterId, ServiceName } from "../../model/names.ts";
+import { MAX_TERM, type Promotion } from "../../model/term.ts";
+import { attachedObject } from "../report/attachment-report.ts";
+import { availabilityOf } from "../report/availability.ts";
+import type { Present } from "./assumed-inputs.ts";
+import { type Forecast, forecastOf, listChanges } from "./forecast.ts";
+import { consequenceLine } from "./forecast-text.ts";
+import { attachedOutcomeOf, compareOutcomes, outcomeOf, unchangedOutcome } from "./outcome.ts";
 
 /** The response of `/whatif?promote=`: a forecast for one service, with its usage. Names of fields are a public interface. */
 export interface PromotionForecast extends Forecast {

@@ -1,0 +1,129 @@
+import { isDemoted, type TierCluster, type TrafficRoute } from "../../model/failover.ts";
+import type { ImportedService } from "../../model/imported-service.ts";
+import type { ClusterId, ServiceName } from "../../model/names.ts";
+import { primaryOf } from "../../model/term.ts";
+import { stateOf } from "../traffic/failover-text.ts";
+import { isUsed, partsOf, routesOfAllPorts } from "../traffic/routes.ts";
+import { type Split, splitOf, splitText } from "../traffic/shares.ts";
+import { type Load, listUses, loadOf, type Usage } from "./load.ts";
+
+/** Effect of a loss on one service. */
+export type Consequence = Movement & {
+  /** Absent if nothing changes, and in the forecasts of daemons up to 0.2.0. */
+  readonly load?: Load;
+  /** Only for `moved`: the shares afterwards, as in `/status`. Daemons up to 0.3.0 omit it. */
+  readonly shares?: Split["shares"];
+  /** Present if ports or IP families have different shares. `before` and `after` are then only a summary. */
+  readonly byPort?: { readonly before: string; readonly after: string };
+  /** Present if the result is reached only gradually, or after a hold: where the traffic goes at first. */
+  readonly atFirst?: string;
+  /** Only a promotion can move the traffic of this service. */
+  readonly hasPrimary?: true;
+  /** Only on request. `forecastOf` moves it to a list of its own. */
+  readonly usage?: Usage;
+};
+
+/** `before` and `after` say where the traffic goes. */
+type Movement =
+  | { readonly kind: "same" }
+  /** `isFrozen`: the traffic would stay in a lost cluster because of `onIsolation: Freeze`. */
+  | { readonly kind: "nothing"; readonly before: string; readonly isFrozen?: true }
+  /** Each remaining cluster is not eligible for traffic (for example, it is drained), or has only terminating endpoints. */
+  | {
+      readonly kind: "lastResort";
+      readonly before: string;
+      readonly after: string;
+      readonly because: string;
+    }
+  | { readonly kind: "moved"; readonly before: string; readonly after: string }
+  /** The same clusters have the traffic, with fewer endpoints. */
+  | { readonly kind: "reduced"; readonly clusters: string; readonly before: number; readonly after: number };
+
+export type Change = Exclude<Consequence, { readonly kind: "same" }>;
+
+/** The effect of a loss on an attached Service. Names of fields are a public interface. */
+export type AttachedConsequence<Kind = Change> = Kind & {
+  readonly service: ServiceName;
+  readonly import: ServiceName;
+  /** Whether the Service's own pods are lost. A drain of their cluster does not have this effect: they keep their traffic. */
+  readonly losesOwnPods: boolean;
+};
+
+/** Compares the traffic of a service before and after a change. @param dead traffic that stays in these clusters is lost */
+export function compare(
+  before: ImportedService,
+  after: ImportedService | undefined,
+  withUsage = false,
+  dead?: ReadonlySet<ClusterId>,
+): Consequence {
+  const [was, is] = [momentOf(before), momentOf(after, dead)];
+  const usage = { before: was.uses, after: is.uses };
+  const load = loadOf([usage]);
+  const movement = findMovement(was, is, load);
+  const describe = ({ split }: Moment) => (split.byPort ? `(${splitText(split)})` : splitText(split));
+  const byPort = (was.split.byPort ?? is.split.byPort) && { before: describe(was), after: describe(is) };
+  const details = {
+    load,
+    ...(movement.kind === "moved" && { shares: is.split.shares }),
+    ...(isStuck(movement) && primaryOf(before.terms?.followed) && { hasPrimary: true as const }),
+    ...(movement.kind === "nothing" && is.isFrozen && { isFrozen: true as const }),
+    ...(byPort && { byPort }),
+  };
+  return { ...movement, ...(movement.kind !== "same" && details), ...(withUsage && { usage }) };
+}
+
+interface Moment {
+  readonly split: Split;
+  readonly uses: Usage["before"];
+  /** The endpoints that receive new connections. If ports or IP families differ, the lowest number above 0. */
+  readonly endpointCount: number;
+  /** Why each cluster with traffic is only a last resort. Undefined if one of them is not. */
+  readonly lastResorts: string | undefined;
+  /** Whether `onIsolation: Freeze` keeps traffic in a dead cluster. */
+  readonly isFrozen: boolean;
+}
+
+/** Whether no other cluster would take the traffic. */
+export function isStuck(movement: Movement): boolean {
+  return (
+    movement.kind === "nothing" || (movement.kind === "lastResort" && movement.before === movement.after)
+  );
+}
+
+export function momentOf(imported: ImportedService | undefined, dead?: ReadonlySet<ClusterId>): Moment {
+  const planned = imported === undefined ? [] : routesOfAllPorts(imported);
+  const isLost = ({ cluster, chosen }: TierCluster) => chosen > 0 && dead?.has(cluster) === true;
+  const routes = planned.map(
+    (route): TrafficRoute =>
+      partsOf(route).some(isLost) ? { ...route, tiers: [], active: { kind: "none" } } : route,
+  );
+  const used = routes.filter(isUsed).map((route) => partsOf(route).filter(({ chosen }) => chosen > 0));
+  const causes = used.flat().map((part) => {
+    if (isDemoted(part)) return `${part.cluster} ${stateOf(imported!, part)}`;
+    return part.ready === 0 ? `${part.cluster} has only terminating endpoints` : undefined;
+  });
+  return {
+    split: splitOf(routes),
+    uses: listUses(imported, routes),
+    isFrozen: planned.flatMap(partsOf).some((part) => isLost(part) && part.isFrozen),
+    endpointCount: Math.min(...used.map((parts) => parts.reduce((sum, { chosen }) => sum + chosen, 0))),
+    lastResorts: causes.includes(undefined) ? undefined : [...new Set(causes)].join("; "),
+  };
+}
+
+function findMovement(was: Moment, is: Moment, { podsBefore, podsAfter }: Load): Movement {
+  const [before, after] = [splitText({ shares: was.split.shares }), splitText({ shares: is.split.shares })];
+  const isNewLastResort = was.lastResorts === undefined && Boolean(is.lastResorts);
+  if (splitText(was.split) === splitText(is.split) && !isNewLastResort) {
+    if (is.endpointCount < was.endpointCount)
+      return { kind: "reduced", clusters: before, before: was.endpointCount, after: is.endpointCount };
+    // Behind a load balancer, the endpoints stay although pods are lost.
+    return podsAfter < podsBefore
+      ? { kind: "reduced", clusters: before, before: podsBefore, after: podsAfter }
+      : { kind: "same" };
+  }
+  if (is.split.shares.length === 0) return { kind: "nothing", before };
+  return is.lastResorts === undefined
+    ? { kind: "moved", before, after }
+    : { kind: "lastResort", before, after, because: is.lastResorts };
+}

@@ -1,0 +1,66 @@
+import { byText, type ServiceName } from "../../model/names.ts";
+import { attachedObject } from "../report/attachment-report.ts";
+import type { AttachedConsequence, Change, Consequence } from "./consequence.ts";
+import type { Usage } from "./load.ts";
+
+/** The response of `/whatif`. Names of fields are a public interface. */
+export interface Forecast {
+  readonly without: readonly string[];
+  /** The cluster whose drain is assumed to end. `without` is then empty. */
+  readonly undrain?: string;
+  readonly services: number;
+  /** Why the forecast may be wrong. Absent if there is no such reason. */
+  readonly warnings?: readonly string[];
+  readonly nothing: readonly ServiceConsequence<"nothing">[];
+  readonly lastResort: readonly ServiceConsequence<"lastResort">[];
+  readonly moved: readonly ServiceConsequence<"moved">[];
+  readonly reduced?: readonly ServiceConsequence<"reduced">[];
+  /** Attached Services whose traffic would change. Absent if there are none. */
+  readonly attached?: readonly AttachedConsequence[];
+  /** Only on request: for the sum of the loads from several clusters. It includes services whose traffic from here stays. */
+  readonly usage?: readonly (Usage & { readonly object: string })[];
+}
+
+type ServiceConsequence<Kind extends Consequence["kind"]> = { readonly service: ServiceName } & Extract<
+  Consequence,
+  { readonly kind: Kind }
+>;
+
+export function forecastOf(
+  consequences: ReadonlyMap<ServiceName, Consequence>,
+  ofAttached: readonly AttachedConsequence<Consequence>[] = [],
+): Omit<Forecast, "without"> {
+  const sorted = [...consequences].sort(([a], [b]) => byText(a, b));
+  const all = sorted.map(([service, consequence]) => {
+    const { usage: _, ...rest } = consequence;
+    return { service, ...rest };
+  });
+  const attached = ofAttached.flatMap((consequence) => {
+    const { usage: _, ...rest } = consequence;
+    return rest.kind === "same" ? [] : rest;
+  });
+  const usage = [
+    ...sorted.flatMap(([object, { usage }]) => (usage ? { object, ...usage } : [])),
+    ...ofAttached.flatMap(({ service, usage }) =>
+      usage ? { object: attachedObject(service), ...usage } : [],
+    ),
+  ];
+  return {
+    services: consequences.size,
+    nothing: all.filter((each) => each.kind === "nothing"),
+    lastResort: all.filter((each) => each.kind === "lastResort"),
+    moved: all.filter((each) => each.kind === "moved"),
+    reduced: all.filter((each) => each.kind === "reduced"),
+    ...(attached.length > 0 && { attached: attached.toSorted((a, b) => byText(a.service, b.service)) }),
+    ...(usage.length > 0 && { usage }),
+  };
+}
+
+/** Lists the imports and attached Services whose traffic would change, the highest load first. */
+export function listChanges(forecast: Forecast): readonly (Change & { readonly name: string })[] {
+  const { nothing, lastResort, moved, reduced = [], attached = [] } = forecast;
+  return [
+    ...[...nothing, ...lastResort, ...moved, ...reduced].map((each) => ({ ...each, name: each.service })),
+    ...attached.map((each) => ({ ...each, name: attachedObject(each.service) })),
+  ].sort((a, b) => (b.load?.factor ?? 0) - (a.load?.factor ?? 0));
+}

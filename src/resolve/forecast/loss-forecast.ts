@@ -1,0 +1,53 @@
+/** Predicts the effect of a loss, a drain or the end of a drain on one service. */
+import type { AttachedService } from "../../model/attached-service.ts";
+import type { ImportedService } from "../../model/imported-service.ts";
+import type { LostPart } from "../report/losses.ts";
+import { assume, type Present, withoutLost } from "./assumed-inputs.ts";
+import type { AttachedConsequence, Consequence } from "./consequence.ts";
+import { attachedOutcomeOf, compareOutcomes, outcomeOf, unchangedOutcome } from "./outcome.ts";
+
+/** Resolves a service again with the inputs after `losses`, and compares the results. */
+export function consequenceOf(
+  before: ImportedService,
+  present: Present,
+  losses: readonly LostPart[],
+  withUsage = false,
+): Consequence {
+  const assumed = assume(before, present, losses);
+  if (assumed === undefined) return { kind: "same" };
+  return compareOutcomes(
+    unchangedOutcome(before, present),
+    outcomeOf(assumed.input, assumed.dead),
+    withUsage,
+  );
+}
+
+/** Like {@link consequenceOf}, for the Services that are attached to an import. Without usage, it leaves out those that would not change. */
+export function attachedConsequences(
+  services: readonly AttachedService[],
+  before: ImportedService,
+  present: Present,
+  losses: readonly LostPart[],
+  withUsage = false,
+): readonly AttachedConsequence<Consequence>[] {
+  if (services.length === 0) return [];
+  const { self, members } = present;
+  const unchanged = unchangedOutcome(before, present);
+  const assumed = assume(before, present, losses);
+  const outcome = assumed ? outcomeOf(assumed.input, assumed.dead) : unchanged;
+  const own = members.find(({ cluster }) => cluster === self);
+  return services.flatMap((attached) => {
+    const now = attachedOutcomeOf(attached, unchanged, self);
+    if (now.first === undefined) return [];
+    const ownEndpoints =
+      attached.ownEndpoints && own ? withoutLost(attached.ownEndpoints, own, losses) : attached.ownEndpoints;
+    const consequence = compareOutcomes(
+      now,
+      attachedOutcomeOf({ ...attached, ownEndpoints }, outcome, self),
+      withUsage,
+    );
+    if (consequence.kind === "same" && !withUsage) return [];
+    const losesOwnPods = ownEndpoints !== attached.ownEndpoints;
+    return { service: attached.service, import: before.service, ...consequence, losesOwnPods };
+  });
+}

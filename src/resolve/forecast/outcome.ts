@@ -1,0 +1,73 @@
+/** Resolves a service with assumed inputs, for the first moment and for the end. */
+import type { AttachedService } from "../../model/attached-service.ts";
+import type { ImportedService } from "../../model/imported-service.ts";
+import type { ClusterId } from "../../model/names.ts";
+import { attachImport } from "../attach/attach-import.ts";
+import { type ResolveInput, resolveService } from "../resolve.ts";
+import { splitText } from "../traffic/shares.ts";
+import { atEnd, type Present } from "./assumed-inputs.ts";
+import { type Consequence, compare, momentOf } from "./consequence.ts";
+import { loadOf } from "./load.ts";
+
+/** A service directly after a change, and at the end of all holds and returns. */
+export interface Outcome {
+  readonly first: ImportedService | undefined;
+  readonly last: ImportedService | undefined;
+  /** Traffic that stays in these clusters is lost. */
+  readonly dead?: ReadonlySet<ClusterId> | undefined;
+}
+
+/** Resolves a service with other inputs. */
+export function outcomeOf(input: ResolveInput, dead?: ReadonlySet<ClusterId>): Outcome {
+  const first = resolveService(input);
+  return { first, last: isChanging(first) ? resolveService(atEnd(input)) : first, dead };
+}
+
+/** The same for an attached Service, from the outcome of its import. */
+export function attachedOutcomeOf(
+  attached: AttachedService,
+  { first, last, dead }: Outcome,
+  self: ClusterId,
+): Outcome {
+  const sizes = attached.sizes && { ...attached.sizes, isFinal: true };
+  return {
+    first: attachImport(attached, first, self).view,
+    last: attachImport({ ...attached, sizes }, last, self).view,
+    dead,
+  };
+}
+
+/**
+ * Compares the traffic now with that at the end of a change. A hold or return that ends anyway is no consequence of the change.
+ * @param unchanged the outcome without the change
+ */
+export function compareOutcomes(
+  unchanged: Outcome,
+  { first, last, dead }: Outcome,
+  withUsage = false,
+): Consequence {
+  const before = unchanged.first!;
+  const atFirst = compare(before, first, withUsage, dead);
+  if (first === last && unchanged.last === before) return atFirst;
+  if (atFirst.kind === "same" && compare(unchanged.last!, last, false, dead).kind === "same") return atFirst;
+  const consequence = compare(before, last, withUsage, dead);
+  const end = momentOf(last, dead);
+  const [firstText, lastText] = [splitText(momentOf(first, dead).split), splitText(end.split)];
+  if (firstText === lastText) return consequence;
+  if (consequence.kind !== "same" && consequence.kind !== "reduced")
+    return { ...consequence, atFirst: firstText };
+  // The traffic ends where it is now, but moves in between.
+  const { usage, load = loadOf([{ before: end.uses, after: end.uses }]) } = consequence;
+  const movement = { kind: "moved", before: lastText, after: lastText, shares: end.split.shares } as const;
+  return { ...movement, atFirst: firstText, load, ...(usage && { usage }) };
+}
+
+export function unchangedOutcome(before: ImportedService, present: Present): Outcome {
+  return { first: before, last: isChanging(before) ? resolveService(atEnd(present.inputWith())) : before };
+}
+
+function isChanging(imported: ImportedService | undefined): boolean {
+  return (
+    imported?.clusters.some(({ size, eligibility }) => size || eligibility?.kind === "recovering") ?? false
+  );
+}
