@@ -8,7 +8,7 @@ import { PROJECT } from "../../deploy/release/project.ts";
 import type { Demo } from "../../src/demo/demo.ts";
 import { untilReady } from "../../src/demo/ready.ts";
 import { startDemoOnFreePorts } from "../support/start-demo.ts";
-import { allCommandsOf, commandsOf, runInShell } from "./documents.ts";
+import { allCommandsOf, runInShell } from "./documents.ts";
 import { findKubectl } from "./kubectl.ts";
 
 const FIRST_PORT_BASE = 15_300;
@@ -50,14 +50,4 @@ test("the NetworkPolicy of network-policy.md contains the addresses that its com
   const addresses = (await run(allCommandsOf(page))).split(" ");
   const admitted = ipaddr.IPv4.parseCIDR(parse(firstYamlOf(page)).spec.ingress[0].from[1].ipBlock.cidr);
   for (const address of addresses) assert.ok(ipaddr.IPv4.parse(address).match(admitted), address);
-});
-
-// The page's other command connects to a ClusterSet IP. Those of the demo are made up, so it must not run.
-test("the patch of clients-and-servers.md adds the hook, and keeps the container", async () => {
-  const patch = commandsOf(readPage("tasks/clients-and-servers"), "# Settings for clients and servers");
-  const fields = "{..containers[0].image} {..containers[0].lifecycle.preStop.sleep.seconds}";
-  const printed = await run(
-    `${patch}kubectl --context east -n shop get deployment cart -o jsonpath='${fields}'`,
-  );
-  assert.match(printed, /whoami\S* 5$/);
 });

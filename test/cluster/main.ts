@@ -26,7 +26,7 @@ const FAILED = 1;
 const WRONG_USE = 2;
 const INTERRUPTED = 130;
 /** The other test files use the stand-in by default, which starts faster. */
-const REAL_NODE_FILES = /\/(install\/[^/]+|kubelet\/[^/]+|gitops\/(fleet|helm|reinstall)\.bare\.ts)$/;
+const REAL_NODE_FILES = /\/((install|kubelet|pools)\/[^/]+|gitops\/(fleet|helm|reinstall)\.bare\.ts)$/;
 
 /** A command that uses the running clusters, and returns the exit status. */
 type Use = (clusters: Clusters, round: Round, options: Options, signal: AbortSignal) => Promise<number>;

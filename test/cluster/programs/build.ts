@@ -70,6 +70,7 @@ export const ISTIOD_MODULE = fileURLToPath(new URL("istiod/", import.meta.url));
 export const CLUSTER_API_MODULE = fileURLToPath(new URL("cluster-api/", import.meta.url));
 export const KARMADA_FLEET_MODULE = fileURLToPath(new URL("karmada-fleet/", import.meta.url));
 export const FLUX_MODULE = fileURLToPath(new URL("flux/", import.meta.url));
+const POOLS_MODULE = fileURLToPath(new URL("../pools/programs/go/", import.meta.url));
 const GROUPS = {
   kubernetes: {
     name: "kubernetes",
@@ -92,6 +93,7 @@ const GROUPS = {
     isOptimized: true,
   },
   node: { name: "node", module: NODE_MODULE, packages: ["."] },
+  pools: { name: "pools", module: POOLS_MODULE, packages: ["."] },
   "cluster-api": {
     name: "cluster-api",
     module: CLUSTER_API_MODULE,

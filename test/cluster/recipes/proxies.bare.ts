@@ -1,4 +1,4 @@
-/** Runs the configurations for nginx and HAProxy, and the curl command, of deploy/manual/tasks/clients-and-servers.md. */
+/** Runs the configurations for nginx and HAProxy, and the curl command, of deploy/manual/guide/clients.md. */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -22,7 +22,7 @@ import { installAndJoin } from "./clusterset.ts";
 const { clusters } = openClusters();
 const [other, own] = [clusters[0]!, clusters[1]!];
 const shell = new Shell();
-const PAGE = readManual("tasks/clients-and-servers");
+const PAGE = readManual("guide/clients");
 const ENV = ["env", ...variablesFor(await unpackDebian("proxies", ["nginx", "haproxy"], log))];
 const [HAPROXY = "", SRV_LINE = ""] = blocksOf(PAGE, "haproxy");
 /** A request may take several attempts of 1 s. */
@@ -166,7 +166,7 @@ step("the proxies use all pods of a service with 32", async (t) => {
 step("curl succeeds although its first connections are refused, or go to a lost cluster", async () => {
   traffic[Symbol.dispose]();
   scene = await Scene.open([other, own]);
-  const command = inScene(commandsOf(PAGE, "## Clients")).trim();
+  const command = inScene(commandsOf(PAGE, "## Retry on a new connection")).trim();
   const expectAnswerFrom = async (cluster: TestCluster, hasRetried: boolean) => {
     const output = await own.exec(scene.namespace, REQUEST, command);
     assert.ok(isOf(cluster, /pod ip (\S+)/.exec(output)?.[1] ?? assert.fail(output)), output);
