@@ -240,7 +240,7 @@ spec:
                       pattern: ^[ -~]*$
                 pause:
                   description: >-
-                    Only on this cluster's own ClusterSetMember: handshakes, probes and node checks decide nothing for the
+                    Only on this cluster's own ClusterSetMember: the health check, probes and node checks decide nothing for the
                     clients of this cluster. They still run and report.
                   type: object
                   properties:

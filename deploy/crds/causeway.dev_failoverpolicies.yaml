@@ -284,7 +284,7 @@ spec:
                   description: >-
                     How traffic moves between tiers. Spill (default): a tier with too few ready endpoints shares its
                     traffic with the next one. ActivePassive: the first tier that has minReady ready endpoints receives
-                    all traffic.
+                    all new connections. Open connections do not move, so both tiers can be in use at once.
                   type: string
                   default: Spill
                   enum:
@@ -409,7 +409,7 @@ spec:
                     returnSeconds:
                       description: >-
                         Time over which a tier that has come back with fewer pods receives all its traffic, in seconds.
-                        With 0, deleted pods never count in its size. Default: 600.
+                        With 0, deleted pods never count as expected pods. Default: 600.
                       type: integer
                       format: int32
                       minimum: 0
@@ -539,7 +539,10 @@ spec:
                     maxLeftOutPercent:
                       description: >-
                         Maximum percentage of a cluster's ready endpoints that are left out because they do not respond,
-                        rounded up. At least one endpoint always stays. Default: 50. 0 leaves out none.
+                        rounded up. At least one endpoint stays. Default: 50. 0 leaves out none. The limit does not apply
+                        to endpoints that refuse connections, are rejected by ICMP, are on a dead node or are in an
+                        unreachable cluster. It also does not apply if all endpoints only wait for their hold and
+                        another cluster works.
                       type: integer
                       format: int32
                       default: 50

@@ -225,12 +225,12 @@ const SETTINGS = {
   },
   checks: {
     path: oneOf({
-      help: "Whether the daemon checks the endpoints of other clusters by TCP handshakes, and lets those clusters check its own. Outside a pod, it needs checks.advertise.",
+      help: "Whether the daemon runs the health check on the endpoints of other clusters, and lets those clusters check the local endpoints. Outside a pod, it needs checks.advertise.",
       values: ["on", "off"],
       fallback: "on",
     }),
     listen: listenAddress({
-      help: "Address on which the path checks of other clusters are accepted. Do not open its port in a firewall between pods: it must be treated like the ports of services.",
+      help: "Address on which the health checks of other clusters are accepted. Open its port by the same firewall rule as the ports of your pods: a rule of its own would hide a broken path.",
       fallback: { host: "", port: 7301 },
     }),
     advertise: dialAddresses({

@@ -15,9 +15,14 @@ const RUN_TIMEOUT_MS = 120_000;
  * @param heading first line of the part, such as `## Try it`
  */
 export function commandsOf(markdown: string, heading: string): string {
+  return allCommandsOf(partOf(markdown, heading));
+}
+
+/** Returns the part of a Markdown page from this heading to the next `##` heading. */
+export function partOf(markdown: string, heading: string): string {
   const part = markdown.split(/^(?=## )/m).find((each) => each.startsWith(`${heading}\n`));
   if (part === undefined) throw new Error(`There is no ${heading}`);
-  return allCommandsOf(part);
+  return part;
 }
 
 /** Returns the commands in all `sh` blocks of a Markdown text. */

@@ -15,10 +15,10 @@ function ownKeysIn(text: string): readonly string[] {
   return text.match(/(?<=["'`])(?:\w+\.)?causeway\.dev\/[a-z-]+(?=["'`=])/g) ?? [];
 }
 
-test("annotations.md has a row for exactly the labels and annotations of the source and the manifests", () => {
+test("annotations.md and STATE.md have a row for exactly the labels and annotations of the source and the manifests", () => {
   const files = globSync(["src/**/*.ts", "deploy/**/*.{yaml,tpl}"], { cwd: PROJECT });
   const used = files.flatMap((file) => ownKeysIn(readFileSync(new URL(file, PROJECT), "utf8")));
-  const page = readFileSync(new URL("annotations.md", REFERENCE_FOLDER), "utf8");
-  const firstCells = page.match(/^\|[^|]+/gm) ?? [];
+  const pages = [new URL("annotations.md", REFERENCE_FOLDER), new URL("src/STATE.md", PROJECT)];
+  const firstCells = pages.flatMap((page) => readFileSync(page, "utf8").match(/^\|[^|]+/gm) ?? []);
   assert.deepEqual(new Set(firstCells.flatMap(ownKeysIn)), new Set(used));
 });

@@ -11,14 +11,14 @@ export const REFERENCE_PAGES: Readonly<Record<string, () => string>> = {
     crdPage(
       "causeway.dev_failoverpolicies.yaml",
       "metadata: {name: cart, namespace: shop}\nspec:\n  targetRef: {name: cart}\n  tiers: [{type: OwnCluster}, {type: SameRegion}]",
-      "[How Causeway decides](../how-it-decides.md) explains how the fields work together.",
+      "[The guide](../guide/failover.md) has examples, and [the rules](rules.md) explain how the fields work together.",
       ["targetRef", "targetRef.name", "tiers", "tiers[].type", "tiers[].clusters", "mode", "minReady"],
     ),
   "clustersetmember.md": () =>
     crdPage(
       "causeway.dev_clustersetmembers.yaml",
       "metadata: {name: west}\nspec:\n  grants: {namespaces: [shop]}\n  drain: {reason: upgrade}",
-      "See also [Join clusters](../join.md) and [Security](../security.md). `kubectl explain csm.status` also describes the fields that only the daemon reads.",
+      "See also [Join clusters](../topics/certificates.md#join-clusters) and [Security](security.md). `kubectl explain csm.status` also describes the fields that only the daemon reads.",
     ),
   "metrics.md": metricsPage,
 };
@@ -72,18 +72,23 @@ function fieldTables(rows: readonly string[][], common: readonly string[]): stri
   );
 }
 
-/** Label selectors and conditions have the fields that they have everywhere in Kubernetes. Only the daemon reads the others. */
-const UNLISTED_CONTENTS: ReadonlySet<string> = new Set([
-  "selector",
-  "conditions",
+/** Label selectors and conditions have the fields that they have everywhere in Kubernetes. */
+const UNLISTED_CONTENTS: ReadonlySet<string> = new Set(["selector", "conditions"]);
+
+/** Status fields in which the daemon keeps its own state. */
+const INTERNAL_FIELDS: ReadonlySet<string> = new Set([
   "terms",
   "ignoredTerms",
-  "proof",
+  "head",
+  "announced",
+  "recovery",
+  "nodeZones",
   "health",
 ]);
 
 function fieldRows({ properties = {}, required = [] }: Schema, prefix: string): readonly string[][] {
   return Object.entries(properties).flatMap(([name, field]) => {
+    if (INTERNAL_FIELDS.has(name)) return [];
     const row = [
       `\`${prefix}${name}\``,
       valuesOf(field),
@@ -130,7 +135,7 @@ On the demo:
 curl -s http://127.0.0.1:8301/metrics | grep ^causeway_peer_state
 \`\`\`
 
-In a cluster, each pod of the daemon serves \`/metrics\` on port 8300, with the usual \`process_*\` and \`nodejs_*\` metrics. [Monitoring](../monitoring.md#metrics) says which
+In a cluster, each pod of the daemon serves \`/metrics\` on port 8300, with the usual \`process_*\` and \`nodejs_*\` metrics. [Monitoring](../topics/monitoring.md#metrics) says which
 metric answers which question.
 
 ## Gauges

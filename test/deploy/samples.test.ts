@@ -24,5 +24,5 @@ test("matchesSample takes … for a part of a line, or for whole lines", () => {
 
 test("dns.md shows the block of deploy/dns without its comments", () => {
   const read = (path: string) => readFileSync(new URL(`../../deploy/${path}`, import.meta.url), "utf8");
-  assert.ok(read("manual/dns.md").includes(read("dns/coredns.Corefile").replace(/^ *#.*\n/gm, "")));
+  assert.ok(read("manual/reference/dns.md").includes(read("dns/coredns.Corefile").replace(/^ *#.*\n/gm, "")));
 });

@@ -2,15 +2,15 @@
 import { writeFileSync } from "node:fs";
 import { NAMED_SETTINGS, type NamedSetting } from "../../src/config/config.ts";
 
-export const SETTINGS_PAGE = new URL("../../deploy/manual/settings.md", import.meta.url);
+export const SETTINGS_PAGE = new URL("../../deploy/manual/reference/settings.md", import.meta.url);
 
 const INTRODUCTION = `# Settings
 
 <!-- "npm run generate:settings" writes this page from src/config. -->
 
-The daemon reads these keys from \`daemon.yaml\` in ConfigMap \`causeway\`, once at its start: see [Change an installation](install-options.md#change-an-installation).
+The daemon reads these keys from \`daemon.yaml\` in ConfigMap \`causeway\`, once at its start: see [Change an installation](../topics/install-options.md#change-an-installation).
 A key such as \`gossip.heartbeatMs\` is also the flag \`--gossip-heartbeat-ms\` and the variable \`CAUSEWAY_GOSSIP_HEARTBEAT_MS\`. Flags take precedence over variables, and
-these over the file. \`causeway daemon --config FILE --check-config=settings\` checks a file, which may have up to 1 MiB.
+variables over the file. \`causeway daemon --config FILE --check-config=settings\` checks a file, which may have up to 1 MiB.
 
 In a clone, \`npm run daemon -- --config FILE\` starts one daemon. A small file looks like this:
 

@@ -6,9 +6,9 @@ import {
   KUBERNETES_REQUIREMENTS,
 } from "../../src/kubernetes/client/platform-versions.ts";
 
-/** Rows of the table "Versions" in deploy/manual/requirements.md: component and version. */
+/** Rows of the table "Versions" in deploy/manual/topics/platforms.md: component and version. */
 function documentedVersions(): ReadonlySet<string> {
-  const page = readFileSync(new URL("../../deploy/manual/requirements.md", import.meta.url), "utf8");
+  const page = readFileSync(new URL("../../deploy/manual/topics/platforms.md", import.meta.url), "utf8");
   const [, section = ""] = /^## Versions\n(.*)/ms.exec(page) ?? [];
   const versions = new Set<string>();
   let component = "";
@@ -19,7 +19,7 @@ function documentedVersions(): ReadonlySet<string> {
   return versions;
 }
 
-test("deploy/manual/requirements.md lists every version that the daemon checks at start", () => {
+test("deploy/manual/topics/platforms.md lists every version that the daemon checks at start", () => {
   const documented = documentedVersions();
   for (const { minor } of KUBERNETES_REQUIREMENTS) assert.ok(documented.has(`Kubernetes 1.${minor}`));
   for (const { minor } of CILIUM_REQUIREMENTS) assert.ok(documented.has(`Cilium 1.${minor}`));

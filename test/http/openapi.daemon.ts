@@ -92,11 +92,11 @@ for (const [route, path, status] of REQUESTS)
     }
   });
 
-test("openapi.yaml, http.md and this test have the routes of the server", () => {
+test("openapi.yaml, the manual and this test have the routes of the server", () => {
   const source = readFileSync(new URL("../../src/http/server.ts", import.meta.url), "utf8");
   const served = source.match(/(?<=server\.get(?:<.*>)?\(\s*")[^"]+/g) ?? [];
   const routes = new Set(served.map((route) => route.replaceAll(/:(\w+)/g, "{$1}")));
-  const page = readFileSync(new URL("http.md", REFERENCE), "utf8");
+  const page = readFileSync(new URL("../topics/monitoring.md", REFERENCE), "utf8");
   assert.deepEqual(new Set(Object.keys(paths)), routes);
   assert.deepEqual(new Set(page.match(/(?<=^\| `)\/[^`]+/gm)), routes);
   assert.deepEqual(new Set(REQUESTS.map(([route]) => route)), routes);

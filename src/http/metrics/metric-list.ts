@@ -303,7 +303,7 @@ export const COUNTERS: readonly MetricSpec[] = [
   },
   {
     name: "causeway_path_checks_total",
-    help: "Handshakes of the health check, to a daemon or to an endpoint of a service.",
+    help: "Connection attempts of the health check, to a daemon or to an endpoint of a service.",
     labels: ["target", "result"],
     read: (_facts, { pathChecks }) =>
       Object.entries(pathChecks).flatMap(([target, results]) =>

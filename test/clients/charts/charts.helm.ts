@@ -13,6 +13,7 @@ import {
   validateAgainstCrds,
 } from "../../support/manifests.ts";
 import { useKubectl } from "../cluster.ts";
+import { readManual } from "../install/manual.ts";
 import { fieldOf, findHelm, idOf, objectOf, render } from "./helm.ts";
 
 const programs = [await findHelm(3), await findHelm(4)] as const;
@@ -54,7 +55,7 @@ test("the kustomization has the objects of the plain manifests, and protects CRD
 test("the overlay of the manual, with all components, has the same optional objects as the chart", async () => {
   using folder = mkdtempDisposableSync(`${tmpdir()}/causeway-overlay-`);
   symlinkSync(resolve("."), `${folder.path}/causeway`);
-  const page = readFileSync("deploy/manual/kustomize.md", "utf8");
+  const page = readManual("topics/install-options", "kustomize");
   for (const [, name, text = ""] of page.matchAll(/```yaml\n# east\/(\S+)\n(.*?)```/gs))
     writeFileSync(`${folder.path}/${name}`, text.replaceAll("../", ""), { flag: "a" });
   const built = parseManifests(await kubectl.ok("kustomize", [folder.path]));

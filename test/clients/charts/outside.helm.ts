@@ -1,14 +1,16 @@
 import assert from "node:assert/strict";
-import { mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
 import { parse } from "yaml";
 import { readConfig } from "../../../src/config/read-config.ts";
 import { useKubectl } from "../cluster.ts";
+import { allYamlOf } from "../documents.ts";
+import { readManual } from "../install/manual.ts";
 import { fieldOf, findHelm, objectOf, render } from "./helm.ts";
 
 const helm = (await useKubectl()).withProgram(await findHelm(4));
-const [, example = ""] = /```yaml\n(.*?)```/s.exec(readFileSync("deploy/manual/outside.md", "utf8")) ?? [];
+const [example = ""] = allYamlOf(readManual("topics/outside", "A DNS zone with failover"));
 const { outside } = parse(example) as { outside: object };
 
 test("the values of the page on outside clients give a valid listener, its Service, and a NetworkPolicy for its resolvers", async () => {

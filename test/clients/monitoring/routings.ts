@@ -16,7 +16,7 @@ interface AlertmanagerConfig {
   };
 }
 
-const PAGE = readFileSync(new URL("../../../deploy/manual/monitoring.md", import.meta.url), "utf8");
+const PAGE = readFileSync(new URL("../../../deploy/manual/topics/monitoring.md", import.meta.url), "utf8");
 const [manual, teamConfig] = allYamlOf(PAGE).map((text): unknown => parse(text)) as [
   Routing,
   AlertmanagerConfig,

@@ -146,7 +146,7 @@ test("the commands of game-day.md pass all drills, in clusters with and without 
     await awaitCommand(`explain shop/cart --context ${cluster.id}`, 0, /FailoverPolicy/);
   }
   await untilUndisturbed(demo);
-  const page = readFileSync(new URL("../../../deploy/manual/game-day.md", import.meta.url), "utf8");
+  const page = readFileSync(new URL("../../../deploy/manual/topics/game-day.md", import.meta.url), "utf8");
   const [predict, cause] = commandsOf(page, "## Try it").match(/game-day .*/g)!;
   await expectCommand(predict, 0, /(✓ only predicted +- +-\n.*){5}/);
   t.diagnostic(await expectCommand(cause!, 0, /(✓ as predicted +\d.*\n.*){5}/));

@@ -16,6 +16,7 @@ import { VERSION } from "../../../src/daemon/version.ts";
 import { cached } from "../../cluster/programs/cache.ts";
 import { installFromConda } from "../../cluster/programs/conda.ts";
 import { findHelm } from "../charts/helm.ts";
+import { readManual } from "../install/manual.ts";
 import { emptyFolder } from "./installed.ts";
 import { TOOL_VERSIONS } from "./tool-versions.ts";
 
@@ -26,7 +27,7 @@ const ADDRESS = `127.0.0.1:${PORT}`;
 export const REGISTRY = `localhost:${PORT}/team`;
 export const IMAGE = `${REGISTRY}/causeway:${VERSION}`;
 export const REPOSITORY = "https://git.example/team/causeway";
-export const RELEASES_PAGE = readFileSync(`${PROJECT}deploy/manual/releases.md`, "utf8");
+export const RELEASES_PAGE = readManual("topics/install-options", "From a release");
 
 /** Folders with Helm, oras and cosign. */
 export const TOOLS = [

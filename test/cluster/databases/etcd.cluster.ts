@@ -1,4 +1,4 @@
-/** Runs deploy/manual/statefulsets.md and virtual-machines.md. The tests of etcd need `--clusters 3`. */
+/** Runs the examples for etcd and VMs of deploy/manual/topics/databases.md. The tests of etcd need `--clusters 3`. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -19,7 +19,7 @@ const [east, west] = [clusters[0]!, clusters[1]!];
 const needsThree = { skip: clusters.length < 3 && "needs --clusters 3" };
 const shell = new Shell();
 const ZONE = "etcd.db.svc.clusterset.local";
-const PAGE = readManual("statefulsets");
+const PAGE = readManual("topics/databases", "StatefulSets across clusters");
 
 /**
  * The example for pods of the test clusters. They run this machine's programs, use its folders instead of volumes, and do not
@@ -169,7 +169,7 @@ test("a pod reaches a machine outside Kubernetes that another cluster exports", 
   ]);
   t.after(() => machine.kill());
   await shell.run(
-    commandsOf(readManual("virtual-machines"), "# VMs and managed databases as endpoints")
+    commandsOf(readManual("topics/databases"), "## VMs and managed databases")
       .replace("--context east -n shop", `--context ${east.id} -n ${scene.namespace}`)
       .replace("192.0.2.10", east.facts.coreDns),
   );

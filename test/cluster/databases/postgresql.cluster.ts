@@ -1,4 +1,4 @@
-/** Runs deploy/manual/tasks/postgresql.md. It needs `--clusters 3`, and `apt-get install postgresql`. */
+/** Runs the example of deploy/manual/topics/databases.md. It needs `--clusters 3`, and `apt-get install postgresql`. */
 import assert from "node:assert/strict";
 import { chmodSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -22,7 +22,7 @@ const [server] = globSync("/usr/lib/postgresql/*/bin/postgres");
 const skip =
   (clusters.length !== 3 && "needs --clusters 3") || (!server && "needs apt-get install postgresql");
 const shell = new Shell();
-const PAGE = readManual("tasks/postgresql");
+const PAGE = readManual("topics/databases", "An example with PostgreSQL");
 const PASSWORD = "for-this-test";
 const SOON = { ...WAIT, timeoutMs: 90_000, everyMs: 200 };
 const ENVIRONMENT = {

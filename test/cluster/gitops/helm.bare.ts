@@ -4,6 +4,7 @@ import { before, test } from "node:test";
 import { parse } from "yaml";
 import { findHelm, render } from "../../clients/charts/helm.ts";
 import { commandsOf } from "../../clients/documents.ts";
+import { readManual } from "../../clients/install/manual.ts";
 import { REGISTRY } from "../harness/images.ts";
 import { expectPropagation, recordRequests } from "../install/upgrade-checks.ts";
 import { exportAndReachOrders, Shell, startShop } from "../install/user.ts";
@@ -15,8 +16,8 @@ const { clusters } = openClusters();
 const [east, west] = [clusters[0]!, clusters[1]!];
 const shell = new Shell();
 
-function commands(heading: string): string {
-  return commandsOf(readFileSync("deploy/manual/helm.md", "utf8"), `## ${heading}`).replaceAll(
+function commands(verb: string): string {
+  return commandsOf(readManual("topics/install-options", "Helm"), `## ${verb} the charts`).replaceAll(
     "REGISTRY",
     REGISTRY,
   );

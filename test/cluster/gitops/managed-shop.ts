@@ -93,7 +93,7 @@ export function testManagedShop(
     });
 
   step("a drain by the manual's annotation survives a reconciliation", async () => {
-    await shell.run(annotateAsIn("tasks/drain.md", { cart: "orders" }));
+    await shell.run(annotateAsIn("reference/commands.md", { cart: "orders" }));
     await expectOnly(east);
     await west.kubectl.ok("-n shop annotate serviceexport orders causeway.dev/drain-");
     await untilBothServe();
@@ -109,7 +109,11 @@ export function testManagedShop(
 
   step("an attachment by the manual's annotation survives a reconciliation", async () => {
     await shell.run(
-      annotateAsIn("attach.md", { east: "west", "service cart": "service legacy", "=cart": "=orders" }),
+      annotateAsIn("guide/services.md", {
+        east: "west",
+        "service cart": "service legacy",
+        "=cart": "=orders",
+      }),
     );
     const name = "legacy.shop.svc.cluster.local";
     await expectResponse(west, east, name);

@@ -1,9 +1,10 @@
 /** Installs with kustomize, lets Helm take over, and installs again. */
 import assert from "node:assert/strict";
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { findHelm } from "../../clients/charts/helm.ts";
 import { commandsOf } from "../../clients/documents.ts";
+import { readManual } from "../../clients/install/manual.ts";
 import { REGISTRY } from "../harness/images.ts";
 import { exportAndReachOrders, Shell, startShop } from "../install/user.ts";
 import { openClusters } from "../support/test-cluster.ts";
@@ -15,13 +16,13 @@ const shell = new Shell();
 
 test("the kustomize page leads to an imported service", async () => {
   symlinkSync(process.cwd(), `${shell.folder}/causeway`);
-  const [introduction = ""] = readFileSync("deploy/manual/kustomize.md", "utf8").split("\n## ");
+  const [introduction = ""] = readManual("topics/install-options", "kustomize").split("\n## ");
   for (const { id } of clusters) {
     const page = introduction.replaceAll("east", id);
     mkdirSync(`${shell.folder}/${id}`);
     for (const [, name, text = ""] of page.matchAll(/```yaml\n# (\S+)\n(.*?)```/gs))
       writeFileSync(`${shell.folder}/${name}`, text);
-    await shell.run(commandsOf(page, "# Install with kustomize"));
+    await shell.run(commandsOf(page, "# kustomize"));
   }
   await shell.run("causeway join --contexts east,west");
   await startShop(shell, east, west);

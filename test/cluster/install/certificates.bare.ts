@@ -72,7 +72,7 @@ test("the commands of the manual renew the certificate and replace the CA, witho
     east.kubectl.ok("-n causeway-system get pods -o jsonpath={.items[*].metadata.uid}{..restartCount}");
   const [oldBundle, oldPods] = [await trusted(), await pods()];
   for (const heading of ["## The controller", "## Replace the CA"])
-    for (const command of commandsOf(readManual("certificates"), heading).trim().split("\n"))
+    for (const command of commandsOf(readManual("topics/certificates"), heading).trim().split("\n"))
       t.diagnostic(await shell.run(command));
   assert.ok(!(await trusted()).includes(oldBundle));
   await exportAndReachOrders(shell, east, west);

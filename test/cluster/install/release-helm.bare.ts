@@ -9,7 +9,7 @@ const shell = await openShellWithRelease();
 
 test("from the registry alone, Helm installs two clusters whose pods reach each other's services", async (t) => {
   await startShop(shell, server, client);
-  t.diagnostic(await shell.run(releaseCommands("Install with Helm")));
+  t.diagnostic(await shell.run(releaseCommands("Install a release with Helm")));
   await exportAndReachOrders(shell, server, client);
   for (const cluster of [server, client]) await expectReleasedPods(cluster);
 });

@@ -55,7 +55,7 @@ test("the registry's command and charts upgrade the previous release without a l
 
   for (const [cluster, commands] of [
     [east, "kubectl causeway install --context east"],
-    [west, releaseCommands("Upgrade with Helm")],
+    [west, releaseCommands("Upgrade to a release with Helm")],
   ] as const) {
     t.diagnostic(await shell.run(commands));
     await expectReleasedPods(cluster);

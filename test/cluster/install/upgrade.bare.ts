@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { before, test } from "node:test";
-import { PROJECT } from "../../../deploy/release/project.ts";
 import { type Authority, createAuthority } from "../../../src/certificates/authority.ts";
 import { parseClusterId } from "../../../src/model/names.ts";
 import { commandsOf } from "../../clients/documents.ts";
+import { readManual } from "../../clients/install/manual.ts";
 import { readFacts } from "../harness/facts.ts";
 import { addImage, configOf, findBaseLayer, IMAGE, REGISTRY } from "../harness/images.ts";
 import { openClusters, type TestCluster } from "../support/test-cluster.ts";
@@ -14,7 +14,7 @@ import { findReleasedLayer } from "./released-image.ts";
 import { dnsAddress, expectPropagation, listAddresses, recordAnswers } from "./upgrade-checks.ts";
 import { exportAndReachOrders, Shell, startShop, WAIT } from "./user.ts";
 
-const PAGE = readFileSync(join(PROJECT, "deploy/manual/upgrade.md"), "utf8");
+const PAGE = readManual("topics/install-options", "Plain manifests");
 const RELEASED_IMAGE = `${REGISTRY}/causeway:released`;
 
 const clusters = openClusters().clusters.slice(0, 2);
@@ -98,7 +98,7 @@ before(async () => {
 
 for (const { heading, image, step } of [
   { heading: "Upgrade with manifests", image: IMAGE, step: "up" },
-  { heading: "Go back", image: RELEASED_IMAGE, step: "back" },
+  { heading: "Go back with manifests", image: RELEASED_IMAGE, step: "back" },
 ]) {
   test(`"${heading}" changes no ClusterSet IP and no DNS answer`, async (t) => {
     const addresses = await listAddresses(clusters);

@@ -40,7 +40,7 @@ async function useShortToken(deployment: string, container: string): Promise<voi
 }
 
 async function runManual(heading: string): Promise<void> {
-  for (const command of commandsOf(readManual("certificates"), heading).trim().split("\n"))
+  for (const command of commandsOf(readManual("topics/certificates"), heading).trim().split("\n"))
     await shell.run(command);
 }
 

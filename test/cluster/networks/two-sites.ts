@@ -1,8 +1,8 @@
-/** Follows deploy/manual/tasks/connect-two-sites.md on the clusters of `--sites`. */
+/** Follows "Connect two sites" of deploy/manual/topics/networks.md on the clusters of `--sites`. */
 import { readFileSync, readlinkSync } from "node:fs";
 import { join } from "node:path";
-import { PROJECT } from "../../../deploy/release/project.ts";
 import { commandsOf } from "../../clients/documents.ts";
+import { readManual } from "../../clients/install/manual.ts";
 import { run } from "../commands.ts";
 import type { ClusterFacts } from "../harness/facts.ts";
 import { IMAGE } from "../harness/images.ts";
@@ -13,7 +13,7 @@ import { unpackDebian } from "../programs/debian.ts";
 import type { TestCluster } from "../support/test-cluster.ts";
 import { waitFor } from "../wait.ts";
 
-const PAGE = readFileSync(`${PROJECT}deploy/manual/tasks/connect-two-sites.md`, "utf8");
+const PAGE = readManual("topics/networks", "Connect two sites");
 const PACKAGES = ["wireguard-tools", "wireguard-go", "nftables", "conntrack", "iputils-ping"];
 const PATH = "/run/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 

@@ -1,4 +1,4 @@
-/** Runs the configuration for Redis with Sentinel of deploy/manual/statefulsets.md. It needs `--clusters 3`. */
+/** Runs the configuration for Redis with Sentinel of deploy/manual/topics/databases.md. It needs `--clusters 3`. */
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -16,7 +16,7 @@ import { installAndJoin } from "./clusterset.ts";
 
 const { clusters } = openClusters();
 const shell = new Shell();
-const PAGE = readManual("statefulsets");
+const PAGE = readManual("topics/databases", "StatefulSets across clusters");
 const ENV = ["env", ...variablesFor(await unpackDebian("redis", ["redis-server", "redis-tools"], log))];
 const CLI = "redis-cli --no-auth-warning -a PASSWORD";
 const POD = "redis-0";

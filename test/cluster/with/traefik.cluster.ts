@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { allYamlOf } from "../../clients/documents.ts";
+import { readManual } from "../../clients/install/manual.ts";
 import { run } from "../commands.ts";
 import { installFromConda } from "../programs/conda.ts";
 import { Scene } from "../support/scene.ts";
@@ -18,7 +19,7 @@ const TRAEFIK_VERSION = "3.7.1";
 const GATEWAY_API = "sigs.k8s.io/gateway-api@v1.5.1";
 /** The second Traefik applies changes sooner than by default. */
 const [INGRESS_PORT, QUICK_INGRESS_PORT, GATEWAY_PORT] = [8_001, 8_002, 8_003];
-const PAGE = readFileSync(new URL("../../../deploy/manual/attach.md", import.meta.url), "utf8");
+const PAGES = readManual("reference/dns") + readManual("topics/outside");
 
 const { clusters } = openClusters();
 const [other, own] = [clusters[0]!, clusters.at(-1)!];
@@ -109,7 +110,7 @@ kind: Gateway
 metadata: {name: public}
 spec: {gatewayClassName: traefik, listeners: [{name: http, protocol: HTTP, port: ${GATEWAY_PORT}}]}
 `);
-  const example = allYamlOf(PAGE)
+  const example = allYamlOf(PAGES)
     .filter((text) => text.includes("cart-west"))
     .join("---\n");
   await apply(
