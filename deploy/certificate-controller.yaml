@@ -1,5 +1,5 @@
 # This controller creates the cluster's CA (Secret causeway-ca), and issues and renews the daemon's certificate (Secret causeway-tls).
-# Omit the file if cert-manager or you issue the certificate: see manual/certificates.md.
+# Omit the file if cert-manager or you issue the certificate: see manual/topics/certificates.md.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

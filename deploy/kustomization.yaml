@@ -1,4 +1,4 @@
-# This base has the objects of `causeway manifests`. An overlay adds the image and the cluster id: see manual/kustomize.md.
+# This base has the objects of `causeway manifests`. An overlay adds the image and the cluster id: see manual/topics/install-options.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

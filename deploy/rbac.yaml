@@ -1,5 +1,5 @@
 # Permissions of the daemon. It has no access to Pods and Secrets.
-# RBAC cannot limit access to Services and EndpointSlices by label: see manual/security.md.
+# RBAC cannot limit access to Services and EndpointSlices by label: see manual/reference/security.md.
 apiVersion: v1
 kind: Namespace
 metadata:

@@ -110,7 +110,7 @@ export class ClusterDnsCheck implements Disposable {
     if (state !== "verified")
       log[state === "broken" ? "error" : "warn"](
         { zone, reason },
-        "cluster DNS does not forward the zone, so pods cannot resolve its names: see deploy/manual/dns.md",
+        "cluster DNS does not forward the zone, so pods cannot resolve its names: see deploy/manual/reference/dns.md",
       );
     else if (previous !== "pending") log.info({ zone }, "cluster DNS forwards the zone again");
   }

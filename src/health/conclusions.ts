@@ -15,7 +15,7 @@ import {
   Target,
 } from "./scopes.ts";
 
-// The conclusions of deploy/manual/checks.md, in the words of scopes.ts. A NetworkPolicy can silence pods for this daemon while
+// The conclusions of deploy/manual/reference/rules.md, in the words of scopes.ts. A NetworkPolicy can silence pods for this daemon while
 // their clients work. So a conclusion from silence also needs a response that such a policy would have prevented.
 
 /** A streak is confirmed when it has lasted this long, and has at least {@link MIN_MISSES}. */

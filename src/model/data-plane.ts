@@ -1,4 +1,4 @@
-/** The implementations of Services that need different EndpointSlices: see deploy/manual/networks.md. */
+/** The implementations of Services that need different EndpointSlices: see deploy/manual/topics/platforms.md. */
 export const DATA_PLANES = ["kube-proxy", "cilium", "ovn-kubernetes", "kube-router"] as const;
 export type DataPlane = (typeof DATA_PLANES)[number];
 

@@ -29,7 +29,7 @@ const WRITER = "Stop the controller or webhook that changes these objects";
 const LEAVE = "To join again, remove `spec.leave` from this cluster's own ClusterSetMember";
 const PEER = "Find out whether that cluster and its daemon are running, and whether the network reaches them";
 const REAPPLY = "Apply the CRD, and then your objects";
-const ATTACH = "Remove the cause that the message names (see `causeway docs attach`)";
+const ATTACH = "Remove the cause that the message names (see `causeway docs troubleshooting`)";
 const FORGERY =
   "A correct daemon does not do this. Check what runs there, and revoke the cluster if in doubt (see `causeway docs lost-ca`)";
 const PROXY = "Check that the address leads to a daemon, and that no proxy terminates TLS";
@@ -167,7 +167,7 @@ export const PROBLEM_HELP: Readonly<Record<ProblemCode, Help>> = {
     "Turn it off, and delete its objects (see `causeway docs migrate`)",
     next("kubectl get endpointslices,serviceimports -A -L endpointslice.kubernetes.io/managed-by")],
   DataPlaneUnknown: ["The daemon cannot tell what implements Services here, so reserves may get traffic",
-    "Set `dataPlane` (see `causeway docs networks`)"],
+    "Set `dataPlane` (see `causeway docs platforms`)"],
   ImportsIgnored: ["OVN-Kubernetes ignores imported endpoints in a namespace with a primary user-defined network",
     "Use a namespace of the default network for this service"],
   XdsNotListening: ["gRPC clients cannot get endpoints from this replica",
@@ -209,7 +209,7 @@ export const PROBLEM_HELP: Readonly<Record<ProblemCode, Help>> = {
   UnknownRegion: ["A policy names a region that no member has",
     "Compare its spelling with `kubectl get clustersetmembers -o wide`"],
   RegionMissing: ["The order of clusters depends on a region or zone that is unknown or ambiguous",
-    "Correct that cluster's node labels or its setting `region`, as the message says (see `causeway docs locality`)"],
+    "Correct that cluster's node labels or its setting `region`, as the message says (see `causeway docs rules`)"],
   BoundaryBypassed: ["A Service's `trafficDistribution` overrides `after: Nothing` of `failover.default`",
     "Remove that field, or give the service a FailoverPolicy"],
   NoMemberSelected: ["The selector of a tier matches no ClusterSetMember",

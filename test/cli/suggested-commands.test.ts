@@ -74,7 +74,7 @@ async function isOnlyNamed([name = "", ...args]: Words): Promise<boolean> {
 
 test("every command in a runbook and in the list of problems is complete, and is accepted", async () => {
   assert.deepEqual(
-    await listRefused(["deploy/runbooks/**/*.md", "deploy/manual/problems.md"], commandsInPage),
+    await listRefused(["deploy/runbooks/**/*.md", "deploy/manual/reference/problems.md"], commandsInPage),
     [],
   );
 });

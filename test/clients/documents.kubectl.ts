@@ -53,8 +53,8 @@ for (const replicas of [1, 2])
 
 const PAGES: readonly { path: string; until?: string }[] = [
   { path: "README.md", until: "## Install it" },
-  ...["tutorial", "services", "failover", "incident", "tasks/drain"].map((name) => ({
-    path: `deploy/manual/${name}.md`,
+  ...["tutorial", "services", "failover", "incident", "maintain"].map((name) => ({
+    path: `deploy/manual/guide/${name}.md`,
   })),
 ];
 

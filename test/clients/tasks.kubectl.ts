@@ -8,7 +8,7 @@ import { PROJECT } from "../../deploy/release/project.ts";
 import type { Demo } from "../../src/demo/demo.ts";
 import { untilReady } from "../../src/demo/ready.ts";
 import { startDemoOnFreePorts } from "../support/start-demo.ts";
-import { allCommandsOf, runInShell } from "./documents.ts";
+import { allYamlOf, commandsOf, runInShell } from "./documents.ts";
 import { findKubectl } from "./kubectl.ts";
 
 const FIRST_PORT_BASE = 15_300;
@@ -30,24 +30,27 @@ function readPage(name: string): string {
   return readFileSync(new URL(`../../deploy/manual/${name}.md`, import.meta.url), "utf8");
 }
 
-function firstYamlOf(page: string): string {
-  return /^```yaml\n([\s\S]*?)^```$/m.exec(page)?.[1] ?? assert.fail("The page has no YAML");
-}
-
 function run(commands: string): Promise<string> {
   const setup = `export KUBECONFIG=.causeway/kubeconfig PATH="${PROJECT}src/cli:$PATH"`;
   return runInShell(folder, kubectl, `${setup}\n${commands}`);
 }
 
-// Each of these pages checks its own result with `kubectl wait`, and ends by undoing its changes.
-for (const name of ["prefer-own-cluster", "active-passive", "keep-data-in-region", "replace-cluster"])
-  test(`the commands of ${name}.md have the results that they wait for`, async () => {
-    assert.match(await run(allCommandsOf(readPage(`tasks/${name}`))), /condition met/);
-  });
+// These sections check their own results with `kubectl wait`, and end by undoing their changes.
+test("the policy and the promotion of databases.md have the results that they wait for", async () => {
+  const page = readPage("topics/databases");
+  const commands = commandsOf(page, "## Fail over by a policy") + commandsOf(page, "## Promote a primary");
+  assert.match(await run(commands), /condition met/);
+});
 
-test("the NetworkPolicy of network-policy.md contains the addresses that its command prints", async () => {
-  const page = readPage("tasks/network-policy");
-  const addresses = (await run(allCommandsOf(page))).split(" ");
-  const admitted = ipaddr.IPv4.parseCIDR(parse(firstYamlOf(page)).spec.ingress[0].from[1].ipBlock.cidr);
+test("the API accepts the drains that commands.md sets with kubectl", async () => {
+  const commands = commandsOf(readPage("reference/commands"), "## Drain without the command");
+  assert.match(await run(commands), /west patched.*cart annotated/s);
+});
+
+test("the NetworkPolicy of production.md contains the addresses that its command prints", async () => {
+  const page = readPage("guide/production");
+  const addresses = (await run(commandsOf(page, "## NetworkPolicies"))).split(" ");
+  const policy = allYamlOf(page).find((text) => text.includes("kind: NetworkPolicy"))!;
+  const admitted = ipaddr.IPv4.parseCIDR(parse(policy).spec.ingress[0].from[1].ipBlock.cidr);
   for (const address of addresses) assert.ok(ipaddr.IPv4.parse(address).match(admitted), address);
 });

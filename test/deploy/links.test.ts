@@ -10,6 +10,8 @@ const PAGES = [
   "proto/README.md",
   "src/DECISIONS.md",
   "src/README.md",
+  "src/STATE.md",
+  "src/resolve/README.md",
   "test/README.md",
   "test/cluster/with/README.md",
 ];

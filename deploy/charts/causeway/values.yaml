@@ -89,7 +89,7 @@ dns:
     # CoreDNS forwards to this address. If it is empty, each installation gets a new address, and CoreDNS must be changed again.
     clusterIP: ""
 
-# A DNS zone for clients outside the clusters: see deploy/manual/outside.md. With `enabled`, the next four values are required.
+# A DNS zone for clients outside the clusters: see deploy/manual/topics/outside.md. With `enabled`, the next four values are required.
 outside:
   enabled: false
   zone: ""

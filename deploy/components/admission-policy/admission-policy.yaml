@@ -1,4 +1,4 @@
-# Limits the daemon's token to Causeway's own objects, which RBAC cannot do. It needs Kubernetes 1.30: see manual/security.md.
+# Limits the daemon's token to Causeway's own objects, which RBAC cannot do. It needs Kubernetes 1.30: see manual/reference/security.md.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

@@ -1,4 +1,4 @@
-# One member of an etcd that spans clusters: see deploy/manual/statefulsets.md, which replaces CLUSTER_ID and MEMBERS.
+# One member of an etcd that spans clusters: see deploy/manual/topics/databases.md, which replaces CLUSTER_ID and MEMBERS.
 apiVersion: v1
 kind: Service
 metadata: {name: etcd, namespace: db}

@@ -1,4 +1,4 @@
-# One PostgreSQL server: see deploy/manual/tasks/postgresql.md, which replaces FIRST_ROLE with primary or standby.
+# One PostgreSQL server: see deploy/manual/topics/databases.md, which replaces FIRST_ROLE with primary or standby.
 apiVersion: v1
 kind: Service
 metadata: {name: db, namespace: shop}

@@ -30,7 +30,7 @@ Usage: causeway game-day CLUSTER --contexts ALL,MEMBERS [--yes] [OPTION …]
   --zone NAME              the zone that fails (default: the first zone of the cluster)
   --peer ID                the other end of the link that is cut (default: the first connected peer)
   --hold TIME              how long a failure lasts after the predicted state is reached (default 10s)
-  --faults PROGRAM         causes all failures except the drain; the demo needs none. See deploy/manual/game-day.md`;
+  --faults PROGRAM         causes all failures except the drain; the demo needs none. See deploy/manual/topics/game-day.md`;
 
 type NamedResult = DrillResult & { readonly drill: DrillName };
 

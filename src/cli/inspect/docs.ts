@@ -4,7 +4,9 @@ import { isProblemCode, kindOf, type ProblemCode, runbookOf } from "../../model/
 import { nextStepText } from "../../problems/next-step.ts";
 import { PROBLEM_HELP } from "../../problems/problem-help.ts";
 import { listDocuments, readDocumentPage } from "../../runtime/documents.ts";
+import { MOVED_PAGES } from "../../runtime/moved-pages.ts";
 import { usageError } from "../../setup/usage-error.ts";
+import { CHECK_CODES } from "../check/check-codes.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
 import type { Health } from "../operate/health.ts";
 import { print } from "../output.ts";
@@ -13,7 +15,7 @@ const HELP = `Prints a page of the manual of this version. Without an argument, 
 
 Usage: causeway docs [PAGE]
 
-PAGE is a path as messages print it (deploy/manual/dns.md), a name (dns), an alert, or a problem code.`;
+PAGE is a path as messages print it (deploy/manual/reference/dns.md), a name (dns), an alert, or a code of status or check.`;
 
 export const command: Command = defineCommand({
   kind: "task",
@@ -33,8 +35,13 @@ async function run(page: string): Promise<Health> {
     print(await describeProblem(page));
     return "ok";
   }
+  const meaning = CHECK_CODES.get(page);
+  if (meaning !== undefined) {
+    print(`${page}: ${meaning}.\nNext: run the command that \`causeway check\` prints below this code.`);
+    return "ok";
+  }
   const nameOf = (path: string): string => basename(path, ".md");
-  const path = paths.find((each) => nameOf(each) === page);
+  const path = [...paths, ...MOVED_PAGES.keys()].find((each) => nameOf(each) === page);
   const text = await readDocumentPage(path ?? page);
   if (text === undefined)
     throw usageError(`Page ${JSON.stringify(page)} ${suggestion(page, paths.map(nameOf))}`);

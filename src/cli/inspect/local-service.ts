@@ -91,7 +91,7 @@ export async function findNameProblem(
     ordinary: ": it is the name of this cluster's own Service, which reaches no other cluster",
     unknown: "",
   }[local.kind];
-  const facts = `Causeway does not serve ${nameIn(CLUSTER_ZONE)}${result}. ${importName}. To keep the local name, attach a Service to the import: ${CLI_COMMAND} docs attach`;
+  const facts = `Causeway does not serve ${nameIn(CLUSTER_ZONE)}${result}. ${importName}. To keep the local name, attach a Service to the import: ${CLI_COMMAND} docs services`;
   // Users also write the short name for the service itself, without meaning a name in DNS.
   if (zone === "")
     return { severity: "info", message: `Pods complete this name with ${CLUSTER_ZONE}. ${facts}` };

@@ -21,7 +21,7 @@ export async function readAnnotations(
     .annotations;
   if (annotations?.[ANNOTATIONS.cluster] !== undefined) return annotations;
   throw usageError(
-    `This cluster has no Secret ${namespace}/${name} from Deployment causeway-certificate. For cert-manager and your own certificates, see deploy/manual/certificates.md`,
+    `This cluster has no Secret ${namespace}/${name} from Deployment causeway-certificate. For cert-manager and your own certificates, see deploy/manual/topics/certificates.md`,
   );
 }
 

@@ -124,7 +124,7 @@ function chooseImage(options: InstallOptions, found: Installation): string {
   const image = options.image ?? releasedImage() ?? installed;
   if (image !== undefined) return image;
   throw usageError(
-    "--image is missing: this copy of Causeway names no registry. deploy/manual/install.md shows how to build the image",
+    "--image is missing: this copy of Causeway names no registry. deploy/manual/guide/install.md shows how to build the image",
   );
 }
 
@@ -149,7 +149,7 @@ function chooseCertificateFiles(
   if (!crds.has(CERTIFICATE_CRD)) throw usageError("cert-manager is not installed in this cluster");
   if (!hasCertManager && (hasController || secrets.has(TLS_SECRET)))
     throw usageError(
-      'This cluster has another issuer, and a change would disconnect it: see "Change the issuer" in deploy/manual/certificates.md',
+      'This cluster has another issuer, and a change would disconnect it: see "Change the issuer" in deploy/manual/topics/certificates.md',
     );
   return [...(issuer === "own" ? ["issuer"] : []), "certificate"].map(
     (name) => `components/cert-manager/${name}.yaml`,

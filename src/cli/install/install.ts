@@ -126,7 +126,9 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
         `! CRD ${metadata.name} exists, and install would keep it: do not replace a newer version`,
       );
     if (!values["no-dns"])
-      output.error("! The output lacks the change of the cluster's DNS server: see deploy/manual/dns.md");
+      output.error(
+        "! The output lacks the change of the cluster's DNS server: see deploy/manual/reference/dns.md",
+      );
     return "ok";
   }
   if (fault !== undefined) throw usageError(fault, ...steps);

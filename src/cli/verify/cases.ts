@@ -177,7 +177,9 @@ async function checkIdleReserve(own: string, reach: () => Promise<string>): Prom
   const text = `the reserve got ${strays} of ${IDLE_CONNECTIONS} connections`;
   if (strays === 0) return `after the return, ${text}`;
   if (strays === IDLE_CONNECTIONS) throw new Error("traffic does not return to the own pod");
-  throw new Error(`${text} although the own pod is ready: set dataPlane, see deploy/manual/networks.md`);
+  throw new Error(
+    `${text} although the own pod is ready: set dataPlane, see deploy/manual/topics/platforms.md`,
+  );
 }
 
 export async function retry(

@@ -3,7 +3,7 @@ import { CILIUM_SCHEMA_LABEL } from "../../model/well-known-labels.ts";
 import { fields } from "../../text/json.ts";
 import type { KubeClient } from "./client.ts";
 
-/** A feature that depends on a version. deploy/manual/requirements.md has the same table. */
+/** A feature that depends on a version. deploy/manual/topics/platforms.md has the same table. */
 interface Requirement {
   /** Minor version of Kubernetes 1, or of Cilium 1. */
   readonly minor: number;

@@ -63,7 +63,7 @@ export class LocalDataPlane {
     if (name === "ovn-kubernetes") return this.#warnOfPrimaryNetworks();
     const doubt = basis === "assumed" ? this.#whyUnsure(isProxyPortOpen) : undefined;
     if (doubt === undefined) return [];
-    const message = `${doubt}, so reserves and failed clusters may receive traffic. Set dataPlane: see deploy/manual/networks.md`;
+    const message = `${doubt}, so reserves and failed clusters may receive traffic. Set dataPlane: see deploy/manual/topics/platforms.md`;
     return [{ reason: "DataPlaneUnknown", object: "dataPlane", message }];
   }
 

@@ -85,6 +85,6 @@ function isOverloaded({ meantRatio, reachedRatio }: NamedShare): boolean {
 function adviceFor({ clusters }: ImportedService): string {
   const remote = clusters.find(({ backingPods }) => backingPods !== undefined);
   return remote === undefined
-    ? "run more pods for finer shares, or use a gateway or xDS for exact ones (deploy/manual/shares.md)"
+    ? "run more pods for finer shares, or use a gateway or xDS for exact ones (deploy/manual/reference/rules.md)"
     : `${remote.cluster} is in another network, so only its load balancer or nodes count, and not its pods`;
 }

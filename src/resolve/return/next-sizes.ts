@@ -1,4 +1,4 @@
-/** The rule of `deploy/manual/return.md`, as a pure function of numbers. All times are monotonic, ms. */
+/** The rule for expected pods in `deploy/manual/reference/rules.md`, as a pure function of numbers. All times are monotonic, ms. */
 
 import { type FailoverRules, isGradual } from "../../model/failover.ts";
 import { isAfterOutage, SIZE_PHASES, type SizePhase, type SizeState } from "../../model/recovery.ts";

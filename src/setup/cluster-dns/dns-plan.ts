@@ -50,7 +50,7 @@ export const NOTHING_TO_DO: DnsPlan = {
   requirements: [],
   outdatedBlocks: [],
 };
-export const MANUAL = "see deploy/manual/dns.md";
+export const MANUAL = "see deploy/manual/reference/dns.md";
 export const UPDATE_STEP = "In that block, replace force_tcp by prefer_udp";
 
 /**

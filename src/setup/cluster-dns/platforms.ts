@@ -81,7 +81,7 @@ export function revertWarnings(
 
 export function platformRequirements(corefile: ConfigMap): readonly string[] {
   const requirement =
-    "Gardener's NetworkPolicies let CoreDNS connect only to port 53: allow its connections to the daemon's port 1053, as in deploy/manual/dns.md";
+    "Gardener's NetworkPolicies let CoreDNS connect only to port 53: allow its connections to the daemon's port 1053, as in deploy/manual/topics/platforms.md";
   return isGardener(corefile) ? [requirement] : [];
 }
 

@@ -1,5 +1,8 @@
 import assert from "node:assert/strict";
+import { globSync, readFileSync } from "node:fs";
+import { basename } from "node:path";
 import { test } from "node:test";
+import { PROJECT } from "../../../deploy/release/project.ts";
 import { PROBLEM_HELP } from "../../../src/problems/problem-help.ts";
 import { listDocuments } from "../../../src/runtime/documents.ts";
 import { causeway } from "../../support/run-command.ts";
@@ -7,12 +10,32 @@ import { causeway } from "../../support/run-command.ts";
 test("docs prints a page by its path, its name or an alert", async () => {
   for (const [page, title] of [
     ["deploy/manual/troubleshooting.md", "Troubleshooting"],
+    ["deploy/manual/topics/troubleshooting.md", "Troubleshooting"],
+    ["drain", "Maintain your clusters"],
     ["troubleshooting", "Troubleshooting"],
     ["CausewayIsolated", "CausewayIsolated"],
   ] as const) {
     const { code, stdout } = await causeway("docs", page);
     assert.deepEqual([code, stdout.split("\n")[0]], [0, `# ${title}`]);
   }
+});
+
+test("docs accepts the path and the name of every page of 0.6.0", async () => {
+  const paths = readFileSync(new URL("pages-of-0.6.0.txt", import.meta.url), "utf8")
+    .trim()
+    .split("\n");
+  for (const page of paths.flatMap((path) => [path, basename(path, ".md")]))
+    assert.match((await causeway("docs", page)).stdout, /^# /m, page);
+});
+
+test("docs explains the codes that check prints", async () => {
+  const source = globSync("src/cli/check/*.ts", { cwd: PROJECT }).map((path) =>
+    readFileSync(PROJECT + path, "utf8"),
+  );
+  const codes: readonly string[] = source.join().match(/(?<=\bcode: ")\w+/g) ?? [];
+  assert.ok(codes.includes("PathNotChecked") && codes.includes("ClusterDnsOutdated"));
+  for (const code of codes)
+    assert.match((await causeway("docs", code)).stdout, new RegExp(`^${code}\\b.+\nNext: `));
 });
 
 test("docs prints no file outside the manual", async () => {

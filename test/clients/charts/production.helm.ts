@@ -10,7 +10,7 @@ import { readManual } from "../install/manual.ts";
 import { fieldOf, findHelm, objectOf, render } from "./helm.ts";
 
 const helm = (await useKubectl()).withProgram(await findHelm(4));
-const objects = await render(helm, parse(allYamlOf(readManual("production"))[0]!));
+const objects = await render(helm, parse(allYamlOf(readManual("guide/production"))[0]!));
 
 test("the values of production.md give the daemon its grants and a default policy", () => {
   using folder = mkdtempDisposableSync(`${tmpdir()}/causeway-charts-`);

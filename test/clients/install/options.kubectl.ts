@@ -14,7 +14,7 @@ import { readManual } from "./manual.ts";
 
 const { east, folder } = await useEmptyClusters();
 const INSTALL = "install --context=east --image=registry.example/causeway:1 --no-dns --no-wait";
-const PRODUCTION = readManual("production");
+const PRODUCTION = readManual("guide/production");
 
 function withConfig(text: string): string {
   writeFileSync(`${folder}/settings.yaml`, text);

@@ -4,7 +4,7 @@ import { openShop } from "./shop.ts";
 
 /** Renews the README's picture of the status page: `npm run generate:picture`. */
 
-const PICTURE = fileURLToPath(new URL("../../../deploy/manual/status-page.png", import.meta.url));
+const PICTURE = fileURLToPath(new URL("../../../deploy/manual/pictures/status-page.png", import.meta.url));
 
 await using shop = await openShop();
 await using browser = await startBrowser();

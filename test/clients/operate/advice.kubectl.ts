@@ -104,7 +104,7 @@ test("status and explain warn while unchecked endpoints get traffic in a cluster
 
 test("the policy to which drain refers takes one service out of a cluster without a daemon", async () => {
   await expectCommand(`drain west --service shop/cart ${CONTEXTS}`, 3, /give west weight 0 .* docs incident/);
-  const page = readFileSync(`${PROJECT}deploy/manual/incident.md`, "utf8");
+  const page = readFileSync(`${PROJECT}deploy/manual/guide/incident.md`, "utf8");
   const commands = commandsOf(page, "## Take a service out of a cluster without a daemon");
   const [apply = "", remove = ""] = commands.split(/^kubectl causeway .*\n/m);
   const run = async (lines: string) =>

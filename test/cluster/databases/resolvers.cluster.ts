@@ -1,4 +1,4 @@
-/** Holds the table of resolvers in deploy/manual/names.md against the real ones, behind CoreDNS with the shipped block. */
+/** Holds the table of resolvers in deploy/manual/reference/dns.md against the real ones, behind CoreDNS with the shipped block. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";

@@ -18,7 +18,7 @@ const { clusters } = openClusters();
 const [east, west] = [clusters[0]!, clusters[1]!];
 const { replicas } = east.facts;
 
-/** Time until another replica is the leader: see deploy/manual/install-options.md, "Several replicas". */
+/** Time until another replica is the leader: see deploy/manual/topics/install-options.md, "Several replicas". */
 const TAKEN_OVER_WITHIN_MS = 15_000;
 
 interface Lease extends KubeObject {

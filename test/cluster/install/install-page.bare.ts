@@ -8,7 +8,7 @@ const shell = new Shell();
 
 test("the commands of install.md print its samples", () =>
   followPage(
-    "deploy/manual/install.md",
+    "deploy/manual/guide/install.md",
     // The clusters have the image, and the shell has the command.
     (commands) =>
       shell.run(

@@ -21,7 +21,7 @@ test("the API server accepts every field of the daemon's manifests, and its pods
       readFileSync(new URL(`../../../deploy/${file}`, import.meta.url), "utf8"),
     );
     const all = manifests.join("---\n").replaceAll("namespace: causeway-system", `namespace: ${NAMESPACE}`);
-    // deploy/manual/requirements.md names this change for Kubernetes 1.25.
+    // deploy/manual/topics/platforms.md names this change for Kubernetes 1.25.
     const input = hasKubernetes("1.26") ? all : all.replace(/^ *unhealthyPodEvictionPolicy:.*\n/m, "");
     await cluster.kubectl.ok("apply --server-side --validate=strict -f -", [], { input });
     const pods = await waitFor(

@@ -14,7 +14,7 @@ import { expectOutput, untilAnsweredBy, untilProblems } from "./expectations.ts"
 import { addRoutes, inRouter, install, startTunnel, stepOf, type TunnelNode } from "./two-sites.ts";
 
 const SHOP = "shop";
-/** The limits of deploy/manual/how-it-decides.md. */
+/** The limits of deploy/manual/reference/rules.md. */
 const DEAD_POD_MS = 10_000;
 const BROKEN_PATH_MS = 6_000;
 

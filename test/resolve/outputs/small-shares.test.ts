@@ -94,7 +94,7 @@ test("a weight of 5 in 100 with two pods per cluster gets no traffic instead of 
   const imported = withPolicy([pods(EAST, 2), pods(WEST, 2)], weighted(95, 5));
   assert.deepEqual(percentsOf(imported), [100, 0]);
   const warning =
-    "west receives 0 % of the traffic instead of 5 %. Each address in use receives the same traffic; run more pods for finer shares, or use a gateway or xDS for exact ones (deploy/manual/shares.md)";
+    "west receives 0 % of the traffic instead of 5 %. Each address in use receives the same traffic; run more pods for finer shares, or use a gateway or xDS for exact ones (deploy/manual/reference/rules.md)";
   assert.equal(inEffectOf(imported)?.reason, "SharesFarOff");
   assert.equal(inEffectOf(imported)?.message.split("\n")[0], `cart: ${warning}`);
   assert.deepEqual(explain(imported).warnings, [warning]);

@@ -1,0 +1,32 @@
+/** The meanings of the codes that only `check` prints. The codes of the daemon's problems are in `problems/problem-help.ts`. */
+export const CHECK_CODES: ReadonlyMap<string, string> = new Map([
+  ["CaExpiresSoon", "The CA of this cluster expires within 60 days"],
+  [
+    "CertificateController",
+    "The controller that renews this cluster's certificate is missing, or a pod of it does not run",
+  ],
+  ["CertificateExpiresSoon", "The certificate of this cluster expires within seven days"],
+  [
+    "ClusterDns",
+    "The cluster's DNS server does not forward to the daemon, or no query has confirmed that it does",
+  ],
+  [
+    "ClusterDnsOutdated",
+    "The cluster's DNS server forwards to the daemon, but its block in the Corefile is outdated",
+  ],
+  ["Crds", "CRDs that the daemon needs are missing"],
+  ["DisruptionBudget", "The daemon's PodDisruptionBudget does not fit the number of nodes or replicas"],
+  ["DnsServer", "Service causeway-dns does not answer"],
+  ["Drained", "A cluster is drained, so its pods are only a last resort"],
+  ["KubernetesVersion", "This version of Kubernetes is too old"],
+  ["MemberNotAccepted", "A ClusterSetMember has a setting that the daemon does not apply"],
+  ["MemberNotJoined", "No cluster with the name of a ClusterSetMember has joined"],
+  ["NoStatus", "The daemon's status could not be read"],
+  ["NotChecked", "A check could not run, for example because you lack a permission"],
+  ["NotImportedEverywhere", "Some clusters do not report that they import this service"],
+  ["OutsideAnswersDiffer", "The name servers of two clusters give different answers to outside clients"],
+  ["PathNotChecked", "The health check has not tested whether this cluster reaches the pods of a peer"],
+  ["Peers", "This cluster has not joined any other"],
+  ["Replicas", "A replica of the daemon is missing, is not ready, or has run out of memory"],
+  ["Services", "Some exports are not reported as imported by all clusters"],
+]);
