@@ -8,10 +8,7 @@ const PAGES = [
   "bench/README.md",
   ...globSync("deploy/**/*.md", { cwd: PROJECT }),
   "proto/README.md",
-  "src/DECISIONS.md",
-  "src/README.md",
-  "src/STATE.md",
-  "src/resolve/README.md",
+  ...globSync("src/**/*.md", { cwd: PROJECT }),
   "test/README.md",
   "test/cluster/with/README.md",
 ];
