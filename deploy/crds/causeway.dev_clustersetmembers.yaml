@@ -685,7 +685,7 @@ spec:
                       type: integer
                       format: int32
                 recovery:
-                  description: What a restarted daemon needs to continue the member's holds, and the return of its traffic.
+                  description: What a restarted daemon needs to continue the member's holds and failbacks.
                   type: object
                   properties:
                     failures:
@@ -717,12 +717,12 @@ spec:
                             type: string
                             format: date-time
                     sizes:
-                      description: The services whose size differs from their ready pods in the member.
+                      description: The services whose expected pods differ from their ready pods in the member.
                       type: array
                       maxItems: 500
                       x-kubernetes-list-type: atomic
                       items:
-                        description: The size of one service.
+                        description: The expected pods of one service.
                         type: object
                         properties:
                           service:
@@ -730,17 +730,17 @@ spec:
                             type: string
                             maxLength: 127
                           isAttached:
-                            description: The size is that of an attached Service's own pods, and not of an export.
+                            description: The count is that of an attached Service's local pods, and not of an export.
                             type: boolean
                           isOutside:
-                            description: The size applies to clients outside the clusters.
+                            description: The count applies to clients outside the clusters.
                             type: boolean
                           phase:
-                            description: "`steady`, `short` of pods, `returning` after an outage, or `relapsed` after a return."
+                            description: "`steady`, `short` of pods, `returning` after an outage, or `relapsed` after a failback."
                             type: string
                             maxLength: 16
                           policy:
-                            description: A hash of the policy. The size does not apply to another one.
+                            description: A hash of the policy. The count does not apply to another one.
                             type: integer
                             format: int64
                           pods:
@@ -752,7 +752,7 @@ spec:
                             type: integer
                             format: int32
                           formerPods:
-                            description: The size before its missing pods faded out, for the warning.
+                            description: The expected pods before the failback, for the warning.
                             type: integer
                             format: int32
                           formerSince:
@@ -889,7 +889,7 @@ spec:
                   description: >-
                     Problems with the cluster: Trusted, WithinLimits, Granted and Understood are False while something
                     that it sends is refused; Accepted is False if part of the spec has no effect; Joined is False until
-                    the cluster joins; PodsReachable is the result of the path check.
+                    the cluster joins; PodsReachable is the result of the health check.
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:

@@ -156,10 +156,10 @@ export class PathServer implements Disposable {
     } catch (cause) {
       const isTaken = (cause as NodeJS.ErrnoException).code === "EADDRINUSE";
       const why = isTaken ? "the port is in use" : (cause as Error).message;
-      const message = `Cannot listen for path checks at ${formatHostPort(options.listen)} (checks.listen): ${why}`;
+      const message = `Cannot listen for health checks at ${formatHostPort(options.listen)} (checks.listen): ${why}`;
       throw new DaemonError(isTaken ? "PORT_TAKEN" : "CONFIG_INVALID", message, { cause });
     }
-    started.#server.on("error", (err) => options.log.warn({ err }, "cannot accept a path check"));
+    started.#server.on("error", (err) => options.log.warn({ err }, "cannot accept a health check"));
     return started;
   }
 

@@ -49,7 +49,7 @@ function whyUnchecked({ hasWorked }: Peer, { verdict, record }: MemberView): str
   // If the peer was checked before this daemon restarted, its restored endpoints can be checked without its daemons.
   if (record === undefined) return hasWorked ? undefined : UNKNOWN_ADDRESSES;
   return record.checkAddresses === undefined
-    ? "The cluster does not respond to path checks: its version is older, or its check is off"
+    ? "The cluster does not respond to health checks: its version is older, or its check is off"
     : undefined;
 }
 

@@ -37,7 +37,7 @@ const BRIEF_SILENCE_MS = 4_000;
 const UNPROVEN_SILENCE_MS = 8_000;
 const MAX_TRIED_ENDPOINTS = 3;
 const PROXIED =
-  "A closed port accepts handshakes, so a proxy or sidecar answers for the cluster, and handshakes prove nothing";
+  "A closed port accepts connections, so a proxy or sidecar answers for the cluster, and the health check proves nothing";
 const OWN_FAULT =
   "Pods of this cluster do not respond to this daemon either, so an egress NetworkPolicy or its own node blocks the check";
 

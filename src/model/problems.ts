@@ -263,7 +263,7 @@ export const PROBLEMS = {
   // Attached Services.
   NotAttached: warning("services", "A Service cannot be attached"),
   PartlyAttached: warning("services", "An attached Service lacks some endpoints of its import"),
-  OwnPodsStay: warning("services", "Traffic cannot leave the own pods of an attached Service"),
+  OwnPodsStay: warning("services", "Traffic cannot leave the local pods of an attached Service"),
 
   // FailoverPolicies and `failover.default`.
   Invalid: warning("services", "Invalid policy"),
@@ -279,7 +279,7 @@ export const PROBLEMS = {
   NoPortToProbe: warning("services", "A policy has no port to probe"),
   NodeLocalTraffic: warning("services", "A policy cannot move node-local traffic"),
   NoStandby: warning("services", "The standby of a policy cannot be used"),
-  ReturnToFewPods: warning("services", "Traffic returns to under half of the former pods"),
+  ReturnToFewPods: warning("services", "Traffic fails back to under half of the expected pods"),
   SharesFarOff: warning("services", "Shares of the traffic are far from the intended ones"),
   WithoutEffect: warning("services", "A setting of a policy has no effect"),
 

@@ -16,7 +16,7 @@ export function pauseProblems({
     ...members.flatMap(listActions),
     ...(nodes?.down.length ? [`take traffic from the failed nodes of ${self.cluster}`] : []),
   ];
-  const state = `Handshakes, probes and node checks decide nothing for the clients of this cluster${until}${reason && ` (${reason})`}`;
+  const state = `Health checks, probes and node checks decide nothing for the clients of this cluster${until}${reason && ` (${reason})`}`;
   const message = actions.length === 0 ? state : `${state}. They would ${listText(actions)}`;
   return [problemOf("ChecksPaused", self.cluster, message)];
 }

@@ -21,7 +21,7 @@ export function encodePathProof({ certificate: { leaf, intermediates }, signatur
 
 /** @throws DaemonError FRAME_INVALID */
 export function decodePathProof(bytes: Uint8Array): PathProof {
-  const invalid = fieldError("FRAME_INVALID", "Response to a path check");
+  const invalid = fieldError("FRAME_INVALID", "Response to a health check");
   const wire = parseMessage(invalid, PathProofSchema, bytes, PATH_PROOF_MAX_BYTES);
   return { certificate: certificate(invalid, "certificate", wire.certificate), signature: wire.signature };
 }

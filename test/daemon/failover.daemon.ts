@@ -201,7 +201,7 @@ describe("failover", () => {
     scale(east, 1);
     await untilStored(east, "east", /smallerSince/);
     await crashAndRestart(east);
-    assert.match(await ask(east, "/explain/shop/cart"), /east is returning: 1 of 2 pods/);
+    assert.match(await ask(east, "/explain/shop/cart"), /east is in failback: 1 of 2 pods/);
     assert.equal(reached(east), "east west");
   });
 

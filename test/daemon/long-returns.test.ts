@@ -127,7 +127,7 @@ test("explain has the warning, and under the default policy it is a problem of t
   const service = await new ReturningService().start();
   await service.play("", "r");
   const cart = service.cart!;
-  assert.match(explain(cart).warnings!.join(), /^east is returning: 1 of 6 pods/);
+  assert.match(explain(cart).warnings!.join(), /^east is in failback: 1 of 6 pods/);
   const imported = { ...cart, failover: { ...cart.failover!, source: { kind: "default" } } } as const;
   assert.deepEqual(
     importProblems({ imported }).map(({ code }) => code),

@@ -207,7 +207,7 @@ test("the policy says that a tier is returning, and when it gets all traffic", a
   await service.play(FAILED, "rfffff");
   assert.match(
     service.condition,
-    /^InEffect: .*east is returning: 1 of 6 pods, and gets all its traffic when 5 are ready$/,
+    /^InEffect: .*east is in failback: 1 of 6 pods, and gets all its traffic when 5 are ready$/,
   );
   await service.setPods("rrr");
   const end = new Date(service.clock.wall() + 600_000).toISOString().slice(0, 19);
@@ -311,7 +311,7 @@ test("behind a load balancer, a rollout with a surge moves nothing, and failed p
 test("the warning names returnSeconds 0 for an intended size, which ends it and the return", async () => {
   const service = await start();
   await service.play("", "r");
-  assert.match(service.condition, /^ReturnToFewPods: .*is intended, set hold\.returnSeconds to 0/);
+  assert.match(service.condition, /^ReturnToFewPods: .*to run fewer pods, set hold\.returnSeconds to 0/);
   assert.equal(await service.usePolicy({ returnMs: 0 }), "1 + 0");
   assert.equal(await service.usePolicy({}), "1 + 0");
   assert.match(service.condition, /^InEffect/);

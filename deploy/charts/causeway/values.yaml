@@ -165,7 +165,7 @@ podDisruptionBudget:
 networkPolicy:
   enabled: false
   gossipFrom: []
-  # Path checks come from the pod addresses of the other clusters.
+  # Health checks come from the pod addresses of the other clusters.
   checksFrom: []
   dnsFrom: []
   # If this list is empty, the ranges of outside.allow may query the zone for outside clients.

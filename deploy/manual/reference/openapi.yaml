@@ -84,7 +84,7 @@ paths:
         - {name: without, in: query, description: "CLUSTER, region:NAME or zone:[REGION/]NAME. Required unless promote or undrain is given.", schema: {type: array, minItems: 1, maxItems: 16, items: {type: string}}}
         - {name: planned, in: query, description: "Predicts a removal on purpose, which makes no tier spill.", schema: {type: boolean}}
         - {name: drain, in: query, description: "Predicts a drain, which keeps the endpoints as the last resort.", schema: {type: boolean}}
-        - {name: undrain, in: query, description: "Predicts the end of this cluster's drain, once its traffic has fully returned.", schema: {type: string}}
+        - {name: undrain, in: query, description: "Predicts the end of this cluster's drain, once its failback is complete.", schema: {type: string}}
         - {name: service, in: query, description: "NAMESPACE/NAME of the only service to predict. With undrain, the drain of its export ends.", schema: {type: string}}
         - {name: usage, in: query, description: Adds what is needed to sum up the load from several clusters., schema: {type: boolean}}
         - {name: pause, in: query, description: "Compares the traffic with and without a pause of the checks. The response then has only the field effects.", schema: {type: boolean}}
@@ -306,9 +306,9 @@ components:
         primary: {type: string, description: "The promoted cluster, which alone receives traffic."}
         failover: {type: object, description: "The rule that applies, the active tier, and in choice the order of the clusters that it names."}
         traffic: {type: object, description: "Where the traffic goes, with shares and byPort as for an attached Service."}
-        leavesRegion: {type: boolean, description: "No policy applies, and traffic goes to another region although own pods are ready."}
+        leavesRegion: {type: boolean, description: "No policy applies, and traffic goes to another region although local pods are ready."}
         hasMoved: {type: boolean, description: "Traffic has left the preferred tier, or clusters or pods that have failed or are drained."}
-        returning: {type: string, description: "While later tiers keep pods in use for a tier that is returning: its pods, and when it gets all its traffic."}
+        returning: {type: string, description: "While later tiers keep pods in use for a tier that is in failback: its pods, and when it gets all its traffic."}
         load: {type: object, description: "While endpoints are left out: podsBefore, podsAfter, and the factor by which the load on each pod has grown."}
         term: {type: integer, description: The term that this cluster follows.}
         readyStandbys: {type: array, items: {type: string}, description: "With a primary: up to five other reachable clusters that have a ready endpoint."}
@@ -367,7 +367,7 @@ components:
               percent: {type: number}
         byPort: {type: array, description: "If ports or IP families differ: ports, family and shares of each group.", items: {type: object}}
         reserve: {type: array, description: Clusters that take over without the daemon., items: {type: string}}
-        returning: {type: string, description: Describes the return for which other clusters keep a part of the traffic.}
+        returning: {type: string, description: Describes the failback for which other clusters keep a part of the traffic.}
         notes: {type: array, description: Matches of ports that may surprise., items: {type: string}}
         problems:
           type: array
@@ -685,7 +685,7 @@ components:
         to: {type: string}
         hasReadyEndpoint: {type: boolean, description: Whether clients in this cluster could use a ready endpoint afterwards.}
         released: {type: string, description: "A primary whose namespace was created again, and whose endpoints would get traffic."}
-        keepingOwnPods: {type: array, description: Attached Services whose own pods would keep their traffic., items: {type: string}}
+        keepingOwnPods: {type: array, description: Attached Services whose local pods would keep their traffic., items: {type: string}}
         cutOff: {type: array, description: "Attached Services that would lose all endpoints, because they exclude the primary.", items: {type: string}}
         services: {type: integer}
         nothing:
@@ -763,7 +763,7 @@ components:
               byPort: {$ref: "#/components/schemas/ByPort"}
               atFirst: {$ref: "#/components/schemas/AtFirst"}
               shares: {type: array, items: {type: object}}
-              losesOwnPods: {type: boolean, description: "Whether its own pods are lost. In a drain, they keep their traffic."}
+              losesOwnPods: {type: boolean, description: "Whether its local pods are lost. In a drain, they keep their traffic."}
               before: {description: "A text, or a number for reduced."}
               after: {description: "A text, or a number for reduced."}
               because: {type: string}

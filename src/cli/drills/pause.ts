@@ -4,7 +4,7 @@ import { type Command, defineCommand } from "../operate/command.ts";
 import { parseDurationMs } from "../operate/flags.ts";
 import { setPause } from "./member-pause.ts";
 
-const HELP = `Stops handshakes, probes and node checks from moving the traffic of the clients in each context. They still run and
+const HELP = `Stops health checks, probes and node checks from moving the traffic of the clients in each context. They still run and
 report. Readiness, policies, drains, promotions and the detection of an unreachable cluster still apply.
 It first lists the endpoints that would get or lose traffic.
 

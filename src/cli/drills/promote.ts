@@ -35,7 +35,7 @@ Usage: causeway promote NAMESPACE/NAME --to CLUSTER [OPTION …]
   --to CLUSTER             the new primary; its context must be given
   --clear                  end the promotion and the consent of the contexts: clients then reach every copy
   --force                  proceed although the new primary has no ready endpoint, a cluster cannot follow the term, the
-                           oldest export is out of contact, or an attached Service keeps its own pods or loses all endpoints
+                           oldest export is out of contact, or an attached Service keeps its local pods or loses all endpoints
 ${LOAD_HELP}
   --dry-run                only predict`;
 

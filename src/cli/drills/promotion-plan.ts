@@ -295,7 +295,7 @@ function listObstacles(primary: Site, sites: readonly Site[]): readonly string[]
     .flatMap(({ id, forecast }) =>
       (forecast?.keepingOwnPods ?? []).map(
         (service) =>
-          `the attached ${attachedObject(service)} in ${id} keeps its own pods until you stop them`,
+          `the attached ${attachedObject(service)} in ${id} keeps its local pods until you stop them`,
       ),
     );
   const cutOff = sites.flatMap(({ id, forecast }) =>

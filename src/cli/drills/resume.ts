@@ -1,7 +1,7 @@
 import { type Command, defineCommand } from "../operate/command.ts";
 import { setPause } from "./member-pause.ts";
 
-const HELP = `Ends the pause in each context, so that handshakes, probes and node checks move traffic again.
+const HELP = `Ends the pause in each context, so that health checks, probes and node checks move traffic again.
 It first lists the endpoints that would get or lose traffic.
 
 Usage: causeway resume [OPTION …]

@@ -205,6 +205,6 @@ function markOf({ health, forecast }: ForecastReport): Health {
 function stayingLines({ staying = [] }: ForecastReport): readonly string[] {
   return staying.map(
     (service) =>
-      `STAYS         ${attachedObject(service)}: its own pods keep their traffic until you stop them`,
+      `STAYS         ${attachedObject(service)}: its local pods keep their traffic until you stop them`,
   );
 }

@@ -143,7 +143,7 @@ function attachedProblems({ name: object, endpoints }: AttachedView): readonly O
   if (endpoints.every(({ state }) => state === "not used"))
     return found("critical", "AttachedServiceDown", "No endpoint can be used");
   return endpoints.every(({ cluster }) => cluster === "")
-    ? found("info", "NothingAdded", "It has only its own pods")
+    ? found("info", "NothingAdded", "It has only its local pods")
     : [];
 }
 

@@ -120,7 +120,7 @@ export function daemonTimeMs({ startedAt = "", uptimeSeconds }: StatusDocument["
 }
 
 export function pathOf({ path }: Pick<Peer, "path">): Pick<PathView, "state" | "message"> {
-  return path ?? notChecked("The version of this cluster's daemon has no path check");
+  return path ?? notChecked("The version of this cluster's daemon has no health check");
 }
 
 export function rttText({ rttMs }: Peer): string {
@@ -209,7 +209,7 @@ export function regionLines(reports: readonly StatusReport[]): readonly string[]
   const { size } = new Set(reports.flatMap(({ leavingRegion }) => leavingRegion));
   if (size === 0) return [];
   return [
-    `- ${countText(size, "service")} without a policy ${size === 1 ? "sends" : "send"} traffic to other regions while own pods are ready. To prefer near pods, set "failover: {default: {}}" in the configuration`,
+    `- ${countText(size, "service")} without a policy ${size === 1 ? "sends" : "send"} traffic to other regions while local pods are ready. To prefer near pods, set "failover: {default: {}}" in the configuration`,
   ];
 }
 

@@ -41,7 +41,7 @@ export async function attachedLossLines(api: ObjectApi): Promise<readonly string
         MAX_NAMED,
       );
       return hasSelector
-        ? `! These attached Services keep only their own pods: ${names}`
+        ? `! These attached Services keep only their local pods: ${names}`
         : `! These attached Services have no selector, and lose all imported endpoints: ${names}`;
     },
   );

@@ -8,7 +8,7 @@ import { PlainScalar } from "../../text/plain-scalar.ts";
 /** Values by the keys of their settings, such as `failover.default`. `null` stands for the default. */
 export type Settings = ReadonlyMap<string, unknown>;
 
-const DEFAULT_PORT = "the Services and probes use the default port";
+const DEFAULT_PORT = "the Services and readiness probes use the default port";
 /** The chart refuses the same keys. */
 const REFUSED_KEYS: ReadonlyMap<string, string> = new Map([
   ["clusterId", "use --cluster-id"],

@@ -153,7 +153,7 @@ async function testFailover(
   const before = await retry(session, async () => {
     const reached = await reach();
     if (reached !== id)
-      throw new Error(`the policy prefers the own pod, but traffic goes to ${reached}: is ${id} drained?`);
+      throw new Error(`the policy prefers the local pod, but traffic goes to ${reached}: is ${id} drained?`);
     return reached;
   });
   if (before.result === "failed") return before;
@@ -175,10 +175,10 @@ async function checkIdleReserve(own: string, reach: () => Promise<string>): Prom
   let strays = 0;
   for (let count = 0; count < IDLE_CONNECTIONS; count += 1) if ((await reach()) !== own) strays += 1;
   const text = `the reserve got ${strays} of ${IDLE_CONNECTIONS} connections`;
-  if (strays === 0) return `after the return, ${text}`;
-  if (strays === IDLE_CONNECTIONS) throw new Error("traffic does not return to the own pod");
+  if (strays === 0) return `after the failback, ${text}`;
+  if (strays === IDLE_CONNECTIONS) throw new Error("traffic does not fail back to the local pod");
   throw new Error(
-    `${text} although the own pod is ready: set dataPlane, see deploy/manual/topics/platforms.md`,
+    `${text} although the local pod is ready: set dataPlane, see deploy/manual/topics/platforms.md`,
   );
 }
 

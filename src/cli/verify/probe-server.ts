@@ -61,7 +61,7 @@ export async function execute(path: string): Promise<string> {
     return (await within(CONNECT_TIMEOUT_MS, (signal) => httpGet(url, signal))).body;
   if (instruction === "echo" && isProbe) return within(ECHO_TIMEOUT_MS, (signal) => echo(url, signal));
   throw new Error(
-    `${USAGE_START} or /dial/PORT/NAME with the name of a service, /dial/PORT/ADDRESS, or /connect/NAME or /echo/NAME with the name of a probe`,
+    `${USAGE_START} or /dial/PORT/NAME with the name of a service, /dial/PORT/ADDRESS, or /connect/NAME or /echo/NAME with the name of a test pod`,
   );
 }
 

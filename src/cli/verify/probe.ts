@@ -36,7 +36,7 @@ export class PodNotStarted extends Error {
     const advice = notReady.includes("ImagePull")
       ? `. If ${image} needs a pull secret, use --namespace or --image`
       : "";
-    super(`The probe pod in ${cluster} did not start: ${notReady}${failure ? ` (${failure})` : ""}${advice}`);
+    super(`The test pod in ${cluster} did not start: ${notReady}${failure ? ` (${failure})` : ""}${advice}`);
     this.isNodeFull = notReady.startsWith("OutOf");
   }
 }
@@ -152,7 +152,7 @@ export class Probe {
       await kubectl.run([...command, "--wait=false"]);
       return undefined;
     } catch (error) {
-      return `${oneLine(error)}. Remove the probe with: ${this.#session.suggestKubectl(kubectl.context, ...command)}`;
+      return `${oneLine(error)}. Remove the test pod with: ${this.#session.suggestKubectl(kubectl.context, ...command)}`;
     }
   }
 
@@ -170,7 +170,7 @@ export class Probe {
     const pod = await this.#session.waitFor(
       async () => replicaOf(await readApi<Pod>(kubectl, `/api/v1/namespaces/${this.namespace}/pods/${name}`)),
       ({ notReady, hasEnded }) =>
-        hasEnded ? undefined : notReady && `the probe pod in ${kubectl.context}: ${notReady}`,
+        hasEnded ? undefined : notReady && `the test pod in ${kubectl.context}: ${notReady}`,
     );
     if (pod.notReady === undefined)
       return { probe: this, client: podClient(pods, pod, this.#started!.zone), node: pod.node };

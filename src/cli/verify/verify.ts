@@ -17,8 +17,8 @@ import { Probe, type RunningProbe } from "./probe.ts";
 import { NAME_PREFIX, type ProbeSpec } from "./probe-objects.ts";
 import { findSites, type Site } from "./sites.ts";
 
-const HELP = `Proves that names and packets work between clusters. It exports a probe pod from each cluster, resolves and reaches it
-from the others with small and large packets, tests a failover and an idle reserve, and removes the probes, also after an
+const HELP = `Proves that names and packets work between clusters. It exports a test pod from each cluster, resolves and reaches it
+from the others with small and large packets, tests a failover and an idle reserve, and removes the pods, also after an
 error or Ctrl-C.
 
 With -n and one context, or if you may not export services, it tests the services that the namespace imports already: it
@@ -31,7 +31,7 @@ Usage: causeway verify --contexts A,B [OPTION …]
   --all-nodes              repeat dns and connect from every node, a few at a time, and list the nodes that fail
   --junit FILE             write the results as JUnit XML too
   -n, --namespace NAME     use this existing namespace, with its grants and NetworkPolicies (default: a temporary one)
-  --image IMAGE            an image of Causeway for the probes (default: that of each daemon, or of this release)
+  --image IMAGE            an image of Causeway for the test pods (default: that of each daemon, or of this release)
   --zone NAME              DNS zone of the services (default: that of each daemon, or clusterset.local)`;
 
 const RESULT_MARKS = { passed: MARKS.ok, failed: MARKS.critical, skipped: "-" } as const;
@@ -83,7 +83,7 @@ export const command: Command = defineCommand({
       return new Probe(session, site, { ...options, cluster, ownService: `${run}-${at}` });
     });
 
-    output.progress(`Starting a probe in namespace ${namespace} of each cluster …`);
+    output.progress(`Starting a test pod in namespace ${namespace} of each cluster …`);
     let cases: readonly CaseResult[];
     let leftovers: readonly string[];
     try {
@@ -99,7 +99,7 @@ export const command: Command = defineCommand({
     const health =
       failed.length > 0 ? "critical" : leftovers.length > 0 || passed.length === 0 ? "warning" : "ok";
     await output.result("verify", { health, cases, leftovers }, () => [
-      `${MARKS[health]} ${passed.length} passed, ${failed.length} failed, ${skipped.length} skipped. ${leftovers.length > 0 ? "Some probes are left" : "The probes were deleted"}.`,
+      `${MARKS[health]} ${passed.length} passed, ${failed.length} failed, ${skipped.length} skipped. ${leftovers.length > 0 ? "Some test pods are left" : "The test pods were deleted"}.`,
     ]);
     return health;
   },

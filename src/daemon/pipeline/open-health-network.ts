@@ -73,7 +73,7 @@ export async function openHealthNetwork(
     prove: (cluster, address) => paths.checkDaemon(cluster, address),
     whyForbidden: (grants, cluster, address) =>
       handshakes?.isUsedUp(address)
-        ? "pauses of this daemon have completed too many handshakes with it"
+        ? "pauses of this daemon have completed too many TCP handshakes with it"
         : whyForbidden({ config, grants }, cluster, address.host),
     controlPods: () =>
       isInCluster(config) ? pickControlPods(kubernetes.informers, replica.namespace, families) : [],
@@ -92,7 +92,7 @@ async function serveChecks(
     return "This daemon does not run in a pod";
   const server = await startServer(context);
   if (typeof server === "string") {
-    log.warn({ problem: server }, "path check is off");
+    log.warn({ problem: server }, "health check is off");
     return server;
   }
   stack.use(server);

@@ -95,7 +95,7 @@ export class FailureDetector {
     const phase = this.#phase;
     if ("cause" in phase) {
       if (phase.kind !== "probing") return { state: phase.kind, cause: phase.cause };
-      return { state: phase.state, cause: `${phase.cause}; waiting for an answer to probes` };
+      return { state: phase.state, cause: `${phase.cause}; waiting for an answer to pings` };
     }
     return { state: phase.kind, cause: CAUSES[phase.kind] };
   }

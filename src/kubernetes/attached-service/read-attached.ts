@@ -45,7 +45,7 @@ export function whyNotFollowed(
   if (attach?.kind !== "valid" || attach.isInternal) return undefined;
   const accept = `or accept that with the annotation ${ATTACH_INTERNAL_ANNOTATION}=true`;
   if (podBalancer === "gke")
-    return `GKE's network endpoint groups cannot use endpoints of other clusters, and may stop following the own pods: attach a second Service, ${accept}`;
+    return `GKE's network endpoint groups cannot use endpoints of other clusters, and may stop following the local pods: attach a second Service, ${accept}`;
   if (podBalancer === "aws")
     return `An AWS load balancer with target type ip uses only this cluster's pods, so its clients do not fail over: use target type instance, ${accept}`;
   if (exposure?.localOnly && !isReachedFromOutside)

@@ -92,7 +92,7 @@ export class HealthMonitor implements Disposable {
         this.answered(status);
         return;
       }
-      this.lastError = `HTTP ${status} from the probe`;
+      this.lastError = `HTTP ${status} from a test request`;
       // Do not report an outage if other requests succeed: a starting server handles requests before /readyz reports it as ready.
       if (this.#hasJustAnswered()) return;
     } catch (cause) {

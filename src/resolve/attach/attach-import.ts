@@ -160,7 +160,7 @@ function withAllOwnPods(route: TrafficRoute, self: ClusterId): TrafficRoute {
 }
 
 function downPodProblem({ address }: Endpoint): AttachmentProblem {
-  const message = `The node of the Service's own pod ${address} does not respond, and the pod receives traffic until Kubernetes detects that`;
+  const message = `The node of the Service's local pod ${address} does not respond, and the pod receives traffic until Kubernetes detects that`;
   return { reason: "FailedEndpointsInUse", message };
 }
 
@@ -318,7 +318,7 @@ function whyOwnStays(
 }
 
 function stayText(although: string): string {
-  return `The Service's own pods still receive traffic although ${although}, because Kubernetes lists every ready pod: scale them down to move it`;
+  return `The Service's local pods still receive traffic although ${although}, because Kubernetes lists every ready pod: scale them down to move it`;
 }
 
 /** Describes what the Service asks for and does not get. */

@@ -88,7 +88,8 @@ export function promotionForecastText(forecast: PromotionForecast): string {
       ? [`NEW NAMESPACE ${promote}: clients would use ${released}, which may have lost its data`]
       : []),
     ...keepingOwnPods.map(
-      (each) => `STAYS         ${attachedObject(each)}: its own pods keep their traffic until you stop them`,
+      (each) =>
+        `STAYS         ${attachedObject(each)}: its local pods keep their traffic until you stop them`,
     ),
     "",
   ].join("\n");

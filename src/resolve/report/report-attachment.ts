@@ -55,7 +55,7 @@ function describeOutage(
   const hasBoth = view.clusters.filter(({ own }) => own).length > 1;
   const causes = () =>
     hasBoth
-      ? `no own pod of the Service works; ${whyNotServed({ ...view, clusters: view.clusters.slice(1) }, source)}`
+      ? `no local pod of the Service works; ${whyNotServed({ ...view, clusters: view.clusters.slice(1) }, source)}`
       : whyNotServed(view, source);
   if (!isServed) return { reason, message: `No endpoint can be used: ${causes() || "no cluster is left"}` };
   if (!usesOnlyFailedEndpoints(view)) return findFailedInUse(view);
@@ -68,7 +68,9 @@ function ruleText(
   keepsOwn: boolean,
 ): string {
   const ofImport = policyText(imported.failover);
-  if (clusters !== undefined) return `${keepsOwn ? "its own pods, then" : "only"} ${listText(clusters)}`;
+  if (clusters !== undefined) return `${keepsOwn ? "its local pods, then" : "only"} ${listText(clusters)}`;
   if (!keepsOwn) return ofImport ?? "every cluster";
-  return ofImport === undefined ? "its own pods, then the other clusters" : `its own pods, and ${ofImport}`;
+  return ofImport === undefined
+    ? "its local pods, then the other clusters"
+    : `its local pods, and ${ofImport}`;
 }

@@ -5,7 +5,7 @@ import { OWN_FIRST } from "../attach/attach-import.ts";
 import { returningClusters, returnText } from "../traffic/return-text.ts";
 import { routesOf } from "../traffic/routes.ts";
 
-const IF_INTENDED = "If the smaller size is intended, set hold.returnSeconds to 0 in a FailoverPolicy";
+const IF_INTENDED = "If you intend to run fewer pods, set hold.returnSeconds to 0 in a FailoverPolicy";
 
 /** Warns if under half of a tier's former pods carry its traffic, or will at the end of its return, while a standby works. */
 export function returnWarning(imported: ImportedService): string | undefined {

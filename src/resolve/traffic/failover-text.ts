@@ -194,7 +194,7 @@ export function reasonText(
     case "shareTooSmall":
       return `${subject} should receive ${percentText(meantRatio)} of the traffic, and would receive more than twice that`;
     case "returning":
-      return `${subject} is returning, and the addresses cannot give it ${percentText(meantRatio)} of the traffic without an overload`;
+      return `${subject} is in failback, and the addresses cannot give it ${percentText(meantRatio)} of the traffic without an overload`;
     case "noTier":
       return `the policy has no tier for ${subject}`;
     case "weightless":

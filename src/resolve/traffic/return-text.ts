@@ -24,7 +24,7 @@ export function returnText({ failover }: ImportedService, tier: TierState, retur
   const waits = tier.reachedRatio === 0 ? ", waits in reserve" : "";
   const time =
     endsAtMs !== undefined && ready >= enoughFor(present) ? `, or at ${timeText(Math.ceil(endsAtMs))}` : "";
-  return `${subject} is returning: ${ready} of ${former} pods${waits}, and gets all its traffic when ${enoughFor(former)} are ready${time}`;
+  return `${subject} is in failback: ${ready} of ${former} pods${waits}, and gets all its traffic when ${enoughFor(former)} are ready${time}`;
 }
 
 export function returningClusters({ clusters }: TierState): readonly ClusterId[] {

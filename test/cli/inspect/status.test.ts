@@ -176,7 +176,7 @@ test("status says that a cluster is returning, without a warning if its other po
   await expectCommand(
     "status",
     0,
-    /- shop\/cart: east is returning: 1 of 6 pods, and gets all its traffic when 5/,
+    /- shop\/cart: east is in failback: 1 of 6 pods, and gets all its traffic when 5/,
   );
 });
 

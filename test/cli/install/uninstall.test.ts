@@ -84,7 +84,7 @@ test("uninstall deletes the slices of an attached Service, and keeps the Service
   const before = await api.get(service);
 
   const { stdout } = await causeway("uninstall", "--context=east", "--yes");
-  assert.match(stdout, /keep only their own pods: causeway-system\/cart$/m);
+  assert.match(stdout, /keep only their local pods: causeway-system\/cart$/m);
   assert.deepEqual([await api.get(service), await api.get(slice)], [before, undefined]);
 });
 

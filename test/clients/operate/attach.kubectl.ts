@@ -48,7 +48,7 @@ test("status, explain, whatif, the page and the Service's Events describe attach
   await expectCommand(
     `explain cart ${IN_SHOP}`,
     0,
-    /Service shop\/cart is attached to cart: .*\n +it uses its own pods, then/,
+    /Service shop\/cart is attached to cart: .*\n +it uses its local pods, then/,
     /Service shop\/cart-west is/,
   );
   await expectCommand(
@@ -121,7 +121,7 @@ test("drain refuses to leave an attached Service without a cluster, and says tha
   await expectCommand(
     "drain east --context east",
     0,
-    /STAYS +Service shop\/cart: its own pods keep their traffic/,
+    /STAYS +Service shop\/cart: its local pods keep their traffic/,
   );
   await awaitCommand(
     `status ${IN_SHOP}`,
@@ -146,7 +146,7 @@ test("uninstall names the attached Services, and what they lose", async () => {
   await expectCommand(
     "uninstall --context east --dry-run",
     0,
-    /keep only their own pods: shop\/cart$/m,
+    /keep only their local pods: shop\/cart$/m,
     /lose all imported endpoints: shop\/cart-west$/m,
   );
 });

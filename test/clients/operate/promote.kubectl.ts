@@ -167,7 +167,7 @@ test("promote needs --force for a primary without a ready endpoint, and for own 
     `promote shop/cart --to east --dry-run ${CONTEXTS}`,
     2,
     /✗ east has no ready endpoint/,
-    /✗ the attached Service shop\/cart in west keeps its own pods/,
+    /✗ the attached Service shop\/cart in west keeps its local pods/,
   );
   await expectCommand(`promote shop/cart --to east ${CONTEXTS}`, 2, /east was not promoted: --force/);
   await expectCommand(`promote shop/cart --to east --force ${CONTEXTS}`, 1, /north: follows term 9/);

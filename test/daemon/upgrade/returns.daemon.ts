@@ -55,7 +55,7 @@ for (const release of RELEASES_WITH_RETURNS)
       await expectInUse(east, "search", "2 + 4");
       await expectInUse(east, "stock", "0 + 6");
       await expectInUse(east, "drafts", "6 + 0");
-      assert.match(JSON.stringify((await status(east)).problems), /east is returning: \d of 6 pods/);
+      assert.match(JSON.stringify((await status(east)).problems), /east is in failback: \d of 6 pods/);
       assert.match(JSON.stringify((await status(west)).problems), /a test of the upgrade/);
     });
 

@@ -200,7 +200,7 @@ test("an attached Service that stays smaller warns, and gets all its traffic aft
   await scale(world, 6, 0, 1);
   assert.match(
     problemsOf(world).join(),
-    /^ReturnToFewPods Service shop\/cart: east is returning: 1 of 6 .* scale to zero/,
+    /^ReturnToFewPods Service shop\/cart: east is in failback: 1 of 6 .* scale to zero/,
   );
   await world.settle(300_000);
   assert.equal(inUse(world), "1 + 3");

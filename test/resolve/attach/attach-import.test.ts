@@ -61,7 +61,7 @@ test("attachImport leaves a drained cluster out of the reserve", () => {
 test("attachImport adds the reserve to own pods that are all on a dead node, and reports that these stay", () => {
   assert.match(
     describe(cart(), [east({ ...OWN, isNodeDown: true }), west]),
-    /^traffic goes to east 50 %, west 50 %\nFailedEndpointsInUse: The node of the Service's own pod 10.1.0.1 does not respond/,
+    /^traffic goes to east 50 %, west 50 %\nFailedEndpointsInUse: The node of the Service's local pod 10.1.0.1 does not respond/,
   );
 });
 
@@ -292,7 +292,7 @@ test("attachImport says why own pods should get no traffic, but only while one i
       const ownEndpoints = toEndpoints(pods, 1);
       return attach(cart({ ownEndpoints }), [makeState(EAST, record, ownEndpoints), west], setting).problems;
     };
-    const message = `The Service's own pods still receive traffic although ${although}, because Kubernetes lists every ready pod: scale them down to move it`;
+    const message = `The Service's local pods still receive traffic although ${although}, because Kubernetes lists every ready pod: scale them down to move it`;
     assert.deepEqual([problemsWith("rf"), problemsWith("f")], [[{ reason, message }], []], although);
   }
 });

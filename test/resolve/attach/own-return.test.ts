@@ -28,7 +28,7 @@ test("attachImport keeps a load balancer beside a returning pod, and reports tha
   const report = reportAttachment(CART, attached.request, imported, attachImport(attached, imported, EAST));
   assert.match(
     attachmentText(report),
-    /east 50 %.*west 50 %, because east is returning: 1 of 6 pods, and gets/,
+    /east 50 %.*west 50 %, because east is in failback: 1 of 6 pods, and gets/,
   );
   assert.match(report.problems[0]!.message, /still receive traffic although too few have returned/);
 });

@@ -8,7 +8,7 @@
 {{- end }}
 {{- range list "gossip" "dns" "http" "checks" }}
   {{- if dig . "listen" "" $config }}
-    {{- fail (printf "config.%s.listen is not allowed: the Services and probes of the chart use the default port" .) }}
+    {{- fail (printf "config.%s.listen is not allowed: the Services and readiness probes of the chart use the default port" .) }}
   {{- end }}
 {{- end }}
 {{- if dig "outside" "listen" "" .Values.config }}

@@ -31,7 +31,7 @@ export const RETURN_CASES: readonly Case[] = [
       // 45 connections per second are too many for four pods.
       await compareReturn(stage, { namespace: "return-unready", unready: PODS - 1, everyMs: 22 });
       const { output } = await stage.set.command(stage.client, "status");
-      assert.match(output, /is returning: 1 of 6 pods/);
+      assert.match(output, /is in failback: 1 of 6 pods/);
       assert.doesNotMatch(output, /minReady/);
     },
   },
@@ -39,10 +39,10 @@ export const RETURN_CASES: readonly Case[] = [
     name: "one of six pods returns, and the others are Pending",
     async run(stage) {
       await compareReturn(stage, { namespace: "return-pending", unready: 0, everyMs: 37 });
-      await stage.expectStatus(1, /is returning: 1 of 6 pods.*minReady.*drain/s);
+      await stage.expectStatus(1, /is in failback: 1 of 6 pods.*minReady.*drain/s);
       await rollOut(stage.client, SYSTEM, "causeway");
       const { output } = await stage.set.command(stage.client, `explain return-pending/${RETURNING}`);
-      assert.match(output, /is returning: 1 of 6 pods/, "the new replicas have forgotten the return");
+      assert.match(output, /is in failback: 1 of 6 pods/, "the new replicas have forgotten the return");
     },
   },
 ];

@@ -22,6 +22,6 @@ test("the return of an attached Service without a policy survives a restart, and
   assert.equal(east.cluster.reachedAt("cart", HTTP.name).length, 6);
   assert.match(
     attachmentText(east.daemon!.kubernetes.controllers!.attached.reportOf(CART)!),
-    /east 17 %.*, because east is returning: 1 of 6 pods/,
+    /east 17 %.*, because east is in failback: 1 of 6 pods/,
   );
 });
