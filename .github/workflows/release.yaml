@@ -33,17 +33,22 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
+        with:
+          go-version: "1.26"
+          cache: false
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         id: tools
         with:
           environment-name: release
-          create-args: cosign=3.0.4 kubernetes-helm=4.2.0 oras=1.2.3
+          create-args: kubernetes-helm=4.2.0 oras=1.2.3
           init-shell: none
       - name: Install
         env:
           TOOLS: ${{ steps.tools.outputs.environment-path }}
         run: |
           echo "$TOOLS/bin" >> "$GITHUB_PATH"
+          GOBIN="$TOOLS/bin" go install github.com/sigstore/cosign/v3/cmd/cosign@v3.1.3
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
           apt-get update -qq
           apt-get install -y -qq --no-install-recommends binutils-x86-64-linux-gnu binutils-aarch64-linux-gnu gpgv

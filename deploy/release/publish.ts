@@ -17,6 +17,7 @@ Usage: npm run release:publish -- (--keyless | --key KEY) [OPTION …]
 
 const CHECKSUMS_SIGNATURE = `${CHECKSUMS}.sigstore.json`;
 const FILES_TYPE = "application/vnd.causeway.release.v1";
+const DOCKER_HUB = /^([\w-]+\.)?docker\.io(\/|$)/;
 
 interface Publication {
   readonly folder: string;
@@ -45,6 +46,10 @@ function readOptions(): Publication | undefined {
   requireRelease(folder);
   const registry = / image: (\S+)\/causeway:/.exec(readFileSync(join(folder, FILES.manifests), "utf8"))?.[1];
   if (registry === undefined) throw new Error(`${join(folder, FILES.manifests)} names no image`);
+  if (DOCKER_HUB.test(registry))
+    throw new Error(
+      `Docker Hub permits no nested path such as ${registry}/charts/causeway, so nothing was published. Build the release for another registry, such as ghcr.io/OWNER`,
+    );
   return {
     folder,
     registry,

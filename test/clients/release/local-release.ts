@@ -13,6 +13,7 @@ import { promisify } from "node:util";
 import type { Architecture } from "../../../deploy/release/base-layer.ts";
 import { PROJECT, runTool } from "../../../deploy/release/project.ts";
 import { VERSION } from "../../../src/daemon/version.ts";
+import { GO_ENVIRONMENT, GO_FLAGS } from "../../cluster/programs/build.ts";
 import { cached } from "../../cluster/programs/cache.ts";
 import { installFromConda } from "../../cluster/programs/conda.ts";
 import { findHelm } from "../charts/helm.ts";
@@ -33,9 +34,18 @@ export const RELEASES_PAGE = readManual("topics/install-options", "From a releas
 export const TOOLS = [
   dirname(await findHelm(4)),
   await installFromConda("oras", TOOL_VERSIONS.oras),
-  await installFromConda("cosign", TOOL_VERSIONS.cosign),
+  await buildCosign(),
 ];
 process.env.PATH = [...TOOLS, process.env.PATH].join(":");
+
+function buildCosign(): Promise<string> {
+  return cached(`cosign-${TOOL_VERSIONS.cosign}`, async (into) => {
+    const program = `github.com/sigstore/cosign/v3/cmd/cosign@v${TOOL_VERSIONS.cosign}`;
+    await promisify(execFile)("go", ["install", ...GO_FLAGS, program], {
+      env: { ...GO_ENVIRONMENT, GOBIN: into },
+    });
+  });
+}
 
 /** Runs `npm run release`, unless its last result is from the same files. @returns the folder of the release */
 export async function buildRelease(): Promise<string> {

@@ -50,7 +50,9 @@ test("npm run release:publish needs a choice of signature, and a complete and un
   mkdirSync(`${folder}/charts`);
   for (const file of [...Object.values(FILES), ...CHARTS.map(chartFile)])
     writeFileSync(`${folder}/${file}`, "");
+  writeFileSync(`${folder}/${FILES.manifests}`, ` image: docker.io/team/causeway:${VERSION}`);
   writeChecksums(folder);
+  await assert.rejects(publish("--key=cosign.key"), /Docker Hub permits no nested path/);
   writeFileSync(`${folder}/${FILES.crds}`, "changed");
   await assert.rejects(publish("--key=cosign.key"), /crds\.yaml does not match SHA256SUMS/);
 });
