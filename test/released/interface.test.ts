@@ -27,9 +27,10 @@ async function helpOf(command: string): Promise<string> {
 }
 
 test("every released command has its flags", async () => {
+  const helps = new Map<string, Promise<string>>();
   for (const release of RELEASES)
     for (const [name, flags] of Object.entries(releasedInterface(release).commands ?? {})) {
-      const stdout = await helpOf(name);
+      const stdout = await helps.getOrInsertComputed(name, helpOf);
       for (const flag of flags) assert.match(stdout, new RegExp(`${flag}(?![\\w-])`), `${name} ${flag}`);
     }
 });

@@ -4,7 +4,15 @@ import type { KubeObject } from "../../src/embedded-kubernetes/api/objects.ts";
 import type { StoredState } from "../../src/embedded-kubernetes/api/stored-state.ts";
 
 /** The released commits, oldest first. Each has a folder here with its public interface and stored data: see `test/README.md`. */
-export const RELEASES = ["7b06c0b", "6881e6db", "fda27c6c", "b0b75b67", "b3ef8c02", "a03ecbfd"] as const;
+export const RELEASES = [
+  "7b06c0b",
+  "6881e6db",
+  "fda27c6c",
+  "b0b75b67",
+  "b3ef8c02",
+  "a03ecbfd",
+  "5a8007ad",
+] as const;
 export type Release = (typeof RELEASES)[number];
 
 /** The releases that report version 0.1.0. They have no attached Services, import reports or checks of paths and nodes. */
@@ -18,6 +26,18 @@ export const RELEASES_WITH_TRANSLATIONS: readonly Release[] = RELEASES.slice(4);
 
 /** The stored state of these releases has a return, a hold, a pause and a drained service. */
 export const RELEASES_WITH_RETURNS: readonly Release[] = RELEASES.slice(5);
+
+/** The stored state of these releases has a size for outside clients, and a zone without nodes. */
+export const RELEASES_WITH_ZONES: readonly Release[] = RELEASES.slice(6);
+
+/** The settings `outside` with which those releases were recorded. */
+export const RECORDED_OUTSIDE = {
+  listen: "127.0.0.1:0",
+  zone: "global.example.com",
+  nameServers: ["ns.example.com"],
+  namespaces: ["shop"],
+  allow: ["127.0.0.0/8"],
+};
 
 export const DOCUMENT_PATHS = {
   status: "/status",
@@ -55,12 +75,12 @@ export function releasedState(release: Release, cluster: string): string {
   return gunzipSync(readFileSync(new URL(`${release}/${cluster}.json.gz`, import.meta.url))).toString();
 }
 
-const RECOVERY_TIME = /("(?:at|smallerSince)": ?")(\d{4}-[^"]+Z)"/g;
+const START_TIME = /("(?:at|smallerSince|emptySince)": ?")(\d{4}-[^"]+Z)"/g;
 
-/** The recorded state, with its holds and returns begun `agoMs` ago. Their recorded times would make a test depend on the date. */
+/** The recorded state, with its holds, returns and empty zones begun `agoMs` ago. Their recorded times would make a test depend on the date. */
 export function releasedStateAfter(release: Release, cluster: string, agoMs: number): string {
   const begun = new Date(Date.now() - agoMs).toISOString();
-  return releasedState(release, cluster).replace(RECOVERY_TIME, `$1${begun}"`);
+  return releasedState(release, cluster).replace(START_TIME, `$1${begun}"`);
 }
 
 /** @param resource such as `services`, `serviceimports.multicluster.x-k8s.io` */

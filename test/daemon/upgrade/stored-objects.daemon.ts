@@ -10,9 +10,11 @@ import { fields } from "../../../src/text/json.ts";
 import {
   DOCUMENT_PATHS,
   EARLY_RELEASES,
+  RECORDED_OUTSIDE,
   RELEASES,
   RELEASES_WITH_RETURNS,
   RELEASES_WITH_TRANSLATIONS,
+  RELEASES_WITH_ZONES,
   RELEASES_WITHOUT_TERMS,
   releasedInterface,
   releasedObjects,
@@ -75,7 +77,10 @@ for (const release of RELEASES)
     let clusters: DemoClusters;
 
     before(async () => {
-      const settings = isEarly ? {} : { checks: await checksOfClosedPort() };
+      const settings = {
+        ...(!isEarly && { checks: await checksOfClosedPort() }),
+        ...(RELEASES_WITH_ZONES.includes(release) && { outside: RECORDED_OUTSIDE }),
+      };
       clusters = await openDemoClusters([], settings, {
         stateOf: (cluster) =>
           RELEASES_WITH_RETURNS.includes(release)
