@@ -1,4 +1,7 @@
-/** `node test/run.ts [--FLAG=VALUE …] PATTERN …` runs `node --test`, but fails if a part of the selection matches no test. */
+/**
+ * `node test/run.ts [--FLAG=VALUE …] PATTERN …` runs `node --test`, but fails if a part of the selection matches no test.
+ * With the variable FAIL_ON_SKIP, it also fails if a test is skipped.
+ */
 import { findFiles, SelectionError, TestSelection } from "./support/selection.ts";
 
 const NAME_FLAG = "--test-name-pattern=";
@@ -18,6 +21,7 @@ try {
   const otherFlags = flags.filter((flag) => !flag.startsWith(NAME_FLAG));
   process.exitCode = await selection.run([...otherFlags, ...files], process.env, stop.signal);
   if (process.exitCode === 0) selection.requireMatches();
+  if (process.env.FAIL_ON_SKIP) selection.requireNoSkips();
 } catch (error) {
   if (!(error instanceof SelectionError)) throw error;
   console.error(error.message);

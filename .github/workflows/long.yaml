@@ -74,3 +74,33 @@ jobs:
             prometheus-alertmanager python3-venv qemu-user-static runc skopeo socat umoci
           npm ci --no-audit --no-fund
       - run: test/cluster/harness/real-nodes/delegate.sh npm run ${{ matrix.suite }}
+
+  # The README's two commands and the package, on the machines that users have. .ci/run has Node.js 20 with npm 10.
+  machines:
+    strategy:
+      fail-fast: false
+      matrix:
+        machine:
+          - --node 20 --npm 10 --archive --ignore-scripts
+          - --node 20 --npm 11
+          - --node 22 --npm 10
+          - --node 22 --npm 12 --ignore-scripts
+          - --node 24 --npm 11 --archive --ignore-scripts
+          - --node 26 --npm 12
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    container:
+      image: node:24-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - name: Install
+        run: |
+          git config --system --add safe.directory '*'
+          apt-get update -qq
+          apt-get install -y -qq --no-install-recommends iproute2
+      - run: test/fresh-machine.sh ${{ matrix.machine }} --no-ipv6 sh -c 'npm test && src/cli/node --test test/clients/release/start.slow.ts'
+      - run: test/fresh-machine.sh ${{ matrix.machine }} src/cli/node --test test/clients/release/package.npm.ts

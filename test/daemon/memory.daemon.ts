@@ -75,7 +75,7 @@ async function replaceDaemon(
 }
 
 test("causeway daemon sizes its heap from the memory limit", {
-  skip: process.platform !== "linux",
+  skip: process.platform !== "linux" && "needs Linux",
 }, async () => {
   const command = fileURLToPath(new URL("../../src/cli/causeway", import.meta.url));
   const report =

@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { test } from "node:test";
 import { type Answer, decode, encode } from "dns-packet";
 import { clusterNameServers, PodResolver } from "../../src/dns/pod-resolver.ts";
+import { NEEDS_IPV6 } from "../support/ipv6.ts";
 import { HANGS_AFTER_MS } from "../support/until.ts";
 import { serveServices } from "./server-under-test.ts";
 
@@ -25,14 +26,18 @@ async function serveCache(reply: object | undefined) {
   return { host: "127.0.0.1", port: socket.address().port, [Symbol.dispose]: () => socket.close() };
 }
 
-test("PodResolver.checkForwarding recognises the daemon, also after a server that fails", async () => {
-  await using daemon = await serveServices([], { listen: [{ host: "::1", port: 0 }] });
-  using failing = await serveCache(SERVFAIL);
-  const servers = [failing, { host: "0:0::1", port: daemon.addresses[0]!.port }];
-  assert.deepEqual(await new PodResolver(servers, HANGS_AFTER_MS).checkForwarding(ZONE), {
-    kind: "forwarded",
-  });
-});
+test(
+  "PodResolver.checkForwarding recognises the daemon, also after a server that fails",
+  NEEDS_IPV6,
+  async () => {
+    await using daemon = await serveServices([], { listen: [{ host: "::1", port: 0 }] });
+    using failing = await serveCache(SERVFAIL);
+    const servers = [failing, { host: "0:0::1", port: daemon.addresses[0]!.port }];
+    assert.deepEqual(await new PodResolver(servers, HANGS_AFTER_MS).checkForwarding(ZONE), {
+      kind: "forwarded",
+    });
+  },
+);
 
 for (const [what, reply, kind] of [
   ["an upstream server denies other names", { ...NXDOMAIN, authorities: [ROOT_SOA] }, "wrong"],

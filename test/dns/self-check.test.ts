@@ -6,14 +6,15 @@ import { queryDns } from "../../src/dns/dns-client.ts";
 import { SelfCheck } from "../../src/dns/self-check.ts";
 import { DnsServer } from "../../src/dns/server.ts";
 import { type Clock, systemClock } from "../../src/runtime/clock.ts";
+import { LOOPBACKS } from "../support/ipv6.ts";
 import { HANGS_AFTER_MS, until } from "../support/until.ts";
 import { serveServices, silentLog } from "./server-under-test.ts";
 import { clusterSetIp } from "./services.ts";
 
 const ZONE = "clusterset.local";
 
-for (const host of ["127.0.0.1", "::1"]) {
-  test(`queryDns receives the answer of ${host} over UDP and TCP`, async () => {
+for (const [host, options] of LOOPBACKS) {
+  test(`queryDns receives the answer of ${host} over UDP and TCP`, options, async () => {
     await using server = await serveServices([clusterSetIp("shop/cart", ["10.1.2.3"])], {
       listen: [{ host, port: 0 }],
     });

@@ -9,6 +9,7 @@ import { DaemonError } from "../../src/model/errors.ts";
 import { parseClusterId } from "../../src/model/names.ts";
 import { DelayProxy } from "../support/delay-proxy.ts";
 import { naming, type Peer, RecordingListener, startPeer } from "../support/grpc-peer.ts";
+import { NEEDS_IPV6 } from "../support/ipv6.ts";
 import { VirtualClock } from "../support/virtual-clock.ts";
 
 const authority = await createAuthority("clusterset CA");
@@ -55,7 +56,7 @@ test("GrpcClient.dial opens a link for both directions, with the identity of eac
   assert.deepEqual(await far.listener.ending, { kind: "closed", reason: "closed by the peer" });
 });
 
-test("GrpcClient.dial accepts a host name and an IPv6 address", async () => {
+test("GrpcClient.dial accepts a host name and an IPv6 address", NEEDS_IPV6, async () => {
   await using a = await startPeer({ cluster: "east", authority });
   for (const { name, host } of [
     { name: "localhost", host: "127.0.0.1" },

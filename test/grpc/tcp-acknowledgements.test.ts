@@ -33,7 +33,7 @@ test("findDelivery returns unknown without a table, a row or an address", () => 
   assert.equal(findDelivery(rows, { ...ENDS, remoteAddress: undefined }), "unknown");
 });
 
-const skip = process.platform !== "linux";
+const skip = process.platform !== "linux" && "needs Linux";
 test("GrpcLink.readDelivery finds the connection at both ends of a link", { skip }, async () => {
   const authority = await createAuthority("clusterset CA");
   await using east = await startPeer({ cluster: "east", authority });

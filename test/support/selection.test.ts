@@ -15,15 +15,20 @@ for (const [name, body] of Object.entries({
   writeFileSync(`${folder.path}/${name}.mjs`, `import { suite, test } from "node:test";\n${body}`);
 
 /** @returns the exit status, and the standard error */
-function run(...args: readonly string[]): Promise<string> {
-  // With the variable of the outer runner, the inner one would run no files.
-  const options = { cwd: folder.path, env: { ...process.env, NODE_TEST_CONTEXT: undefined } };
+function runWith(env: NodeJS.ProcessEnv, ...args: readonly string[]): Promise<string> {
+  const options = { cwd: folder.path, env };
   return new Promise((resolve) => {
     execFile(process.execPath, [`${import.meta.dirname}/../run.ts`, ...args], options, (error, _, stderr) =>
       resolve(`${error?.code ?? 0} ${stderr}`.trim()),
     );
   });
 }
+
+const run = (...args: readonly string[]) => runWith({}, ...args);
+
+test("run.ts fails for a skipped test under FAIL_ON_SKIP", async () => {
+  assert.match(await runWith({ FAIL_ON_SKIP: "1" }, "good.mjs"), /^1 .*tests were skipped:\ncart pays/);
+});
 
 test("run.ts has the exit status of the tests if each part of the selection matches", async () => {
   assert.equal(await run("{good,skipped}.mjs", "--test-name-pattern=/^CART adds|^lists$/i"), "0");

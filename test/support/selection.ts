@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { globSync, mkdtempDisposableSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { ReportedTest } from "./ran-tests-reporter.ts";
 
 const REPORTER = join(import.meta.dirname, "ran-tests-reporter.ts");
 
@@ -33,6 +34,7 @@ export class TestSelection {
   readonly #namePatterns: readonly string[];
   /** The texts against which the runner matches a pattern: the name of each test and suite, alone and after those of its suites. */
   readonly #names = new Set<string>();
+  readonly #skipped: string[] = [];
 
   /** @param namePatterns values of `--test-name-pattern`. Without one, all tests run */
   constructor(namePatterns: readonly string[]) {
@@ -78,10 +80,18 @@ export class TestSelection {
       throw new SelectionError("No test has run: the files have none, or all were skipped");
   }
 
+  /** @throws SelectionError if a test was skipped */
+  requireNoSkips(): void {
+    if (this.#skipped.length > 0)
+      throw new SelectionError(`FAIL_ON_SKIP is set, but tests were skipped:\n${this.#skipped.join("\n")}`);
+  }
+
   #record(report: string): void {
     for (const line of report.split("\n").filter(Boolean)) {
-      const names = JSON.parse(line) as readonly string[];
-      for (const [at, name] of names.entries()) this.#names.add(name).add(names.slice(0, at + 1).join(" "));
+      const { names, skip } = JSON.parse(line) as ReportedTest;
+      if (skip) this.#skipped.push(`${names.join(" ")}: ${skip}`);
+      else
+        for (const [at, name] of names.entries()) this.#names.add(name).add(names.slice(0, at + 1).join(" "));
     }
   }
 }

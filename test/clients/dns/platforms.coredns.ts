@@ -1,6 +1,6 @@
 /** Starts real CoreDNS with the result of `install` for each platform. The file runs in a network namespace of its own. */
 import assert from "node:assert/strict";
-import { execFileSync, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -23,24 +23,12 @@ import {
   nodeCache,
   PLATFORMS,
 } from "../../setup/cluster-dns/platforms.ts";
+import { enterOwnNetwork } from "../../support/own-network.ts";
 import { until } from "../../support/until.ts";
 
 const program = await buildProgram("coredns", undefined, console.log, new AbortController().signal);
-if (process.env.HAS_OWN_NETWORK === undefined) {
-  const command = [
-    "env",
-    "unshare",
-    ...(process.getuid?.() === 0 ? [] : ["--map-root-user"]),
-    "--net",
-    process.execPath,
-    ...process.execArgv,
-    import.meta.filename,
-  ];
-  process.execve?.("/usr/bin/env", command, { ...process.env, HAS_OWN_NETWORK: "1" });
-  throw new Error("This test needs Linux");
-}
-execFileSync("ip", ["link", "set", "lo", "up"]);
-for (const address of [DAEMON, NODE_CACHE]) execFileSync("ip", ["address", "add", address, "dev", "lo"]);
+const configure = await enterOwnNetwork();
+for (const address of [DAEMON, NODE_CACHE]) configure(`ip address add ${address} dev lo`);
 
 const ZONE = "clusterset.local";
 const CART = `cart.shop.svc.${ZONE}`;

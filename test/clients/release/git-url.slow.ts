@@ -1,6 +1,7 @@
 import { before, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { PROJECT, runTool } from "../../../deploy/release/project.ts";
+import { whyNoNamespaces } from "../../support/own-network.ts";
 import { emptyFolder, expectWorkingDemo, NPM_INSTALL } from "./installed.ts";
 
 const folder = emptyFolder();
@@ -12,9 +13,19 @@ before(() =>
 );
 
 test("the package from a Git URL runs the demo, and leaves no process behind", () =>
-  expectWorkingDemo(folder, causeway));
+  expectWorkingDemo(folder, causeway, "demo"));
 
-test("the demo and its daemons run without /proc", () => {
+test("the demo and its daemons run without /proc", { skip: whyNoNamespaces() }, () => {
   const script = 'mount -t tmpfs none /proc && exec "$0" "$@"';
-  return expectWorkingDemo(folder, "unshare", "--map-root-user", "--mount", "sh", "-c", script, causeway);
+  return expectWorkingDemo(
+    folder,
+    "unshare",
+    "--map-root-user",
+    "--mount",
+    "sh",
+    "-c",
+    script,
+    causeway,
+    "demo",
+  );
 });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import { Resolver } from "node:dns/promises";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { after } from "node:test";
 import { demoClusters } from "../../../src/demo/clusters.ts";
@@ -18,7 +18,7 @@ export function emptyFolder(): string {
   return folder;
 }
 
-/** Runs the demo, resolves a name and loads the status page. Then it stops the demo, which must leave no process. */
+/** Runs the demo, sends a request, resolves a name and loads the status page. Then it stops the demo, which must leave no process. */
 export async function expectWorkingDemo(
   folder: string,
   program: string,
@@ -26,14 +26,14 @@ export async function expectWorkingDemo(
 ): Promise<void> {
   const portBase = await findPortBase();
   const { ports } = demoClusters(portBase).at(-1)!;
-  using demo = spawn(program, [...args, "demo", `--port-base=${portBase}`], {
+  using demo = spawn(program, [...args, `--port-base=${portBase}`], {
     cwd: folder,
     stdio: ["ignore", "pipe", "inherit"],
   });
   const text = await readUntil(demo, "Ctrl-C stops the demo.");
   const pids = [...text.matchAll(/pid (\d+)/g)].map(([, pid]) => Number(pid));
   assert.equal(pids.length, 3);
-  assert.match(text, /the files in \.causeway\/examples$/m);
+  assert.ok(existsSync(`${folder}/${/the files in (.*)/.exec(text)?.[1]}/orders-export.yaml`), text);
   await eventually(async () =>
     assert.match(await (await fetch(/http:\S+/.exec(text)![0])).text(), /^Hello from /),
   );

@@ -8,7 +8,7 @@ const folder = emptyFolder();
 const bin = `${folder}/node_modules/.bin`;
 
 before(async () => {
-  await runTool("npm", ["pack", "--pack-destination", folder]);
+  await runTool("npm", ["pack", "--ignore-scripts=false", "--pack-destination", folder]);
   await runTool("npm", [...NPM_INSTALL, "--prefix=.", `./causeway-${VERSION}.tgz`], folder);
 });
 
@@ -19,4 +19,4 @@ test("the installed package has its commands", async () => {
 });
 
 test("the installed package runs the demo, and leaves no process behind", () =>
-  expectWorkingDemo(folder, `${bin}/causeway`));
+  expectWorkingDemo(folder, `${bin}/causeway`, "demo"));

@@ -58,7 +58,7 @@ async function runCi(stages: readonly string[], failing = ""): Promise<string> {
   cpSync(`${PROJECT}.ci`, `${clone.path}/.ci`, { recursive: true });
   mkdirSync(`${clone.path}/test/released/${RELEASES[0]}`, { recursive: true });
   const script = `npm() { echo "npm $*"; [ "$*" != "${failing}" ]; }
-    git() { :; }; tar() { :; }; nice() { :; }; apt-get() { :; }; source "$0"`;
+    bash() { shift 5; "$@"; }; git() { :; }; tar() { :; }; nice() { :; }; apt-get() { :; }; source "$0"`;
   return await runTool("bash", ["-c", script, `${clone.path}/.ci/run`, ...stages]);
 }
 
@@ -105,7 +105,7 @@ test("the release scripts know every option of the workflow", async () => {
 test("the release workflow uses the tools of the tests, and the Debian release of the Dockerfile", () => {
   for (const tool of ["cosign", "oras"] as const)
     assert.deepEqual(
-      new Set(textOf("release").match(new RegExp(`(?<=${tool}=)\\S+`, "g"))),
+      new Set(textOf("release").match(new RegExp(`(?<=${tool}(?:=|@v))\\S+`, "g"))),
       new Set([TOOL_VERSIONS[tool]]),
     );
   const dockerfile = readFileSync(`${PROJECT}deploy/Dockerfile`, "utf8");

@@ -5,7 +5,6 @@ import { createServer, isIPv4 } from "node:net";
 import { networkInterfaces } from "node:os";
 import { describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-
 import { pino } from "pino";
 import type { DnsOptions } from "../../../src/dns/options.ts";
 import { DnsServer } from "../../../src/dns/server.ts";
@@ -13,6 +12,7 @@ import { hostsOfInterfaces } from "../../../src/dns/sockets/host-addresses.ts";
 import { loadLibc } from "../../../src/dns/sockets/libc.ts";
 import { DaemonError } from "../../../src/model/errors.ts";
 import type { HostPort } from "../../../src/model/network/host-port.ts";
+import { NEEDS_IPV6 } from "../../support/ipv6.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 import { addressesIn, decode } from "../decode.ts";
 import { framed, TcpClient, UdpClient } from "../raw-clients.ts";
@@ -36,7 +36,7 @@ for (const backend of BACKENDS) {
   describe(`WorkerPool with backend ${backend}`, () => {
     const serveCart = (options: Partial<DnsOptions> = {}) => serveServices([cart], { backend, ...options });
 
-    test("listens on several IPv4 and IPv6 addresses with UDP and TCP", async () => {
+    test("listens on several IPv4 and IPv6 addresses with UDP and TCP", NEEDS_IPV6, async () => {
       const hosts = ["127.0.0.1", "127.0.0.2", "::1"];
       await using server = await serveCart({ listen: hosts.map((host) => ({ host, port: 0 })) });
       assert.deepEqual(
@@ -52,34 +52,42 @@ for (const backend of BACKENDS) {
       }
     });
 
-    test("accepts IPv4 on the IPv6 wildcard, unless an IPv4 address is listed as well", async () => {
-      await using both = await serveCart({ listen: [{ host: "::", port: 0 }] });
-      const { port } = both.addresses[0]!;
-      await using udp = await UdpClient.open({ host: "127.0.0.1", port });
-      assert.deepEqual(addressesIn(await udp.ask(CART)), ["10.1.2.3"]);
-      await both.close();
-      const listen = ["0.0.0.0", "::"].map((host) => ({ host, port }));
-      await using apart = await serveCart({ listen });
-      assert.equal(apart.addresses.length, 2);
-      for (const host of ["127.0.0.1", "::1"]) {
-        await using client = await UdpClient.open({ host, port });
-        assert.deepEqual(addressesIn(await client.ask(CART)), ["10.1.2.3"]);
-      }
-    });
+    test(
+      "accepts IPv4 on the IPv6 wildcard, unless an IPv4 address is listed as well",
+      NEEDS_IPV6,
+      async () => {
+        await using both = await serveCart({ listen: [{ host: "::", port: 0 }] });
+        const { port } = both.addresses[0]!;
+        await using udp = await UdpClient.open({ host: "127.0.0.1", port });
+        assert.deepEqual(addressesIn(await udp.ask(CART)), ["10.1.2.3"]);
+        await both.close();
+        const listen = ["0.0.0.0", "::"].map((host) => ({ host, port }));
+        await using apart = await serveCart({ listen });
+        assert.equal(apart.addresses.length, 2);
+        for (const host of ["127.0.0.1", "::1"]) {
+          await using client = await UdpClient.open({ host, port });
+          assert.deepEqual(addressesIn(await client.ask(CART)), ["10.1.2.3"]);
+        }
+      },
+    );
 
     for (const workers of [1, 2]) {
-      test(`answers from the queried address on a wildcard, with ${workers} threads (RFC 2181, 4)`, async () => {
-        const loopback = ["127.0.0.1", "127.0.0.2", "127.0.0.3"];
-        const hosts = [...loopback, ...hostsOfInterfaces()];
-        for (const wildcard of ["0.0.0.0", "::"]) {
-          const listen = [{ host: wildcard, port: 0 }];
-          await using server = await serveCart({ listen, workers, hosts: () => hosts });
-          const { port } = server.addresses[0]!;
-          for (const host of hosts.filter((each) => isIPv4(each) || wildcard === "::")) {
-            assert.equal(await sourceOfReply({ host, port }), host);
+      test(
+        `answers from the queried address on a wildcard, with ${workers} threads (RFC 2181, 4)`,
+        NEEDS_IPV6,
+        async () => {
+          const loopback = ["127.0.0.1", "127.0.0.2", "127.0.0.3"];
+          const hosts = [...loopback, ...hostsOfInterfaces()];
+          for (const wildcard of ["0.0.0.0", "::"]) {
+            const listen = [{ host: wildcard, port: 0 }];
+            await using server = await serveCart({ listen, workers, hosts: () => hosts });
+            const { port } = server.addresses[0]!;
+            for (const host of hosts.filter((each) => isIPv4(each) || wildcard === "::")) {
+              assert.equal(await sourceOfReply({ host, port }), host);
+            }
           }
-        }
-      });
+        },
+      );
     }
 
     test("answers from an address that is added later, and loses no query at another", async () => {
@@ -235,7 +243,7 @@ for (const backend of BACKENDS) {
       assert.equal(await Promise.race([closing.then(() => "closed"), sleep(3_000, "waiting")]), "closed");
     });
 
-    test("drops queries from outside the permitted ranges, over UDP and TCP", async () => {
+    test("drops queries from outside the permitted ranges, over UDP and TCP", NEEDS_IPV6, async () => {
       const listen = ["127.0.0.1", "::1"].map((host) => ({ host, port: 0 }));
       await using server = await serveCart({ listen, allow: ["127.0.0.0/8"] });
       await using allowed = await UdpClient.open(server.addresses[0]!);

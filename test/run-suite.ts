@@ -1,0 +1,55 @@
+/** `node test/run-suite.ts quick|heavy [--FLAG=VALUE …]` runs one of the suites of `suites.ts`. */
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { availableParallelism } from "node:os";
+import { resolve } from "node:path";
+import { heavyFiles, quickFiles } from "./suites.ts";
+
+/**
+ * In the quick suite, the folders of each entry share a process, and all other folders share one more. With one process per
+ * file, loading and compiling the modules would take longer than most tests.
+ */
+const SHARED = [
+  ["cli", "controllers", "released", "setup"],
+  ["kubernetes", "embedded-kubernetes"],
+  ["demo", "dns", "gossip", "grpc"],
+];
+const IMPORTS = `import { after, suite } from "node:test";
+import { failIfStillRunning } from "../../test/support/still-running.ts";
+`;
+/** This limit only ends a test that hangs. */
+const TIMEOUT_MS = 600_000;
+
+function groupByProcess(files: readonly string[]): readonly (readonly string[])[] {
+  const processOf = (file: string): number =>
+    SHARED.findIndex((folders) => folders.includes(file.split("/")[1]!));
+  return [...Map.groupBy(files, processOf).values()];
+}
+
+/** Writes a program for each process, which runs its files as suites. The runner starts them in the order of their names. */
+function writePrograms(folder: string, groups: readonly (readonly string[])[]): void {
+  rmSync(folder, { recursive: true, force: true });
+  mkdirSync(folder, { recursive: true });
+  for (const [index, files] of groups.entries()) {
+    const suites = files.map((file) => `await suite("${file}", () => import("../../${file}"));\n`);
+    const name = String(index).padStart(3, "0");
+    writeFileSync(`${folder}/${name}.js`, `${IMPORTS}\n${suites.join("")}after(failIfStillRunning);\n`);
+  }
+}
+
+const [suite, ...flags] = process.argv.slice(2);
+const folder = `.causeway/${suite}-tests`;
+const groups = suite === "heavy" ? heavyFiles().map((file) => [file]) : groupByProcess(quickFiles());
+writePrograms(folder, groups);
+process.execve!(
+  process.execPath,
+  [
+    process.execPath,
+    "test/run.ts",
+    `--test-concurrency=${suite === "heavy" ? availableParallelism() + 1 : groups.length}`,
+    `--test-timeout=${TIMEOUT_MS}`,
+    "--test-reporter=./test/support/file-reporter.ts",
+    ...flags,
+    `${folder}/*.js`,
+  ],
+  { NODE_COMPILE_CACHE: resolve(".causeway/compile-cache"), ...process.env },
+);

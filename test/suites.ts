@@ -1,0 +1,36 @@
+/** Divides the files `*.test.ts` between `npm test` and `npm run test:heavy`. */
+import { globSync } from "node:fs";
+import { findFiles } from "./support/selection.ts";
+
+/**
+ * The simulations, the files that need more than about two seconds of CPU time, and one that needs root. Each is a pattern below
+ * `test/`, without the suffix. The slowest come first, so that all cores finish together.
+ */
+const HEAVY = [
+  "sim/failover/*",
+  "sim/**/*",
+  "cli/{suggested-commands,check/check,operate/context-patterns,operate/names,verify/verify}",
+  "daemon/{long-returns,quiet-days}",
+  "demo/demo",
+  "dns/{consistency,headless,fuzz/mutation,sockets/tcp,workers/worker-pool}",
+  "gossip/{abuse,replicas,log-sync/tree-sync}",
+  "grpc/{abuse,relay}",
+  "health/{budget,handshakes-firewall,probes/probes}",
+  "kubernetes/{fuzz-objects,endpoint-slice/endpoint-moves,informer/node-zones,service-import/bulk-import}",
+  "released/{health,node-down,terms}",
+  "kubernetes/attached-service/attached-service-controller",
+  "setup/cluster-dns/corefile",
+  "store/{log-budget,memory-budget}",
+  "support/selection",
+];
+
+export function heavyFiles(): readonly string[] {
+  return [...new Set(HEAVY.flatMap((pattern) => findFiles([`test/${pattern}.test.ts`])))];
+}
+
+export function quickFiles(): readonly string[] {
+  const heavy = new Set(heavyFiles());
+  return globSync("test/**/*.test.ts")
+    .filter((file) => !heavy.has(file))
+    .sort();
+}
