@@ -106,7 +106,7 @@ export function foldProblems(problems: readonly Problem[], self: string): readon
 }
 
 /** @returns a function that finds the first cause of a problem, which may be the problem itself */
-function findRoots(problems: readonly Problem[], self: string): (problem: Problem) => Problem {
+export function findRoots(problems: readonly Problem[], self: string): (problem: Problem) => Problem {
   const subjectOf = ({ code, object, service }: Problem) =>
     code === "NodeDown" ? self : (service ?? object);
   const byCode = Map.groupBy(problems, ({ code }): string => code);

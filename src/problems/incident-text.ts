@@ -54,6 +54,11 @@ export function movedText(services: readonly string[]): string {
   return `New connections to ${namesText(services)} have moved`;
 }
 
+/** Leads from a consequence to the problem that has its next step. */
+export function causeText({ code, object }: Problem): string {
+  return `The cause is ${code} ${object}.`;
+}
+
 export function objectsText(problems: readonly Problem[]): string {
   return namesText(problems.map(({ object }) => object));
 }

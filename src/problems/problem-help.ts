@@ -1,4 +1,5 @@
 import type { ProblemCode } from "../model/problems.ts";
+import { stopWritesText } from "./primary-steps.ts";
 import {
   CHECK_BOTH,
   CHECK_THERE,
@@ -42,11 +43,13 @@ const CONFLICT =
   "Make them equal in all clusters. The condition `Conflict` of each ServiceExport names the difference";
 const THERE = "Look for the cause in the peer's cluster";
 const RENEWAL_THERE = "Renew it in the peer's cluster, or with its issuer";
+const ONE_WRITER = `Choose one copy, ${stopWritesText("all others")}`;
+const PROMOTE_ONE = `first ${stopWritesText("all copies but one")}. Then promote that one with the contexts of all clusters`;
 
 type Help = readonly [meaning: string, advice: string, command?: StepCommand];
 
 /**
- * The meaning and the next step of each code, without full stops. `status`, `check`, `docs`, the page and the manual all take
+ * The meaning and the next step of each code, without full stops. `status`, `check`, `explain`, `docs`, the page and the runbooks take
  * the step from here. A code without a command has that of its object: see `next-step.ts`.
  */
 // biome-ignore format: one row for each code
@@ -67,10 +70,10 @@ export const PROBLEM_HELP: Readonly<Record<ProblemCode, Help>> = {
   PodRangesOverlap: ["Endpoints of a peer are left out, because their addresses are in this cluster's pod range",
     "Translate the ranges, or give the clusters different networks (see `causeway docs networks`)"],
   SecondPrimary: ["Some clients reach another copy of a promoted service than its primary",
-    "Stop writes to the copy that is not the primary"],
+    `${ONE_WRITER}. If the clusters still disagree, promote that copy with the contexts of all clusters`],
   TermForgotten: ["This cluster knows that its export was a standby, but not which one is the primary",
-    "Join a member that knows the primary, or promote one again"],
-  TermTied: ["Two exports have the same highest term", "Stop writes to one, and promote the other"],
+    `Restore the contact with another member, after a reinstallation by \`causeway join\`. If that does not end it, ${PROMOTE_ONE}`],
+  TermTied: ["Two exports have the same highest term", `${ONE_WRITER}. Then promote that copy with the contexts of all clusters`],
   ImportRefused: ["The API server refuses an object of an import, so its endpoints may be outdated",
     "Correct the quota, webhook or permission that the message names", next("kubectl -n NAMESPACE get resourcequotas,events")],
   OutsideNoAddress: ["A name in the zone for outside clients has no usable address",
@@ -193,7 +196,7 @@ export const PROBLEM_HELP: Readonly<Record<ProblemCode, Help>> = {
   TermLowered: ["The primary's annotation was lowered or removed. It stays the primary",
     "Promote it again, and keep `causeway.dev/term` out of Git"],
   TermIgnored: ["An export's term lacks consent, or is far too high",
-    "Promote that export, or remove its annotation `causeway.dev/term`"],
+    `Remove its annotation \`causeway.dev/term\`. If it should be the primary, ${PROMOTE_ONE}`],
   NotConsented: ["Another cluster was promoted, so this export gets no traffic, although it has no term annotation",
     'If it is a standby, set its annotation `causeway.dev/term` to "0". Otherwise read the conditions of its ServiceExport'],
   TermNotStored: ["A term is in use but not stored, so a restart could return to a former primary",

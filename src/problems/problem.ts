@@ -1,5 +1,6 @@
 import { isServiceName, type ServiceName } from "../model/names.ts";
 import { type Effect, kindOf, type ProblemCodes, type Severity } from "../model/problems.ts";
+import type { FailedPrimary } from "../resolve/report/term-report.ts";
 
 /** The message is only for people: programs read the other fields. Names of fields are a public interface. */
 export interface Problem {
@@ -21,6 +22,8 @@ export interface Problem {
   readonly namespaces?: readonly string[];
   /** Replaces the usual effect of the code. */
   readonly effect?: Effect;
+  /** For a service whose clients cannot use its primary. */
+  readonly failedPrimary?: FailedPrimary;
   /** The daemon's DNS Service has no ready pod, so no change to the cluster's DNS helps. */
   readonly lacksDnsPod?: boolean;
 }

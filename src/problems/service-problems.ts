@@ -1,12 +1,11 @@
 import type { MemberView } from "../model/member.ts";
-import { primaryOf } from "../model/term.ts";
 import { findShortage } from "../resolve/report/endpoints-condition.ts";
 import { findFailedInUse, usesOnlyFailedEndpoints } from "../resolve/report/failed-in-use.ts";
 import { boundaryWarning, genericNameWarning } from "../resolve/report/location-warnings.ts";
 import { publicAddressWarning } from "../resolve/report/public-address.ts";
 import { returnWarning } from "../resolve/report/return-warning.ts";
 import { shareWarning } from "../resolve/report/share-warning.ts";
-import { promotionAdvice, termProblems } from "../resolve/report/term-report.ts";
+import { describeFailedPrimary, termProblems } from "../resolve/report/term-report.ts";
 import { partsOf, routesOf } from "../resolve/traffic/routes.ts";
 import { showTime } from "../runtime/format-time.ts";
 import { listText } from "../text/printable.ts";
@@ -49,19 +48,20 @@ function inClusterProblems({ imported, refusal }: ImportFacts): readonly Problem
   const { problem } = imported;
   if (problem !== undefined) return [problemOf(problem.reason, object, problem.message)];
   const shortage = findShortage(imported);
-  // The message about a lost primary has this advice already.
-  const { followed, loss } = imported.terms ?? {};
-  const advice = primaryOf(followed) === undefined || loss ? "" : `. ${promotionAdvice(imported)}`;
+  const failedPrimary = shortage && describeFailedPrimary(imported);
+  const ofOutage = failedPrimary && { failedPrimary };
   const usesLastResort = shortage?.status === "True";
   if (usesLastResort && usesOnlyFailedEndpoints(imported)) {
     const clusters = listCausingClusters(imported);
-    return [problemOf("NoReachableEndpoint", object, shortage.message + advice, { clusters })];
+    return [problemOf("NoReachableEndpoint", object, shortage.message, { clusters, ...ofOutage })];
   }
   const found = findFailedInUse(imported) ?? shortage;
   if (found === undefined) return shareProblems(imported);
   const effect = "effect" in found && { effect: found.effect };
-  const text = found.message + (found.reason === "NothingReady" ? advice : "");
-  return [problemOf(found.reason, object, text, { clusters: listCausingClusters(imported), ...effect })];
+  const fields = { ...effect, ...(found.reason === "NothingReady" && ofOutage) };
+  return [
+    problemOf(found.reason, object, found.message, { clusters: listCausingClusters(imported), ...fields }),
+  ];
 }
 
 function listCausingClusters(imported: ImportFacts["imported"]): readonly string[] {

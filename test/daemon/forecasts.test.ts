@@ -4,7 +4,7 @@ import { forecastText } from "../../src/resolve/forecast/forecast-text.ts";
 import type { Loss } from "../../src/resolve/report/losses.ts";
 import { EAST, NORTH, WEST } from "../resolve/builders.ts";
 import { memberOf } from "./resolver-fixture.ts";
-import { ReturningService } from "./return-fixture.ts";
+import { ReturningService, SHARED_TIER } from "./return-fixture.ts";
 
 const WEST_FIRST = [{ kind: "clusters", clusters: [WEST] }] as const;
 const WEST_FAILS: Loss = { kind: "cluster", name: WEST };
@@ -45,7 +45,10 @@ test("the only exporter stays the last resort during its drain, also without a d
   assert.match(await forecast(service, drain), /LAST RESORT +shop\/cart: west -> west, but west is draining/);
   assert.match(await forecast(service, { ...drain, change: "removal" }), /NO ENDPOINTS/);
   await service.members("unreachable", service.clock.wall());
-  assert.match(await forecast(service, drain), /0 would have no endpoints, .* 1 would not change/);
+  assert.match(
+    await forecast(service, drain),
+    /1 would have no endpoints \(1 already\), .* 0 more would not change/,
+  );
   assert.equal(await service.setDrained(WEST), "0 + 2");
 });
 
@@ -87,4 +90,20 @@ test("a forecast reports a move that ends where the traffic is now", async () =>
   await service.setDrained(WEST);
   const text = await forecast(service, { ...WEST_FAILS, change: "undrain" });
   assert.match(text, /east -> east, gradually \(at first east 17 %, west 83 %\)/);
+});
+
+test("the load after a loss is the higher of those before and after the expiry of the cluster", async () => {
+  for (const [counts, expected] of [
+    [[3, 9, 12], /-> east, gradually \(at first .*north.*; 12 pods -> 3, 4 times the load/],
+    [[6, 6, 1], /-> east, gradually \(at first .*north.*; 12 pods -> 7, /],
+  ] as const) {
+    const pods = counts.map((count) => "r".repeat(count));
+    const service = await new ReturningService().start(pods, { tiers: SHARED_TIER });
+    service.resolver.membersChanged(
+      [EAST, WEST, NORTH].map((id) => memberOf(id, "connected", 0)),
+      false,
+    );
+    await service.wait(0);
+    assert.match(await forecast(service, WEST_FAILS), expected);
+  }
 });

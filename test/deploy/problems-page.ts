@@ -2,6 +2,7 @@ import { writeFileSync } from "node:fs";
 import { PROBLEMS, type ProblemCode, SEVERITIES, type Severity } from "../../src/model/problems.ts";
 import { nextStepText } from "../../src/problems/next-step.ts";
 import { PROBLEM_HELP } from "../../src/problems/problem-help.ts";
+import { writeRunbookSteps } from "./runbook-steps.ts";
 
 export const PROBLEMS_PAGE = new URL("../../deploy/manual/reference/problems.md", import.meta.url);
 
@@ -57,4 +58,7 @@ function stepOf(code: ProblemCode): string {
   return nextStepText(code) + (runbook === undefined ? "" : ` ([runbook](../../runbooks/${runbook}.md))`);
 }
 
-if (import.meta.main) writeFileSync(PROBLEMS_PAGE, problemsPage());
+if (import.meta.main) {
+  writeFileSync(PROBLEMS_PAGE, problemsPage());
+  writeRunbookSteps();
+}

@@ -130,5 +130,5 @@ test("Views.list shows a view as unknown once it is old, and the others then cal
   t.mock.timers.tick(77_000);
   const [east, west] = await views.list();
   assert.deepEqual([west?.level, west?.title, west?.peers], ["unknown", "The last answer is 81 s old", []]);
-  assert.match(String(east?.conclusion), /^west is down/);
+  assert.match(String(east?.conclusion), /^No daemon in west answers/);
 });

@@ -193,6 +193,14 @@ components:
         policy: {type: string, description: "The FailoverPolicy that object names, as namespace/name."}
         effect: {type: string, description: "frozen if onIsolation: Freeze keeps the traffic on an unreachable cluster; mayFail if traffic goes to a cluster in which nothing responds, or to unchecked endpoints of a cluster without a daemon."}
         namespaces: {type: array, items: {type: string}, description: "For a cluster: the affected namespaces. Absent: all."}
+        failedPrimary:
+          type: object
+          description: The primary of the service, if clients cannot use it.
+          required: [cluster, standbys]
+          properties:
+            cluster: {type: string}
+            standbys: {type: array, items: {type: string}, description: Up to five clusters that are ready to be promoted.}
+            loss: {type: string, enum: [revoked, rebuilt, recreated, noExport], description: Why its export does not count.}
         lacksDnsPod: {type: boolean, description: The daemon's DNS Service has no ready pod.}
         clusters: {type: array, items: {type: string}, description: "For a service: up to five of its clusters that have failed, or whose exports are refused here."}
     Self:
@@ -700,6 +708,7 @@ components:
               load: {$ref: "#/components/schemas/Load"}
               byPort: {$ref: "#/components/schemas/ByPort"}
               atFirst: {$ref: "#/components/schemas/AtFirst"}
+              sharesAtFirst: {type: array, items: {type: object}}
               before: {type: string}
               hasPrimary: {type: boolean, description: Only a promotion can move its traffic.}
               isFrozen: {type: boolean, description: "Its traffic would stay in a lost cluster because of onIsolation: Freeze."}
@@ -715,6 +724,7 @@ components:
               load: {$ref: "#/components/schemas/Load"}
               byPort: {$ref: "#/components/schemas/ByPort"}
               atFirst: {$ref: "#/components/schemas/AtFirst"}
+              sharesAtFirst: {type: array, items: {type: object}}
               before: {type: string}
               after: {type: string}
               because: {type: string}
@@ -731,6 +741,7 @@ components:
               load: {$ref: "#/components/schemas/Load"}
               byPort: {$ref: "#/components/schemas/ByPort"}
               atFirst: {$ref: "#/components/schemas/AtFirst"}
+              sharesAtFirst: {type: array, items: {type: object}}
               before: {type: string}
               after: {type: string}
               shares: {type: array, description: The shares afterwards., items: {type: object}}
@@ -746,6 +757,7 @@ components:
               load: {$ref: "#/components/schemas/Load"}
               byPort: {$ref: "#/components/schemas/ByPort"}
               atFirst: {$ref: "#/components/schemas/AtFirst"}
+              sharesAtFirst: {type: array, items: {type: object}}
               clusters: {type: string}
               before: {type: integer}
               after: {type: integer}
@@ -762,12 +774,24 @@ components:
               load: {$ref: "#/components/schemas/Load"}
               byPort: {$ref: "#/components/schemas/ByPort"}
               atFirst: {$ref: "#/components/schemas/AtFirst"}
+              sharesAtFirst: {type: array, items: {type: object}}
               shares: {type: array, items: {type: object}}
               losesOwnPods: {type: boolean, description: "Whether its local pods are lost. In a drain, they keep their traffic."}
               before: {description: "A text, or a number for reduced."}
               after: {description: "A text, or a number for reduced."}
               because: {type: string}
               clusters: {type: string}
+        already:
+          type: array
+          description: Services that lack healthy endpoints with and without the change. They are in no other list.
+          items:
+            type: object
+            required: [service, kind, because]
+            properties:
+              service: {type: string}
+              isAttached: {type: boolean, description: Whether it is an attached Service.}
+              kind: {type: string, enum: [nothing, lastResort], description: Failed endpoints count as nothing.}
+              because: {type: string}
         usage:
           type: array
           description: Only with usage=true. For each service that would lose endpoints, the clusters that receive traffic from here, with their pods and shares.

@@ -8,6 +8,7 @@ import {
   VERIFY,
 } from "../../problems/step-commands.ts";
 import type { Owner } from "../../setup/owner.ts";
+import { primaryLines } from "../inspect/problem-lines.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import { DAEMON_CONTAINER, DAEMON_SELECTOR } from "../operate/replicas.ts";
 import type { Session } from "../operate/session.ts";
@@ -66,6 +67,12 @@ export class CommandsToCopy {
             ...words,
           );
     return command.kind === "next" ? { next: line } : withOwner(line, owner);
+  }
+
+  /** Formats the steps for a service whose primary has failed. */
+  primaryLines(problem: Problem): readonly string[] {
+    const contexts = problem.failedPrimary?.standbys.map((id) => [id, this.#contextOf(id)] as const);
+    return primaryLines([problem], new Map(contexts), this.#session);
   }
 
   kubectl(...words: readonly string[]): string {

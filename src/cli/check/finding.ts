@@ -28,6 +28,8 @@ export type CheckFinding = {
   readonly object?: string;
   readonly message: string;
   readonly details?: readonly string[];
+  /** The next steps in words, as `status` gives them. */
+  readonly advice?: readonly string[];
   readonly runbook?: string;
 } & ({ readonly result: "ok" } | ({ readonly result: Exclude<Health, "ok"> | "info" } & Remedy));
 
@@ -105,11 +107,13 @@ function linesOf(group: ResultGroup<Reported>, sourceCount: number): readonly Li
   const repairs = group.flatMap(({ finding: each }) =>
     "repair" in each ? [...(each.owner ? [`owner:   ${each.owner}`] : []), `repair:  ${each.repair}`] : [],
   );
+  const advice = new Set(group.flatMap((each) => each.finding.advice ?? []));
   const remedies = "next" in finding ? [`next:    ${finding.next}`] : [...new Set(repairs)];
   return [
     `${finding.result === "info" ? "-" : MARKS[finding.result]} ${code}: ${message}${sources}`,
     // The details of `ClusterDns` contain settings to copy.
     ...details.map((line) => (code === "ClusterDns" ? { verbatim: `    ${line}` } : `    ${line}`)),
+    ...shorten([...advice], false, MAX_FINDINGS_PER_CODE).map((line) => `    ${line}`),
     ...(runbook === undefined ? [] : [`    runbook: causeway docs ${runbook}`]),
     ...shorten(remedies, false, Math.max(MAX_FINDINGS_PER_CODE, sourceCount + 1)).map(
       (line) => `    ${line}`,

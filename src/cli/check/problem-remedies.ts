@@ -1,6 +1,8 @@
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import { kindOf, runbookOf } from "../../model/problems.ts";
-import { commandOf } from "../../problems/next-step.ts";
+import { findRoots } from "../../problems/causes.ts";
+import { causeText } from "../../problems/incident-text.ts";
+import { commandOf, nextStepOf } from "../../problems/next-step.ts";
 import { CHECK_BOTH, DESCRIBE_MEMBER, JOIN, LOGS, type StepCommand } from "../../problems/step-commands.ts";
 import type { Peer, Problem } from "../inspect/status-report.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
@@ -12,17 +14,23 @@ export function problemFindings(
   commands: CommandsToCopy,
 ): readonly CheckFinding[] {
   const peersById = new Map<string, Peer>(peers.map((peer) => [peer.cluster, peer]));
+  const rootOf = findRoots(problems, self.cluster);
   return problems.map((problem) => {
     const { severity, code, object, message } = problem;
     const peer = peersById.get(object);
     const command = peer ? commandForPeer(problem, peer, commands) : commandWithoutPeer(problem);
+    const cause = rootOf(problem);
+    const advice = [
+      cause === problem ? `Next, ${nextStepOf(problem).advice}.` : causeText(cause),
+      ...commands.primaryLines(problem),
+    ];
     return {
       group: kindOf(code).group,
       code,
       result: severity,
       object,
       message: `${object}: ${message}`,
-      ...(severity !== "info" && { runbook: runbookOf(code) }),
+      ...(severity !== "info" && { advice, runbook: runbookOf(code) }),
       ...commands.remedy(command, problem, peer?.cluster ?? self.cluster),
     };
   });

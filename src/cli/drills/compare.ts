@@ -98,13 +98,16 @@ function stateOf({ peers }: Snapshot, id: string): Snapshot["peers"][number]["ve
 }
 
 function compareTraffic(before: Snapshot, now: Snapshot, forecast?: Forecast, mayStay = false): string[] {
-  const moved = new Map<string, Traffic["shares"]>(
-    forecast?.moved.map(({ service, shares, after }) => [service, shares ?? parseShares(after)]),
+  const moved = new Map<string, Forecast["moved"][number]>(
+    forecast?.moved.map((each) => [each.service, each]),
   );
   return [...before.services].flatMap(([service, was]) => {
-    const expected = moved.get(service) ?? was.shares;
+    const move = moved.get(service);
+    const expected = move === undefined ? was.shares : (move.shares ?? parseShares(move.after));
     const { shares = [], because = "" } = now.services.get(service) ?? {};
-    if (areSimilar(expected, shares) || (mayStay && areSimilar(was.shares, shares))) return [];
+    // A drill usually ends before the lost cluster expires.
+    const accepted = [expected, move?.sharesAtFirst, mayStay && was.shares];
+    if (accepted.some((each) => each && areSimilar(each, shares))) return [];
     return `${service}: expected ${splitText({ shares: expected })}, got ${splitText({ shares })}${because && ` (${because})`}`;
   });
 }

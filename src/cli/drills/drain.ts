@@ -2,8 +2,14 @@ import { unknownNameText } from "../../config/suggest.ts";
 import { encodeReason } from "../../model/drain-reason.ts";
 import { MAX_REASON_LENGTH } from "../../model/member.ts";
 import { parseClusterId, type ServiceName } from "../../model/names.ts";
+import { stopWritesText } from "../../problems/primary-steps.ts";
 import { usageError } from "../../setup/usage-error.ts";
-import { allForecastLines, type ForecastReport, readForecasts } from "../inspect/forecast.ts";
+import {
+  allForecastLines,
+  type ForecastReport,
+  noForecastLines,
+  readForecasts,
+} from "../inspect/forecast.ts";
 import { daemonTimeMs } from "../inspect/status-report.ts";
 import {
   type Cluster,
@@ -92,7 +98,7 @@ export const command: Command = defineCommand({
     const predicted = worstOf(forecasts.map(({ health }) => health));
     output.progress(
       ...allForecastLines(forecasts, output.isWide),
-      ...(values.local ? [] : uncheckedLines(all)),
+      ...(values.local ? [] : noForecastLines(membersWithoutContext(all))),
       ...outdated.map(
         (id) => `${MARKS.warning} ${id} is too old to follow: its clients keep using ${subject}.`,
       ),
@@ -111,7 +117,7 @@ export const command: Command = defineCommand({
         : "it is not certain that all traffic can move. --force drains it anyway";
       const health = worstOf([predicted, overload === undefined && outdated.length === 0 ? "ok" : "warning"]);
       await output.result("drain", { health, ...named, changed: [], forecasts }, () => [
-        ...shorten(promotionLines(forecasts), output.isWide),
+        ...shorten(promotionLines(session, forecasts, cluster), output.isWide),
         `${subject} was not drained: ${overload ?? why}.`,
       ]);
       return health;
@@ -204,7 +210,11 @@ function adviceWithout(
   ];
 }
 
-function promotionLines(forecasts: readonly Answer<ForecastReport>[]): readonly string[] {
+function promotionLines(
+  session: Session,
+  forecasts: readonly Answer<ForecastReport>[],
+  cluster: string,
+): readonly string[] {
   const services = forecasts
     .flatMap((each) =>
       each.error === undefined ? [...each.forecast.nothing, ...each.forecast.lastResort] : [],
@@ -213,12 +223,6 @@ function promotionLines(forecasts: readonly Answer<ForecastReport>[]): readonly 
   return Array.from(
     new Set(services),
     (service) =>
-      `A drain does not move a primary. Promote another cluster first: causeway promote ${service} --to CLUSTER`,
+      `A drain does not move a primary. First ${stopWritesText(cluster)}. Then make another copy writable, and run: ${session.suggest("CLUSTER", "promote", service, "--to", "CLUSTER")}`,
   );
-}
-
-/** Names the members that have no forecast. Their results may differ, because each cluster has its own policies and grants. */
-function uncheckedLines(all: readonly Cluster[]): readonly string[] {
-  const others = membersWithoutContext(all);
-  return others.length === 0 ? [] : [`No forecast for ${others.join(", ")}: add them with --contexts.`];
 }

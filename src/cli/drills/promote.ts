@@ -1,6 +1,7 @@
 import { DaemonError } from "../../model/errors.ts";
 import { parseClusterId, type ServiceName } from "../../model/names.ts";
 import { namesText } from "../../problems/incident-text.ts";
+import { stopWritesText } from "../../problems/primary-steps.ts";
 import { type PromotionForecast, promotionForecastText } from "../../resolve/forecast/promotion-forecast.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { escapeStrings } from "../../text/safe-text.ts";
@@ -70,7 +71,7 @@ export const command: Command = defineCommand({
     const replaced = to === undefined ? "" : namesText(listReplaced(sites, to));
     if (replaced !== "")
       output.progress(
-        `First stop the writes in ${replaced}, and close the connections there: Causeway does not fence. Then make the copy in ${to} writable.`,
+        `First ${stopWritesText(replaced)}: Causeway does not fence. Then make the copy in ${to} writable.`,
         "",
       );
     const forecasts = listForecasts(answers);

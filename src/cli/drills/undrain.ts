@@ -2,6 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { parseClusterId, type ServiceName } from "../../model/names.ts";
 import { allForecastLines, readForecasts } from "../inspect/forecast.ts";
 import type { Kubectl } from "../kubectl.ts";
+import { readUnaskedMembers, unaskedLines } from "../operate/clusterset.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
 import { worstOf } from "../operate/health.ts";
 import type { Answer } from "../operate/session.ts";
@@ -87,9 +88,16 @@ export const command: Command = defineCommand({
             (states) => (isSettled(states) ? undefined : "every cluster to report the end of the drain"),
           );
     const health = worstOf(clusters.map((state) => state.health));
+    // A daemon that has not answered would only delay the command again.
+    const hasAnswers = clusters.every(({ error }) => error === undefined);
+    const unconfirmed = hasAnswers ? await readUnaskedMembers(session) : [];
+    const meaning = service
+      ? "a cluster follows once its daemon receives the change"
+      : "a drain that was set there, as by --local, stays. Repeat this command with their contexts";
     const step = `Open connections stay in the other clusters. Moving them back is optional, and works once the failback to ${cluster} has ended: ${CLIENTS_PAGE}`;
-    await output.result("undrain", { health, ...named, changed, clusters }, () => [
+    await output.result("undrain", { health, ...named, changed, clusters, unconfirmed }, () => [
       ...clusters.map((state) => drainStateLine(state, subject)),
+      ...unaskedLines(unconfirmed, meaning),
       ...(health === "ok" && changed.length > 0 ? [step] : []),
     ]);
     return health;

@@ -7,7 +7,13 @@ import { worstOf } from "../operate/health.ts";
 import { fitTable } from "../operate/layout.ts";
 import { type Answer, noAnswerLines, type Session } from "../operate/session.ts";
 import { MARKS, shorten } from "../operate/text.ts";
-import { listIncidents, MAX_LINES_PER_KIND, problemLines, worstEffect } from "./problem-lines.ts";
+import {
+  listIncidents,
+  MAX_LINES_PER_KIND,
+  primaryLines,
+  problemLines,
+  worstEffect,
+} from "./problem-lines.ts";
 import {
   attachedRows,
   exportRows,
@@ -15,7 +21,6 @@ import {
   isReachable,
   listNotes,
   pathOf,
-  promotionLines,
   regionLines,
   type StatusReport,
 } from "./status-report.ts";
@@ -50,6 +55,7 @@ export function clustersetLines(
 ): readonly string[] {
   const reports = nameReports(unnamed);
   const limit = (lines: readonly string[]) => shorten([...new Set(lines)], false, MAX_LINES_PER_KIND);
+  const contexts = new Map(reports.map(({ self, context }) => [self.cluster, context]));
   const notes = reports.flatMap((report) =>
     listNotes(report).map((note) => ({ ...note, source: report.source })),
   );
@@ -58,7 +64,13 @@ export function clustersetLines(
     ...problemLines(listIncidents(reports), answers.length, session),
     ...[
       ...revocationLines(reports, session),
-      ...limit(reports.flatMap((report) => promotionLines(report, reports, session))),
+      ...limit(
+        primaryLines(
+          reports.flatMap(({ problems }) => problems),
+          contexts,
+          session,
+        ),
+      ),
       ...[...Map.groupBy(notes, ({ kind }) => kind).values()].flatMap((same) =>
         limit(linesByObject(same, answers.length)),
       ),

@@ -2,6 +2,8 @@ import type { StatusDocument } from "../../http/status/status-text.ts";
 import { decodeReason } from "../../model/drain-reason.ts";
 import { namespaceOf, type ServiceName } from "../../model/names.ts";
 import type { ProblemCode } from "../../model/problems.ts";
+import { findRoots } from "../../problems/causes.ts";
+import { causeText } from "../../problems/incident-text.ts";
 import type { Explanation } from "../../resolve/report/explain.ts";
 import { explanationText } from "../../resolve/report/explain-text.ts";
 import { escapeStrings } from "../../text/safe-text.ts";
@@ -15,6 +17,7 @@ import { MARKS, markOf } from "../operate/text.ts";
 import { queryDaemonOrObjects } from "./daemon-or-objects.ts";
 import { findNameProblem, type KnownFacts, type NameProblem, suggestNextStep } from "./local-service.ts";
 import { type NamespaceReport, reportService, serviceLines } from "./namespace-report.ts";
+import { nextStepLine, primaryLines } from "./problem-lines.ts";
 import type { Problem } from "./status-report.ts";
 
 const HELP = `Shows where new connections to a service go, and why each endpoint is used or not. The name is that of an import or of an
@@ -30,6 +33,8 @@ Usage: causeway explain NAMESPACE/NAME
 type DaemonReport = {
   readonly health: Health;
   readonly problems: readonly Problem[];
+  /** The first causes of the warnings and critical problems, as in `status`. A problem can be its own cause. */
+  readonly causes: readonly Problem[];
   /** Which clusters import the service, if this cluster exports it. */
   readonly imported?: string;
 } & ({ readonly explanation: Explanation } | { readonly notImported: string });
@@ -68,10 +73,12 @@ export const command: Command = defineCommand({
       const health = worstOf([report.health, nameProblem ? healthOf(nameProblem) : "ok"]);
       return { ...report, health, ...(nameProblem && { nameProblem }), ...(next && { next }) };
     };
+    const contexts = new Map<string, string>();
     const clusters = await queryDaemonOrObjects(
       session,
       async (daemon) => {
         const status = await daemon.status();
+        contexts.set(status.self.cluster, daemon.context);
         return complete(daemon.context, await readReport(daemon, status, service), {
           isImported: status.imports.some((each) => each.service === service),
           // Older daemons do not have `attached`.
@@ -89,7 +96,7 @@ export const command: Command = defineCommand({
     );
     const health = worstOf(clusters.map((cluster) => cluster.health));
     await session.output.result("explain", { health, service, clusters }, () =>
-      answerLines(clusters, (report) => reportLines(report, service, session)),
+      answerLines(clusters, (report) => reportLines(report, service, contexts, session)),
     );
     return health;
   },
@@ -105,14 +112,30 @@ async function readReport(
   if (response.status === 404)
     return {
       health: "critical",
-      problems: listProblems(status, service, []),
+      ...withCauses(listProblems(status, service, []), status),
       notImported: withServiceSuggestion(response.body.trim(), service, listServices(status)),
     };
   const explanation = parseResponse(response) as Explanation;
   const problems = listProblems(status, service, explanation.clusters);
   const health = worstOf([...problems.map(healthOf), explanation.problems.length > 0 ? "warning" : "ok"]);
   const imported = status.exports.find((each) => each.service === service && each.valid)?.imported?.message;
-  return { health, problems, explanation, ...(imported !== undefined && { imported }) };
+  return {
+    health,
+    ...withCauses(problems, status),
+    explanation,
+    ...(imported !== undefined && { imported }),
+  };
+}
+
+function withCauses(
+  problems: readonly Problem[],
+  status: StatusDocument,
+): Pick<DaemonReport, "problems" | "causes"> {
+  const rootOf = findRoots(status.problems, status.self.cluster);
+  return {
+    problems,
+    causes: [...new Set(problems.filter(({ severity }) => severity !== "info").map(rootOf))],
+  };
 }
 
 /** The problems of a service, of its policy, and of the clusters that get its traffic. */
@@ -139,11 +162,14 @@ function listProblems(
 function reportLines(
   report: Report & { readonly context: string },
   service: ServiceName,
+  contexts: ReadonlyMap<string, string>,
   session: Session,
 ): readonly string[] {
   const { nameProblem, next } = report;
   const [first = "", ...rest] =
-    "source" in report ? serviceLines(report, service, session) : daemonLines(report);
+    "source" in report
+      ? serviceLines(report, service, session)
+      : daemonLines(report, stepLines(report, service, contexts, session));
   return [
     first,
     ...(nameProblem ? [`  ${markOf(nameProblem)} ${nameProblem.message}`] : []),
@@ -152,7 +178,23 @@ function reportLines(
   ];
 }
 
-function daemonLines(report: DaemonReport & { readonly context: string }): readonly string[] {
+function stepLines(
+  { problems, causes, context }: DaemonReport & { readonly context: string },
+  service: ServiceName,
+  contexts: ReadonlyMap<string, string>,
+  session: Session,
+): readonly string[] {
+  const lines = causes.flatMap((cause) => [
+    ...(problems.includes(cause) ? [] : [causeText(cause)]),
+    nextStepLine(cause, context, session, `explain ${service}`),
+  ]);
+  return [...new Set(lines), ...primaryLines(problems, contexts, session)];
+}
+
+function daemonLines(
+  report: DaemonReport & { readonly context: string },
+  steps: readonly string[],
+): readonly string[] {
   const problems = report.problems.filter(
     ({ severity, code }) => severity !== "info" || code === "NoServiceImport",
   );
@@ -164,6 +206,7 @@ function daemonLines(report: DaemonReport & { readonly context: string }): reado
       (problem) =>
         `  ${markOf(problem)} ${problem.code}${problem.service ? "" : ` ${problem.object}`}: ${problem.message}`,
     ),
+    ...steps.map((line) => `    ${line}`),
     ...(report.imported === undefined ? [] : [`  ${report.imported}`]),
     ...rest.map((line) => `  ${line}`.trimEnd()),
   ];

@@ -2,7 +2,13 @@ import type { ServiceName } from "../../model/names.ts";
 import { combineLoads } from "../../resolve/forecast/combine-loads.ts";
 import { isStuck } from "../../resolve/forecast/consequence.ts";
 import { type Forecast, listChanges } from "../../resolve/forecast/forecast.ts";
-import { consequenceLine, forecastText } from "../../resolve/forecast/forecast-text.ts";
+import {
+  assumptionText,
+  countsText,
+  forecastText,
+  listRows,
+  worstFirst,
+} from "../../resolve/forecast/forecast-text.ts";
 import { HIGH_LOAD_FACTOR } from "../../resolve/forecast/load.ts";
 import { attachedObject } from "../../resolve/report/attachment-report.ts";
 import { escapeStrings } from "../../text/safe-text.ts";
@@ -32,9 +38,6 @@ interface ForecastOptions {
   /** The cluster whose drain is assumed to end. */
   readonly undrain?: string;
 }
-
-/** The kinds of changes, the worst first. */
-const KINDS = ["nothing", "lastResort", "moved", "reduced"] as const;
 
 /** Requests a forecast, and retries after status 503: a daemon calculates only one forecast at a time. */
 export async function readForecast(
@@ -151,11 +154,12 @@ export function allForecastLines(
   const separate = () => answerLines(answers, (each) => forecastLines(each, isWide));
   if (answers.length === 1) return separate();
   if (reports.length === 0) return noAnswerLines(answers);
-  const changes = reports
-    .flatMap((report) => listChanges(report.forecast).map((change) => ({ source: report.source, change })))
-    .sort((a, b) => KINDS.indexOf(a.change.kind) - KINDS.indexOf(b.change.kind));
+  const rows = reports
+    .flatMap(({ source, forecast }) => listRows(forecast).map((row) => ({ ...row, source })))
+    .sort(worstFirst);
   const mark = MARKS[worstOf(answers.map((each) => (each.error === undefined ? markOf(each) : each.health)))];
-  const summary = `${mark} ${summaryText(reports[0]!.forecast, reports.length, changes)}`;
+  const counts = countsText(rows, (count) => countText(count, "service"));
+  const summary = `${mark} ${assumptionText(reports[0]!.forecast)}, for the clients in ${countText(reports.length, "cluster")}: ${counts}`;
   if (isWide) return [summary, "", ...separate()];
   const once = (results: readonly Result[]) => shorten(linesByObject(results, answers.length), false);
   const equalOnce = (linesOf: (report: ForecastReport) => readonly string[]) =>
@@ -165,41 +169,23 @@ export function allForecastLines(
   const details = [
     ...noAnswerLines(answers),
     ...equalOnce(({ forecast }) => (forecast.warnings ?? []).map((warning) => `warning: ${warning}`)),
-    ...once(
-      changes.map(({ source, change }) => ({
-        source,
-        object: `${change.kind} ${change.name}`,
-        text: consequenceLine(change.name, change),
-      })),
-    ),
+    ...once(rows.map((row) => ({ ...row, object: `${row.kind} ${row.isChange} ${row.name}` }))),
     ...equalOnce(stayingLines),
   ];
   return [summary, ...details.map((line) => `  ${line}`)];
 }
 
-/** @param changes the worst first. A service counts once, with its worst change. */
-function summaryText(
-  { without, undrain }: Forecast,
-  clusterCount: number,
-  changes: readonly { readonly change: ReturnType<typeof listChanges>[number] }[],
-): string {
-  const worst = new Map(changes.toReversed().map(({ change }) => [change.name, change.kind]));
-  const [nothing = 0, lastResort, moved, reduced] = KINDS.map(
-    (kind) => [...worst.values()].filter((each) => each === kind).length,
-  );
-  const counts = [
-    `${countText(nothing, "service")} would have no endpoints`,
-    `${lastResort} only a last resort`,
-    `${moved} would move`,
-    ...(reduced ? [`${reduced} would have fewer endpoints`] : []),
-  ];
-  const assumed = undrain ? `With ${undrain} back in use` : `Without ${without.join(" and ")}`;
-  return `${assumed}, for the clients in ${countText(clusterCount, "cluster")}: ${counts.join(", ")}`;
+/** The mark describes the state afterwards. The health, and with it the exit status, depends only on the services that change. */
+function markOf({ health, forecast, staying = [] }: ForecastReport): Health {
+  const { already = [], warnings = [] } = forecast;
+  if (already.some(({ kind }) => kind === "nothing")) return "critical";
+  const hasWarning = isOverloaded(forecast) || already.length + warnings.length + staying.length > 0;
+  return worstOf([health, hasWarning ? "warning" : "ok"]);
 }
 
-/** A high load or an uncertain forecast has the mark of a warning, but does not change the exit status. */
-function markOf({ health, forecast }: ForecastReport): Health {
-  return health === "ok" && (isOverloaded(forecast) || forecast.warnings) ? "warning" : health;
+/** Names the members that have no forecast. Their results may differ, because each cluster has its own policies and grants. */
+export function noForecastLines(members: readonly string[]): readonly string[] {
+  return members.length === 0 ? [] : [`No forecast for ${members.join(", ")}: add them with --contexts.`];
 }
 
 function stayingLines({ staying = [] }: ForecastReport): readonly string[] {

@@ -2,6 +2,7 @@ import { SEVERITIES } from "../../model/problems.ts";
 import { foldProblems, type Incident, UNVERIFIED_CLUSTER } from "../../problems/causes.ts";
 import { listEffects, namesText, objectsText } from "../../problems/incident-text.ts";
 import { nextStepOf } from "../../problems/next-step.ts";
+import { listPrimarySteps, primaryStepText } from "../../problems/primary-steps.ts";
 import type { Problem } from "../../problems/problem.ts";
 import { describeObjects, groupProblems, sourcesText } from "../operate/equal-results.ts";
 import type { Session } from "../operate/session.ts";
@@ -83,10 +84,6 @@ function linesOfCode(
     MAX_LINES_PER_KIND,
   );
   const { problem, context } = groups[0]![0];
-  const { advice, words } = nextStepOf(problem);
-  // `check` repairs all clusters at once, and finds some problems only by comparing them.
-  const contexts = session.options.contexts.filter((each) => each !== undefined);
-  const command = session.suggest(words[0] === "check" && contexts.length > 1 ? contexts : context, ...words);
   const consequences = incidents.flatMap((incident) => incident.consequences);
   const folded = Array.from(
     Map.groupBy(consequences, (each) => each.code),
@@ -100,8 +97,28 @@ function linesOfCode(
       : [`${folded.join("; ")} (-o wide has details)`];
   return [
     `  ${first}`,
-    ...(severity === "info" ? [] : [`    Next, ${advice}: ${command}`]),
+    ...(severity === "info" ? [] : [`    ${nextStepLine(problem, context, session)}`]),
     ...others.map((line) => `  ${line}`),
     ...results.map((text) => `    As a result: ${text}`),
   ];
+}
+
+/** @param running the arguments of the running command, which the line does not suggest again */
+export function nextStepLine(problem: Problem, context: string, session: Session, running = ""): string {
+  const { advice, words } = nextStepOf(problem);
+  if (words.join(" ") === running) return `Next, ${advice}.`;
+  // `check` repairs all clusters at once, and finds some problems only by comparing them.
+  const contexts = session.options.contexts.filter((each) => each !== undefined);
+  return `Next, ${advice}: ${session.suggest(words[0] === "check" && contexts.length > 1 ? contexts : context, ...words)}`;
+}
+
+/** @param contexts by cluster. For another cluster, its id is the best guess for the name of its context. */
+export function primaryLines(
+  problems: readonly Problem[],
+  contexts: ReadonlyMap<string, string>,
+  session: Session,
+): readonly string[] {
+  return listPrimarySteps(problems).map((step) =>
+    primaryStepText(step, (cluster, words) => session.suggest(contexts.get(cluster) ?? cluster, ...words)),
+  );
 }

@@ -14,7 +14,13 @@ import { type Health, healthOf, worstOf } from "../operate/health.ts";
 import { fitTable } from "../operate/layout.ts";
 import type { Session } from "../operate/session.ts";
 import { countText, durationText, MARKS, shorten } from "../operate/text.ts";
-import { listIncidents, MAX_LINES_PER_KIND, problemLines, worstEffect } from "./problem-lines.ts";
+import {
+  listIncidents,
+  MAX_LINES_PER_KIND,
+  primaryLines,
+  problemLines,
+  worstEffect,
+} from "./problem-lines.ts";
 
 export type Peer = StatusDocument["peers"][number];
 export type Restriction = Peer["restriction"];
@@ -157,7 +163,9 @@ export function statusLines(
       : [
           `${MARKS[health]} ${self.cluster}: ${headline || "No effect on clients is known"}`,
           ...problems,
-          ...limit(promotionLines(report, [report], session)).map((line) => `  ${line}`),
+          ...limit(primaryLines(report.problems, new Map([[self.cluster, context]]), session)).map(
+            (line) => `  ${line}`,
+          ),
           "",
           `  ${self.cluster} (${origin}): ${counts}`,
         ]),
@@ -211,22 +219,6 @@ export function regionLines(reports: readonly StatusReport[]): readonly string[]
   return [
     `- ${countText(size, "service")} without a policy ${size === 1 ? "sends" : "send"} traffic to other regions while local pods are ready. To prefer near pods, set "failover: {default: {}}" in the configuration`,
   ];
-}
-
-/**
- * A promotion needs the context of the standby. If that is not among the given ones, its id is the best guess for the name.
- * @param given the reports of the given contexts
- */
-export function promotionLines(
-  { promotable }: StatusReport,
-  given: readonly (StatusReport & { readonly context: string })[],
-  session: Session,
-): readonly string[] {
-  return promotable.map(({ service, primary, standby }) => {
-    const context = given.find(({ self }) => self.cluster === standby)?.context ?? standby;
-    const command = session.suggest(context, "promote", service, "--to", standby);
-    return `${service} does not leave its primary ${primary} by itself. To fail over, make sure that ${primary} accepts no writes, make the copy in ${standby} writable, and run: ${command}`;
-  });
 }
 
 function peerRows({ self, peers }: StatusReport, isWide: boolean): readonly string[][] {

@@ -1,9 +1,10 @@
 import { readLoss } from "../../resolve/report/losses.ts";
 import { usageError } from "../../setup/usage-error.ts";
+import { readUnaskedMembers } from "../operate/clusterset.ts";
 import { type Command, defineCommand } from "../operate/command.ts";
 import { worstOf } from "../operate/health.ts";
 import { parseList } from "../options.ts";
-import { allForecastLines, readForecasts } from "./forecast.ts";
+import { allForecastLines, noForecastLines, readForecasts } from "./forecast.ts";
 
 const HELP = `Predicts where traffic would go without some clusters, regions or zones, and how the load on the remaining pods would grow.
 The load counts the clients of all given contexts. The command changes nothing. causeway status shows the regions.
@@ -12,7 +13,8 @@ Usage: causeway whatif CLUSTER|region:NAME|zone:[REGION/]NAME …
 
   --without LIST           the same, as a list with commas
 
-The exit status is 2 if a service would have no endpoints, and 1 if one would have only a last resort.`;
+The exit status is 2 if a service would have no endpoints, and 1 if one would have only a last resort. Services for
+which that is already so are listed, and do not change the exit status.`;
 
 export const command: Command = defineCommand({
   help: HELP,
@@ -26,9 +28,11 @@ export const command: Command = defineCommand({
       throw usageError(`Expected CLUSTER, region:NAME or zone:NAME: got ${JSON.stringify(invalid)}`);
     const clusters = await readForecasts(session, without);
     const health = worstOf(clusters.map((cluster) => cluster.health));
-    await session.output.result("whatif", { health, clusters }, () =>
-      allForecastLines(clusters, session.output.isWide),
-    );
+    const unasked = health === "ok" ? await readUnaskedMembers(session) : [];
+    await session.output.result("whatif", { health, clusters }, () => [
+      ...allForecastLines(clusters, session.output.isWide),
+      ...noForecastLines(unasked.filter((id) => !without.includes(id))),
+    ]);
     return health;
   },
 });

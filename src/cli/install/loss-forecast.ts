@@ -95,7 +95,7 @@ export function inNamespaces(
 }
 
 function restrict(
-  { without, nothing, lastResort, moved, reduced = [], attached = [] }: Forecast,
+  { without, nothing, lastResort, moved, reduced = [], attached = [], already = [] }: Forecast,
   imports: readonly Import[],
 ): Forecast {
   const services = new Set(imports.map(({ service }) => service));
@@ -107,6 +107,7 @@ function restrict(
     lastResort: lastResort.filter(isSelected),
     moved: moved.filter(isSelected),
     reduced: reduced.filter(isSelected),
+    already: already.filter((each) => !each.isAttached && isSelected(each)),
     attached: attached.filter((each) => services.has(each.import)),
   };
 }

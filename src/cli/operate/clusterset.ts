@@ -57,11 +57,20 @@ export function isMember({ verdict }: { readonly verdict: string }): boolean {
   return verdict !== "left" && verdict !== "revoked";
 }
 
-export function membersWithoutContext(clusters: readonly Cluster[]): readonly string[] {
+export function membersWithoutContext(clusters: readonly Pick<Cluster, "id" | "peers">[]): readonly string[] {
   const members = new Set(
     clusters.flatMap(({ peers }) => peers.filter(isMember).map(({ cluster }) => cluster)),
   );
   return [...members.difference(new Set(clusters.map(({ id }) => id)))];
+}
+
+/** The members for which no daemon of the session answers. */
+export async function readUnaskedMembers(session: Session): Promise<readonly string[]> {
+  const answers = await session.queryAll(async (daemon) => {
+    const { self, peers } = await daemon.status();
+    return { id: self.cluster, peers };
+  });
+  return membersWithoutContext(answers.filter((answer) => answer.error === undefined));
 }
 
 /** Names the members for which the result of a command does not speak. */

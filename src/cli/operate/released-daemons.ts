@@ -1,14 +1,26 @@
-/** Daemons up to 0.3.0 have some facts only in their messages. This is the only file that reads a message. */
+/** Older daemons have some facts only in their messages. This is the only file that reads a message. */
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import { isServiceName } from "../../model/names.ts";
 import type { Problem } from "../../problems/problem.ts";
 import type { Split } from "../../resolve/traffic/shares.ts";
 
 const ADDRESS = /\d+\.\d+\.\d+\.\d+|\[[\da-f:]+\]|[a-z]\w*:\d{2,5}\b/;
+/** Daemons up to 0.6.0 give this advice without its precaution. */
+const PROMOTION_ADVICE = /\. To fail over, make the copy in .*? with its context/;
 
 export function withProblemFields(status: StatusDocument): StatusDocument {
-  if (!/^0\.[0-3]\./.test(status.self.version)) return status;
-  return { ...status, problems: status.problems.map(addFields) };
+  const { version } = status.self;
+  if (!/^0\.[0-6]\./.test(version)) return status;
+  const problems = /^0\.[0-3]\./.test(version) ? status.problems.map(addFields) : status.problems;
+  return { ...status, problems: problems.map((problem) => withFailedPrimary(problem, status)) };
+}
+
+function withFailedPrimary(problem: Problem, { imports }: StatusDocument): Problem {
+  if (!PROMOTION_ADVICE.test(problem.message)) return problem;
+  const { primary, readyStandbys } = imports.find(({ service }) => service === problem.service) ?? {};
+  if (primary === undefined || readyStandbys === undefined) return problem;
+  const message = problem.message.replace(PROMOTION_ADVICE, "");
+  return { ...problem, message, failedPrimary: { cluster: primary, standbys: readyStandbys } };
 }
 
 function addFields(problem: Problem): Problem {

@@ -25,7 +25,7 @@ export function concludeFor(own: Witness, views: readonly Witness[]): string | u
     return views.some(
       ({ cluster, context, lastCluster = context }) => cluster === undefined && lastCluster === peer,
     )
-      ? "down"
+      ? "silent"
       : "unseen";
   });
   const sentences = [...byState].flatMap(([state, peers]) => {
@@ -33,9 +33,11 @@ export function concludeFor(own: Witness, views: readonly Witness[]): string | u
     if (state === "split")
       return `The network between ${own.cluster} and ${names} has failed: other clusters still reach ${names}.`;
     if (state === "running") return `${names} ${is} running, but cut off from the other clusters.`;
-    if (state === "down")
-      return `${names} ${is} down: no daemon there answers the other clusters or this page.`;
-    return others.length === 0 ? [] : `${names} ${is} down or cut off: no other cluster has contact either.`;
+    if (state === "silent")
+      return `No daemon in ${names} answers the other clusters or this page. The pods there may still run.`;
+    return others.length === 0
+      ? []
+      : `No other cluster reaches a daemon in ${names} either. The pods there may still run.`;
   });
   return sentences.join(" ") || undefined;
 }

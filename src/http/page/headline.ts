@@ -47,8 +47,7 @@ export function writeHeadline(facts: HeadlineFacts): Headline {
   const lost = peers.flatMap(({ cluster, verdict }) =>
     verdict === "unreachable" || verdict === "suspect" ? cluster : [],
   );
-  const loss =
-    lost.length === 0 ? [] : [`${namesText(lost)} ${lost.length === 1 ? "does" : "do"} not answer`];
+  const loss = lost.length === 0 ? [] : [`No daemon answers in ${namesText(lost)}`];
   const served = `Every service that ${self.cluster} imports still has ready endpoints`;
   const title = [...loss, ...effects.slice(0, 1)].join(". ") || served;
   const others = effects.length === 0 && lost.length > 0 ? [served] : effects.slice(1);

@@ -2,6 +2,7 @@ import { byText } from "../../model/names.ts";
 import { kindOf, runbookOf } from "../../model/problems.ts";
 import type { Incident } from "../../problems/causes.ts";
 import { nextStepOf } from "../../problems/next-step.ts";
+import { listPrimarySteps, type PrimaryStep } from "../../problems/primary-steps.ts";
 import type { Problem } from "../../problems/problem.ts";
 
 /** All problems with the same code. One failure can cause thousands of them. */
@@ -14,6 +15,8 @@ export interface ProblemGroup extends Pick<Problem, "code" | "severity"> {
   /** The command that shows the details. It contains no text that a shell would interpret. */
   readonly command: string;
   readonly runbook: string;
+  /** For the first services whose primary has failed. Absent if there are none. */
+  readonly primarySteps?: readonly PrimaryStep[];
   readonly consequences?: readonly ProblemGroup[];
 }
 
@@ -21,7 +24,14 @@ const MAX_EXAMPLES = 3;
 
 export function groupIncident({ severity, causes, consequences }: Incident): ProblemGroup {
   const byCode = Map.groupBy(consequences, ({ code }) => code);
-  return { ...groupOf(causes), severity, consequences: Array.from(byCode.values(), groupOf) };
+  const failed = [...causes, ...consequences].filter(({ failedPrimary }) => failedPrimary);
+  const primarySteps = listPrimarySteps(failed.slice(0, MAX_EXAMPLES));
+  return {
+    ...groupOf(causes),
+    severity,
+    ...(failed.length > 0 && { primarySteps }),
+    consequences: Array.from(byCode.values(), groupOf),
+  };
 }
 
 function groupOf(problems: readonly Problem[]): ProblemGroup {

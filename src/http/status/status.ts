@@ -155,8 +155,6 @@ function showRefusal(refusal: Refusal | undefined) {
   return refusal && { reason: refusal.reason, message: refusal.message, at: showTime(refusal.atMs) };
 }
 
-const MAX_STANDBYS = 5;
-
 /** @param hasDetails false leaves out the fields that grow with the number of clusters */
 export function showImport(
   { imported, refusal }: ImportFacts,
@@ -172,7 +170,7 @@ export function showImport(
     namespaceExists: imported.namespaceExists,
     primary: primaryOf(imported.terms?.followed),
     term: imported.terms?.followed?.term,
-    readyStandbys: listReadyStandbys(imported)?.slice(0, MAX_STANDBYS),
+    readyStandbys: listReadyStandbys(imported),
     failover: imported.failover && showFailover(imported, imported.failover),
     traffic: hasDetails && imported.namespaceExists ? trafficOf(imported) : undefined,
     ...(imported.namespaceExists &&

@@ -1,7 +1,9 @@
 import type { ImportedService } from "../../model/imported-service.ts";
 import { primaryOf } from "../../model/term.ts";
 import { TERM_ANNOTATION } from "../../model/well-known-labels.ts";
-import { clearingText, forgottenText, lossText } from "../../resolve/report/term-report.ts";
+import { nextStepText } from "../../problems/next-step.ts";
+import { clearingStep, primarySteps, primaryStepText } from "../../problems/primary-steps.ts";
+import { describeFailedPrimary, FORGOTTEN_TEXT, lossText } from "../../resolve/report/term-report.ts";
 import type { DesiredCondition } from "../objects/conditions.ts";
 import type { ServiceExportObject } from "../objects/types.ts";
 
@@ -28,7 +30,8 @@ export function primaryCondition(
   const primary = primaryOf(terms?.followed);
   const before = conditions.find(({ type }) => type === PRIMARY);
   const standby = standbyCondition(exported);
-  if (standby && terms?.followed === undefined) return { ...standby, message: forgottenText(service) };
+  if (standby && terms?.followed === undefined)
+    return { ...standby, message: `${FORGOTTEN_TEXT}. ${nextStepText("TermForgotten")}` };
   // The condition must not get ahead of the recorded term, or `Standby` would be taken for a sign of forgotten terms.
   const isRecorded = clusters.some(({ own, record }) => own && record.followed !== undefined);
   if (primary !== undefined && !isRecorded) return before;
@@ -37,8 +40,9 @@ export function primaryCondition(
       before && { type: PRIMARY, status: "False", reason: "NoPrimary", message: "Clients use all exports" }
     );
   const loss = lossText(imported);
+  const steps = loss ? primarySteps(service, describeFailedPrimary(imported)!) : [];
   const effect = loss
-    ? `Clients use no export, because ${loss}`
+    ? [`Clients use no export, because ${loss}`, ...steps.map((step) => primaryStepText(step))].join(". ")
     : `Clients use only ${primary}, which has term ${terms.followed?.term}`;
   const isOwn = clusters.some(({ cluster, own }) => own && cluster === primary);
   if (terms.loss === undefined && isOwn)
@@ -47,7 +51,7 @@ export function primaryCondition(
   if (hasConsented || isOwn) return { type: PRIMARY, status: "False", reason: "Standby", message: effect };
   const remedy =
     terms.loss === undefined
-      ? `. If it is a standby, set its annotation ${TERM_ANNOTATION} to "0". ${clearingText(service)}`
+      ? `. If it is a standby, set its annotation ${TERM_ANNOTATION} to "0". ${primaryStepText(clearingStep(service))}`
       : "";
   const message = `This export gets no traffic, and has not consented to promotions. ${effect}${remedy}`;
   return { type: PRIMARY, status: "False", reason: NOT_CONSENTED, message };

@@ -5,7 +5,7 @@ import type { Endpoint, ServiceExportState } from "../../model/record.ts";
 import type { LostPart } from "../report/losses.ts";
 import type { FailoverInput, ResolveInput } from "../resolve.ts";
 import type { ClusterFacts } from "../selection/cluster-facts.ts";
-import { findTotalOutage } from "../selection/cluster-tracker.ts";
+import { findIsolation, findTotalOutage } from "../selection/cluster-tracker.ts";
 
 const DRAIN = { kind: "draining", reason: "" } as const;
 
@@ -52,12 +52,15 @@ export function assume(
   return { input: withPlannedChanges(withDeadClusters(now, dead, members), losses), dead };
 }
 
-/** The input at the end of all holds and returns. */
-export function atEnd(input: ResolveInput): ResolveInput {
+/** The input once unreachable clusters have expired, and all holds and failbacks have ended. */
+export function atEnd(input: ResolveInput, { self, members }: Present): ResolveInput {
   const { failover } = input;
   if (failover === undefined) return input;
   const sizes = failover.sizes && { ...failover.sizes, isFinal: true };
-  return { ...input, failover: { ...failover, flapsOf: () => [], sizes } };
+  const facts = members.map(({ cluster }) => input.factsOf(cluster));
+  // No cluster expires while this one is isolated.
+  const expireAfterMs = findIsolation(facts, self) === undefined ? 0 : input.expireAfterMs;
+  return { ...input, expireAfterMs, failover: { ...failover, flapsOf: () => [], sizes } };
 }
 
 /** A cluster in one zone fails with that zone. */

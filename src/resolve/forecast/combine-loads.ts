@@ -1,6 +1,7 @@
 import { attachedObject } from "../report/attachment-report.ts";
+import type { Change } from "./consequence.ts";
 import type { Forecast } from "./forecast.ts";
-import { type Load, loadOf } from "./load.ts";
+import { loadOf } from "./load.ts";
 
 /**
  * Counts the clients of all clusters in the load of each forecast. A cluster whose own traffic does not move still adds to the load
@@ -13,17 +14,17 @@ export function combineLoads(forecasts: readonly Forecast[]): (forecast: Forecas
     ({ object }) => object,
   );
   const loads = new Map(Array.from(byName, ([object, usages]) => [object, loadOf(usages)]));
-  const withLoad = <T extends { readonly load?: Load }>(each: T, object: string): T => {
+  const withLoad = <T extends Change>(each: T, object: string): T => {
     const load = loads.get(object);
-    return load === undefined ? each : { ...each, load };
+    // Clients without endpoints have no share in the pods that serve other clusters.
+    return load === undefined || each.kind === "nothing" ? each : { ...each, load };
   };
-  const ofImports = <T extends { readonly service: string; readonly load?: Load }>(all: readonly T[]) =>
+  const ofImports = <T extends Change & { readonly service: string }>(all: readonly T[]) =>
     all.map((each) => withLoad(each, each.service));
   return (forecast) => {
-    const { usage: _, nothing, lastResort, moved, reduced, attached, ...rest } = forecast;
+    const { usage: _, lastResort, moved, reduced, attached, ...rest } = forecast;
     return {
       ...rest,
-      nothing: ofImports(nothing),
       lastResort: ofImports(lastResort),
       moved: ofImports(moved),
       ...(reduced && { reduced: ofImports(reduced) }),

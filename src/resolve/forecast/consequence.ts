@@ -2,6 +2,9 @@ import { isDemoted, type TierCluster, type TrafficRoute } from "../../model/fail
 import type { ImportedService } from "../../model/imported-service.ts";
 import type { ClusterId, ServiceName } from "../../model/names.ts";
 import { primaryOf } from "../../model/term.ts";
+import { findShortage } from "../report/endpoints-condition.ts";
+import { usesOnlyFailedEndpoints } from "../report/failed-in-use.ts";
+import { trafficOf } from "../report/traffic.ts";
 import { stateOf } from "../traffic/failover-text.ts";
 import { isUsed, partsOf, routesOfAllPorts } from "../traffic/routes.ts";
 import { type Split, splitOf, splitText } from "../traffic/shares.ts";
@@ -17,15 +20,23 @@ export type Consequence = Movement & {
   readonly byPort?: { readonly before: string; readonly after: string };
   /** Present if the result is reached only gradually, or after a hold: where the traffic goes at first. */
   readonly atFirst?: string;
+  /** The same as shares. Daemons up to 0.6.0 omit it. */
+  readonly sharesAtFirst?: Split["shares"];
   /** Only a promotion can move the traffic of this service. */
   readonly hasPrimary?: true;
   /** Only on request. `forecastOf` moves it to a list of its own. */
   readonly usage?: Usage;
 };
 
+/** A lack of healthy endpoints that a change neither causes nor ends. Failed endpoints count as none. */
+export interface Shortage {
+  readonly kind: "nothing" | "lastResort";
+  readonly because: string;
+}
+
 /** `before` and `after` say where the traffic goes. */
 type Movement =
-  | { readonly kind: "same" }
+  | { readonly kind: "same"; readonly shortage?: Shortage }
   /** `isFrozen`: the traffic would stay in a lost cluster because of `onIsolation: Freeze`. */
   | { readonly kind: "nothing"; readonly before: string; readonly isFrozen?: true }
   /** Each remaining cluster is not eligible for traffic (for example, it is drained), or has only terminating endpoints. */
@@ -70,6 +81,16 @@ export function compare(
     ...(byPort && { byPort }),
   };
   return { ...movement, ...(movement.kind !== "same" && details), ...(withUsage && { usage }) };
+}
+
+/** Adds what a service that does not change would still lack. It judges as `status` does. */
+export function withShortage(consequence: Consequence, after: ImportedService | undefined): Consequence {
+  if (consequence.kind !== "same" || after === undefined) return consequence;
+  const reason = findShortage(after)?.reason;
+  if (reason === undefined || reason === "NodeLocalElsewhere") return consequence;
+  const kind = reason === "NothingReady" || usesOnlyFailedEndpoints(after) ? "nothing" : "lastResort";
+  const because = momentOf(after).lastResorts || trafficOf(after).because || "no cluster is left";
+  return { ...consequence, shortage: { kind, because } };
 }
 
 interface Moment {

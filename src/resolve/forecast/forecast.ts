@@ -1,6 +1,6 @@
 import { byText, type ServiceName } from "../../model/names.ts";
 import { attachedObject } from "../report/attachment-report.ts";
-import type { AttachedConsequence, Change, Consequence } from "./consequence.ts";
+import type { AttachedConsequence, Change, Consequence, Shortage } from "./consequence.ts";
 import type { Usage } from "./load.ts";
 
 /** The response of `/whatif`. Names of fields are a public interface. */
@@ -17,6 +17,8 @@ export interface Forecast {
   readonly reduced?: readonly ServiceConsequence<"reduced">[];
   /** Attached Services whose traffic would change. Absent if there are none. */
   readonly attached?: readonly AttachedConsequence[];
+  /** Services that lack healthy endpoints with and without the change. Absent if there are none, and for daemons up to 0.6.0. */
+  readonly already?: readonly (Shortage & { readonly service: ServiceName; readonly isAttached?: true })[];
   /** Only on request: for the sum of the loads from several clusters. It includes services whose traffic from here stays. */
   readonly usage?: readonly (Usage & { readonly object: string })[];
 }
@@ -39,6 +41,12 @@ export function forecastOf(
     const { usage: _, ...rest } = consequence;
     return rest.kind === "same" ? [] : rest;
   });
+  const shortageOf = (each: Consequence & { readonly service: ServiceName }) =>
+    each.kind === "same" && each.shortage ? [{ service: each.service, ...each.shortage }] : [];
+  const already = [
+    ...all.flatMap(shortageOf),
+    ...ofAttached.flatMap(shortageOf).map((each) => ({ ...each, isAttached: true as const })),
+  ];
   const usage = [
     ...sorted.flatMap(([object, { usage }]) => (usage ? { object, ...usage } : [])),
     ...ofAttached.flatMap(({ service, usage }) =>
@@ -52,6 +60,7 @@ export function forecastOf(
     moved: all.filter((each) => each.kind === "moved"),
     reduced: all.filter((each) => each.kind === "reduced"),
     ...(attached.length > 0 && { attached: attached.toSorted((a, b) => byText(a.service, b.service)) }),
+    ...(already.length > 0 && { already }),
     ...(usage.length > 0 && { usage }),
   };
 }

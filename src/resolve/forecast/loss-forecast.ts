@@ -3,7 +3,7 @@ import type { AttachedService } from "../../model/attached-service.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import type { LostPart } from "../report/losses.ts";
 import { assume, type Present, withoutLost } from "./assumed-inputs.ts";
-import type { AttachedConsequence, Consequence } from "./consequence.ts";
+import { type AttachedConsequence, type Consequence, withShortage } from "./consequence.ts";
 import { attachedOutcomeOf, compareOutcomes, outcomeOf, unchangedOutcome } from "./outcome.ts";
 
 /** Resolves a service again with the inputs after `losses`, and compares the results. */
@@ -14,15 +14,12 @@ export function consequenceOf(
   withUsage = false,
 ): Consequence {
   const assumed = assume(before, present, losses);
-  if (assumed === undefined) return { kind: "same" };
-  return compareOutcomes(
-    unchangedOutcome(before, present),
-    outcomeOf(assumed.input, assumed.dead),
-    withUsage,
-  );
+  if (assumed === undefined) return withShortage({ kind: "same" }, before);
+  const outcome = outcomeOf(assumed.input, present, assumed.dead);
+  return withShortage(compareOutcomes(unchangedOutcome(before, present), outcome, withUsage), outcome.first);
 }
 
-/** Like {@link consequenceOf}, for the Services that are attached to an import. Without usage, it leaves out those that would not change. */
+/** Like {@link consequenceOf}, for the Services that are attached to an import. Without usage, it leaves out healthy ones that would not change. */
 export function attachedConsequences(
   services: readonly AttachedService[],
   before: ImportedService,
@@ -34,19 +31,16 @@ export function attachedConsequences(
   const { self, members } = present;
   const unchanged = unchangedOutcome(before, present);
   const assumed = assume(before, present, losses);
-  const outcome = assumed ? outcomeOf(assumed.input, assumed.dead) : unchanged;
+  const outcome = assumed ? outcomeOf(assumed.input, present, assumed.dead) : unchanged;
   const own = members.find(({ cluster }) => cluster === self);
   return services.flatMap((attached) => {
     const now = attachedOutcomeOf(attached, unchanged, self);
     if (now.first === undefined) return [];
     const ownEndpoints =
       attached.ownEndpoints && own ? withoutLost(attached.ownEndpoints, own, losses) : attached.ownEndpoints;
-    const consequence = compareOutcomes(
-      now,
-      attachedOutcomeOf({ ...attached, ownEndpoints }, outcome, self),
-      withUsage,
-    );
-    if (consequence.kind === "same" && !withUsage) return [];
+    const after = attachedOutcomeOf({ ...attached, ownEndpoints }, outcome, self);
+    const consequence = withShortage(compareOutcomes(now, after, withUsage), after.first);
+    if (consequence.kind === "same" && !consequence.shortage && !withUsage) return [];
     const losesOwnPods = ownEndpoints !== attached.ownEndpoints;
     return { service: attached.service, import: before.service, ...consequence, losesOwnPods };
   });

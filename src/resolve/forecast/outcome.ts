@@ -9,7 +9,7 @@ import { atEnd, type Present } from "./assumed-inputs.ts";
 import { type Consequence, compare, momentOf } from "./consequence.ts";
 import { loadOf } from "./load.ts";
 
-/** A service directly after a change, and at the end of all holds and returns. */
+/** A service directly after a change, and at the end of all holds, expiries and failbacks. */
 export interface Outcome {
   readonly first: ImportedService | undefined;
   readonly last: ImportedService | undefined;
@@ -18,9 +18,9 @@ export interface Outcome {
 }
 
 /** Resolves a service with other inputs. */
-export function outcomeOf(input: ResolveInput, dead?: ReadonlySet<ClusterId>): Outcome {
+export function outcomeOf(input: ResolveInput, present: Present, dead?: ReadonlySet<ClusterId>): Outcome {
   const first = resolveService(input);
-  return { first, last: isChanging(first) ? resolveService(atEnd(input)) : first, dead };
+  return { first, last: isChanging(first) ? resolveService(atEnd(input, present)) : first, dead };
 }
 
 /** The same for an attached Service, from the outcome of its import. */
@@ -52,22 +52,30 @@ export function compareOutcomes(
   if (atFirst.kind === "same" && compare(unchanged.last!, last, false, dead).kind === "same") return atFirst;
   const consequence = compare(before, last, withUsage, dead);
   const end = momentOf(last, dead);
-  const [firstText, lastText] = [splitText(momentOf(first, dead).split), splitText(end.split)];
+  const start = momentOf(first, dead);
+  const [firstText, lastText] = [splitText(start.split), splitText(end.split)];
   if (firstText === lastText) return consequence;
-  if (consequence.kind !== "same" && consequence.kind !== "reduced")
-    return { ...consequence, atFirst: firstText };
+  // The pods must survive both moments: a small standby can have its highest load at first.
+  const busiest = (atFirst.load?.factor ?? 0) > (consequence.load?.factor ?? 1) ? atFirst : consequence;
+  const { usage, load = loadOf([{ before: end.uses, after: end.uses }]) } = busiest;
+  const gradual = { atFirst: firstText, sharesAtFirst: start.split.shares, load, ...(usage && { usage }) };
+  if (consequence.kind !== "same" && consequence.kind !== "reduced") return { ...consequence, ...gradual };
   // The traffic ends where it is now, but moves in between.
-  const { usage, load = loadOf([{ before: end.uses, after: end.uses }]) } = consequence;
-  const movement = { kind: "moved", before: lastText, after: lastText, shares: end.split.shares } as const;
-  return { ...movement, atFirst: firstText, load, ...(usage && { usage }) };
+  return { kind: "moved", before: lastText, after: lastText, shares: end.split.shares, ...gradual };
 }
 
 export function unchangedOutcome(before: ImportedService, present: Present): Outcome {
-  return { first: before, last: isChanging(before) ? resolveService(atEnd(present.inputWith())) : before };
+  return {
+    first: before,
+    last: isChanging(before) ? resolveService(atEnd(present.inputWith(), present)) : before,
+  };
 }
 
 function isChanging(imported: ImportedService | undefined): boolean {
   return (
-    imported?.clusters.some(({ size, eligibility }) => size || eligibility?.kind === "recovering") ?? false
+    imported?.clusters.some(
+      ({ size, eligibility }) =>
+        size || eligibility?.kind === "recovering" || eligibility?.kind === "unreachable",
+    ) ?? false
   );
 }

@@ -50,11 +50,14 @@ export function forecastPromotion(
     ({ cluster, record }) => record.withheldEndpoints && (to ?? cluster) === cluster,
   )?.cluster;
   const unchanged = unchangedOutcome(before, present);
-  const outcome = outcomeOf({
-    ...input,
-    states,
-    terms: input.terms && { ...input.terms, known: { followed } },
-  });
+  const outcome = outcomeOf(
+    {
+      ...input,
+      states,
+      terms: input.terms && { ...input.terms, known: { followed } },
+    },
+    present,
+  );
   const keeping = services.filter(
     ({ ownEndpoints = [] }) => to !== undefined && to !== self && ownEndpoints.length > 0,
   );

@@ -29,11 +29,8 @@ export function isElsewhere(imported: ImportedService): boolean {
   return isNodeLocal(imported) && !imported.clusters.some(({ own }) => own);
 }
 
-/**
- * Explains for each exporter why it is not used, for example `west has 0 of 2 endpoints ready`.
- * @param service the name of the import, if `imported` is the view of an attached Service
- */
-export function whyNotServed(imported: ImportedService, service = imported.service): string {
+/** Explains for each exporter why it is not used, for example `west has 0 of 2 endpoints ready`. */
+export function whyNotServed(imported: ImportedService): string {
   const { clusters, terms } = imported;
   const primary = primaryOf(terms?.followed);
   if (terms !== undefined && primary !== undefined) {
@@ -43,9 +40,7 @@ export function whyNotServed(imported: ImportedService, service = imported.servi
       exporter === undefined
         ? `the Service does not use the export of ${primary}`
         : whyUnused(imported, exporter);
-    return (
-      lossText({ ...imported, service }) ?? `${cause}; only ${primary} may be used, because it is the primary`
-    );
+    return lossText(imported) ?? `${cause}; only ${primary} may be used, because it is the primary`;
   }
   const causes = clusters.slice(0, MAX_NAMED).map((cluster) => whyUnused(imported, cluster));
   const rest = clusters.length - causes.length;

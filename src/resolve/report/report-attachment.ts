@@ -27,7 +27,7 @@ export function reportAttachment(
     return { ...named, attached: false, keepsOwnPods: false, rule: "", shares: [], reserve: [], problems };
   const split = splitOf(routesOfAllPorts(view));
   const { shares } = split;
-  const outage = describeOutage(view, imported?.service, shares.length > 0);
+  const outage = describeOutage(view, shares.length > 0);
   const [returning, message] = [describeReturn(view), keepsOwn ? ownPodsReturnWarning(view) : undefined];
   const fewPods = message === undefined ? undefined : ({ reason: "ReturnToFewPods", message } as const);
   return {
@@ -45,18 +45,14 @@ export function reportAttachment(
   };
 }
 
-function describeOutage(
-  view: ImportedService,
-  source: ServiceName | undefined,
-  isServed: boolean,
-): AttachmentProblem | undefined {
+function describeOutage(view: ImportedService, isServed: boolean): AttachmentProblem | undefined {
   const reason = "AttachedServiceDown";
   // The Service's own pods and this cluster's export have the same cluster id.
   const hasBoth = view.clusters.filter(({ own }) => own).length > 1;
   const causes = () =>
     hasBoth
-      ? `no local pod of the Service works; ${whyNotServed({ ...view, clusters: view.clusters.slice(1) }, source)}`
-      : whyNotServed(view, source);
+      ? `no local pod of the Service works; ${whyNotServed({ ...view, clusters: view.clusters.slice(1) })}`
+      : whyNotServed(view);
   if (!isServed) return { reason, message: `No endpoint can be used: ${causes() || "no cluster is left"}` };
   if (!usesOnlyFailedEndpoints(view)) return findFailedInUse(view);
   return { reason, message: `No endpoint is known to answer: ${causes()}` };

@@ -1,6 +1,6 @@
 import type { ImportedService } from "../../model/imported-service.ts";
 import { isReachable } from "../../model/member.ts";
-import type { ClusterId, ServiceName } from "../../model/names.ts";
+import type { ClusterId } from "../../model/names.ts";
 import type { ProblemCode } from "../../model/problems.ts";
 import {
   type JudgedClaim,
@@ -9,11 +9,14 @@ import {
   primaryOf,
   type Terms,
 } from "../../model/term.ts";
-import { TERM_ANNOTATION } from "../../model/well-known-labels.ts";
 import { listText } from "../../text/printable.ts";
 import { MAX_TERM_JUMP } from "../terms/order.ts";
 
 const MAX_NAMED = 3;
+const MAX_STANDBYS = 5;
+
+export const FORGOTTEN_TEXT =
+  "This cluster has forgotten which cluster is the primary. Its own export was a standby, and stays unused";
 
 /** How far this cluster has carried out the term that it follows. */
 export interface TermProgress {
@@ -102,9 +105,9 @@ export interface TermProblem {
   readonly message: string;
 }
 
-export function termProblems({ service, terms, clusters }: ImportedService): readonly TermProblem[] {
+export function termProblems({ terms, clusters }: ImportedService): readonly TermProblem[] {
   if (terms === undefined) return [];
-  if (terms.isForgotten) return [{ code: "TermForgotten", message: forgottenText(service) }];
+  if (terms.isForgotten) return [{ code: "TermForgotten", message: FORGOTTEN_TEXT }];
   const { followed, claims } = terms;
   const about = (state: JudgedClaim["state"], code: ProblemCode, toText: (names: string) => string) => {
     const names = claims.flatMap((claim) => (claim.state === state ? claim.cluster : []));
@@ -117,8 +120,7 @@ export function termProblems({ service, terms, clusters }: ImportedService): rea
   return [
     ...found(
       "SecondPrimary",
-      terms.dissenters.length > 0 &&
-        `The clusters disagree on its primary: ${dissentText(terms)}. If this lasts, run "causeway promote ${service} --to CLUSTER --all-contexts"`,
+      terms.dissenters.length > 0 && `The clusters disagree on its primary: ${dissentText(terms)}`,
     ),
     ...found(
       "SecondPrimary",
@@ -128,37 +130,34 @@ export function termProblems({ service, terms, clusters }: ImportedService): rea
     ...about(
       "tied",
       "TermTied",
-      (names) =>
-        `${names} and ${followed?.cluster} both claim term ${term}, and clients use ${used}. Promote the right cluster`,
+      (names) => `${names} and ${followed?.cluster} both claim term ${term}, and clients use ${used}`,
     ),
     ...about(
       "lowered",
       "TermLowered",
-      (names) =>
-        `The export in ${names} has lost term ${term}, which stays in effect. Run "causeway promote ${service} --to ${names}", and keep the annotation ${TERM_ANNOTATION} out of Git`,
+      (names) => `The export in ${names} has lost term ${term}, which stays in effect`,
     ),
     ...about(
       "noConsent",
       "TermIgnored",
       (names) =>
-        `The term of ${names} is ignored, because the oldest export, in ${clusters[0]!.cluster}, does not consent. Run promote with both contexts, or remove the annotation ${TERM_ANNOTATION}`,
+        `The term of ${names} is ignored, because the oldest export, in ${clusters[0]!.cluster}, does not consent`,
     ),
     ...about(
       "ignored",
       "TermIgnored",
-      (names) =>
-        `The term of ${names} stays ignored, because it was ignored when it was set. Run promote, or remove the annotation ${TERM_ANNOTATION}`,
+      (names) => `The term of ${names} stays ignored, because it was ignored when it was set`,
     ),
     ...about(
       "tooHigh",
       "TermIgnored",
       (names) =>
-        `The term of ${names} is ignored, because it is more than ${MAX_TERM_JUMP} above term ${term}. Lower or remove the annotation ${TERM_ANNOTATION}`,
+        `The term of ${names} is ignored, because it is more than ${MAX_TERM_JUMP} above term ${term}`,
     ),
   ];
 }
 
-/** @returns why no export may be used, and the commands that end it; undefined if the primary has an export */
+/** @returns why no export may be used; undefined if the primary has an export */
 export function lossText(imported: ImportedService): string | undefined {
   const { followed, loss } = imported.terms ?? {};
   if (followed === undefined || loss === undefined) return undefined;
@@ -170,10 +169,7 @@ export function lossText(imported: ImportedService): string | undefined {
     recreated: "may have lost its data, because its namespace was created again",
     noExport: "has no export here, and is used again if its export returns",
   }[loss.kind];
-  const other = isReplaced(loss.kind)
-    ? `Promote ${cluster} again only after its data is restored`
-    : clearingText(imported.service);
-  return `${cluster}, the primary of term ${term}, ${cause}. ${promotionAdvice(imported)}. ${other}`;
+  return `${cluster}, the primary of term ${term}, ${cause}`;
 }
 
 /** Whether the primary's cluster or namespace is a new one, which only a higher term can promote. */
@@ -181,31 +177,34 @@ export function isReplaced(loss: ExplainedTerms["loss"]): boolean {
   return loss === "rebuilt" || loss === "recreated";
 }
 
-/** The standbys that are reachable and have a ready endpoint. Undefined if the service has no primary. */
+/** The first standbys that are reachable and have a ready endpoint. Undefined if the service has no primary. */
 export function listReadyStandbys({ terms, clusters }: ImportedService): readonly ClusterId[] | undefined {
   const primary = primaryOf(terms?.followed);
   if (primary === undefined) return undefined;
-  return clusters.flatMap(({ cluster, verdict, endpoints }) =>
-    cluster !== primary && isReachable(verdict) && endpoints.some(({ endpoint }) => endpoint.ready)
-      ? cluster
-      : [],
+  return clusters
+    .flatMap(({ cluster, verdict, endpoints }) =>
+      cluster !== primary && isReachable(verdict) && endpoints.some(({ endpoint }) => endpoint.ready)
+        ? cluster
+        : [],
+    )
+    .slice(0, MAX_STANDBYS);
+}
+
+/** A primary that clients cannot use. Names of fields are a public interface. */
+export interface FailedPrimary {
+  readonly cluster: ClusterId;
+  /** Some of the clusters that could be promoted. */
+  readonly standbys: readonly ClusterId[];
+  readonly loss?: PrimaryLoss["kind"];
+}
+
+/** @param imported a service without a working endpoint. @returns undefined if it has no primary */
+export function describeFailedPrimary(imported: ImportedService): FailedPrimary | undefined {
+  const { followed, loss } = imported.terms ?? {};
+  const cluster = primaryOf(followed);
+  return (
+    cluster && { cluster, standbys: listReadyStandbys(imported) ?? [], ...(loss && { loss: loss.kind }) }
   );
-}
-
-export function promotionAdvice(imported: ImportedService): string {
-  const standbys = listReadyStandbys(imported) ?? [];
-  const command = `"causeway promote ${imported.service} --to ${standbys.length === 1 ? standbys[0] : "CLUSTER"}"`;
-  return standbys.length === 0
-    ? `No standby is ready for ${command}`
-    : `To fail over, make the copy in ${standbys.length === 1 ? "" : "one of "}${listText(standbys)} writable, and run ${command} with its context`;
-}
-
-export function clearingText(service: ServiceName): string {
-  return `If the service should have no primary, run "causeway promote ${service} --clear": clients then reach every copy`;
-}
-
-export function forgottenText(service: ServiceName): string {
-  return `This cluster has forgotten which cluster is the primary. Its own export was a standby, and stays unused. It learns the primary once it has contact with another member; after a reinstallation, run "causeway join --contexts HERE,PEER". If that does not end it, run "causeway promote ${service} --to CLUSTER" with the contexts of all clusters`;
 }
 
 function dissentText({ followed, dissenters }: Terms): string {

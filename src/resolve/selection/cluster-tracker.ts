@@ -215,7 +215,7 @@ export function findTotalOutage(clusters: readonly KnownState[], self: ClusterId
 }
 
 /** Since when at most half of the members are reachable, this cluster included. Undefined if more are. */
-function findIsolation(clusters: readonly KnownState[], self: ClusterId): number | undefined {
+export function findIsolation(clusters: readonly KnownState[], self: ClusterId): number | undefined {
   const { otherCount, lostAtMs } = listLosses(clusters, self);
   return lostAtMs[Math.floor(otherCount / 2)];
 }

@@ -5,13 +5,16 @@ import { reportStatus } from "../../../src/cli/inspect/status-report.ts";
 import { Printer } from "../../../src/cli/operate/printer.ts";
 import { DEFAULT_STATUS_PORT, Session } from "../../../src/cli/operate/session.ts";
 import { buildStatus } from "../../../src/http/status/status.ts";
+import { problemOf } from "../../../src/problems/problem.ts";
 import { facts } from "../../http/facts.ts";
 import { EAST, NORTH, WEST } from "../../resolve/builders.ts";
 
 test("clustersetLines suggests a promotion once, with the context of the standby", async () => {
   const reports = [NORTH, WEST].map((cluster) => ({
     ...reportStatus(buildStatus(facts({ self: { ...facts().self, cluster } })), { listsServices: false }),
-    promotable: [{ service: "shop/db", primary: EAST, standby: WEST }],
+    problems: [
+      problemOf("NothingReady", "shop/db", "", { failedPrimary: { cluster: EAST, standbys: [WEST] } }),
+    ],
     context: `prod-${cluster}`,
   }));
   await using session = new Session(

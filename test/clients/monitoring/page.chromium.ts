@@ -46,7 +46,11 @@ test("the page lists 50 clusters and 10,000 services in parts, the worst first",
   });
   await using ui = await serveUi([upstreamAt(daemon.url, "east"), ...others], 0, { failed: assert.ifError });
   await using page = await openPage(browser, `${ui.url}?context=east`);
-  await untilText(page, "#banner", /^site-07 does not answer.*and 201 more may fail.*site-07 is down/);
+  await untilText(
+    page,
+    "#banner",
+    /^No daemon answers in site-07.*and 201 more may fail.*No daemon in site-07 answers/,
+  );
   assert.equal(await page.locator("#problems article").count(), 1);
   await untilText(page, "#problems summary", "As a result: No endpoint is known to answer (204)");
   await untilText(page, "#clusters tbody tr:nth-child(2)", /site-07.*unreachable/);

@@ -74,7 +74,7 @@ describe("the page over the demo", () => {
     await untilText(
       page,
       "#banner",
-      /^west does not answer\. Requests from \w+ to shop\/db may fail.*west is down/,
+      /^No daemon answers in west\. Requests from \w+ to shop\/db may fail.*No daemon in west answers/,
     );
     await untilText(
       page,

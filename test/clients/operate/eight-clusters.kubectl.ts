@@ -133,9 +133,9 @@ test("status and the page name a dead cluster, and never show its last state as 
 
   // A stopped process lets requests hang, as a lost cluster does.
   dead.daemon.kill("SIGSTOP");
-  await untilText(page, "h1", /^us-1 does not answer\. Requests from eu-1 to /);
+  await untilText(page, "h1", /^No daemon answers in us-1\. Requests from eu-1 to /);
   await untilText(page, "#connections tbody tr", /^us-1.*no answer/s);
-  await untilText(page, "#banner", "us-1 is down");
+  await untilText(page, "#banner", "No daemon in us-1 answers");
   await untilText(page, "#services tbody tr", /^media\/db.*failed/s);
   await inspectPage(page, "eight-stopped");
 

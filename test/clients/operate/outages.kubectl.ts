@@ -1,13 +1,12 @@
 /** Outages of a primary, as the person on call sees and ends them. Each test continues with the primary of the one before. */
 import assert from "node:assert/strict";
-import { rmSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { test } from "node:test";
 import type { RunningCluster } from "../../../src/demo/demo.ts";
 import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
-import { exportService, ready } from "../../daemon/demo-clusters.ts";
-import { eventually } from "../../support/eventually.ts";
+import { exportService } from "../../daemon/demo-clusters.ts";
 import { CONTEXTS, useDemo } from "./demo.ts";
-import { expectUsedIn, usedBy } from "./primaries.ts";
+import { cutLinks, expectUsedIn, reinstall, usedBy } from "./primaries.ts";
 
 const { demo, folder, kubectl } = await useDemo({
   hasLinks: true,
@@ -16,13 +15,7 @@ const { demo, folder, kubectl } = await useDemo({
 const [east, west, north] = demo.clusters as [RunningCluster, RunningCluster, RunningCluster];
 
 function cutOffEast(): Disposable {
-  const links = ["east-west", "east-north"].map((name) => `${folder}/links/${name}`);
-  for (const link of links) rmSync(link);
-  return {
-    [Symbol.dispose]() {
-      for (const link of links) writeFileSync(link, "");
-    },
-  };
+  return cutLinks(folder, "east-west", "east-north");
 }
 
 /** Deletes the namespace, and deploys cart into a new one. */
@@ -36,23 +29,6 @@ async function recreateNamespace(cluster: RunningCluster): Promise<void> {
   await kubectl.ok(`${here} create -f ${folder}/cart.json`);
   await kubectl.ok(`${here} rollout status deployment cart`);
   exportService(cluster, "cart");
-}
-
-/** Replaces the daemon by one that finds no members and no imported endpoints. */
-async function reinstall(cluster: RunningCluster): Promise<void> {
-  const { id, daemon } = cluster;
-  const { pid } = daemon;
-  daemon.kill("SIGSTOP");
-  try {
-    await kubectl.ok(`--context ${id} delete clustersetmembers,leases --all -A`);
-    await kubectl.ok(
-      `--context ${id} -n shop delete endpointslices -l multicluster.kubernetes.io/source-cluster`,
-    );
-  } finally {
-    await daemon.replace();
-  }
-  await eventually(`${id} runs again`, () => daemon.isRunning && daemon.pid !== pid);
-  await ready(cluster);
 }
 
 test("a first promotion without the lost oldest export needs --force, and its refusal says so", async () => {
@@ -98,7 +74,7 @@ test("a reinstalled standby ignores its old annotation, and is critical until it
   await kubectl.ok("--context east -n shop wait serviceexport cart --for=condition=Primary=False");
   {
     using _cut = cutOffEast();
-    await reinstall(east);
+    await reinstall(east, kubectl);
     await awaitCommand("status --context east", 2, /TermForgotten shop\/cart.*causeway join/s);
     assert.equal(usedBy(east), "");
   }

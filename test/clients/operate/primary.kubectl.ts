@@ -11,7 +11,7 @@ import { CRDS, EXPORTS, MEMBERS } from "../../daemon/kinds.ts";
 import { extractRelease, whyNoRelease } from "../../released/source.ts";
 import { eventually } from "../../support/eventually.ts";
 import { CONTEXTS, useDemo } from "./demo.ts";
-import { expectUsedIn, restart, usedBy } from "./primaries.ts";
+import { deployIn, expectUsedIn, restart, usedBy } from "./primaries.ts";
 
 /** The programs of the clusters that do not run this version. */
 const programs = new Map<string, string>();
@@ -23,17 +23,6 @@ const { demo, folder, kubectl } = await useDemo({
 const [east, west, north] = demo.clusters as [RunningCluster, RunningCluster, RunningCluster];
 /** Longer than a term needs to reach all clusters. */
 const SPREAD_MS = 3_000;
-
-/** Exports the pods of cart under another name. */
-function deployIn(cluster: RunningCluster, name: string): void {
-  const spec = {
-    selector: { "app.kubernetes.io/name": "cart" },
-    ports: [{ name: "http", port: 80, targetPort: "http" }],
-  };
-  const service = { apiVersion: "v1", kind: "Service", metadata: { name, namespace: "shop" }, spec };
-  cluster.api.storage.create("services", service);
-  exportService(cluster, name);
-}
 
 /** The export of east is the oldest. */
 async function deploy(name: string, clusters = [east, west]): Promise<void> {

@@ -23,14 +23,17 @@ test("concludeFor tells a cluster that is cut off from the failure of the others
     concludeInEast({ east: "", north: "west", west: "north" })!,
     /^east is cut off: north and west reach each other/,
   );
-  assert.match(concludeInEast({ east: "", north: undefined, west: undefined })!, /^north and west are down:/);
+  assert.match(
+    concludeInEast({ east: "", north: undefined, west: undefined })!,
+    /^No daemon in north and west answers/,
+  );
 });
 
-test("concludeFor tells a peer that is down from one that is cut off", () => {
+test("concludeFor tells a silent daemon from one that is cut off", () => {
   const others = { east: "north", north: "east" };
-  assert.match(concludeInEast({ ...others, west: undefined })!, /^west is down:/);
+  assert.match(concludeInEast({ ...others, west: undefined })!, /^No daemon in west answers.*may still run/);
   assert.match(concludeInEast({ ...others, west: "" })!, /^west is running, but cut off/);
-  assert.match(concludeInEast(others)!, /^west is down or cut off/);
+  assert.match(concludeInEast(others)!, /^No other cluster reaches a daemon in west/);
   assert.match(
     concludeInEast({ ...others, north: "east west" })!,
     /^The network between east and west has failed/,

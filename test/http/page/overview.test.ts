@@ -36,7 +36,7 @@ test("buildOverview puts a service without endpoints first, and one without a na
   });
   assert.deepEqual(headline, {
     level: "critical",
-    title: "north does not answer. Clients in east cannot reach c/empty",
+    title: "No daemon answers in north. Clients in east cannot reach c/empty",
     cause: "c/empty has no endpoints.",
     sentences: [],
   });
@@ -106,7 +106,7 @@ test("buildOverview begins with a lost cluster, also if no client is affected", 
   });
   assert.deepEqual(headline, {
     level: "warning",
-    title: "north does not answer",
+    title: "No daemon answers in north",
     sentences: ["Every service that east imports still has ready endpoints."],
   });
   assert.deepEqual(services[0]?.exporters, [{ cluster: "west", readyPods: 1 }]);

@@ -116,7 +116,7 @@ test("the forecast of a planned loss equals the effect of a drain, which makes n
   const effect = compare(resolve(states, setting), resolve(states, { ...setting, facts }));
   assert.equal(effect.load?.factor, 31);
   assert.deepEqual(withoutEast(states, [NORTH], rules, true).moved, [{ service: CART, ...effect }]);
-  assert.match(withoutEast(states, [NORTH], rules).moved[0]!.after, /north 95 %/);
+  assert.match(withoutEast(states, [NORTH], rules).moved[0]!.atFirst!, /north 95 %/);
 });
 
 test("a forecast says so if a service has no endpoints before the change", () => {

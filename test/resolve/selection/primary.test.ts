@@ -145,10 +145,7 @@ test("clients fail if the primary has no ready endpoint or no export, and the co
     messageOf(exportOf(EAST), exportOf(WEST, {}, false)),
     /^NothingReady: .*west has 0 of 1 endpoints? ready; only west may be used, because it is the primary/,
   );
-  assert.match(
-    messageOf(exportOf(EAST)),
-    /^NothingReady: .*west, the primary of term 2, has no export here.*promote shop\/cart --to east.*--clear": clients then reach every copy/,
-  );
+  assert.match(messageOf(exportOf(EAST)), /^NothingReady: .*west, the primary of term 2, has no export here/);
 });
 
 test("no kind of client reaches a primary that was rebuilt, and the reports say why", () => {
@@ -156,15 +153,12 @@ test("no kind of client reaches a primary that was rebuilt, and the reports say 
   const states = [exportOf(EAST), exportOf(WEST)];
   assert.deepEqual(Object.values(reachable(states, following(followed))).flat(), []);
   const imported = resolve(states, following(followed));
-  assert.match(
-    endpointsCondition(imported).message,
-    /west, the primary of term 2, was rebuilt.*promote shop\/cart --to/,
-  );
+  assert.match(endpointsCondition(imported).message, /west, the primary of term 2, was rebuilt/);
   const text = explanationText(explain(imported, { termProgress: { stored: true, applied: true } }));
   assert.match(text, /10\.2\.0\.1 +left out: west is not the primary: the primary of term 2 is lost/);
 });
 
-test("a silent primary is critical, and the message names the command that ends it", () => {
+test("a silent primary is critical, and the problem names its standby", () => {
   for (const wasReady of [true, false]) {
     const imported = resolve(
       [exportOf(EAST), exportOf(WEST, {}, wasReady)],
@@ -172,8 +166,8 @@ test("a silent primary is critical, and the message names the command that ends 
     );
     const [problem] = importProblems({ imported });
     assert.equal(problem?.severity, "critical");
-    assert.match(problem.message, /copy in east writable.*promote shop\/cart --to east" with its context/);
-    assert.doesNotMatch(problem.message, /--clear/);
+    assert.deepEqual(problem.failedPrimary, { cluster: WEST, standbys: [EAST] });
+    assert.doesNotMatch(problem.message, /promote/);
     if (wasReady)
       assert.match(explanationText(explain(imported)), /chosen: only the primary is used, although/);
   }

@@ -89,7 +89,7 @@ function ClusterView({ base, view, views, choices, choose }) {
       source,
       conclusion: isCurrent(answer) && views.length > 0 ? view?.conclusion : undefined,
     }),
-    overview && h(Problems, { problems: overview.problems, flags }),
+    overview && h(Problems, { problems: overview.problems, flags, views: view ? [view, ...views] : views }),
     isMatrixWide && connections,
     overview &&
       h(

@@ -1,16 +1,18 @@
 /** @import { ProblemGroup } from "../problem-groups.ts" */
+/** @import { PrimaryStep } from "../../../problems/primary-steps.ts" */
+/** @import { View } from "../views.ts" */
 import { h } from "preact";
 import { badge, Command, note, numberText, shortenTimes } from "./elements.js";
 
-/** @param {{ problems: readonly ProblemGroup[], flags: string }} props */
-export function Problems({ problems, flags }) {
+/** @param {{ problems: readonly ProblemGroup[], flags: string, views: readonly View[] }} props */
+export function Problems({ problems, flags, views }) {
   if (problems.length === 0) return null;
   const urgent = problems.filter(({ severity }) => severity !== "info");
   const notices = problems.filter(({ severity }) => severity === "info");
   return h(
     "section",
     { id: "problems", class: "card", "aria-label": "Problems" },
-    urgent.map((group) => problemRow(group, flags)),
+    urgent.map((group) => problemRow(group, flags, views)),
     notices.length > 0 &&
       h(
         "details",
@@ -20,7 +22,7 @@ export function Problems({ problems, flags }) {
           null,
           `For information: ${notices.map(({ title, count }) => `${title} (${numberText(count)})`).join(", ")}`,
         ),
-        notices.map((group) => problemRow(group, flags)),
+        notices.map((group) => problemRow(group, flags, views)),
       ),
   );
 }
@@ -28,8 +30,9 @@ export function Problems({ problems, flags }) {
 /**
  * @param {ProblemGroup} group
  * @param {string} flags
+ * @param {readonly View[]} views
  */
-function problemRow(group, flags) {
+function problemRow(group, flags, views) {
   const { code, severity, title, examples, advice, command, runbook, consequences = [] } = group;
   const hasAddresses = examples.some(({ message, brief = message }) => brief !== message);
   const results = consequences.map((each) => `${each.title} (${numberText(each.count)})`).join(", ");
@@ -43,6 +46,7 @@ function problemRow(group, flags) {
       messages(group, ({ message, brief }) => brief ?? message),
       advice && severity !== "info" && h("p", null, `Next, ${advice}:`),
       h("footer", null, h(Command, { command, flags }), runbookLink(runbook, "Runbook")),
+      group.primarySteps?.map((step) => primaryStep(step, views)),
       (hasAddresses || results !== "") &&
         h(
           "details",
@@ -83,4 +87,19 @@ function messages({ count, examples }, textOf) {
  */
 function runbookLink(runbook, text) {
   return h("a", { href: `docs/${runbook}`, target: "_blank" }, text);
+}
+
+/**
+ * Without a view of the cluster that the command needs, its id is the best guess for the name of its context.
+ * @param {PrimaryStep} step
+ * @param {readonly View[]} views
+ */
+function primaryStep({ advice, command }, views) {
+  if (command === undefined) return h("p", null, `${advice}.`);
+  const { words, cluster } = command;
+  const flags = views.find((view) => view.cluster === cluster)?.flags ?? `--context ${cluster}`;
+  return [
+    h("p", null, `${advice}:`),
+    h("footer", null, h(Command, { command: `kubectl causeway ${words.join(" ")}`, flags })),
+  ];
 }

@@ -85,14 +85,27 @@ function ForecastResult({ url }) {
 function consequences({ services, reduced: fewer = [], attached = [], clientClusters = 1, ...forecast }, at) {
   const imports = [...forecast.nothing, ...forecast.lastResort, ...forecast.moved, ...fewer];
   const all = [...imports, ...attached.map((each) => ({ ...each, service: `Service ${each.service}` }))];
-  const nothing = all.filter((each) => each.kind === "nothing").map((each) => ({ ...each, ...each.byPort }));
-  const lastResort = all.filter((each) => each.kind === "lastResort");
+  const { already = [] } = forecast;
+  /** @param {"nothing" | "lastResort"} kind */
+  const lacking = (kind) =>
+    already
+      .filter((each) => each.kind === kind)
+      .map(({ service, isAttached, because }) => ({
+        service: isAttached ? `Service ${service}` : service,
+        because: `already so, because ${because}`,
+      }));
+  const lost = all
+    .filter((each) => each.kind === "nothing")
+    .map((each) => ({ ...each, because: `is now served by ${(each.byPort ?? each).before}` }));
+  const nothing = [...lost, ...lacking("nothing")];
+  const lastResort = [...all.filter((each) => each.kind === "lastResort"), ...lacking("lastResort")];
   const moved = all.filter((each) => each.kind === "moved").map((each) => ({ ...each, ...each.byPort }));
   const reduced = all.filter((each) => each.kind === "reduced");
-  const same = `${numberText(services - imports.length)} of ${numberText(services)} ${services === 1 ? "import" : "imports"}`;
+  const listed = imports.length + already.filter(({ isAttached }) => !isAttached).length;
+  const same = `${numberText(services - listed)}${already.length === 0 ? "" : " more"} of ${numberText(services)} ${services === 1 ? "import" : "imports"}`;
   return [
     forecast.warnings?.map((warning) => h("p", null, badge("warning", "Uncertain"), " ", warning)),
-    serviceList("critical", "would have no endpoints", nothing, ({ before }) => `is now served by ${before}`),
+    serviceList("critical", "would have no endpoints", nothing, ({ because }) => shortenTimes(because)),
     serviceList("warning", "would have only a last resort", lastResort, ({ because }) =>
       shortenTimes(because),
     ),

@@ -11,6 +11,7 @@ import { parseClusterId } from "../../../../src/model/names.ts";
 import type { Random } from "../../../../src/runtime/random.ts";
 import { CART, EAST } from "../../../resolve/builders.ts";
 import { pick, seededRandom } from "../../world/random.ts";
+import { EXPIRE_MS } from "../scene.ts";
 import {
   hasExpiredEarly,
   hasLostStandby,
@@ -141,13 +142,18 @@ async function checkForecasts(history: History, judge: Judge): Promise<readonly 
   for (const [at, { step, first, last }] of base.entries()) {
     const check = checks.get(at);
     if (check === undefined) continue;
-    // A forecast does not wait for the expiry of a dead cluster.
-    const hasExpiry = clustersOf(last).some(({ eligibility }) => eligibility?.kind === "expired");
-    judge.check("a forecast comes true", at, () =>
-      check(first, isLong(step) && !hasExpiry ? last : undefined),
-    );
+    const end = isLong(step) ? await untilExpired(history, at, first, last) : undefined;
+    judge.check("a forecast comes true", at, () => check(first, end));
   }
   return base;
+}
+
+/** The views at the end of a long step. If a cluster has yet to expire, the history is played again, and that step waits for it. */
+async function untilExpired(history: History, at: number, first: Views, last: Views): Promise<Views> {
+  if (!clustersOf(first).some(({ eligibility }) => eligibility?.kind === "unreachable")) return last;
+  const step = history.steps[at]!;
+  const steps = [...history.steps.slice(0, at), { ...step, until: step.until + EXPIRE_MS / 1_000 }];
+  return (await play({ ...history, steps }, {})).at(-1)!.last;
 }
 
 /** @param isExcepted whether the law does not apply to a view after the step */
