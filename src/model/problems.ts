@@ -210,7 +210,7 @@ export const PROBLEMS = {
     effect: "mayFail",
     runbook: "problems/NodeDown",
   }),
-  PeerSilent: warning("peers", "Cluster does not answer", { runbook: "peers/CausewayPeerSilent" }),
+  PeerSilent: warning("peers", "Peer's daemon is silent", { runbook: "peers/CausewayPeerSilent" }),
   PeerNotConnected: warning("peers", "Peer not connected"),
   PeerLags: warning("peers", "Peer lags", { effect: "outdatedElsewhere", runbook: "peers/CausewayPeerLags" }),
   ChangesRefused: warning("peers", "The peer refuses this cluster's changes", {

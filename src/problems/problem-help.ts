@@ -72,7 +72,7 @@ export const PROBLEM_HELP: Readonly<Record<ProblemCode, Help>> = {
   SecondPrimary: ["Some clients reach another copy of a promoted service than its primary",
     `${ONE_WRITER}. If the clusters still disagree, promote that copy with the contexts of all clusters`],
   TermForgotten: ["This cluster knows that its export was a standby, but not which one is the primary",
-    `Restore the contact with another member, after a reinstallation by \`causeway join\`. If that does not end it, ${PROMOTE_ONE}`],
+    `Restore the contact with another member, after a reinstallation by \`causeway join --contexts HERE,PEER\`. If that does not end it, ${PROMOTE_ONE}`],
   TermTied: ["Two exports have the same highest term", `${ONE_WRITER}. Then promote that copy with the contexts of all clusters`],
   ImportRefused: ["The API server refuses an object of an import, so its endpoints may be outdated",
     "Correct the quota, webhook or permission that the message names", next("kubectl -n NAMESPACE get resourcequotas,events")],

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { parseClusterId } from "../../src/model/names.ts";
 import { forecastText } from "../../src/resolve/forecast/forecast-text.ts";
 import type { Loss } from "../../src/resolve/report/losses.ts";
 import { EAST, NORTH, WEST } from "../resolve/builders.ts";
@@ -92,18 +93,17 @@ test("a forecast reports a move that ends where the traffic is now", async () =>
   assert.match(text, /east -> east, gradually \(at first east 17 %, west 83 %\)/);
 });
 
-test("the load after a loss is the higher of those before and after the expiry of the cluster", async () => {
-  for (const [counts, expected] of [
-    [[3, 9, 12], /-> east, gradually \(at first .*north.*; 12 pods -> 3, 4 times the load/],
-    [[6, 6, 1], /-> east, gradually \(at first .*north.*; 12 pods -> 7, /],
-  ] as const) {
-    const pods = counts.map((count) => "r".repeat(count));
-    const service = await new ReturningService().start(pods, { tiers: SHARED_TIER });
-    service.resolver.membersChanged(
-      [EAST, WEST, NORTH].map((id) => memberOf(id, "connected", 0)),
-      false,
-    );
-    await service.wait(0);
-    assert.match(await forecast(service, WEST_FAILS), expected);
-  }
+test("the load after a loss includes the expiry of the cluster, unless this one would be isolated", async () => {
+  const pods = [3, 9, 12].map((count) => "r".repeat(count));
+  const service = await new ReturningService().start(pods, { tiers: SHARED_TIER });
+  const members = [EAST, WEST, NORTH].map((id) => memberOf(id, "connected", 0));
+  service.resolver.membersChanged(members, false);
+  await service.wait(0);
+  assert.match(
+    await forecast(service, WEST_FAILS),
+    /-> east, gradually \(at first .*north.*; 12 pods -> 3, 4 times the load/,
+  );
+  service.resolver.membersChanged([...members, memberOf(parseClusterId("south"), "unreachable", 0)], false);
+  await service.wait(0);
+  assert.match(await forecast(service, WEST_FAILS), /-> east 33 %, north 67 %; 12 pods/);
 });

@@ -55,13 +55,12 @@ export function compareOutcomes(
   const start = momentOf(first, dead);
   const [firstText, lastText] = [splitText(start.split), splitText(end.split)];
   if (firstText === lastText) return consequence;
-  // The pods must survive both moments: a small standby can have its highest load at first.
-  const busiest = (atFirst.load?.factor ?? 0) > (consequence.load?.factor ?? 1) ? atFirst : consequence;
-  const { usage, load = loadOf([{ before: end.uses, after: end.uses }]) } = busiest;
-  const gradual = { atFirst: firstText, sharesAtFirst: start.split.shares, load, ...(usage && { usage }) };
+  const gradual = { atFirst: firstText, sharesAtFirst: start.split.shares };
   if (consequence.kind !== "same" && consequence.kind !== "reduced") return { ...consequence, ...gradual };
   // The traffic ends where it is now, but moves in between.
-  return { kind: "moved", before: lastText, after: lastText, shares: end.split.shares, ...gradual };
+  const { usage, load = loadOf([{ before: end.uses, after: end.uses }]) } = consequence;
+  const movement = { kind: "moved", before: lastText, after: lastText, shares: end.split.shares } as const;
+  return { ...movement, ...gradual, load, ...(usage && { usage }) };
 }
 
 export function unchangedOutcome(before: ImportedService, present: Present): Outcome {
