@@ -104,3 +104,5 @@ jobs:
           apt-get install -y -qq --no-install-recommends iproute2
       - run: test/fresh-machine.sh ${{ matrix.machine }} --no-ipv6 sh -c 'npm test && src/cli/node --test test/clients/release/start.slow.ts'
       - run: test/fresh-machine.sh ${{ matrix.machine }} src/cli/node --test test/clients/release/package.npm.ts
+      - if: ${{ !contains(matrix.machine, '--archive') }}
+        run: test/fresh-machine.sh ${{ matrix.machine }} src/cli/node --test test/clients/release/git-url.slow.ts

@@ -9,7 +9,17 @@ const causeway = `${folder}/node_modules/.bin/causeway`;
 
 // npm installs the last commit, not the working tree.
 before(() =>
-  runTool("npm", [...NPM_INSTALL, "--prefix=.", `git+${pathToFileURL(PROJECT).href}.git`], folder),
+  runTool(
+    "npm",
+    [
+      ...NPM_INSTALL,
+      "--prefix=.",
+      "--allow-git=root",
+      "--ignore-scripts=false",
+      `git+${pathToFileURL(PROJECT).href}.git`,
+    ],
+    folder,
+  ),
 );
 
 test("the package from a Git URL runs the demo, and leaves no process behind", () =>
