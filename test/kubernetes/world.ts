@@ -124,6 +124,16 @@ export function crd(name: string): JsonObject {
   return known;
 }
 
+/** The CRD of ClusterSetMember, with only those fields in `status.recovery.sizes` that version 0.5.0 had. */
+export function olderMemberCrd(): JsonObject {
+  const added = ["isOutside", "phase", "countedPods", "formerPods", "formerSince", "fadedMilliseconds"];
+  return fields(
+    JSON.parse(
+      JSON.stringify(crd(MEMBERS), (name, value: unknown) => (added.includes(name) ? undefined : value)),
+    ),
+  );
+}
+
 const definitions = new Map<string, JsonObject>();
 
 /**

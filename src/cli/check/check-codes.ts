@@ -14,7 +14,7 @@ export const CHECK_CODES: ReadonlyMap<string, string> = new Map([
     "ClusterDnsOutdated",
     "The cluster's DNS server forwards to the daemon, but its block in the Corefile is outdated",
   ],
-  ["Crds", "CRDs that the daemon needs are missing"],
+  ["Crds", "CRDs that the daemon needs are missing or outdated"],
   ["DisruptionBudget", "The daemon's PodDisruptionBudget does not fit the number of nodes or replicas"],
   ["DnsServer", "Service causeway-dns does not answer"],
   ["Drained", "A cluster is drained, so its pods are only a last resort"],

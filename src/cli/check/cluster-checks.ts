@@ -8,6 +8,7 @@ import { oneLine } from "../operate/session.ts";
 import { countText } from "../operate/text.ts";
 import { checkCertificateController } from "./certificate-controller.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
+import { checkCrds } from "./crds.ts";
 import { checkDisruptionBudget } from "./disruption-budget.ts";
 import { type CheckFinding, passed, type Remedy } from "./finding.ts";
 import { checkStatus } from "./status-checks.ts";
@@ -21,13 +22,6 @@ interface Member extends KubeObject {
     }[];
   };
 }
-
-const CRDS = [
-  "serviceexports.multicluster.x-k8s.io",
-  "serviceimports.multicluster.x-k8s.io",
-  "clustersetmembers.causeway.dev",
-  "failoverpolicies.causeway.dev",
-];
 
 /** Runs the checks of one cluster. Checks that need only the API server also work while the daemon is down. */
 export async function checkCluster(
@@ -61,9 +55,10 @@ export async function checkCluster(
       ];
     }
   };
+  const daemonVersion = answer.then(({ self }) => self.version).catch(() => undefined);
   const found = await Promise.all([
     run("cluster", () => checkVersion(kubectl, commands)),
-    run("cluster", () => checkCrds(kubectl, commands)),
+    run("cluster", () => checkCrds(kubectl, daemonVersion, commands)),
     run("daemon", () => checkReplicas(daemon, replicas, commands)),
     run("daemon", () => checkCertificateController(daemon, commands)),
     hasPods ? run("daemon", () => checkDisruptionBudget(daemon, commands)) : [],
@@ -98,25 +93,6 @@ async function checkVersion(kubectl: Kubectl, commands: CommandsToCopy): Promise
     result: "warning",
     message: `${finding.message} is not supported: upgrade to 1.${MIN_KUBERNETES_MINOR} or newer`,
     next: commands.kubectl("version"),
-  };
-}
-
-async function checkCrds(kubectl: Kubectl, commands: CommandsToCopy): Promise<CheckFinding> {
-  const installed = await kubectl.run([
-    "get",
-    "customresourcedefinitions",
-    ...CRDS,
-    "--ignore-not-found",
-    "--output=name",
-  ]);
-  const missing = CRDS.filter((name) => !installed.includes(name));
-  if (missing.length === 0) return passed("cluster", "Crds", "the CRDs are installed");
-  return {
-    group: "cluster",
-    code: "Crds",
-    result: "warning",
-    message: `missing: ${missing.join(", ")}`,
-    ...commands.reinstall,
   };
 }
 

@@ -119,6 +119,15 @@ export class CommandsToCopy {
     return withOwner(this.operate("install"), this.#owners.installation);
   }
 
+  /** @param owner the tool that manages the CRDs. With Helm, they have their own release */
+  updateCrds(owner: Owner | undefined): Repair {
+    if (owner?.release === undefined) return withOwner(this.operate("install"), owner);
+    return {
+      repair: this.#helm("upgrade", owner.release, "CHART", "--reset-then-reuse-values"),
+      owner: `${owner.name} manages the CRDs: replace CHART by the chart causeway-crds of the daemon's version`,
+    };
+  }
+
   /** The repair that runs kubectl on an object of the installation. */
   changeInstallation(...words: readonly string[]): Repair {
     const line = this.#session.suggestKubectl(this.#installationContext, "-n", this.#namespace, ...words);
@@ -132,16 +141,10 @@ export class CommandsToCopy {
       const flags = [`--containers=${DAEMON_CONTAINER}`, `--limits=memory=${limit}`];
       return this.changeInstallation("set", "resources", "deployment/causeway", ...flags);
     }
-    const { kubeconfig } = this.#session.options;
-    const cluster = [
-      "--kube-context",
-      this.context,
-      ...(kubeconfig === undefined ? [] : ["--kubeconfig", kubeconfig]),
-    ];
     const upgrade = ["upgrade", owner.release, "CHART", "--reuse-values"];
     const value = `resources.limits.memory=${limit}`;
     return {
-      repair: shellCommand("helm", ...cluster, "-n", this.#namespace, ...upgrade, "--set", value),
+      repair: this.#helm(...upgrade, "--set", value),
       owner: `${owner.name} manages the daemon: replace CHART by the chart of the installed version`,
     };
   }
@@ -149,6 +152,16 @@ export class CommandsToCopy {
   /** The repair that changes the ClusterSetMember of a cluster. */
   changeMember(cluster: string): Repair {
     return withOwner(this.kubectl("edit", "clustersetmember", cluster), this.#owners.members.get(cluster));
+  }
+
+  #helm(...words: readonly string[]): string {
+    const { kubeconfig } = this.#session.options;
+    const cluster = [
+      "--kube-context",
+      this.context,
+      ...(kubeconfig === undefined ? [] : ["--kubeconfig", kubeconfig]),
+    ];
+    return shellCommand("helm", ...cluster, "-n", this.#namespace, ...words);
   }
 
   /** Karmada's control plane has the same objects as the cluster. */

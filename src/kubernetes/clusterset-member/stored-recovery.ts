@@ -1,6 +1,7 @@
 import { MAX_ENDPOINTS_PER_SERVICE } from "../../model/limits.ts";
 import { type ClusterId, isServiceName } from "../../model/names.ts";
 import {
+  isAfterOutage,
   MAX_STORED_RECOVERIES,
   type Recovery,
   SIZE_PHASES,
@@ -10,14 +11,19 @@ import {
 } from "../../model/recovery.ts";
 import { showTime } from "../../runtime/format-time.ts";
 import { defined, fields, integer, items, type JsonObject, text, timeMs } from "../../text/json.ts";
+import type { CrdSchema } from "../objects/crd-schema.ts";
 
-/** The value of `status.recovery` of a ClusterSetMember. */
-export function recoveryJson({ failures, sizes }: Recovery): JsonObject {
+/**
+ * The value of `status.recovery` of a ClusterSetMember.
+ * @param schema of that field in the installed CRD
+ */
+export function recoveryJson({ failures, sizes }: Recovery, schema?: CrdSchema): JsonObject {
+  const hasPhases = schema?.fields?.get("sizes")?.list?.item.fields?.has("phase") ?? true;
   return {
     failures: failures.map(({ service, cause, count, isFailing, lastFailureMs }) =>
       defined({ service, cause, count, isFailing, at: showTime(lastFailureMs) }),
     ),
-    sizes: sizes.map(sizeJson),
+    sizes: hasPhases ? sizes.map(sizeJson) : sizes.flatMap((size) => olderSizeJson(size) ?? []),
   };
 }
 
@@ -38,13 +44,37 @@ function sizeJson({ service, view, policy, phase, pods, counted, fade, former }:
   });
 }
 
+/**
+ * Writes a size for the CRD of version 0.5.0, in the format that {@link migrate} reads. That CRD drops `phase` and `isOutside`,
+ * which would change the meaning of the other fields.
+ */
+function olderSizeJson(size: StoredSize): JsonObject | undefined {
+  const { view, phase, pods, counted = pods } = size;
+  if (view === "outside") return undefined;
+  if (isAfterOutage(phase)) return sizeJson(size);
+  if (phase === "steady") return sizeJson({ ...size, policy: undefined });
+  return { ...sizeJson(size), pods: Math.min(pods, counted), takenOverMillipods: 0 };
+}
+
 /** Reads `status.recovery`, and skips invalid items. */
 export function readRecovery(cluster: ClusterId, value: unknown): Recovery {
   const listOf = (name: string) => items(fields(value)[name]).slice(0, MAX_STORED_RECOVERIES).map(fields);
   return {
     failures: listOf("failures").flatMap((item) => readFailure(cluster, item) ?? []),
-    sizes: listOf("sizes").flatMap((item) => readSizes(cluster, item)),
+    sizes: withoutPruned(listOf("sizes")).flatMap((item) => readSizes(cluster, item)),
   };
+}
+
+/** Leaves out the sizes for outside clients that version 0.6.0 wrote with the CRD of 0.5.0: they would replace those of the import. */
+function withoutPruned(sizes: readonly JsonObject[]): readonly JsonObject[] {
+  const older = sizes.filter(({ phase, isAttached }) => phase === undefined && !isAttached);
+  const withPolicy = new Set(
+    older.flatMap(({ service, policy }) => (policy === undefined ? [] : text(service))),
+  );
+  const pruned = new Set(
+    older.filter(({ service, policy }) => policy === undefined && withPolicy.has(text(service))),
+  );
+  return sizes.filter((each) => !pruned.has(each));
 }
 
 function readFailure(cluster: ClusterId, item: JsonObject): StoredFailure | undefined {

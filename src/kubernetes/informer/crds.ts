@@ -1,9 +1,9 @@
 import { DaemonError } from "../../model/errors.ts";
 import type { Clock } from "../../runtime/clock.ts";
-import { fields, items, text, textOrNone, timeMs } from "../../text/json.ts";
+import { fields, text, textOrNone, timeMs } from "../../text/json.ts";
 import type { KubeClient } from "../client/client.ts";
 import { isTransient } from "../client/response.ts";
-import { type CrdSchema, readCrdSchema } from "../objects/crd-schema.ts";
+import { type CrdSchema, readVersionSchema } from "../objects/crd-schema.ts";
 import { CRDS, type KindRef, objectPath, resourceName } from "../objects/resources.ts";
 import type { CrdMetadata } from "../objects/types.ts";
 import type { Lister } from "./lister.ts";
@@ -149,10 +149,8 @@ class SharedRead<T> {
 }
 
 function readKindSchema(crd: unknown, version: string): KindSchema | undefined {
-  const versions = items(fields(fields(crd).spec).versions).map(fields);
-  const found = versions.find(({ name }) => name === version);
-  if (found === undefined) return undefined;
-  const root = readCrdSchema(fields(found.schema).openAPIV3Schema);
+  const root = readVersionSchema(crd, version);
+  if (root === undefined) return undefined;
   const part = (name: string) => (root.fields === undefined ? root : (root.fields.get(name) ?? NO_FIELDS));
   return { spec: part("spec"), status: part("status") };
 }

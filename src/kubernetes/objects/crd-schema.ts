@@ -1,5 +1,5 @@
 import type { JsonObject, JsonValue } from "../../text/json.ts";
-import { fields, isJsonObject, text } from "../../text/json.ts";
+import { fields, isJsonObject, items as itemsOf, text } from "../../text/json.ts";
 
 /** The part of a CRD's schema that decides what the API server accepts. An empty `CrdSchema` accepts any value. */
 export interface CrdSchema {
@@ -27,6 +27,25 @@ export function readCrdSchema(schema: unknown, depth = 0): CrdSchema {
   if (isMap || (properties === undefined && type !== "object")) return ANYTHING;
   const named = Object.entries(fields(properties));
   return { fields: new Map(named.map(([name, child]) => [name, readCrdSchema(child, depth + 1)])) };
+}
+
+/** @returns undefined if the CRD does not have this API version */
+export function readVersionSchema(crd: unknown, version: string): CrdSchema | undefined {
+  const found = itemsOf(fields(fields(crd).spec).versions)
+    .map(fields)
+    .find(({ name }) => name === version);
+  return found && readCrdSchema(fields(found.schema).openAPIV3Schema);
+}
+
+/** Lists the paths, such as `status.terms`, of the fields that `wanted` has and `found` would drop. */
+export function findMissingFields(wanted: CrdSchema, found: CrdSchema): readonly string[] {
+  if (wanted.list && found.list) return findMissingFields(wanted.list.item, found.list.item);
+  const known = found.fields;
+  if (known === undefined) return [];
+  return [...(wanted.fields ?? [])].flatMap(([name, child]) => {
+    const other = known.get(name);
+    return other === undefined ? name : findMissingFields(child, other).map((path) => `${name}.${path}`);
+  });
 }
 
 /** Removes fields that the schema does not have, and items beyond `maxItems`. */

@@ -2,7 +2,9 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { metricFindings } from "../../../src/cli/check/in-cluster.ts";
+import { VERSION } from "../../../src/daemon/version.ts";
 import { facts, member, NOW_MS } from "../../http/facts.ts";
+import { crd, EXPORTS, IMPORTS, MEMBERS, olderMemberCrd, POLICIES } from "../../kubernetes/world.ts";
 import { CART } from "../../resolve/builders.ts";
 import { expectCommand } from "../operate/expect-command.ts";
 import { fakeCluster, podWith } from "../operate/fake-cluster.ts";
@@ -204,4 +206,33 @@ test("check prints a request that fails in all contexts once", async () => {
   cluster.answer("get customresourcedefinitions", "Unable to connect to the server: i/o timeout");
   const printed = await expectCommand("check --only cluster --contexts east,west", 3);
   assert.equal(printed.match(/i\/o timeout/g)?.length, 1);
+});
+
+test("check names a CRD that is older than the daemon, and the command that updates it", async () => {
+  let version = VERSION;
+  await using cluster = await fakeCluster({
+    leader: { status: () => facts({ self: { ...facts().self, version } }) },
+  });
+  cluster.answer("--raw=/version", { minor: "34", gitVersion: "v1.34.0" });
+  const check = (members: object, exitStatus: number, pattern: RegExp) => {
+    cluster.answer("get customresourcedefinitions", {
+      items: [members, ...[EXPORTS, IMPORTS, POLICIES].map(crd)],
+    });
+    return expectCommand("check --only cluster", exitStatus, pattern);
+  };
+  const older = olderMemberCrd();
+  await check(
+    older,
+    1,
+    /! Crds: clustersetmembers.* drops status.recovery.sizes.*\n +repair: .* install --context east/,
+  );
+  const metadata = {
+    name: MEMBERS,
+    labels: { "app.kubernetes.io/managed-by": "Helm" },
+    annotations: { "meta.helm.sh/release-name": "causeway-crds" },
+  };
+  await check({ ...older, metadata }, 1, /repair: +helm .* upgrade causeway-crds CHART/);
+  await check(crd(MEMBERS), 0, /✓ the CRDs are installed/);
+  version = "0.5.0";
+  await check(older, 0, /✓ the CRDs are installed/);
 });

@@ -163,3 +163,16 @@ test("a follower holds no cluster for pods whose failure it has read of, but not
   for (const member of leader.store()) follower.receive(member);
   assert.equal(await follower.wait(0), "2 + 0");
 });
+
+test("readRecovery ignores a size for outside clients whose mark an outdated CRD has dropped", () => {
+  const { sizes } = readRecovery(EAST, {
+    sizes: [
+      { service: CART, pods: 8, policy: 1 },
+      { service: CART, pods: 8 },
+    ],
+  });
+  assert.deepEqual(
+    sizes.map(({ view, phase }) => `${view} ${phase}`),
+    ["import returning", "outside returning"],
+  );
+});
