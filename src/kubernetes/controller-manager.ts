@@ -114,6 +114,7 @@ export class ControllerManager implements AsyncDisposable {
       publish: exports.queue,
       exports: exportStatus.queue,
       imports: imports.queue,
+      derivedServices: imports.derived.queue,
       attachedServices: this.attached.queue,
       members: members.queue,
       properties: properties.queue,

@@ -9,7 +9,7 @@ import type { ClusterId, ServiceName } from "../model/names.ts";
 import { formatHostPort } from "../model/network/host-port.ts";
 import type { IpFamily, ServiceExportState } from "../model/record.ts";
 import type { Labels } from "../model/selector.ts";
-import type { ClusterWarning, ObjectFacts } from "../problems/facts.ts";
+import type { ClusterWarning, ImportFacts, ObjectFacts } from "../problems/facts.ts";
 import type { TermProgress } from "../resolve/report/term-report.ts";
 import type { Clock } from "../runtime/clock.ts";
 import type { Random } from "../runtime/random.ts";
@@ -43,6 +43,7 @@ import { type RestoredRecords, restoreAllRecords } from "./restore/restore-recor
 import { readRestoredMember } from "./restore/restored-member.ts";
 import { ClusterSetIps } from "./service-import/clusterset-ip-lookup.ts";
 import { derivedKey } from "./service-import/derived-service.ts";
+import { findDrainedInUse } from "./service-import/drained-in-use.ts";
 import { FailoverPolicyIndex } from "./service-import/failover-policy-index.ts";
 import { familiesOfImport } from "./service-import/import-object.ts";
 
@@ -276,6 +277,17 @@ export class Kubernetes implements AsyncDisposable {
       ...(derived?.isManaged && { derivedService: derived.meta.name }),
       slices: sliceIndex.ofImport(service).map(({ meta }) => meta.name),
       conditions: imports.get(service)?.status.conditions ?? [],
+    };
+  }
+
+  /** Adds to an import what could not be written yet. */
+  importFacts(imported: ImportedService): ImportFacts {
+    const refusal = this.controllers?.imports.errors.messageOf(imported.service);
+    const drainedInUse = findDrainedInUse(imported, this.informers.sliceIndex);
+    return {
+      imported,
+      ...(refusal !== undefined && { refusal }),
+      ...(drainedInUse.length > 0 && { drainedInUse }),
     };
   }
 

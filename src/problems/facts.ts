@@ -145,6 +145,8 @@ export interface ImportFacts {
   readonly imported: ImportedService;
   /** Error of the API server when it rejects an object of this import. */
   readonly refusal?: string;
+  /** Drained clusters that still get its traffic, because a write has not succeeded yet. Absent if there are none. */
+  readonly drainedInUse?: readonly string[];
 }
 
 export interface WithdrawnImport {

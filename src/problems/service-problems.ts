@@ -13,6 +13,7 @@ import type { ExportFacts, ImportFacts, WithdrawnImport } from "./facts.ts";
 import { endOfRetention } from "./kind-problems.ts";
 import { outsideNameProblems } from "./outside-problems.ts";
 import { type Problem, problemOf } from "./problem.ts";
+import { unwrittenText } from "./unwritten-text.ts";
 
 export function exportProblems(fact: ExportFacts): readonly Problem[] {
   if (fact.held) {
@@ -37,14 +38,15 @@ export function importProblems(facts: ImportFacts): readonly Problem[] {
   ];
 }
 
-function inClusterProblems({ imported, refusal }: ImportFacts): readonly Problem[] {
+function inClusterProblems(facts: ImportFacts): readonly Problem[] {
+  const { imported, refusal } = facts;
   const object = imported.service;
   if (!imported.namespaceExists) {
     const message =
       "The namespace does not exist here, so the service is not imported; create it to import it";
     return [problemOf("NamespaceMissing", object, message)];
   }
-  if (refusal !== undefined) return [problemOf("ImportRefused", object, refusal)];
+  if (refusal !== undefined) return [problemOf("ImportRefused", object, unwrittenText(facts)!)];
   const { problem } = imported;
   if (problem !== undefined) return [problemOf(problem.reason, object, problem.message)];
   const shortage = findShortage(imported);

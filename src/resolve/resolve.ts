@@ -4,7 +4,7 @@ import type { ImportedCluster, ImportedService, SizeInput } from "../model/impor
 import type { ClusterId, ServiceName } from "../model/names.ts";
 import { allowsHandshakes, type IpFamily, type ServiceExportState } from "../model/record.ts";
 import type { Labels } from "../model/selector.ts";
-import type { Terms } from "../model/term.ts";
+import { primaryOf, type Terms } from "../model/term.ts";
 import { decideEligibility, type Evidence } from "./decide-eligibility.ts";
 import { findConflicts } from "./merge/conflicts.ts";
 import { isApplicableKey } from "./merge/exportable-metadata.ts";
@@ -208,6 +208,7 @@ function selectFrom(
     usesAddresses: isOutside || type === "Headless",
     haveOwnPodsFailed: failover?.haveOwnPodsFailed ?? false,
     isNodeLocal: isLocal,
+    hasPrimary: primaryOf(terms?.followed) !== undefined,
   });
 }
 

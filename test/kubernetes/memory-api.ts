@@ -4,7 +4,7 @@ import type { ApiResponse } from "../../src/kubernetes/client/response.ts";
 import { KindVersions } from "../../src/kubernetes/objects/resources.ts";
 import { DaemonError } from "../../src/model/errors.ts";
 import type { JsonObject, JsonValue } from "../../src/text/json.ts";
-import { fields, isSameJson, items, text } from "../../src/text/json.ts";
+import { fields, isSameJson, items, omit, text } from "../../src/text/json.ts";
 
 export type Json = Record<string, JsonValue>;
 
@@ -19,7 +19,9 @@ export interface MemoryRequest {
 }
 
 /** Returns a response or a network error in place of the normal answer. A promise delays the request. */
-export type MemoryFault = (request: MemoryRequest) => ApiResponse | Error | Promise<undefined> | undefined;
+export type MemoryFault = (
+  request: MemoryRequest,
+) => ApiResponse | Error | Promise<ApiResponse | undefined> | undefined;
 
 interface OpenWatch {
   readonly resource: string;
@@ -63,6 +65,8 @@ export class MemoryApi implements KubeClient {
   /** IP families of the cluster, the primary one first. */
   families: readonly ("IPv4" | "IPv6")[] = ["IPv4"];
   fault: MemoryFault = () => undefined;
+  /** Changes the object of each request to create or replace one, as a mutating webhook does. */
+  mutate: (request: MemoryRequest) => JsonObject = ({ body }) => body;
   /** The delay before a watch reports a change. */
   watchDelay: () => Promise<void> = () => Promise.resolve();
   readonly #clock: { wall(): number };
@@ -122,6 +126,13 @@ export class MemoryApi implements KubeClient {
     if (resource === "namespaces") this.#deleteAll(({ namespace }) => namespace === key);
     if (resource === CRDS) this.#removeInstances(key);
     this.#delete(resource, key);
+  }
+
+  /** A deleted object stays until it has no finalizers. */
+  setFinalizers(resource: string, key: string, finalizers: readonly string[]): void {
+    this.edit(resource, key, (object) => {
+      object.metadata = { ...fields(object.metadata), finalizers };
+    });
   }
 
   /** Sets deletionTimestamp, as if a finalizer delayed the deletion. */
@@ -214,7 +225,8 @@ export class MemoryApi implements KubeClient {
   // Behavior of the API server.
 
   #answer(request: MemoryRequest): ApiResponse {
-    const { verb, resource, namespace, name, subresource, body } = request;
+    const { verb, resource, namespace, name, subresource } = request;
+    const body = verb === "create" || verb === "update" ? this.mutate(request) : request.body;
     if (!this.#isServed(resource)) return notFound("the server could not find the requested resource");
     const key = CLUSTER_SCOPED.has(resource) ? name : `${namespace}/${name}`;
     const found = this.get(resource, key);
@@ -228,13 +240,18 @@ export class MemoryApi implements KubeClient {
     if (isOther || isOlder) return status(409, "Conflict", `${name} was changed meanwhile`);
     if (verb === "delete") {
       this.remove(resource, key);
+      const held = this.get(resource, key);
+      if (held !== undefined) return { status: 200, body: held };
       return { status: 200, body: { kind: "Status", status: "Success", details: { uid: have.uid ?? "" } } };
     }
     if (verb === "patch") return { status: 200, body: this.#applyStatus(resource, found, body) };
     if (subresource === "status") {
       return { status: 200, body: this.#update(resource, { ...found, status: body.status ?? null }) };
     }
-    const metadata = { ...have, ...KEPT_OUT, ...fields(body.metadata) };
+    const families = resource === "services" ? items(fields(body.spec).ipFamilies) : [];
+    if (families.length > this.families.length)
+      return status(422, "Invalid", "spec.ipFamilies[1]: not configured on this cluster");
+    const metadata = { ...omit(have, ["finalizers"]), ...KEPT_OUT, ...fields(body.metadata) };
     const { status: observedStatus } = found;
     return {
       status: 200,
@@ -307,10 +324,12 @@ export class MemoryApi implements KubeClient {
         resourceVersion: this.#nextVersion(),
         ...(typeof generation === "number" ? { generation: generation + Number(isNewSpec) } : {}),
       },
-      ...(resource === "services" ? { spec: this.#allocate(fields(object.spec)) } : {}),
+      ...(resource === "services" ? { spec: this.#allocate(fields(object.spec), fields(before.spec)) } : {}),
     };
     this.#objectsOf(resource).set(key, stored);
-    this.#tell(resource, "MODIFIED", stored);
+    const isReleased = isDeleting(stored) && hasFinalizers(before) && !hasFinalizers(stored);
+    if (isReleased) this.#delete(resource, key);
+    else this.#tell(resource, "MODIFIED", stored);
     return stored;
   }
 
@@ -321,6 +340,10 @@ export class MemoryApi implements KubeClient {
   #delete(resource: string, key: string): void {
     const object = this.get(resource, key);
     if (object === undefined) return;
+    if (hasFinalizers(object)) {
+      if (!isDeleting(object)) this.markDeleting(resource, key);
+      return;
+    }
     this.#objectsOf(resource).delete(key);
     const { uid } = fields(object.metadata);
     const metadata = { ...fields(object.metadata), resourceVersion: this.#nextVersion() };
@@ -340,11 +363,16 @@ export class MemoryApi implements KubeClient {
     for (const watch of this.#watches) if (watch.resource === name) watch.end({ status: 200, body: {} });
   }
 
-  #allocate(spec: JsonObject): JsonObject {
+  #allocate(spec: JsonObject, before?: JsonObject): JsonObject {
     if (spec.type === "ExternalName" || spec.clusterIP === "None") return spec;
     const given = items(spec.clusterIPs).map(text);
     const first = given[0] === undefined ? [] : [familyOf(given[0])];
-    const wanted = spec.ipFamilyPolicy === "PreferDualStack" ? this.families : this.families.slice(0, 1);
+    // An update adds no family unless it changes one of these fields.
+    const isKept =
+      before !== undefined &&
+      ["ipFamilyPolicy", "ipFamilies", "clusterIPs"].every((name) => isSameJson(spec[name], before[name]));
+    const allowed = spec.ipFamilyPolicy === "PreferDualStack" ? this.families : this.families.slice(0, 1);
+    const wanted = isKept && given.length > 0 ? given.map(familyOf) : allowed;
     const families = [...new Set([...first, ...wanted])];
     const clusterIPs = families.map(
       (family) => given.find((ip) => familyOf(ip) === family) ?? this.#newIp(family),
@@ -402,6 +430,14 @@ export class MemoryApi implements KubeClient {
   #now(): string {
     return `${new Date(this.#clock.wall()).toISOString().slice(0, 19)}Z`;
   }
+}
+
+export function isDeleting({ metadata }: JsonObject): boolean {
+  return fields(metadata).deletionTimestamp !== undefined;
+}
+
+function hasFinalizers({ metadata }: JsonObject): boolean {
+  return items(fields(metadata).finalizers).length > 0;
 }
 
 /** Copies JSON several times faster than `structuredClone`. */

@@ -60,6 +60,12 @@ spec:
         variables.isDerived && (variables.kind == 'Endpoints' || variables.kind == 'EndpointSlice' &&
         variables.labels[?variables.ownLabel].orValue('') in
         ['endpointslice-controller.k8s.io', 'endpointslicemirroring-controller.k8s.io'])
+    # If a finalizer holds a deleted slice of a derived Service, the daemon empties it.
+    - name: isEmptied
+      expression: >-
+        request.operation == 'UPDATE' && variables.kind == 'EndpointSlice' && variables.isDerived &&
+        has(dyn(oldObject).metadata.deletionTimestamp) &&
+        dyn(oldObject).metadata.?labels[?'kubernetes.io/service-name'].orValue('') == variables.service
     # Slices of imports name a derived Service, or a text that no Service can have as its name.
     - name: isAttachedSlice
       expression: variables.kind == 'EndpointSlice' && !variables.isDerived && variables.service.matches('^[-a-z0-9]+$')
@@ -73,7 +79,9 @@ spec:
         has(namespaceObject.metadata.annotations) && 'causeway.dev/attachable' in namespaceObject.metadata.annotations &&
         namespaceObject.metadata.annotations['causeway.dev/attachable'].split(',').exists(name, name.trim() == variables.service)
   validations:
-    - expression: request.operation == 'CREATE' || variables.wasOwn || variables.isDeletion && variables.isLeftByKubernetes
+    - expression: >-
+        request.operation == 'CREATE' || variables.wasOwn || variables.isDeletion && variables.isLeftByKubernetes ||
+        variables.isEmptied
       message: The daemon may change and delete only its own objects
       reason: Forbidden
     - expression: >-

@@ -13,7 +13,7 @@ import type { Cluster } from "../operate/clusterset.ts";
 import { COMMON_OPTIONS } from "../operate/command.ts";
 import { resolveService } from "../operate/names.ts";
 import type { Answer, Session } from "../operate/session.ts";
-import { type Drain, type DrainState, restrictionOf } from "./member-drain.ts";
+import { type Drain, type DrainState, findUnwritten, restrictionOf } from "./member-drain.ts";
 
 export const SERVICE_OPTIONS = { service: { type: "string" }, namespace: COMMON_OPTIONS.namespace } as const;
 export const NAMESPACE_HELP =
@@ -113,6 +113,8 @@ export function readExportDrainStates(
       return { ...state, health: "ok", exception: "is not imported here" };
     if (expected === "drained" && !status.self.followsExportDrains)
       return { ...state, health: "warning", exception: "keeps its traffic: this daemon is too old" };
+    const unwritten = expected === "drained" && findUnwritten([imported], cluster);
+    if (unwritten) return { ...state, ...unwritten };
     const ofCluster = restrictionOf(status, cluster);
     if (expected === "serving" && ofCluster !== undefined)
       return {

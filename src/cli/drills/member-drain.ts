@@ -3,6 +3,7 @@ import type { StatusDocument } from "../../http/status/status-text.ts";
 import { DaemonError } from "../../model/errors.ts";
 import { MEMBERS } from "../../setup/members.ts";
 import type { KubeObject } from "../../setup/object-types.ts";
+import { listText } from "../../text/printable.ts";
 import { type Restriction, restrictionText } from "../inspect/status-report.ts";
 import type { Kubectl } from "../kubectl.ts";
 import type { Health } from "../operate/health.ts";
@@ -22,6 +23,8 @@ export interface DrainState {
   readonly restriction: Restriction;
   /** Why the drain of an export, or its end, has no effect here. */
   readonly exception?: string;
+  /** The services whose EndpointSlices still lead to the drained pods. */
+  readonly stillInUse?: readonly string[];
 }
 
 /** @throws DaemonError if the ClusterSetMember does not exist */
@@ -66,8 +69,32 @@ export function readDrainStates(
       health: (restriction === undefined ? "serving" : "drained") === expected ? "ok" : "warning",
       isOwn: status.self.cluster === cluster,
       restriction,
+      ...(expected === "drained" && findUnwritten(status.imports, cluster)),
     };
   });
+}
+
+/** Reports the imports that a drain has not moved yet. A refused write is an exception, for which the command does not wait. */
+export function findUnwritten(
+  imports: StatusDocument["imports"],
+  cluster: string,
+): Pick<DrainState, "health" | "stillInUse" | "exception"> | undefined {
+  const unwritten = imports.filter(({ drainedInUse }) => drainedInUse?.includes(cluster));
+  if (unwritten.length === 0) return undefined;
+  const stillInUse = unwritten.map(({ service }) => service);
+  const refusal = unwritten.find((each) => each.refusal !== undefined)?.refusal;
+  return {
+    health: "warning",
+    stillInUse,
+    ...(refusal !== undefined && { exception: stillInUseText(stillInUse, refusal) }),
+  };
+}
+
+function stillInUseText(
+  services: readonly string[],
+  cause = "The daemon waits for a write to the Kubernetes API",
+): string {
+  return `is drained, but still gets new connections for ${listText(services, 3)}. ${cause}`;
 }
 
 /** @param outdated the clusters whose version ignores the drain */
@@ -77,5 +104,6 @@ export function drainStateLine(
   outdated?: readonly string[],
 ): string {
   if (state.error !== undefined) return noAnswerLine(state);
-  return `${MARKS[state.health]} ${state.context}: ${subject} ${state.exception ?? restrictionText(state.restriction, outdated)}`;
+  const exception = state.exception ?? (state.stillInUse && stillInUseText(state.stillInUse));
+  return `${MARKS[state.health]} ${state.context}: ${subject} ${exception ?? restrictionText(state.restriction, outdated)}`;
 }

@@ -19,6 +19,7 @@ import type {
 } from "../../problems/facts.ts";
 import { findOwnProblems } from "../../problems/own-problems.ts";
 import type { Problem } from "../../problems/problem.ts";
+import { unwrittenText } from "../../problems/unwritten-text.ts";
 import { pausedChecksText } from "../../resolve/forecast/pause-forecast.ts";
 import { attachmentLine } from "../../resolve/report/attachment-report.ts";
 import { type Explanation, explain, type NetworkFacts } from "../../resolve/report/explain.ts";
@@ -55,10 +56,10 @@ export function gatherStatus(started: Started): StatusFacts {
   const { kubernetes, pipeline } = started;
   return {
     ...gatherExceptImports(started),
-    imports: Array.from(pipeline?.resolver.table.values() ?? [], (imported) => {
-      const refusal = kubernetes?.controllers?.imports.errors.messageOf(imported.service);
-      return { imported, ...(refusal !== undefined && { refusal }) };
-    }),
+    imports: Array.from(
+      pipeline?.resolver.table.values() ?? [],
+      (imported) => kubernetes?.importFacts(imported) ?? { imported },
+    ),
     attached: kubernetes?.controllers?.attached.reports() ?? [],
     objectsOf: (service) => kubernetes?.objectsOf(service) ?? { slices: [], conditions: [] },
     podRanges: kubernetes?.local.podRanges ?? [],
@@ -179,7 +180,7 @@ export function explainService(started: Started, service: ServiceName): Explanat
     translations: pipeline.grants.translations,
   };
   if (imported === undefined) return attached?.explain(service, network);
-  const refusal = started.kubernetes?.controllers?.imports.errors.messageOf(service);
+  const refusal = started.kubernetes && unwrittenText(started.kubernetes.importFacts(imported));
   return explain(imported, {
     attached: attached?.reportsAbout(service) ?? [],
     termProgress: imported.terms && started.kubernetes?.termProgress(imported),

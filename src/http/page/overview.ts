@@ -5,6 +5,7 @@ import type { ImportFacts, StatusFacts } from "../../problems/facts.ts";
 import { findProblems } from "../../problems/find-problems.ts";
 import type { Problem } from "../../problems/problem.ts";
 import { importProblems } from "../../problems/service-problems.ts";
+import { unwrittenText } from "../../problems/unwritten-text.ts";
 import { type AttachmentReport, attachedObject } from "../../resolve/report/attachment-report.ts";
 import { hasStandby } from "../../resolve/report/standby.ts";
 import { listReadyStandbys } from "../../resolve/report/term-report.ts";
@@ -157,7 +158,7 @@ export async function buildOverview(
 
 function summaryOf(fact: ImportFacts): Summary {
   const cached = cache.get(fact.imported);
-  if (cached !== undefined && cached.refusal === fact.refusal) return cached;
+  if (cached !== undefined && unwrittenText(cached) === unwrittenText(fact)) return cached;
   const summary = summarize(fact);
   cache.set(fact.imported, summary);
   return summary;

@@ -157,7 +157,7 @@ function showRefusal(refusal: Refusal | undefined) {
 
 /** @param hasDetails false leaves out the fields that grow with the number of clusters */
 export function showImport(
-  { imported, refusal }: ImportFacts,
+  { imported, refusal, drainedInUse }: ImportFacts,
   { objectsOf }: StatusFacts,
   hasDetails = true,
 ) {
@@ -187,6 +187,7 @@ export function showImport(
     conflicts: imported.conflicts,
     problem: imported.problem,
     refusal,
+    drainedInUse,
     ...objectsOf(imported.service),
   };
 }

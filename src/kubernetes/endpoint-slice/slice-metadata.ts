@@ -18,7 +18,7 @@ import { isSameOrigin, originText } from "./origin-annotation.ts";
 import { isSameRecord, recordText } from "./record-annotation.ts";
 
 /** Labels and annotations that only this daemon sets and removes. */
-const OWN_LABELS = [
+export const OWN_LABELS = [
   SOURCE_SERVICE_LABEL,
   SOURCE_CLUSTER_LABEL,
   SLICE_MANAGED_BY_LABEL,
@@ -26,7 +26,7 @@ const OWN_LABELS = [
   HEADLESS_LABEL,
   ATTACHED_CLUSTER_LABEL,
 ] as const;
-const OWN_ANNOTATIONS = [RECORD_ANNOTATION, ORIGIN_ANNOTATION, MOVED_ANNOTATION] as const;
+export const OWN_ANNOTATIONS = [RECORD_ANNOTATION, ORIGIN_ANNOTATION, MOVED_ANNOTATION] as const;
 
 /**
  * Labels and annotations for a slice to write, including those that other controllers have added.

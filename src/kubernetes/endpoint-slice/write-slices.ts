@@ -8,9 +8,10 @@ import {
 } from "../../model/well-known-labels.ts";
 import { withoutIdleUdpPorts } from "../../resolve/outputs/data-plane-slices.ts";
 import type { SlicePlan } from "../../resolve/outputs/plan-slices.ts";
-import { fields, text } from "../../text/json.ts";
+import { fields } from "../../text/json.ts";
 import type { Lister } from "../informer/lister.ts";
 import type { SliceIndex } from "../informer/slice-index.ts";
+import { decodeMeta } from "../objects/decode-metadata.ts";
 import { ENDPOINT_SLICES, keyOf, objectKey } from "../objects/resources.ts";
 import { type AlteredContents, sliceContent } from "../objects/slice-content.ts";
 import type { EndpointSliceObject } from "../objects/types.ts";
@@ -21,6 +22,7 @@ import type { ReconcileOutcome } from "../reconcile/reconcile-result.ts";
 import { EndpointMoves, isRead, type MovedSlices } from "./endpoint-moves.ts";
 import type { FinalWrites } from "./final-writes.ts";
 import { type KeptPorts, PortHandover, withKeptPorts } from "./port-handover.ts";
+import { removeSlice } from "./remove-slice.ts";
 import { isAsPlanned, sliceMetadata } from "./slice-metadata.ts";
 import { inWriteOrder, isDemoting, UNUSABLE, usability } from "./write-order.ts";
 
@@ -150,7 +152,7 @@ const NOTHING_PLANNED: SlicesWritten = {
 
 /** Returns the slices of an import for which the cache includes Causeway's last write. */
 export function currentSlices(service: ServiceName, context: SliceContext): readonly EndpointSliceObject[] {
-  return slicesOf(service, context).filter(({ meta }) => !meta.deleting && isCurrent(keyOf(meta), context));
+  return slicesOf(service, context).filter(({ meta }) => isCurrent(keyOf(meta), context));
 }
 
 function slicesOf(
@@ -266,8 +268,13 @@ function formerSlices({ observed, planned, context }: Run, plan: SlicePlan): rea
 
 async function removeUnplanned(run: Run, written: SlicesWritten): Promise<void> {
   const names = new Set(run.planned.plans.map(({ name }) => name));
-  for (const slice of slicesOf(run.service, run.context))
-    if (!names.has(slice.meta.name) && canRemove(run, written, slice)) await removeSlice(run, slice);
+  const { service, current, context, outcome, signal } = run;
+  for (const slice of slicesOf(service, context)) {
+    const { meta } = slice;
+    if (names.has(meta.name) || !canRemove(run, written, slice)) continue;
+    if (current.has(meta.name)) await removeSlice(slice, context.writer, outcome, signal);
+    else outcome.retryStale(`EndpointSlice ${keyOf(meta)}`);
+  }
 }
 
 /** Whether a slice that is no longer planned can be deleted now. */
@@ -313,7 +320,6 @@ async function writeSlice(
     outcome.retryStale(`EndpointSlice ${key}`);
     return "failed";
   }
-  if (observed?.meta.deleting) return "refused";
   const annotation = moved.get(plan.name);
   const isWritten =
     observed !== undefined &&
@@ -332,22 +338,11 @@ async function writeSlice(
   outcome.add(`EndpointSlice ${key}`, result);
   if (result.kind === "written") {
     altered.record(object, result.object);
-    const { uid, resourceVersion } = fields(fields(result.object).metadata);
-    const written = { uid: text(uid), resourceVersion: text(resourceVersion) };
-    if (annotation === "leaving") receiving.push({ plan, object, observed: written });
+    const written = annotation === "leaving" ? decodeMeta(result.object, String, []) : undefined;
+    if (written !== undefined) receiving.push({ plan, object, observed: written });
     return "written";
   }
   return result.kind === "refused" || result.kind === "editConflict" ? "refused" : "failed";
-}
-
-async function removeSlice(
-  { current, context: { writer }, outcome, signal }: Run,
-  { meta }: EndpointSliceObject,
-): Promise<void> {
-  const key = keyOf(meta);
-  if (meta.deleting) return;
-  if (!current.has(meta.name)) return outcome.retryStale(`EndpointSlice ${key}`);
-  outcome.addUnlessGone(`EndpointSlice ${key}`, await writer.remove(ENDPOINT_SLICES, key, meta, signal));
 }
 
 function sliceObject(

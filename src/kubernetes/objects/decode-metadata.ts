@@ -13,6 +13,7 @@ export function decodeMeta(
   const name = textOrNone(metadata.name);
   if (name === undefined) return undefined;
   const labels = stringMap(metadata.labels);
+  const finalizers = items(metadata.finalizers).map((each) => intern(text(each)));
   return {
     namespace: intern(text(metadata.namespace)),
     name: intern(name),
@@ -21,6 +22,7 @@ export function decodeMeta(
     generation: integer(metadata.generation, 0, Number.MAX_SAFE_INTEGER) ?? 0,
     ...optional("createdAtMs", timeMs(metadata.creationTimestamp)),
     deleting: textOrNone(metadata.deletionTimestamp) !== undefined,
+    ...(finalizers.length > 0 && { finalizers }),
     labels: internMap(keep === "all" ? labels : pick(labels, keep), intern),
     annotations: keep === "all" ? stringMap(metadata.annotations) : NONE,
     owners: items(metadata.ownerReferences).map((owner) => {

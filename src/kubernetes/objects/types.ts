@@ -27,6 +27,8 @@ export interface ObjectMeta {
   readonly createdAtMs?: number;
   /** Whether `deletionTimestamp` is set: a finalizer still keeps the object. */
   readonly deleting: boolean;
+  /** Absent if there are none. They all belong to other controllers. */
+  readonly finalizers?: readonly string[];
   /** Labels of the object. If Causeway does not write the object, only the labels that Causeway reads are cached. */
   readonly labels: StringMap;
   readonly annotations: StringMap;

@@ -19,6 +19,7 @@ export const URGENT_WAIT = { maxMs: 30_000, intervalMs: 100 } as const;
 
 /** The part of a work queue that the limiter uses. */
 interface LimitedQueue {
+  readonly hasOwnCapacity?: boolean;
   /**
    * @param hasCapacity whether a group may have another run
    * @returns the group of the next key with this priority; undefined if none is ready
@@ -42,13 +43,16 @@ const MAX_RUNS_IN_A_ROW = 16;
  * than the free capacity, which is the limit minus the runs of all groups. If no other group is active, the group gets up to half
  * of the limit. So an admission webhook that delays all writes in one namespace does not block other namespaces (dynamic
  * thresholds: Choudhury and Hahne, IEEE/ACM Transactions on Networking 6(2), 1998).
+ *
+ * A queue with `hasOwnCapacity` waits for its turn like the others. But its runs are counted separately, against the same limit,
+ * so they never delay another queue.
  */
 export class ConcurrencyLimiter {
   readonly #maxRuns: number;
   readonly #maxStartsPerTurn: number;
   readonly #queues: LimitedQueue[] = [];
-  readonly #runsByGroup = new Map<string, number>();
-  #runCount = 0;
+  readonly #shared = new RunCounts();
+  readonly #separate = new RunCounts();
   /** Current limit of concurrent runs. It is not an integer, because it grows in small steps. */
   #limit: number;
   #highestInARow = 0;
@@ -64,7 +68,7 @@ export class ConcurrencyLimiter {
   }
 
   get runCount(): number {
-    return this.#runCount;
+    return this.#shared.total;
   }
 
   /** Maximum number of concurrent runs at present. */
@@ -72,10 +76,12 @@ export class ConcurrencyLimiter {
     return Math.floor(this.#limit);
   }
 
-  /** Whether a key with the priority `critical` or `urgent` is ready to run. */
+  /** Whether a key with the priority `critical` or `urgent` waits for the shared capacity. */
   get hasUrgentKeys(): boolean {
     return URGENT_PRIORITIES.some((priority) =>
-      this.#queues.some((queue) => queue.nextGroup(priority, () => true) !== undefined),
+      this.#queues.some(
+        (queue) => !queue.hasOwnCapacity && queue.nextGroup(priority, () => true) !== undefined,
+      ),
     );
   }
 
@@ -90,9 +96,9 @@ export class ConcurrencyLimiter {
 
   /** Starts ready keys up to the limit. Must be called when a key may have become ready. */
   startReady(): void {
-    while (this.#runCount < this.limit && this.#startsThisTurn < this.#maxStartsPerTurn) {
+    while (this.#shared.total < this.limit && this.#startsThisTurn < this.#maxStartsPerTurn) {
       const ready = PRIORITIES.filter((priority) =>
-        this.#queues.some((queue) => queue.nextGroup(priority, this.#hasCapacity) !== undefined),
+        this.#queues.some((queue) => this.#nextGroup(queue, priority) !== undefined),
       );
       const isLowerTurn = ready.length > 1 && this.#highestInARow >= MAX_RUNS_IN_A_ROW;
       if (isLowerTurn) this.#lowerRuns += 1;
@@ -113,14 +119,20 @@ export class ConcurrencyLimiter {
     this.#limit = Math.min(this.#maxRuns, this.#limit + 1 / this.#limit);
   }
 
-  readonly #hasCapacity = (group: string): boolean =>
-    (this.#runsByGroup.get(group) ?? 0) < this.limit - this.#runCount;
+  #nextGroup(queue: LimitedQueue, priority: Priority): string | undefined {
+    return queue.nextGroup(priority, queue.hasOwnCapacity ? this.#hasBothCapacities : this.#hasCapacity);
+  }
+
+  readonly #hasCapacity = (group: string): boolean => this.#shared.hasCapacity(group, this.limit);
+
+  readonly #hasBothCapacities = (group: string): boolean =>
+    this.#hasCapacity(group) && this.#separate.hasCapacity(group, this.limit);
 
   #startNext(priority: Priority): void {
     for (;;) {
       this.#lastQueue = (this.#lastQueue + 1) % this.#queues.length;
       const queue = this.#queues[this.#lastQueue]!;
-      const group = queue.nextGroup(priority, this.#hasCapacity);
+      const group = this.#nextGroup(queue, priority);
       if (group === undefined) continue;
       void this.#run(queue, priority, group);
       return;
@@ -130,11 +142,12 @@ export class ConcurrencyLimiter {
   async #run(queue: LimitedQueue, priority: Priority, group: string): Promise<void> {
     if (this.#startsThisTurn === 0) void nextTurn().then(() => this.#endTurn());
     this.#startsThisTurn += 1;
-    this.#count(group, 1);
+    const counts = queue.hasOwnCapacity ? this.#separate : this.#shared;
+    counts.add(group, 1);
     try {
       await queue.start(priority, group);
     } finally {
-      this.#count(group, -1);
+      counts.add(group, -1);
       this.startReady();
     }
   }
@@ -144,9 +157,19 @@ export class ConcurrencyLimiter {
     this.#startsThisTurn = 0;
     if (wasLimited) this.startReady();
   }
+}
 
-  #count(group: string, change: 1 | -1): void {
-    this.#runCount += change;
+/** Counts the active runs of each group. */
+class RunCounts {
+  total = 0;
+  readonly #runsByGroup = new Map<string, number>();
+
+  hasCapacity(group: string, limit: number): boolean {
+    return (this.#runsByGroup.get(group) ?? 0) < limit - this.total;
+  }
+
+  add(group: string, change: 1 | -1): void {
+    this.total += change;
     const count = (this.#runsByGroup.get(group) ?? 0) + change;
     if (count > 0) this.#runsByGroup.set(group, count);
     else this.#runsByGroup.delete(group);

@@ -34,6 +34,8 @@ export interface WritableObject {
 export interface Observed {
   readonly uid: string;
   readonly resourceVersion: string;
+  /** An update sends them again, because it would otherwise remove them. */
+  readonly finalizers?: readonly string[];
 }
 
 interface ObjectWriterOptions {
@@ -272,8 +274,11 @@ export class ObjectWriter {
   }
 }
 
-function withVersion(object: WritableObject, { uid, resourceVersion }: Observed): WritableObject {
-  return { ...object, metadata: { ...object.metadata, uid, resourceVersion } };
+function withVersion(object: WritableObject, { uid, resourceVersion, finalizers }: Observed): WritableObject {
+  return {
+    ...object,
+    metadata: { ...object.metadata, uid, resourceVersion, ...(finalizers && { finalizers }) },
+  };
 }
 
 function idOf(kind: KindRef, key: string): string {

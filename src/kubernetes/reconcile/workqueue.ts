@@ -30,6 +30,8 @@ interface WorkQueueOptions {
   reconcile(key: string, signal: AbortSignal, priority: Priority): Promise<ReconcileResult>;
   /** Shared by all queues that write to one API server. */
   readonly limiter: ConcurrencyLimiter;
+  /** Whether slow runs of this queue must not delay other queues: see {@link ConcurrencyLimiter}. */
+  readonly hasOwnCapacity?: boolean;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
@@ -98,6 +100,7 @@ export class WorkQueue implements AsyncDisposable {
     this.#limits = { ...QUEUE_LIMITS, ...options.limits };
     this.#timers = new Timers(options.clock, (due) => this.#onDue(due), "now");
     this.#removeFromLimiter = options.limiter.add({
+      hasOwnCapacity: options.hasOwnCapacity === true,
       nextGroup: (priority, hasCapacity) => this.#ready[priority].nextGroup(hasCapacity),
       start: (priority, group) => this.#start(priority, group),
     });

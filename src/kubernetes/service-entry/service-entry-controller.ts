@@ -57,7 +57,7 @@ export class ServiceEntryController {
       if (service !== undefined) this.queue.add(service);
     });
     informers.imports.onChange((key, next) => {
-      if (next === undefined && isServiceName(key)) this.queue.add(key);
+      if ((next === undefined || next.meta.deleting) && isServiceName(key)) this.queue.add(key);
     });
   }
 
@@ -134,7 +134,8 @@ export class ServiceEntryController {
     const imported = this.#context.resolver.table.get(service);
     // Keep the ServiceEntries while the ServiceImport exists. After a restart, the service may be missing only because the
     // exporting cluster has not synced yet.
-    if (imported === undefined && informers.imports.get(service)?.isManaged) return undefined;
+    const written = informers.imports.get(service);
+    if (imported === undefined && written?.isManaged && !written.meta.deleting) return undefined;
     const specs = imported && serviceEntrySpecs(imported, cluster, this.#dnsZone);
     if (specs === undefined || specs.size === 0) {
       await this.#remove(found, outcome, signal);
@@ -171,7 +172,7 @@ export class ServiceEntryController {
       outcome.retryStale(`ServiceEntry ${key}`);
       return;
     }
-    if (found?.meta.deleting || found?.isManaged === false) return;
+    if (found?.isManaged === false) return;
     const isSame = found?.specDigest === digestOf(spec) && found.meta.owners[0]?.uid === owner.uid;
     if (isSame && writer.generated.isAppliedTo(found.meta)) return;
     const metadata = {
@@ -185,19 +186,32 @@ export class ServiceEntryController {
     outcome.add(`ServiceEntry ${key}`, result);
   }
 
-  /** Deletes the given ServiceEntries, except those of other controllers. */
+  /** Deletes the given ServiceEntries, except those of other controllers. One that a finalizer holds keeps only its host. */
   async #remove(
     entries: readonly ServiceEntryObject[],
     outcome: ReconcileOutcome,
     signal: AbortSignal,
   ): Promise<void> {
-    for (const { meta, isManaged } of entries) {
-      if (!isManaged || meta.deleting) continue;
+    const { writer } = this.#context;
+    for (const { meta, isManaged, specDigest } of entries) {
+      const { namespace, name, labels, annotations, deleting } = meta;
+      const spec = {
+        hosts: [`${serviceInEntryName(name)}.${namespace}.svc.${this.#dnsZone}`],
+        resolution: "STATIC",
+      };
       const key = keyOf(meta);
-      outcome.addUnlessGone(
-        `ServiceEntry ${key}`,
-        await this.#context.writer.remove(SERVICE_ENTRIES, key, meta, signal),
-      );
+      const isEmptied =
+        specDigest === digestOf(spec) || !writer.cacheHasOwnWrites(SERVICE_ENTRIES, key, meta);
+      if (!isManaged || (deleting && isEmptied)) continue;
+      const result = await (deleting
+        ? writer.replace(
+            SERVICE_ENTRIES,
+            { metadata: { namespace, name, labels, annotations }, spec },
+            meta,
+            signal,
+          )
+        : writer.remove(SERVICE_ENTRIES, key, meta, signal));
+      outcome.addUnlessGone(`ServiceEntry ${key}`, result);
     }
   }
 }

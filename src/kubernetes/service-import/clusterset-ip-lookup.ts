@@ -3,8 +3,8 @@ import type { Informers } from "../informer/informers.ts";
 import { SERVICES } from "../objects/resources.ts";
 import type { ServiceImportObject, ServiceObject } from "../objects/types.ts";
 import type { ObjectWriter } from "../reconcile/object-writer.ts";
-import { addressesOfAllFamilies } from "./derived-object.ts";
-import { derivedKey, importOf, isOurs } from "./derived-service.ts";
+import { addressesOfAllFamilies, isOurs } from "./derived-object.ts";
+import { derivedKey, importOf } from "./derived-service.ts";
 import { ipsOfImport } from "./import-object.ts";
 
 /** Looks up ClusterSet IPs. They are the ClusterIPs of the derived Service, which the daemon creates for each ServiceImport. */

@@ -1,6 +1,6 @@
 import type { Metadata } from "../../model/metadata.ts";
 import { familyOf } from "../../model/network/address.ts";
-import type { Port } from "../../model/record.ts";
+import type { IpFamily, Port } from "../../model/record.ts";
 import {
   ISTIO_EXPORT_ANNOTATION,
   LEFT_OUT_ANNOTATION,
@@ -11,9 +11,10 @@ import {
 } from "../../model/well-known-labels.ts";
 import type { DesiredService, LocalTarget } from "../../resolve/outputs/desired-import-and-service.ts";
 import type { JsonObject, StringMap } from "../../text/json.ts";
-import { fields, isSameJson, omit, pick } from "../../text/json.ts";
+import { fields, isSameJson, omit, pick, timeMs } from "../../text/json.ts";
 import type { ServiceObject } from "../objects/types.ts";
 import type { WritableObject } from "../reconcile/object-writer.ts";
+import { type AdmissionDefaults, withDefaults } from "./admission-defaults.ts";
 import { portJson } from "./import-object.ts";
 
 /**
@@ -56,7 +57,10 @@ export interface DerivedOptions {
   /** The addresses to request if the Service has none. */
   readonly clusterIps?: readonly string[];
   /** A value of `trafficDistribution` that this API server refuses. */
-  readonly refusedDistribution?: string;
+  readonly refusedDistribution?: string | undefined;
+  /** A second IP family to request for an existing Service. */
+  readonly addedFamily?: IpFamily | undefined;
+  readonly defaults?: AdmissionDefaults | undefined;
 }
 
 /**
@@ -117,6 +121,17 @@ export function unusedObject(observed: ServiceObject, since: string): WritableOb
   };
 }
 
+/** Returns when a Service was marked as unused. Ignores a time in the future, which was written before the clock was set back. */
+export function unusedSinceMs({ meta }: ServiceObject, nowMs: number): number | undefined {
+  const sinceMs = timeMs(meta.annotations[UNUSED_SINCE_ANNOTATION]);
+  return sinceMs !== undefined && sinceMs <= nowMs ? sinceMs : undefined;
+}
+
+/** Whether Causeway wrote a Service: it has Causeway's label or, if the label was removed, the IPs of the ServiceImport. */
+export function isOurs({ isManaged, clusterIps }: ServiceObject, importIps: readonly string[]): boolean {
+  return isManaged || (importIps.length > 0 && importIps.every((ip) => clusterIps.includes(ip)));
+}
+
 function derivedMetadata(
   desired: DesiredService,
   observed: ServiceObject | undefined,
@@ -139,16 +154,19 @@ function derivedMetadata(
   };
 }
 
-function derivedSpec(
+/** The fields of `spec` that the daemon writes. */
+export function derivedSpec(
   desired: DesiredService,
   observed: ServiceObject | undefined,
   options: DerivedOptions,
 ): JsonObject {
   const { sessionAffinityTimeoutSeconds: timeoutSeconds, trafficDistribution, target } = desired;
   const isDistributed = trafficDistribution !== undefined && leftOutValue(desired, options) === undefined;
-  return {
+  const spec = {
     type: "ClusterIP",
     ...allocatedFields(observed, options.clusterIps ?? []),
+    ...(observed &&
+      options.addedFamily && { ipFamilies: [...new Set([...observed.ipFamilies, options.addedFamily])] }),
     // `targetPort` has no effect without a selector. It is written because the API server would add it.
     ports: desired.ports.map((port) => ({ ...portJson(port), targetPort: targetPort(port, target) })),
     ...(target === undefined ? {} : { selector: target.selector }),
@@ -158,6 +176,7 @@ function derivedSpec(
     internalTrafficPolicy: desired.internalTrafficPolicy,
     ...(isDistributed ? { trafficDistribution } : {}),
   };
+  return withDefaults(spec, observed?.spec, options.defaults);
 }
 
 /** `targetPort` for ports that only other clusters export. No pod has a port with this name, so no local pod gets the traffic. */

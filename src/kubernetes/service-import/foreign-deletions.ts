@@ -1,7 +1,10 @@
 import { isRecent } from "../../model/member.ts";
 import { isServiceName, namespaceOf, type ServiceName } from "../../model/names.ts";
 import type { ClusterWarning } from "../../problems/facts.ts";
+import { listText } from "../../text/printable.ts";
+import type { Informer } from "../informer/informer.ts";
 import { ownerOf } from "../informer/slice-owner.ts";
+import { keyOf } from "../objects/resources.ts";
 import type { ObjectMeta } from "../objects/types.ts";
 import type { ControllerContext } from "../reconcile/controller-context.ts";
 import { importOf } from "./derived-service.ts";
@@ -12,6 +15,13 @@ import { importOf } from "./derived-service.ts";
  */
 const NAMESPACE_DELAY_MS = 1_000;
 const MAX_REPORTED = 20;
+const MAX_FINALIZERS = 3;
+
+interface HeldObject {
+  readonly service: ServiceName;
+  readonly kind: string;
+  readonly meta: ObjectMeta;
+}
 
 interface Deletion {
   /** Kind and name of the deleted object. */
@@ -21,29 +31,60 @@ interface Deletion {
 
 /**
  * Reports when another client deletes an object of an import. The controller restores the object, so without this report the
- * cause of a short outage would be invisible.
+ * cause of a short outage would be invisible. It also reports the deleted objects that a finalizer holds.
  */
 export class ForeignDeletions {
   readonly #context: ControllerContext;
   readonly #last = new Map<ServiceName, Deletion>();
+  /** By uid. */
+  readonly #held = new Map<string, HeldObject>();
 
   constructor(context: ControllerContext) {
     this.#context = context;
     const { imports, services, slices } = context.informers;
-    imports.onChange((key, next, previous) => {
-      if (!next && previous?.isManaged) void this.#check(key, "ServiceImport", previous.meta);
-    });
-    services.onChange((_key, next, previous) => {
-      if (!next && previous?.isManaged) void this.#check(importOf(previous), "Service", previous.meta);
-    });
-    slices.onChange((_key, next, previous) => {
-      if (next || !previous?.isManaged) return;
-      const owner = ownerOf(previous);
-      if (owner.kind === "import") void this.#check(owner.key, "EndpointSlice", previous.meta);
+    this.#watch("ServiceImport", imports, ({ meta }) => keyOf(meta));
+    this.#watch("Service", services, importOf);
+    this.#watch("EndpointSlice", slices, (slice) => {
+      const owner = ownerOf(slice);
+      return owner.kind === "import" ? owner.key : undefined;
     });
   }
 
   warnings(): readonly ClusterWarning[] {
+    return [...this.#heldWarnings(), ...this.#deletionWarnings()];
+  }
+
+  #watch<T extends { readonly meta: ObjectMeta; readonly isManaged: boolean }>(
+    kind: string,
+    informer: Informer<T>,
+    serviceOf: (object: T) => string | undefined,
+  ): void {
+    const recordIfHeld = (object: T): void => {
+      const { meta, isManaged } = object;
+      const service = isManaged && meta.deleting ? serviceOf(object) : undefined;
+      if (service !== undefined && isServiceName(service)) this.#held.set(meta.uid, { service, kind, meta });
+    };
+    for (const object of informer.values()) recordIfHeld(object);
+    informer.onChange((_key, next, previous) => {
+      if (previous !== undefined) this.#held.delete(previous.meta.uid);
+      if (next !== undefined) recordIfHeld(next);
+      else if (previous?.isManaged) void this.#check(serviceOf(previous), kind, previous.meta);
+    });
+  }
+
+  #heldWarnings(): Iterable<ClusterWarning> {
+    return this.#held
+      .values()
+      .filter(({ service, meta }) => this.#isImported(service) && !this.#context.writer.hasDeleted(meta.uid))
+      .take(MAX_REPORTED)
+      .map(({ service, kind, meta }) => ({
+        reason: "ObjectDeleted",
+        object: service,
+        message: `${kind} ${meta.name} is deleted, and the finalizer ${listText(meta.finalizers ?? [], MAX_FINALIZERS)} holds it. The daemon keeps it up to date, and creates it again once it is gone`,
+      }));
+  }
+
+  #deletionWarnings(): readonly ClusterWarning[] {
     const nowMs = this.#context.clock.wall();
     return [...this.#last]
       .filter(([service, { atMs }]) => isRecent(atMs, nowMs) && this.#isImported(service))

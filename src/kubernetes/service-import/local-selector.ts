@@ -1,9 +1,11 @@
 import { hasPolicy } from "../../model/failover.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import type { ServiceName } from "../../model/names.ts";
+import { primaryOf } from "../../model/term.ts";
 import { NO_SELECTOR_ANNOTATION, OWN_ENDPOINTS_LABEL } from "../../model/well-known-labels.ts";
 import type { DesiredService } from "../../resolve/outputs/desired-import-and-service.ts";
 import { isIgnored, isRead, Pauses } from "../endpoint-slice/endpoint-moves.ts";
+import { removeSlice } from "../endpoint-slice/remove-slice.ts";
 import type { ReturningEndpoints } from "../endpoint-slice/returning-endpoints.ts";
 import { sourceOf } from "../endpoint-slice/write-slices.ts";
 import { isBuiltIn } from "../informer/slice-owner.ts";
@@ -27,6 +29,8 @@ const SUSPENDED_REASON = "The EndpointSlices that Kubernetes wrote for the selec
 const NO_SELECTOR_REASON = "The exported Service has no selector";
 const POLICY_REASON =
   "The policy does not always use all ready pods of this cluster, for example because of minReady, a weight, a drain or a hold";
+const PRIMARY_REASON = "The service has a primary, and a promotion must not wait for a write of this Service";
+const DELETED_REASON = "Kubernetes creates no EndpointSlices for a deleted Service";
 const USES_ALL_REASON =
   "With publishNotReadyAddresses, OVN-Kubernetes would also use reserves and failed clusters";
 
@@ -62,6 +66,7 @@ export class LocalSelector {
     if (target === undefined) {
       this.forget(service);
       if (exported === undefined || !isOwnInFirstTier(imported)) return desired;
+      if (primaryOf(imported.terms?.followed) !== undefined) return withReason(desired, PRIMARY_REASON);
       return withReason(desired, exported.target === undefined ? NO_SELECTOR_REASON : POLICY_REASON);
     }
     const derived = services.get(derivedKey(service));
@@ -73,6 +78,7 @@ export class LocalSelector {
       target.publishNotReadyAddresses && this.#context.local.dataPlane.name === "ovn-kubernetes";
     const reason =
       (usesAll ? USES_ALL_REASON : undefined) ??
+      (derived?.meta.deleting ? DELETED_REASON : undefined) ??
       whyNoSelector(imported, slices) ??
       (this.#isSuspended(service) ? SUSPENDED_REASON : undefined);
     if (reason !== undefined) return withReason(desired, reason);
@@ -119,17 +125,13 @@ export class LocalSelector {
     const derived = informers.services.get(key);
     // While the Service has a selector, Kubernetes would write the slices again. Removing the selector triggers a new reconcile.
     if (derived === undefined || hasSelector(derived)) return;
-    const left = this.builtInSlices(service).filter(({ meta }) => !meta.deleting);
+    const left = this.builtInSlices(service).filter(({ meta }) =>
+      writer.cacheHasOwnWrites(ENDPOINT_SLICES, keyOf(meta), meta),
+    );
     if (left.length === 0) return;
     // Delete the Endpoints object first: the built-in controller would create new slices from it.
     outcome.addUnlessGone(`Endpoints ${key}`, await writer.remove(ENDPOINTS, key, undefined, signal));
-    for (const { meta } of left) {
-      const sliceKey = keyOf(meta);
-      outcome.addUnlessGone(
-        `EndpointSlice ${sliceKey}`,
-        await writer.remove(ENDPOINT_SLICES, sliceKey, meta, signal),
-      );
-    }
+    for (const slice of left) await removeSlice(slice, writer, outcome, signal);
   }
 
   forget(service: ServiceName): void {

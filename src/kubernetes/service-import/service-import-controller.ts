@@ -14,7 +14,7 @@ import { ReturningEndpoints } from "../endpoint-slice/returning-endpoints.ts";
 import { sourceOf } from "../endpoint-slice/write-slices.ts";
 import { isOfSelectedPods, ownerOf } from "../informer/slice-owner.ts";
 import { isCopiedService } from "../objects/copies.ts";
-import { apiVersionOf, keyOf, resourceName, SERVICE_IMPORTS, SERVICES } from "../objects/resources.ts";
+import { apiVersionOf, keyOf, resourceName, SERVICE_IMPORTS } from "../objects/resources.ts";
 import type {
   ClusterSetMemberObject,
   EndpointSliceObject,
@@ -27,7 +27,7 @@ import { DONE, ReconcileOutcome, type ReconcileResult } from "../reconcile/recon
 import { WorkQueue } from "../reconcile/workqueue.ts";
 import type { ClusterSetIps } from "./clusterset-ip-lookup.ts";
 import { isSelecting, refusedDistributionOf } from "./derived-object.ts";
-import { DerivedServices, derivedKey, importOf, isDerivedName } from "./derived-service.ts";
+import { DerivedServices, importOf, isDerivedName } from "./derived-service.ts";
 import { ForeignDeletions } from "./foreign-deletions.ts";
 import { type ImportError, ImportErrors, nameConflict, refusedWrite } from "./import-errors.ts";
 import { ipsOfImport } from "./import-object.ts";
@@ -49,6 +49,7 @@ const POSTPONE_MS = 100;
 /** Writes the ServiceImport, the EndpointSlices and the derived Service (which holds the ClusterIPs) of each imported service. */
 export class ServiceImportController {
   readonly queue: WorkQueue;
+  readonly derived: DerivedServices;
   readonly errors: ImportErrors;
   readonly deletions: ForeignDeletions;
   readonly sliceCheck: SliceCheck;
@@ -56,7 +57,6 @@ export class ServiceImportController {
   readonly #members: RetainedObjects<ClusterSetMemberObject>;
   readonly #clusterSetIps: ClusterSetIps;
   readonly #imports: ServiceImportWriter;
-  readonly #derived: DerivedServices;
   readonly #selector: LocalSelector;
   readonly #slices: ImportSlices;
 
@@ -77,7 +77,7 @@ export class ServiceImportController {
     this.deletions = new ForeignDeletions(context);
     this.sliceCheck = new SliceCheck(context, this.queue);
     this.#imports = new ServiceImportWriter(context, this.queue);
-    this.#derived = new DerivedServices(context, clusterSetIps, this.queue);
+    this.derived = new DerivedServices(context, clusterSetIps, this.queue);
     const returning = new ReturningEndpoints(context.informers.crds, new Pauses(context.clock, this.queue));
     this.#selector = new LocalSelector(context, returning, this.queue);
     this.#slices = new ImportSlices(context, this.#selector, returning, this.queue);
@@ -108,7 +108,9 @@ export class ServiceImportController {
 
   /** Whether a service has no ServiceImport only because other writes come first. */
   isQueued(service: ServiceName): boolean {
-    return this.#context.informers.imports.get(service) === undefined && this.queue.isAwaitingTurn(service);
+    if (this.#context.informers.imports.get(service) !== undefined) return false;
+    const pending = this.derived.pendingWrite(service);
+    return pending === undefined ? this.queue.isAwaitingTurn(service) : !pending.hasFailed;
   }
 
   #watch(): void {
@@ -127,6 +129,7 @@ export class ServiceImportController {
         if (slice !== undefined) this.#sliceChanged(slice, next === undefined);
     });
     namespaces.onChange((namespace) => this.enqueueAll((service) => namespaceOf(service) === namespace));
+    this.derived.families.onDualStack = () => this.enqueueAll();
     this.#context.local.dataPlane.onChange(() => this.enqueueAll());
   }
 
@@ -181,11 +184,11 @@ export class ServiceImportController {
   ): Promise<ReconcileResult> {
     const startMs = this.#context.clock.now();
     this.sliceCheck.reconciling(service);
-    const isHurried = URGENT_PRIORITIES.includes(priority) && this.#context.limiter.hasUrgentKeys;
-    const result = await this.#reconcile(service, signal, isHurried);
+    const result = await this.#reconcile(service, signal, priority);
     const imported = this.#context.resolver.table.get(service);
     const awaitsAddress = imported?.namespaceExists && imported.problem?.reason === "Pending";
-    if (result.kind === "done" && !awaitsAddress) this.#context.changes?.reconciled(service, startMs);
+    const isWritten = result.kind === "done" && this.derived.pendingWrite(service) === undefined;
+    if (isWritten && !awaitsAddress) this.#context.changes?.reconciled(service, startMs);
     return result;
   }
 
@@ -197,17 +200,18 @@ export class ServiceImportController {
     });
   }
 
-  async #reconcile(service: ServiceName, signal: AbortSignal, isHurried: boolean): Promise<ReconcileResult> {
+  async #reconcile(service: ServiceName, signal: AbortSignal, priority: Priority): Promise<ReconcileResult> {
     const namespace = this.#context.local.namespaceState(namespaceOf(service));
     // Nothing can be created in a terminating namespace, and Kubernetes deletes what is in it.
     const isUsable = namespace !== "absent" && namespace !== "terminating";
     const imported = isUsable ? this.#context.resolver.table.get(service) : undefined;
     if (imported?.type !== "ClusterSetIP") this.#clusterSetIps.forget(service);
+    if (!isUsable || !this.#context.isLeader()) this.derived.forget(service);
     if (!this.#context.isLeader()) {
       this.errors.clear(service);
       return DONE;
     }
-    if (imported !== undefined) return this.#reconcileImport(imported, signal, isHurried);
+    if (imported !== undefined) return this.#reconcileImport(imported, signal, priority);
     this.errors.clear(service);
     this.#selector.forget(service);
     this.#slices.forget(service);
@@ -215,11 +219,10 @@ export class ServiceImportController {
     return isUsable ? this.#remove(service, signal) : DONE;
   }
 
-  /** @param isHurried whether other services wait for urgent writes. The ServiceImport moves no traffic, and is then written later */
   async #reconcileImport(
     imported: ImportedService,
     signal: AbortSignal,
-    isHurried: boolean,
+    priority: Priority,
   ): Promise<ReconcileResult> {
     const { service } = imported;
     const schema = await this.#context.crds.schemaOf(SERVICE_IMPORTS);
@@ -229,55 +232,50 @@ export class ServiceImportController {
     const wanted = desiredService(imported);
     const result = await (wanted === undefined
       ? this.#reconcileHeadless(run)
-      : this.#reconcileClusterSetIp(run, this.#selector.apply(wanted, imported), isHurried));
+      : this.#reconcileClusterSetIp(run, this.#selector.apply(wanted, imported), priority));
     const foreign = found?.isManaged === false ? foreignImport(service) : undefined;
-    const refused = outcome.refusal && refusedWrite(outcome.refusal);
+    const refusal = this.derived.pendingWrite(service)?.refusal ?? outcome.refusal;
+    const refused = refusal && refusedWrite(refusal);
     const error = this.errors.update(service, foreign ?? result.conflict ?? refused);
     if (foreign !== undefined && found !== undefined) this.#context.events.importFailed(found, foreign);
     if (result.written !== undefined) await this.#imports.writeStatus(run, result.written, error);
     return outcome.toResult();
   }
 
-  /** Writes the derived Service first, because this allocates the addresses, then the EndpointSlices, then the ServiceImport. */
+  /**
+   * Requests the write of the derived Service, and writes the EndpointSlices and then the ServiceImport. They wait only for the
+   * creation of the Service, which owns the slices and allocates the addresses.
+   */
   async #reconcileClusterSetIp(
     run: ImportRun,
     wanted: DesiredService,
-    isHurried: boolean,
+    priority: Priority,
   ): Promise<ImportResult> {
-    const { imported, outcome, signal } = run;
+    const { imported } = run;
     const { service } = imported;
-    const renamed = this.#findRenamed(imported);
-    if (renamed !== undefined) {
-      const { isReadyForNewPortNames, conflict } = await this.#slices.reconcile(
-        run,
-        parentOf(renamed, wanted),
-      );
-      if (!isReadyForNewPortNames) return { written: await this.#imports.write(run), conflict };
-    }
-    const formerIps = this.#clusterSetIps.former(service);
-    const result = await this.#derived.ensure(service, wanted, formerIps, outcome, signal);
-    if (result.kind === "foreign") {
+    const derived = this.derived.find(service);
+    if (derived === "foreign") {
+      this.derived.cancelWrite(service);
       const message = `Service ${wanted.name} belongs to another controller, and this import needs its name: delete it`;
       return { written: await this.#imports.write(run), conflict: nameConflict(message) };
     }
-    if (result.kind === "missing") return { written: await this.#imports.write(run) };
-    const { conflict } = await this.#slices.reconcile(run, parentOf(result.derived, wanted));
-    if (!isHurried && hasAddressesOf(imported, result.derived))
+    if (derived === undefined) {
+      this.derived.ensure(imported, wanted, priority);
+      const hasFailed = this.derived.pendingWrite(service)?.hasFailed;
+      return { written: hasFailed ? await this.#imports.write(run) : undefined };
+    }
+    // The ServiceImport moves no traffic, so it is written later if other services wait for urgent writes.
+    const isHurried = URGENT_PRIORITIES.includes(priority) && this.#context.limiter.hasUrgentKeys;
+    // kube-proxy finds endpoints by port name, so the slices get both names of a renamed port before the Service changes.
+    const isRenamed = formerNames(derived.ports, imported.ports).size > 0;
+    if (!isRenamed) this.derived.ensure(imported, wanted, priority);
+    const { conflict, isReadyForNewPortNames } = await this.#slices.reconcile(run, parentOf(derived, wanted));
+    if (isRenamed && isReadyForNewPortNames) this.derived.ensure(imported, wanted, priority);
+    else if (isRenamed) this.derived.cancelWrite(service);
+    if (!isHurried && hasAddressesOf(imported, derived))
       return { written: await this.#imports.write(run), conflict };
     this.queue.add(service, { afterMs: POSTPONE_MS });
     return { written: undefined, conflict };
-  }
-
-  /**
-   * Returns the derived Service if its ports have to be renamed. kube-proxy finds endpoints by port name, so the EndpointSlices
-   * get both port names before the Service gets the new names.
-   */
-  #findRenamed({ service, ports }: ImportedService): ServiceObject | undefined {
-    const { informers, writer } = this.#context;
-    const key = derivedKey(service);
-    const found = informers.services.get(key);
-    const isRenamed = found?.isManaged === true && formerNames(found.ports, ports).size > 0;
-    return isRenamed && writer.cacheHasOwnWrites(SERVICES, key, found.meta) ? found : undefined;
   }
 
   async #reconcileHeadless(run: ImportRun): Promise<ImportResult> {
@@ -285,7 +283,7 @@ export class ServiceImportController {
     const written = await this.#imports.write(run);
     // The ServiceImport owns the slices: without an owner, nothing would delete them.
     const slices = written && (await this.#slices.reconcile(run, this.#parentOf(written)));
-    await this.#derived.retire(imported.service, false, outcome, signal);
+    this.derived.retire(imported.service, false);
     await this.#selector.removeBuiltInSlices(imported.service, outcome, signal);
     return { written, conflict: slices?.conflict };
   }
@@ -299,14 +297,15 @@ export class ServiceImportController {
   async #remove(service: ServiceName, signal: AbortSignal): Promise<ReconcileResult> {
     const outcome = this.#createOutcome(service);
     const isAllowed = this.#mayRemove(service);
-    await this.#derived.removeCopy(service, outcome, signal);
+    this.derived.removeCopy(service);
+    if (!isAllowed) this.derived.cancelWrite(service);
     await this.#slices.remove(service, outcome, signal);
     if (!isAllowed) return outcome.toResult();
     await this.#imports.remove(service, outcome, signal);
     // If a cluster still exports the service, keep its address: the import may have ended only because a grant (`spec.grants` of
     // a ClusterSetMember) was removed by mistake.
     const isExported = this.#context.store.statesOf(service).length > 0;
-    await this.#derived.retire(service, isExported, outcome, signal);
+    this.derived.retire(service, isExported);
     await this.#selector.removeBuiltInSlices(service, outcome, signal);
     return outcome.toResult();
   }

@@ -3,6 +3,7 @@ import type { ServiceName } from "../../model/names.ts";
 import { desiredImport } from "../../resolve/outputs/desired-import-and-service.ts";
 import { importedEndpointsCondition } from "../../resolve/report/endpoints-condition.ts";
 import { partsOf, routesOf } from "../../resolve/traffic/routes.ts";
+import { items } from "../../text/json.ts";
 import type { KindSchema } from "../informer/crds.ts";
 import {
   type DesiredCondition,
@@ -70,8 +71,7 @@ export class ServiceImportWriter {
   }: ImportRun): Promise<ServiceImportObject | undefined> {
     const { informers, writer } = this.#context;
     const { service } = imported;
-    if (informers.imports.state !== "synced" || found?.isManaged === false || found?.meta.deleting)
-      return undefined;
+    if (informers.imports.state !== "synced" || found?.isManaged === false) return undefined;
     if (!writer.cacheHasOwnWrites(SERVICE_IMPORTS, service, found?.meta)) {
       outcome.retryStale(`ServiceImport ${service}`);
       return undefined;
@@ -132,13 +132,25 @@ export class ServiceImportWriter {
     if (error !== undefined && isNew) events.importFailed(existing, error);
   }
 
+  /** Deletes a ServiceImport. While a finalizer holds it, it has no clusters, ports or addresses, and is not ready. */
   async remove(service: ServiceName, outcome: ReconcileOutcome, signal: AbortSignal): Promise<void> {
+    const { writer } = this.#context;
     const found = this.find(service);
-    if (!found?.isManaged || found.meta.deleting) return;
-    outcome.addUnlessGone(
-      `ServiceImport ${service}`,
-      await this.#context.writer.remove(SERVICE_IMPORTS, service, found.meta, signal),
-    );
+    if (!found?.isManaged) return;
+    const { meta, spec, status } = found;
+    const { namespace, name, labels, annotations } = meta;
+    const emptied = {
+      metadata: { namespace, name, labels, annotations },
+      spec: { type: spec.type, ports: [] },
+      status: {},
+    };
+    const object = `ServiceImport ${service}`;
+    if (!meta.deleting)
+      outcome.addUnlessGone(object, await writer.remove(SERVICE_IMPORTS, service, meta, signal));
+    else if (status.clusters.length > 0)
+      outcome.addUnlessGone(object, await writer.replaceStatus(SERVICE_IMPORTS, emptied, meta, signal));
+    else if (items(spec.ports).length + items(spec.ips).length > 0)
+      outcome.addUnlessGone(object, await writer.replace(SERVICE_IMPORTS, emptied, meta, signal));
   }
 
   forget(service: ServiceName): void {

@@ -26,6 +26,8 @@ interface SelectionContext extends EffectivePolicy, PlanContext, SampleContext {
   readonly type: ServiceType;
   /** Whether the last ready pod in this cluster has failed, and none is ready yet. */
   readonly haveOwnPodsFailed?: boolean;
+  /** A service with a primary gets no selector, so that a promotion writes only EndpointSlices. */
+  readonly hasPrimary?: boolean;
 }
 
 /** The name of a service with a ClusterSet IP, as outside clients resolve it, has only the addresses that get traffic. */
@@ -132,6 +134,7 @@ function describeFailover(
     .map(({ plan, route }) => (context.isNodeLocal ? routeWithinNode(route, plan.clusters[ownAt]) : route));
   const keepsOwn =
     own !== undefined &&
+    context.hasPrimary !== true &&
     prefersOwn(own, candidates, context) &&
     !routes.some((route) => avoidsOwn(route, own, context));
   return { source, rules, passedOver, routes, keepsOwn };

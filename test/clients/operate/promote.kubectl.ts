@@ -235,6 +235,50 @@ test("promote changes the primary although a context does not answer, and names 
   );
 });
 
+test("drain, status, explain and a first promotion report a refused write that keeps local pods in use", async () => {
+  await expectCommand(`promote shop/cart --clear ${CONTEXTS}`, 0);
+  const metadata = { name: "local" };
+  const policy = {
+    apiVersion: "causeway.dev/v1alpha1",
+    kind: "FailoverPolicy",
+    metadata,
+    spec: { targetRef: { name: "cart" } },
+  };
+  await kubectl.ok("--context east -n shop create -f -", [], { input: JSON.stringify(policy) });
+  await eventually(async () =>
+    assert.match(
+      await kubectl.ok("--context east -n shop get services -l causeway.dev/own-endpoints"),
+      /derived/,
+    ),
+  );
+  {
+    using _ = east.api.faults.add(
+      { resource: "services", verbs: ["update"] },
+      { kind: "deny", webhook: "policy.example.com", message: "not now" },
+    );
+    await expectCommand(
+      `drain east --force ${CONTEXTS}`,
+      1,
+      /! east: east is drained, but still gets new connections for shop\/cart.*not now/,
+      /✓ west/,
+    );
+    for (const command of ["status", "explain shop/cart"])
+      await expectCommand(
+        `${command} --context east`,
+        2,
+        /drained pods of east still get new connections.*not now/s,
+      );
+    await kubectl.ok(`--context east patch clustersetmember east --type merge -p {"spec":{"drain":null}}`);
+    await expectCommand(
+      `promote shop/cart --to west --force --timeout 5s ${CONTEXTS}`,
+      1,
+      /! east: not confirmed: .*not now/,
+    );
+  }
+  await kubectl.ok("--context east -n shop delete failoverpolicy local");
+  await awaitCommand(`promote shop/cart --to east ${CONTEXTS}`, 0);
+});
+
 for (const release of RELEASES_WITHOUT_TERMS)
   test(`version ${release} needs --force, uses all exports, and relays terms`, {
     skip: whyNoRelease(),

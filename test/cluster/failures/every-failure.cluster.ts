@@ -28,6 +28,7 @@ import {
 } from "./staged/service-cases.ts";
 import { type Case, type Group, Stage } from "./staged/stage.ts";
 import { STALE_CASES } from "./staged/stale-cases.ts";
+import { DEAD_WEBHOOK } from "./staged/webhook-case.ts";
 
 /** They run one after the other, because cases that share two cores change each other's times. */
 const STEPS: readonly (Case | Group)[] = [
@@ -36,6 +37,7 @@ const STEPS: readonly (Case | Group)[] = [
   REUSED_SOURCE_PORTS,
   ...NODE_CASES,
   ...OWN_NODE_CASES,
+  DEAD_WEBHOOK,
   DAEMON_OUTAGE,
   ...SERVICE_FAILURES,
   HANGING_PROGRAMS,

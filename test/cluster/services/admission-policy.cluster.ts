@@ -201,28 +201,41 @@ describe("under the admission policy", { ...needsKubernetes("1.30"), concurrency
     assert.doesNotMatch(JSON.stringify((await scene.derived(cluster))?.spec), /NodePort|externalIPs/);
   });
 
-  test("the daemon deletes what Kubernetes has left for a derived Service", async () => {
-    await using scene = await Scene.open([cluster]);
-    const { derived } = await importHello(scene);
-    const policy = { apiVersion: "causeway.dev/v1alpha1", kind: "FailoverPolicy", metadata: { name: HELLO } };
-    const spec = { targetRef: { name: HELLO }, mode: "ActivePassive", tiers: [{ type: "OwnCluster" }] };
-    await cluster.create(scene.path("failoverpolicies"), { ...policy, spec });
-    const countLeft = async () => {
-      const slices = await slicesOf(scene, derived);
-      const endpoints = await cluster.api.find(scene.path("endpoints", derived));
-      return (
-        slices.filter(({ metadata }) => metadata.labels?.[SLICE_MANAGER] !== "causeway.dev").length +
-        Number(!!endpoints)
+  for (const finalizers of [[], ["example.com/backup"]])
+    test(`the daemon ${finalizers[0] ? "empties" : "deletes"} what Kubernetes has left for a derived Service`, async () => {
+      await using scene = await Scene.open([cluster]);
+      const { derived } = await importHello(scene);
+      const policy = {
+        apiVersion: "causeway.dev/v1alpha1",
+        kind: "FailoverPolicy",
+        metadata: { name: HELLO },
+      };
+      const spec = { targetRef: { name: HELLO }, mode: "ActivePassive", tiers: [{ type: "OwnCluster" }] };
+      await cluster.create(scene.path("failoverpolicies"), { ...policy, spec });
+      const countLeft = async () => {
+        const slices = await slicesOf(scene, derived);
+        const endpoints = await cluster.api.find(scene.path("endpoints", derived));
+        return (
+          slices.filter(({ metadata }) => metadata.labels?.[SLICE_MANAGER] !== "causeway.dev").length +
+          Number(!!endpoints)
+        );
+      };
+      await scene.within(
+        WITHIN_MS,
+        "the objects of Kubernetes",
+        async () => (await countLeft()) > 1 || undefined,
       );
-    };
-    await scene.within(
-      WITHIN_MS,
-      "the objects of Kubernetes",
-      async () => (await countLeft()) > 1 || undefined,
-    );
-    await cluster.api.delete(scene.path("failoverpolicies", HELLO));
-    await scene.within(WITHIN_MS, "them to be deleted", async () => (await countLeft()) === 0 || undefined);
-  });
+      const builtIn = (await slicesOf(scene, derived)).find(
+        ({ metadata }) => metadata.labels?.[SLICE_MANAGER] !== "causeway.dev",
+      );
+      const path = scene.path("endpointslices", builtIn!.metadata.name);
+      await cluster.api.merge(path, { metadata: { finalizers } });
+      await cluster.api.delete(scene.path("failoverpolicies", HELLO));
+      await scene.within(WITHIN_MS, "them to be deleted", async () => (await countLeft()) === 0 || undefined);
+      if (finalizers.length === 0) return;
+      assert.deepEqual(endpointsOf([(await cluster.api.find<EndpointSlice>(path))!]), []);
+      await cluster.api.merge(path, { metadata: { finalizers: null } });
+    });
 
   test("a protected namespace gets imports, and attached endpoints only for the Services that it names", async () => {
     await using scene = await Scene.open([cluster], "kube");

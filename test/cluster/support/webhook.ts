@@ -38,9 +38,26 @@ export async function mutateSlices(
 ): Promise<AsyncDisposable> {
   await using parts = new AsyncDisposableStack();
   const webhook = parts.use(
-    await serve(cluster, { allowed: true, patchType: "JSONPatch", patch: btoa(JSON.stringify(patch)) }),
+    await serve(firstNodeOf(cluster), {
+      allowed: true,
+      patchType: "JSONPatch",
+      patch: btoa(JSON.stringify(patch)),
+    }),
   );
   parts.use(await register(cluster, namespace, "mutating", webhook, SLICE_WRITES));
+  return parts.move();
+}
+
+/** Runs a webhook on a node that allows all writes of Services in one namespace, with the default timeout, until disposal. */
+export async function admitServices(
+  cluster: TestCluster,
+  namespace: string,
+  host: Host,
+): Promise<AsyncDisposable> {
+  await using parts = new AsyncDisposableStack();
+  const webhook = parts.use(await serve(host, { allowed: true }));
+  const rule = { apiGroups: [""], operations: ["CREATE", "UPDATE"], resources: ["services"] };
+  parts.use(await register(cluster, namespace, "validating", webhook, rule, 10));
   return parts.move();
 }
 
@@ -50,6 +67,7 @@ async function register(
   kind: "validating" | "mutating",
   { url, caPem }: Pick<Webhook, "url" | "caPem">,
   rule: object,
+  timeoutSeconds = 2,
 ): Promise<AsyncDisposable> {
   const name = `${namespace}.example.com`;
   const configurations = `${API}/${kind}webhookconfigurations`;
@@ -61,7 +79,7 @@ async function register(
         admissionReviewVersions: ["v1"],
         sideEffects: "None",
         failurePolicy: "Fail",
-        timeoutSeconds: 2,
+        timeoutSeconds,
         clientConfig: { url, caBundle: Buffer.from(caPem).toString("base64") },
         namespaceSelector: { matchLabels: { "kubernetes.io/metadata.name": namespace } },
         rules: [{ apiVersions: ["v1"], ...rule }],
@@ -78,14 +96,23 @@ export interface Webhook extends Disposable {
 
 /** Starts a webhook server that denies all requests, where the cluster's API server can reach it. */
 export function startWebhook(cluster: TestCluster, message: string): Promise<Webhook> {
-  return serve(cluster, { allowed: false, status: { code: 403, message } });
+  return serve(firstNodeOf(cluster), { allowed: false, status: { code: 403, message } });
 }
 
-async function serve(cluster: TestCluster, response: object): Promise<Webhook> {
-  const { coreDns: address, nodes } = cluster.facts;
+/** The network namespace of a node, and an address in it. */
+interface Host {
+  readonly namespace: string;
+  readonly address: string;
+}
+
+function firstNodeOf({ facts }: TestCluster): Host {
+  return { namespace: facts.nodes[0]!.namespace, address: facts.coreDns };
+}
+
+async function serve({ address, namespace }: Host, response: object): Promise<Webhook> {
   const authority = await createAuthority("Webhooks");
   const { certificatePem, keyPem } = await authority.issueServer({ hosts: [address] });
-  const server = spawn("ip", ["netns", "exec", nodes[0]!.namespace, process.execPath, PROCESS], {
+  const server = spawn("ip", ["netns", "exec", namespace, process.execPath, PROCESS], {
     env: { ...process.env, CERTIFICATE: certificatePem, KEY: keyPem, RESPONSE: JSON.stringify(response) },
     stdio: ["ignore", "pipe", "inherit"],
   });

@@ -158,6 +158,7 @@ test("Kubernetes.status describes informers, queues and writes", async () => {
       ["publish", 0],
       ["exports", 0],
       ["imports", 0],
+      ["derivedServices", 0],
       ["attachedServices", 0],
       ["members", 0],
       ["properties", 0],

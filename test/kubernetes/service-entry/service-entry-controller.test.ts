@@ -141,3 +141,20 @@ test("ServiceEntryController reports missing permissions, a missing CRD and refu
   assert.equal(await nextWarnings(), "");
   assert.deepEqual(addressesOf(world), ["10.2.0.1"]);
 });
+
+test("a ServiceEntry that a finalizer holds follows the endpoints, and is emptied after the import", async () => {
+  await using world = await importing();
+  world.api.setFinalizers(ENTRIES, KEY, ["example.com/backup"]);
+  world.api.remove(ENTRIES, KEY);
+  await world.settle();
+  world.setExport(makeState(WEST, {}, [makeEndpoint("10.2.0.8")]));
+  await world.settle();
+  assert.deepEqual(addressesOf(world), ["10.2.0.8"]);
+  world.removeExport(WEST, CART);
+  await world.settle();
+  assert.deepEqual(world.api.get(ENTRIES, KEY)?.spec, {
+    hosts: ["cart.shop.svc.clusterset.local"],
+    resolution: "STATIC",
+  });
+  assert.deepEqual(takeWrites(world), ["create", "update", "update"]);
+});

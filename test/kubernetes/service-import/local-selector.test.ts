@@ -167,3 +167,14 @@ test("removeBuiltInSlices deletes the slices of Kubernetes when the import is re
   assert.equal(fields(world.derived?.spec).selector, undefined);
   assert.deepEqual([world.slices(), world.api.get(SLICES, `${DERIVED}-ipv4`)], [[], undefined]);
 });
+
+test("removeBuiltInSlices empties a slice of Kubernetes that a finalizer holds", async () => {
+  await using world = await preferring();
+  list(world, "10.1.0.1", "10.1.0.2");
+  world.api.setFinalizers(SLICES, `${DERIVED}-ipv4`, ["example.com/backup"]);
+  await world.settle(5_000);
+  world.api.remove(POLICIES, "shop/cart");
+  await world.settle(5_000);
+  assert.deepEqual(world.api.get(SLICES, `${DERIVED}-ipv4`)?.endpoints, []);
+  assert.ok(isOursRead(world));
+});

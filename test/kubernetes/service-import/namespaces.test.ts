@@ -47,5 +47,5 @@ test("ServiceImportController does not repeat writes that fail with NamespaceTer
   };
   world.setExport(WEST_CART);
   await world.settle(600_000);
-  assert.equal(world.api.writes.length, 2, "one attempt for the Service and one for the import");
+  assert.equal(world.api.writes.length, 1);
 });

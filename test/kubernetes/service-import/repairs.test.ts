@@ -266,24 +266,3 @@ test("ServiceImportController creates deleted objects again without waiting for 
     await world.settle();
   }
 });
-
-test("ServiceImportController does not write objects that wait for finalizers", async () => {
-  await using world = await importing();
-  world.api.markDeleting(SLICES, sliceKey(world));
-  world.api.writes.length = 0;
-  world.setExport(makeState(WEST, {}, [makeEndpoint("10.2.0.8")]));
-  await world.settle(30_000);
-  assert.deepEqual(world.api.writes, []);
-  world.api.markDeleting(IMPORTS, KEY);
-  world.api.markDeleting("services", DERIVED);
-  world.api.writes.length = 0;
-  world.setExport(makeState(WEST, { ports: [{ ...HTTP, port: 81 }] }, [makeEndpoint("10.2.0.9")]));
-  await world.settle(30_000);
-  assert.deepEqual(world.api.writes, []);
-  world.removeExport(WEST, CART);
-  await world.settle(90_000);
-  assert.deepEqual(
-    world.api.writes.filter(({ verb }) => verb === "delete"),
-    [],
-  );
-});

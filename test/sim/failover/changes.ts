@@ -3,6 +3,7 @@ import type { ClusterId, ServiceName } from "../../../src/model/names.ts";
 import type { Endpoint, EndpointPort, Port } from "../../../src/model/record.ts";
 import { SOURCE_CLUSTER_LABEL } from "../../../src/model/well-known-labels.ts";
 import type { Random } from "../../../src/runtime/random.ts";
+import { hangServiceWrites } from "../../kubernetes/admission.ts";
 import { status } from "../../kubernetes/memory-api.ts";
 import { labelsOf, SLICES } from "../../kubernetes/world.ts";
 import { HTTP, makeEndpoint, makeState } from "../../resolve/builders.ts";
@@ -35,13 +36,19 @@ const EXTERNAL_ADDRESSES = {
   ports: [HTTP, DNS_PORT],
 } as const;
 
+interface ApiFaults {
+  /** Whether only new slices are refused, as by a quota. Otherwise changes are refused too, as by a webhook. */
+  readonly hasQuota: boolean;
+  /** Whether the only fault is a webhook for Services that hangs. */
+  readonly hasWebhook: boolean;
+}
+
 /** Makes random changes of pods, clusters, policies, the daemon and its API server. Each change returns its description. */
 export class RandomChanges {
   readonly #scene: Scene;
   readonly #attached: AttachedServices;
   readonly #random: Random;
-  /** Whether only new slices are refused, as by a quota. Otherwise changes are refused too, as by a webhook. */
-  readonly #hasQuota: boolean;
+  readonly #faults: ApiFaults;
   /** Ports of each cluster's Services. Default: `PORTS`. */
   readonly #ports = new Map<ClusterId, readonly Port[]>();
   /** Other clusters that export `cart` with both IP families. */
@@ -49,8 +56,8 @@ export class RandomChanges {
   /** Age of the exports of the other clusters. If they are older than those of east, they decide the IP families of the import. */
   readonly #exportedAtMs: number;
 
-  constructor(scene: Scene, attached: AttachedServices, random: Random, hasQuota: boolean) {
-    this.#hasQuota = hasQuota;
+  constructor(scene: Scene, attached: AttachedServices, random: Random, faults: ApiFaults) {
+    this.#faults = faults;
     this.#scene = scene;
     this.#attached = attached;
     this.#random = random;
@@ -84,7 +91,7 @@ export class RandomChanges {
       () => this.#export(pick(random, SERVICES), EAST),
       () => this.#removeOwnPods(),
       () => this.#toggleApi(),
-      () => this.#toggleBusy(),
+      () => (this.#faults.hasWebhook ? this.#toggleWebhook() : this.#toggleBusy()),
       () => this.#toggleDaemon(),
     ];
     const others = [
@@ -278,6 +285,14 @@ export class RandomChanges {
     return `the API server is ${this.#scene.isApiDown ? "down" : "up"}`;
   }
 
+  #toggleWebhook(): string {
+    const scene = this.#scene;
+    scene.isBusy = !scene.isBusy;
+    scene.hasHangingWebhook = scene.isBusy;
+    scene.cluster.api.fault = scene.isBusy ? hangServiceWrites(scene.clock) : () => undefined;
+    return `the webhook for Services ${scene.isBusy ? "hangs" : "works"}`;
+  }
+
   /** Starts or ends a fault: the API server refuses random requests, or the slices of one cluster. */
   #toggleBusy(): string {
     const { api } = this.#scene.cluster;
@@ -288,7 +303,7 @@ export class RandomChanges {
       if (!this.#scene.isBusy) return undefined;
       if (refused !== undefined) {
         const isRefused = resource === SLICES && labelsOf(body)[SOURCE_CLUSTER_LABEL] === refused;
-        return isRefused && (verb === "create" || !this.#hasQuota)
+        return isRefused && (verb === "create" || !this.#faults.hasQuota)
           ? status(403, "Forbidden", "denied by policy")
           : undefined;
       }
@@ -298,7 +313,7 @@ export class RandomChanges {
     if (!this.#scene.isBusy) return "the API server is not busy";
     return refused === undefined
       ? "the API server is busy"
-      : `the API server refuses ${this.#hasQuota ? "new " : ""}slices of ${refused}`;
+      : `the API server refuses ${this.#faults.hasQuota ? "new " : ""}slices of ${refused}`;
   }
 
   /** Stops the daemon, and starts another at once or later. */

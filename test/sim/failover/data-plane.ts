@@ -6,10 +6,14 @@ import { explain } from "../../../src/resolve/report/explain.ts";
 // Compares the ready backends that a data plane reads with the addresses that `/explain` calls chosen.
 
 /** Checks that a data plane reads exactly the chosen addresses. */
-export function checkReadsChosen(imported: ImportedService, read: ReadonlySet<string>): void {
+export function checkReadsChosen(
+  imported: ImportedService,
+  read: ReadonlySet<string>,
+  isChecked: (address: string) => boolean = () => true,
+): void {
   assert.deepEqual(
-    [...ofImportedFamilies(imported, addressesOf(read))].sort(),
-    [...chosenIn(imported)].sort(),
+    [...ofImportedFamilies(imported, addressesOf(read))].filter(isChecked).sort(),
+    [...chosenIn(imported)].filter(isChecked).sort(),
     "the data plane reads exactly the endpoints that /explain calls chosen",
   );
 }

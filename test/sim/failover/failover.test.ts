@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import type { DataPlane } from "../../../src/model/data-plane.ts";
 import { checkLaws } from "./laws/laws.ts";
-import { playFailover, WORLDS, type WorldName } from "./play.ts";
+import { playFailover, playWrites, WORLDS, type WorldName } from "./play.ts";
 
 const SEEDS = 8;
 const LAW_SEEDS = [50, 64, 95, 111];
@@ -39,8 +39,10 @@ for (let seed = 0; seed < SEEDS; seed += 1)
       playFailover(seed, world));
 
 for (const [seed, situation] of Object.entries(REGRESSIONS)) {
-  test(`failover keeps its rules if ${situation}`, () => playFailover(Number(seed), "writes", "kube-proxy"));
+  test(`failover keeps its rules if ${situation}`, () => playWrites(Number(seed), false));
 }
+
+test("failover keeps its rules beside a hanging webhook, finalizers and defaults", () => playWrites(2, true));
 
 for (const [seed, situation] of Object.entries(CLIENT_REGRESSIONS)) {
   test(`the judge finds no fault if ${situation}`, () => playFailover(Number(seed), "clients", "kube-proxy"));

@@ -50,6 +50,12 @@ export async function playFailover(
     });
 }
 
+/** Plays the world `writes` on kube-proxy, with all troubles of other controllers or with none. */
+export async function playWrites(seed: number, hasTroubles: boolean): Promise<void> {
+  using _ = replaceRealTime(seed);
+  await play(seed, new FailoverWorld(`failover ${seed}`, "kube-proxy", Number(hasTroubles)), STEPS);
+}
+
 /** Each data plane gets even and odd seeds: see {@link replaceRealTime}. */
 function dataPlaneOf(seed: number): DataPlane {
   return DATA_PLANES[Math.floor(seed / 2) % DATA_PLANES.length]!;

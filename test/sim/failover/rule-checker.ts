@@ -93,6 +93,7 @@ export class RuleChecker {
       else checkSlices(imported);
     }
     if (this.#scene.isBusy) this.#busyMs = this.#scene.clock.now();
+    await this.#checkBesideWebhook(daemon);
     const settledAtMs = Math.max(this.#scene.disturbedMs + SETTLE_MS, this.#busyMs + RETRIED_MS);
     if (this.#scene.clock.now() < settledAtMs || this.#scene.isApiDown) return false;
     if (!this.#isUpToDate(daemon)) await this.#scene.clock.advance(WRITTEN_MS); // An expired timer may have caused a write.
@@ -100,8 +101,21 @@ export class RuleChecker {
     return true;
   }
 
-  /** Checks that a restart without other changes neither changes DNS answers nor writes anything. */
-  async checkRestart(): Promise<void> {
+  /** Checks that the endpoints of other clusters do not wait for a write of the Service. */
+  async #checkBesideWebhook(daemon: SimulatedDaemon): Promise<void> {
+    const { hasHangingWebhook, isApiDown, clock, disturbedMs, cluster } = this.#scene;
+    if (!hasHangingWebhook || isApiDown || clock.now() < disturbedMs + SETTLE_MS) return;
+    const cart = daemon.table.get(CART)!;
+    await clock.advance(WRITTEN_MS);
+    if (daemon.table.get(CART) !== cart) return;
+    checkReadsChosen(cart, cluster.readyBackends(CART), (address) => !/^(10\.1\.|fd00::1)/.test(address));
+  }
+
+  /**
+   * Checks that a restart without other changes neither changes DNS answers nor writes anything.
+   * @param hasDefaults whether admission adds defaults to the derived Service, which a new daemon learns by one write
+   */
+  async checkRestart(hasDefaults: boolean): Promise<void> {
     const daemon = this.#scene.daemon ?? assert.fail("no daemon runs");
     const isComparable = () =>
       OTHERS.every((cluster) => this.#scene.probeResultsOf(cluster).path === undefined) &&
@@ -122,7 +136,7 @@ export class RuleChecker {
     await this.#scene.clock.advance(SETTLE_MS);
     const hasDrainEnded = this.#countDrains() < drains;
     if (isSuspended || hasDrainEnded) return;
-    assert.equal(this.#scene.cluster.writes, writes, "a restart writes nothing");
+    assert.equal(this.#scene.cluster.writes, writes + Number(hasDefaults), "a restart writes nothing");
   }
 
   #countDrains(): number {
@@ -247,6 +261,11 @@ export class RuleChecker {
         `kube-proxy has the expected endpoints for port ${name}`,
       );
     checkReadsChosen(cart, this.#scene.cluster.readyBackends(CART));
+    assert.equal(
+      daemon.kubernetes.importFacts(cart).drainedInUse,
+      undefined,
+      "each drain is reported as done",
+    );
     checkOwnMarks(cart, this.#scene.downNodesOf(EAST));
     this.#scene.cluster.checkCilium(CART);
     const { imports, attached } = daemon.kubernetes.controllers!;

@@ -76,6 +76,8 @@ export class Scene implements AsyncDisposable {
   isApiDown = false;
   /** Whether the API server refuses some requests. */
   isBusy = false;
+  /** Whether these are only the writes of Services. */
+  hasHangingWebhook = false;
   /** Cluster whose EndpointSlices the API server refuses. */
   refused: ClusterId | undefined;
   /** Separate, so that the changes of a seed stay the same when the daemon's code changes. */

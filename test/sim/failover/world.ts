@@ -5,6 +5,7 @@ import { pick, seededRandom } from "../world/random.ts";
 import { AttachedServices } from "./attached.ts";
 import { RandomChanges } from "./changes.ts";
 import { checkClients } from "./judge-scene.ts";
+import { OtherControllers } from "./other-controllers.ts";
 import { RuleChecker } from "./rule-checker.ts";
 import { DNS_PORT, PORTS, Scene, SECOND_MS } from "./scene.ts";
 
@@ -19,8 +20,10 @@ export class FailoverWorld implements AsyncDisposable {
   readonly #scene: Scene;
   readonly #changes: RandomChanges;
   readonly #checker: RuleChecker;
+  readonly #others: OtherControllers;
 
-  constructor(seed: string, dataPlane?: DataPlane) {
+  /** @param troubleRatio the chance of each: a hanging webhook, finalizers, and defaults from admission */
+  constructor(seed: string, dataPlane?: DataPlane, troubleRatio = 0.3) {
     this.#random = seededRandom(seed);
     this.#scene = new Scene(seed, POD_PORTS, { dataPlane });
     const attached = new AttachedServices(
@@ -28,7 +31,13 @@ export class FailoverWorld implements AsyncDisposable {
       PORTS.map(({ name }) => name),
     );
     const hasQuota = seededRandom(`${seed} slices`)() < 0.35;
-    this.#changes = new RandomChanges(this.#scene, attached, this.#random, hasQuota);
+    const hasWebhook = seededRandom(`${seed} webhook`)() < troubleRatio;
+    this.#changes = new RandomChanges(this.#scene, attached, this.#random, { hasQuota, hasWebhook });
+    this.#others = new OtherControllers(
+      this.#scene.cluster.api,
+      seededRandom(`${seed} admission`),
+      troubleRatio,
+    );
     this.#checker = new RuleChecker(this.#scene, attached);
   }
 
@@ -49,12 +58,15 @@ export class FailoverWorld implements AsyncDisposable {
       const isOwn = random() < 0.4;
       if (!isOwn) this.#checker.forgetReserve();
       scene.steps.push(await this.#changes.change(isOwn));
+      const action = isOwn ? undefined : this.#others.act();
+      if (action !== undefined) scene.steps.push(action);
       await scene.clock.advance(0);
       scene.disturbedMs = scene.clock.now();
     }
+    this.#others.check();
     const isSettled = await this.#checker.check();
     if (isSettled) await checkClients(scene);
-    if (isSettled && random() < 0.2) await this.#checker.checkRestart();
+    if (isSettled && random() < 0.2) await this.#checker.checkRestart(this.#others.addsDefaults);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -204,13 +204,18 @@ export class Stage {
     if (this.#isTimed && checked.lost > control.lost + 0.02 * checked.sent) this.#misses.push(text);
   }
 
+  /** Compares a measured time with its limit. @param text describes both */
+  expectAtMost(tookMs: number, limitMs: number, text: string): void {
+    this.notes.push(text);
+    if (this.#isTimed && tookMs > limitMs) this.#misses.push(text);
+  }
+
   /** Waits until `check` no longer throws. */
   async expectWithin(what: string, limitSeconds: number, check: () => unknown): Promise<void> {
     const sinceMs = Date.now();
     await until(what, check, limitSeconds * 1_000 + OVERTIME_MS[this.#isTimed ? "timed" : "untimed"]);
     const text = `waited ${seconds(Date.now() - sinceMs)} s for ${what}, of at most ${limitSeconds} s`;
-    this.notes.push(text);
-    if (this.#isTimed && Date.now() - sinceMs > limitSeconds * 1_000) this.#misses.push(text);
+    this.expectAtMost(Date.now() - sinceMs, limitSeconds * 1_000, text);
   }
 
   /** Waits until `status` has this exit status and output. */

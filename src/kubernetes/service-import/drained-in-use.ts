@@ -1,0 +1,41 @@
+import type { ImportedService } from "../../model/imported-service.ts";
+import type { ClusterId } from "../../model/names.ts";
+import { partsOf, routesOf } from "../../resolve/traffic/routes.ts";
+import { isRead } from "../endpoint-slice/endpoint-moves.ts";
+import { sourceOf } from "../endpoint-slice/write-slices.ts";
+import type { SliceIndex } from "../informer/slice-index.ts";
+import { isBuiltIn } from "../informer/slice-owner.ts";
+import { reachedIn } from "../objects/reached-endpoints.ts";
+import type { EndpointSliceObject } from "../objects/types.ts";
+import { derivedKey } from "./derived-service.ts";
+
+/**
+ * Lists the drained clusters that should get no traffic of an import, but whose endpoints are still ready in its EndpointSlices.
+ * It plans no slices, because each request of `/status` calls it for all imports.
+ */
+export function findDrainedInUse(imported: ImportedService, index: SliceIndex): readonly ClusterId[] {
+  const { service, clusters } = imported;
+  return clusters.flatMap(({ cluster, own, eligibility }) => {
+    if (eligibility?.kind !== "draining" && eligibility?.kind !== "maintenance") return [];
+    const isLastResort = routesOf(imported)
+      .flatMap(partsOf)
+      .some((part) => part.cluster === cluster && part.chosen > 0);
+    if (isLastResort) return [];
+    const slices = [
+      ...index.ofImport(service).filter((slice) => sourceOf(slice) === cluster),
+      ...(own ? index.ofService(derivedKey(service)).filter(isBuiltIn) : []),
+    ];
+    return slices.some(getsTraffic) ? cluster : [];
+  });
+}
+
+function getsTraffic(slice: EndpointSliceObject): boolean {
+  const ports = slice.reachedPorts ?? slice.ports;
+  return (
+    isRead(slice.meta.labels) &&
+    ports.length > 0 &&
+    reachedIn(slice)
+      .values()
+      .some((isReady) => isReady)
+  );
+}

@@ -1,0 +1,195 @@
+import type { ServiceName } from "../../model/names.ts";
+import type { IpFamily } from "../../model/record.ts";
+import type { DesiredService } from "../../resolve/outputs/desired-import-and-service.ts";
+import { decodeService } from "../objects/decode.ts";
+import { SERVICES } from "../objects/resources.ts";
+import type { ServiceObject } from "../objects/types.ts";
+import type { ControllerContext } from "../reconcile/controller-context.ts";
+import type { ReconcileOutcome } from "../reconcile/reconcile-result.ts";
+import type { WriteResult } from "../reconcile/write-result.ts";
+import { type AdmissionDefaults, findDefaults } from "./admission-defaults.ts";
+import type { ClusterSetIps } from "./clusterset-ip-lookup.ts";
+import {
+  type DerivedOptions,
+  derivedObject,
+  derivedSpec,
+  isDerivedAsDesired,
+  isOurs,
+  refusedDistributionOf,
+  unusedObject,
+  unusedSinceMs,
+} from "./derived-object.ts";
+import type { ServiceFamilies } from "./service-families.ts";
+
+interface UsedGoal {
+  readonly kind: "used";
+  readonly desired: DesiredService;
+  readonly addedFamily: IpFamily | undefined;
+}
+
+/** The state that a derived Service shall have. */
+export type ServiceGoal =
+  | UsedGoal
+  | { readonly kind: "unused" }
+  | { readonly kind: "deleted"; readonly uid: string };
+
+/** Maximum time during which the former addresses of a deleted Service are requested again. */
+const REALLOCATE_MS = 5_000;
+/**
+ * Delay before each of these requests. The API server releases the two addresses of a dual-stack Service one after the other. A
+ * request that comes too early fails, and leaves the first address allocated for minutes (kubernetes
+ * pkg/registry/core/service/ipallocator).
+ */
+const REALLOCATE_RETRY_MS = 250;
+
+/** Sends the requests that take a derived Service from its cached state to a {@link ServiceGoal}. */
+export class ServiceWriter {
+  readonly #context: ControllerContext;
+  readonly #clusterSetIps: ClusterSetIps;
+  readonly #families: ServiceFamilies;
+  readonly #defaults = new Map<ServiceName, AdmissionDefaults>();
+  /** When each service began to wait for the release of its former addresses (monotonic). */
+  readonly #requestedSinceMs = new Map<ServiceName, number>();
+
+  constructor(context: ControllerContext, clusterSetIps: ClusterSetIps, families: ServiceFamilies) {
+    this.#families = families;
+    this.#context = context;
+    this.#clusterSetIps = clusterSetIps;
+  }
+
+  /** Whether the cache includes the last write of a Service. */
+  isCached(key: string): boolean {
+    const { informers, writer } = this.#context;
+    return writer.cacheHasOwnWrites(SERVICES, key, informers.services.get(key)?.meta);
+  }
+
+  /** False if the goal is reached, or if the Service belongs to another controller. */
+  needsWrite(key: string, service: ServiceName, goal: ServiceGoal): boolean {
+    const { informers, writer, clock } = this.#context;
+    const observed = informers.services.get(key);
+    if (observed === undefined) return goal.kind === "used";
+    const { meta, isManaged } = observed;
+    if (goal.kind === "deleted") return isManaged && meta.uid === goal.uid && !meta.deleting;
+    if (goal.kind === "unused") return isManaged && unusedSinceMs(observed, clock.wall()) === undefined;
+    const clusterIps = this.#clusterSetIps.former(service);
+    if (!isOurs(observed, clusterIps)) return false;
+    const options = {
+      clusterIps,
+      refusedDistribution: refusedDistributionOf(observed),
+      addedFamily: goal.addedFamily,
+      defaults: this.#defaults.get(service),
+    };
+    return !isDerivedAsDesired(observed, goal.desired, options) || !writer.generated.isAppliedTo(meta);
+  }
+
+  async write(
+    key: string,
+    service: ServiceName,
+    goal: ServiceGoal,
+    outcome: ReconcileOutcome,
+    signal: AbortSignal,
+  ): Promise<void> {
+    if (!this.needsWrite(key, service, goal)) return;
+    if (goal.kind === "used") return this.#save(key, service, goal, outcome, signal);
+    const { informers, writer, clock } = this.#context;
+    const observed = informers.services.get(key)!;
+    const now = new Date(clock.wall()).toISOString();
+    const result = await (goal.kind === "deleted"
+      ? writer.remove(SERVICES, key, observed.meta, signal)
+      : writer.replace(SERVICES, unusedObject(observed, now), observed.meta, signal));
+    outcome.addUnlessGone(`Service ${key}`, result);
+  }
+
+  forget(service: ServiceName): void {
+    this.#defaults.delete(service);
+    this.#requestedSinceMs.delete(service);
+  }
+
+  /** Creates or updates a Service. A missing one requests the addresses that clients know. */
+  async #save(
+    key: string,
+    service: ServiceName,
+    goal: UsedGoal,
+    outcome: ReconcileOutcome,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { informers, clock } = this.#context;
+    const observed = informers.services.get(key);
+    const formerIps = this.#clusterSetIps.former(service);
+    if (observed === undefined && formerIps.length > 0 && !this.#requestedSinceMs.has(service)) {
+      this.#requestedSinceMs.set(service, clock.now());
+      outcome.retry(
+        `Waiting until the addresses of the deleted Service ${key} are released`,
+        REALLOCATE_RETRY_MS,
+      );
+      return;
+    }
+    const result = await this.#writeAccepted(service, goal, observed, formerIps, outcome, signal);
+    const written = result && this.#decode(outcome.add(`Service ${key}`, result));
+    if (written === undefined) return;
+    const wanted = derivedSpec(goal.desired, written, {
+      refusedDistribution: refusedDistributionOf(written),
+    });
+    const defaults = findDefaults(wanted, written.spec ?? {});
+    if (defaults === undefined) this.#defaults.delete(service);
+    else this.#defaults.set(service, defaults);
+    this.#clusterSetIps.wrote(service, written);
+  }
+
+  /** Writes a Service. Fields that the API server refuses are left out if the Service works without them. */
+  async #writeAccepted(
+    service: ServiceName,
+    { desired, addedFamily }: UsedGoal,
+    observed: ServiceObject | undefined,
+    clusterIps: readonly string[],
+    outcome: ReconcileOutcome,
+    signal: AbortSignal,
+  ): Promise<WriteResult | undefined> {
+    const { trafficDistribution } = desired;
+    let options: DerivedOptions = { clusterIps, addedFamily, defaults: this.#defaults.get(service) };
+    let before = observed;
+    for (;;) {
+      const object = derivedObject(desired, before, options);
+      const result = await this.#context.writer.save(SERVICES, object, before?.meta, signal);
+      const isRequested = trafficDistribution !== undefined && options.refusedDistribution === undefined;
+      if (result.kind !== "refused") {
+        this.#requestedSinceMs.delete(service);
+        const written = result.kind === "written" ? this.#decode(result.object) : undefined;
+        if (!isRequested || written === undefined || written.spec?.trafficDistribution !== undefined)
+          return result;
+        // Kubernetes 1.30 drops the field without an error. Record this in the annotation, so that the next run does not retry.
+        before = written;
+        options = { ...options, refusedDistribution: trafficDistribution };
+      } else if (isRequested && namesField(result, "spec.trafficDistribution")) {
+        options = { ...options, refusedDistribution: trafficDistribution };
+      } else if (namesField(result, "spec.clusterIP") && (options.clusterIps?.length ?? 0) > 0) {
+        if (this.#mayBeReleased(service, clusterIps)) {
+          outcome.retry(`Service ${desired.name}: ${result.message}`, REALLOCATE_RETRY_MS);
+          return undefined;
+        }
+        options = { ...options, clusterIps: [] };
+      } else if (options.addedFamily !== undefined) {
+        this.#families.recordRefusal();
+        options = { ...options, addedFamily: undefined };
+      } else return result;
+    }
+  }
+
+  /** Whether to keep waiting for the former addresses. False if another Service has one of them, or after `REALLOCATE_MS`. */
+  #mayBeReleased(service: ServiceName, clusterIps: readonly string[]): boolean {
+    const { informers, clock } = this.#context;
+    for (const other of informers.services.values())
+      if (other.clusterIps.some((ip) => clusterIps.includes(ip))) return false;
+    const sinceMs = this.#requestedSinceMs.get(service) ?? clock.now();
+    this.#requestedSinceMs.set(service, sinceMs);
+    return clock.now() - sinceMs < REALLOCATE_MS;
+  }
+
+  #decode(object: unknown): ServiceObject | undefined {
+    return decodeService(object, this.#context.informers.intern);
+  }
+}
+
+function namesField(result: Extract<WriteResult, { kind: "refused" }>, field: string): boolean {
+  return result.fields.some((path) => path.startsWith(field));
+}
