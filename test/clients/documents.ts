@@ -44,17 +44,12 @@ export function blocksOf(markdown: string, language: string): readonly string[] 
   return Array.from(blocks, ([, text = ""]) => text);
 }
 
-/** Replaces the ports and process ids in the document with those of a demo. */
+/** Replaces the ports in the document with those of a demo. */
 export function adaptTo(demo: Demo, commands: string): string {
   const find = (number: number) => demo.clusters[number - 1];
-  return commands
-    .replaceAll(FIRST_PORT, (port, kind: keyof typeof PORT_KINDS, number: string) =>
-      String(find(Number(number))?.ports[PORT_KINDS[kind]] ?? port),
-    )
-    .replaceAll(/\bPID_OF_([A-Z]+)\b/g, (name, id: string) => {
-      const cluster = demo.clusters.find((each) => each.id === id.toLowerCase());
-      return cluster === undefined ? name : String(cluster.daemon.pid);
-    });
+  return commands.replaceAll(FIRST_PORT, (port, kind: keyof typeof PORT_KINDS, number: string) =>
+    String(find(Number(number))?.ports[PORT_KINDS[kind]] ?? port),
+  );
 }
 
 /**

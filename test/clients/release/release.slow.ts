@@ -89,7 +89,7 @@ test("the published npm package installs nothing but Node.js, names the image, a
   assert.ok(readFileSync(`${root}/package.json`, "utf8").includes(`"git+${REPOSITORY}.git"`));
   const manifests = await runTool(`${prefix}/bin/kubectl-causeway`, ["manifests"], prefix);
   assert.deepEqual([...new Set(manifests.match(/(?<= image: )\S+/g))], [IMAGE]);
-  await expectWorkingDemo(prefix, `${prefix}/bin/causeway`);
+  await expectWorkingDemo(prefix, `${prefix}/bin/causeway`, "demo");
 });
 
 for (const [architecture, emulator] of [

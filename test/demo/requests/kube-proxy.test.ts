@@ -4,7 +4,7 @@ import { demoClusters } from "../../../src/demo/clusters.ts";
 import { KubeProxy } from "../../../src/demo/requests/kube-proxy.ts";
 import { ENDPOINT_SLICES, SERVICES } from "../../../src/embedded-kubernetes/api/kinds/resources.ts";
 import type { ServiceSpec, SliceEndpoint } from "../../../src/embedded-kubernetes/api/kinds/service-types.ts";
-import { startApiServer } from "../../../src/embedded-kubernetes/api/server.ts";
+import { startEmbedded } from "../../embedded-kubernetes/api/suite.ts";
 
 const NODE = demoClusters(0)[0]!.nodes[0]!;
 const UNREADY = { conditions: { ready: false } };
@@ -23,7 +23,7 @@ const CASES: readonly (readonly [string, ServiceSpec, readonly Partial<SliceEndp
 
 for (const [behaviour, spec, endpoints, expected] of CASES)
   test(`KubeProxy.choose ${behaviour}`, async () => {
-    await using api = await startApiServer({ host: "127.0.0.1", port: 0 });
+    await using api = await startEmbedded();
     const metadata = { namespace: "default", name: "cart", labels: { "kubernetes.io/service-name": "cart" } };
     const ports = [{ port: 80 }];
     const service = api.storage.create(SERVICES, { metadata, spec: { ...spec, ports } });
