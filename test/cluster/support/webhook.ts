@@ -1,6 +1,8 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
+import { parse } from "yaml";
 import { createAuthority } from "../../../src/certificates/authority.ts";
 import { hostPort } from "../harness/topology.ts";
 import type { KubeObject } from "./api-client.ts";
@@ -59,6 +61,16 @@ export async function admitServices(
   const rule = { apiGroups: [""], operations: ["CREATE", "UPDATE"], resources: ["services"] };
   parts.use(await register(cluster, namespace, "validating", webhook, rule, 10));
   return parts.move();
+}
+
+/** Adds the exemption of the manual to the validating webhook of a namespace. */
+export async function exemptDaemon(cluster: TestCluster, namespace: string): Promise<void> {
+  const page = readFileSync(new URL("../../../deploy/manual/guide/production.md", import.meta.url), "utf8");
+  const name = `${namespace}.example.com`;
+  const webhook = { name, ...(parse(/^matchConditions:[^`]+/m.exec(page)![0]) as object) };
+  await cluster.kubectl.ok(`patch validatingwebhookconfiguration ${name} -p`, [
+    JSON.stringify({ webhooks: [webhook] }),
+  ]);
 }
 
 async function register(

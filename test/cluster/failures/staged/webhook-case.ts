@@ -5,7 +5,7 @@ import type { Service } from "../../support/objects.ts";
 import { unplug } from "../../support/packets.ts";
 import { resourcePath } from "../../support/test-cluster.ts";
 import { isOf, Traffic } from "../../support/traffic.ts";
-import { admitServices } from "../../support/webhook.ts";
+import { admitServices, exemptDaemon } from "../../support/webhook.ts";
 import { nodeAddress } from "./addresses.ts";
 import { until } from "./pods.ts";
 import { seconds } from "./results.ts";
@@ -37,21 +37,20 @@ export const DEAD_WEBHOOK: Case = {
       new Traffic(client, { waiting: `tcp=${ip}` }, { namespace, pod: shop.clientPod.name }),
     );
     const usualMs = await timeFailovers(shop);
-    {
-      await using _dead = await unplug([dying]);
-      for (const name of WAITING) await setDrain(shop, "client", name, "true");
-      const besideMs = await timeFailovers(shop);
-      stage.expectAtMost(
-        besideMs,
-        2 * usualMs,
-        `a failover took ${seconds(besideMs)} s, and usually ${seconds(usualMs)} s`,
-      );
-      const drain = await set.command(client, `drain ${client.id} --service ${namespace}/${first} --force`);
-      assert.equal(drain.exitStatus, 1);
-      assert.match(drain.output, /still gets new connections for .* failed calling webhook/);
-      await stage.expectStatus(2, /drained pods of \w+ still get new connections/);
-      assert.ok(drained.stats("waiting", Date.now() - REST_MS, server).worse > 0, "the reports are true");
-    }
+    undo.use(await unplug([dying]));
+    for (const name of WAITING) await setDrain(shop, "client", name, "true");
+    const besideMs = await timeFailovers(shop);
+    stage.expectAtMost(
+      besideMs,
+      2 * usualMs,
+      `a failover took ${seconds(besideMs)} s, and usually ${seconds(usualMs)} s`,
+    );
+    const drain = await set.command(client, `drain ${client.id} --service ${namespace}/${first} --force`);
+    assert.equal(drain.exitStatus, 1);
+    assert.match(drain.output, /still gets new connections for .* failed calling webhook/);
+    await stage.expectStatus(2, /drained pods of \w+ still get new connections/);
+    assert.ok(drained.stats("waiting", Date.now() - REST_MS, server).worse > 0, "the reports are true");
+    await exemptDaemon(client, namespace);
     await until(
       "the drained pods to lose their traffic",
       () => {
