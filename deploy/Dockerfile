@@ -7,7 +7,7 @@ WORKDIR /source
 COPY package.json package-lock.json ./
 RUN npm ci --ignore-scripts --no-audit --no-fund
 COPY . .
-RUN src/cli/node deploy/release/root-files.ts /image
+RUN src/cli/run-node deploy/release/root-files.ts /image
 
 FROM scratch
 COPY --from=build /image /

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs a command after `npm ci` as a new user would: in a copy of the last commit whose path has a space, without root,
-# and with the Node.js and npm that the options name. The script itself needs root, to become that user.
+# kubectl and dig, and with the Node.js and npm that the options name. The script itself needs root, to become that user.
 set -euo pipefail
 usage='Usage: test/fresh-machine.sh [--node 20] [--npm 10] [--archive] [--ignore-scripts] [--no-ipv6] COMMAND...
 
@@ -31,6 +31,7 @@ if $is_archive; then git archive HEAD | tar -x -C "$copy"; else git clone --quie
 
 npm install --silent --prefix "$home/tools" --no-audit --no-fund "node-linux-$(node --print process.arch)@$node" "npm@$npm"
 printf '%s\n' "registry=$(npm config get registry)" "ignore-scripts=$ignores_scripts" update-notifier=false > "$home/.npmrc"
+for program in kubectl dig; do ln -s /bin/false "$home/tools/node_modules/.bin/$program"; done
 chown -R nobody: "$home"
 
 as_user=(setpriv --reuid nobody --regid nogroup --clear-groups env --ignore-environment

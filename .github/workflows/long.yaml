@@ -76,6 +76,7 @@ jobs:
       - run: test/cluster/harness/real-nodes/delegate.sh npm run ${{ matrix.suite }}
 
   # The README's two commands and the package, on the machines that users have. .ci/run has Node.js 20 with npm 10.
+  # npm 12 does not support Node.js 20.
   machines:
     strategy:
       fail-fast: false
@@ -84,8 +85,13 @@ jobs:
           - --node 20 --npm 10 --archive --ignore-scripts
           - --node 20 --npm 11
           - --node 22 --npm 10
+          - --node 22 --npm 11
           - --node 22 --npm 12 --ignore-scripts
+          - --node 24 --npm 10
           - --node 24 --npm 11 --archive --ignore-scripts
+          - --node 24 --npm 12
+          - --node 26 --npm 10
+          - --node 26 --npm 11
           - --node 26 --npm 12
     runs-on: ubuntu-24.04
     timeout-minutes: 60
@@ -102,7 +108,7 @@ jobs:
           git config --system --add safe.directory '*'
           apt-get update -qq
           apt-get install -y -qq --no-install-recommends iproute2
-      - run: test/fresh-machine.sh ${{ matrix.machine }} --no-ipv6 sh -c 'npm test && src/cli/node --test test/clients/release/start.slow.ts'
-      - run: test/fresh-machine.sh ${{ matrix.machine }} src/cli/node --test test/clients/release/package.npm.ts
+      - run: test/fresh-machine.sh ${{ matrix.machine }} --no-ipv6 sh -c 'npm test && src/cli/run-node --test test/clients/release/start.slow.ts'
+      - run: test/fresh-machine.sh ${{ matrix.machine }} src/cli/run-node --test test/clients/release/package.npm.ts
       - if: ${{ !contains(matrix.machine, '--archive') }}
-        run: test/fresh-machine.sh ${{ matrix.machine }} src/cli/node --test test/clients/release/git-url.slow.ts
+        run: test/fresh-machine.sh ${{ matrix.machine }} src/cli/run-node --test test/clients/release/git-url.slow.ts

@@ -19,7 +19,7 @@ export async function writePackage(
   const root = join(folder, "package");
   await writeBundle(join(root, "dist"), "package");
   setRegistry(join(root, "dist/deploy"), registry);
-  for (const file of [...Object.values(manifest.bin), "src/cli/node", "README.md", "LICENSE"])
+  for (const file of [...Object.values(manifest.bin), "src/cli/run-node", "README.md", "LICENSE"])
     cpSync(join(PROJECT, file), join(root, file));
   const { scripts: _scripts, dependencies: _bundled, devDependencies: _tools, ...published } = manifest;
   const origin = repository && { repository: { type: "git", url: `git+${repository}.git` } };

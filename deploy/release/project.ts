@@ -42,7 +42,7 @@ export function copyAssets(into: string): void {
   const exclude = [
     "**/*.ts",
     "src/**/*.md",
-    "src/cli/{*causeway,node}",
+    "src/cli/{*causeway,run-node}",
     "src/**/tsconfig*",
     "deploy/Dockerfile*",
   ];

@@ -6,6 +6,7 @@ import { PROJECT } from "../../deploy/release/project.ts";
 import type { Demo } from "../../src/demo/demo.ts";
 import { untilReady } from "../../src/demo/ready.ts";
 import { walkthrough } from "../../src/demo/walkthrough.ts";
+import { eventually } from "../support/eventually.ts";
 import { followPage } from "../support/samples.ts";
 import { startDemoOnFreePorts } from "../support/start-demo.ts";
 import { adaptTo, runInShell } from "./documents.ts";
@@ -15,9 +16,11 @@ const FIRST_PORT_BASE = 13_300;
 const EXPORT_KUBECONFIG = "export KUBECONFIG=.causeway/kubeconfig\n";
 
 /** Returns the commands that the demo prints. They are the indented lines of its output. */
-function printedCommands(demo: Demo): string {
+function printedCommands(demo: Demo): readonly string[] {
   const lines = walkthrough(demo, 1).split("\n");
-  return lines.filter((line) => line.startsWith("  ")).join("\n");
+  return lines
+    .filter((line) => line.startsWith("  "))
+    .map((line) => line.replace(/\S*\/\.causeway/, ".causeway"));
 }
 
 for (const replicas of [1, 2])
@@ -45,9 +48,17 @@ for (const replicas of [1, 2])
       assert.match(await response.text(), /^<!doctype html>/i);
     });
 
-    test("the commands that the demo prints show an answer of east, a failure, and an answer of west", async () => {
-      const printed = await runInShell(folder, kubectl, printedCommands(demo));
-      assert.match(printed, /^Hello from east: .*east, which has no power.*Hello from west: /s);
+    test("the commands that the demo prints show answers of east, and only those of west while east has no power", async () => {
+      const [request, ...outage] = printedCommands(demo);
+      const repair = outage.pop()!;
+      const run = (commands: string) => runInShell(folder, kubectl, commands);
+      const expectAnswers = (expected: RegExp) =>
+        eventually(async () => assert.match(await run(`${request}\n`.repeat(4)), expected));
+      await expectAnswers(/^Hello from east/m);
+      assert.match(await run(outage.join("\n").replace("; sleep 1", "")), /east, which has no power/);
+      await expectAnswers(/^(Hello from west.*\n){4}$/);
+      await run(repair);
+      await expectAnswers(/^Hello from east/m);
     });
   });
 

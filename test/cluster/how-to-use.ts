@@ -21,7 +21,7 @@ Pods with an unknown image run programs of this machine. "kubectl exec", "logs" 
 command and without ports answers with "pod ip ADDRESS" at port 42 (TCP and UDP).
 
 To run a test file against them:
-  ${FACTS_VARIABLE}=${factsFile} src/cli/node --test FILE
+  ${FACTS_VARIABLE}=${factsFile} src/cli/run-node --test FILE
 `;
 }
 

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { test } from "node:test";
 import { promisify } from "node:util";
+import { NEEDS_IPV6 } from "../support/ipv6.ts";
 
 /** Runs code with `handshakes` and a server on port 4, in a new network namespace. @returns undefined without the privileges */
 async function runIsolated(rules: string, code: string): Promise<readonly string[] | undefined> {
@@ -51,11 +52,14 @@ test("Handshakes report a response that comes after the timeout", async (t) => {
   assert.match(lines.join(), /^(timedOut|unknown|accepted),late$/);
 });
 
-test("Handshakes tell RST from ICMP, silence and a missing route, in both IP families", async (t) => {
-  const rules = `for tables in iptables ip6tables; do
+test(
+  "Handshakes tell RST from ICMP, silence and a missing route, in both IP families",
+  NEEDS_IPV6,
+  async (t) => {
+    const rules = `for tables in iptables ip6tables; do
       $tables -A INPUT -p tcp --dport 2 -j REJECT; $tables -A INPUT -p tcp --dport 3 -j DROP
     done`;
-  const code = `
+    const code = `
     for (const host of ["127.0.0.1", "::1"])
       for (const port of [1, 2, 3, 4]) {
         let result = "unknown";
@@ -63,8 +67,9 @@ test("Handshakes tell RST from ICMP, silence and a missing route, in both IP fam
         console.log(result);
       }
     console.log(await handshakes.attempt({ host: "10.0.0.1", port: 1 }, 60000));`;
-  const lines = await runIsolated(rules, code);
-  if (lines === undefined) return t.skip(NEEDS_ROOT);
-  const each = ["refused", "rejected", "timedOut", "accepted"];
-  assert.deepEqual(lines, [...each, ...each, "rejected"]);
-});
+    const lines = await runIsolated(rules, code);
+    if (lines === undefined) return t.skip(NEEDS_ROOT);
+    const each = ["refused", "rejected", "timedOut", "accepted"];
+    assert.deepEqual(lines, [...each, ...each, "rejected"]);
+  },
+);

@@ -1,4 +1,4 @@
-/** Eight clusters with 200 services. To use them by hand: `src/cli/node test/clients/operate/eight-clusters.ts`. */
+/** Eight clusters with 200 services. To use them by hand: `src/cli/run-node test/clients/operate/eight-clusters.ts`. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdtempDisposableSync, writeFileSync } from "node:fs";

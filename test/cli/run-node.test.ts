@@ -13,7 +13,7 @@ const fromNpm = (script: string) =>
     Object.keys(manifest.optionalDependencies).map((name) => [`node_modules/${name}/bin/node`, script]),
   );
 
-/** Runs `causeway` in a folder with these executable files. PATH has `node_modules/.bin` and `host`, as in an npm script. */
+/** Runs `causeway` in a folder with these executable files. PATH has the folders that the tutorial and npm add. */
 function runCauseway(files: Readonly<Record<string, string>>): string {
   using folder = mkdtempDisposableSync(join(tmpdir(), "causeway with space-"));
   const at = (path: string) => join(folder.path, path);
@@ -21,10 +21,10 @@ function runCauseway(files: Readonly<Record<string, string>>): string {
     mkdirSync(dirname(at(path)), { recursive: true });
     writeFileSync(at(path), text, { mode: 0o755 });
   }
-  for (const script of ["src/cli/causeway", "src/cli/node"]) cpSync(script, at(script));
+  for (const script of ["src/cli/causeway", "src/cli/run-node"]) cpSync(script, at(script));
   for (const tool of ["readlink", "uname"])
     symlinkSync(String(execFileSync("sh", ["-c", `command -v ${tool}`])).trim(), at(`host/${tool}`));
-  const env = { PATH: `${at("node_modules/.bin")}:${at("host")}` };
+  const env = { PATH: `${at("src/cli")}:${at("node_modules/.bin")}:${at("host")}` };
   const { status, stdout, stderr } = spawnSync(at("src/cli/causeway"), ["demo"], { env, encoding: "utf8" });
   return `${status} ${stdout}${stderr}`;
 }
