@@ -52,9 +52,14 @@ export class History {
         // During a pause no check keeps traffic in a silent cluster, so each silence is an outage.
         const isInPause =
           isPaused && (silences?.lastFailureMs ?? 0) >= (this.#clusters.pausedSinceMs ?? nowMs);
-        return ofPods.concat(
+        const all = ofPods.concat(
           outages ?? [],
           silences && (isInPause || isAwayFrom(last, cluster, isPaused)) ? silences : [],
+        );
+        return all.map((each) =>
+          !each.isOfPods && this.#clusters.totalOutages.includes(cluster, each.lastFailureMs, nowMs)
+            ? { ...each, isOfTotalOutage: true }
+            : each,
         );
       },
       sizes: this.sizes.inputOf(service, "import", last, time),
@@ -118,9 +123,11 @@ export class History {
   /** Adds what another process has stored for a cluster. What this one has observed itself stays. @returns the new failures */
   adopt(cluster: ClusterId, { failures, sizes }: Recovery): readonly StoredFailure[] {
     this.sizes.adopt(cluster, sizes);
-    return failures.filter((each) =>
+    const adopted = failures.filter((each) =>
       each.service ? this.#podFailures.adopt(each.service, each) : this.#clusters.flaps.adopt(each),
     );
+    this.#clusters.totalOutages.restore(cluster);
+    return adopted;
   }
 }
 

@@ -97,7 +97,7 @@ export class ResolveInputs {
         ...(defaultRules !== undefined && { fallback: defaultRules }),
         ...this.#history.inputOf(service, this.#sources.self, isPaused),
         ...(!isPaused && { healthIn: (cluster) => health().healthOf(service, cluster) }),
-        allUnreachableSinceMs: this.#clusters.allUnreachableSinceMs,
+        totalOutage: this.#clusters.totalOutages.current,
       },
     };
   }

@@ -2,8 +2,10 @@ import type { ImportedService } from "../model/imported-service.ts";
 import { isReachable, type MemberView, type Pause } from "../model/member.ts";
 import type { ClusterId, ServiceName } from "../model/names.ts";
 import { type ResolveInput, resolveService } from "../resolve/resolve.ts";
+import { isCoveredByFreeze } from "../resolve/selection/cluster-eligibility.ts";
 import type { ClusterFacts } from "../resolve/selection/cluster-facts.ts";
 import { ClusterTracker, type RestoredFacts } from "../resolve/selection/cluster-tracker.ts";
+import { RECONNECT_MS } from "../resolve/selection/total-outage.ts";
 import { Packer } from "../resolve/table/compact-endpoints.ts";
 import { isSameService, shareEndpoints } from "../resolve/table/compare-services.ts";
 import type { Table } from "../resolve/table/table.ts";
@@ -49,6 +51,8 @@ export class Resolver implements Disposable {
   readonly #serviceTimers: Timers<ServiceName>;
   /** Suspected clusters whose services do not show that state yet: see {@link SUSPICION_DELAY_MS}. */
   readonly #suspicionTimers: Timers<ClusterId>;
+  /** Runs while a total outage is ending. */
+  #reconnectTimer: Disposable | undefined;
   #members: readonly MemberView[] = [];
   #isIsolated = false;
   #prepared: PreparedDemotion | undefined;
@@ -77,6 +81,11 @@ export class Resolver implements Disposable {
 
   get pause(): Pause | undefined {
     return this.#clusters.factsOf(this.#options.self).pause;
+  }
+
+  /** Whether a total outage has cut off a cluster whose path worked until then. */
+  isCutOff(cluster: ClusterId): boolean {
+    return isCoveredByFreeze(this.#clusters.factsOf(cluster), this.#clusters.totalOutages.current);
   }
 
   enqueue(services: Iterable<ServiceName>): void {
@@ -130,6 +139,7 @@ export class Resolver implements Disposable {
     this.#clusterTimers[Symbol.dispose]();
     this.#serviceTimers[Symbol.dispose]();
     this.#suspicionTimers[Symbol.dispose]();
+    this.#reconnectTimer?.[Symbol.dispose]();
     this.#queue.clear();
     this.#prepared = undefined;
   }
@@ -224,9 +234,11 @@ export class Resolver implements Disposable {
     const { clock, self } = this.#options;
     const suspects = this.#members.filter(({ verdict }) => verdict === "suspect");
     const before = suspects.map(({ cluster }) => this.#clusters.factsOf(cluster));
-    const { allUnreachableSinceMs } = this.#clusters;
+    const { totalOutages } = this.#clusters;
+    const { cutOff } = totalOutages.current;
     const changed = this.#clusters.update(this.#members, this.#isIsolated, clock.wall());
-    if (this.#clusters.allUnreachableSinceMs !== allUnreachableSinceMs) this.#enqueueWithFreeze();
+    if (totalOutages.current.cutOff.symmetricDifference(cutOff).size > 0) this.#enqueueWithFreeze();
+    this.#updateReconnectTimer();
     if (changed.has(self)) {
       this.#prepared = undefined;
       this.enqueueAll();
@@ -239,7 +251,22 @@ export class Resolver implements Disposable {
     return changed;
   }
 
-  /** Only `onIsolation: Freeze` depends on whether all other clusters are unreachable. */
+  #updateReconnectTimer(): void {
+    if (this.#clusters.totalOutages.current.isEnding) {
+      this.#reconnectTimer ??= this.#options.clock.setTimer(RECONNECT_MS, () => this.#endTotalOutage());
+    } else {
+      this.#reconnectTimer?.[Symbol.dispose]();
+      this.#reconnectTimer = undefined;
+    }
+  }
+
+  #endTotalOutage(): void {
+    this.#clusters.totalOutages.end(this.#options.clock.wall());
+    this.#enqueueWithFreeze();
+    this.#updateClusters();
+  }
+
+  /** Only `onIsolation: Freeze` depends on a total outage. */
   #enqueueWithFreeze(): void {
     const freezing = [...this.table.values()].filter(
       ({ failover }) => failover?.rules.onIsolation === "freeze",

@@ -37,6 +37,8 @@ export interface HealthCheckOptions extends HandshakeCheckOptions, ProbesOptions
   readonly movesTraffic: boolean;
   /** Whether a peer has translated ranges, and none of them covers an address. */
   readonly isUntranslated?: (cluster: ClusterId, host: string) => boolean;
+  /** Whether this cluster has lost a peer together with all others, and that outage has not ended. */
+  readonly isCutOff?: (cluster: ClusterId) => boolean;
   readonly storedOf: (cluster: ClusterId) => StoredHealth;
   /** Whether another replica is the leader, and what it stores is up to date. */
   readonly isFollowing: () => boolean;
@@ -82,7 +84,11 @@ export class HealthCheck implements Disposable {
       (this.evidenceOf(cluster) ?? "responsive") === "responsive" &&
       !(kind === "TCP" && this.#listed(cluster)?.isProxied);
     const isUnreachable = (cluster: ClusterId) => this.#listed(cluster)?.unreachableMs !== undefined;
-    this.#probes = new Probes(options, this.#holds, { mayVouch, isUnreachable });
+    const isFrozen = (service: ServiceName, cluster: ClusterId) =>
+      options.isCutOff?.(cluster) === true &&
+      this.evidenceOf(cluster) !== "responsive" &&
+      options.table().get(service)?.failover?.rules.onIsolation === "freeze";
+    this.#probes = new Probes(options, this.#holds, { mayVouch, isUnreachable, isFrozen });
     this.#inventory = new Inventory(this.#triesEndpoints ? options.families : [], this.#probes);
     this.#handshakes = new HandshakeCheck(options, this.#inventory, this.#holds);
     this.#timer = options.clock.setTimer(TICK_MS, () => this.#tick());
@@ -147,7 +153,9 @@ export class HealthCheck implements Disposable {
     const peer = this.#listed(cluster);
     if (peer === undefined) return undefined;
     if (this.#options.whyOff !== undefined && !this.#probes.isProbing(cluster)) return null;
-    const evidence = this.evidenceOf(cluster);
+    const concluded = this.evidenceOf(cluster);
+    // If gossip returns before the path, the next process must still know that both were lost together.
+    const evidence = concluded === "unresponsive" && this.#options.isCutOff?.(cluster) ? "lost" : concluded;
     const responsive = this.#published.get(cluster)!.responsive.values().take(MAX_STORED_SERVICES);
     return {
       // The next process cannot find a proxy before it has the addresses of the daemons, so it must not check until then.
@@ -317,7 +325,7 @@ export class HealthCheck implements Disposable {
   #ownFindings(peer: Peer, { findings, isOwn }: Published, hasChanged: boolean): Findings {
     // `updatePeer` clears the findings of a peer that is no longer checked.
     const isCleared = peer.findings.size !== findings.list.length - findings.ofProbes.list.length;
-    const isInOutage = peer.contactLostMs !== undefined;
+    const isInOutage = peer.contactLostMs !== undefined || this.#options.isCutOff?.(peer.cluster) === true;
     const hasOutageEnded = !isInOutage && findings.list.some(({ isSinceOutage }) => isSinceOutage);
     if (isOwn && !hasChanged && !isCleared && !hasOutageEnded) return findings;
     // The turns of this process may not have reached an endpoint that the previous one has found.

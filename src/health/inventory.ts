@@ -206,7 +206,7 @@ export class Inventory {
     for (const exporter of imported.clusters) {
       const { cluster } = exporter;
       const percent = percentOf(parts, cluster);
-      if (percent === undefined || kindOf(exporter) !== "pods") continue;
+      if (percent === undefined || !isInPodNetwork(exporter)) continue;
       const { count, percentSum } = this.useOf(cluster);
       if (count + sign > 0)
         this.#inUse.set(cluster, { count: count + sign, percentSum: percentSum + sign * percent });
@@ -243,4 +243,11 @@ function kindOf(exporter: ImportedCluster): GroupKind {
   const isOther =
     exporter.record.isOutsidePodNetwork || samplesOf(exporter).some(({ endpoint }) => !endpoint.node);
   return isOther ? "other" : "pods";
+}
+
+/** The pods of a silent cluster name no nodes if they were restored after a restart, so only the export's mark counts. */
+function isInPodNetwork(exporter: ImportedCluster): boolean {
+  const { verdict, record, backingPods } = exporter;
+  if (verdict !== "unknown" && verdict !== "unreachable") return kindOf(exporter) === "pods";
+  return backingPods === undefined && !record.isOutsidePodNetwork;
 }

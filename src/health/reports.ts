@@ -98,8 +98,15 @@ function whyNotChecked({ peer, control, whyOff }: ReportFacts): string | undefin
   if (peer === undefined) return whyOff ?? UNKNOWN_ADDRESSES;
   const why = peer.whyUnchecked ?? peer.whyNoPath;
   if (why !== undefined) return why;
-  if (peer.daemons.targets.length === 0) return UNKNOWN_ADDRESSES;
+  if (peer.daemons.targets.length === 0 && !isStillBroken(peer)) return UNKNOWN_ADDRESSES;
   return whyMeaningless(peer, control);
+}
+
+/** Whether a path was broken before a restart, and no restored endpoint responds. */
+function isStillBroken({ isPathBroken, groups }: Peer): boolean {
+  return (
+    isPathBroken && groups.values().every(({ hasResponded, streak }) => !hasResponded || streak !== undefined)
+  );
 }
 
 function whyMeaningless(peer: Peer, control: Control): string | undefined {

@@ -17,7 +17,7 @@ export interface Finding {
   readonly cause: Cause;
   /** The endpoints respond again, and wait for the end of their hold. */
   readonly isRecovering?: true;
-  /** The finding began while gossip had no contact with the peer, and it still has none. */
+  /** The finding began while gossip had no contact with the peer, and that outage has not ended. */
   readonly isSinceOutage?: true;
   /** A finding has either `node` or `service`. */
   readonly node?: string;

@@ -1,6 +1,6 @@
 import { isProblemCode, type ProblemCode } from "../model/problems.ts";
 import type { Problem } from "./problem.ts";
-import { PROBLEM_HELP } from "./problem-help.ts";
+import { FROZEN_HELP, PROBLEM_HELP } from "./problem-help.ts";
 import {
   DESCRIBE_DNS_SERVICE,
   EDIT_POLICY,
@@ -63,7 +63,8 @@ export function nextStepText(code: ProblemCode): string {
 }
 
 /** A list of conflicts has the step of the first. The code of a newer daemon has none. */
-function helpOf({ code }: Problem): (typeof PROBLEM_HELP)[ProblemCode] | undefined {
+function helpOf({ code, effect }: Problem): (typeof PROBLEM_HELP)[ProblemCode] | undefined {
+  if (effect === "frozen") return FROZEN_HELP;
   const [first = ""] = code.split(",", 1);
   return isProblemCode(first) ? PROBLEM_HELP[first] : undefined;
 }

@@ -318,3 +318,10 @@ export const PROBLEM_HELP: Readonly<Record<ProblemCode, Help>> = {
   TrafficDistributionConflict: ["The exports of a service differ in `trafficDistribution`", CONFLICT, EDIT_SERVICE],
   IPFamilyConflict: ["The exports of a service differ in `ipFamilies`", CONFLICT, EDIT_SERVICE],
 };
+
+/** Replaces the help of `LastResort` if its cause is an isolation, and not a drain. */
+export const FROZEN_HELP: Help = [
+  "A policy with `onIsolation: Freeze` keeps the traffic in an unreachable cluster",
+  "Check this cluster's network, and whether the other clusters are running",
+  EXPLAIN,
+];

@@ -29,6 +29,7 @@ import { isNodeLocal } from "./selection/node-local.ts";
 import type { Candidate } from "./selection/plan.ts";
 import { UNKNOWN_BAND } from "./selection/rtt-bands.ts";
 import { findTier } from "./selection/tier-order.ts";
+import type { TotalOutage } from "./selection/total-outage.ts";
 import { decideTerms } from "./terms/decide-terms.ts";
 import { findExclusion } from "./terms/term-effects.ts";
 import type { TermInput } from "./terms/term-view.ts";
@@ -53,8 +54,7 @@ export interface FailoverInput {
   readonly haveOwnPodsFailed?: boolean;
   /** Absent during a pause. */
   readonly healthIn?: (cluster: ClusterId) => ServiceHealth;
-  /** Since when no other cluster is reachable (wall clock, ms). Undefined if another cluster is reachable, or if none exists. */
-  readonly allUnreachableSinceMs: number | undefined;
+  readonly totalOutage: TotalOutage;
 }
 
 export interface ResolveInput {
@@ -220,16 +220,17 @@ function eligibilityRulesOf(
   // A time in the future comes from a wrong clock, and must not switch the hold off.
   const policySinceMs = createdAtMs > nowMs ? 0 : createdAtMs;
   const freezes = rules.onIsolation === "freeze";
-  const aloneSinceMs = failover?.allUnreachableSinceMs;
+  // A frozen cluster has kept its traffic, so a hold at the end of the outage would move it.
+  const causesHold = ({ isOfTotalOutage }: Flaps) => !(freezes && isOfTotalOutage);
   return {
     self: self.cluster,
     nowMs,
     expireAfterMs,
     isolatedMsSince,
     recoveryDelay: rules.recoveryDelay,
-    flapsOf: (cluster) => failover?.flapsOf(cluster, policySinceMs, isOutside) ?? [],
+    flapsOf: (cluster) => failover?.flapsOf(cluster, policySinceMs, isOutside).filter(causesHold) ?? [],
     freezes,
-    ...(freezes && aloneSinceMs !== undefined && { frozenSinceMs: aloneSinceMs }),
+    ...(freezes && failover && { cutOff: failover.totalOutage.cutOff }),
   };
 }
 

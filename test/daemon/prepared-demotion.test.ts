@@ -64,6 +64,8 @@ describe("Resolver during a suspicion timeout", () => {
     };
     assert.equal(await westWhileNorthIs("connected"), "unreachable");
     assert.equal(await westWhileNorthIs("unreachable"), "frozen");
+    assert.equal(await westWhileNorthIs("connected"), "frozen");
+    await fixture.clock.advance(20_000);
     assert.equal(await westWhileNorthIs("connected"), "unreachable");
   });
 

@@ -15,7 +15,7 @@ import type { ClusterFacts } from "../../src/resolve/selection/cluster-facts.ts"
 import { isSameService } from "../../src/resolve/table/compare-services.ts";
 import type { Clock } from "../../src/runtime/clock.ts";
 import type { Store } from "../../src/store/store.ts";
-import { EAST, makeFacts, NORTH, WEST } from "../resolve/builders.ts";
+import { cutOff, EAST, makeFacts, NORTH, WEST } from "../resolve/builders.ts";
 import { silentLog } from "../support/silent-log.ts";
 
 /** The Kubernetes part of the daemon in cluster east. The test publishes the records of all clusters, in place of gossip. */
@@ -214,7 +214,7 @@ export class Clusterset {
         policies: this.kubernetes.failoverIn(namespaceOf(service)),
         labels: this.kubernetes.labelsOf(service),
         flapsOf: () => [],
-        allUnreachableSinceMs: undefined,
+        totalOutage: cutOff(),
       },
     });
     const before = this.table.get(service);

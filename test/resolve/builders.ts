@@ -100,6 +100,11 @@ export function resolve(states: readonly ServiceExportState[], setting: Setting 
   return imported;
 }
 
+/** A total outage in which these clusters were lost. */
+export function cutOff(...clusters: readonly ClusterId[]): FailoverInput["totalOutage"] {
+  return { cutOff: new Set(clusters), isEnding: false };
+}
+
 export interface Wishes extends Partial<FailoverInput> {
   readonly rules?: Partial<FailoverRules>;
   readonly probeResultOf?: (cluster: ClusterId) => ProbeResult | undefined;
@@ -120,7 +125,7 @@ export function wishes({ rules, probeResultOf, unresponsiveEndpoints, ...more }:
     policies: rules === undefined ? [] : [policy],
     labels: {},
     flapsOf: () => [],
-    allUnreachableSinceMs: undefined,
+    totalOutage: cutOff(),
     healthIn: (cluster) => ({
       probeResult: probeResultOf?.(cluster),
       findingsOf:

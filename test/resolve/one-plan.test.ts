@@ -16,6 +16,7 @@ import { withReachableEndpoints } from "../../src/resolve/selection/cross-networ
 import * as fc from "../support/fast-check.ts";
 import {
   atDefaultPort,
+  cutOff,
   EAST,
   HTTP,
   MINUTE_MS,
@@ -291,7 +292,7 @@ test("an unreachable cluster that keeps its traffic because of Freeze is a warni
   const west = silentFor(WEST, MINUTE_MS);
   const failover = wishes({
     rules: { ...ONE_TIER, onIsolation: "freeze" },
-    allUnreachableSinceMs: west.sinceMs,
+    totalOutage: cutOff(WEST),
   });
   assert.deepEqual(problemsOf(resolve([pods(EAST, 2), pods(WEST, 2)], { facts: [west], failover })), [
     "warning LastResort",
@@ -305,7 +306,7 @@ test("Freeze keeps the traffic on a drained last resort, and adds no cluster tha
   } as const;
   const failover = wishes({
     rules: { ...ONE_TIER, onIsolation: "freeze" },
-    allUnreachableSinceMs: west.sinceMs,
+    totalOutage: cutOff(WEST),
   });
   const facts = [west, silentFor(NORTH, 3 * MINUTE_MS)];
   const imported = resolve([pods(WEST, 2), pods(NORTH, 2)], { facts, failover });
@@ -408,7 +409,7 @@ test("Freeze moves no traffic from a drained last resort to a cluster in mainten
   for (const tiers of [ONE_TIER, IN_ORDER]) {
     const failover = wishes({
       rules: { ...tiers, onIsolation: "freeze" },
-      allUnreachableSinceMs: NOW_MS - 5_000,
+      totalOutage: cutOff(WEST, NORTH),
     });
     assert.deepEqual(
       [...reachOf(resolve([pods(WEST, 2), pods(NORTH, 2)], { facts, failover })).keys()],

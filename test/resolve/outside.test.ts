@@ -13,6 +13,7 @@ import { ImportGrants } from "../../src/trust/import-grants.ts";
 import * as fc from "../support/fast-check.ts";
 import {
   clusterFacts,
+  cutOff,
   EAST,
   exportStates,
   HTTP,
@@ -185,7 +186,7 @@ for (const [mode, clients] of [
     const tiers = [{ kind: "clusters", clusters: mode === "spill" ? [EAST, WEST] : [EAST] }] as const;
     const failover = wishes({
       rules: { mode, tiers, onIsolation: "freeze" },
-      allUnreachableSinceMs: west.sinceMs,
+      totalOutage: cutOff(WEST),
     });
     const setting = { facts: [west], failover };
     const imported = { ...resolveService(makeInput(states, setting))!, outside: outside(states, setting)! };
@@ -201,7 +202,7 @@ for (const [mode, clients] of [
 test("importProblems reports Freeze for outside clients although pods use another last resort", () => {
   const states = [exported(EAST, undefined), exported(WEST, "LoadBalancer")];
   const west = { ...silentFor(WEST, MINUTE_MS), restriction: DRAINED };
-  const failover = wishes({ rules: { onIsolation: "freeze" }, allUnreachableSinceMs: west.sinceMs });
+  const failover = wishes({ rules: { onIsolation: "freeze" }, totalOutage: cutOff(WEST) });
   const setting = { facts: [west, makeFacts(EAST, { restriction: DRAINED })], failover };
   const imported = { ...resolveService(makeInput(states, setting))!, outside: outside(states, setting)! };
   const problems = importProblems({ imported });

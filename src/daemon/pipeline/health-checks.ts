@@ -41,6 +41,7 @@ export function createHealthCheck(sources: HealthSources): HealthCheck {
     movesTraffic: config.gossip.failureDetection === "fast",
     table: () => resolver.table,
     lastHeardMs: sources.lastHeardMs,
+    isCutOff: (cluster) => resolver.isCutOff(cluster),
     storedOf: (cluster) => readStoredHealth(kubernetes.informers.members.get(cluster)),
     isFollowing: () => replica.hasLiveLeader && !client.health.isDown,
     onServicesChanged: (services) => resolver.enqueue(services),

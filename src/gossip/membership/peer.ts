@@ -359,7 +359,7 @@ export class Peer {
   #expire(): void {
     const { nowMs, limits } = this.#context;
     // Wait for a session that is about to open. `sessionEnded` sets the deadline again.
-    if (this.#detector.isProbedOrSuspect && this.sessions.isOpening) return;
+    if ((this.#detector.isProbedOrSuspect || this.#state === "unknown") && this.sessions.isOpening) return;
     // If another replica is still connected, give it time to detect the failure too. Its connection would undo the verdict.
     const awaitsReplica = this.#detector.isSuspectedEarly && this.#parts.replicas.isConnectedTo(this.cluster);
     const notBeforeMs = awaitsReplica

@@ -36,6 +36,8 @@ interface PeerFacts {
   /** Whether successful probes may keep the traffic in a cluster that gossip has lost. */
   readonly mayVouch: (cluster: ClusterId, rules: ProbeRules) => boolean;
   readonly isUnreachable: (cluster: ClusterId) => boolean;
+  /** Whether an isolation explains that all probes of a service fail, and its policy keeps the traffic there. */
+  readonly isFrozen: (service: ServiceName, cluster: ClusterId) => boolean;
 }
 
 interface ProbedNode {
@@ -251,6 +253,7 @@ export class Probes implements Disposable {
     const peer = this.#peers.get(cluster);
     if (peer?.groups.get(service) !== group) return;
     this.rounds[hasSuccess ? "answered" : "silent"] += 1;
+    if (!hasSuccess && this.#facts.isFrozen(service, cluster)) return;
     const results = new Map(endpoints.map((each, at) => [each, outcomes[at]]));
     if (group.recordRound(results, startedMs, this.#options.clock.now(), this.#facts.isUnreachable(cluster)))
       this.#changed.add(cluster);

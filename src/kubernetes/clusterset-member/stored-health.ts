@@ -2,7 +2,7 @@ import { CAUSES, type Finding, MAX_STORED_FINDINGS, type StoredHealth } from "..
 import type { MemberView } from "../../model/member.ts";
 import { isServiceName } from "../../model/names.ts";
 import type { PathState } from "../../model/path.ts";
-import { SAME_OUTAGE_MS } from "../../resolve/selection/cluster-eligibility.ts";
+import { SAME_OUTAGE_MS } from "../../resolve/selection/total-outage.ts";
 import { defined, fields, items, type JsonObject, text, textOrNone, timeMs } from "../../text/json.ts";
 import { type DesiredCondition, readConditions } from "../objects/conditions.ts";
 import { isIpFamily } from "../objects/decode-endpoints.ts";

@@ -5,7 +5,8 @@ import type { Endpoint, ServiceExportState } from "../../model/record.ts";
 import type { LostPart } from "../report/losses.ts";
 import type { FailoverInput, ResolveInput } from "../resolve.ts";
 import type { ClusterFacts } from "../selection/cluster-facts.ts";
-import { findIsolation, findTotalOutage } from "../selection/cluster-tracker.ts";
+import { findIsolation } from "../selection/cluster-tracker.ts";
+import { NO_TOTAL_OUTAGE, nextTotalOutage } from "../selection/total-outage.ts";
 
 const DRAIN = { kind: "draining", reason: "" } as const;
 
@@ -60,7 +61,8 @@ export function atEnd(input: ResolveInput, { self, members }: Present): ResolveI
   const facts = members.map(({ cluster }) => input.factsOf(cluster));
   // No cluster expires while this one is isolated.
   const expireAfterMs = findIsolation(facts, self) === undefined ? 0 : input.expireAfterMs;
-  return { ...input, expireAfterMs, failover: { ...failover, flapsOf: () => [], sizes } };
+  const totalOutage = failover.totalOutage.isEnding ? NO_TOTAL_OUTAGE : failover.totalOutage;
+  return { ...input, expireAfterMs, failover: { ...failover, flapsOf: () => [], sizes, totalOutage } };
 }
 
 /** A cluster in one zone fails with that zone. */
@@ -129,9 +131,9 @@ function withDeadClusters(
       healthIn: (cluster) =>
         dead.has(cluster) ? { findingsOf: healthIn(cluster).findingsOf } : healthIn(cluster),
     }),
-    allUnreachableSinceMs: findTotalOutage(
-      members.map(({ cluster }) => factsOf(cluster)),
-      input.self.cluster,
+    totalOutage: nextTotalOutage(
+      present.totalOutage.cutOff,
+      members.flatMap(({ cluster }) => (cluster === input.self.cluster ? [] : factsOf(cluster))),
     ),
   };
   return { ...input, factsOf, ...(failover && { failover }) };

@@ -18,12 +18,9 @@ export interface EligibilityRules {
   readonly health?: ServiceHealth;
   /** Whether the policy has `onIsolation: Freeze`. */
   readonly freezes?: boolean;
-  /** When this cluster lost its last reachable peer. Present only with `onIsolation: Freeze`, which leaves traffic unchanged. */
-  readonly frozenSinceMs?: number;
+  /** The clusters that a total outage has cut off. Present only with `onIsolation: Freeze`, which leaves their traffic unchanged. */
+  readonly cutOff?: ReadonlySet<ClusterId>;
 }
-
-/** Clusters that became unreachable at most this long before `frozenSinceMs` belong to the same outage, and are frozen too. */
-export const SAME_OUTAGE_MS = 60_000;
 
 export function eligibilityOf(facts: ClusterFacts, rules: EligibilityRules): Eligibility {
   const eligibility = checkReachability(facts, rules);
@@ -32,12 +29,12 @@ export function eligibilityOf(facts: ClusterFacts, rules: EligibilityRules): Eli
   return facts.restriction ?? checkRecovery(facts.cluster, rules) ?? eligibility;
 }
 
-/** Whether `onIsolation: Freeze` keeps the traffic of a cluster: this one reaches no other, and used it until that outage. */
+/** Whether `onIsolation: Freeze` keeps the traffic of a cluster: a total outage has cut it off, and its path worked until then. */
 export function isCoveredByFreeze(
-  { cluster, sinceMs, pathEvidence }: ClusterFacts,
-  { self, frozenSinceMs = Number.POSITIVE_INFINITY }: Pick<EligibilityRules, "self" | "frozenSinceMs">,
+  { cluster, pathEvidence }: ClusterFacts,
+  { cutOff }: Pick<EligibilityRules, "cutOff">,
 ): boolean {
-  return cluster !== self && pathEvidence !== "unresponsive" && sinceMs >= frozenSinceMs - SAME_OUTAGE_MS;
+  return cutOff?.has(cluster) === true && pathEvidence !== "unresponsive";
 }
 
 function checkReachability(facts: ClusterFacts, rules: EligibilityRules): Eligibility {

@@ -9,6 +9,7 @@ import { trafficRestrictionOf, weightOf } from "./drain-and-weight.ts";
 import { FlapDamping, type Flaps } from "./flap-damping.ts";
 import { IsolationLog } from "./isolation-log.ts";
 import { rttBandOf, ShortestRtt } from "./rtt-bands.ts";
+import { type Contact, TotalOutages } from "./total-outage.ts";
 
 /** State of a cluster from before this daemon restarted. It applies until the daemon receives current data. */
 export type RestoredFacts = Pick<
@@ -27,23 +28,19 @@ interface ClusterTrackerOptions {
 /** Tracks the {@link ClusterFacts} and the recent failures of all clusters. All times are wall clock, ms. */
 export class ClusterTracker {
   readonly flaps = new FlapDamping();
+  readonly totalOutages: TotalOutages;
   readonly #options: ClusterTrackerOptions;
   readonly #restored: ReadonlyMap<ClusterId, RestoredFacts>;
   readonly #isolation = new IsolationLog();
   readonly #rtts = new Map<ClusterId, ShortestRtt>();
   #facts: ReadonlyMap<ClusterId, ClusterFacts> = new Map();
-  #allUnreachableSinceMs: number | undefined;
   #pausedSinceMs: number | undefined;
 
   constructor(options: ClusterTrackerOptions) {
     this.#options = options;
     this.#restored = new Map(options.restored.map((each) => [each.cluster, each]));
-    this.#allUnreachableSinceMs = findTotalOutage(options.restored, options.self);
-  }
-
-  /** See {@link findTotalOutage}. */
-  get allUnreachableSinceMs(): number | undefined {
-    return this.#allUnreachableSinceMs;
+    const peers = options.restored.filter(({ cluster }) => cluster !== options.self);
+    this.totalOutages = new TotalOutages(this.flaps, peers);
   }
 
   /** When this process has noticed the present pause of the checks. */
@@ -83,7 +80,8 @@ export class ClusterTracker {
       this.#countFlap(outsideFlapKey(cluster), seenFromOutside(facts), nowMs);
       this.#countFlap(silenceFlapKey(cluster), { verdict: facts.verdict }, nowMs);
     }
-    this.#allUnreachableSinceMs = findTotalOutage(this.allFacts, this.#options.self);
+    // Until gossip has started, there are no members, and the stored outage applies.
+    if (members.length > 0) this.totalOutages.update(this.#contactsOf(members), nowMs);
     return changed;
   }
 
@@ -131,6 +129,15 @@ export class ClusterTracker {
     this.#isolation.update(isolated || sinceMs !== undefined, sinceMs ?? nowMs);
   }
 
+  #contactsOf(members: readonly MemberView[]): readonly Contact[] {
+    const peers = members.filter(({ cluster }) => cluster !== this.self);
+    return peers.map(({ cluster, lastHeardMs }) => ({
+      ...this.factsOf(cluster),
+      lastHeardMs,
+      isLost: this.#pausedSinceMs === undefined && this.#options.pathEvidenceOf?.(cluster) === "lost",
+    }));
+  }
+
   #createFacts(
     member: Pick<MemberView, "cluster" | "self" | "verdict" | "sinceMs" | "record">,
     rttMs?: number,
@@ -173,9 +180,15 @@ export class ClusterTracker {
   /** Leaves out evidence that only agrees with the peer state, so that it causes no services to be resolved again. */
   #pathEvidenceOf(cluster: ClusterId, state: PeerState): PathEvidence | undefined {
     const evidence = this.#options.pathEvidenceOf?.(cluster);
+    const before = this.#facts.get(cluster);
+    // After a total outage, gossip can return before the path does. The path has then not broken by itself.
+    const isOfOutage =
+      this.totalOutages.current.cutOff.has(cluster) &&
+      before !== undefined &&
+      before.pathEvidence !== "unresponsive";
+    if (isReachable(state) && evidence === "unresponsive" && isOfOutage) return "lost";
     if (isReachable(state)) return evidence === "responsive" ? undefined : evidence;
     if (evidence === "lost") return undefined;
-    const before = this.#facts.get(cluster);
     // After a restart, the evidence is the stored one. A path that broke together with gossip is stored as `lost`.
     const wasKnown = before === undefined || evidence === before.pathEvidence;
     return state === "unreachable" && (evidence === "responsive" || wasKnown) ? evidence : undefined;
@@ -206,31 +219,14 @@ export class ClusterTracker {
   }
 }
 
-type KnownState = Pick<ClusterFacts, "cluster" | "verdict" | "restoredVerdict" | "sinceMs">;
-
-/** Since when no other cluster is reachable. Undefined if another cluster is reachable, or if none exists. */
-export function findTotalOutage(clusters: readonly KnownState[], self: ClusterId): number | undefined {
-  const { otherCount, lostAtMs } = listLosses(clusters, self);
-  return lostAtMs[otherCount - 1];
-}
-
 /** Since when at most half of the members are reachable, this cluster included. Undefined if more are. */
-export function findIsolation(clusters: readonly KnownState[], self: ClusterId): number | undefined {
-  const { otherCount, lostAtMs } = listLosses(clusters, self);
-  return lostAtMs[Math.floor(otherCount / 2)];
-}
-
-/** Counts the other members, and lists since when each unreachable one has been so, the earliest first. */
-function listLosses(
-  clusters: readonly KnownState[],
-  self: ClusterId,
-): { readonly otherCount: number; readonly lostAtMs: readonly number[] } {
+export function findIsolation(clusters: readonly ClusterFacts[], self: ClusterId): number | undefined {
   const others = clusters
     .filter(({ cluster }) => cluster !== self)
     .map((facts) => ({ verdict: effectivePeerState(facts), sinceMs: facts.sinceMs }))
     .filter(({ verdict }) => verdict !== "left" && verdict !== "revoked");
-  const lost = others.filter(({ verdict }) => !isReachable(verdict));
-  return { otherCount: others.length, lostAtMs: lost.map(({ sinceMs }) => sinceMs).sort((a, b) => a - b) };
+  const lostAtMs = others.filter(({ verdict }) => !isReachable(verdict)).map(({ sinceMs }) => sinceMs);
+  return lostAtMs.sort((a, b) => a - b)[Math.floor(others.length / 2)];
 }
 
 function outsideFlapKey(cluster: ClusterId): string {

@@ -10,6 +10,8 @@ export interface Flaps {
   readonly lastFailureMs: number;
   /** The failures are those of a service's pods, which cause a hold only under a policy. */
   readonly isOfPods?: true;
+  /** The last failure was part of a total outage, which causes no hold under `onIsolation: Freeze`. */
+  readonly isOfTotalOutage?: true;
 }
 
 /** Failures within this time lengthen the next hold. */

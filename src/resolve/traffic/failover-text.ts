@@ -31,7 +31,7 @@ export function eligibilityText(eligibility: Eligibility | undefined): string {
     case "responsive":
       return `has been unreachable since ${timeText(eligibility.sinceMs)}, but its endpoints respond`;
     case "frozen":
-      return `has been unreachable since ${timeText(eligibility.sinceMs)}, like all other clusters, so traffic stays where it was`;
+      return `has been unreachable since ${timeText(eligibility.sinceMs)}, when this cluster lost contact with all others, so traffic stays where it was`;
     case "unreachable":
       return `has been unreachable since ${timeText(eligibility.sinceMs)}`;
     case "expired":

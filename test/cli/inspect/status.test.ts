@@ -9,11 +9,11 @@ import { exporter, facts, imported, member } from "../../http/facts.ts";
 import { largeClusterset } from "../../http/page/large-clusterset.ts";
 import {
   CART,
+  cutOff,
   EAST,
   makeEndpoint,
   makeFacts,
   makeState,
-  NOW_MS,
   resolve,
   silentFor,
   WEST,
@@ -161,11 +161,12 @@ test("status does not say that requests may fail if the last resort is a drained
 });
 
 test("status says that requests may fail if Freeze keeps them on an unreachable cluster", async () => {
-  const failover = wishes({ rules: { onIsolation: "freeze" }, allUnreachableSinceMs: NOW_MS - 5_000 });
+  const failover = wishes({ rules: { onIsolation: "freeze" }, totalOutage: cutOff(WEST) });
   const state = makeState(WEST, {}, [makeEndpoint("10.2.0.1")]);
   const imports = [{ imported: resolve([state], { facts: [silentFor(WEST, 5_000)], failover }) }];
   await using _ = await fakeCluster({ leader: { status: () => facts({ imports }) } });
   await expectCommand("status", 1, /^! east: Requests to shop\/cart may fail because of Freeze\n/);
+  await expectCommand("status", 1, /Next, check this cluster's network/);
 });
 
 test("status says that a cluster is returning, without a warning if its other pods exist", async () => {

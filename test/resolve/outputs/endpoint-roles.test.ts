@@ -6,6 +6,7 @@ import { planSlices } from "../../../src/resolve/outputs/plan-slices.ts";
 import type { ClusterFacts } from "../../../src/resolve/selection/cluster-facts.ts";
 import {
   atDefaultPort,
+  cutOff,
   EAST,
   MINUTE_MS,
   makeContext,
@@ -71,7 +72,7 @@ const CASES: readonly Case[] = [
     ready: ALL,
     rules: { tiers: [{ kind: "regions", regions: ["eu", "us"] }] },
     facts: { west: SILENT, north: SILENT },
-    input: { allUnreachableSinceMs: SILENT.sinceMs },
+    input: { totalOutage: cutOff(WEST, NORTH) },
     expect: "east 2+0, west 0+2, north 0+2",
   },
   {
@@ -79,7 +80,7 @@ const CASES: readonly Case[] = [
     ready: { ...ALL, west: [10, 10] },
     rules: { tiers: [{ kind: "regions", regions: ["eu", "us"] }], onIsolation: "freeze" },
     facts: { west: { ...SILENT, sinceMs: NOW_MS - 10 * MINUTE_MS }, north: SILENT },
-    input: { allUnreachableSinceMs: SILENT.sinceMs },
+    input: { totalOutage: cutOff(NORTH) },
     expect: "east 2+0, west 0+10, north 2+0",
   },
   {
@@ -209,7 +210,7 @@ const CASES: readonly Case[] = [
     ready: ALL,
     facts: { west: SILENT, north: SILENT },
     rules: { tiers: [{ kind: "clusters", clusters: [WEST] }] },
-    input: { allUnreachableSinceMs: SILENT.sinceMs },
+    input: { totalOutage: cutOff(WEST, NORTH) },
     expect: "east 2+0, west 0+2, north 0+2",
   },
   {
@@ -217,7 +218,7 @@ const CASES: readonly Case[] = [
     ready: ALL,
     facts: { west: SILENT, north: SILENT },
     rules: { tiers: [{ kind: "clusters", clusters: [WEST] }], onIsolation: "freeze" },
-    input: { allUnreachableSinceMs: SILENT.sinceMs },
+    input: { totalOutage: cutOff(WEST, NORTH) },
     expect: "east 0+2, west 2+0, north 0+0",
   },
 ];

@@ -12,7 +12,7 @@ import { EAST, makeFacts, WEST } from "../builders.ts";
 const restriction = { kind: "draining", reason: "", by: "us" } as const;
 const SILENT = { verdict: "unreachable", sinceMs: 1 } as const;
 const EXPIRING = { expireAfterMs: 99_999 };
-const FROZEN = { freezes: true, frozenSinceMs: 60_001 };
+const FROZEN = { freezes: true, cutOff: new Set([WEST]) };
 const flapping = (...flaps: readonly (readonly [number, number])[]) => ({
   flapsOf: () => flaps.map(([count, lastFailureMs]) => ({ count, lastFailureMs })),
 });
@@ -56,8 +56,8 @@ for (const [kind, situation, facts, rules] of [
     { ...SILENT, pathEvidence: "responsive" },
     {},
   ],
-  ["frozen", "it fell silent a minute before the last one", SILENT, FROZEN],
-  ["unreachable", "it fell silent earlier than that", SILENT, { ...FROZEN, frozenSinceMs: 60_002 }],
+  ["frozen", "a total outage has cut it off", SILENT, FROZEN],
+  ["unreachable", "it had failed before that outage", SILENT, { ...FROZEN, cutOff: new Set<never>() }],
   [
     "unreachable",
     "its path was broken before the isolation",

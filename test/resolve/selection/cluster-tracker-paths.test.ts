@@ -31,7 +31,7 @@ function eligibilities(
       recoveryDelay: { initialMs: 5_000, maxMs: 5_000 },
       flapsOf: (cluster) => [tracker.flapsOf(cluster, NOW_MS) ?? []].flat(),
       health: { isResponsive: evidence === "responsive" },
-      ...(isFrozen && { frozenSinceMs: NOW_MS }),
+      ...(isFrozen && { cutOff: tracker.totalOutages.current.cutOff }),
     }).kind;
   });
 }

@@ -2,11 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { MemberPolicy, MemberRecord, PeerState, TrafficRestriction } from "../../../src/model/member.ts";
 import { type ClusterId, parseClusterId } from "../../../src/model/names.ts";
-import {
-  ClusterTracker,
-  findTotalOutage,
-  type RestoredFacts,
-} from "../../../src/resolve/selection/cluster-tracker.ts";
+import { ClusterTracker, type RestoredFacts } from "../../../src/resolve/selection/cluster-tracker.ts";
 import { EAST, MINUTE_MS, NORTH, NOW_MS, WEST } from "../builders.ts";
 import { member, NO_POLICY, RESTORED_WEST } from "./tracker-fixture.ts";
 
@@ -56,22 +52,7 @@ test("ClusterTracker.flapsOf counts how often a cluster became unreachable", () 
   assert.equal(tracker.flapsOf(WEST, NOW_MS + 5_000), undefined);
 });
 
-test("ClusterTracker.allUnreachableSinceMs is the time when the last cluster became unreachable", () => {
-  const tracker = open();
-  const silentAt = (sinceMs: number) => ({ sinceMs });
-  tracker.update([member(EAST, "connected")], false, NOW_MS);
-  assert.equal(tracker.allUnreachableSinceMs, undefined, "there is no other cluster");
-  tracker.update([member(WEST, "unreachable", silentAt(1)), member(NORTH, "connected")], false, NOW_MS);
-  assert.equal(tracker.allUnreachableSinceMs, undefined);
-  tracker.update(
-    [member(WEST, "unreachable", silentAt(1)), member(NORTH, "unreachable", silentAt(7))],
-    true,
-    NOW_MS,
-  );
-  assert.equal(tracker.allUnreachableSinceMs, 7);
-});
-
-test("ClusterTracker.allUnreachableSinceMs survives a restart", () => {
+test("ClusterTracker finds a total outage in the peer states from before a restart", () => {
   const nowhere = { region: "", zone: "", network: "" };
   const found = [
     { cluster: EAST, verdict: "connected", sinceMs: 0, ...nowhere },
@@ -79,16 +60,16 @@ test("ClusterTracker.allUnreachableSinceMs survives a restart", () => {
     { cluster: NORTH, verdict: "left", sinceMs: 9, ...nowhere },
   ] as const;
   const tracker = open({}, found);
-  assert.equal(tracker.allUnreachableSinceMs, 7);
+  assert.deepEqual(tracker.totalOutages.current, { cutOff: new Set([WEST]), isEnding: false });
   const others = (west: PeerState) => [
     member(EAST, "connected"),
     member(WEST, west, { sinceMs: 7 }),
     member(NORTH, "left"),
   ];
   tracker.update(others("unknown"), true, NOW_MS);
-  assert.equal(tracker.allUnreachableSinceMs, 7);
+  assert.deepEqual(tracker.totalOutages.current, { cutOff: new Set([WEST]), isEnding: false });
   tracker.update(others("connected"), false, NOW_MS);
-  assert.equal(tracker.allUnreachableSinceMs, undefined);
+  assert.equal(tracker.totalOutages.current.isEnding, true);
 });
 
 const draining: TrafficRestriction = { kind: "draining", reason: "a" };
@@ -229,12 +210,4 @@ test("ClusterTracker.pausedSinceMs is the start of the present pause of this clu
     [EAST, WEST].map((cluster) => tracker.nextChangeMs(cluster, 4)),
     [500, undefined],
   );
-});
-
-test("findTotalOutage ignores clusters that have left or are revoked", () => {
-  const west = { cluster: WEST, verdict: "unreachable", sinceMs: 1 } as const;
-  for (const verdict of ["left", "revoked"] as const) {
-    const north = { cluster: NORTH, verdict, sinceMs: 2 };
-    assert.deepEqual([findTotalOutage([west, north], EAST), findTotalOutage([north], EAST)], [1, undefined]);
-  }
 });

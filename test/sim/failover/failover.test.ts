@@ -107,6 +107,12 @@ test("a forecast keeps the failures that the health check has found in a lost cl
 test("a restart does not turn a broken path into an outage for outside clients", () =>
   playFailover(9_000_346, "laws"));
 
+test("Freeze survives a restart at which gossip has returned, but not the path", () =>
+  playFailover(22, "isolation"));
+
+test("a restarted daemon does not declare a peer unreachable while their session opens", () =>
+  playFailover(39, "isolation"));
+
 test("each law applies to some of the histories", async () => {
   const laws = new Set<string>();
   for (const seed of LAW_SEEDS) for (const law of (await checkLaws(seed)).keys()) laws.add(law);

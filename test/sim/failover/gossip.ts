@@ -47,13 +47,15 @@ export function logOf(member: MemberRecord, exports: readonly ServiceExportState
 export class ScriptedGossip implements Members {
   readonly view = {
     members: () =>
-      this.#members.map((each) =>
-        each.verdict === "connected" && each.record?.checkAddresses
-          ? { ...each, lastHeardMs: this.#clock.wall() }
-          : each,
-      ),
+      this.#members.map((each) => {
+        const lastHeardMs = this.lastHeardMsOf(each);
+        return lastHeardMs === undefined ? each : { ...each, lastHeardMs };
+      }),
     isIsolated: false,
   };
+  /** When the last message of a member arrived. A world can replace this function. */
+  lastHeardMsOf = ({ verdict, record }: MemberView): number | undefined =>
+    verdict === "connected" && record?.checkAddresses ? this.#clock.wall() : undefined;
   readonly #clock: Clock;
   #own: MemberRecord;
   readonly #store: Store;

@@ -6,7 +6,7 @@ import { judge, type Violation } from "./judge/judge.ts";
 import { maxLeftOut } from "./judge/policy.ts";
 import type { Export, Fault, FaultKind, Pod, Truth } from "./judge/truth.ts";
 import { checkReports } from "./reports.ts";
-import { CLUSTERS, EAST, OTHERS, placeOf, type Scene, SERVICES, SETTLE_MS } from "./scene.ts";
+import { CLUSTERS, EAST, placeOf, type Scene, SERVICES, SETTLE_MS } from "./scene.ts";
 
 const MAX_HOLD_WITHOUT_POLICY_MS = 30_000;
 
@@ -44,7 +44,7 @@ function truthOf(scene: Scene, service: ServiceName): Truth {
     dataPlane: scene.dataPlane,
     rules: scene.rules,
     isPaused: scene.isPaused,
-    isAlone: OTHERS.every((cluster) => scene.unreachableSinceMs(cluster) !== undefined),
+    isAlone: scene.isAlone,
     exports: CLUSTERS.flatMap((cluster) => exportOf(scene, service, cluster) ?? []),
   };
 }
@@ -75,6 +75,8 @@ function faultsOfCluster(scene: Scene, service: ServiceName, cluster: ClusterId)
   const { result, path, unresponsive } = scene.probeResultsOf(cluster);
   const isProbed = scene.rules?.probe !== undefined;
   if (scene.isUnknown(cluster)) return ["unnoticed"];
+  const isSilent = scene.unreachableSinceMs(cluster) !== undefined || path === "unresponsive";
+  if (isSilent && scene.isReconnecting && scene.rules?.onIsolation === "freeze") return ["unnoticed"];
   // During a pause, all results of the checks are taken to be wrong.
   if (scene.isPaused) return scene.unreachableSinceMs(cluster) === undefined ? [] : ["clusterDown"];
   if (scene.unreachableSinceMs(cluster) !== undefined) {

@@ -4,6 +4,7 @@ import { SLICE_MS } from "../../../src/runtime/event-loop.ts";
 import { CLIENT_STEPS, ClientWorld } from "./client-world.ts";
 import { DAY_STEPS, DayWorld } from "./day/day-world.ts";
 import { QUIET_STEPS, QuietWorld } from "./day/quiet-world.ts";
+import { playIsolation } from "./isolation/isolation-world.ts";
 import { checkLaws } from "./laws/laws.ts";
 import { compareLosses } from "./load-world.ts";
 import { PathWorld } from "./path-world.ts";
@@ -33,6 +34,7 @@ export const WORLDS = {
   quiet: (seed) => play(seed, new QuietWorld(`quiet ${seed}`), QUIET_STEPS),
   terms: (seed) => play(seed, new TermWorld(`terms ${seed}`), TERM_STEPS),
   laws: async (seed) => void (await checkLaws(seed)),
+  isolation: playIsolation,
   networks: playTwoNetworks,
 } satisfies Record<string, (seed: number, dataPlane: DataPlane) => Promise<void>>;
 export type WorldName = keyof typeof WORLDS;

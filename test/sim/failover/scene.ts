@@ -32,6 +32,8 @@ export const WRITTEN_MS = 2 * SECOND_MS;
  * After a restart, an unreachable cluster is `unknown` for this time, during which its state from before the restart applies.
  */
 export const UNKNOWN_MS = 30 * SECOND_MS;
+/** `Freeze` lasts until a peer has been connected for this time. */
+const RECONNECT_MS = 20 * SECOND_MS;
 export const DNS_PORT = { name: "dns", protocol: "UDP", port: 53 } as const;
 export const PORTS = [HTTP, DNS_PORT];
 
@@ -100,6 +102,8 @@ export class Scene implements AsyncDisposable {
   readonly #hasIstio: boolean;
   #outputs: OutputReader | undefined;
   #members: readonly MemberView[] = [];
+  /** When the peers last changed while an isolation was ending. */
+  #reconnectedMs: number | undefined;
   #rules: FailoverRules | undefined;
 
   /** @param ports the ports of the Services in east */
@@ -210,8 +214,21 @@ export class Scene implements AsyncDisposable {
     return this.#unreachableSince.get(cluster);
   }
 
+  get isAlone(): boolean {
+    return this.#unreachableSince.size === OTHERS.length;
+  }
+
+  /** Whether a peer has returned from an isolation, but may not have stayed for long enough to end `Freeze`. */
+  get isReconnecting(): boolean {
+    if (this.#reconnectedMs === undefined) return false;
+    const isRecent = this.clock.now() - this.#reconnectedMs < RECONNECT_MS + SETTLE_MS;
+    return isRecent || this.isAlone || this.daemon === undefined;
+  }
+
   /** Reachable clusters are suspected first, as by the failure detector. */
   async setUnreachable(clusters: readonly ClusterId[], isUnreachable: boolean): Promise<void> {
+    const isEnding = this.isReconnecting || (this.isAlone && !isUnreachable);
+    this.#reconnectedMs = isEnding ? this.clock.now() : undefined;
     this.#updateMembers(clusters.filter((cluster) => !this.#unreachableSince.has(cluster)));
     await this.clock.advance(0);
     for (const cluster of clusters) {
@@ -272,6 +289,7 @@ export class Scene implements AsyncDisposable {
     );
     onRestored(this.daemon);
     this.startedMs = this.clock.now();
+    this.#reconnectedMs &&= this.startedMs;
     this.#updateMembers();
     for (const cluster of OTHERS) this.#sendExports(cluster);
   }
@@ -306,7 +324,7 @@ export class Scene implements AsyncDisposable {
       const sinceMs = this.#unreachableSince.get(cluster) ?? 0;
       return memberView(cluster, {
         verdict: suspects.includes(cluster) ? "suspect" : this.#peerStateOf(cluster),
-        sinceMs,
+        sinceMs: suspects.includes(cluster) ? this.clock.wall() : sinceMs,
       });
     });
     const reachableCount = CLUSTERS.length - this.#unreachableSince.size;

@@ -201,8 +201,8 @@ export const BUGS: readonly Bug[] = [
   {
     name: "failover laws: a forecast ignores that the loss of the last peer starts Freeze",
     file: "resolve/forecast/assumed-inputs.ts",
-    line: "members.map(({ cluster }) => factsOf(cluster)),",
-    becomes: "members,",
+    line: "(cluster === input.self.cluster ? [] : factsOf(cluster))",
+    becomes: "(cluster === input.self.cluster ? [] : input.factsOf(cluster))",
     world: "laws",
   },
 ];
