@@ -1,4 +1,5 @@
 import { globSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { messageOf } from "../../src/model/errors.ts";
 import { draw, listMutants, type Mutant } from "./mutants.ts";
@@ -7,12 +8,13 @@ import { failureText, NEAREST_TESTS, type OnNoticed, runAllTests, runNearestTest
 
 const USAGE = `Usage: npm run test:mutants -- [OPTION]... [ID]...
 
-Plants small random faults in a copy of the code that decides where traffic goes, and lists those that no test notices.
+Plants small random faults in a copy of the code on which traffic depends, and lists those that no test notices.
 With ids, it repeats these mutants.
 
   --count COUNT    number of mutants (default 100)
   --seed SEED      seed of the draw (default 1)
   --except FILE    draw no mutant that is listed in this output of earlier runs
+  --in FOLDER      draw only from this folder below src/; can be repeated
   --quick          run only the nearest tests of each mutant
   -h, --help       print this text`;
 
@@ -22,6 +24,17 @@ const MAX_SHOWN_LENGTH = 150;
 function integer(option: string, text: string): number {
   if (/^\d{1,9}$/.test(text)) return Number(text);
   throw new Error(`${option} must be an integer: got ${JSON.stringify(text)}`);
+}
+
+/** @param folders if empty, all that are mutated */
+function listSources(folders: readonly string[]): readonly string[] {
+  const patterns = Object.keys(NEAREST_TESTS);
+  const chosen = folders.flatMap((folder) => {
+    const found = patterns.filter((pattern) => pattern.startsWith(join("src", folder, "/")));
+    if (found.length > 0) return found;
+    throw new Error(`--in must be a folder of ${patterns.join(", ")}: got ${JSON.stringify(folder)}`);
+  });
+  return globSync(folders.length > 0 ? chosen : patterns).sort();
 }
 
 function select(all: readonly Mutant[], ids: readonly string[]): readonly Mutant[] {
@@ -43,6 +56,7 @@ async function main(): Promise<void> {
       count: { type: "string", default: "100" },
       seed: { type: "string", default: "1" },
       except: { type: "string" },
+      in: { type: "string", multiple: true, default: [] },
       quick: { type: "boolean" },
       help: { type: "boolean", short: "h" },
     },
@@ -51,7 +65,7 @@ async function main(): Promise<void> {
   const [count, seed] = [integer("--count", values.count), integer("--seed", values.seed)];
   const earlier = values.except === undefined ? "" : readFileSync(values.except, "utf8");
   const copy = new ProjectCopy(`${FOLDER}/copy`);
-  const all = await listMutants(globSync(Object.keys(NEAREST_TESTS)).sort(), FOLDER);
+  const all = await listMutants(listSources(values.in), FOLDER);
   const fresh = all.filter(({ id }) => !earlier.includes(id));
   const mutants = ids.length > 0 ? select(all, ids) : draw(fresh, count, seed);
   const onNoticed: OnNoticed = (mutant, failure) => print("noticed", mutant, failureText(failure));

@@ -5,10 +5,19 @@ import type { Failure, ProjectCopy, Selection } from "./project-copy.ts";
 
 /** The code that is mutated, with the quick tests that notice most of its mutants. */
 export const NEAREST_TESTS: Readonly<Record<string, readonly string[]>> = {
+  "src/cli/install/*.ts": ["cli/install/*"],
+  "src/gossip/membership/*.ts": [
+    "gossip/{membership,relays,connections}/*",
+    "gossip/{core,member-policies,replicas}",
+  ],
   "src/health/conclusions.ts": [
     "health/*conclusions",
     "health/{false-evidence,gentle,overload,two-faults}",
     "health/{failures,stored-findings}",
+  ],
+  "src/kubernetes/endpoint-slice/*.ts": [
+    "kubernetes/{endpoint-slice,restore}/*",
+    "kubernetes/service-import/{copies-and-pruning,failed-writes,foreign-objects,repairs,restarts,slice-check}",
   ],
   "src/resolve/attach/*.ts": ["resolve/attach/*", "resolve/duplicate-endpoints", "daemon/return{,-advice}"],
   "src/resolve/return/*.ts": ["resolve/return/*", "daemon/{return,histories,pipeline/stored-recoveries}"],
@@ -18,9 +27,23 @@ export const NEAREST_TESTS: Readonly<Record<string, readonly string[]>> = {
     "daemon/{hold,pause,drain,return,histories,pipeline/stored-recoveries}",
   ],
   "src/resolve/terms/*.ts": ["resolve/terms/*", "resolve/selection/primary"],
+  "src/trust/*.ts": ["trust/*"],
 };
 /** The folders of `npm test` that use this code, the quickest first. */
-const FOLDERS = ["resolve", "problems", "daemon", "health", "sim/failover", "xds", "http", "kubernetes"];
+const FOLDERS = [
+  "trust",
+  "resolve",
+  "problems",
+  "gossip",
+  "grpc",
+  "daemon",
+  "health",
+  "sim",
+  "xds",
+  "http",
+  "kubernetes",
+  "cli",
+];
 const MAX_CPU_SECONDS = { few: 60, all: 1_800 };
 
 export type OnNoticed = (mutant: Mutant, failure: Failure) => void;

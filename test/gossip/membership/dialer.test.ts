@@ -131,3 +131,15 @@ test("Dialer.setAddresses drops an address that the peer no longer announces", (
   west.send(log.flush().snapshot());
   assert.deepEqual(east.member(WEST).addresses, ["new:1"]);
 });
+
+test("Dialer tries the addresses of a peer in turn", () => {
+  const addresses = ["first:1", "second:1", "third:1"];
+  const east = new TestCore({ restoredMembers: [{ ...restoredWest("connected"), addresses }] });
+  const dialed: string[] = [];
+  for (let passedMs = 0; passedMs < 15_000; passedMs += 100) {
+    east.advance(100);
+    dialed.push(...east.dials.map(({ target }) => target.address));
+    failDials(east);
+  }
+  assert.deepEqual(dialed.slice(0, 4), [...addresses, "first:1"]);
+});
