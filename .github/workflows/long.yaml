@@ -24,6 +24,7 @@ jobs:
           # The speed of a shared runner varies too much for the time limits.
           - test:cluster -- --failures --untimed
           - test:cluster -- --situations
+          - test:cluster -- --clusters 3 test/cluster/failures/freeze.cluster.ts
           - test:cluster -- --sites test/cluster/networks/mistakes.bare.ts
           - test:cluster -- --sites --clusters 3 test/cluster/networks/third-site.bare.ts
           - test:cluster -- --all
