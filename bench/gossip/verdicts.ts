@@ -11,6 +11,7 @@ import { RELEASE } from "../support/bundles.ts";
 import { percentile } from "../support/demo.ts";
 import { checkFigure } from "../support/goal.ts";
 import { LargeSetMistakes, measureLargeDeaths } from "./large-sets.ts";
+import { measureLostRegion } from "./lost-region.ts";
 import { allowedBeside, loadRelease } from "./released-program.ts";
 
 // Measures how soon a failed cluster is found unreachable, and counts running clusters that are found unreachable by mistake. The
@@ -18,6 +19,7 @@ import { allowedBeside, loadRelease } from "./released-program.ts";
 //
 //   --clusters 16      measures only silent deaths, in a set of this size
 //   --hubs 3           with --clusters: the set has this many hubs
+//   --region           with --clusters: one of three regions fails at once
 //   --deaths 5         clusters that fail in a set without a full mesh, default 20
 //   --overlay 32       measures only false demotions, in an overlay of this size
 //   --rtt 250          round trip in ms, default 100
@@ -38,6 +40,7 @@ const { values } = parseArgs({
   options: {
     clusters: { type: "string" },
     hubs: { type: "string" },
+    region: { type: "boolean", default: false },
     deaths: { type: "string", default: "20" },
     overlay: { type: "string" },
     rtt: { type: "string", default: "100" },
@@ -227,12 +230,17 @@ if (values.beside !== undefined) {
   await measureOverlayMistakes(integer("--overlay", values.overlay, EARLY_OVERLAY.meshMax + 1, 1_000));
 } else if (values.clusters !== undefined) {
   const count = integer("--clusters", values.clusters, 2, 1_000);
-  measureSilentDeaths(count, integer("--hubs", values.hubs ?? "0", 0, count - 1));
+  const hubCount = integer("--hubs", values.hubs ?? "0", 0, count - 1);
+  if (values.region) measureLostRegion(count, hubCount, optionsOf(count, 0));
+  else measureSilentDeaths(count, hubCount);
 } else {
   measureMistakes();
   printDeaths("broken connections, 16 clusters", measureMeshDeaths(16, false), 2.5);
   measureRelayedDeaths();
   for (const count of [2, 3, 16, 64, 100, 255]) measureSilentDeaths(count);
   measureSilentDeaths(100, 3);
+  measureLostRegion(15, 0, optionsOf(15, 0));
+  measureLostRegion(24, 3, optionsOf(24, 0));
+  measureLostRegion(100, 0, optionsOf(100, 0));
   await measureOverlayMistakes(70);
 }

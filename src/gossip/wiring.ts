@@ -82,7 +82,7 @@ export function createParts(options: CoreOptions, at: Instant) {
   const detection = { liveness, failureReports, hostChecks };
   const links = new Links(context, { ...base, ...detection, ownLog, logs, handshake }, seeds);
   const timeouts = new PeerTimeouts(context, health, membership, wantedSessions);
-  membership.connect({ ...base, timeouts, probes: liveness.probes, failureReports, links });
+  membership.connect({ ...base, timeouts, probes: liveness.probes, failureReports, hostChecks, links });
 
   const status = new GossipStatus(context, { ...base, ownLog, handshake });
   const policies = new MemberPolicies({ ...base, ownLog });

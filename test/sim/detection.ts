@@ -88,29 +88,3 @@ export function countFalseDemotions(set: LossySet, program: Program, seed: strin
   simulation.advance(forMs);
   return simulation.notes.filter(({ note }) => note.kind === "peerState" && note.to === "unreachable").length;
 }
-
-/**
- * Lets several clusters fail at the same moment, as with their region.
- * @returns for each of them, after how many ms the last of the other clusters found it unreachable
- */
-export function regionDetectionTimes(
-  set: Simulation,
-  lost: readonly string[],
-  giveUpMs: number,
-): readonly number[] {
-  const startMs = set.timeline.nowMs;
-  const survivors = set.clusters.filter(({ name }) => !lost.includes(name));
-  const lastTimeOf = (target: string): number => {
-    const times = demotionTimes(set, target, startMs);
-    return Math.max(...survivors.map(({ name }) => times.get(name) ?? Infinity));
-  };
-  for (const name of lost) for (const fault of silentDeath(name, 2 * giveUpMs)) set.inject(fault);
-  while (set.timeline.nowMs < startMs + giveUpMs && lost.map(lastTimeOf).includes(Infinity))
-    set.advance(1_000);
-  return lost.map(lastTimeOf);
-}
-
-/** Three regions of equal size. The first three clusters are in different ones. */
-export function inThreeRegions(name: string): string {
-  return `region-${Number(name.slice(1)) % 3}`;
-}

@@ -116,6 +116,11 @@ export class FailureReports {
     if (kept !== undefined) for (const kind of KINDS) send(session, kind, [...kept[kind].values()]);
   }
 
+  /** The clusters that some neighbour has found unreachable, and that have not refuted it. */
+  get reportedLost(): readonly ClusterId[] {
+    return [...this.#kept.keys()].filter((cluster) => this.reportersOf(cluster, "losses").size > 0);
+  }
+
   /** The clusters whose reports about this one are not refuted. */
   reportersOf(cluster: ClusterId, kind: ReportKind): ReadonlySet<ClusterId> {
     return new Set(this.#current(cluster)?.[kind].keys());

@@ -58,10 +58,18 @@ export class HostChecks {
   readonly #context: Context;
   readonly #parts: HostChecksParts;
   readonly #checks = new Map<ClusterId, Check>();
+  readonly #nextRecount: Timer;
 
   constructor(context: Context, parts: HostChecksParts) {
     this.#context = context;
     this.#parts = parts;
+    this.#nextRecount = context.timers.create(() => this.#recountReports());
+  }
+
+  /** Call it when a peer has become unreachable. Its neighbours may have failed with it, and its reports will never arrive. */
+  peerLost(): void {
+    if (!this.#parts.wantedSessions.isMesh && !this.#nextRecount.isSet)
+      this.#nextRecount.set(this.#context.nowMs + POLL_MS);
   }
 
   heartbeatLate(cluster: ClusterId): void {
@@ -75,7 +83,7 @@ export class HostChecks {
     const { failureReports, wantedSessions } = this.#parts;
     const areLosses = reports.kind === "losses" && !wantedSessions.isMesh;
     for (const report of failureReports.receive(from, reports)) {
-      if (areLosses) this.#receiveLoss(report);
+      if (areLosses) this.#checkIfLost(report.cluster);
       else this.#receiveFailedHost(report);
     }
   }
@@ -91,6 +99,14 @@ export class HostChecks {
     }
   }
 
+  #recountReports(): void {
+    for (const cluster of this.#checks.keys()) {
+      const check = this.#running(cluster);
+      if (check !== undefined && !check.isRelayed) this.#suspectIfConfirmed(check);
+    }
+    for (const cluster of this.#parts.failureReports.reportedLost) this.#checkIfLost(cluster);
+  }
+
   #receiveFailedHost({ cluster, reporter }: Loss): void {
     const peer = this.#parts.membership.get(cluster);
     if (peer === undefined || peer.isRelayed) return;
@@ -103,7 +119,7 @@ export class HostChecks {
   }
 
   /** When its neighbours have found a peer unreachable, all clusters that have no check of it yet start one. */
-  #receiveLoss({ cluster }: Loss): void {
+  #checkIfLost(cluster: ClusterId): void {
     const { membership, failureReports } = this.#parts;
     const peer = membership.get(cluster);
     if (peer === undefined || this.#running(cluster) !== undefined) return;

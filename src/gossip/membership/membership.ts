@@ -109,7 +109,10 @@ export class Membership {
     // The peer no longer answers on its sessions. Close them, because the peer is dialed again only when it has no session.
     if (to === "unreachable" || to === "relayed")
       for (const session of peer.sessions.open) session.end("other", cause);
-    if (to === "unreachable") this.#parts?.failureReports.reportLoss(peer);
+    if (to === "unreachable") {
+      this.#parts?.failureReports.reportLoss(peer);
+      this.#parts?.hostChecks.peerLost();
+    }
     this.changed();
   }
 

@@ -22,6 +22,7 @@ import {
   type PeerAssessment,
 } from "./failure-detector.ts";
 import type { FailureReports } from "./failure-reports.ts";
+import type { HostChecks } from "./host-checks.ts";
 import { LateHeartbeats } from "./late-heartbeats.ts";
 import type { Membership } from "./membership.ts";
 import { latest, PeerSessions } from "./peer-sessions.ts";
@@ -32,6 +33,7 @@ export interface PeerParts {
   readonly timeouts: DetectorTimeouts;
   readonly probes: IndirectProbes;
   readonly failureReports: FailureReports;
+  readonly hostChecks: HostChecks;
   readonly replicas: Replicas;
   readonly links: Links;
   readonly wantedSessions: WantedSessions;

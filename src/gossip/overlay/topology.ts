@@ -22,7 +22,7 @@ export interface Candidate {
 }
 
 /** Minimum number of neighbours in other regions. With only one, the loss of a single session could cut off a region. */
-const OUTSIDE_LINKS = 2;
+export const OUTSIDE_LINKS = 2;
 /** Number of unreachable clusters that are dialed, so that the two halves of a clusterset connect again after a partition. */
 const UNREACHABLE_LINKS = 2;
 /** Number of hubs with which every other cluster has a session. */

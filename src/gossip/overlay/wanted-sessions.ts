@@ -4,9 +4,10 @@ import type { ClusterId } from "../../model/names.ts";
 import type { Context } from "../context/context.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { Self } from "../membership/own-member.ts";
+import type { Peer } from "../membership/peer.ts";
 import type { Session } from "../session/session.ts";
 import type { Sessions } from "../session/sessions.ts";
-import { hubsOf, Topology, type TopologyPreset } from "./topology.ts";
+import { hubsOf, OUTSIDE_LINKS, Topology, type TopologyPreset } from "./topology.ts";
 
 /** Neighbours are chosen again after this time, because round-trip times change. */
 const REVIEW_MS = 10_000;
@@ -16,6 +17,10 @@ const CLOSED_AT_ONCE = 4;
 const KEPT_MS = 3_000;
 /** Number of sessions accepted above the limit, for clusters that know no other clusters yet. */
 const JOINING_SESSIONS = 8;
+/** For this time after a cluster has become unreachable, others may have failed with it, before they could replace it. */
+const SAME_FAILURE_MS = 30_000;
+/** A region counts as failing when this many of its clusters have just become unreachable. */
+const REGION_FAILURES = 2;
 
 /**
  * Decides which sessions this cluster keeps. Sessions that this cluster dialed and does not need any more are closed. New
@@ -83,12 +88,13 @@ export class WantedSessions {
 
   /**
    * Counts the reachable peers that should have a session with a cluster, up to `maxCount`. Without hubs, all peers count: a
-   * cluster of an overlay has more neighbours than any caller needs.
+   * cluster of an overlay has more neighbours than any caller needs, unless its region fails.
    */
   countNeighbours(cluster: ClusterId, maxCount: number): number {
     const usableHubs = this.hubs.filter((hub) => {
-      const isReached = isReachable(this.#membership.get(hub)?.state ?? "unreachable");
-      return isReached || hub === cluster || hub === this.#self.cluster;
+      const peer = this.#membership.get(hub);
+      const isChosen = peer !== undefined && (isReachable(peer.state) || this.#hasJustFailed(peer));
+      return isChosen || hub === cluster || hub === this.#self.cluster;
     });
     const isServed = (by: ClusterId, other: ClusterId): boolean =>
       usableHubs.includes(by) && (usableHubs.includes(other) || hubsOf(other, usableHubs).includes(by));
@@ -98,7 +104,8 @@ export class WantedSessions {
       if (other === cluster || !isReachable(state)) continue;
       if (this.hubs.length === 0 || isServed(other, cluster) || isServed(cluster, other)) count += 1;
     }
-    return count;
+    const isOverlay = !this.isMesh && this.hubs.length === 0;
+    return isOverlay && this.#isRegionFailing(cluster) ? Math.min(count, OUTSIDE_LINKS) : count;
   }
 
   isFull({ cluster }: Session, isJoining: boolean): boolean {
@@ -128,6 +135,20 @@ export class WantedSessions {
       this.#membership.get(session.cluster)?.sessions.expectEnd(session);
       session.end("linkNotWanted", "Another cluster was chosen as neighbour");
     }
+  }
+
+  #hasJustFailed({ state, sinceMs }: Peer): boolean {
+    return state === "unreachable" && Math.abs(this.#context.wallMs - sinceMs) < SAME_FAILURE_MS;
+  }
+
+  #isRegionFailing(cluster: ClusterId): boolean {
+    const region =
+      cluster === this.#self.cluster ? this.#topology.region : this.#membership.get(cluster)?.region;
+    if (!region) return false;
+    const failed = [...this.#membership.all].filter(
+      (peer) => this.#hasJustFailed(peer) && peer.region === region,
+    );
+    return failed.length >= REGION_FAILURES;
   }
 
   #sessionsWithPeers(): readonly Session[] {

@@ -10,7 +10,7 @@ import type { Loss, ReportKind, Reports } from "../../../src/wire/frames.ts";
 import { testIdentity } from "../../support/test-identities.ts";
 import { Origin } from "../origin.ts";
 import { signReport } from "../reports.ts";
-import { advanceAlive, SOUTH, signedReply, statesOf } from "../scenarios.ts";
+import { advanceAlive, restoredWest, SOUTH, signedReply, statesOf } from "../scenarios.ts";
 import { EAST, NORTH, TestCore, type TestCoreOptions, WEST } from "../test-core.ts";
 
 const REPORTERS = [NORTH, SOUTH, parseClusterId("centre")];
@@ -18,7 +18,8 @@ const REPORTERS = [NORTH, SOUTH, parseClusterId("centre")];
 /** East is in an overlay, and has sessions with the three reporters but none with west. */
 function relayWest({ limits, ...options }: TestCoreOptions = {}) {
   const east = new TestCore({ limits: { meshMax: 2, meshAgain: 2, ...limits }, ...options });
-  const west = east.accept(WEST).greet();
+  const west = east.accept(WEST);
+  west.greet({ member: { ...west.hello().member, region: "us" } });
   const peers = REPORTERS.map((cluster) => east.accept(cluster).greet());
   const log = new Origin(WEST).export({ "shop/cart": 1 });
   west.send(log.snapshot());
@@ -185,3 +186,44 @@ test("the report of the only hub starts the check of a relayed peer, and that of
   advance(1_500);
   assert.deepEqual(statesOf(east), ["connected", "relayed", "suspect", "unreachable"]);
 });
+
+test("FailureReports ignores reports from before a restart of the cluster, although they name a higher beacon", () => {
+  const { east, north, south, log, advance } = relayWest();
+  const before = { epoch: log.epoch, beacon: log.beacon + 100n };
+  log.epoch += 1n;
+  log.nonce = "22".repeat(16);
+  north.send(log.export({ "shop/cart": 2 }).snapshot());
+  assert.equal(east.store.markOf(WEST)?.epoch, log.epoch);
+  for (const kind of ["failedHosts", "losses"] as const)
+    north.send({ kind, losses: REPORTERS.map((each) => signReport(kind, testIdentity(each), WEST, before)) });
+  advance(5_000);
+  assert.deepEqual(statesOf(east), ["connected", "relayed"]);
+  assert.deepEqual(south.receivedOf("losses"), []);
+});
+
+/** Members that never connect, and so become unreachable 45 s after the start. */
+function absentIn(regions: readonly string[]): TestCoreOptions {
+  const restoredMembers = regions.map((region, at) =>
+    restoredWest("connected", { cluster: parseClusterId(`absent${at}`), region, addresses: [] }),
+  );
+  return { restoredMembers };
+}
+
+for (const [isProbed, reporterCount, situation, options, agoMs] of [
+  [true, 2, "two clusters of its region have just failed", absentIn(["us", "us"]), 5_000],
+  [true, 2, "two clusters of its region fail a little later", absentIn(["us", "us"]), -5_000],
+  [false, 1, "two clusters of its region have just failed", absentIn(["us", "us"]), 5_000],
+  [false, 2, "only one cluster of its region has failed", absentIn(["us", "eu"]), 5_000],
+  [false, 2, "the failures in its region are old", absentIn(["us", "us"]), 35_000],
+] as const)
+  test(`a peer with ${reporterCount} of three reports is ${isProbed ? "" : "not "}suspected if ${situation}`, () => {
+    const { east, north, log, reports, advance } = relayWest(options);
+    for (let passedMs = 0; passedMs < 45_000 + agoMs; passedMs += 5_000) {
+      log.beacon += 1n;
+      north.send({ kind: "heads", heads: [log.signed()] });
+      advance(5_000);
+    }
+    north.send(reports("losses", REPORTERS.slice(0, reporterCount)));
+    advance(10_000);
+    assert.equal(statesOf(east).includes("suspect"), isProbed);
+  });

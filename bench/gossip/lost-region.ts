@@ -1,0 +1,23 @@
+import { GOSSIP_LIMITS } from "../../src/gossip/context/limits.ts";
+import { loseRegion, REGION_COUNT } from "../../test/sim/lost-region.ts";
+import { clusterNames, type SimulationOptions } from "../../test/sim/simulation.ts";
+import { percentile } from "../support/demo.ts";
+import { checkFigure } from "../support/goal.ts";
+
+/** Lets each region fail in a new set, and prints when the last survivor has found each of its clusters unreachable. */
+export function measureLostRegion(
+  count: number,
+  hubCount: number,
+  options: Partial<SimulationOptions>,
+): void {
+  const hubs = hubCount > 0 && { hubs: clusterNames(hubCount) };
+  const results = Array.from({ length: REGION_COUNT }, (_, region) =>
+    loseRegion(count, region, { ...options, ...hubs }),
+  );
+  const seconds = results.flatMap(({ tookMs }) => tookMs).map((ms) => ms / 1_000);
+  const [p50, p90] = [0.5, 0.9].map((rank) => percentile(seconds, rank).toFixed(1));
+  const what = `lost region, ${count} clusters${hubs ? `, ${hubCount} hubs` : ""} (p50 ${p50} s, p90 ${p90} s), last`;
+  checkFigure(what, Math.max(...seconds), " s", { atMost: hubs || count > GOSSIP_LIMITS.meshMax ? 20 : 5 });
+  const mistakes = results.reduce((sum, { falseDemotions }) => sum + falseDemotions, 0);
+  checkFigure("  demotions among the survivors", mistakes, "", { atMost: 0 });
+}
