@@ -119,7 +119,7 @@ const SETTINGS = {
       fallback: 1_000,
     }),
     failureDetection: oneOf({
-      help: "fast: a cluster is unreachable 2 to 3.5 s after its host stops acknowledging data, within 5 s in a set of more than 64, and within 7 s if it is reached only through a relay. conservative: always wait for three missed heartbeats, or for up to 47 s behind a relay, which tolerates longer network outages.",
+      help: "fast: a single cluster is unreachable 2 to 3.5 s after its host stops acknowledging data, within 5 s in a set of more than 64, and within 7 s if it is reached only through a relay. conservative: always wait for three missed heartbeats, or for up to 47 s behind a relay, which tolerates longer network outages.",
       values: ["fast", "conservative"],
       fallback: "fast",
     }),

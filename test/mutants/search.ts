@@ -43,6 +43,7 @@ const FOLDERS = [
   "http",
   "kubernetes",
   "cli",
+  "clients/install",
 ];
 const MAX_CPU_SECONDS = { few: 60, all: 1_800 };
 
