@@ -20,7 +20,7 @@ import { type Answer, equalAnswerLines, oneLine } from "../operate/session.ts";
 import { MARKS } from "../operate/text.ts";
 import { LOAD_HELP, LOAD_OPTIONS, parseMaxLoad, whyTooMuchLoad } from "./load-limit.ts";
 import { CLIENTS_PAGE } from "./open-connections.ts";
-import { type PromotionPlan, planPromotion, type Site } from "./promotion-plan.ts";
+import { exportsService, type PromotionPlan, planPromotion, type Site } from "./promotion-plan.ts";
 import { type Confirmation, judgeConfirmation, listUnknownTerms, pending } from "./promotion-result.ts";
 import { readExplanation, writePromotion } from "./promotion-steps.ts";
 
@@ -154,6 +154,8 @@ export const command: Command = defineCommand({
 
 /** The other clusters to which clients may write now: the primary, or all exporters if there is none. */
 function listReplaced(sites: readonly Site[], to: string): readonly string[] {
+  // A command with a wrong cluster must not tell the user to stop the primary.
+  if (!sites.some((site) => site.id === to && exportsService(site))) return [];
   return sites
     .flatMap(({ explanation }) => explanation ?? [])
     .flatMap(({ terms, clusters }) => terms?.primary ?? clusters.map(({ cluster }) => cluster))

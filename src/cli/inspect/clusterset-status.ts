@@ -1,7 +1,7 @@
 /** The text of `status` for several contexts. */
 import { byText } from "../../model/names.ts";
 import { movedText, namesText } from "../../problems/incident-text.ts";
-import { isMember } from "../operate/clusterset.ts";
+import { isMember, membersWithoutContext, unaskedLines } from "../operate/clusterset.ts";
 import { countHealth, linesByObject, withSources } from "../operate/equal-results.ts";
 import { worstOf } from "../operate/health.ts";
 import { fitTable } from "../operate/layout.ts";
@@ -56,6 +56,11 @@ export function clustersetLines(
   const reports = nameReports(unnamed);
   const limit = (lines: readonly string[]) => shorten([...new Set(lines)], false, MAX_LINES_PER_KIND);
   const contexts = new Map(reports.map(({ self, context }) => [self.cluster, context]));
+  // A context without an answer has its own line, and its cluster is not known.
+  const unasked =
+    reports.length < answers.length
+      ? []
+      : membersWithoutContext(reports.map(({ self, peers }) => ({ id: self.cluster, peers })));
   const notes = reports.flatMap((report) =>
     listNotes(report).map((note) => ({ ...note, source: report.source })),
   );
@@ -75,6 +80,7 @@ export function clustersetLines(
         limit(linesByObject(same, answers.length)),
       ),
       ...regionLines(reports),
+      ...unaskedLines(unasked, "add their contexts to see the problems of their clients"),
     ].map((line) => `  ${line}`),
     ...[
       clusterRows(reports),

@@ -12,7 +12,7 @@ import { buildStatus } from "../../../src/http/status/status.ts";
 import type { PeerState } from "../../../src/model/member.ts";
 import type { Destination } from "../../../src/resolve/report/traffic.ts";
 import { facts, member } from "../../http/facts.ts";
-import { CART } from "../../resolve/builders.ts";
+import { CART, NORTH } from "../../resolve/builders.ts";
 
 function snapshot(
   verdict: PeerState,
@@ -72,4 +72,10 @@ test("findLeftovers reports a service whose only cluster is still a last resort"
   const held = snapshot("connected", { west: 100 }, "last_resort");
   assert.match(findLeftovers(prediction, held).join(), /shop\/cart has only a last resort/);
   assert.deepEqual(findLeftovers({ before: held }, held), []);
+});
+
+test("findDifferences accepts the shares from before the expiry of a lost cluster", () => {
+  const gradual = { ...moved[0], sharesAtFirst: [{ cluster: NORTH, percent: 100 }] };
+  const forecast = { ...prediction.forecast!, moved: [gradual] };
+  assert.deepEqual(findDifferences({ ...prediction, forecast }, snapshot("unreachable", { north: 100 })), []);
 });

@@ -29,3 +29,13 @@ test("withProblemFields reads the fields of a problem from the texts of a releas
   );
   assert.deepEqual(fieldsOf("0.4.0", "LastResort", "shop/cart", frozen), {});
 });
+
+test("withProblemFields replaces the advice of 0.6.0 to promote, which lacks its precaution", () => {
+  const service = "pay/db";
+  const message = `No endpoint. To fail over, make the copy in east writable, and run "causeway promote pay/db --to east" with its context`;
+  const imports = [{ service, primary: "west", readyStandbys: ["east"] }];
+  const status = { self: { version: "0.6.0" }, imports, problems: [{ service, message }] };
+  assert.deepEqual(withProblemFields(status as unknown as StatusDocument).problems, [
+    { service, message: "No endpoint", failedPrimary: { cluster: "west", standbys: ["east"] } },
+  ]);
+});

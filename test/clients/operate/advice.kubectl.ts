@@ -49,7 +49,17 @@ test("drain ends with the restart of the Deployments that are safe to restart, a
   const printed = await drain(CONTEXTS, /^Next, move the open connections.*gracefully, one at a time/m);
   assert.equal(printed.trimEnd().split("\n").at(-1), `  ${rollout("restart")} && ${rollout("status")}`);
   assert.doesNotMatch(await kubectl.ok("--context west -n shop get deployment cart -o json"), /restartedAt/);
-  await drain("--context west", /^Next, once status in east and north shows the drain/m);
+  {
+    using _forbidden = west.api.faults.add(
+      { resource: "deployments.apps", verbs: ["list"] },
+      { kind: "answer", code: 403 },
+    );
+    await drain(
+      "--context west",
+      /^Next, once status in east and north shows the drain/m,
+      /restart deployment\/NAME/,
+    );
+  }
   assert.doesNotMatch(await drain("--local --context east", /north: this drain does not apply/), /rollout/);
   setStrategy("Recreate");
   assert.doesNotMatch(await drain("--context west", /shop\/cart: a restart would stop all pods/), /rollout/);

@@ -36,7 +36,10 @@ function expectUsed(clusters: string): Promise<void> {
 
 test("promote refuses wrong use, and changes nothing in a dry run", async () => {
   await expectCommand(`promote shop/cart ${CONTEXTS}`, 3, /either --to CLUSTER or --clear/);
-  await expectCommand(`promote shop/cart --to north ${CONTEXTS}`, 3, /north does not export shop\/cart/);
+  assert.doesNotMatch(
+    await expectCommand(`promote shop/cart --to north ${CONTEXTS}`, 3, /north does not export shop\/cart/),
+    /stop the writes/,
+  );
   await expectCommand(`promote shop/carts --to west ${CONTEXTS}`, 3, /did you mean shop\/cart/);
   await expectCommand("promote shop/cart --to west --context east", 3, /To promote west, give its context/);
   await expectCommand(`promote shop/cart --clear ${CONTEXTS}`, 0, /nothing to clear/);

@@ -55,7 +55,8 @@ test("the forecast for a cluster that is already drained lists what has stayed t
   );
 });
 
-test("undrain names the clusters in which a drain may remain", async () => {
+test("status and undrain name the clusters that they did not ask", async () => {
+  await awaitCommand("status --contexts east,west", 1, /Not confirmed in north:/);
   await expectCommand("undrain west --context west", 0, /^Not confirmed in east, north: .*--local/m);
   assert.doesNotMatch(await expectCommand(`undrain west ${CONTEXTS}`, 0), /Not confirmed|already/);
 });
