@@ -223,18 +223,27 @@ export class Dial {
       return this.#refusedByPeer(quote(toPrintable(details, MAX_DETAILS)));
     if (error !== undefined && isCertificateRefused(error))
       return this.#refusedByPeer(describeConnectionError(error));
+    if (this.#verified !== undefined && !this.#hasStream) return this.#closedAfterHandshake();
     return this.#failure(this.#causeOf(error, details));
   }
 
   #causeOf(error: Error | undefined, details: string): string {
     if (error !== undefined) return describeConnectionError(error);
-    if (this.#verified === undefined) return toPrintable(details, MAX_DETAILS);
+    const text = toPrintable(details, MAX_DETAILS);
     // The peer can choose the details once it has a stream.
-    if (this.#hasStream) return `the stream ended with ${quote(toPrintable(details, MAX_DETAILS))}`;
+    return this.#hasStream ? `the stream ended with ${quote(text)}` : text;
+  }
+
+  /** In TLS 1.3, the dialer completes its handshake before the peer verifies its certificate. */
+  #closedAfterHandshake(): LinkEnd {
     const { notAfterMs } = this.#credentials.identity;
     if (notAfterMs < this.#client.clock.wall())
-      return `it closed the connection, because this cluster's certificate expired at ${isoTime(notAfterMs)}: renew it`;
-    return "it closed the connection right after the handshake, probably because it refuses this cluster's certificate: its log has the reason";
+      return this.#failure(
+        `it closed the connection, because this cluster's certificate expired at ${isoTime(notAfterMs)}: renew it`,
+      );
+    const cause =
+      "it closed the connection right after the handshake, probably because it refuses this cluster's certificate: its log has the reason";
+    return { ...this.#failure(cause), seemsRefused: true };
   }
 
   #refusedByPeer(cause: string): LinkRefusal {
@@ -242,7 +251,7 @@ export class Dial {
     return { kind: "refused", reason: "RefusedByPeer", message };
   }
 
-  #failure(cause: string): LinkEnd {
+  #failure(cause: string): Extract<LinkEnd, { kind: "failed" }> {
     const problem = this.#openLink === undefined ? "Cannot reach" : "Lost";
     const message = `${problem} ${this.#describePeer()}: ${cause}`;
     return { kind: "failed", error: new DaemonError("PEER_UNREACHABLE", message) };

@@ -115,6 +115,9 @@ export function isOver(
   return endsWith !== undefined && (lastConnectedMs(member) ?? 0) > atMs;
 }
 
+/** Frames that arrive within this time after a refusal may belong to the session that the refusal has ended. */
+const LAST_FRAMES_MS = 2_000;
+
 function lastConnectedMs({
   verdict,
   sinceMs,
@@ -122,7 +125,8 @@ function lastConnectedMs({
   sessionOpenedMs = 0,
 }: Pick<MemberView, "verdict" | "sinceMs" | "lastHeardMs" | "sessionOpenedMs">): number | undefined {
   if (verdict === "connected") return Math.max(sinceMs, sessionOpenedMs);
-  return verdict === "relayed" ? undefined : lastHeardMs;
+  if (verdict === "relayed" || lastHeardMs === undefined) return undefined;
+  return Math.max(sessionOpenedMs, lastHeardMs - LAST_FRAMES_MS);
 }
 
 /** Removes refusals whose cause is gone from `lastRefusal` and `latestRefusals`. The counts in `refusals` stay. */
@@ -156,6 +160,8 @@ export interface DialProblem {
   readonly address: string;
   readonly message: string;
   readonly atMs: number;
+  /** The peer proved its identity, and closed the connection when it received this cluster's certificate. */
+  readonly seemsRefused?: true;
 }
 
 /** A member as the ClusterSetMember's status, `/status` and metrics show it. This cluster is included. */

@@ -17,6 +17,8 @@ const SILENT: ReadonlySet<PeerState> = new Set(["suspect", "unreachable"]);
 const MAX_LAG_MS = 30_000;
 /** A failed handshake is reported only for this time. Peers retry sooner, so a lasting problem stays visible. */
 const HANDSHAKE_REPEAT_MS = 60_000;
+const SEEMS_REFUSED =
+  "Its daemon closes the connection right after the TLS handshake, probably because this cluster's CA is not trusted there. If the CA was renewed, run causeway join; if it has changed, add --replace";
 
 export function memberProblems(
   member: MemberView,
@@ -41,9 +43,16 @@ export function memberProblems(
   }
   for (const { reason, message } of [...(member.withheld ?? []), ...(member.notices ?? [])])
     found.push(problemOf(reason, member.cluster, message));
-  const isReported = found.some(({ code }) => code === member.lastRefusal?.reason);
-  if (isReported || isOriginTrustedNow(member.lastRefusal, members)) return found;
-  return [...found, ...refusalProblems(member.cluster, member.lastRefusal, nowMs)];
+  // Report each reason: a harmless refusal must not hide an earlier one that freezes the member's endpoints.
+  for (const refusal of [member.lastRefusal, ...(member.latestRefusals?.values() ?? [])]) {
+    const isReported = found.some(({ code }) => code === refusal?.reason);
+    if (!isReported && !isOriginTrustedNow(refusal, members))
+      found.push(...refusalProblems(member.cluster, refusal, nowMs));
+  }
+  const isMissing = SILENT.has(member.verdict) || member.verdict === "unknown";
+  if (isMissing && member.dialProblem?.seemsRefused && !found.some(({ code }) => code === "RefusedByPeer"))
+    found.push(problemOf("RefusedByPeer", member.cluster, SEEMS_REFUSED));
+  return found;
 }
 
 /**

@@ -36,6 +36,15 @@ export interface RefusedHead {
   readonly message: string;
   /** Only for `CertificateUnknown`: the cluster that the head names. */
   readonly origin?: string;
+  /** Present if a new connection with the head's certificate would be refused too. */
+  readonly signer?: RefusedSigner;
+}
+
+export interface RefusedSigner {
+  readonly reason: IdentityRefusal | "CertificateTooOld";
+  readonly message: string;
+  /** The cluster that the head names. No signature proves it. */
+  readonly cluster: ClusterId;
 }
 
 type HeadVerification =
@@ -178,21 +187,28 @@ export class HeadVerifier {
       );
     }
     const untrusted = this.#untrusted.get(head.leafSha256);
-    if (untrusted !== undefined) this.learn(untrusted, nowMs, options.mayCheck);
+    const distrust = untrusted && this.learn(untrusted, nowMs, options.mayCheck);
     const certificate = this.#certificates.get(head.leafSha256);
     if (certificate === undefined) {
       const message = `The certificate that signed the head of "${head.cluster}" was not received, or is not trusted: to accept that cluster, apply its ClusterSetMember here`;
-      return { ...refuse("CertificateUnknown", message), origin: head.cluster };
+      const signer = distrust?.reason === "UntrustedAuthority" && {
+        cluster: head.cluster,
+        reason: distrust.reason,
+        message: distrust.message,
+      };
+      return { ...refuse("CertificateUnknown", message), origin: head.cluster, ...(signer && { signer }) };
     }
     const found = this.#verifier.identify(certificate.leaf, certificate.intermediates, nowMs, options);
-    if (found.kind === "refused") return found;
+    if (found.kind === "refused") return refuseSigner(head, found.reason, found.message);
     const { identity } = found;
     if (identity.cluster !== head.cluster) {
       return refuse("WrongCluster", `Head of "${head.cluster}" is signed by "${identity.cluster}"`);
     }
     const notBeforeMs = this.#notBeforeMsOf(identity.cluster);
-    if (isTooOld(identity.notBeforeMs, notBeforeMs))
-      return refuse("CertificateTooOld", tooOldMessage(identity.cluster, identity.notBeforeMs, notBeforeMs!));
+    if (isTooOld(identity.notBeforeMs, notBeforeMs)) {
+      const message = tooOldMessage(head.cluster, identity.notBeforeMs, notBeforeMs!);
+      return refuseSigner(head, "CertificateTooOld", message);
+    }
     if (known !== undefined) return { kind: "verified", head: known, identity };
     if (options.mayCheck?.() === false) return refuse("NotChecked", "Too many signatures to check");
     if (!verifySignature(identity.publicKey, Buffer.concat([PREFIX, signed.head]), signed.signature)) {
@@ -238,6 +254,10 @@ function readHead(bytes: Uint8Array): Head | RefusedHead {
     if (cause instanceof DaemonError) return refuse("HeadInvalid", cause.message);
     throw cause;
   }
+}
+
+function refuseSigner({ cluster }: Head, reason: RefusedSigner["reason"], message: string): RefusedHead {
+  return { ...refuse(reason, message), signer: { cluster, reason, message } };
 }
 
 function refuse(reason: HeadRefusal, message: string): RefusedHead {

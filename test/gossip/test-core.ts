@@ -7,7 +7,7 @@ import type { TopologyPreset } from "../../src/gossip/overlay/topology.ts";
 import type { MemberPolicy, MemberView, RestoredMember } from "../../src/model/member.ts";
 import { type ClusterId, parseClusterId } from "../../src/model/names.ts";
 import { STORE_LIMITS, Store, type StoreLimits } from "../../src/store/store.ts";
-import type { OwnIdentity } from "../../src/trust/identity.ts";
+import type { OwnIdentity, Verifier } from "../../src/trust/identity.ts";
 import { decodeFrame } from "../../src/wire/decode-frame.ts";
 import { encodeFrame } from "../../src/wire/encode-frame.ts";
 import type { Frame, Hello } from "../../src/wire/frames.ts";
@@ -26,6 +26,7 @@ export interface TestCoreOptions {
   readonly isLeader?: boolean;
   readonly restoredMembers?: readonly RestoredMember[];
   readonly limits?: Partial<GossipLimits>;
+  readonly verifier?: Verifier;
   readonly topology?: TopologyPreset;
   readonly storeLimits?: Partial<StoreLimits>;
   readonly policies?: ReadonlyMap<ClusterId, Partial<MemberPolicy>>;
@@ -77,7 +78,7 @@ export class TestCore {
         self,
         store: this.store,
         identity: () => this.#identity(),
-        verifier: testVerifier,
+        verifier: options.verifier ?? testVerifier,
         seeds: options.seeds ?? [],
         replicaAddresses: options.replicaAddresses ?? [],
         isLeader: () => this.isLeader,

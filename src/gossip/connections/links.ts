@@ -225,11 +225,11 @@ export class Links {
     const { address } = dial;
     const message = causeOf(end);
     const cluster = dial.kind === "peer" ? dial.target.cluster : undefined;
-    const shouldLog = dial.target.dialer.failed(link, message);
+    const shouldLog = dial.target.dialer.failed(link, message, end.kind === "failed" && end.seemsRefused);
     if (shouldLog && end.kind === "failed")
       this.#context.outbox.add({ kind: "notReached", address, message, ...(cluster && { cluster }) });
     if (end.kind === "refused") {
-      this.#recordRefusal(address, cluster, end);
+      this.#recordRefusal(address, cluster ?? end.cluster, end);
       this.seeds.forgetClusterAt(address);
     }
     if (dial.kind === "peer") dial.target.probeEnded();

@@ -52,13 +52,15 @@ export interface LinkRefusal {
   readonly kind: "refused";
   readonly reason: ProblemCode;
   readonly message: string;
+  /** Set if the refused certificate still proves which cluster the peer is. */
+  readonly cluster?: ClusterId;
 }
 
 export type LinkEnd =
   | { readonly kind: "closed"; readonly reason: string }
   | LinkRefusal
-  /** The network failed. */
-  | { readonly kind: "failed"; readonly error: Error };
+  /** The network failed. A peer that does not trust this cluster also closes the connection, without a reason. */
+  | { readonly kind: "failed"; readonly error: Error; readonly seemsRefused?: true };
 
 export interface DialTarget {
   /** `host:port`. */

@@ -3,7 +3,7 @@ import type { ClusterId } from "../../model/names.ts";
 import { compareVersions } from "../../model/record.ts";
 import type { LogState } from "../../store/log-state.ts";
 import type { Store } from "../../store/store.ts";
-import type { HeadRefusal, RefusedHead } from "../../trust/signatures.ts";
+import type { HeadRefusal, RefusedHead, RefusedSigner } from "../../trust/signatures.ts";
 import type { CertificateChain, Held, LogId, NackReason, SignedHead } from "../../wire/frames.ts";
 import type { VerifiedHead } from "../../wire/heads.ts";
 import type { Replicas } from "../connections/replicas.ts";
@@ -97,7 +97,8 @@ export class IncomingLogs {
 
   learnCertificate(certificate: CertificateChain): void {
     const refused = this.logs.heads.learn(certificate, this.#context.wallMs, () => this.session.mayCheck());
-    if (refused !== undefined) this.#refuseHead(refused);
+    // An untrusted CA is reported with the head that follows, which shows whether the peer only relays it.
+    if (refused !== undefined && refused.reason !== "UntrustedAuthority") this.#refuseHead(refused);
   }
 
   /**
@@ -196,8 +197,21 @@ export class IncomingLogs {
     return this.#parts.liveness.admitOrigin(verified) ? verified : "notAdmitted";
   }
 
-  #refuseHead({ reason, message, origin }: RefusedHead): void {
+  /** Whether a refused certificate ends the session. The peer would otherwise count as connected, with frozen endpoints. */
+  #endsSession({ cluster, reason }: RefusedSigner): boolean {
+    if (cluster !== this.session.cluster || this.session.isWithReplica) return false;
+    // If the connection's own certificate has expired too, the transport applies `tls.expiredSessions`.
+    if (reason === "CertificateExpired") return this.#context.wallMs <= this.session.peer.notAfterMs;
+    // cert-manager does not backdate certificates, so each renewal is too early for a clock that is a little behind.
+    return reason !== "CertificateNotYetValid";
+  }
+
+  #refuseHead({ reason, message, origin, signer }: RefusedHead): void {
     const { violations } = this.#parts;
+    if (signer !== undefined && this.#endsSession(signer)) {
+      this.session.refuseCertificate(signer);
+      return;
+    }
     if (reason !== "NotChecked") {
       violations.addRefusal(this.session, undefined, reason, message, origin);
       return;

@@ -115,10 +115,10 @@ export class Dialer<Target> {
    * Records that a dialed link could not be opened.
    * @returns whether to log it. Only the second failure in a row is logged: a single one is normal while clusters start
    */
-  failed(link: LinkId, message: string): boolean {
+  failed(link: LinkId, message: string, seemsRefused = false): boolean {
     const address = this.#dialing.get(link);
     if (address === undefined) return false;
-    this.#problem = { address, message, atMs: this.#context.wallMs };
+    this.#problem = { address, message, atMs: this.#context.wallMs, ...(seemsRefused && { seemsRefused }) };
     this.#remove(link);
     this.recordFailure();
     this.#failedDials += 1;

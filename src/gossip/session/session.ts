@@ -1,5 +1,6 @@
 import type { ClusterId } from "../../model/names.ts";
 import { quote, toPrintable } from "../../text/printable.ts";
+import type { RefusedSigner } from "../../trust/signatures.ts";
 import { type BinaryText, sha256 } from "../../wire/binary.ts";
 import type { Frame, GoAwayReason, Held, Hello, LogId, Nack } from "../../wire/frames.ts";
 import type { Handshake } from "../connections/handshake.ts";
@@ -71,6 +72,7 @@ export class Session {
   #hello: Omit<Hello, "held"> | undefined;
   #logSync: LogSync | undefined;
   #isWritable = true;
+  #refusedSigner: RefusedSigner | undefined;
 
   constructor(
     context: Context,
@@ -220,6 +222,14 @@ export class Session {
     this.stop();
   }
 
+  /**
+   * Ends the session at its next tick, because the peer signs with a refused certificate. The delay limits the rate of
+   * reconnects: a replica of the peer may still have an accepted certificate, and send the same head on each new session.
+   */
+  refuseCertificate(signer: RefusedSigner): void {
+    this.#refusedSigner = signer;
+  }
+
   stop(): void {
     this.#phase = "ended";
     this.#heartbeats.stop();
@@ -338,9 +348,22 @@ export class Session {
   }
 
   #tick(): void {
+    if (this.#refusedSigner !== undefined) {
+      this.#endForCertificate(this.#refusedSigner);
+      return;
+    }
     this.#logSync?.tick();
     this.#nextTick.set(this.#context.nowMs + this.#context.jitter(TICK_MS));
     this.#sendNextFrames();
+  }
+
+  #endForCertificate({ reason, message }: RefusedSigner): void {
+    this.#parts.violations.addRefusal(this, undefined, reason, message);
+    const remedy =
+      reason === "UntrustedAuthority"
+        ? `If the CA of ${this.cluster} has changed, run causeway join --replace`
+        : `Renew the certificate of ${this.cluster}`;
+    this.end("certificate", `${message}. ${remedy}`);
   }
 
   #endForViolation(reason: ViolationReason, message: string): void {
