@@ -2,6 +2,7 @@ import {
   ANNOTATIONS,
   type Annotations,
   CA_SECRET,
+  hasOtherIssuer,
   type SecretRequest,
   secretPath,
   TLS_SECRET,
@@ -17,11 +18,15 @@ export async function readAnnotations(
   { kubectl, namespace }: DaemonClient,
   name: string,
 ): Promise<Annotations> {
-  const annotations = (await kubectl.api.get(secretPath(name, namespace), METADATA_ONLY))?.metadata
-    .annotations;
-  if (annotations?.[ANNOTATIONS.cluster] !== undefined) return annotations;
+  const read = (secret: string) => kubectl.api.get(secretPath(secret, namespace), METADATA_ONLY);
+  const tls = await read(TLS_SECRET);
+  const annotations = (name === TLS_SECRET ? tls : await read(name))?.metadata.annotations;
+  if (!hasOtherIssuer(tls) && annotations?.[ANNOTATIONS.cluster] !== undefined) return annotations;
+  const problem = hasOtherIssuer(tls)
+    ? `Secret ${namespace}/${TLS_SECRET} is from another issuer, not`
+    : `This cluster has no Secret ${namespace}/${name}`;
   throw usageError(
-    `This cluster has no Secret ${namespace}/${name} from Deployment causeway-certificate. For cert-manager and your own certificates, see deploy/manual/topics/certificates.md`,
+    `${problem} from Deployment causeway-certificate. For cert-manager and your own certificates, see deploy/manual/topics/certificates.md`,
   );
 }
 

@@ -1,5 +1,11 @@
 import { AUTO_ADDRESS } from "../../config/setting-types.ts";
-import { ANNOTATIONS, CA_SECRET, secretPath } from "../../controllers/certificate/secrets.ts";
+import {
+  ANNOTATIONS,
+  CA_SECRET,
+  hasOtherIssuer,
+  secretPath,
+  TLS_SECRET,
+} from "../../controllers/certificate/secrets.ts";
 import { DaemonError } from "../../model/errors.ts";
 import { formatHostPort } from "../../model/network/host-port.ts";
 import { DEMO_COMMAND } from "../../runtime/command-names.ts";
@@ -76,13 +82,14 @@ export async function readPublished({ kubectl, namespace }: DaemonClient): Promi
       throw error;
     });
   const configMaps = `/api/v1/namespaces/${namespace}/configmaps`;
-  const [ca, helmId, settings] = await Promise.all([
+  const [ca, tls, helmId, settings] = await Promise.all([
     read(secretPath(CA_SECRET, namespace), METADATA_ONLY),
+    read(secretPath(TLS_SECRET, namespace), METADATA_ONLY),
     read<ConfigMap>(`${configMaps}/${HELM_ID_CONFIG_MAP}`),
     read<ConfigMap>(`${configMaps}/causeway`),
   ]);
   const { [ANNOTATIONS.cluster]: certifiedId, [ANNOTATIONS.fingerprint]: authority } =
-    ca?.metadata.annotations ?? {};
+    (hasOtherIssuer(tls) ? undefined : ca?.metadata.annotations) ?? {};
   const id =
     certifiedId ?? helmId?.data?.clusterId ?? text(settings && parseSettings(settings).get("clusterId"));
   const own =

@@ -12,7 +12,14 @@ import type { ObjectApi } from "../../setup/object-api.ts";
 import type { KubeObject } from "../../setup/object-types.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { parseCertificates, parsePrivateKey } from "../../trust/pem.ts";
-import { ANNOTATIONS, type Annotations, CA_SECRET, secretPath, TLS_SECRET } from "./secrets.ts";
+import {
+  ANNOTATIONS,
+  type Annotations,
+  CA_SECRET,
+  CERT_MANAGER_ANNOTATION,
+  secretPath,
+  TLS_SECRET,
+} from "./secrets.ts";
 
 const DAY_MS = 86_400_000;
 const CA_LIFETIME_MS = 3_650 * DAY_MS;
@@ -202,8 +209,11 @@ export class CertificateController {
 
   async #save(name: string, before: Secret | undefined, files: Files, status: Annotations): Promise<void> {
     const { api, log, namespace, cluster } = this.#options;
-    const own: readonly string[] = Object.values(ANNOTATIONS);
-    const foreign = Object.entries(before?.metadata.annotations ?? {}).filter(([key]) => !own.includes(key));
+    // After a change to cert-manager is rolled back, its annotation would name the wrong issuer.
+    const replaced: readonly string[] = [...Object.values(ANNOTATIONS), CERT_MANAGER_ANNOTATION];
+    const foreign = Object.entries(before?.metadata.annotations ?? {}).filter(
+      ([key]) => !replaced.includes(key),
+    );
     const annotations = { ...Object.fromEntries(foreign), ...status, [ANNOTATIONS.cluster]: cluster };
     const metadata = { ...before?.metadata, name, namespace, annotations };
     const secret = { ...before, apiVersion: "v1", kind: "Secret", metadata, data: encode(files) };

@@ -1,3 +1,5 @@
+import type { KubeObject } from "../../setup/object-types.ts";
+
 export const CA_SECRET = "causeway-ca";
 export const TLS_SECRET = "causeway-tls";
 
@@ -17,6 +19,16 @@ export const ANNOTATIONS = {
 /** `renew` applies to the daemon's certificate, and the other requests to the CA. */
 export type SecretRequest = "renew" | "rotate" | "finish" | "replace";
 export type Annotations = Readonly<Record<string, string>>;
+
+/** cert-manager adds this annotation to each Secret that it writes, and keeps the annotations of the controller. */
+export const CERT_MANAGER_ANNOTATION = "cert-manager.io/certificate-name";
+
+/** Whether another issuer has written the daemon's Secret. The controller's annotations on both Secrets are then outdated. */
+export function hasOtherIssuer(tls: KubeObject | undefined): boolean {
+  if (tls === undefined) return false;
+  const { annotations = {} } = tls.metadata;
+  return CERT_MANAGER_ANNOTATION in annotations || !(ANNOTATIONS.cluster in annotations);
+}
 
 export function secretPath(name: string, namespace: string): string {
   return `/api/v1/namespaces/${namespace}/secrets/${name}`;

@@ -10,6 +10,7 @@ import {
 import {
   ANNOTATIONS,
   CA_SECRET,
+  hasOtherIssuer,
   type SecretRequest,
   secretPath,
   TLS_SECRET,
@@ -204,3 +205,13 @@ for (const release of RELEASES.slice(1))
     assert.equal(save.mock.callCount(), 0);
     assert.deepEqual((await reconcile("finish")).authorities, stored.authorities.toReversed());
   });
+
+test("CertificateController counts as the issuer again after a change to cert-manager is rolled back", async (t) => {
+  const { api, reconcile } = await setUp(t);
+  const path = secretPath(TLS_SECRET, NAMESPACE);
+  await reconcile();
+  await api.patch(path, { metadata: { annotations: { "cert-manager.io/certificate-name": "causeway" } } });
+  assert.equal(hasOtherIssuer(await api.get(path)), true);
+  await reconcile();
+  assert.equal(hasOtherIssuer(await api.get(path)), false);
+});

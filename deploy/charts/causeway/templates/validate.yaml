@@ -28,6 +28,13 @@
 {{- if and (eq .Values.certificate.mode "certManager") (not .Values.clusterId) }}
   {{- fail "certificate.mode certManager needs clusterId, because the id is part of the certificate" }}
 {{- end }}
+{{- if eq .Values.certificate.mode "certManager" }}
+  {{- /* lookup finds nothing during helm template. cert-manager keeps the controller's annotations when it takes a Secret over. */}}
+  {{- $annotations := lookup "v1" "Secret" .Release.Namespace "causeway-tls" | dig "metadata" "annotations" dict }}
+  {{- if and (hasKey $annotations "causeway.dev/cluster") (not (hasKey $annotations "cert-manager.io/certificate-name")) }}
+    {{- fail "Secret causeway-tls is from Causeway's controller, so certificate.mode certManager would disconnect this cluster: see \"Change the issuer\" in causeway docs certificates" }}
+  {{- end }}
+{{- end }}
 {{- if contains ":" (base .Values.image.repository) }}
   {{- fail (printf "image.repository must have no tag or digest: got %s; set image.tag or image.digest" .Values.image.repository) }}
 {{- end }}
