@@ -19,7 +19,7 @@ import {
 import { GRPC_LIMITS } from "./grpc-limits.ts";
 
 /** This cluster's certificate and the trusted CAs, at one moment. */
-export type Credentials = CertificatePair & Omit<TrustedAuthorities, "texts" | "memberAuthorities">;
+export type Credentials = CertificatePair & Omit<TrustedAuthorities, "texts">;
 
 interface CredentialStatus {
   /** Expiry of the certificate; wall clock. */

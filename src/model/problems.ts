@@ -229,6 +229,9 @@ export const PROBLEMS = {
   ObjectDeleted: warning("services", "Deleted by another client"),
   Contested: warning("services", "Another client undoes the daemon's writes"),
   CertificateProblem: warning("daemon", "The certificate files cannot be used"),
+  TrustBundleExpires: warning("peers", "The trusted CA of a member expires", {
+    runbook: "certificates/CausewayTrustBundleExpires",
+  }),
   CaKeyLost: warning("daemon", "The CA's key is lost", { runbook: "certificates/lost-ca" }),
   GossipServiceMissing: warning("daemon", "The gossip Service is missing"),
   ChecksPaused: warning("daemon", "The checks are paused"),

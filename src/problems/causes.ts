@@ -34,6 +34,7 @@ const REFUSED_PEERS = [
 
 /** The first rule that finds a cause applies. No chain of rules leads back to its start. */
 const RULES: readonly Rule[] = [
+  { causes: ["TrustBundleExpires"], consequences: ["CertificateExpired"], scope: "sameSubject" },
   { causes: REFUSED_PEERS, consequences: SILENCE, scope: "sameSubject" },
   { causes: ["TermForgotten"], consequences: [...LOST_SERVICES, "NotConsented"], scope: "sameSubject" },
   { causes: SILENCE, consequences: [...PATHS, ...LOST_SERVICES], scope: "sameSubject" },

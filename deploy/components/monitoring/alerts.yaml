@@ -41,7 +41,7 @@ spec:
                   or label_replace(causeway_import_endpoints_left_out, "state", "endpoints_left_out", "", "")
                   or label_replace(
                     causeway_problems{severity="critical", code!~"NothingReady|PathBroken|NoSequencer|DnsSelfCheckFailed|ClusterDnsNotForwarding|CertificateExpires"}
-                      or causeway_problems{severity="warning", code!~"Isolated|LastResort|OnlyTerminating|PeerSilent|PeerLags"},
+                      or causeway_problems{severity="warning", code!~"Isolated|LastResort|OnlyTerminating|PeerSilent|PeerLags|TrustBundleExpires"},
                     "state", "$1", "severity", "(.*)"
                   )
                   or -causeway_service_state
@@ -258,8 +258,16 @@ spec:
           labels: { severity: warning }
           annotations:
             summary: This cluster's CA {{ if gt $value 0.0 }}expires in {{ $value | humanizeDuration }}{{ else }}has expired{{ end }}
-            description: Other clusters refuse the certificates of an expired CA. Each of them must accept the new CA before it is used.
+            description: Other clusters refuse the certificates of an expired CA. Each of them must accept the new CA by `kubectl causeway join`, also if it keeps its key.
             runbook_url: deploy/runbooks/certificates/CausewayCaExpires.md
+        - alert: CausewayTrustBundleExpires
+          expr: max by (cluster) (causeway_problems{code="TrustBundleExpires"}) > 0
+          for: 5m
+          labels: { severity: warning }
+          annotations:
+            summary: "Members whose trusted CA expires soon, or has expired: {{ $value }}"
+            description: After the expiry, this cluster refuses them. `kubectl causeway status` names them. Once they have renewed their CAs, run `kubectl causeway join` again.
+            runbook_url: deploy/runbooks/certificates/CausewayTrustBundleExpires.md
         - alert: CausewayProblem
           expr: max without (state) (causeway:state:sustained{state="critical"})
           for: 2m

@@ -73,7 +73,7 @@ function* checkExpiry({ self }: StatusDocument, commands: CommandsToCopy): Itera
     yield {
       ...warning,
       code: "CaExpiresSoon",
-      message: `the CA expires at ${caNotAfter}`,
+      message: `the CA expires at ${caNotAfter}; after it is renewed or replaced, repeat join`,
       repair: commands.operate("rotate-ca"),
     };
 }

@@ -37,6 +37,7 @@ import { findCaExpiry } from "./ca-expiry.ts";
 import { findInstallationWarnings } from "./installation-warnings.ts";
 import type { Started } from "./started.ts";
 import { findTrafficWarnings } from "./traffic-warnings.ts";
+import { findTrustBundleWarnings } from "./trust-bundle-warnings.ts";
 
 /** Problems of this daemon itself, not of its peers or services. */
 export function listOwnProblems(started: Started): readonly Problem[] {
@@ -98,7 +99,11 @@ function gatherExceptImports(started: Started): Omit<StatusFacts, "imports" | "o
       nodes: sockets.nodeCheck.states,
       refusingNodes: sockets.nodeCheck.refusing,
     }),
-    clusterWarnings: [...findClusterWarnings(started), ...gatherTrafficWarnings(started, members)],
+    clusterWarnings: [
+      ...findClusterWarnings(started),
+      ...gatherTrafficWarnings(started, members),
+      ...findTrustBundleWarnings(started.credentials?.current.memberAuthorities, members, systemClock.wall()),
+    ],
     defaultPolicyWarnings: findDefaultPolicyWarnings(started),
     policies: kubernetes ? countPolicies(kubernetes.informers.policies) : { inEffect: 0, idle: 0 },
     dns: gatherDns(started),

@@ -327,6 +327,11 @@ export const ALERT_CASES: readonly AlertCase[] = [
     fires: ["CaExpires", 61, "This cluster's CA expires in 59d 22h 59m 0s"],
   },
   {
+    title: "the trust bundle of a member expires",
+    series: problem("TrustBundleExpires", "warning"),
+    fires: ["TrustBundleExpires", 5, "Members whose trusted CA expires soon, or has expired: 1"],
+  },
+  {
     title: "two clusters have the same id",
     series: problem("DuplicateClusterId", "critical"),
     fires: [
