@@ -16,6 +16,7 @@ jobs:
       matrix:
         suite:
           - test:cluster -- --bare --nodes real test/cluster/kubelet/*.bare.ts
+          # These include the tests with cert-manager and Cluster API, which are built from their Go modules.
           - test:cluster -- --bare --nodes real test/cluster/install/*.bare.ts
           # These include the tests with Karmada, Fleet and Flux, which are built from their Go modules.
           - test:cluster -- --bare test/cluster/{failures,gitops,truth,with}/*.bare.ts

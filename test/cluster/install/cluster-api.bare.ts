@@ -23,13 +23,6 @@ const [management, workload] = [clusters[0]!, clusters[1]!];
 const shell = new Shell();
 const parts = new AsyncDisposableStack();
 
-/** Writes a kubeconfig that works on all nodes. @returns its path */
-function writeKubeconfig({ id, facts }: TestCluster): string {
-  const file = join(shell.folder, `${id}.kubeconfig`);
-  writeFileSync(file, readFileSync(facts.kubeconfig, "utf8").replace(facts.api.url, facts.internalApiUrl));
-  return file;
-}
-
 async function startControllers(): Promise<AsyncDisposable> {
   const program = await buildProgram("cluster-api", undefined, log, new AbortController().signal);
   const source = await downloadModule("sigs.k8s.io/cluster-api", CLUSTER_API_MODULE);
@@ -47,7 +40,7 @@ async function startControllers(): Promise<AsyncDisposable> {
     {
       name: "Cluster API",
       program,
-      args: [`--kubeconfig=${writeKubeconfig(management)}`, `--webhook-cert-dir=${certificates}`],
+      args: [`--kubeconfig=${shell.writeKubeconfig(management)}`, `--webhook-cert-dir=${certificates}`],
       namespace: management.facts.nodes[0]!.namespace,
       logFile: join(management.facts.folder, "cluster-api.log"),
     },
@@ -67,7 +60,7 @@ async function createCluster(
       kind: "Secret",
       type: "cluster.x-k8s.io/secret",
       metadata: { name: `${id}-kubeconfig`, labels: { "cluster.x-k8s.io/cluster-name": id } },
-      stringData: { value: readFileSync(writeKubeconfig(cluster), "utf8") },
+      stringData: { value: readFileSync(shell.writeKubeconfig(cluster), "utf8") },
     },
     {
       apiVersion: "cluster.x-k8s.io/v1beta2",

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { existsSync, mkdirSync, symlinkSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { PROJECT } from "../../../deploy/release/project.ts";
 import { run } from "../commands.ts";
@@ -26,6 +26,13 @@ export class Shell {
     if (existsSync(this.folder)) return; // An earlier test file has used these clusters.
     mkdirSync(this.folder);
     if (hasClone) symlinkSync(join(PROJECT, "deploy"), join(this.folder, "deploy"));
+  }
+
+  /** Writes a kubeconfig that works on all nodes. @returns its path */
+  writeKubeconfig({ id, facts }: TestCluster): string {
+    const file = join(this.folder, `${id}.kubeconfig`);
+    writeFileSync(file, readFileSync(facts.kubeconfig, "utf8").replace(facts.api.url, facts.internalApiUrl));
+    return file;
   }
 
   /** Runs commands until one fails. @param cluster limits the kubeconfig to this cluster */

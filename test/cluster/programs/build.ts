@@ -68,6 +68,7 @@ const PROGRAMS_MODULE = fileURLToPath(new URL("./", import.meta.url));
 export const NODE_MODULE = fileURLToPath(new URL("../node/", import.meta.url));
 export const ISTIOD_MODULE = fileURLToPath(new URL("istiod/", import.meta.url));
 export const CLUSTER_API_MODULE = fileURLToPath(new URL("cluster-api/", import.meta.url));
+export const CERT_MANAGER_MODULE = fileURLToPath(new URL("cert-manager/", import.meta.url));
 export const KARMADA_FLEET_MODULE = fileURLToPath(new URL("karmada-fleet/", import.meta.url));
 export const FLUX_MODULE = fileURLToPath(new URL("flux/", import.meta.url));
 const POOLS_MODULE = fileURLToPath(new URL("../pools/programs/go/", import.meta.url));
@@ -94,6 +95,7 @@ const GROUPS = {
   },
   node: { name: "node", module: NODE_MODULE, packages: ["."] },
   pools: { name: "pools", module: POOLS_MODULE, packages: ["."] },
+  "cert-manager": { name: "cert-manager", module: CERT_MANAGER_MODULE, packages: ["."] },
   "cluster-api": {
     name: "cluster-api",
     module: CLUSTER_API_MODULE,
