@@ -95,7 +95,7 @@ export class CertificateController {
         throw usageError(`Secret ${metadata.name} belongs to cluster "${owner}", not to "${cluster}"`);
     }
     const authority =
-      ca === undefined ? await this.#firstAuthority(decode(tls)) : await this.#nextAuthority(ca);
+      ca === undefined ? await this.#firstAuthority(decode(tls)) : await this.#nextAuthority(ca, tls);
     await this.#save(CA_SECRET, ca, authority, describeAuthority(authority));
     const canIssue = authority["ca.key"] !== undefined;
     const isRequested = tls?.metadata.annotations?.[ANNOTATIONS.request] === "renew";
@@ -115,7 +115,7 @@ export class CertificateController {
     return { "ca.crt": lost.toString(), ...(await this.#createAuthority("next")) };
   }
 
-  async #nextAuthority(secret: Secret): Promise<Files> {
+  async #nextAuthority(secret: Secret, tls: Secret | undefined): Promise<Files> {
     const nowMs = this.#options.clock.wall();
     const files = decode(secret);
     const request = secret.metadata.annotations?.[ANNOTATIONS.request];
@@ -126,6 +126,9 @@ export class CertificateController {
       };
     checkAuthority(files);
     const hasNext = files["next.crt"] !== undefined;
+    // Without the old key and the certificate, no pod of the daemon could start until the rotation is finished.
+    if (hasNext && files["ca.key"] === undefined && tls === undefined)
+      return { "ca.crt": files["next.crt"], "ca.key": files["next.key"] };
     if (request === "rotate" && !hasNext) return { ...files, ...(await this.#createAuthority("next")) };
     if (request === "finish" && hasNext)
       return {

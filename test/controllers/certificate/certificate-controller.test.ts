@@ -215,3 +215,12 @@ test("CertificateController counts as the issuer again after a change to cert-ma
   await reconcile();
   assert.equal(hasOtherIssuer(await api.get(path)), false);
 });
+
+test("CertificateController issues from the new CA if the two Secrets are deleted one after the other", async (t) => {
+  const { api, reconcile } = await setUp(t);
+  await reconcile();
+  await api.delete(secretPath(CA_SECRET, NAMESPACE));
+  const [, next] = (await reconcile()).authorities;
+  await api.delete(secretPath(TLS_SECRET, NAMESPACE));
+  assert.deepEqual((await reconcile()).authorities, [next]);
+});
