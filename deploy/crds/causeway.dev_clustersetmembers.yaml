@@ -413,6 +413,14 @@ spec:
                   description: Region in the labels of the cluster's nodes.
                   type: string
                   maxLength: 253
+                mixedRegions:
+                  description: Regions of the cluster's nodes, if they are in several and the setting region is empty. Only warnings use them.
+                  type: array
+                  maxItems: 8
+                  x-kubernetes-list-type: atomic
+                  items:
+                    type: string
+                    maxLength: 253
                 zone:
                   description: Zone that the cluster reports. Empty if it has had nodes in several zones during the last day.
                   type: string

@@ -6,7 +6,7 @@ export interface Location {
   readonly nodeRegion?: string;
   /**
    * The regions of its nodes, if they are in several and the setting is empty. `nodeRegion` is then the last one on which they
-   * agreed. Only warnings use this, and versions up to 0.5.0 do not report it.
+   * agreed. Only warnings use this, and versions up to 0.6.0 do not report it.
    */
   readonly mixedRegions?: readonly string[];
   /** The setting `zone`, or the zone of its nodes if they have had only one during the last day. */

@@ -5,6 +5,7 @@ import {
   MAX_PORTS_PER_SERVICE,
   MAX_WITHDRAWN_IMPORTS,
 } from "../model/limits.ts";
+import { MAX_MIXED_REGIONS } from "../model/location.ts";
 import { MAX_VIA } from "../model/term.ts";
 import type * as Wire from "./gen/gossip_pb.js";
 
@@ -45,6 +46,7 @@ export const LIST_LIMITS: Readonly<Record<string, number>> = {
   "Heard.restarting": MAX_LOGS,
   "Heard.missedServices": MAX_WITHDRAWN_IMPORTS,
   "MemberPayload.addresses": 8,
+  "MemberPayload.mixedRegions": MAX_MIXED_REGIONS,
   "MemberPayload.checkAddresses": MAX_CHECK_ADDRESSES,
   "ServicePayload.ports": MAX_PORTS_PER_SERVICE,
   "ServicePayload.ipFamilies": 2,

@@ -1,7 +1,7 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { MAX_WEIGHT } from "../model/failover.ts";
 import { MAX_CHECK_ADDRESSES } from "../model/limits.ts";
-import { locationOf } from "../model/location.ts";
+import { locationOf, MAX_MIXED_REGIONS } from "../model/location.ts";
 import type { MemberRecord } from "../model/member.ts";
 import type { ClusterId } from "../model/names.ts";
 import { checkCount, checkDistinct, checkInteger, checkText, type FieldError, fieldError } from "./checks.ts";
@@ -39,6 +39,7 @@ export function encodeMember(record: MemberRecord): Uint8Array {
       ...record,
       addresses: [...record.addresses],
       checkAddresses: [...(record.checkAddresses ?? [])],
+      mixedRegions: [...(record.mixedRegions ?? [])],
       state: STATE_TO_WIRE[record.state],
       duty: duty && dutyToWire(duty),
     }),
@@ -79,6 +80,9 @@ function checkMember(invalid: FieldError, record: MemberRecord): void {
   checkAddresses(invalid, "checkAddresses", record.checkAddresses ?? [], MAX_CHECK_ADDRESSES);
   checkText(invalid, "region", record.region, 63, PLACE);
   checkText(invalid, "nodeRegion", record.nodeRegion ?? "", 63, PLACE);
+  const { mixedRegions = [] } = record;
+  checkCount(invalid, "mixedRegions", mixedRegions.length, MAX_MIXED_REGIONS);
+  for (const region of mixedRegions) checkText(invalid, "mixedRegions", region, 63, PLACE);
   checkText(invalid, "zone", record.zone, 63, PLACE);
   checkText(invalid, "network", record.network, 63, PLACE);
   checkInteger(invalid, "drainSeconds", record.drainSeconds, 0, DRAIN_MAX_SECONDS);

@@ -157,6 +157,24 @@ describe("failover", () => {
     assert.match(await ask(north, "/whatif?without=region:eu"), /^NO ENDPOINTS {2}shop\/cart: now /m);
   });
 
+  test("a policy for one region warns while a peer also has a node in another region", async () => {
+    const { storage } = north.api;
+    const { spec } = storage.get(POLICIES, CART)!;
+    const hasWarning = async () =>
+      (await status(north)).problems.some(({ message }) =>
+        message.includes("west has nodes in several regions (apac, eu)"),
+      );
+    storage.patch(POLICIES, CART, {
+      spec: { tiers: [{ type: "Regions", regions: ["eu"] }], after: "Nothing" },
+    });
+    const metadata = { name: "far", labels: { "topology.kubernetes.io/region": "apac" } };
+    west.api.storage.create(NODES, { apiVersion: "v1", kind: "Node", metadata });
+    await eventually("the warning appears", hasWarning);
+    west.api.storage.delete(NODES, { name: "far" });
+    await eventually("the warning ends", async () => !(await hasWarning()));
+    storage.patch(POLICIES, CART, { spec: { after: null, ...spec } });
+  });
+
   test("the tier of a peer follows the labels of the nodes, without a restart", async () => {
     const untilWestIsIn = (tier: string) =>
       eventually(`west is in the tier "${tier}"`, async () =>

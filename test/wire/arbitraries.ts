@@ -134,6 +134,7 @@ export const memberRecord: fc.Arbitrary<MemberRecord> = record({
     maxLength: 4,
   }),
   region: place,
+  mixedRegions: optional(fc.constant(["apac", "eu-west-1"])),
   nodeRegion: optional(fc.constant("eu-west-1")),
   zone: place,
   network: place,

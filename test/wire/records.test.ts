@@ -304,6 +304,7 @@ const MEMBER: MemberRecord = {
 };
 
 const BAD_MEMBERS: readonly { readonly field: string; readonly change: Partial<MemberRecord> }[] = [
+  { field: "mixedRegions", change: { mixedRegions: ["eu", "a b"] } },
   { field: "checkAddresses", change: { checkAddresses: ["10.1.0.7"] } },
   { field: "checkAddresses", change: { checkAddresses: ["10.1.0.7:7301", "10.1.0.7:7301"] } },
   { field: "instanceUid", change: { instanceUid: "" } },

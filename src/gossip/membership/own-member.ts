@@ -55,8 +55,8 @@ export class OwnMember {
   }
 
   /** Takes effect with the next {@link update}. */
-  setLocation({ region, nodeRegion = "", zone }: Location): void {
-    this.#self = { ...this.#self, region, nodeRegion, zone };
+  setLocation({ region, nodeRegion = "", mixedRegions = [], zone }: Location): void {
+    this.#self = { ...this.#self, region, nodeRegion, mixedRegions, zone };
   }
 
   /** Called every second, because drain times and traffic restrictions expire. @returns whether the record changed */

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { type Location, locationOf } from "../../model/location.ts";
+import { type Location, locationOf, MAX_MIXED_REGIONS } from "../../model/location.ts";
 import { byText, type ClusterId } from "../../model/names.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import { timeText } from "../../runtime/format-time.ts";
@@ -53,6 +53,8 @@ export class LocalLocation implements Disposable {
     return locationOf({
       region,
       nodeRegion: this.#agreedRegion ?? this.#storedRegion,
+      mixedRegions:
+        region === "" && this.#regions.length > 1 ? this.#regions.slice(0, MAX_MIXED_REGIONS) : [],
       zone: zone || (zones.length === 1 ? zones[0]! : ""),
     });
   }

@@ -40,8 +40,13 @@ export function readRestoredMember(member: ClusterSetMemberObject): RestoredMemb
   });
 }
 
-export function readLocation({ status: { region, nodeRegion, zone } }: ClusterSetMemberObject): Location {
-  return locationOf({ region: text(region), nodeRegion: text(nodeRegion), zone: text(zone) });
+export function readLocation({ status }: ClusterSetMemberObject): Location {
+  return locationOf({
+    region: text(status.region),
+    nodeRegion: text(status.nodeRegion),
+    mixedRegions: items(status.mixedRegions).map(text),
+    zone: text(status.zone),
+  });
 }
 
 function isWrittenVerdict(verdict: string): verdict is PeerState {

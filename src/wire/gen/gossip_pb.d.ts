@@ -1592,6 +1592,13 @@ export declare type MemberPayload = Message<"causeway.gossip.v1.MemberPayload"> 
    * @generated from field: bool follows_export_drains = 17;
    */
   followsExportDrains: boolean;
+
+  /**
+   * The regions of its nodes, if they are in several and `region` is empty; at most 8. Only warnings use them.
+   *
+   * @generated from field: repeated string mixed_regions = 18;
+   */
+  mixedRegions: string[];
 };
 
 /**

@@ -49,3 +49,10 @@ test("LocalLocation takes the stored region, and not the first node's, if the no
     assert.equal(world.kubernetes.location.current.nodeRegion, nodeRegion);
   }
 });
+
+test("LocalLocation reports no more mixed regions than the protocol permits", async () => {
+  await using world = await World.start((api) => {
+    for (const name of "abcdefghij") putNode(api, name, name, "1");
+  });
+  assert.equal(world.kubernetes.location.current.mixedRegions?.join(""), "abcdefgh");
+});
