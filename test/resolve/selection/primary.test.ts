@@ -114,10 +114,7 @@ test("no kind of client can reach an endpoint outside the primary", () => {
       for (const [client, addresses] of Object.entries(reachable(states, setting)))
         for (const address of addresses)
           assert.ok(allowed?.includes(address), `${client} reaches ${address}`);
-      assert.ok(
-        cluster === EAST || !resolve(states, setting).failover?.keepsOwn,
-        "a selector keeps own pods",
-      );
+      assert.ok(!resolve(states, setting).failover?.keepsOwn, "a selector keeps own pods");
     }),
     { numRuns: 500 },
   );

@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { after, test } from "node:test";
+import { DEFAULT_RULES } from "../../../../src/model/failover.ts";
 import { parseClusterId } from "../../../../src/model/names.ts";
-import { text } from "../../../../src/text/json.ts";
+import { fields, text } from "../../../../src/text/json.ts";
 import { conditionOf, EXPORTS, IMPORTS } from "../../../kubernetes/world.ts";
 import { whyNoRelease } from "../../../released/source.ts";
 import { EAST, NORTH, WEST } from "../../../resolve/builders.ts";
@@ -11,7 +12,7 @@ import { seededRandom } from "../../world/random.ts";
 import { CART } from "../scene.ts";
 import type { Site } from "./site.ts";
 import { TermScene } from "./term-scene.ts";
-import { loadReleases, type TermProduct, TODAY } from "./versions.ts";
+import { loadReleases, loadSelectingRelease, type TermProduct, TODAY } from "./versions.ts";
 
 const [ASTER, SOUTH] = [parseClusterId("aster"), parseClusterId("south")];
 const NEEDS_RELEASE = { skip: whyNoRelease() };
@@ -359,3 +360,29 @@ test("the status of a ServiceImport follows a promotion at once, and another cha
     }
     assert.match(text(message()), /^Traffic goes to west/);
   }));
+
+test(
+  "a primary of version 0.6.0 loses its selector, and keeps its endpoints after each write",
+  NEEDS_RELEASE,
+  async () => {
+    await using scene = new TermScene(
+      CART,
+      seededRandom("selector"),
+      await loadSelectingRelease(folder.path),
+    );
+    const east = await scene.install(EAST, { rules: DEFAULT_RULES });
+    await scene.install(WEST);
+    await scene.settle();
+    await promote(scene, east);
+    const { cluster } = east;
+    assert.ok(fields(cluster.derivedOf(CART)?.spec).selector);
+    const seen = new Set<string>();
+    cluster.onWrite = () => () => seen.add(cluster.reached(CART, "http").join());
+    east.product = TODAY;
+    await scene.restart(east);
+    await scene.settle();
+    assert.equal(fields(cluster.derivedOf(CART)?.spec).selector, undefined);
+    assert.deepEqual([...seen], ["10.1.0.1,10.1.0.2"]);
+    cluster.checkCilium(CART);
+  },
+);

@@ -74,6 +74,14 @@ export async function loadReleases(folder: string): Promise<Record<"0.3.0" | "0.
   return { "0.3.0": await importProduct(older!), "0.4.0": await importProduct(newer!) };
 }
 
+/** Writes version 0.6.0 into a folder. It is the last one that gives the derived Service of a primary a selector. */
+export async function loadSelectingRelease(folder: string): Promise<TermProduct> {
+  const root = `${folder}/0.6.0`;
+  mkdirSync(root);
+  extractRelease(root, "5a8007ad", ["test"]);
+  return (await import(`${root}/test/sim/failover/terms/versions.ts`)).TODAY;
+}
+
 async function importProduct(simulation: string): Promise<TermProduct> {
   const { TermDaemon } = await import(`${simulation}/terms/daemon.ts`);
   const start = async (options: DaemonOptions): Promise<TermDaemon> => {
