@@ -1,4 +1,4 @@
-import { parseArgs } from "node:util";
+import { type ParseArgsOptionsConfig, parseArgs } from "node:util";
 import { suggestion } from "../config/suggest.ts";
 import { messageOf } from "../model/errors.ts";
 import { usageError } from "../setup/usage-error.ts";
@@ -7,6 +7,8 @@ import { parseList } from "./options.ts";
 export interface Option {
   /** A `list` has commas between its items, and may be repeated. `strings` may be repeated, and a comma is part of the value. */
   readonly type: "boolean" | "string" | "list" | "strings";
+  /** Refuses different values, for a `string` that users could take for a list. Otherwise the last value wins, as in kubectl. */
+  readonly isSingle?: true;
   readonly short?: string;
   readonly default?: string | boolean;
   /** What the shell offers as the value. */
@@ -41,19 +43,32 @@ export function parseArguments<const Declared extends Options>(
 ): { readonly values: Values<Declared>; readonly operands: readonly string[] } {
   const config = Object.entries(options).map(([name, option]) => {
     const { type } = option;
-    const multiple = type === "list" || type === "strings";
+    const multiple = type === "list" || type === "strings" || option.isSingle === true;
     return [name, { ...option, type: multiple ? "string" : type, multiple }] as const;
   });
-  const normal = normalize(args, options);
+  const { values, positionals } = parse(normalize(args, options), Object.fromEntries(config), options);
+  for (const [name, value] of Object.entries(values)) {
+    if (options[name]?.type === "list") values[name] = [...parseList(String(value))];
+    else if (options[name]?.isSingle) values[name] = singleValue(name, value as readonly string[]);
+  }
+  return { values: values as Values<Declared>, operands: positionals };
+}
+
+function singleValue(name: string, values: readonly string[]): string | undefined {
+  const different = [...new Set(values)];
+  if (different.length === 1) return different[0];
+  throw usageError(
+    `--${name} takes one value: got ${different.map((each) => JSON.stringify(each)).join(" and ")}`,
+  );
+}
+
+function parse(
+  args: string[],
+  config: ParseArgsOptionsConfig,
+  options: Options,
+): { readonly values: Record<string, unknown>; readonly positionals: readonly string[] } {
   try {
-    const { values, positionals } = parseArgs({
-      args: normal,
-      options: Object.fromEntries(config),
-      allowPositionals: true,
-    });
-    for (const [name, value] of Object.entries(values))
-      if (options[name]?.type === "list") values[name] = [...parseList(String(value))];
-    return { values: values as Values<Declared>, operands: positionals };
+    return parseArgs({ args, options: config, allowPositionals: true });
   } catch (error) {
     throw usageError(describeParseError(messageOf(error), options));
   }

@@ -1,6 +1,8 @@
 import { accessSync, constants } from "node:fs";
 import { DaemonError } from "../model/errors.ts";
 import { readFileAtMost } from "../runtime/read-file.ts";
+import { isJsonObject } from "../text/json.ts";
+import { PlainScalar } from "../text/plain-scalar.ts";
 import { clip } from "../text/printable.ts";
 import { decodeText, unreadable } from "../text/text-file.ts";
 import { type Config, NAMED_SETTINGS, type NamedSetting } from "./config.ts";
@@ -46,15 +48,36 @@ export function readConfig(argv: readonly string[], environment: NodeJS.ProcessE
   return check === undefined ? { kind: "run", config, configFile } : { kind: "check", config, withFiles };
 }
 
-/** Reads a file that has only some settings, and checks each by itself. @returns their values by key, as they are written */
-export function readSettingsFile(path: string): {
+/**
+ * Merges files that have only some settings, and checks each setting by itself.
+ * @returns their values by key, as they are written; null for a setting that is null or blank, or whose group is
+ */
+export function readSettingsFiles(paths: readonly string[]): {
   readonly values: ReadonlyMap<string, unknown>;
   readonly problems: readonly string[];
 } {
   const problems: string[] = [];
-  const values = readFile(path, problems) ?? new Map();
+  const values = new Map<string, unknown>();
+  for (const path of paths)
+    for (const [key, value] of readFile(path, problems) ?? [])
+      values.set(key, !Array.isArray(value) && isBlank(value) ? null : mergeValues(values.get(key), value));
   parseAll(givenValues(new Map(), {}, values), problems, new Set());
   return { values, problems };
+}
+
+/** Merges as Helm does: maps key by key, where null removes a key. Any other later value replaces the earlier one. */
+function mergeValues(earlier: unknown, later: unknown): unknown {
+  if (!isMap(earlier) || !isMap(later)) return later;
+  const merged = new Map(Object.entries(earlier));
+  for (const [key, value] of Object.entries(later)) {
+    if (value === null) merged.delete(key);
+    else merged.set(key, mergeValues(merged.get(key), value));
+  }
+  return Object.fromEntries(merged);
+}
+
+function isMap(value: unknown): value is Readonly<Record<string, unknown>> {
+  return isJsonObject(value) && !(value instanceof PlainScalar);
 }
 
 /** Checks the text of a complete configuration, without the files that it names. @param name stands in the messages */
@@ -164,10 +187,12 @@ function flatten(document: YamlMap, path: string, problems: string[]): ReadonlyM
     for (const [name, { value, line }] of node.entries) {
       if (problems.length >= MAX_FILE_PROBLEMS) return;
       const key = prefix + name;
-      const isGroup = NAMED_SETTINGS.some((setting) => setting.key.startsWith(`${key}.`));
+      const keysBelow = KEYS.filter((each) => each.startsWith(`${key}.`));
+      const isGroup = keysBelow.length > 0;
       if (NAMED_SETTINGS.some((setting) => setting.key === key)) found.set(key, toPlain(value));
       else if (isGroup && value instanceof YamlMap) walk(value, `${key}.`);
-      else if (isGroup && value === null) continue;
+      else if (isGroup && value === null)
+        for (const each of keysBelow) found.set(each, found.get(each) ?? null);
       else if (isGroup) problems.push(`${key} in ${quote(path)} must be a map of keys: got ${quote(value)}`);
       else problems.push(`key ${key} in ${quote(path)}, line ${line}, ${suggestion(key, KEYS)}`);
     }

@@ -15,7 +15,10 @@ import { resolveService } from "../operate/names.ts";
 import type { Answer, Session } from "../operate/session.ts";
 import { type Drain, type DrainState, findUnwritten, restrictionOf } from "./member-drain.ts";
 
-export const SERVICE_OPTIONS = { service: { type: "string" }, namespace: COMMON_OPTIONS.namespace } as const;
+export const SERVICE_OPTIONS = {
+  service: { type: "string", isSingle: true },
+  namespace: COMMON_OPTIONS.namespace,
+} as const;
 export const NAMESPACE_HELP =
   "  -n, --namespace NAME     beside --service NAME, the namespace of the service; otherwise that of the daemon";
 

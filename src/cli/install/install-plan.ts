@@ -5,7 +5,7 @@ import { clustersetUri, parseSettings } from "../../setup/daemon-settings.ts";
 import { CRD_FILES, INSTALL_FILES, readManifests, releasedImage } from "../../setup/deploy-files.ts";
 import type { ConfigMap, KubeObject } from "../../setup/object-types.ts";
 import { usageError } from "../../setup/usage-error.ts";
-import { fields, items, text } from "../../text/json.ts";
+import { items, text } from "../../text/json.ts";
 import { MIN_KUBERNETES_MINOR } from "../kubectl.ts";
 import { parseList } from "../options.ts";
 import {
@@ -16,7 +16,7 @@ import {
 } from "./gossip-service.ts";
 import { CERTIFICATE_CRD, findObject, type Installation, refuseOtherNamespace } from "./installation.ts";
 import { setPullSecrets } from "./pull-secret.ts";
-import { applySettings, checkCombination, quoted, type Settings } from "./settings-file.ts";
+import { applySettings, checkCombination, quoted, readSetting, type Settings } from "./settings-file.ts";
 import { keepUserChanges } from "./user-changes.ts";
 
 /** For an undefined option, the existing installation keeps its value. */
@@ -42,6 +42,8 @@ export interface InstallPlan {
   readonly advertise: readonly string[] | undefined;
   /** The fields in which the user's value replaces the default, such as `Deployment causeway: spec.replicas`. */
   readonly kept: readonly string[];
+  /** The keys of the settings that `--config` resets to their defaults. */
+  readonly reset: readonly string[];
   /** All objects to apply, except the CRDs. */
   readonly objects: readonly KubeObject[];
 }
@@ -72,11 +74,10 @@ export function planInstallation(options: InstallOptions, found: Installation): 
     documents.find((each) => each.get("kind") === kind && each.getIn(["metadata", "name"]) === name);
 
   const configMap = find("ConfigMap", "causeway")!;
-  const settings = parseSettings(
-    findObject(found, "ConfigMap", "causeway") ?? (configMap.toJS() as ConfigMap),
-  );
+  const defaults = configMap.toJS() as ConfigMap;
+  const settings = parseSettings(findObject(found, "ConfigMap", "causeway") ?? defaults);
   const { clusterId } = options;
-  updateSettings(settings, options, found);
+  const reset = updateSettings(settings, parseSettings(defaults), options, found);
   const settingsText = settings.toString({ lineWidth: 0, flowCollectionPadding: false });
   if (options.settings) checkCombination(settingsText);
   configMap.setIn(["data", "daemon.yaml"], settingsText);
@@ -116,7 +117,7 @@ export function planInstallation(options: InstallOptions, found: Installation): 
     readSetting(settings, key) === value ? readManifests(file, undefined, options.namespace) : [],
   );
   const objects = [...documents.map((each) => each.toJS() as KubeObject), ...roles];
-  return { clusterId, image, advertise, kept, objects };
+  return { clusterId, image, advertise, kept, reset, objects };
 }
 
 function chooseImage(options: InstallOptions, found: Installation): string {
@@ -156,9 +157,15 @@ function chooseCertificateFiles(
   );
 }
 
-function updateSettings(settings: Document, options: InstallOptions, found: Installation): void {
+/** @returns the keys that were reset to their defaults */
+function updateSettings(
+  settings: Document,
+  defaults: Document,
+  options: InstallOptions,
+  found: Installation,
+): readonly string[] {
   const before = clustersetUri(settings);
-  if (options.settings) applySettings(settings, options.settings);
+  const reset = options.settings ? applySettings(settings, options.settings, defaults) : [];
   for (const key of ["clusterId", "clusterset", "region", "network"] as const) {
     const value = options[key];
     if (value !== undefined && value !== settings.get(key)) settings.set(key, quoted(value));
@@ -177,12 +184,7 @@ function updateSettings(settings: Document, options: InstallOptions, found: Inst
     throw usageError(
       `This cluster belongs to ${before}: uninstall Causeway before you change the clusterset`,
     );
-}
-
-/** The key may be nested or have a dot. */
-function readSetting(settings: Document, key: string): unknown {
-  const all = fields(settings.toJS());
-  return key.split(".").reduce<unknown>((group, name) => fields(group)[name], all) ?? all[key];
+  return reset;
 }
 
 /** The setting is a list, or a text with commas. */

@@ -21,11 +21,11 @@ import { choosePolicy, readPolicyState } from "./admission-policy.ts";
 import { chooseClusterId } from "./cluster-id.ts";
 import { configureDns, readStatus, verifyDns, viewOf } from "./configure-dns.ts";
 import { type InstallOptions, type InstallPlan, planInstallation } from "./install-plan.ts";
-import { findObject, type Installation, readInstallation } from "./installation.ts";
+import { findObject, type Installation, readAfterDeletions, readInstallation } from "./installation.ts";
 import { internalAnnotations, loadBalancerLines } from "./load-balancer.ts";
 import { confirmLoss, forecastLoss, listImports } from "./loss-forecast.ts";
 import { readExpectedAddresses, readPublished } from "./published-identity.ts";
-import { findPullSecretFault, parsePullSecret } from "./pull-secret.ts";
+import { findPullSecretFault, parsePullSecret, removePullSecrets } from "./pull-secret.ts";
 import { refuseOwned } from "./refuse-owned.ts";
 import { leftLines } from "./rejoin.ts";
 import { readSettings } from "./settings-file.ts";
@@ -39,7 +39,8 @@ Usage: causeway install [OPTION …]
   --image IMAGE             image of the pods (default: that of this release; in a clone, the installed one)
   --pull-secret NAME        Secret in the daemon's namespace with which the nodes pull the image; "none" removes it
   --config FILE             settings of the daemon, as under config in the Helm chart; see causeway daemon --help. Each
-                            replaces the installed value, and null restores the default. Other options take precedence
+                            replaces the installed value, and null restores the default. Several files merge in their order,
+                            and other options take precedence
   --cluster-id ID           unique in the clusterset (default: the ClusterProperty, or the name of the context)
   --clusterset NAME         the same in all clusters (default: default)
   --region NAME             region of the cluster (default: the label topology.kubernetes.io/region of its nodes)
@@ -62,8 +63,8 @@ Usage: causeway install [OPTION …]
 const SERVICE_TYPES = ["LoadBalancer", "NodePort", "ClusterIP"] as const;
 const OPTIONS = {
   image: { type: "string" },
-  "pull-secret": { type: "string" },
-  config: { type: "string", completion: "files" },
+  "pull-secret": { type: "string", isSingle: true },
+  config: { type: "strings", completion: "files" },
   "cluster-id": { type: "string" },
   clusterset: { type: "string" },
   region: { type: "string" },
@@ -99,7 +100,9 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
   const options = readOptions(values);
   const daemon = await session.daemon();
   const { context, namespace, kubectl } = daemon;
-  const found = await readInstallation(kubectl, namespace);
+  const found = await (values["dry-run"]
+    ? readInstallation(kubectl, namespace)
+    : readAfterDeletions(session, daemon));
   const installed =
     found.objects.get("Deployment/causeway") ?? found.objects.get("ClusterRoleBinding/causeway");
   refuseOwned(output, installed, "changeStep", values);
@@ -143,7 +146,9 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
     kubectl,
     objects.filter((object) => !sharedCrds.has(object)),
   );
+  if (options.pullSecrets?.length === 0) await removePullSecrets(daemon, found);
   output.progress(`✓ CRDs, permissions and daemon applied for cluster "${plan.clusterId}": ${plan.image}`);
+  output.progress(...plan.reset.map((key) => `- reset ${key}, which is null or blank in --config`));
   output.progress(...plan.kept.map((field) => `- kept your change of ${field}`), ...policy.lines);
   const gossip = plan.objects.find(({ metadata }) => metadata.name === "causeway-gossip") as Service;
   output.progress(

@@ -2,10 +2,13 @@ import { CA_SECRET, TLS_SECRET } from "../../controllers/certificate/secrets.ts"
 import { CLUSTER_ID_PROPERTY } from "../../kubernetes/clusterset-member/cluster-property-controller.ts";
 import { isOwnMember, MEMBERS, type Member } from "../../setup/members.ts";
 import type { ConfigMap, Deployment, KubeObject, Service } from "../../setup/object-types.ts";
-import { usageError } from "../../setup/usage-error.ts";
+import { CommandError, usageError } from "../../setup/usage-error.ts";
 import { fields, text } from "../../text/json.ts";
 import { type Kubectl, readApi } from "../kubectl.ts";
+import type { DaemonClient } from "../operate/daemon-client.ts";
 import { namespaceOfBinding } from "../operate/daemon-namespace.ts";
+import type { Session } from "../operate/session.ts";
+import { nextLines } from "../operate/text.ts";
 import { hasOneWorkerNode } from "../operate/worker-nodes.ts";
 
 /** What `install` finds in a cluster before it changes anything. */
@@ -64,6 +67,32 @@ export async function readInstallation(kubectl: Kubectl, namespace: string): Pro
     ownMembers: members.filter(isOwnMember),
     objects,
   };
+}
+
+/**
+ * Reads the installation once none of its objects is being deleted. The server accepts changes of such an object, and then deletes
+ * it all the same. A load balancer's finalizer can keep its Service for minutes after `uninstall`.
+ */
+export async function readAfterDeletions(
+  session: Session,
+  { kubectl, context, namespace }: DaemonClient,
+): Promise<Installation> {
+  const findDeleted = ({ objects }: Installation) =>
+    objects.entries().find(([, { metadata }]) => metadata.deletionTimestamp !== undefined)?.[0];
+  const found = await session.waitFor(
+    () => readInstallation(kubectl, namespace),
+    (state) => findDeleted(state) && `the deletion of ${findDeleted(state)}`,
+  );
+  const deleted = findDeleted(found);
+  if (deleted === undefined) return found;
+  throw new CommandError(
+    "API_UNAVAILABLE",
+    `✗ ${deleted} is still being deleted, so nothing was changed`,
+    nextLines(
+      "see its finalizers, and repeat the command when it is gone",
+      session.suggestKubectl(context, "-n", namespace, "get", deleted, "-o", "yaml"),
+    ),
+  );
 }
 
 /** Lists names by requesting a table, because then the server sends neither the keys of a Secret nor the schema of a CRD. */

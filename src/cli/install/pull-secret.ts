@@ -1,12 +1,17 @@
 import type { Document } from "yaml";
 import { isDomain } from "../../config/setting-types.ts";
+import type { ObjectApi } from "../../setup/object-api.ts";
+import type { Deployment } from "../../setup/object-types.ts";
 import { usageError } from "../../setup/usage-error.ts";
-import { fields } from "../../text/json.ts";
+import { fields, items, textOrNone } from "../../text/json.ts";
 import type { DaemonClient } from "../operate/daemon-client.ts";
 import type { Session } from "../operate/session.ts";
+import { parseList } from "../options.ts";
 import { findObject, type Installation } from "./installation.ts";
 
 const NONE = "none";
+/** `uninstall` saves the names of the daemon's pull secrets in this annotation of ConfigMap causeway, for the next `install`. */
+const SAVED_ANNOTATION = "install.causeway.dev/pull-secrets";
 /** The kubelet ignores a Secret of any other type. */
 const TYPES: readonly string[] = ["kubernetes.io/dockerconfigjson", "kubernetes.io/dockercfg"];
 
@@ -33,10 +38,9 @@ export async function findPullSecretFault(
   if (type !== undefined)
     return TYPES.includes(type) ? [] : [`Secret ${name} must have the type ${TYPES[0]}: got ${type}`];
   const hasNamespace = (await kubectl.run(["get", "namespace", namespace, ...flags])) !== "";
-  const login = ["--docker-server=HOST", "--docker-username=USER", "--docker-password=TOKEN"];
   const commands = [
     ...(hasNamespace ? [] : [["create", "namespace", namespace]]),
-    ["-n", namespace, "create", "secret", "docker-registry", name, ...login],
+    createSecretWords(namespace, name),
   ];
   return [
     `Namespace ${namespace} has no Secret ${name}. Create it first:`,
@@ -44,14 +48,48 @@ export async function findPullSecretFault(
   ];
 }
 
-/** @param names undefined keeps those of the installed Deployment, which server-side apply would otherwise remove */
+/** @param names undefined keeps those of the installed Deployment, or else those that `uninstall` has saved */
 export function setPullSecrets(
   deployment: Document,
   names: readonly string[] | undefined,
   found: Installation,
 ): void {
   const installed = findObject(found, "Deployment", String(deployment.getIn(["metadata", "name"])));
-  const secrets = names?.map((name) => ({ name })) ?? fields(installed?.spec.template.spec).imagePullSecrets;
-  if (Array.isArray(secrets) && secrets.length > 0)
-    deployment.setIn(["spec", "template", "spec", "imagePullSecrets"], secrets);
+  const saved = findObject(found, "ConfigMap", "causeway")?.metadata.annotations?.[SAVED_ANNOTATION];
+  const present = installed ? pullSecretsOf(installed.spec.template.spec) : parseList(saved);
+  const secrets = (names ?? present).map((name) => ({ name }));
+  if (secrets.length > 0) deployment.setIn(["spec", "template", "spec", "imagePullSecrets"], secrets);
+}
+
+/** Removes the pull secrets that were added by other means than `install`, which server-side apply keeps. */
+export async function removePullSecrets(
+  { kubectl, namespace }: DaemonClient,
+  found: Installation,
+): Promise<void> {
+  for (const name of ["causeway", "causeway-certificate"])
+    if (pullSecretsOf(findObject(found, "Deployment", name)?.spec.template.spec).length > 0)
+      await kubectl.api.patch(`/apis/apps/v1/namespaces/${namespace}/deployments/${name}`, {
+        spec: { template: { spec: { imagePullSecrets: null } } },
+      });
+}
+
+export async function savePullSecrets(
+  api: ObjectApi,
+  namespace: string,
+  { spec }: Deployment,
+): Promise<void> {
+  await api.patch(`/api/v1/namespaces/${namespace}/configmaps/causeway`, {
+    metadata: { annotations: { [SAVED_ANNOTATION]: pullSecretsOf(spec.template.spec).join(",") || null } },
+  });
+}
+
+/** @param holder the spec of a pod, or a ServiceAccount */
+export function pullSecretsOf(holder: unknown): readonly string[] {
+  return items(fields(holder).imagePullSecrets).flatMap((each) => textOrNone(fields(each).name) ?? []);
+}
+
+/** The arguments with which kubectl creates a pull secret. */
+export function createSecretWords(namespace: string, name: string): readonly string[] {
+  const login = ["--docker-server=HOST", "--docker-username=USER", "--docker-password=TOKEN"];
+  return ["-n", namespace, "create", "secret", "docker-registry", name, ...login];
 }

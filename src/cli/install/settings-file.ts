@@ -1,8 +1,9 @@
 /** `install --config FILE`: the settings that the Helm chart has under `config`. */
+import { isDeepStrictEqual } from "node:util";
 import { type Document, isMap, Scalar } from "yaml";
-import { findFileProblems, readSettingsFile } from "../../config/read-config.ts";
+import { findFileProblems, readSettingsFiles } from "../../config/read-config.ts";
 import { usageError } from "../../setup/usage-error.ts";
-import { isJsonObject } from "../../text/json.ts";
+import { fields, isJsonObject } from "../../text/json.ts";
 import { PlainScalar } from "../../text/plain-scalar.ts";
 
 /** Values by the keys of their settings, such as `failover.default`. `null` stands for the default. */
@@ -19,11 +20,11 @@ const REFUSED_KEYS: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** @throws DaemonError CONFIG_INVALID with all problems of the single settings */
-export function readSettings(path: string): Settings {
-  if (path === "") throw usageError("--config must name a file");
-  const { values, problems } = readSettingsFile(path);
+export function readSettings(paths: readonly string[]): Settings {
+  if (paths.includes("")) throw usageError("--config must name a file");
+  const { values, problems } = readSettingsFiles(paths);
   const refused = [...REFUSED_KEYS].flatMap(([key, why]) =>
-    values.has(key) ? `${key} is not allowed: ${why}` : [],
+    (values.get(key) ?? null) !== null ? `${key} is not allowed: ${why}` : [],
   );
   const isValuesFile = problems.some((problem) => problem.startsWith("key config in "));
   refuse(
@@ -31,20 +32,36 @@ export function readSettings(path: string): Settings {
       ? ["it has the values of the chart: keep only the keys below config"]
       : [...problems, ...refused],
   );
-  return values;
+  // `dns: null` must not reset a key that no file could set again.
+  return new Map([...values].filter(([key]) => !REFUSED_KEYS.has(key)));
 }
 
-/** Replaces the given settings as a whole, and keeps all others. */
-export function applySettings(document: Document, settings: Settings): void {
+/**
+ * Replaces the given settings as a whole, and keeps all others.
+ * @param defaults the settings of a new installation, which null restores
+ * @returns the keys that null has changed
+ */
+export function applySettings(document: Document, settings: Settings, defaults: Document): readonly string[] {
+  const reset: string[] = [];
   for (const [key, value] of settings) {
     const path = key.split(".");
+    if (value === null && !isDeepStrictEqual(readSetting(document, key), readSetting(defaults, key)))
+      reset.push(key);
     removeSetting(document.contents, path);
-    if (value === null) continue;
+    const node = value === null ? defaults.getIn(path, true) : document.createNode(withScalars(value));
+    if (node === undefined) continue;
     for (let length = 1; length < path.length; length += 1)
       if (!isMap(document.getIn(path.slice(0, length))) && document.hasIn(path.slice(0, length)))
         document.deleteIn(path.slice(0, length));
-    document.setIn(path, document.createNode(withScalars(value)));
+    document.setIn(path, node);
   }
+  return reset;
+}
+
+/** The key may be nested or have a dot. */
+export function readSetting(settings: Document, key: string): unknown {
+  const all = fields(settings.toJS());
+  return key.split(".").reduce<unknown>((group, name) => fields(group)[name], all) ?? all[key];
 }
 
 /** @throws DaemonError CONFIG_INVALID if the daemon would not start with this configuration */

@@ -37,6 +37,7 @@ import { isInteractive } from "../output.ts";
 import { removePolicy } from "./admission-policy.ts";
 import { refuseOtherNamespace, SAVED_SERVICE_ANNOTATION } from "./installation.ts";
 import { attachedLossLines, confirmLoss, forecastLoss, listImports } from "./loss-forecast.ts";
+import { savePullSecrets } from "./pull-secret.ts";
 import { refuseOwned } from "./refuse-owned.ts";
 import { rejoinCommand } from "./rejoin.ts";
 
@@ -206,7 +207,14 @@ function planSteps(
       () => leave(session, api, own, drainSeconds),
     ]);
   steps.push(["Remove Causeway's block from CoreDNS", () => restoreDns(session.output, api, namespace)]);
-  if (deployment) steps.push(["Stop the daemon", () => stopDaemon(session, api, deploymentPath(namespace))]);
+  if (deployment)
+    steps.push([
+      "Stop the daemon",
+      async () => {
+        if (!isHook) await savePullSecrets(api, namespace, deployment);
+        await stopDaemon(session, api, deploymentPath(namespace));
+      },
+    ]);
   steps.push([
     "Delete the imported Services, EndpointSlices and ServiceImports",
     () => deleteImports(session, api),

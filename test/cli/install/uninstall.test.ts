@@ -3,8 +3,13 @@ import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { after, test } from "node:test";
 import { planInstallation } from "../../../src/cli/install/install-plan.ts";
-import { MANAGED_BY, MANAGED_BY_LABEL } from "../../../src/model/well-known-labels.ts";
-import { NAMESPACE } from "../../../src/setup/deploy-files.ts";
+import {
+  MANAGED_BY,
+  MANAGED_BY_LABEL,
+  SLICE_MANAGED_BY,
+  SLICE_MANAGED_BY_LABEL,
+} from "../../../src/model/well-known-labels.ts";
+import { CRD_FILES, NAMESPACE, readManifests } from "../../../src/setup/deploy-files.ts";
 import type { KubeObject } from "../../../src/setup/object-types.ts";
 import { causeway } from "../../support/run-command.ts";
 import { startEmptyApi } from "./empty-api.ts";
@@ -86,6 +91,38 @@ test("uninstall deletes the slices of an attached Service, and keeps the Service
   const { stdout } = await causeway("uninstall", "--context=east", "--yes");
   assert.match(stdout, /keep only their local pods: causeway-system\/cart$/m);
   assert.deepEqual([await api.get(service), await api.get(slice)], [before, undefined]);
+});
+
+test("uninstall --crds keeps the ServiceImports, Services and EndpointSlices of other controllers", async () => {
+  const [crd] = readManifests(CRD_FILES.find((file) => file.includes("serviceimports"))!);
+  await api.save(`/apis/apiextensions.k8s.io/v1/customresourcedefinitions/${crd!.metadata.name}`, crd!);
+  const ports = [{ port: 80 }];
+  const objects = [
+    {
+      apiVersion: "multicluster.x-k8s.io/v1alpha1",
+      kind: "ServiceImport",
+      spec: { type: "ClusterSetIP", ports },
+    },
+    { apiVersion: "v1", kind: "Service", spec: { ports } },
+    { apiVersion: "discovery.k8s.io/v1", kind: "EndpointSlice", addressType: "IPv4", endpoints: [] },
+  ];
+  const owners = {
+    own: { [MANAGED_BY_LABEL]: MANAGED_BY, [SLICE_MANAGED_BY_LABEL]: SLICE_MANAGED_BY },
+    other: { [MANAGED_BY_LABEL]: "other", [SLICE_MANAGED_BY_LABEL]: "other" },
+    unlabelled: {},
+  };
+  const expected = new Map<string, KubeObject | undefined>();
+  for (const object of objects)
+    for (const [name, labels] of Object.entries(owners)) {
+      const { apiVersion, kind } = object;
+      const path = `/${apiVersion === "v1" ? "api" : "apis"}/${apiVersion}/namespaces/default/${kind.toLowerCase()}s/${name}`;
+      await api.save(path, { ...object, metadata: { name, labels } });
+      expected.set(path, name === "own" ? undefined : await api.get(path));
+    }
+  assert.partialDeepStrictEqual(await causeway("uninstall", "--context=east", "--yes", "--crds"), {
+    code: 0,
+  });
+  for (const [path, object] of expected) assert.deepEqual(await api.get(path), object, path);
 });
 
 test("install and uninstall refuse a namespace other than that of the installation", async () => {

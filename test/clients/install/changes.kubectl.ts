@@ -160,7 +160,9 @@ test("the steps that install prints change a wrong cluster id", async () => {
     /from a former installation: Causeway was uninstalled/,
   );
   await runPrinted(steps, /--context east delete/);
+  const peer = (await east.member("west"))!;
   assert.match(await ok(install), /deleted ClusterSetMember east/);
+  assert.deepEqual((await east.member("west"))?.spec, peer.spec, "another cluster's member stays");
   const identity = await ok("identity --context=east");
   assert.match(identity, /name: north\n/);
   assert.ok(identity.includes((await readSecret(east.api, "causeway-ca"))["ca.crt"]!.split("\n")[1]!));

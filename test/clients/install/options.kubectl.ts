@@ -5,7 +5,7 @@ import { writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { parse, stringify } from "yaml";
 import type { ConfigMap } from "../../../src/setup/object-types.ts";
-import { awaitCommand } from "../../cli/operate/expect-command.ts";
+import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
 import { ShellCommand } from "../../support/shell.ts";
 import { allCommandsOf, allYamlOf } from "../documents.ts";
 import { CORE, DEPLOYMENT, useEmptyClusters } from "./empty-clusters.ts";
@@ -95,4 +95,57 @@ test("install replaces only the named settings, restores a default for null, and
     withConfig("trustDomain: example.org"),
     /uninstall Causeway before you change the clusterset/,
   );
+});
+
+test("install merges several files of --config in their order", async () => {
+  const base = {
+    grants: [{ clusters: ["west"], namespaces: ["base"] }],
+    region: "us",
+    failover: { default: { minReady: 2, mode: "ActivePassive" } },
+  };
+  writeFileSync(`${folder}/site.yaml`, "region: eu\nfailover.default: {panicPercent: 60, mode: null}");
+  await ok(`${withConfig(stringify(base))} --config=${folder}/site.yaml`);
+  const settings = await readSettings();
+  assert.deepEqual(
+    [settings.grants, settings.region, settings.failover],
+    [base.grants, "eu", { default: { minReady: 2, panicPercent: 60 } }],
+  );
+});
+
+test("install gives a null or blank setting, or group of settings, the value of a new installation", async () => {
+  for (const value of ["null", "", '""']) {
+    const manifests = await ok(`${withConfig(`gossip:\n  advertise: ${value}`)} --dry-run`);
+    assert.match(manifests, /advertise: \[auto\]/);
+  }
+  const { tls } = await readSettings();
+  const output = await ok(withConfig("failover: null\ngossip:\ntls:"));
+  assert.deepEqual(output.match(/(?<=^- reset )[\w.]+/gm), ["failover.default"]);
+  const settings = await readSettings();
+  assert.deepEqual([settings.failover, settings.gossip, settings.tls], [{}, { advertise: ["auto"] }, tls]);
+});
+
+test("install refuses two pull secrets, and none also removes one that was patched in", async () => {
+  await refused(`${INSTALL} --pull-secret=registry --pull-secret=other`, /--pull-secret takes one value/);
+  await east.api.patch(DEPLOYMENT, {
+    spec: { template: { spec: { imagePullSecrets: [{ name: "patched" }] } } },
+  });
+  await ok(`${INSTALL} --pull-secret=none`);
+  await assertPullSecrets(undefined);
+});
+
+test("install after uninstall waits until the gossip Service is gone, and keeps the pull secret", async () => {
+  const service = `${CORE}/services/causeway-gossip`;
+  await ok(`${INSTALL} --pull-secret=registry --pull-secret=registry`);
+  await east.api.patch(service, {
+    metadata: { finalizers: ["service.kubernetes.io/load-balancer-cleanup"] },
+  });
+  await ok("uninstall --context=east --yes --drain=0");
+  await expectCommand(`${INSTALL} --timeout=0`, 1, /Service\/causeway-gossip is still being deleted/);
+  assert.equal(await east.api.get(DEPLOYMENT), undefined);
+  using install = new ShellCommand(`src/cli/causeway ${INSTALL}`);
+  await install.answer(/Waiting for the deletion/, "");
+  await east.api.patch(service, { metadata: { finalizers: null } });
+  assert.equal(await install.ended(), 0, install.output);
+  assert.ok(await east.api.get(service));
+  await assertPullSecrets("registry");
 });
