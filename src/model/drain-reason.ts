@@ -1,3 +1,5 @@
+import { escapeText } from "../text/printable.ts";
+
 /** The CRD and the protocol allow only printable ASCII in the reason of a drain, so other characters are stored as in JSON: `\u00fc`. */
 export function encodeReason(reason: string): string {
   return reason.replace(
@@ -6,9 +8,10 @@ export function encodeReason(reason: string): string {
   );
 }
 
-/** The result can have control characters, so escape it before it is shown. */
+/** Restores a reason for display. Control characters stay escaped. */
 export function decodeReason(reason: string): string {
-  return reason.replace(/\\u([0-9a-f]{4})/g, (_match, code: string) =>
+  const decoded = reason.replace(/\\u([0-9a-f]{4})/g, (_match, code: string) =>
     String.fromCharCode(Number.parseInt(code, 16)),
   );
+  return escapeText(decoded);
 }

@@ -1,3 +1,4 @@
+import { decodeReason } from "../../model/drain-reason.ts";
 import type { ImportedService } from "../../model/imported-service.ts";
 import { byText, namespaceOf } from "../../model/names.ts";
 import { foldProblems } from "../../problems/causes.ts";
@@ -107,8 +108,11 @@ export async function buildOverview(
     summaries.flatMap((each) => each.problems),
   );
   const incidents = foldProblems(problems, facts.self.cluster);
-  const self = { ...showSelf(facts), services: facts.members.find((member) => member.self)?.services ?? 0 };
-  const peers = showPeers(facts);
+  const self = {
+    ...withDecodedReason(showSelf(facts)),
+    services: facts.members.find((member) => member.self)?.services ?? 0,
+  };
+  const peers = showPeers(facts).map(withDecodedReason);
   const words = search
     .toLowerCase()
     .split(" ")
@@ -274,4 +278,14 @@ function shortenZones(zones: ReadonlySet<string>): string[] {
     const withRegion = all.filter((each) => each !== name);
     return withRegion.length > 1 ? withRegion : name;
   });
+}
+
+function withDecodedReason<T extends { readonly restriction?: { readonly reason: string } | undefined }>(
+  member: T,
+): T {
+  const { restriction } = member;
+  return {
+    ...member,
+    restriction: restriction && { ...restriction, reason: decodeReason(restriction.reason) },
+  };
 }

@@ -1,3 +1,4 @@
+import { decodeReason } from "../../model/drain-reason.ts";
 import type { Failover, TierCluster, TierState, TrafficRoute } from "../../model/failover.ts";
 import type {
   Eligibility,
@@ -51,7 +52,7 @@ export function eligibilityText(eligibility: Eligibility | undefined): string {
       const { kind, endsAtMs, reason, by, isFrozen } = eligibility;
       const until = endsAtMs === undefined ? "" : ` until ${timeText(endsAtMs)}`;
       const where = { us: "set here", itself: "set by that cluster", export: "set on its ServiceExport" }[by];
-      return `is ${isFrozen ? "unreachable and " : ""}${kind === "draining" ? kind : "in maintenance"}${until} (${where})${reason === "" ? "" : `: ${reason}`}`;
+      return `is ${isFrozen ? "unreachable and " : ""}${kind === "draining" ? kind : "in maintenance"}${until} (${where})${reason === "" ? "" : `: ${decodeReason(reason)}`}`;
     }
   }
 }

@@ -3,6 +3,7 @@ import { after, test } from "node:test";
 import { buildOverview } from "../../../src/http/page/overview.ts";
 import type { Upstream } from "../../../src/http/page/views.ts";
 import { serveUi } from "../../../src/http/ui-server.ts";
+import { encodeReason } from "../../../src/model/drain-reason.ts";
 import { parseClusterId, parseServiceName } from "../../../src/model/names.ts";
 import type { AttachmentReport } from "../../../src/resolve/report/attachment-report.ts";
 import { facts, imported, member } from "../../http/facts.ts";
@@ -56,6 +57,12 @@ test("the page lists 50 clusters and 10,000 services in parts, the worst first",
   await untilText(page, "#clusters tbody tr:nth-child(2)", /site-07.*unreachable/);
   assert.equal(await page.locator("#services tbody tr", { hasText: "Last resort" }).count(), 50);
   await untilText(page, "#connections tbody tr:nth-child(50)", "site-49");
+  await untilText(page, 'nav .critical[data-note="no answer"]', "site-07");
+  await untilText(page, 'nav [data-note="clients affected"]:not(.critical)', "east");
+  const bar = await page.evaluate(
+    'getComputedStyle(document.querySelector("#services .part")).backgroundImage',
+  );
+  assert.match(String(bar), /^repeating-linear-gradient/);
   await inspectPage(page, "large");
   await click(page, "Next");
   await untilText(page, "#services", "51 to 100 of 10,000");
@@ -68,13 +75,16 @@ test("the page shows markup from other clusters as text, wraps long names, and i
   const long = "n".repeat(63);
   const status = facts({
     members: [member(long, { verdict: "unreachable", cause: markup })],
-    restrictions: new Map([[long, { kind: "draining", reason: markup, by: "itself" }]]),
+    restrictions: new Map([
+      [long, { kind: "draining", reason: encodeReason(`${markup} Köln\u202e`), by: "itself" }],
+    ]),
     imports: [{ imported: imported(`${long}/${long}`), refusal: markup }],
   });
   await using daemon = await serveSources({ status: () => status, whyNotImported: () => markup });
   await using page = await openPage(browser, `${daemon.url}?why=a/b;id&offset=-1`);
   for (const selector of ["#problems", "#clusters", "#services"]) await untilText(page, selector, markup);
   assert.equal(await page.locator("dialog").count(), 0);
+  await untilText(page, "#clusters", "Köln\\u202e");
   await inspectPage(page, "markup");
   await click(page, `Why? ${long}/${long}`);
   await untilText(page, "dialog", markup);

@@ -39,7 +39,7 @@ function App() {
         h(
           "nav",
           { "aria-label": "Seen from" },
-          views.map((each) => viewButton(each, each === view, choose)),
+          views.map((each) => viewButton(each, views, each === view, choose)),
         ),
     ),
     answer.value === undefined
@@ -49,17 +49,32 @@ function App() {
 }
 
 /**
+ * The tab of a cluster. Its note tells a cluster whose daemon is lost from those whose clients suffer from that.
  * @param {View} view
+ * @param {readonly View[]} views
  * @param {boolean} isChosen
  * @param {Choose} choose
  */
-function viewButton(view, isChosen, choose) {
+function viewButton(view, views, isChosen, choose) {
   const { context, level, title } = view;
+  // If other clusters still reach the daemon, only this page lacks a connection.
+  const verdicts = views.flatMap(
+    ({ peers }) => peers.find(({ cluster }) => cluster === nameOf(view))?.verdict ?? [],
+  );
+  const isLost =
+    view.cluster === undefined && verdicts.includes("unreachable") && !verdicts.includes("connected");
+  const effect = level === "critical" ? "clients affected" : undefined;
   const onClick = () => choose({ context, offset: 0 });
   return h(
     "button",
-    { title: `${title} (context ${context})`, "aria-pressed": isChosen, onClick },
-    icon(level),
+    {
+      title: `${title} (context ${context})`,
+      "aria-pressed": isChosen,
+      class: isLost ? "critical" : undefined,
+      "data-note": isLost ? "no answer" : effect,
+      onClick,
+    },
+    icon(isLost ? "critical" : level),
     nameOf(view),
   );
 }

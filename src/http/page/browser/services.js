@@ -121,7 +121,7 @@ function serviceRow(row, clusters, columns, choose) {
     columns.map((column) => podsCell(row, column)),
     h(
       "td",
-      { class: "traffic" },
+      { class: level === "critical" ? "traffic critical" : "traffic" },
       sharesText ? h("p", { class: "legend" }, sharesText) : shares.length > 0 && shareBar(shares, clusters),
       note(shortenTimes(because)),
     ),
