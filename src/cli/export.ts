@@ -72,8 +72,7 @@ export const command: Command = defineCommand({
     if (values["dry-run"]) return print(session, selection);
     // Every context is read first, so that a mistake in one changes none.
     const plans: Plan[] = [];
-    for (const context of await session.contexts())
-      plans.push(await plan(session.kubectl(context), selection));
+    for (const context of await session.contexts()) plans.push(await plan(session, context, selection));
     checkMatches(plans);
     const clusters: object[] = [];
     for (const { kubectl, missing, existing, skipped, noMatch } of plans) {
@@ -96,7 +95,7 @@ export const command: Command = defineCommand({
 async function print(session: Session, selection: Selection): Promise<Health> {
   const { output } = session;
   const context = await session.context();
-  const planned = await plan(session.kubectl(context), selection);
+  const planned = await plan(session, context, selection);
   checkMatches([planned]);
   const { missing, existing, skipped } = planned;
   output.error(...skippedLines(context, skipped));
@@ -131,10 +130,14 @@ function readSelection(values: Values<typeof OPTIONS>, operands: readonly string
 }
 
 async function plan(
-  kubectl: Kubectl,
+  session: Session,
+  context: string,
   { names, selector, isEverywhere, ...selection }: Selection,
 ): Promise<Plan> {
-  const namespace = isEverywhere ? undefined : (selection.namespace ?? (await kubectl.defaultNamespace()));
+  const kubectl = session.kubectl(context);
+  const namespace = isEverywhere
+    ? undefined
+    : (selection.namespace ?? (await session.defaultNamespace([context])));
   const where = `${namespace === undefined ? "" : `namespace ${namespace} of `}context ${kubectl.context}`;
   const list = async (resource: string, ...flags: readonly string[]): Promise<readonly KubeObject[]> => {
     const scope = namespace === undefined ? "--all-namespaces" : `--namespace=${namespace}`;

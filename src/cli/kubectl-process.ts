@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { DaemonError } from "../model/errors.ts";
+import { hideKubercDefaults, type KubercOverride } from "./kuberc.ts";
 import { hasTerminal, printPrompt } from "./output.ts";
 
 export interface ProcessOptions {
@@ -22,13 +23,17 @@ export class KubectlProcess implements Disposable {
   /** Resolves to the exit status, or to null after a signal. */
   readonly ended: Promise<number | null>;
   readonly #child: ChildProcess;
+  readonly #kuberc: KubercOverride | undefined = hideKubercDefaults();
   #stdout = "";
   #stderr = "";
   #unshown = "";
   #promptTimer: NodeJS.Timeout | undefined;
 
   constructor(args: readonly string[], { readsTerminal, input, onPrompt }: ProcessOptions) {
-    const child = spawn("kubectl", args, { stdio: [readsTerminal ? "inherit" : "pipe", "pipe", "pipe"] });
+    const child = spawn("kubectl", [...args, ...(this.#kuberc?.flags ?? [])], {
+      stdio: [readsTerminal ? "inherit" : "pipe", "pipe", "pipe"],
+      env: { ...process.env, ...this.#kuberc?.environment },
+    });
     this.#child = child;
     child.stdin?.on("error", () => {}); // kubectl can end without reading its input. Its exit status reports the error.
     child.stdin?.end(input);
@@ -49,6 +54,7 @@ export class KubectlProcess implements Disposable {
       );
       child.on("close", (status) => {
         clearTimeout(this.#promptTimer);
+        this.#kuberc?.[Symbol.dispose]();
         resolve(status);
       });
     });
@@ -89,6 +95,7 @@ export class KubectlProcess implements Disposable {
     this.#child.kill("SIGKILL");
     this.#child.stdout?.destroy();
     this.#child.stderr?.destroy();
+    this.#kuberc?.[Symbol.dispose]();
   }
 
   #receiveError(text: string, onPrompt: (() => void) | undefined): void {

@@ -43,7 +43,7 @@ export class Kubectl implements AsyncDisposable {
   readonly #flags: readonly string[];
   /** Set once a login has failed without the terminal. */
   #needsTerminal = false;
-  #serverPath: Promise<string> | undefined;
+  #server: Promise<string> | undefined;
 
   /** With an empty `context`, kubectl uses the current one. */
   constructor(context: string, { timeoutMs = DEFAULT_TIMEOUT_MS, kubeconfig }: KubectlOptions = {}) {
@@ -73,7 +73,7 @@ export class Kubectl implements AsyncDisposable {
       try {
         return await this.#execute(args, false, input);
       } catch (error) {
-        if (!hasTerminal() || !LOGIN_FAILED.test(messageOf(error))) throw error;
+        if (!hasTerminal() || !hasLoginFailed(error)) throw error;
         this.#needsTerminal = true;
       }
     }
@@ -118,12 +118,16 @@ export class Kubectl implements AsyncDisposable {
 
   /** `kubectl get --raw` ignores the path in the server's URL. With Rancher, it would then read the management cluster. */
   async getRaw(path: string): Promise<string> {
-    this.#serverPath ??= this.#readConfig("{.clusters[0].cluster.server}").then(
-      // kubectl also accepts `HOST:PORT`, in which a URL parser would take the port for the path.
-      (server) => (server.includes("://") ? (URL.parse(server)?.pathname.replace(/\/$/, "") ?? "") : ""),
-      () => "",
-    );
-    return this.run(["get", `--raw=${await this.#serverPath}${path}`]);
+    const server = await this.server();
+    // kubectl also accepts `HOST:PORT`, in which a URL parser would take the port for the path.
+    const prefix = server.includes("://") ? (URL.parse(server)?.pathname.replace(/\/$/, "") ?? "") : "";
+    return this.run(["get", `--raw=${prefix}${path}`]);
+  }
+
+  /** The URL of the API server; empty if the kubeconfig has none for this context. */
+  server(): Promise<string> {
+    this.#server ??= this.#readConfig("{.clusters[0].cluster.server}").catch(() => "");
+    return this.#server;
   }
 
   /** @returns undefined if the object, or its kind, does not exist */
@@ -283,11 +287,14 @@ export function readOptionalApi<T>(kubectl: Kubectl, path: string): Promise<T | 
 
 /** Whether the user may create objects of a kind. `kubectl auth can-i` would not do: it has the same exit status for "no" and for an error. */
 export async function mayCreate(kubectl: Kubectl, kind: string, namespace?: string): Promise<boolean> {
-  const [resource, ...group] = kind.split(".");
+  const [name = "", subresource] = kind.split("/");
+  const [resource, ...group] = name.split(".");
   const review = {
     apiVersion: "authorization.k8s.io/v1",
     kind: "SelfSubjectAccessReview",
-    spec: { resourceAttributes: { verb: "create", group: group.join("."), resource, namespace } },
+    spec: {
+      resourceAttributes: { verb: "create", group: group.join("."), resource, subresource, namespace },
+    },
   };
   const args = ["create", "--validate=false", "--output=jsonpath={.status.allowed}", "--filename=-"];
   return (await kubectl.run(args, JSON.stringify(review))) === "true";
@@ -296,6 +303,10 @@ export async function mayCreate(kubectl: Kubectl, kind: string, namespace?: stri
 /** Whether RBAC has refused a request. */
 export function isForbidden(error: unknown): boolean {
   return / is forbidden: User /.test(messageOf(error));
+}
+
+export function hasLoginFailed(error: unknown): boolean {
+  return LOGIN_FAILED.test(messageOf(error));
 }
 
 export function isUnknownKind(error: unknown): boolean {

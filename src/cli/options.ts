@@ -25,7 +25,14 @@ export function parseChoice<const T extends string>(flag: string, text: string, 
   throw usageError(`${flag} must be one of ${choices.join(", ")}: got ${JSON.stringify(text)}`);
 }
 
-/** Splits a text at its commas, and drops empty and repeated items. */
+/** Splits a text at its commas, and drops empty and repeated items. `\,` is a comma within an item. */
 export function parseList(text = ""): readonly string[] {
-  return [...new Set(text.split(",").map((item) => item.trim()))].filter((item) => item !== "");
+  return [...new Set(text.split(/(?<!\\),/).map((item) => item.trim().replaceAll("\\,", ",")))].filter(
+    (item) => item !== "",
+  );
+}
+
+/** The reverse of {@link parseList}. */
+export function formatList(items: readonly string[]): string {
+  return items.map((item) => item.replaceAll(",", "\\,")).join(",");
 }

@@ -63,11 +63,11 @@ export interface RunOptions {
   readonly environment?: NodeJS.ProcessEnv;
 }
 
-/** Finds the kubectl that `KUBECTL` names, or else the one that the real test clusters use. */
-export async function findKubectl(): Promise<string> {
+/** Finds the kubectl that `KUBECTL` names, or else version 1.34, the first that reads a kuberc by default. */
+export async function findKubectl(report: (text: string) => void = () => {}): Promise<string> {
   if (process.env.KUBECTL !== undefined) return process.env.KUBECTL;
-  const options = { folder: undefined, kubernetes: undefined };
-  return (await findProgram("kubectl", options, console.error, new AbortController().signal)).path;
+  const options = { folder: undefined, kubernetes: "1.34" };
+  return (await findProgram("kubectl", options, report, new AbortController().signal)).path;
 }
 
 const NOT_FOUND = 127;
@@ -97,4 +97,4 @@ function exitCode(error: (Error & { code?: number | string | null }) | null): nu
 }
 
 // Run this file before the tests: they start in parallel, and kubectl must be installed only once.
-if (import.meta.main) console.log(await findKubectl());
+if (import.meta.main) console.log(await findKubectl(console.error));

@@ -1,6 +1,7 @@
 import { mock } from "node:test";
 import { runCommand } from "../../src/cli/commands.ts";
 import { screen, terminal } from "../../src/cli/output.ts";
+import { useKuberc } from "./kuberc.ts";
 
 export interface CommandResult {
   readonly code: number;
@@ -15,6 +16,7 @@ export function causeway(...args: readonly string[]): Promise<CommandResult> {
 
 /** Like {@link causeway}, as on a terminal of this width. */
 export async function causewayInColumns(columns: number, ...args: readonly string[]): Promise<CommandResult> {
+  using _ = useKuberc();
   const width = mock.method(screen, "widthOf", () => columns);
   const output = { log: "", error: "" };
   const methods = (["log", "error"] as const).map((name) =>

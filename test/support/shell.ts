@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
+import { KUBERC_IN_SHELL } from "./kuberc.ts";
 import { until } from "./until.ts";
 
 export const PROJECT_FOLDER = fileURLToPath(new URL("../../", import.meta.url));
@@ -17,7 +18,10 @@ export class ShellCommand implements Disposable {
     const [program, ...args] = hasTerminal
       ? ["script", "-qec", `exec ${line}`, "/dev/null"]
       : ["sh", "-c", line];
-    this.#child = spawn(program, args, { cwd: PROJECT_FOLDER, env: { ...env, NO_COLOR: "1" } });
+    this.#child = spawn(program, args, {
+      cwd: PROJECT_FOLDER,
+      env: { ...KUBERC_IN_SHELL, ...env, NO_COLOR: "1" },
+    });
     for (const stream of [this.#child.stdout, this.#child.stderr])
       stream?.setEncoding("utf8").on("data", (text: string) => {
         this.output += text.replaceAll("\r", "");

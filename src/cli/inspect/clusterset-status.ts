@@ -1,4 +1,5 @@
 /** The text of `status` for several contexts. */
+
 import { byText } from "../../model/names.ts";
 import { movedText, namesText } from "../../problems/incident-text.ts";
 import { isMember, membersWithoutContext, unaskedLines } from "../operate/clusterset.ts";
@@ -14,6 +15,7 @@ import {
   problemLines,
   worstEffect,
 } from "./problem-lines.ts";
+import { findSeparateGroups } from "./separate-groups.ts";
 import {
   attachedRows,
   exportRows,
@@ -39,12 +41,13 @@ export function summaryLine(
       ? ""
       : ` of clusterset${clustersets.length === 1 ? "" : "s"} ${namesText(clustersets)}`;
   const moved = reports.flatMap((report) => report.moved);
+  const isSeparate = health === "ok" && findSeparateGroups(reports).length > 0;
   const sentences = [
-    `${answers.length} clusters${origin}: ${countHealth(answers)}`,
+    `${answers.length} clusters${origin}: ${isSeparate ? "not joined with each other" : countHealth(answers)}`,
     health !== "ok" && worstEffect(listIncidents(nameReports(reports))),
     moved.length > 0 && movedText(moved),
   ];
-  return `${MARKS[health]} ${sentences.filter(Boolean).join(". ")}`;
+  return `${isSeparate ? "-" : MARKS[health]} ${sentences.filter(Boolean).join(". ")}`;
 }
 
 /** Each problem and each note once, and a table with one row for each cluster. */

@@ -46,11 +46,12 @@ export function readServices(status: StatusDocument, namespace: string | undefin
     // Only the problems have a path that another replica has lost.
     ...problems.flatMap(({ code, object }) => (code === "PathBroken" ? object : [])),
   ]);
+  const isSelected = (service: string) => namespace === undefined || service.startsWith(`${namespace}/`);
   const cellsOf = cellReader(status);
   const rows = new Map<string, ServiceRow>();
   for (const imported of status.imports) {
     const { service, namespaceExists, refusal, problem, traffic, hasMoved } = imported;
-    if (namespace !== undefined && !service.startsWith(`${namespace}/`)) continue;
+    if (!isSelected(service)) continue;
     const exporters = cellsOf(imported);
     const own = problemsOf.get(service) ?? [];
     const health = worstOf(own.map(healthOf));
@@ -71,6 +72,14 @@ export function readServices(status: StatusDocument, namespace: string | undefin
       exporters,
       ...(!isImported && { notImportedIn: [self.cluster] }),
     });
+  }
+  // An invalid export, such as one whose Service was deleted, leads to no import.
+  for (const { service, valid } of status.exports) {
+    if (valid || rows.has(service) || !isSelected(service)) continue;
+    const state = problemsOf.get(service)?.some(({ severity }) => severity === "critical")
+      ? "failing"
+      : "warning";
+    rows.set(service, { service, state, standby: undefined, exporters: [], notImportedIn: [self.cluster] });
   }
   return {
     cluster: self.cluster,
@@ -133,7 +142,8 @@ export function mergeServices(views: readonly ClusterServices[]): readonly Servi
 function chooseCell(cells: readonly ServiceCell[]): ServiceCell {
   const markCount = ([cell]: readonly ServiceCell[]) => cell!.marks?.length ?? 0;
   const groups = [...Map.groupBy(cells, ({ marks = [] }) => marks.join()).values()];
-  return groups.sort((a, b) => b.length - a.length || markCount(b) - markCount(a))[0]![0]!;
+  const chosen = groups.sort((a, b) => b.length - a.length || markCount(b) - markCount(a))[0]!;
+  return chosen.find(({ countsAddresses }) => !countsAddresses) ?? chosen[0]!;
 }
 
 export function isNormal({ state }: ServiceRow): boolean {

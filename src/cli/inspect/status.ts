@@ -13,6 +13,7 @@ import { MARKS } from "../operate/text.ts";
 import { clustersetLines, summaryLine } from "./clusterset-status.ts";
 import { queryDaemonOrObjects } from "./daemon-or-objects.ts";
 import { type NamespaceReport, namespaceLines, reportNamespace } from "./namespace-report.ts";
+import { separateGroupLines } from "./separate-groups.ts";
 import { reportStatus, type StatusFilter, type StatusReport, statusLines } from "./status-report.ts";
 
 /** `notFound`: no context has the namespace of `-n`. */
@@ -116,11 +117,11 @@ function allLines(answers: Reports, session: Session): readonly string[] {
   if (answers.length === 1) return blocks(answers);
   const reports = answers.filter((each) => each.error === undefined);
   const ofDaemons = reports.flatMap((each) => ("source" in each || each.notFound !== undefined ? [] : each));
-  const summary = summaryLine(answers, ofDaemons);
-  if (session.output.isWide) return [summary, "", ...blocks(answers)];
+  const summary = [summaryLine(answers, ofDaemons), ...separateGroupLines(ofDaemons, session)];
+  if (session.output.isWide) return [...summary, "", ...blocks(answers)];
   const others = reports.filter((each) => "source" in each || each.notFound !== undefined);
   return [
-    summary,
+    ...summary,
     ...clustersetLines(answers, ofDaemons, session),
     ...(others.length === 0 ? [] : ["", ...blocks(others)]),
   ];

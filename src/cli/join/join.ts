@@ -20,6 +20,7 @@ import type { Session } from "../operate/session.ts";
 import { nextLines } from "../operate/text.ts";
 import { print } from "../output.ts";
 import { findVerifyFlags } from "../verify/granted-namespace.ts";
+import { confirmTrust } from "./confirm-trust.ts";
 import { type Direction, directionLines } from "./direction-lines.ts";
 import { waitUntilConnected } from "./join-connections.ts";
 import { reportPaths } from "./join-paths.ts";
@@ -38,7 +39,7 @@ Usage: causeway join --contexts EAST,WEST[,…] [OPTION …]
                      the others reach the pods of CLUSTER in range FROM at range TO, through your tunnel. Repeat it for more
                      clusters or ranges; CLUSTER:none ends it. Clusters that it does not name keep their translation
   --replace          accept a cluster whose CA has no key in common with the one that was accepted before
-  --yes              do not ask before --namespaces removes imported services
+  --yes              do not ask before a pattern adds a cluster, or --namespaces removes imported services
   --dry-run          print the objects for each cluster, and change nothing`;
 const OPTIONS = {
   namespaces: { type: "list", completion: "namespaces" },
@@ -70,6 +71,8 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
   const namespaces = values.namespaces && checkNamespaces(values.namespaces);
   const translations = parseTranslateFlags(values.translate ?? []);
   const contexts = await session.contexts();
+  if (contexts.length < 2)
+    throw usageError("All these contexts lead to one cluster: add the context of another");
   const clusters = await Promise.all((await session.daemons()).map((daemon) => readCluster(session, daemon)));
   checkClusters(clusters);
   await warnOfUnknownNamespaces(session, namespaces ?? []);
@@ -91,6 +94,7 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
     await printPlans(session, plans);
     return "ok";
   }
+  if (!values.yes) await confirmTrust(session, clusters);
   if (removesImports) await confirmLoss(session, "Change the grants?", values.yes);
   for (const { identity } of clusters)
     output.progress(

@@ -1,3 +1,4 @@
+import { isDnsLabel } from "../../model/names.ts";
 import { CommandError, usageError } from "../../setup/usage-error.ts";
 import { type Options, parseArguments, type Values } from "../arguments.ts";
 import {
@@ -100,7 +101,11 @@ export function defineCommand<const Declared extends Options>(spec: CommandSpec<
           `Contexts that match ${given.patterns.join(",")}:`,
           ...contexts.map((each) => `  ${each}`),
         );
-      await using session = new Session({ ...given, contexts, signal }, output);
+      const matched = contexts
+        .filter((each) => each !== undefined)
+        .filter((each) => !given.contexts.includes(each));
+      const serviceNamespace = findServiceNamespace(common.namespace, operands);
+      await using session = new Session({ ...given, contexts, matched, serviceNamespace, signal }, output);
       return EXIT_STATUS[kind][await spec.run(session, values, operands[0] ?? "", ...operands.slice(1))];
     } catch (error) {
       new Printer("table").error(
@@ -178,6 +183,15 @@ function readSessionOptions(
     kubeconfig: values.kubeconfig || undefined,
     waitTimeoutMs,
   };
+}
+
+/** Returns the value of `-n`, or the namespace of an operand such as `shop/cart`. The command itself reports an invalid one. */
+function findServiceNamespace(
+  flag: string | undefined,
+  [operand = ""]: readonly string[],
+): string | undefined {
+  const namespace = flag ?? /^([^/]+)\//.exec(operand)?.[1];
+  return namespace !== undefined && isDnsLabel(namespace) ? namespace : undefined;
 }
 
 /** Reads the kubeconfig only if necessary, because a command that runs in a pod has no kubectl. */

@@ -4,7 +4,6 @@ import type { StatusDocument } from "../../http/status/status-text.ts";
 import { messageOf } from "../../model/errors.ts";
 import { isDnsLabel, nameOf, namespaceOf, type ServiceName } from "../../model/names.ts";
 import type { KubeObject } from "../../setup/object-types.ts";
-import { usageError } from "../../setup/usage-error.ts";
 import { type Kubectl, readApi } from "../kubectl.ts";
 import { parseService } from "./flags.ts";
 import type { Session } from "./session.ts";
@@ -16,11 +15,7 @@ export async function resolveService(
   namespace: string | undefined,
 ): Promise<ServiceName> {
   if (namespace !== undefined || !isDnsLabel(text.toLowerCase())) return parseService(text, namespace);
-  const all = await session.mapContexts((context) => session.kubectl(context).defaultNamespace());
-  const namespaces = [...new Set(all)];
-  if (namespaces.length > 1)
-    throw usageError(`The contexts have different namespaces (${namespaces.join(", ")}): name one with -n`);
-  return parseService(text, namespaces[0]);
+  return parseService(text, await session.defaultNamespace(await session.contexts()));
 }
 
 export function listServices({ imports, exports, attached }: StatusDocument): readonly ServiceName[] {

@@ -24,6 +24,7 @@ export interface Replica {
   readonly hasEnded?: true;
   readonly restarts: number;
   readonly image?: string | undefined;
+  readonly pullSecrets?: readonly string[] | undefined;
   readonly metricsPort?: number | undefined;
 }
 
@@ -35,6 +36,7 @@ interface ContainerState {
 export interface Pod extends KubeObject {
   readonly spec: {
     readonly nodeName?: string;
+    readonly imagePullSecrets?: readonly { readonly name?: string }[];
     readonly containers: readonly {
       readonly name: string;
       readonly image: string;
@@ -107,6 +109,7 @@ export function replicaOf(pod: Pod, containerName = DAEMON_CONTAINER): Replica {
     failure,
     exceededLimit,
     image,
+    pullSecrets: spec.imagePullSecrets?.flatMap(({ name }) => name || []),
     metricsPort: ports?.find(({ name }) => name === "http")?.containerPort,
     restarts: container?.restartCount ?? 0,
     ...(metadata.deletionTimestamp !== undefined && { isTerminating: true }),

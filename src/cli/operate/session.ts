@@ -1,11 +1,12 @@
 import { createInterface } from "node:readline/promises";
-import { Readable } from "node:stream";
 import { messageOf } from "../../model/errors.ts";
 import { namesText } from "../../problems/incident-text.ts";
 import { CLI_COMMAND } from "../../runtime/command-names.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { Kubectl } from "../kubectl.ts";
+import { formatList } from "../options.ts";
 import { poll } from "../poll.ts";
+import { type ContextGroup, type GroupOptions, groupContexts, mapClusters } from "./context-groups.ts";
 import { DaemonClient, type DaemonClientOptions } from "./daemon-client.ts";
 import { findDaemonNamespace } from "./daemon-namespace.ts";
 import type { Health } from "./health.ts";
@@ -14,10 +15,8 @@ import { durationText, MARKS, shellCommand } from "./text.ts";
 
 export const DEFAULT_STATUS_PORT = 8310;
 
-export interface SessionOptions extends Omit<DaemonClientOptions, "timeoutMs" | "namespace"> {
-  /** The daemon's namespace, if the user has named it. */
-  readonly namespace: string | undefined;
-  /** `undefined` stands for the current context. */
+export interface SessionOptions extends Omit<DaemonClientOptions, "timeoutMs" | "namespace">, GroupOptions {
+  /** All selected contexts, also several of one cluster. `undefined` stands for the current context. */
   readonly contexts: readonly (string | undefined)[];
   /** The value of `--contexts`, if it has a pattern. */
   readonly patterns?: readonly string[] | undefined;
@@ -37,8 +36,6 @@ export interface NoAnswer {
 
 export type Answer<T> = (T & { readonly context: string; readonly error?: undefined }) | NoAnswer;
 
-/** Limits processes and memory: each cluster needs a kubectl process, and its status can have tens of megabytes. */
-const MAX_CONCURRENT_CLUSTERS = 8;
 /** Time until a wait reports what it is waiting for, and minimum time between two reports. */
 const WAIT_NOTICE_MS = 3_000;
 /** An unchanged report is repeated after this time. */
@@ -51,7 +48,10 @@ export class Session implements AsyncDisposable {
   readonly #parts = new AsyncDisposableStack();
   readonly #kubectls = new Map<string, Kubectl>();
   readonly #daemons = new Map<string, Promise<DaemonClient>>();
-  #contexts: Promise<readonly string[]> | undefined;
+  /** The errors of contexts that did not answer while they were grouped. Each is reported once, in place of a second timeout. */
+  readonly #failures = new Map<string, Error>();
+  #groups: Promise<readonly ContextGroup[]> | undefined;
+  #used: readonly string[] = [];
 
   constructor(options: SessionOptions, output: Printer) {
     this.options = options;
@@ -63,13 +63,29 @@ export class Session implements AsyncDisposable {
     return this.options.signal;
   }
 
-  /** The names of the command's contexts, in the order of `--contexts`. */
-  contexts(): Promise<readonly string[]> {
-    const { contexts, kubeconfig, requestTimeoutMs: timeoutMs } = this.options;
-    this.#contexts ??= Promise.all(
-      contexts.map(async (context) => (await Kubectl.open(context, { kubeconfig, timeoutMs })).context),
+  /** One context for each cluster of the command, in the order of `--contexts`. */
+  async contexts(): Promise<readonly string[]> {
+    return (await this.#contextGroups()).map(({ context }) => context);
+  }
+
+  /** Those of {@link contexts} whose cluster only a pattern or `--all-contexts` has selected. */
+  async matchedContexts(): Promise<readonly string[]> {
+    return (await this.#contextGroups()).flatMap(({ context, others }) =>
+      [context, ...others].every((each) => this.options.matched?.includes(each)) ? context : [],
     );
-    return this.#contexts;
+  }
+
+  /**
+   * The namespace that applies without `-n` in the clusters of these contexts.
+   * @throws DaemonError CONFIG_INVALID if the selected contexts of these clusters have different ones
+   */
+  async defaultNamespace(contexts: readonly string[]): Promise<string> {
+    const all = (await this.#contextGroups()).flatMap(({ context, others }) =>
+      contexts.includes(context) ? [context, ...others] : [],
+    );
+    const namespaces = [...new Set(await mapClusters(all, (each) => this.kubectl(each).defaultNamespace()))];
+    if (namespaces.length === 1) return namespaces[0]!;
+    throw usageError(`The contexts have different namespaces (${namespaces.join(", ")}): name one with -n`);
   }
 
   /** The context of a command that works on one cluster. */
@@ -108,8 +124,7 @@ export class Session implements AsyncDisposable {
 
   /** Works on a few contexts at a time. @returns the results in the order of the contexts */
   async mapContexts<T>(work: (context: string) => Promise<T>): Promise<readonly T[]> {
-    const contexts = Readable.from(await this.contexts());
-    return (await contexts.map(work, { concurrency: MAX_CONCURRENT_CLUSTERS }).toArray()) as T[];
+    return mapClusters(await this.contexts(), work);
   }
 
   /** Runs a query for each context. An error in one cluster becomes its answer, and does not affect the others. */
@@ -209,10 +224,36 @@ export class Session implements AsyncDisposable {
   /** Repeats the user's patterns if they stand for these contexts. */
   #listOf(contexts: readonly string[]): string {
     const { patterns = contexts, contexts: all } = this.options;
-    return (contexts.join() === all.join() ? patterns : contexts).join(",");
+    return formatList(
+      [all, this.#used].some((each) => each.join() === contexts.join()) ? patterns : contexts,
+    );
+  }
+
+  #contextGroups(): Promise<readonly ContextGroup[]> {
+    this.#groups ??= this.#findGroups();
+    return this.#groups;
+  }
+
+  async #findGroups(): Promise<readonly ContextGroup[]> {
+    const { contexts, kubeconfig, requestTimeoutMs: timeoutMs } = this.options;
+    const opened = await Promise.all(contexts.map((each) => Kubectl.open(each, { kubeconfig, timeoutMs })));
+    const groups = await groupContexts(
+      opened.map(({ context }) => this.kubectl(context)),
+      this.options,
+    );
+    this.#used = groups.map(({ context }) => context);
+    for (const { context, others, failure } of groups) {
+      if (failure !== undefined) this.#failures.set(context, failure);
+      if (others.length > 0)
+        this.output.error(`Using context ${context}, and skipping ${namesText(others)} of the same cluster`);
+    }
+    return groups;
   }
 
   async #openDaemon(context: string): Promise<DaemonClient> {
+    const failure = this.#failures.get(context);
+    this.#failures.delete(context);
+    if (failure !== undefined) throw failure;
     const kubectl = this.kubectl(context);
     const namespace = this.options.namespace ?? (await findDaemonNamespace(kubectl));
     const timeoutMs = this.options.daemonTimeoutMs;

@@ -31,6 +31,10 @@ export interface ProbeSpec {
   /** What the pod responds. It must be a valid cluster id. */
   readonly cluster: string;
   readonly image: string;
+  /** Without any, the pod gets those of the namespace's default ServiceAccount. */
+  readonly pullSecrets?: readonly string[];
+  /** Only for a quota that demands one: it would replace the default of a LimitRange, and could violate its rules. */
+  readonly hasCpuLimit?: boolean;
   /** Makes the pod an additional client on this node, which no Service selects. */
   readonly client?: { readonly name: string; readonly node: KubeObject };
   /** Clusters in other networks reach a Service only by its node ports. */
@@ -46,7 +50,7 @@ export const PROBE_KINDS: Readonly<Record<ProbeSpec["objects"], string>> = {
   all: `${EXPORTS},${POLICIES},services,pods`,
 };
 
-/** Returns the objects that `verify` creates in one cluster. */
+/** Returns the objects that `verify` creates in one cluster, the pod first. */
 export function probeObjects(probe: ProbeSpec): readonly KubeObject[] {
   const { namespace, run, ownService, client, serviceType: type } = probe;
   const labels = { [RUN_LABEL]: run };
@@ -96,8 +100,9 @@ function tolerationsFor({ spec }: KubeObject): readonly object[] {
 }
 
 /** The pod meets the restricted Pod Security Standard. */
-function podSpec({ image, cluster, client }: ProbeSpec): object {
+function podSpec({ image, cluster, client, pullSecrets = [], hasCpuLimit }: ProbeSpec): object {
   return {
+    ...(pullSecrets.length > 0 && { imagePullSecrets: pullSecrets.map((name) => ({ name })) }),
     ...(client && { nodeName: client.node.metadata.name, tolerations: tolerationsFor(client.node) }),
     automountServiceAccountToken: false,
     nodeSelector: { "kubernetes.io/os": "linux" },
@@ -110,7 +115,10 @@ function podSpec({ image, cluster, client }: ProbeSpec): object {
         image,
         args: ["verify-probe", cluster],
         readinessProbe: { httpGet: { path: "/", port: SERVICE_PORT }, periodSeconds: 1, timeoutSeconds: 5 },
-        resources: { requests: { cpu: "10m", memory: "64Mi" }, limits: { memory: "128Mi" } },
+        resources: {
+          requests: { cpu: "10m", memory: "64Mi" },
+          limits: { memory: "128Mi", ...(hasCpuLimit && { cpu: "250m" }) },
+        },
         securityContext: {
           allowPrivilegeEscalation: false,
           readOnlyRootFilesystem: true,

@@ -3,6 +3,7 @@ import { type ServiceName, serviceName } from "../../model/names.ts";
 import { parseHostPort } from "../../model/network/host-port.ts";
 import type { KubeObject } from "../../setup/object-types.ts";
 import { usageError } from "../../setup/usage-error.ts";
+import { createSecretWords, pullSecretsOf } from "../install/pull-secret.ts";
 import { readApi } from "../kubectl.ts";
 import { DaemonClient } from "../operate/daemon-client.ts";
 import { findReplicas, type Pod, type Replica, replicaOf } from "../operate/replicas.ts";
@@ -27,15 +28,14 @@ export interface RunningProbe {
 
 const DENIED_BY_ADMISSION =
   /admission webhook .* denied the request|ValidatingAdmissionPolicy .* denied request/;
+const NEEDS_CPU_LIMIT = /failed quota: .*must specify .*limits\.cpu/;
 
 export class PodNotStarted extends Error {
   /** The kubelet has rejected the pod for lack of room, with a reason such as `OutOfpods` or `OutOfmemory`. */
   readonly isNodeFull: boolean;
 
-  constructor(cluster: string, { notReady = "", failure, image }: Replica) {
-    const advice = notReady.includes("ImagePull")
-      ? `. If ${image} needs a pull secret, use --namespace or --image`
-      : "";
+  constructor(cluster: string, { notReady = "", failure }: Replica, pullAdvice: string) {
+    const advice = notReady.includes("ImagePull") ? `. ${pullAdvice}` : "";
     super(`The test pod in ${cluster} did not start: ${notReady}${failure ? ` (${failure})` : ""}${advice}`);
     this.isNodeFull = notReady.startsWith("OutOf");
   }
@@ -53,7 +53,9 @@ export class Probe {
   readonly #options: ProbeOptions;
   readonly #pods: DaemonClient;
   /** Present once objects may exist. */
-  #started: { readonly image: string; readonly zone: string } | undefined;
+  #started:
+    | { readonly image: string; readonly zone: string; readonly pullSecrets: readonly string[] }
+    | undefined;
   #clientCount = 0;
 
   constructor(session: Session, site: Site, options: ProbeOptions) {
@@ -86,7 +88,7 @@ export class Probe {
       throw usageError(
         "--image is missing: you may not read the daemon's image, and this copy of Causeway names no registry",
       );
-    this.#started = { image, zone };
+    this.#started = { image, zone, pullSecrets: [] };
     if (this.#ownsNamespace) {
       await this.#create([
         { apiVersion: "v1", kind: "Namespace", metadata: { name: namespace, labels: { [RUN_LABEL]: run } } },
@@ -95,7 +97,8 @@ export class Probe {
       if (!isDemo)
         await this.#session.poll(() => kubectl.get("serviceaccount", "default", namespace), Boolean);
     }
-    await this.#create(probeObjects({ ...this.#options, image }));
+    this.#started = { image, zone, pullSecrets: await this.#choosePullSecrets(replica) };
+    await this.#createProbe({ ...this.#options, ...this.#started });
     if (!isDemo) return this.#untilReady(this.#pods, run);
     return {
       probe: this,
@@ -109,9 +112,7 @@ export class Probe {
     this.#clientCount += 1;
     const name = `${run}-client-${this.#clientCount}`;
     await using pods = this.#openPods();
-    await this.#create(
-      probeObjects({ ...this.#options, ...this.#started!, objects: "pod", client: { name, node } }),
-    );
+    await this.#createProbe({ ...this.#options, ...this.#started!, objects: "pod", client: { name, node } });
     try {
       return await work(await this.#untilReady(pods, name));
     } finally {
@@ -174,7 +175,43 @@ export class Probe {
     );
     if (pod.notReady === undefined)
       return { probe: this, client: podClient(pods, pod, this.#started!.zone), node: pod.node };
-    throw new PodNotStarted(id, pod);
+    throw new PodNotStarted(id, pod, this.#pullAdvice());
+  }
+
+  /** Names the daemon's pull secrets. A pod that names any does not inherit those of its ServiceAccount, so they are added. */
+  async #choosePullSecrets(daemon: Replica | undefined): Promise<readonly string[]> {
+    const names = daemon?.pullSecrets ?? [];
+    if (names.length === 0) return [];
+    const account = await this.site.kubectl
+      .get("serviceaccount", "default", this.namespace)
+      .catch(() => undefined);
+    return account === undefined ? [] : [...new Set([...names, ...pullSecretsOf(account)])];
+  }
+
+  /** A pod can use only the Secrets of its own namespace, and the command copies no credentials. */
+  #pullAdvice(): string {
+    const {
+      image,
+      pullSecrets: [name],
+    } = this.#started!;
+    const namespace = this.#ownsNamespace ? "NAMESPACE" : this.namespace;
+    const repeat = `and repeat the command with -n ${namespace}`;
+    if (name === undefined)
+      return `If ${image} needs a pull secret, add one to imagePullSecrets of ServiceAccount default in ${namespace}, ${repeat}`;
+    const create = this.#session.suggestKubectl(
+      this.site.kubectl.context,
+      ...createSecretWords(namespace, name),
+    );
+    return `Create the daemon's pull secret in ${namespace} of each cluster, ${repeat}: ${create}`;
+  }
+
+  async #createProbe(spec: ProbeSpec): Promise<void> {
+    const [pod, ...others] = probeObjects(spec);
+    await this.#create([pod!]).catch((error: unknown) => {
+      if (!NEEDS_CPU_LIMIT.test(oneLine(error))) throw error;
+      return this.#create(probeObjects({ ...spec, objects: "pod", hasCpuLimit: true }));
+    });
+    if (others.length > 0) await this.#create(others);
   }
 
   async #create(items: readonly KubeObject[]): Promise<void> {

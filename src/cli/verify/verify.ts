@@ -12,6 +12,7 @@ import { countText, MARKS } from "../operate/text.ts";
 import { type CaseResult, caseName, NEW_POD_MS, runTest, TESTS, type TestName, testPairs } from "./cases.ts";
 import { testImports } from "./import-cases.ts";
 import { junitReport } from "./junit.ts";
+import { networkPolicyLines } from "./network-policies.ts";
 import { listNodes, testNodes } from "./node-cases.ts";
 import { Probe, type RunningProbe } from "./probe.ts";
 import { NAME_PREFIX, type ProbeSpec } from "./probe-objects.ts";
@@ -54,13 +55,14 @@ export const command: Command = defineCommand({
       throw usageError("--all-nodes repeats dns and connect, so --only must include one of them");
     const run = NAME_PREFIX + randomBytes(4).toString("hex");
     const namespace = parseNamespace("--namespace", values.namespace ?? run);
-    if (session.options.contexts.length < 2 && values.namespace === undefined)
-      throw usageError("--contexts must name at least two clusters, unless -n names a namespace");
     const { zone } = values;
     if (zone?.split(".").every(isDnsLabel) === false)
       throw usageError(`--zone must be a DNS name such as clusterset.local: got ${JSON.stringify(zone)}`);
     // Empty the file now, so that a wrong path fails before the tests run, and no report of an earlier run remains.
     if (values.junit !== undefined) await writeFile(values.junit, "");
+    const isOneCluster = session.options.contexts.length < 2 || (await session.contexts()).length < 2;
+    if (isOneCluster && values.namespace === undefined)
+      throw usageError("--contexts must name at least two clusters, unless -n names a namespace");
     const sites = await findSites(session, values.namespace);
     for (const { kubectl } of values.namespace === undefined ? [] : sites) {
       const missing = await whyNoNamespace(kubectl, namespace);
@@ -83,6 +85,10 @@ export const command: Command = defineCommand({
       return new Probe(session, site, { ...options, cluster, ownService: `${run}-${at}` });
     });
 
+    const usesPolicies =
+      values.namespace !== undefined && objects !== "pod" && tests.some((test) => test !== "dns");
+    const policyLines = usesPolicies ? await networkPolicyLines(session, sites, options) : [];
+    output.progress(...policyLines);
     output.progress(`Starting a test pod in namespace ${namespace} of each cluster …`);
     let cases: readonly CaseResult[];
     let leftovers: readonly string[];
@@ -99,6 +105,7 @@ export const command: Command = defineCommand({
     const health =
       failed.length > 0 ? "critical" : leftovers.length > 0 || passed.length === 0 ? "warning" : "ok";
     await output.result("verify", { health, cases, leftovers }, () => [
+      ...(failed.length > 0 ? policyLines : []),
       `${MARKS[health]} ${passed.length} passed, ${failed.length} failed, ${skipped.length} skipped. ${leftovers.length > 0 ? "Some test pods are left" : "The test pods were deleted"}.`,
     ]);
     return health;

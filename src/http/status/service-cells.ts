@@ -7,6 +7,8 @@ type Import = StatusDocument["imports"][number];
 export interface ServiceCell {
   readonly cluster: string;
   readonly readyPods: number;
+  /** `readyPods` counts external addresses, because daemons up to 0.5.0 do not report the pods behind them. */
+  readonly countsAddresses?: true;
   /** Absent if none applies. */
   readonly marks?: readonly CellMark[];
 }
@@ -32,6 +34,11 @@ export function cellReader({
       verdict === "connected" || verdict === "relayed" ? cluster : [],
     ),
   ]);
+  const inOtherNetworks = new Set(
+    peers.flatMap(({ cluster, network }) =>
+      network && self.network && network !== self.network ? cluster : [],
+    ),
+  );
   return ({ clusters, primary, drains }) =>
     clusters.map((exporter) => {
       const { cluster, verdict, backingPods } = exporter;
@@ -43,7 +50,13 @@ export function cellReader({
       if (drained.has(cluster) || drains?.some((drain) => drain.cluster === cluster)) marks.push("drained");
       if (hasFailed) marks.push("failed");
       else if (!current.has(cluster)) marks.push("old");
-      return { cluster, readyPods: ready, ...(marks.length > 0 && { marks }) };
+      const countsAddresses = backingPods === undefined && ready > 0 && inOtherNetworks.has(cluster);
+      return {
+        cluster,
+        readyPods: ready,
+        ...(countsAddresses && { countsAddresses }),
+        ...(marks.length > 0 && { marks }),
+      };
     });
 }
 

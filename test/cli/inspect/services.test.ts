@@ -180,3 +180,14 @@ test("services refuses to mix two clustersets", async () => {
 test("get and list point to services", async () => {
   for (const name of ["get", "list"]) await expectCommand(name, 2, /did you mean services\?/);
 });
+
+test("services does not call external addresses pods if the daemon does not report the pods behind them", async () => {
+  const west = member(WEST);
+  const status = facts({
+    self: { ...facts().self, network: "office" },
+    members: [{ ...west, record: { ...west.record!, network: "cloud" } }],
+    imports: [{ imported: imported("shop/cart") }],
+  });
+  await using _ = await fakeCluster({ [OWN_POD]: { status: () => status } });
+  await expectCommand("services", 0, /^shop\/cart +\. +\dA /m, /A external addresses, not pods/);
+});

@@ -98,6 +98,7 @@ test("verify --all-nodes lists the nodes that it could not test, and deletes eac
   }));
   cluster.answer("get nodes", { items });
   cluster.answer("-client-2", "the pod was evicted");
+  cluster.answer(" create ", {});
   await expectCommand(
     `${VERIFY} --all-nodes`,
     2,
@@ -132,4 +133,48 @@ test("verify --all-nodes skips a full node, and names a pull secret only if the 
 test("the probe sends requests only to other probes", async () => {
   for (const path of [`/echo/${ALIVE}`, `/connect/${ALIVE}`, "/resolve/localhost"])
     await assert.rejects(execute(path), /Use \/resolve/);
+});
+
+test("verify gives its test pod a CPU limit if a quota demands one", async () => {
+  await using cluster = await shopWith({ addresses: [ALIVE] });
+  cluster.answer(
+    '"limits":{"memory":"128Mi"}',
+    'pods "probe" is forbidden: failed quota: team: must specify limits.cpu for: causeway',
+  );
+  await expectCommand(VERIFY, 0);
+  assert.match(cluster.inputs(), /"limits":\{[^}]*"cpu"/);
+});
+
+test("verify names the pull secrets of the daemon and of the ServiceAccount, and shows how to create a missing one", async () => {
+  await using cluster = await shopWith({ addresses: [ALIVE] });
+  const pod = readyPod("leader");
+  cluster.answer("labelSelector", {
+    items: [{ ...pod, spec: { ...pod.spec, imagePullSecrets: [{ name: "registry" }] } }],
+  });
+  cluster.answer("get serviceaccount", { imagePullSecrets: [{ name: "team" }] });
+  cluster.answer("/pods/causeway-verify-", { ...pod, status: { phase: "Failed", reason: "ErrImagePull" } });
+  await expectCommand(VERIFY, 3, /kubectl --context east -n shop create secret docker-registry registry /);
+  assert.match(cluster.inputs(), /"imagePullSecrets":\[\{"name":"registry"\},\{"name":"team"\}\]/);
+});
+
+test("verify -n begins with the NetworkPolicy that its test pods need, until that exists", async () => {
+  await using cluster = await fakeCluster({});
+  cluster.answer("labelSelector", 'pods is forbidden: User "developer" cannot list them');
+  cluster.answer("SelfSubjectAccessReview", true);
+  cluster.answer('"kind":"Pod"', "the test ends here");
+  const denyAll = { spec: { podSelector: {}, policyTypes: ["Ingress"] } };
+  const ingress = [{ from: [{ ipBlock: { cidr: "10.20.0.0/16" } }], ports: [{ port: 8080 }] }];
+  const cart = { spec: { ...denyAll.spec, podSelector: { matchLabels: { app: "cart" } }, ingress } };
+  const verifyWith = (...items: readonly object[]) => {
+    cluster.answer("--context=west get networkpolicies", { items });
+    return expectCommand(`${VERIFY} --all-contexts`, 3, /Starting a test pod/);
+  };
+  const output = await verifyWith(denyAll, cart);
+  const policy = JSON.parse(/^! .*\n +echo '(.*)' \| kubectl --context west apply/.exec(output)![1]!);
+  assert.deepEqual(policy.spec, {
+    podSelector: { matchExpressions: [{ key: "causeway.dev/verify", operator: "Exists" }] },
+    policyTypes: ["Ingress"],
+    ingress: [{ ports: [{ port: 8080 }] }],
+  });
+  assert.doesNotMatch(await verifyWith(denyAll, cart, policy), /NetworkPolic/);
 });

@@ -1,4 +1,5 @@
 /** All commands reach a cluster through the user's kubectl, with its wrappers and logins. */
+
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempDisposableSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -10,6 +11,7 @@ import type { ObjectApi } from "../../../src/setup/object-api.ts";
 import { startEmptyApi } from "../../cli/install/empty-api.ts";
 import { expectCommand } from "../../cli/operate/expect-command.ts";
 import { eventually } from "../../support/eventually.ts";
+import { KUBERC_HOME } from "../../support/kuberc.ts";
 import { ShellCommand } from "../../support/shell.ts";
 import { findKubectl } from "../kubectl.ts";
 import { ok } from "./expect-task.ts";
@@ -25,6 +27,7 @@ const other = await startEmptyApi("default", `${folder}/other`, parts);
 const OWN_CONFIG = `${folder}/own/default.kubeconfig`;
 const OTHER_CONFIG = `${folder}/other/default.kubeconfig`;
 writeFileSync(`${folder}/home/.kube/config`, readFileSync(OTHER_CONFIG));
+writeFileSync(`${folder}/home/.kube/kuberc`, readFileSync(`${KUBERC_HOME}/.kube/kuberc`));
 // Like the kubectl of k3s, this one has a kubeconfig of its own. It does not use `exec`, so the real kubectl is its child.
 writeFileSync(
   `${folder}/bin/kubectl`,
