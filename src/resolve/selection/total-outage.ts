@@ -33,9 +33,11 @@ export function nextTotalOutage(
   const members = peers.filter((peer) => !["left", "revoked"].includes(effectivePeerState(peer)));
   const found = findCutOff(members);
   const kept = members.filter(({ cluster }) => cutOffBefore.has(cluster));
+  // A peer on a bad link is suspected again and again, which must not prolong the outage.
+  const hasPeer = members.some(({ verdict }) => verdict === "connected" || verdict === "suspect");
   return {
     cutOff: new Set([...kept, ...found].map(({ cluster }) => cluster)),
-    isEnding: kept.length > 0 && found.length === 0 && members.some(({ verdict }) => verdict === "connected"),
+    isEnding: kept.length > 0 && found.length === 0 && hasPeer,
   };
 }
 

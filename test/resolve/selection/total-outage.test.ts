@@ -40,12 +40,12 @@ for (const [situation, peer, expected] of [
     });
   });
 
-test("nextTotalOutage keeps its clusters, and is ending only while a peer is connected", () => {
+test("nextTotalOutage keeps its clusters, and is ending until the peer that has returned is lost again", () => {
   const cutOff = new Set([WEST, NORTH]);
   for (const verdict of ["connected", "suspect", "unknown", "unreachable"] as const)
     assert.deepEqual(nextTotalOutage(cutOff, [LOST_WEST, north(verdict, 900_000)]), {
       cutOff,
-      isEnding: verdict === "connected",
+      isEnding: verdict === "connected" || verdict === "suspect",
     });
 });
 
