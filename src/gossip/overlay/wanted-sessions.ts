@@ -91,11 +91,7 @@ export class WantedSessions {
    * cluster of an overlay has more neighbours than any caller needs, unless its region fails.
    */
   countNeighbours(cluster: ClusterId, maxCount: number): number {
-    const usableHubs = this.hubs.filter((hub) => {
-      const peer = this.#membership.get(hub);
-      const isChosen = peer !== undefined && (isReachable(peer.state) || this.#hasJustFailed(peer));
-      return isChosen || hub === cluster || hub === this.#self.cluster;
-    });
+    const usableHubs = this.#hubsFor(cluster);
     const isServed = (by: ClusterId, other: ClusterId): boolean =>
       usableHubs.includes(by) && (usableHubs.includes(other) || hubsOf(other, usableHubs).includes(by));
     let count = 0;
@@ -135,6 +131,19 @@ export class WantedSessions {
       this.#membership.get(session.cluster)?.sessions.expectEnd(session);
       session.end("linkNotWanted", "Another cluster was chosen as neighbour");
     }
+  }
+
+  /** The hubs among which a cluster has chosen. If one of its two has just failed, it may have had no time to replace that one. */
+  #hubsFor(cluster: ClusterId): readonly ClusterId[] {
+    const present = this.hubs.filter((hub) => {
+      const isReached = isReachable(this.#membership.get(hub)?.state ?? "unreachable");
+      return isReached || hub === cluster || hub === this.#self.cluster;
+    });
+    const former = this.hubs.filter((hub) => {
+      const peer = this.#membership.get(hub);
+      return present.includes(hub) || (peer !== undefined && this.#hasJustFailed(peer));
+    });
+    return hubsOf(cluster, former).some((hub) => present.includes(hub)) ? former : present;
   }
 
   #hasJustFailed({ state, sinceMs }: Peer): boolean {

@@ -4,6 +4,7 @@ import type { Context } from "../../../src/gossip/context/context.ts";
 import { GOSSIP_LIMITS } from "../../../src/gossip/context/limits.ts";
 import { TimerQueue } from "../../../src/gossip/context/timer-queue.ts";
 import { FailureReports } from "../../../src/gossip/membership/failure-reports.ts";
+import { hubsOf } from "../../../src/gossip/overlay/topology.ts";
 import type { Session } from "../../../src/gossip/session/session.ts";
 import { type ClusterId, parseClusterId } from "../../../src/model/names.ts";
 import type { Loss, ReportKind, Reports } from "../../../src/wire/frames.ts";
@@ -227,3 +228,21 @@ for (const [isProbed, reporterCount, situation, options, agoMs] of [
     advance(10_000);
     assert.equal(statesOf(east).includes("suspect"), isProbed);
   });
+
+test("a peer whose two hubs have just failed needs the reports of both hubs that replace them", () => {
+  const absent = absentIn(Array(12).fill(""));
+  const hubs = [NORTH, SOUTH, ...absent.restoredMembers!.map(({ cluster }) => cluster)];
+  assert.match(hubsOf(WEST, hubs).join(), /^absent\d+,absent\d+$/);
+  const { east, north, log, reports, advance } = relayWest({ ...absent, topology: { kind: "hubs", hubs } });
+  for (const ms of [10_000, 20_000, 20_000]) {
+    log.beacon += 1n;
+    north.send({ kind: "heads", heads: [log.signed()] });
+    advance(ms);
+  }
+  const isSuspectedAfter = [NORTH, SOUTH].map((hub) => {
+    north.send(reports("losses", [hub]));
+    advance(4_000);
+    return statesOf(east).includes("suspect");
+  });
+  assert.deepEqual(isSuspectedAfter, [false, true]);
+});
