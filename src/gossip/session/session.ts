@@ -228,6 +228,7 @@ export class Session {
    */
   refuseCertificate(signer: RefusedSigner): void {
     this.#refusedSigner = signer;
+    this.#parts.violations.addRefusal(this, undefined, signer.reason, signer.message);
   }
 
   stop(): void {
@@ -358,7 +359,6 @@ export class Session {
   }
 
   #endForCertificate({ reason, message }: RefusedSigner): void {
-    this.#parts.violations.addRefusal(this, undefined, reason, message);
     const remedy =
       reason === "UntrustedAuthority"
         ? `If the CA of ${this.cluster} has changed, run causeway join --replace`

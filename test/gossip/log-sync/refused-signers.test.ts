@@ -85,10 +85,11 @@ test("a session that tls.expiredSessions keeps stays open, and its refused chang
   assert.deepEqual(codesOf(east), ["CertificateExpired"]);
 });
 
-test("a new session that begins with a refused head is not ended at once, which limits the rate of reconnects", () => {
+test("a new session that begins with a refused head is reported at once, and ended later", () => {
   const { east, west } = connectWestAndNorth({ verifier });
   sendChange(west, UNTRUSTED);
   east.advance(500);
+  assert.deepEqual(codesOf(east), ["UntrustedAuthority"]);
   assert.equal(east.closed.size, 0);
 });
 
