@@ -25,6 +25,7 @@ import { predict } from "./forecast-law.ts";
 import {
   type Cluster,
   describeState,
+  isIsolated,
   randomSetup,
   randomStart,
   SAME_OUTAGE_SECONDS,
@@ -150,8 +151,10 @@ async function checkForecasts(history: History, judge: Judge): Promise<readonly 
 
 /** The views at the end of a long step. If a cluster has yet to expire, the history is played again, and that step waits for it. */
 async function untilExpired(history: History, at: number, first: Views, last: Views): Promise<Views> {
-  if (!clustersOf(first).some(({ eligibility }) => eligibility?.kind === "unreachable")) return last;
   const step = history.steps[at]!;
+  const hasLoss = clustersOf(first).some(({ eligibility }) => eligibility?.kind === "unreachable");
+  // The forecast of a pause says nothing about the end.
+  if (!hasLoss || isIsolated(step.state) || step.prediction?.kind === "pause") return last;
   const steps = [...history.steps.slice(0, at), { ...step, until: step.until + EXPIRE_MS / 1_000 }];
   return (await play({ ...history, steps }, {})).at(-1)!.last;
 }
