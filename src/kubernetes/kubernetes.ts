@@ -283,7 +283,11 @@ export class Kubernetes implements AsyncDisposable {
   /** Adds to an import what could not be written yet. */
   importFacts(imported: ImportedService): ImportFacts {
     const refusal = this.controllers?.imports.errors.messageOf(imported.service);
-    const drainedInUse = findDrainedInUse(imported, this.informers.sliceIndex);
+    const drainedInUse = findDrainedInUse(
+      imported,
+      this.informers.sliceIndex,
+      this.controllers?.imports.derived,
+    );
     return {
       imported,
       ...(refusal !== undefined && { refusal }),
@@ -294,9 +298,18 @@ export class Kubernetes implements AsyncDisposable {
   termProgress(imported: ImportedService): TermProgress {
     const { service, terms } = imported;
     const { imports, attached } = this.controllers ?? {};
+    const isStandby = imported.clusters.some(
+      ({ own, eligibility }) => own && eligibility?.kind === "notPrimary",
+    );
+    const selectsStandby = isStandby && imports?.derived.maySelect(service) === true;
+    const refusal = imports?.errors.messageOf(service);
     return {
+      ...(refusal !== undefined && { refusal }),
       stored: terms?.followed !== undefined && this.terms.isStored(service, terms.followed),
-      applied: imports?.sliceCheck.isApplied(imported) === true && attached?.isApplied(service) === true,
+      applied:
+        !selectsStandby &&
+        imports?.sliceCheck.isApplied(imported) === true &&
+        attached?.isApplied(service) === true,
     };
   }
 

@@ -250,7 +250,7 @@ export class MemoryApi implements KubeClient {
     }
     const families = resource === "services" ? items(fields(body.spec).ipFamilies) : [];
     if (families.length > this.families.length)
-      return status(422, "Invalid", "spec.ipFamilies[1]: not configured on this cluster");
+      return invalid("spec.ipFamilies[1]", "not configured on this cluster");
     const metadata = { ...omit(have, ["finalizers"]), ...KEPT_OUT, ...fields(body.metadata) };
     const { status: observedStatus } = found;
     return {
@@ -274,11 +274,7 @@ export class MemoryApi implements KubeClient {
     if (this.get(resource, keyOf(body)) !== undefined)
       return status(409, "AlreadyExists", "it exists already");
     const taken = resource === "services" ? this.#findTaken(body) : undefined;
-    if (taken !== undefined) {
-      const answer = status(422, "Invalid", `spec.clusterIPs: Invalid value: failed to allocate IP ${taken}`);
-      const details = { causes: [{ field: "spec.clusterIPs" }] };
-      return { ...answer, body: { ...fields(answer.body), details } };
-    }
+    if (taken !== undefined) return invalid("spec.clusterIPs", `failed to allocate IP ${taken}`);
     const { status: _ignored, ...rest } = body;
     return { status: 201, body: this.#insert(resource, rest) };
   }
@@ -462,6 +458,11 @@ const KEPT_OUT = { labels: {}, annotations: {}, ownerReferences: [] } as const;
 
 export function status(code: number, reason: string, message: string): ApiResponse {
   return { status: code, body: { kind: "Status", status: "Failure", code, reason, message } };
+}
+
+function invalid(field: string, message: string): ApiResponse {
+  const answer = status(422, "Invalid", `${field}: Invalid value: ${message}`);
+  return { ...answer, body: { ...fields(answer.body), details: { causes: [{ field }] } } };
 }
 
 function notFound(message: string): ApiResponse {

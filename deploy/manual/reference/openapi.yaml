@@ -589,6 +589,7 @@ components:
                   primary: {type: string}
             stored: {type: boolean, description: Whether the term survives a restart.}
             applied: {type: boolean, description: Whether the EndpointSlices lead only to the planned endpoints.}
+            refusal: {type: string, description: The error with which the API server refuses an object of the import.}
             claims:
               type: array
               description: The annotations of the exports.

@@ -43,15 +43,16 @@ export async function checkCrds(
   const missing = NAMES.filter((name) => !installed.has(name));
   if (missing.length > 0)
     return { ...WARNING, message: `missing: ${missing.join(", ")}`, ...commands.reinstall };
-  const needsAllFields = ((await daemonVersion) ?? "").localeCompare(VERSION, "en", { numeric: true }) >= 0;
-  for (const kind of needsAllFields ? OWN_KINDS : []) {
+  const daemonOrder = ((await daemonVersion) ?? "").localeCompare(VERSION, "en", { numeric: true });
+  for (const kind of daemonOrder >= 0 ? OWN_KINDS : []) {
     const crd = installed.get(resourceName(kind))!;
     const dropped = await findDroppedFields(kind, crd);
     if (dropped.length === 0) continue;
     const message = `${crd.metadata.name} is older than the daemon, so the API server drops ${listText(dropped, MAX_FIELDS)}`;
     return { ...WARNING, message, ...commands.updateCrds(findOwner(crd)) };
   }
-  return passed("cluster", "Crds", "the CRDs are installed");
+  const note = daemonOrder > 0 ? ". To compare them with the newer daemon, upgrade this command" : "";
+  return passed("cluster", "Crds", `the CRDs are installed${note}`);
 }
 
 async function findDroppedFields(

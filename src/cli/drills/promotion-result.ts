@@ -37,8 +37,13 @@ export function judgeConfirmation(
     return { health: "critical", message: `another promotion has set term ${terms.term}: ${effect}` };
   if (terms.loss !== undefined) return pending(`its clients cannot use ${to}: see explain`);
   if (!terms.stored) return pending(`term ${terms.term} is not stored in its ClusterSetMember`);
-  if (!terms.applied)
-    return pending(["its EndpointSlices still lead to other endpoints", ...explanation!.problems].join(". "));
+  if (!terms.applied) {
+    const unapplied = pending("its EndpointSlices still lead to other endpoints");
+    // The daemon repeats a refused write only after 30 s, and clients may use two databases until then: report it at once.
+    return terms.refusal === undefined
+      ? unapplied
+      : { health: "warning", message: `${unapplied.message}. ${terms.refusal}` };
+  }
   const behind = terms.dissenters?.find(({ cluster }) => sites.some(({ id }) => id === cluster));
   if (behind !== undefined) return pending(`${behind.cluster} still reports term ${behind.term} to it`);
   const message = `follows term ${terms.term}: ${effect}`;

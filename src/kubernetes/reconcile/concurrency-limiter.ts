@@ -11,6 +11,10 @@ export type Priority = "critical" | "urgent" | "default" | "background";
 export const PRIORITIES: readonly Priority[] = ["critical", "urgent", "default", "background"];
 export const URGENT_PRIORITIES: readonly Priority[] = ["critical", "urgent"];
 
+export function moreUrgent(a: Priority, b: Priority): Priority {
+  return PRIORITIES.find((priority) => priority === a || priority === b) ?? a;
+}
+
 /**
  * Events, log lines and the status of policies wait at most this long for urgent writes: long enough for a failover of thousands
  * of services. They check at this interval whether the writes have ended.

@@ -3,7 +3,7 @@ import { messageOf } from "../../model/errors.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import type { Random } from "../../runtime/random.ts";
 import { Timers } from "../../runtime/timers.ts";
-import { type ConcurrencyLimiter, PRIORITIES, type Priority } from "./concurrency-limiter.ts";
+import { type ConcurrencyLimiter, moreUrgent, type Priority } from "./concurrency-limiter.ts";
 import { QUEUE_LIMITS, type QueueLimits } from "./queue-limits.ts";
 import { ReadyKeys } from "./ready-keys.ts";
 import type { ReconcileResult } from "./reconcile-result.ts";
@@ -316,8 +316,4 @@ function merge(a: RunRequest, b: RunRequest): RunRequest {
     dueMs: Math.min(a.dueMs, b.dueMs),
     skipsRateLimit: a.skipsRateLimit || b.skipsRateLimit,
   };
-}
-
-function moreUrgent(a: Priority, b: Priority): Priority {
-  return PRIORITIES.find((priority) => priority === a || priority === b) ?? a;
 }

@@ -11,7 +11,7 @@ import type { ControllerContext } from "../reconcile/controller-context.ts";
 import { NameWaiters } from "../reconcile/name-waiters.ts";
 import type { WorkQueue } from "../reconcile/workqueue.ts";
 import type { ClusterSetIps } from "./clusterset-ip-lookup.ts";
-import { isOurs, unusedSinceMs } from "./derived-object.ts";
+import { hasSelector, isOurs, unusedSinceMs } from "./derived-object.ts";
 import { ServiceFamilies } from "./service-families.ts";
 import { type PendingWrite, ServiceWriteQueue } from "./service-write-queue.ts";
 import { ServiceWriter } from "./service-writer.ts";
@@ -73,6 +73,16 @@ export class DerivedServices {
 
   pendingWrite(service: ServiceName): Readonly<PendingWrite> | undefined {
     return this.#writes.pending(derivedKey(service));
+  }
+
+  /** Whether the Service has a selector, or gets one if a request that was already sent succeeds. */
+  maySelect(service: ServiceName): boolean {
+    const observed = this.#context.informers.services.get(derivedKey(service));
+    const sent = this.pendingWrite(service)?.sent;
+    return (
+      (observed?.isManaged === true && hasSelector(observed)) ||
+      (sent?.kind === "used" && sent.desired.target !== undefined)
+    );
   }
 
   ensure(imported: ImportedService, desired: DesiredService, priority: Priority): void {

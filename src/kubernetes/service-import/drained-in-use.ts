@@ -7,13 +7,17 @@ import type { SliceIndex } from "../informer/slice-index.ts";
 import { isBuiltIn } from "../informer/slice-owner.ts";
 import { reachedIn } from "../objects/reached-endpoints.ts";
 import type { EndpointSliceObject } from "../objects/types.ts";
-import { derivedKey } from "./derived-service.ts";
+import { type DerivedServices, derivedKey } from "./derived-service.ts";
 
 /**
- * Lists the drained clusters that should get no traffic of an import, but whose endpoints are still ready in its EndpointSlices.
+ * Lists the drained clusters that should get no traffic of an import, but that its EndpointSlices or a selector still lead to.
  * It plans no slices, because each request of `/status` calls it for all imports.
  */
-export function findDrainedInUse(imported: ImportedService, index: SliceIndex): readonly ClusterId[] {
+export function findDrainedInUse(
+  imported: ImportedService,
+  index: SliceIndex,
+  derived: DerivedServices | undefined,
+): readonly ClusterId[] {
   const { service, clusters } = imported;
   return clusters.flatMap(({ cluster, own, eligibility }) => {
     if (eligibility?.kind !== "draining" && eligibility?.kind !== "maintenance") return [];
@@ -21,6 +25,7 @@ export function findDrainedInUse(imported: ImportedService, index: SliceIndex): 
       .flatMap(partsOf)
       .some((part) => part.cluster === cluster && part.chosen > 0);
     if (isLastResort) return [];
+    if (own && derived?.maySelect(service)) return cluster;
     const slices = [
       ...index.ofImport(service).filter((slice) => sourceOf(slice) === cluster),
       ...(own ? index.ofService(derivedKey(service)).filter(isBuiltIn) : []),

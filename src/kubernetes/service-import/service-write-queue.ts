@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { ServiceName } from "../../model/names.ts";
-import type { Priority } from "../reconcile/concurrency-limiter.ts";
+import { moreUrgent, type Priority } from "../reconcile/concurrency-limiter.ts";
 import type { ControllerContext } from "../reconcile/controller-context.ts";
 import {
   DONE,
@@ -17,6 +17,8 @@ export interface PendingWrite {
   /** The import that has requested the write. */
   readonly service: ServiceName;
   goal: ServiceGoal;
+  /** The goal of the request that awaits its response. */
+  sent?: ServiceGoal | undefined;
   priority: Priority;
   hasFailed: boolean;
   refusal: WriteRefusal | undefined;
@@ -58,15 +60,17 @@ export class ServiceWriteQueue {
 
   /** Replaces the goal for a Service. Repeating a goal does not shorten the back-off of a failed write. */
   request(key: string, service: ServiceName, goal: ServiceGoal, priority: Priority = "default"): void {
-    if (this.#writer.isCached(key) && !this.#writer.needsWrite(key, service, goal)) {
+    const before = this.#pending.get(key);
+    const isKnown = before?.sent === undefined && this.#writer.isCached(key);
+    if (isKnown && !this.#writer.needsWrite(key, service, goal)) {
       this.cancel(key);
       return;
     }
-    const before = this.#pending.get(key);
     if (before === undefined)
       this.#pending.set(key, { service, goal, priority, hasFailed: false, refusal: undefined });
-    else if (isDeepStrictEqual(before.goal, goal)) return;
-    else Object.assign(before, { goal, priority });
+    else if (!isDeepStrictEqual(before.goal, goal)) Object.assign(before, { goal, priority });
+    else if (before.hasFailed || moreUrgent(before.priority, priority) === before.priority) return;
+    else before.priority = priority;
     this.#enqueue(key, priority);
   }
 
@@ -94,10 +98,12 @@ export class ServiceWriteQueue {
     const outcome = new ReconcileOutcome((_object, write) =>
       changes?.step(service, "write Service", write.kind === "written" ? undefined : write.message),
     );
+    pending.sent = goal;
     await this.#writer.write(key, service, goal, outcome, signal);
+    pending.sent = undefined;
     const result = outcome.toResult();
     pending.hasFailed = result.kind !== "done";
-    pending.refusal = outcome.refusal;
+    if (result.kind !== "retry") pending.refusal = outcome.refusal;
     if (result.kind === "done" && this.#pending.get(key)?.goal === goal) this.#pending.delete(key);
     if (result.kind !== "done" || result.wrote) this.#resumeImport(pending, isMissing);
     return result;

@@ -168,7 +168,7 @@ export class ServiceWriter {
           return undefined;
         }
         options = { ...options, clusterIps: [] };
-      } else if (options.addedFamily !== undefined) {
+      } else if (options.addedFamily !== undefined && isFamilyRefused(result)) {
         this.#families.recordRefusal();
         options = { ...options, addedFamily: undefined };
       } else return result;
@@ -188,6 +188,10 @@ export class ServiceWriter {
   #decode(object: unknown): ServiceObject | undefined {
     return decodeService(object, this.#context.informers.intern);
   }
+}
+
+function isFamilyRefused(result: Extract<WriteResult, { kind: "refused" }>): boolean {
+  return namesField(result, "spec.ipFamilies") || result.message.includes("range is full");
 }
 
 function namesField(result: Extract<WriteResult, { kind: "refused" }>, field: string): boolean {

@@ -273,7 +273,7 @@ test("drain, status, explain and a first promotion report a refused write that k
       );
     await kubectl.ok(`--context east patch clustersetmember east --type merge -p {"spec":{"drain":null}}`);
     await expectCommand(
-      `promote shop/cart --to west --force --timeout 5s ${CONTEXTS}`,
+      `promote shop/cart --to west --force ${CONTEXTS}`,
       1,
       /! east: not confirmed: .*not now/,
     );

@@ -75,6 +75,29 @@ test("a failover takes its usual time while 16 drained services wait for a hangi
   assert.deepEqual(facts().flatMap(importProblems), []);
 });
 
+test("a drain is not reported as done while a slow webhook holds the write that adds a selector", async () => {
+  await using scene = new Scene("slow", POD_PORTS);
+  const { cluster, clock } = scene;
+  cluster.serve(CART, false);
+  scene.setOwnPods(CART, [makeEndpoint("10.1.0.1")]);
+  scene.setExport(makeState(WEST, {}, [makeEndpoint("10.2.0.1")]));
+  await scene.start();
+  await scene.passTime(SETTLE_MS);
+  cluster.api.fault = ({ resource }) =>
+    resource === "services" ? clock.sleep(WEBHOOK_TIMEOUT_MS).then(() => undefined) : undefined;
+  cluster.setRules(CART, DEFAULT_RULES);
+  await scene.passTime(1_000);
+  cluster.setMember(EAST, { drain: {} });
+  for (const expected of [[EAST], [EAST], undefined]) {
+    await scene.passTime(8_000);
+    assert.deepEqual(
+      scene.daemon!.kubernetes.importFacts(scene.daemon!.table.get(CART)!).drainedInUse,
+      expected,
+    );
+  }
+  assert.deepEqual(cluster.reached(CART, "http"), ["10.2.0.1"]);
+});
+
 test("the first primary loses its selector without a gap, and the next promotion writes no Service", async () => {
   await using scene = new TermScene(CART, seededRandom("webhook"));
   const rules = DEFAULT_RULES;
