@@ -107,3 +107,13 @@ test("the load after a loss includes the expiry of the cluster, unless this one 
   await service.wait(0);
   assert.match(await forecast(service, WEST_FAILS), /-> east 33 %, north 67 %; 12 pods/);
 });
+
+test("the load of a planned change leaves out the expiry of a cluster that was lost before", async () => {
+  const pods = [3, 9, 12].map((count) => "r".repeat(count));
+  const service = await new ReturningService().start(pods, { tiers: SHARED_TIER });
+  const lost = memberOf(WEST, "unreachable", service.clock.wall());
+  service.resolver.membersChanged([lost, ...[EAST, NORTH].map((id) => memberOf(id, "connected", 0))], false);
+  await service.setDrained(EAST);
+  const text = await forecast(service, { kind: "cluster", name: EAST, change: "undrain" });
+  assert.match(text, /north -> east, gradually .*; 12 pods -> 15,/);
+});

@@ -5,7 +5,7 @@ import { namesText } from "../../problems/incident-text.ts";
 import { CLI_COMMAND } from "../../runtime/command-names.ts";
 import type { Cluster } from "../operate/clusterset.ts";
 import type { Session } from "../operate/session.ts";
-import { MARKS, nextLines, shorten } from "../operate/text.ts";
+import { MARKS, nextLines } from "../operate/text.ts";
 import { findRestarts, type Restarts } from "./restartable-deployments.ts";
 
 export const CLIENTS_PAGE = `${CLI_COMMAND} docs clients`;
@@ -46,7 +46,7 @@ export async function readOpenConnections(
   const select = (matches: (each: Use) => boolean) => uses.filter(matches).map((each) => each.service);
   const staying = new Set([...select((each) => isDrained(each) && each.isUsed), ...attached]);
   const moved = new Set(select((each) => isDrained(each) && each.primary === undefined)).difference(staying);
-  const needed = [...staying, ...select(({ primary }) => primary === drained.id)];
+  const needed = [...staying, ...select(({ isUsed, primary }) => isUsed || primary === drained.id)];
   // The drain is set, and must not fail for want of a permission that only this advice needs.
   const restarts = await findRestarts(drained.daemon.kubectl, [...moved], needed).catch(() => undefined);
   return { staying: [...staying], ...(restarts && { restarts }) };
@@ -111,11 +111,11 @@ export function openConnectionLines(
   const when = unconfirmed.length === 0 ? "" : `once status in ${namesText(unconfirmed)} shows the drain, `;
   const which = restarts
     ? "each of these Deployments whose servers shut down gracefully"
-    : "each Deployment of a drained service that has rolling updates and shuts down gracefully";
-  const step = `${when}move the open connections. Restart ${which}, one at a time, and wait until the old pods are gone`;
+    : "each Deployment of a drained service that has rolling updates and shuts down gracefully (never a primary, or a service that stays)";
+  const step = `${when}move the open connections. Restart ${which}, one at a time, and wait until \`kubectl get pods\` no longer lists the old pods`;
   return [
     facts,
     ...warnings.map((warning) => `${MARKS.warning} No restart is suggested for ${warning}.`),
-    ...(commands.length === 0 ? [] : nextLines(step, ...shorten(commands, session.output.isWide))),
+    ...(commands.length === 0 ? [] : nextLines(step, ...commands)),
   ];
 }

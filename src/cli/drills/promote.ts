@@ -20,7 +20,7 @@ import { type Answer, equalAnswerLines, oneLine } from "../operate/session.ts";
 import { MARKS } from "../operate/text.ts";
 import { LOAD_HELP, LOAD_OPTIONS, parseMaxLoad, whyTooMuchLoad } from "./load-limit.ts";
 import { CLIENTS_PAGE } from "./open-connections.ts";
-import { exportsService, type PromotionPlan, planPromotion, type Site } from "./promotion-plan.ts";
+import { type PromotionPlan, planPromotion, type Site } from "./promotion-plan.ts";
 import { type Confirmation, judgeConfirmation, listUnknownTerms, pending } from "./promotion-result.ts";
 import { readExplanation, writePromotion } from "./promotion-steps.ts";
 
@@ -69,25 +69,27 @@ export const command: Command = defineCommand({
     const sites = answers.filter((answer) => answer.error === undefined);
     checkOneClusterset(sites);
     const replaced = to === undefined ? "" : namesText(listReplaced(sites, to));
-    if (replaced !== "")
-      output.progress(
-        `First ${stopWritesText(replaced)}: Causeway does not fence. Then make the copy in ${to} writable.`,
-        "",
-      );
     const forecasts = listForecasts(answers);
-    if (forecasts.length > 0) output.progress(...equalAnswerLines(forecasts, forecastLines), "");
-    if (sites.length === 0)
-      throw new DaemonError("API_UNAVAILABLE", "No daemon answers, so nothing was changed");
-    if (sites.every(({ explanation }) => explanation === undefined)) {
-      const known = sites.flatMap(({ services }) => services);
-      throw usageError(withServiceSuggestion(`No context imports ${service}`, service, known));
+    let plan: PromotionPlan<ReachedSite>;
+    try {
+      checkImported(service, sites);
+      plan = planPromotion(service, to, sites, values.force);
+      // A promotion that is refused must not tell the user to stop a primary.
+      if (replaced !== "" && (plan.obstacles.length === 0 || values.force))
+        output.progress(
+          `First ${stopWritesText(replaced)}: Causeway does not fence. Then make the copy in ${to} writable.`,
+          ...(values["dry-run"] ? [] : ["This command does not wait for these steps."]),
+          "",
+        );
+    } finally {
+      // These lines also name the daemons that do not answer, which can explain an error.
+      if (forecasts.length > 0) output.progress(...equalAnswerLines(forecasts, forecastLines), "");
     }
 
     const report = async (health: Health, more: object, lines: readonly string[]) => {
       await output.result("promote", { health, service, to, changed: [], forecasts, ...more }, () => lines);
       return health;
     };
-    const plan = planPromotion(service, to, sites, values.force);
     const { term, obstacles } = plan;
     const remarks = plan.isCleared ? listRemainingConsents(sites) : [];
     if (plan.isCleared && plan.isRepeated) {
@@ -152,10 +154,17 @@ export const command: Command = defineCommand({
   },
 });
 
+function checkImported(service: ServiceName, sites: readonly ReachedSite[]): void {
+  if (sites.length === 0)
+    throw new DaemonError("API_UNAVAILABLE", "No daemon answers, so nothing was changed");
+  if (sites.every(({ explanation }) => explanation === undefined)) {
+    const known = sites.flatMap(({ services }) => services);
+    throw usageError(withServiceSuggestion(`No context imports ${service}`, service, known));
+  }
+}
+
 /** The other clusters to which clients may write now: the primary, or all exporters if there is none. */
 function listReplaced(sites: readonly Site[], to: string): readonly string[] {
-  // A command with a wrong cluster must not tell the user to stop the primary.
-  if (!sites.some((site) => site.id === to && exportsService(site))) return [];
   return sites
     .flatMap(({ explanation }) => explanation ?? [])
     .flatMap(({ terms, clusters }) => terms?.primary ?? clusters.map(({ cluster }) => cluster))

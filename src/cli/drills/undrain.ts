@@ -88,9 +88,7 @@ export const command: Command = defineCommand({
             (states) => (isSettled(states) ? undefined : "every cluster to report the end of the drain"),
           );
     const health = worstOf(clusters.map((state) => state.health));
-    // A daemon that has not answered would only delay the command again.
-    const hasAnswers = clusters.every(({ error }) => error === undefined);
-    const unconfirmed = hasAnswers ? await readUnaskedMembers(session) : [];
+    const unconfirmed = await readUnaskedMembers(session, clusters);
     const meaning = service
       ? "a cluster follows once its daemon receives the change"
       : "a drain that was set there, as by --local, stays. Repeat this command with their contexts";

@@ -28,7 +28,7 @@ export const command: Command = defineCommand({
       throw usageError(`Expected CLUSTER, region:NAME or zone:NAME: got ${JSON.stringify(invalid)}`);
     const clusters = await readForecasts(session, without);
     const health = worstOf(clusters.map((cluster) => cluster.health));
-    const unasked = health === "ok" ? await readUnaskedMembers(session) : [];
+    const unasked = health === "ok" ? await readUnaskedMembers(session, clusters) : [];
     await session.output.result("whatif", { health, clusters }, () => [
       ...allForecastLines(clusters, session.output.isWide),
       ...noForecastLines(unasked.filter((id) => !without.includes(id))),

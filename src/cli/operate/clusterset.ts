@@ -1,7 +1,7 @@
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import { CommandError, usageError } from "../../setup/usage-error.ts";
 import type { DaemonClient } from "./daemon-client.ts";
-import type { Session } from "./session.ts";
+import type { Answer, Session } from "./session.ts";
 
 /** A cluster whose daemon has answered. */
 export interface Cluster extends Pick<StatusDocument, "self" | "peers"> {
@@ -64,13 +64,23 @@ export function membersWithoutContext(clusters: readonly Pick<Cluster, "id" | "p
   return [...members.difference(new Set(clusters.map(({ id }) => id)))];
 }
 
-/** The members for which no daemon of the session answers. */
-export async function readUnaskedMembers(session: Session): Promise<readonly string[]> {
-  const answers = await session.queryAll(async (daemon) => {
-    const { self, peers } = await daemon.status();
-    return { id: self.cluster, peers };
+/**
+ * The members for which no daemon of the session answers.
+ * @param earlier a context with an error here is not asked again, because that would only delay the command
+ */
+export async function readUnaskedMembers(
+  session: Session,
+  earlier: readonly Answer<object>[],
+): Promise<readonly string[]> {
+  const clusters = await session.mapContexts(async (context) => {
+    if (earlier.some((each) => each.context === context && each.error !== undefined)) return [];
+    const status = await session
+      .daemon(context)
+      .then((daemon) => daemon.status())
+      .catch(() => undefined);
+    return status ? [{ id: status.self.cluster, peers: status.peers }] : [];
   });
-  return membersWithoutContext(answers.filter((answer) => answer.error === undefined));
+  return membersWithoutContext(clusters.flat());
 }
 
 /** Names the members for which the result of a command does not speak. */

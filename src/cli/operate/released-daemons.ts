@@ -7,6 +7,7 @@ import type { Split } from "../../resolve/traffic/shares.ts";
 const ADDRESS = /\d+\.\d+\.\d+\.\d+|\[[\da-f:]+\]|[a-z]\w*:\d{2,5}\b/;
 /** Daemons up to 0.6.0 give this advice without its precaution. */
 const PROMOTION_ADVICE = /\. To fail over, make the copy in .*? with its context/;
+const WITH_PROMOTION_ADVICE = ["NothingReady", "NoReachableEndpoint"];
 
 export function withProblemFields(status: StatusDocument): StatusDocument {
   const { version } = status.self;
@@ -16,7 +17,7 @@ export function withProblemFields(status: StatusDocument): StatusDocument {
 }
 
 function withFailedPrimary(problem: Problem, { imports }: StatusDocument): Problem {
-  if (!PROMOTION_ADVICE.test(problem.message)) return problem;
+  if (problem.failedPrimary || !WITH_PROMOTION_ADVICE.includes(problem.code)) return problem;
   const { primary, readyStandbys } = imports.find(({ service }) => service === problem.service) ?? {};
   if (primary === undefined || readyStandbys === undefined) return problem;
   const message = problem.message.replace(PROMOTION_ADVICE, "");

@@ -25,7 +25,12 @@ const MAX_EXAMPLES = 3;
 export function groupIncident({ severity, causes, consequences }: Incident): ProblemGroup {
   const byCode = Map.groupBy(consequences, ({ code }) => code);
   const failed = [...causes, ...consequences].filter(({ failedPrimary }) => failedPrimary);
-  const primarySteps = listPrimarySteps(failed.slice(0, MAX_EXAMPLES));
+  const primarySteps = [
+    ...listPrimarySteps(failed.slice(0, MAX_EXAMPLES)),
+    ...(failed.length > MAX_EXAMPLES
+      ? [{ advice: `${failed.length} primaries have failed. The command status -o wide lists all` }]
+      : []),
+  ];
   return {
     ...groupOf(causes),
     severity,

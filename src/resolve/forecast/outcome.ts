@@ -13,6 +13,8 @@ import { loadOf } from "./load.ts";
 export interface Outcome {
   readonly first: ImportedService | undefined;
   readonly last: ImportedService | undefined;
+  /** The end without the expiry of clusters that are already lost. Absent if there are none, or the change is such a loss. */
+  readonly unexpired?: ImportedService | undefined;
   /** Traffic that stays in these clusters is lost. */
   readonly dead?: ReadonlySet<ClusterId> | undefined;
 }
@@ -20,19 +22,27 @@ export interface Outcome {
 /** Resolves a service with other inputs. */
 export function outcomeOf(input: ResolveInput, present: Present, dead?: ReadonlySet<ClusterId>): Outcome {
   const first = resolveService(input);
-  return { first, last: isChanging(first) ? resolveService(atEnd(input, present)) : first, dead };
+  if (!isChanging(first)) return { first, last: first, dead };
+  const end = atEnd(input, present);
+  const hasEarlierLoss =
+    !dead?.size && first?.clusters.some(({ eligibility }) => eligibility?.kind === "unreachable");
+  const unexpired = hasEarlierLoss
+    ? resolveService({ ...end, expireAfterMs: input.expireAfterMs })
+    : undefined;
+  return { first, last: resolveService(end), unexpired, dead };
 }
 
 /** The same for an attached Service, from the outcome of its import. */
 export function attachedOutcomeOf(
   attached: AttachedService,
-  { first, last, dead }: Outcome,
+  { first, last, unexpired, dead }: Outcome,
   self: ClusterId,
 ): Outcome {
   const sizes = attached.sizes && { ...attached.sizes, isFinal: true };
   return {
     first: attachImport(attached, first, self).view,
     last: attachImport({ ...attached, sizes }, last, self).view,
+    unexpired: unexpired && attachImport({ ...attached, sizes }, unexpired, self).view,
     dead,
   };
 }
@@ -41,11 +51,15 @@ export function attachedOutcomeOf(
  * Compares the traffic now with that at the end of a change. A hold or return that ends anyway is no consequence of the change.
  * @param unchanged the outcome without the change
  */
-export function compareOutcomes(
-  unchanged: Outcome,
-  { first, last, dead }: Outcome,
-  withUsage = false,
-): Consequence {
+export function compareOutcomes(unchanged: Outcome, outcome: Outcome, withUsage = false): Consequence {
+  const consequence = compareTraffic(unchanged, outcome, withUsage);
+  if (outcome.unexpired === undefined || consequence.kind === "same") return consequence;
+  // The load can make a command refuse, so it must not include an expiry that the change does not cause.
+  const usage = { before: momentOf(unchanged.first).uses, after: momentOf(outcome.unexpired).uses };
+  return { ...consequence, load: loadOf([usage]), ...(withUsage && { usage }) };
+}
+
+function compareTraffic(unchanged: Outcome, { first, last, dead }: Outcome, withUsage = false): Consequence {
   const before = unchanged.first!;
   const atFirst = compare(before, first, withUsage, dead);
   if (first === last && unchanged.last === before) return atFirst;

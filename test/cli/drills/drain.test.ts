@@ -116,3 +116,17 @@ test("in drain and undrain, -n is the namespace of the service only beside a bar
   await expectCommand("drain east --service shop/cart -n other", 3, /has no ServiceExport shop\/cart/);
   assert.match(cluster.calls(), /namespaces\/other\/pods/);
 });
+
+test("undrain names the members that it did not ask, although a context fails", async () => {
+  const members = [member("north")];
+  await using cluster = await fakeCluster({ leader: { status: () => facts({ members }) } });
+  const request = "get clustersetmembers.causeway.dev west";
+  cluster.answer(request, { metadata: {}, spec: {} });
+  cluster.answer(`--context=west ${request}`, "connection refused");
+  await expectCommand(
+    "undrain west --contexts east,west",
+    3,
+    /\? west: .*refused/,
+    /^Not confirmed in north/m,
+  );
+});

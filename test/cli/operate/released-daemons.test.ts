@@ -31,11 +31,11 @@ test("withProblemFields reads the fields of a problem from the texts of a releas
 });
 
 test("withProblemFields replaces the advice of 0.6.0 to promote, which lacks its precaution", () => {
-  const service = "pay/db";
+  const [code, service] = ["NothingReady", "pay/db"];
   const message = `No endpoint. To fail over, make the copy in east writable, and run "causeway promote pay/db --to east" with its context`;
   const imports = [{ service, primary: "west", readyStandbys: ["east"] }];
-  const status = { self: { version: "0.6.0" }, imports, problems: [{ service, message }] };
+  const status = { self: { version: "0.6.0" }, imports, problems: [{ code, service, message }] };
   assert.deepEqual(withProblemFields(status as unknown as StatusDocument).problems, [
-    { service, message: "No endpoint", failedPrimary: { cluster: "west", standbys: ["east"] } },
+    { code, service, message: "No endpoint", failedPrimary: { cluster: "west", standbys: ["east"] } },
   ]);
 });
