@@ -20,7 +20,8 @@ export function findSeparateGroups(reports: readonly Report[]): readonly (readon
 export function separateGroupLines(reports: readonly Report[], session: Session): readonly string[] {
   return findSeparateGroups(reports).flatMap((groups) => {
     const names = groups.map((group) => namesText(group.map(({ self }) => self.cluster)));
-    const contexts = groups.flat().map(({ context }) => context);
+    // A pattern stays a pattern, so that `join` asks before it trusts what that has matched.
+    const contexts = session.options.patterns ?? groups.flat().map(({ context }) => context);
     return [
       `  - These do not know each other, so they share no services: ${names.join("; ")}`,
       `    If they belong together, join them: ${session.suggest(contexts, "join")}`,

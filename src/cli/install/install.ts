@@ -120,10 +120,11 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
   const sharedCrds = await findSharedCrds(kubectl, objects, found.crds);
   const [pullSecret] = options.pullSecrets ?? [];
   const [fault, ...steps] = pullSecret ? await findPullSecretFault(session, daemon, pullSecret) : [];
+  const resetLines = plan.reset.map((key) => `- reset ${key}, which is null or blank in --config`);
   if (values["dry-run"]) {
     await output.objects(objects);
     if (fault !== undefined) output.error(`! ${fault}`, ...steps);
-    output.error(...policy.lines);
+    output.error(...resetLines, ...policy.lines);
     for (const { metadata } of sharedCrds)
       output.error(
         `! CRD ${metadata.name} exists, and install would keep it: do not replace a newer version`,
@@ -135,7 +136,7 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
     return "ok";
   }
   if (fault !== undefined) throw usageError(fault, ...steps);
-  output.progress(`✓ Kubernetes ${found.kubernetesVersion}`);
+  output.progress(`✓ Kubernetes ${found.kubernetesVersion}`, ...resetLines);
   if (found.crds.has(IMPORT_CRD)) await warnOfOtherImports(session, kubectl);
   const { network = networkOf(options.settings) } = options;
   await confirmNetwork(session, daemon, { network, clusterId, yes: values.yes }, found);
@@ -148,7 +149,6 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
   );
   if (options.pullSecrets?.length === 0) await removePullSecrets(daemon, found);
   output.progress(`✓ CRDs, permissions and daemon applied for cluster "${plan.clusterId}": ${plan.image}`);
-  output.progress(...plan.reset.map((key) => `- reset ${key}, which is null or blank in --config`));
   output.progress(...plan.kept.map((field) => `- kept your change of ${field}`), ...policy.lines);
   const gossip = plan.objects.find(({ metadata }) => metadata.name === "causeway-gossip") as Service;
   output.progress(

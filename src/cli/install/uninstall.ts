@@ -11,7 +11,7 @@ import {
   SERVICE_IMPORTS,
   SERVICES,
 } from "../../kubernetes/objects/resources.ts";
-import { DaemonError } from "../../model/errors.ts";
+import { DaemonError, messageOf } from "../../model/errors.ts";
 import {
   MANAGED_BY,
   MANAGED_BY_LABEL,
@@ -211,7 +211,10 @@ function planSteps(
     steps.push([
       "Stop the daemon",
       async () => {
-        if (!isHook) await savePullSecrets(api, namespace, deployment);
+        if (!isHook)
+          await savePullSecrets(api, namespace, deployment).catch((error: unknown) =>
+            session.output.progress(`! A later install will not know the pull secret: ${messageOf(error)}`),
+          );
         await stopDaemon(session, api, deploymentPath(namespace));
       },
     ]);

@@ -7,10 +7,15 @@ import { isInteractive } from "../output.ts";
 export async function confirmTrust(session: Session, clusters: readonly JoiningCluster[]): Promise<void> {
   if (!isInteractive()) return;
   const matched = await session.matchedContexts();
-  const added = clusters.filter(
+  const untrusted = clusters.filter(
     (cluster) => matched.includes(cluster.context) && clusters.some((here) => isNewTo(here, cluster)),
   );
-  if (added.length === 0) return;
+  if (untrusted.length === 0) return;
+  // The members of a clusterset are also new to a single cluster that joins them, but listing them would hide that cluster.
+  const newcomers = untrusted.filter(
+    (cluster) => !hasPeers(cluster) || clusters.some((here) => hasPeers(here) && isNewTo(here, cluster)),
+  );
+  const added = newcomers.length > 0 ? newcomers : untrusted;
   session.output.error(
     "! These clusters are new, and you have not named them. Their exports would get traffic from the others:",
     ...added.map(({ identity, context }) => `  ${identity.cluster} (context ${context})`),
@@ -18,11 +23,8 @@ export async function confirmTrust(session: Session, clusters: readonly JoiningC
   await confirmLoss(session, "Trust them?", false);
 }
 
-/** If a single cluster joins a clusterset, only that cluster counts as new. */
 function isNewTo(here: JoiningCluster, cluster: JoiningCluster): boolean {
-  if (here === cluster || findMember(here, cluster.identity.cluster)?.spec?.trustBundle !== undefined)
-    return false;
-  return hasPeers(here) || !hasPeers(cluster);
+  return here !== cluster && findMember(here, cluster.identity.cluster)?.spec?.trustBundle === undefined;
 }
 
 function hasPeers({ identity, members }: JoiningCluster): boolean {

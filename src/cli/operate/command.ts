@@ -1,5 +1,5 @@
-import { isDnsLabel } from "../../model/names.ts";
 import { CommandError, usageError } from "../../setup/usage-error.ts";
+import { fields, textOrNone } from "../../text/json.ts";
 import { type Options, parseArguments, type Values } from "../arguments.ts";
 import {
   type CommandKind,
@@ -11,7 +11,7 @@ import {
 import { Kubectl } from "../kubectl.ts";
 import { parseChoice, parseSeconds } from "../options.ts";
 import { expandContexts, isPattern } from "./context-patterns.ts";
-import { parseDurationMs, parseNames, parseNamespace, parsePort } from "./flags.ts";
+import { findServiceNamespace, parseDurationMs, parseNames, parseNamespace, parsePort } from "./flags.ts";
 import type { Health } from "./health.ts";
 import { FORMATS, Printer } from "./printer.ts";
 import { DEFAULT_STATUS_PORT, oneLine, Session, type SessionOptions } from "./session.ts";
@@ -104,7 +104,10 @@ export function defineCommand<const Declared extends Options>(spec: CommandSpec<
       const matched = contexts
         .filter((each) => each !== undefined)
         .filter((each) => !given.contexts.includes(each));
-      const serviceNamespace = findServiceNamespace(common.namespace, operands);
+      const serviceNamespace = findServiceNamespace(
+        textOrNone(fields(values).service) ?? operands[0] ?? "",
+        common.namespace,
+      );
       await using session = new Session({ ...given, contexts, matched, serviceNamespace, signal }, output);
       return EXIT_STATUS[kind][await spec.run(session, values, operands[0] ?? "", ...operands.slice(1))];
     } catch (error) {
@@ -183,15 +186,6 @@ function readSessionOptions(
     kubeconfig: values.kubeconfig || undefined,
     waitTimeoutMs,
   };
-}
-
-/** Returns the value of `-n`, or the namespace of an operand such as `shop/cart`. The command itself reports an invalid one. */
-function findServiceNamespace(
-  flag: string | undefined,
-  [operand = ""]: readonly string[],
-): string | undefined {
-  const namespace = flag ?? /^([^/]+)\//.exec(operand)?.[1];
-  return namespace !== undefined && isDnsLabel(namespace) ? namespace : undefined;
 }
 
 /** Reads the kubeconfig only if necessary, because a command that runs in a pod has no kubectl. */

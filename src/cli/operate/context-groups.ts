@@ -131,21 +131,22 @@ async function attachRefused(
     .map((group) => [...group, ...refused.filter((each) => homes.get(each) === group)]);
 }
 
-/** Chooses the context with the most of the permissions that commands need. In a tie, one that the user has named comes first. */
+/** Chooses the context with the most of the permissions that commands need. A context that the user has named has precedence. */
 async function chooseCandidate(
   group: readonly Candidate[],
   { namespace = NAMESPACE, serviceNamespace, matched = [] }: GroupOptions,
 ): Promise<Candidate> {
   const working = group.filter(({ uids }) => uids.size > 0);
-  if (working.length < 2) return working[0] ?? group[0]!;
-  const isMatched = ({ kubectl }: Candidate) => Number(matched.includes(kubectl.context));
+  const named = working.filter(({ kubectl }) => !matched.includes(kubectl.context));
+  const choices = named.length > 0 ? named : working;
+  if (choices.length < 2) return choices[0] ?? group[0]!;
   const needed: readonly Permission[] = [
     ["pods/portforward", namespace],
     [MEMBERS, undefined],
     ["serviceexports.multicluster.x-k8s.io", serviceNamespace],
   ];
-  let best = { candidate: working[0]!, count: -1 };
-  for (const candidate of working.toSorted((a, b) => isMatched(a) - isMatched(b))) {
+  let best = { candidate: choices[0]!, count: -1 };
+  for (const candidate of choices) {
     const count = await countPermissions(candidate.kubectl, needed).catch(() => 0);
     if (count === needed.length) return candidate;
     if (count > best.count) best = { candidate, count };

@@ -57,3 +57,9 @@ export function parseService(text: string, namespace: string | undefined): Servi
     throw usageError(`Service ${service} is not in --namespace ${namespace}`);
   return service;
 }
+
+/** Returns the value of `-n`, or the namespace in a text that may name a service. The command itself reports an invalid one. */
+export function findServiceNamespace(text: string, flag: string | undefined): string | undefined {
+  const namespace = flag ?? /^([^/]+)\//.exec(text.toLowerCase().replace(DNS_NAME, "$2/$1"))?.[1];
+  return namespace !== undefined && isDnsLabel(namespace) ? namespace : undefined;
+}

@@ -40,7 +40,8 @@ export async function networkPolicyLines(
   return [
     `! The NetworkPolicies of namespace ${run.namespace} do not admit the test pods, so tests can fail while your clients work. To admit only the test pods:`,
     ...commands,
-    `  Or test the services that it imports: ${session.suggest(sites[0]!.kubectl.context, "verify", "-n", run.namespace)}`,
+    "  Keep NetworkPolicy causeway-verify for later runs, or delete it afterwards.",
+    `  To test the imported services instead: ${session.suggest(sites[0]!.kubectl.context, "verify", "-n", run.namespace)}`,
   ];
 }
 

@@ -10,13 +10,15 @@ test("contexts of one cluster are recognised by the only namespace that their us
   cluster.answer("--raw=", FORBIDDEN);
   cluster.answer("--raw=/api/v1/namespaces/shop", { metadata: { uid: "1" } });
   await expectCommand("status -n shop --contexts east,west", 0, /Using context east, and skipping west/);
+  await expectCommand("drain west --service shop/cart --all-contexts", 3, /Using context east/);
 });
 
-test("of two contexts of one cluster, a command uses the one with the permissions", async () => {
+test("of two contexts of one cluster, a command uses the named one, or else the one with the permissions", async () => {
   await using cluster = await fakeCluster({ leader: {} });
   cluster.answer("namespaces/kube-system", { metadata: { uid: "1" } });
   cluster.answer("--context=west create", true);
   await expectCommand("status --all-contexts", 0, /Using context west, and skipping east/);
+  await expectCommand("status --contexts w*,east", 0, /Using context east/);
 });
 
 test("a cluster that does not answer gets one request, so that a command waits for it once", async () => {
