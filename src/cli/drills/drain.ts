@@ -86,8 +86,13 @@ export const command: Command = defineCommand({
       throw usageError(
         `--reason must have at most ${MAX_REASON_LENGTH} characters; one that is not printable ASCII counts as six`,
       );
+    const flags = (["for", "reason", "max-load"] as const).flatMap((name) => {
+      const value = values[name];
+      return value === undefined ? [] : [`--${name}`, value];
+    });
+    if (values["dry-run"]) flags.push("--dry-run");
     const all = await identifyClusters(session, (answering) =>
-      adviceWithout(cluster, service, answering, session),
+      adviceWithout(cluster, service, answering, session, flags),
     );
     const targets = await chooseTargets(all, cluster, service, values.local);
     const outdated = service ? listOutdated(all) : [];
@@ -195,18 +200,22 @@ async function chooseTargets(
   return own === undefined ? all : [own];
 }
 
-/** How to move traffic if the cluster that does not answer is the one to drain. */
+/**
+ * How to move traffic if the cluster that does not answer is the one to drain.
+ * @param flags the user's options that the suggested command must keep
+ */
 function adviceWithout(
   cluster: string,
   service: ServiceName | undefined,
   answering: readonly Cluster[],
   session: Session,
+  flags: readonly string[],
 ): readonly string[] {
   if (answering.some(({ id }) => id === cluster)) return [];
   if (service) return [policyAdvice(cluster, service)];
   const contexts = answering.length === 0 ? ["OTHERS"] : answering.map(({ daemon }) => daemon.context);
   return [
-    `Without the daemon of ${cluster}, set the drain in the other clusters: ${session.suggest(contexts, "drain", cluster, "--local")}`,
+    `Without the daemon of ${cluster}, set the drain in the other clusters: ${session.suggest(contexts, "drain", cluster, "--local", ...flags)}`,
   ];
 }
 

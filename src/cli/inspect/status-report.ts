@@ -112,7 +112,7 @@ export function restrictionText(restriction: Restriction, outdated: readonly str
   const { kind, endsAt, onlyHere, reason } = restriction;
   const state = `${kind === "draining" ? kind : "in maintenance"}${endsAt ? ` until ${endsAt}` : ""}`;
   const except = outdated.length === 0 ? "" : ` except ${listText(outdated)}`;
-  return `is ${state} (${onlyHere ? "only for this cluster" : `for all clusters${except}`})${reason && `: ${decodeReason(reason)}`}`;
+  return `is ${state} (${onlyHere ? "only for local clients" : `for all clusters${except}`})${reason && `: ${decodeReason(reason)}`}`;
 }
 
 /** Lists the members whose version ignores the drain of an export. */

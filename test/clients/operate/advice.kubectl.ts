@@ -125,8 +125,12 @@ test("the policy to which drain refers takes one service out of a cluster withou
 });
 
 test("drain gives the command that takes a whole cluster out without its daemon", async () => {
-  const { stderr } = await causeway("drain", "west", ...CONTEXTS.split(" "));
-  await follow(stderr.split("\n").at(-2)!, 0, /north: west is draining \(only for this cluster\)/);
+  const { stderr } = await causeway("drain", "west", "--for=1h", "--reason=lost", ...CONTEXTS.split(" "));
+  await follow(
+    stderr.split("\n").at(-2)!,
+    0,
+    /north: west is draining until .* \(only for local clients\): lost/,
+  );
 });
 
 test("resume removes the pause of a cluster without a daemon", async () => {

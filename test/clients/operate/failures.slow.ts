@@ -64,7 +64,7 @@ test("drain --local moves only the traffic from the given contexts", async () =>
   await expectCommand(
     "drain west --context north --local",
     0,
-    /north: west is draining \(only for this cluster\)/,
+    /north: west is draining \(only for local clients\)/,
   );
   await eventually(
     "north uses only east",
