@@ -34,7 +34,7 @@ export interface PathAttempt {
   readonly atMs: number;
 }
 
-/** A port at which all endpoints of a cluster fail the check, and keep their traffic. */
+/** A port at which all endpoints of a cluster fail the check, without losing traffic for that reason. */
 export interface UnexplainedPort {
   readonly service: ServiceName;
   readonly port: string;

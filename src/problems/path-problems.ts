@@ -132,9 +132,9 @@ function unexplainedProblem(cluster: ClusterId, { service, port, kind, percent }
       : `. ${drainAdvice(cluster)}, which receives ${percent || "<1"} % of this service's traffic`;
   const messages = {
     unused: `The endpoints in ${cluster} refuse connections${at}, and no cluster has accepted one. If clients use this port, check targetPort`,
-    silent: `The endpoints in ${cluster} no longer respond to this daemon${at}, and keep their traffic. Clients may be failing too, unless a NetworkPolicy refuses only the daemon: ${verify}. With \`probe\` in a FailoverPolicy, traffic would leave them`,
-    untranslated: `The endpoints in ${cluster} are outside its translated ranges, have never responded to this daemon${at}, and keep their traffic. Pods with hostNetwork and VMs need their own route or translation, or a load balancer and different network names: ${verify}`,
-    unverified: `The external addresses of ${cluster} have never responded to this daemon${at}, and get traffic. Clients may be failing too, unless a firewall refuses only the daemon: ${verify}`,
+    silent: `The endpoints in ${cluster} no longer respond to this daemon${at}. This alone moves no traffic. Clients that use them may be failing too, unless a NetworkPolicy refuses only the daemon: ${verify}. With \`probe\` in a FailoverPolicy, traffic would leave them`,
+    untranslated: `The endpoints in ${cluster} are outside its translated ranges, and have never responded to this daemon${at}. This alone moves no traffic. Pods with hostNetwork and VMs need their own route or translation, or a load balancer and different network names: ${verify}`,
+    unverified: `The external addresses of ${cluster} have never responded to this daemon${at}. This alone moves no traffic. Clients that use them may be failing too, unless a firewall refuses only the daemon: ${verify}`,
   };
   return problemOf(kind === "unused" ? "PortUnused" : "EndpointsSilent", service, messages[kind] + stake);
 }

@@ -123,7 +123,7 @@ export const PROBLEM_HELP: Readonly<Record<ProblemCode, Help>> = {
     PATH, VERIFY],
   EndpointsUnreachable: ["Pods of a peer are ready, but fail the health check from here",
     "Check these pods, their `targetPort`, and the routes to their nodes"],
-  EndpointsSilent: ["Endpoints fail the checks, but keep their traffic: a rule may block only the daemon, or the checks are paused",
+  EndpointsSilent: ["Endpoints fail the checks, but this moves no traffic: a rule may block only the daemon, or the checks are paused",
     "Test from an ordinary pod. If clients work, admit the daemon; otherwise drain the service there",
     next("causeway verify -n NAMESPACE")],
   NodeProxyDown: ["The health port of kube-proxy refuses on some nodes, whose clients may use outdated endpoints",

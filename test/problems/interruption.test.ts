@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { pathProblems } from "../../src/problems/path-problems.ts";
 import { explain } from "../../src/resolve/report/explain.ts";
 import { explanationText } from "../../src/resolve/report/explain-text.ts";
 import { timeText } from "../../src/runtime/format-time.ts";
@@ -49,4 +50,16 @@ test("explain says why pods that respond lose their traffic after 15 minutes wit
   using world = await withoutDaemon();
   await world.run(900_000);
   assert.match(explainIn(world), /unreachable for over 15 minutes, so they are only a last resort/);
+});
+
+test("EndpointsSilent does not claim traffic for endpoints that have lost it with their cluster", async () => {
+  using world = await startWorld();
+  world.network.fail((each) => inWest(each) && !isDaemon(each));
+  await world.run(30_000);
+  world.setPeer(WEST, "unreachable");
+  await world.run(20_000);
+  assert.match(explainIn(world), /last resort/);
+  const problems = pathProblems(member("west", { verdict: "unreachable", path: world.west }));
+  const silent = problems.find(({ code }) => code === "EndpointsSilent");
+  assert.match(silent?.message ?? "", /This alone moves no traffic. Clients that use them may be failing/);
 });

@@ -136,8 +136,8 @@ test("status names a failed pod once, and ignores it for another namespace", asy
 
 test("status warns that clients of silent endpoints may be failing, and names what helps", async () => {
   for (const [kind, text] of [
-    ["silent", /Clients may be failing.*NetworkPolicy.*causeway verify -n shop.*`probe`/],
-    ["unverified", /never responded.*Clients may be failing.*causeway verify -n shop/],
+    ["silent", /Clients that use them may be failing.*NetworkPolicy.*causeway verify -n shop.*`probe`/],
+    ["unverified", /never responded.*Clients that use them may be failing.*causeway verify -n shop/],
   ] as const) {
     await using _ = await clusterWith({ ...WORKING, unexplained: [{ service: CART, port: "http", kind }] });
     await expectCommand("status", 1, /Requests from east to shop\/cart may fail/, text);

@@ -70,7 +70,7 @@ export const REPORT_CASES: readonly Case[] = [
       await cutOff(shop.pods[0]!, stage.undo);
       await stage.expectStatus(
         1,
-        /single\/active-passive may fail.*Clients may be failing.*NetworkPolicy.*verify.*probe/s,
+        /single\/active-passive may fail.*Clients that use them may be failing.*NetworkPolicy.*verify.*probe/s,
       );
     },
   },
