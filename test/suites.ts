@@ -10,18 +10,20 @@ const HEAVY = [
   "sim/failover/*",
   "sim/**/*",
   "cli/{suggested-commands,check/check,operate/context-patterns,operate/names,verify/verify}",
+  "controllers/certificate/*",
   "daemon/{long-returns,quiet-days}",
-  "demo/demo",
+  "demo/{broken-pipe,demo}",
   "dns/{consistency,headless,fuzz/mutation,sockets/tcp,workers/worker-pool}",
   "gossip/{abuse,replicas,log-sync/tree-sync}",
-  "grpc/{abuse,relay}",
+  "grpc/{abuse,relay,tls-credentials}",
   "health/{budget,handshakes-firewall,probes/probes}",
   "kubernetes/{fuzz-objects,endpoint-slice/endpoint-moves,informer/node-zones,service-import/bulk-import}",
   "released/{health,node-down,terms}",
   "kubernetes/attached-service/attached-service-controller",
   "setup/cluster-dns/corefile",
-  "store/{log-budget,memory-budget}",
+  "store/{backlog,log-budget,memory-budget,postponed-exports}",
   "support/selection",
+  "trust/identity",
 ];
 
 export function heavyFiles(): readonly string[] {

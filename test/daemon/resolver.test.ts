@@ -4,6 +4,7 @@ import type { PeerState } from "../../src/model/member.ts";
 import { parseServiceName, type ServiceName } from "../../src/model/names.ts";
 import type { PathEvidence } from "../../src/model/path.ts";
 import { OUTSIDE_ANNOTATION } from "../../src/model/well-known-labels.ts";
+import { RECONNECT_MS } from "../../src/resolve/selection/total-outage.ts";
 import { CART, EAST, makeEndpoint, makeState, NORTH, WEST, wishes } from "../resolve/builders.ts";
 import { EXPIRE_AFTER_MS, Fixture } from "./resolver-fixture.ts";
 
@@ -286,7 +287,7 @@ describe("Resolver", () => {
     await fixture.members("unreachable", fixture.clock.wall());
     assert.equal(fixture.clock.sleeperCount, 1);
     await fixture.members("connected", fixture.clock.wall());
-    await fixture.clock.advance(0);
+    await fixture.clock.advance(RECONNECT_MS);
     assert.equal(fixture.clock.sleeperCount, 0);
     await fixture.members("unreachable", fixture.clock.wall());
     fixture.resolver[Symbol.dispose]();

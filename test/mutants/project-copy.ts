@@ -32,7 +32,9 @@ export class ProjectCopy {
 
   /** @param patterns paths below `test/`, without the suffix */
   findTests(patterns: readonly string[]): readonly string[] {
-    return patterns.flatMap((pattern) => globSync(`test/${pattern}.{test,kubectl}.ts`, { cwd: this.#folder }).sort());
+    return patterns.flatMap((pattern) =>
+      globSync(`test/${pattern}.{test,kubectl}.ts`, { cwd: this.#folder }).sort(),
+    );
   }
 
   /** Runs tests with mutants that do not overlap. @returns the first failure */

@@ -5,7 +5,7 @@ import type { Failure, ProjectCopy, Selection } from "./project-copy.ts";
 
 /** The code that is mutated, with the quick tests that notice most of its mutants. */
 export const NEAREST_TESTS: Readonly<Record<string, readonly string[]>> = {
-  "src/cli/install/*.ts": ["cli/install/*"],
+  "src/cli/install/*.ts": ["cli/install/*", "clients/install/uninstall"],
   "src/gossip/membership/*.ts": [
     "gossip/{membership,relays,connections}/*",
     "gossip/{core,member-policies,replicas}",

@@ -62,6 +62,6 @@ async function findDroppedFields(
   // Imported on demand, because the other groups of checks need no manifests.
   const { readManifests } = await import("../../setup/deploy-files.ts");
   const [current] = readManifests(`crds/${group}_${plural}.yaml`);
-  const [wanted = {}, found = {}] = [current, installed].map((crd) => readVersionSchema(crd, versions[0]!));
+  const [wanted = {}, found = {}] = [current, installed].map((crd) => readVersionSchema(crd, versions[0]));
   return findMissingFields(wanted, found);
 }

@@ -51,7 +51,7 @@ export class Client {
       return queryDns({ server, transport: "tcp", name, type: "A", timeoutMs: DNS_TIMEOUT_MS });
     });
     const { answers } = await Promise.any(queries);
-    return answers.flatMap((answer) => ("address" in answer ? String(answer.address) : []));
+    return answers.flatMap((answer) => ("address" in answer ? answer.address : []));
   }
 
   #answerOf(address: string): Outcome {

@@ -54,7 +54,7 @@ function service(aws: Readonly<Record<string, string>> = {}, spec: object = {}, 
     metadata: { name: "causeway-gossip", annotations },
     spec: { type: "LoadBalancer", ports: [{ port: 7300 }], ...spec },
     status: { loadBalancer: { ingress: [{ hostname }] } },
-  } as Service;
+  };
 }
 
 test("loadBalancerLines says whether the address is public, and when AWS needs a new Service", async () => {

@@ -17,7 +17,11 @@ export async function changeCa(shell: Shell, cluster: TestCluster, commands: str
   const read = () => cluster.kubectl.ok(`get csm ${cluster.id} -o jsonpath={.status.trustBundle}`);
   const before = await read();
   await shell.run(commands, cluster);
-  return waitFor("another CA", () => read().then((bundle) => (bundle.includes(before) ? undefined : bundle)), WAIT);
+  return waitFor(
+    "another CA",
+    () => read().then((bundle) => (bundle.includes(before) ? undefined : bundle)),
+    WAIT,
+  );
 }
 
 export function untilStatus(shell: Shell, cluster: TestCluster, expected: RegExp): Promise<string> {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
+import { dirname } from "node:path";
 import { after, test } from "node:test";
 import { planInstallation } from "../../../src/cli/install/install-plan.ts";
 import {
@@ -11,14 +12,16 @@ import {
 } from "../../../src/model/well-known-labels.ts";
 import { CRD_FILES, NAMESPACE, readManifests } from "../../../src/setup/deploy-files.ts";
 import type { KubeObject } from "../../../src/setup/object-types.ts";
+import { startEmptyApi } from "../../cli/install/empty-api.ts";
 import { causeway } from "../../support/run-command.ts";
-import { startEmptyApi } from "./empty-api.ts";
+import { findKubectl } from "../kubectl.ts";
 
 const CORE = `/api/v1/namespaces/${NAMESPACE}`;
 const parts = new AsyncDisposableStack();
 after(() => parts.disposeAsync());
 const folder = parts.use(mkdtempDisposableSync(`${tmpdir()}/causeway-uninstall-`)).path;
 const { api } = await startEmptyApi("east", folder, parts);
+process.env.PATH = `${dirname(await findKubectl())}:${process.env.PATH}`;
 process.env.KUBECONFIG = `${folder}/east.kubeconfig`;
 
 function byName(objects: readonly KubeObject[]): ReadonlyMap<string, KubeObject> {
