@@ -25,6 +25,13 @@ const CHANGES_AT_REST = 20;
 const MOVED_MS = 4_000;
 const MAX_TIME_RATIO = 1.3;
 
+/** The start times of the lost connections to one service: wall clock, ms. */
+interface Losses {
+  readonly counted: readonly number[];
+  /** Those that an old entry of connection tracking explains. */
+  readonly excused: readonly number[];
+}
+
 /** Times are wall clock, ms. */
 interface Failover {
   readonly startedMs: number;
@@ -33,7 +40,7 @@ interface Failover {
   readonly firstWriteMs: number;
   readonly lastWriteMs: number;
   /** For the first and the last service. */
-  readonly lastLostMs: readonly number[];
+  readonly losses: readonly Losses[];
   /** Those that began between the first write and the last. */
   readonly changes: readonly Change[];
 }
@@ -55,16 +62,18 @@ async function powerOff({ facts, daemon, apiServer }: TestCluster): Promise<Asyn
 
 /**
  * A lost connection leaves an entry in the connection tracking for two minutes, which sends a later one with the same source port
- * to the lost cluster too. No write changes that, so such a connection does not count.
+ * to the lost cluster too. No write changes that, so such a connection is reported separately.
  */
-function findLastLostMs(requests: readonly Request[], lostPorts: Set<string>): number {
-  let lastMs = Number.NaN;
+function findLosses(requests: readonly Request[], lostPorts: Set<string>): Losses {
+  const counted: number[] = [];
+  const excused: number[] = [];
   for (const { atMs, target, pod, sourcePort } of requests.toSorted((a, b) => a.atMs - b.atMs)) {
-    if (pod !== undefined || lostPorts.has(`${target} ${sourcePort}`)) continue;
-    lostPorts.add(`${target} ${sourcePort}`);
-    lastMs = atMs;
+    if (pod !== undefined) continue;
+    const port = `${target} ${sourcePort}`;
+    (lostPorts.has(port) ? excused : counted).push(atMs);
+    lostPorts.add(port);
   }
-  return lastMs;
+  return { counted, excused };
 }
 
 /** Until the clients have moved, it sends no request that would slow the API server. */
@@ -82,8 +91,8 @@ async function measure(
   };
   const moving = Promise.all([start(), waitFor("the clients to move", haveMoved, WAIT)]);
   const changes = await ordinary.changeDuring(moving);
-  const lastLostMs = clients.targets.map((name) =>
-    findLastLostMs(
+  const losses = clients.targets.map((name) =>
+    findLosses(
       clients.since(0).filter(({ target }) => target === name),
       lostPorts,
     ),
@@ -99,7 +108,7 @@ async function measure(
     written: writes.map(({ objectRef }) => objectRef!.name!),
     firstWriteMs,
     lastWriteMs,
-    lastLostMs,
+    losses,
     changes: changes.filter(({ atMs }) => atMs >= firstWriteMs && atMs <= lastWriteMs),
   };
 }
@@ -122,11 +131,14 @@ function printWrites(who: string, { written, firstWriteMs, lastWriteMs }: Failov
   console.log(`  ${who}: ${written.length} writes in ${seconds(lastWriteMs - firstWriteMs)}`);
 }
 
-function printLosses({ firstWriteMs, lastLostMs }: Failover): void {
-  const [first, last] = lastLostMs.map((atMs) => seconds(atMs - firstWriteMs));
+function printLosses({ firstWriteMs, losses }: Failover): void {
+  const [first, last] = losses.map(({ counted }) => seconds((counted.at(-1) ?? Number.NaN) - firstWriteMs));
   console.log(
     `    last lost connection, after the first write: ${first} for the first service, ${last} for the last`,
   );
+  const excused = losses.flatMap((each) => each.excused);
+  const when = excused.length === 0 ? "" : `, the last after ${seconds(Math.max(...excused) - firstWriteMs)}`;
+  console.log(`    also lost, to old entries of connection tracking: ${excused.length}${when}`);
 }
 
 function printDelays(when: string, changes: readonly Change[]): void {
