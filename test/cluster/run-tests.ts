@@ -43,6 +43,7 @@ export async function runTests(
  */
 const PARALLEL_FILES: ReadonlySet<string> = new Set(
   [
+    "pooled-client",
     "path",
     "imports",
     "slices",

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { blocksOf } from "../../clients/documents.ts";
 import { readManual } from "../../clients/install/manual.ts";
 
-const SUFFIXES = { go: "go", js: "ts", python: "py", java: "java" };
+const SUFFIXES = { go: "go", ts: "ts", python: "py", java: "java" };
 
 const withoutIndentation = (text: string): string => text.replaceAll(/^\s+/gm, "");
 

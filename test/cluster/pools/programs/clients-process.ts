@@ -1,11 +1,14 @@
 /** The Node.js clients. ../client-pod.ts describes their input and output. */
 import { existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Client, credentials } from "@grpc/grpc-js";
+import { promisify } from "node:util";
+import { Client, type ClientOptions, credentials, type ServiceError, status } from "@grpc/grpc-js";
 
 const INTERVAL_MS = 500;
 const DEADLINE_MS = 5_000;
 const { HOST, WAIT_FILE = "" } = process.env;
+const address = `${HOST}:9090`;
+const channelCredentials = credentials.createInsecure();
 const hasRecipe = process.env.RECIPE === "true";
 
 /** Returns the cluster that has responded. */
@@ -31,36 +34,54 @@ async function get(url: string): Promise<string> {
   return response.ok ? body : `failed ${response.status}`;
 }
 
-function connect(): Client {
-  const options = { "grpc.keepalive_time_ms": 5000, "grpc.keepalive_timeout_ms": 10000 };
-  return new Client(`${HOST}:9090`, credentials.createInsecure(), {
-    ...(hasRecipe && options),
-    // Without this option, the clients of this process would share a connection.
-    "grpc.use_local_subchannel_pool": 1,
-  });
+/** Without a local pool, all clients of a process share their connection. */
+function connect(options: ClientOptions = {}): Client {
+  return new Client(address, channelCredentials, { ...options, "grpc.use_local_subchannel_pool": 1 });
 }
 
 const encode = (): Buffer => Buffer.alloc(0);
 /** Reads a short google.protobuf.StringValue. */
 const decode = (message: Buffer): string => message.subarray(2).toString();
 
-function call(client: Client): Request {
+function call(): Request {
+  let client = connect();
+  function onError(used: Client, error: ServiceError): void {
+    if (error.code !== status.DEADLINE_EXCEEDED || used !== client) return;
+    client.close();
+    client = connect();
+  }
   return () =>
     new Promise((resolve, reject) => {
+      const used = client;
       const deadline = Date.now() + DEADLINE_MS;
-      client.makeUnaryRequest("/test.Cart/Call", encode, decode, {}, { deadline }, (error, cluster) =>
-        error ? reject(error) : resolve(cluster!),
-      );
+      used.makeUnaryRequest("/test.Cart/Call", encode, decode, {}, { deadline }, (error, cluster) => {
+        if (error === null) return resolve(cluster!);
+        if (hasRecipe) onError(used, error);
+        reject(error);
+      });
     });
+}
+
+async function readWithRecipe(readStream: (client: Client) => Promise<void>): Promise<void> {
+  const client = connect({ "grpc.keepalive_time_ms": 5000, "grpc.keepalive_timeout_ms": 10000 });
+  try {
+    await promisify(client.waitForReady.bind(client))(Date.now() + 4000);
+    await readStream(client);
+  } finally {
+    client.close();
+  }
 }
 
 /** Reports each message of a stream, and opens it again when it ends. */
 async function receive(name: string, path: string): Promise<void> {
-  const client = connect();
+  const defaultClient = connect();
+  const readStream = async (client: Client): Promise<void> => {
+    for await (const cluster of client.makeServerStreamRequest(path, encode, decode, {}))
+      report(name, Date.now(), cluster);
+  };
   for (;;) {
     try {
-      for await (const cluster of client.makeServerStreamRequest(path, encode, decode, {}))
-        report(name, Date.now(), cluster);
+      await (hasRecipe ? readWithRecipe(readStream) : readStream(defaultClient));
     } catch (error) {
       report(name, Date.now(), failure(error));
     }
@@ -70,7 +91,7 @@ async function receive(name: string, path: string): Promise<void> {
 
 const CLIENTS: Readonly<Record<string, (name: string) => unknown>> = {
   fetch: (name) => repeat(name, () => get(`https://${HOST}:8443`)),
-  "grpc-js": (name) => repeat(name, call(connect())),
+  "grpc-js": (name) => repeat(name, call()),
   "grpc-js-stream": (name) => receive(name, "/test.Cart/Stream"),
   "grpc-js-quiet-stream": (name) => receive(name, "/test.Cart/Quiet"),
 };

@@ -90,6 +90,7 @@ def open_pool() -> ConnectionPool:
     pool = ConnectionPool(
         "host=db.shop.svc.clusterset.local target_session_attrs=read-write connect_timeout=4"
         " tcp_user_timeout=10000 keepalives_idle=5 keepalives_interval=1",
+        reconnect_timeout=3,  # keeps the pauses between attempts short
         open=True,
     )
     return pool

@@ -24,7 +24,9 @@ func serve() {
 	grpcServer := grpc.NewServer(append(serverOptions(), grpc.UnknownServiceHandler(respondGRPC))...)
 	certificate := must(tls.LoadX509KeyPair(os.Getenv("CERTIFICATE_FILE"), os.Getenv("KEY_FILE")))
 	secure := &tls.Config{Certificates: []tls.Certificate{certificate}, NextProtos: []string{"h2", "http/1.1"}}
-	go grpcServer.Serve(must(net.Listen("tcp", ":9090")))
+	// With Go's TCP keepalive and gRPC's TCP_USER_TIMEOUT, one lost probe ends a quiet connection. That would hide the harm of a recipe.
+	withoutProbes := net.ListenConfig{KeepAlive: -1}
+	go grpcServer.Serve(must(withoutProbes.Listen(context.Background(), "tcp", ":9090")))
 	go httpServer.Serve(must(tls.Listen("tcp", ":8443", secure)))
 	go httpServer.Serve(must(net.Listen("tcp", ":8080")))
 

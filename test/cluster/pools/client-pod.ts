@@ -1,0 +1,114 @@
+/**
+ * Runs the clients of programs/ in a pod. Each program takes the names of its clients as arguments, and prints what results.ts reads.
+ * `HOST` and `HEADLESS_HOST` name the service, and `RECIPE=true` selects the manual's settings. No client starts while `WAIT_FILE` exists.
+ */
+import { randomBytes } from "node:crypto";
+import { commandsOf } from "../../clients/documents.ts";
+import { isReady } from "../failures/staged/pods.ts";
+import { apply } from "../gitops/cluster-steps.ts";
+import { WAIT } from "../install/user.ts";
+import { east, SHOP, shell } from "../kubelet/shop.ts";
+import { resourcePath, type TestCluster } from "../support/test-cluster.ts";
+import { waitFor } from "../wait.ts";
+import { deploymentOf, programs, TLS } from "./host-pods.ts";
+import { SOURCES } from "./installed-programs.ts";
+import { Results } from "./results.ts";
+import { PAGE, SERVICES } from "./servers.ts";
+
+export const CLIENT_NODE = east.facts.nodes[1]!;
+export const SYSCTLS_PATCH = commandsOf(PAGE, "## Programs that you cannot change");
+
+const COMMANDS = {
+  go: programs.go,
+  node: `${process.execPath} ${SOURCES}/clients-process.ts`,
+  python: `${programs.python} ${SOURCES}/clients.py`,
+  java: `/usr/bin/java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Djavax.net.ssl.trustStore=${TLS.javaStore} -cp ${programs.javaClasses} Clients`,
+};
+
+/** The kind of each client, and the program that has it. */
+const CLIENTS = {
+  "new-connections": ["no pool", "go"],
+  busy: ["no pool", "go"],
+  "go-http1": ["requests", "go"],
+  "go-http1-no-deadline": ["no deadline", "go"],
+  "go-http2": ["requests", "go"],
+  "grpc-go": ["requests", "go"],
+  "grpc-go-xds": ["requests", "go"],
+  fetch: ["requests", "node"],
+  "grpc-js": ["requests", "node"],
+  requests: ["requests", "python"],
+  grpcio: ["requests", "python"],
+  java: ["requests", "java"],
+  "grpc-go-stream": ["stream", "go"],
+  "grpc-go-xds-stream": ["stream", "go"],
+  "grpc-js-stream": ["stream", "node"],
+  "grpcio-stream": ["stream", "python"],
+  "grpc-go-quiet-stream": ["quiet stream", "go"],
+  "grpc-js-quiet-stream": ["quiet stream", "node"],
+  "grpcio-quiet-stream": ["quiet stream", "python"],
+  "go-http1-headless": ["headless", "go"],
+  "grpc-go-headless": ["headless", "go"],
+  psycopg: ["database", "python"],
+} as const satisfies Record<string, readonly [string, keyof typeof COMMANDS]>;
+export type Client = keyof typeof CLIENTS;
+type Kind = (typeof CLIENTS)[Client][0];
+
+export function clientsOf(...kinds: readonly Kind[]): readonly Client[] {
+  return (Object.keys(CLIENTS) as Client[]).filter((client) => kinds.includes(CLIENTS[client][0]));
+}
+
+/** With `sysctls`, clients and servers have their defaults. With `client recipe`, only the servers have. */
+export type Settings = "defaults" | "recipe" | "client recipe" | "sysctls";
+
+let xdsBootstrap: Promise<string> | undefined;
+
+/** Each scene has new pods, so it inherits no connection, and no entry of connection tracking. */
+export class ClientPod implements AsyncDisposable {
+  readonly settings: Settings;
+  readonly clients: readonly Client[];
+  readonly results: Results;
+  readonly #deployment: string;
+
+  private constructor(settings: Settings, clients: readonly Client[], deployment: string, pod: string) {
+    this.settings = settings;
+    this.clients = clients;
+    this.results = new Results(east, SHOP, pod);
+    this.#deployment = deployment;
+  }
+
+  static async start(settings: Settings, clients: readonly Client[], waitFile = "/none"): Promise<ClientPod> {
+    const name = `checkout-${randomBytes(4).toString("hex")}`;
+    const service = settings === "recipe" ? SERVICES.recipe : SERVICES.defaults;
+    xdsBootstrap ??= shell.run("causeway xds-bootstrap", east);
+    const variables = {
+      HOST: `${service}.${SHOP}.svc.clusterset.local`,
+      HEADLESS_HOST: `${service}-headless.${SHOP}.svc.clusterset.local`,
+      RECIPE: String(settings === "recipe" || settings === "client recipe"),
+      WAIT_FILE: waitFile,
+      GRPC_XDS_BOOTSTRAP_CONFIG: await xdsBootstrap,
+      SSL_CERT_FILE: TLS.certificate,
+      NODE_EXTRA_CA_CERTS: TLS.certificate,
+      PGUSER: "postgres",
+    };
+    const commands = Array.from(
+      Map.groupBy(clients, (client) => CLIENTS[client][1]),
+      ([program, names]) => `${COMMANDS[program]} ${names.join(" ")} &`,
+    );
+    const script = [...commands, "wait"].join("\n");
+    const podSpec = { nodeName: CLIENT_NODE.name, terminationGracePeriodSeconds: 0 };
+    await apply(east, [deploymentOf({ name, replicas: 0, script, variables, podSpec })]);
+    if (settings === "sysctls") await shell.run(SYSCTLS_PATCH.replace("checkout", name), east);
+    await east.api.merge(resourcePath("deployments", SHOP, name), { spec: { replicas: 1 } });
+    const pod = await waitFor(name, async () => (await east.pods(SHOP, `app=${name}`)).find(isReady), WAIT);
+    return new ClientPod(settings, clients, name, pod.metadata.name);
+  }
+
+  async untilAnsweredBy({ id }: TestCluster): Promise<void> {
+    for (const client of this.clients) await this.results.untilOutcome(client, id);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.results[Symbol.dispose]();
+    await east.api.delete(resourcePath("deployments", SHOP, this.#deployment));
+  }
+}
