@@ -24,6 +24,7 @@ jobs:
           - test:cluster -- --bare test/cluster/autoscaler/autoscaler.bare.ts
           # The speed of a shared runner varies too much for the time limits.
           - test:cluster -- --failures --untimed
+          - test:cluster -- --bare --nodes real --untimed test/cluster/pools/pools.bare.ts
           - test:cluster -- --situations
           - test:cluster -- --clusters 3 test/cluster/failures/freeze.cluster.ts
           - test:cluster -- --sites test/cluster/networks/mistakes.bare.ts
