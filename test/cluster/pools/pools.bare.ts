@@ -41,12 +41,13 @@ const CART_CLIENTS: readonly Client[] = ["new-connections", ...POOLS, ...clients
 const WITH_RECIPE: readonly Client[] = [...CART_CLIENTS, "psycopg"];
 const ALL = [...WITH_RECIPE, ...clientsOf("no deadline")];
 
-/** The failures of a client, without the ends of streams that have reached the connection age. */
+/** The failures of a client, without one end of a stream for each connection age. */
 function lossesOf({ results, settings }: ClientPod, client: Client, sinceMs: number): readonly Result[] {
   if (settings !== "recipe" || !isStream(client)) return results.failures(client, sinceMs);
-  const ends = results.failures(client);
-  const openedMs = (at: number): number => (ends[at - 1] ?? results.of(client)[0]!).endMs;
-  return ends.filter(({ endMs }, at) => endMs >= sinceMs && endMs - openedMs(at) < AGED_MS.earliest);
+  const openedMs = results.of(client)[0]!.endMs;
+  return results
+    .failures(client)
+    .filter(({ endMs }, at) => endMs >= sinceMs && endMs - openedMs < (at + 1) * AGED_MS.earliest);
 }
 
 /** Rules for an outage of two whole seconds. The kernel ends it, so a busy machine does not make it longer. */
