@@ -70,5 +70,6 @@ test("with the recipes, a pooled gRPC client leaves a silent pod, and follows th
   }
   const sinceMs = Date.now();
   await recipe.untilOutcome(CLIENT, other.id);
-  assert.deepEqual(recipe.failures(CLIENT, sinceMs), []);
+  const lost = recipe.failures(CLIENT).filter(({ startMs }) => startMs >= sinceMs);
+  assert.deepEqual(lost, []);
 });
