@@ -18,13 +18,13 @@ jobs:
           - test:cluster -- --bare --nodes real test/cluster/kubelet/*.bare.ts
           # These include the tests with cert-manager and Cluster API, which are built from their Go modules.
           - test:cluster -- --bare --nodes real test/cluster/install/*.bare.ts
+          - test:cluster -- --bare --nodes real test/cluster/pools/pools.bare.ts
           # These include the tests with Karmada, Fleet and Flux, which are built from their Go modules.
           - test:cluster -- --bare test/cluster/{failures,gitops,truth,with}/*.bare.ts
           - test:cluster -- --bare --clusters 3 test/cluster/{operate,recipes}/*.bare.ts
           - test:cluster -- --bare test/cluster/autoscaler/autoscaler.bare.ts
           # The speed of a shared runner varies too much for the time limits.
           - test:cluster -- --failures --untimed
-          - test:cluster -- --bare --nodes real --untimed test/cluster/pools/pools.bare.ts
           - test:cluster -- --situations
           - test:cluster -- --clusters 3 test/cluster/failures/freeze.cluster.ts
           - test:cluster -- --sites test/cluster/networks/mistakes.bare.ts

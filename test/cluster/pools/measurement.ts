@@ -1,12 +1,9 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { seconds } from "../failures/staged/results.ts";
-import { UNTIMED_VARIABLE } from "../options.ts";
 import type { TestCluster } from "../support/test-cluster.ts";
 import { type Client, ClientPod, type Settings } from "./client-pod.ts";
 import { STEADY_MS } from "./results.ts";
-
-const isTimed = process.env[UNTIMED_VARIABLE] === undefined;
 
 /** Pods with different settings whose clients go through a scene together. */
 export class Measurement implements AsyncDisposable {
@@ -46,7 +43,7 @@ export class Measurement implements AsyncDisposable {
     });
   }
 
-  /** Asserts that clients have moved within the limit, or with `--untimed`, at all. */
+  /** Asserts that clients have moved within the limit. */
   assertMoved(
     settings: Settings,
     clients: readonly Client[],
@@ -56,7 +53,7 @@ export class Measurement implements AsyncDisposable {
   ): void {
     const late = clients.filter((client) => {
       const afterMs = this.pod(settings).results.movedAfterMs(client, to, sinceMs);
-      return afterMs === undefined || (isTimed && afterMs > limitMs);
+      return afterMs === undefined || afterMs > limitMs;
     });
     assert.deepEqual(
       late,

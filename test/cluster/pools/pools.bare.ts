@@ -34,10 +34,16 @@ const LONG_LOSS_MS = 17 * MINUTE_MS;
 /** An entry of connection tracking for an unanswered handshake lasts two minutes. */
 const BUSY_MS = 150_000;
 
-const REQUESTS = clientsOf("requests");
 /** The clients of a ClusterSet IP, and those of xDS. */
 const POOLS = clientsOf("requests", "stream");
-const CART_CLIENTS: readonly Client[] = ["new-connections", ...POOLS, ...clientsOf("headless")];
+const POOLS_AND_HEADLESS = [...POOLS, ...clientsOf("headless")];
+const CART_CLIENTS: readonly Client[] = ["new-connections", ...POOLS_AND_HEADLESS];
+/** The page does not promise that the sysctls help the streams of grpc-js and grpcio. */
+const HELPED_BY_SYSCTLS: readonly Client[] = [
+  ...clientsOf("requests", "no deadline", "database"),
+  "grpc-go-stream",
+  "grpc-go-xds-stream",
+];
 const WITH_RECIPE: readonly Client[] = [...CART_CLIENTS, "psycopg"];
 const ALL = [...WITH_RECIPE, ...clientsOf("no deadline")];
 
@@ -58,25 +64,26 @@ function outageRules(startMs: number): readonly string[] {
   );
 }
 
-/** Asserts that no client loses more with the recipe or the sysctls than with its defaults. */
+/** Asserts that no client loses anything with the recipe or the sysctls. */
 function assertHarmless(title: string, clients: Measurement, sinceMs: number): void {
   clients.print(`${title}: failures`, (pod, client) => lossesOf(pod, client, sinceMs).length);
   for (const pod of [clients.pod("recipe"), clients.pod("sysctls")]) {
     for (const client of pod.clients) {
       const losses = lossesOf(pod, client, sinceMs);
-      const allowed = lossesOf(clients.pod("defaults"), client, sinceMs).length;
-      assert.ok(losses.length <= allowed, `${pod.settings}, ${client}: ${JSON.stringify(losses)}`);
+      assert.deepEqual(losses, [], `${pod.settings}, ${client}: ${JSON.stringify(losses)}`);
     }
   }
 }
 
-/** Asserts that the default pools have lost no request, and that each stream has reconnected once. */
+/** Asserts that no pool has lost a request, and that each stream without a connection age has reconnected once. */
 function assertRestartWasGraceful(clients: Measurement, sinceMs: number): void {
   const { results } = clients.pod("defaults");
   for (const client of POOLS) {
     const failures = results.failures(client, sinceMs);
     assert.equal(failures.length, isStream(client) ? 1 : 0, `${client}: ${failures[0]?.outcome}`);
   }
+  for (const client of clientsOf("requests"))
+    assert.deepEqual(clients.pod("recipe").results.failures(client, sinceMs), [], client);
 }
 
 /** The time that the connection age allows: it counts from when new connections have moved. */
@@ -85,8 +92,8 @@ function ageLimitMs(clients: Measurement, to: TestCluster, sinceMs: number): num
 }
 
 function assertBackFromPowerLoss(clients: Measurement, sinceMs: number): void {
-  clients.assertMoved("recipe", [...POOLS, "psycopg"], east, sinceMs, POWER_LOSS_LIMIT_MS);
-  clients.assertMoved("sysctls", REQUESTS, east, sinceMs, MINUTE_MS);
+  clients.assertMoved("recipe", [...POOLS_AND_HEADLESS, "psycopg"], east, sinceMs, POWER_LOSS_LIMIT_MS);
+  clients.assertMoved("sysctls", HELPED_BY_SYSCTLS, east, sinceMs, POWER_LOSS_LIMIT_MS);
 }
 
 /** Prints the connections that old entries of connection tracking have sent to west after the failover. */
@@ -139,7 +146,7 @@ describe("clients that keep their connections", ON_REAL_NODES, () => {
     await raiseTerm(west);
   });
 
-  test("in network outages of 2 s, no recipe loses more than the defaults", async () => {
+  test("in network outages of 2 s, no recipe loses a request", async () => {
     const names = [...POOLS, ...clientsOf("quiet stream", "headless", "database")];
     await using clients = await Measurement.start({ defaults: names, recipe: names, sysctls: names });
     await clients.untilAnsweredBy(west);
@@ -162,7 +169,7 @@ describe("clients that keep their connections", ON_REAL_NODES, () => {
     const sinceMs = Date.now();
     using _broken = breakServers(west);
     await clients.observeMove("Unready pods", east, sinceMs, MINUTE_MS);
-    clients.assertMoved("recipe", POOLS, east, sinceMs, ageLimitMs(clients, east, sinceMs));
+    clients.assertMoved("recipe", POOLS_AND_HEADLESS, east, sinceMs, ageLimitMs(clients, east, sinceMs));
   });
 
   test("pools follow a failback with a connection age, or after a restart of the standby", async () => {
@@ -174,7 +181,7 @@ describe("clients that keep their connections", ON_REAL_NODES, () => {
     const sinceMs = Date.now();
     outage.dispose();
     await clients.observeMove("Failback", west, sinceMs, MINUTE_MS);
-    clients.assertMoved("recipe", POOLS, west, sinceMs, ageLimitMs(clients, west, sinceMs));
+    clients.assertMoved("recipe", POOLS_AND_HEADLESS, west, sinceMs, ageLimitMs(clients, west, sinceMs));
     for (const client of POOLS)
       assert.deepEqual(lossesOf(clients.pod("recipe"), client, sinceMs), [], client);
 
@@ -312,7 +319,7 @@ describe("clients that keep their connections", ON_REAL_NODES, () => {
       await observeQuietStreams();
     } finally {
       await defaults.observeMove("Power loss 5", east, sinceMs, LONG_LOSS_MS);
+      assertBackFromPowerLoss(clients, sinceMs);
     }
-    assertBackFromPowerLoss(clients, sinceMs);
   });
 });

@@ -67,6 +67,7 @@ test("with the recipes, a pooled gRPC client leaves a silent pod, and follows th
     await using _silence = await silence(scene, server);
     await recipe.untilOutcome(CLIENT, own.id);
     await defaults.untilOutcome(CLIENT, "failed");
+    assert.ok(defaults.of(CLIENT).every(({ outcome }) => outcome !== own.id));
   }
   const sinceMs = Date.now();
   await recipe.untilOutcome(CLIENT, other.id);

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"sync"
 	"syscall"
 	"time"
 
@@ -36,8 +37,10 @@ func serve() {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	context.AfterFunc(ctx, grpcServer.Stop) // ends the streams
-	httpServer.Shutdown(ctx)
-	grpcServer.GracefulStop()
+	var servers sync.WaitGroup
+	servers.Go(func() { httpServer.Shutdown(ctx) })
+	servers.Go(grpcServer.GracefulStop)
+	servers.Wait()
 }
 
 func newHTTPServer(handler http.Handler) *http.Server {
