@@ -2,11 +2,9 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import type { DataPlane } from "../../../src/model/data-plane.ts";
-import { checkLaws } from "./laws/laws.ts";
 import { playFailover, playWrites, WORLDS, type WorldName } from "./play.ts";
 
 const SEEDS = 8;
-const LAW_SEEDS = [50, 64, 95, 111];
 /** Seeds that have found a fault. */
 const REGRESSIONS = {
   9: "an IP family is removed while the derived Service has a selector",
@@ -93,31 +91,11 @@ test("probes move traffic from programs that hang, also beside other failures an
   for (let seed = SEEDS; seed < 2 * SEEDS; seed += 1) await playFailover(seed, "probes");
 });
 
-test("a forecast ends the hold of a cluster that fails again under Freeze", () =>
-  playFailover(7_000_125, "laws"));
-
-test("a drain does not hide the hold of an outage during a pause", () => playFailover(7_000_388, "laws"));
-
-test("a restart does not count the pods that a cluster got while its path was broken", () =>
-  playFailover(8_000_133, "laws"));
-
-test("a forecast keeps the failures that the health check has found in a lost cluster", () =>
-  playFailover(8_000_300, "laws"));
-
-test("a restart does not turn a broken path into an outage for outside clients", () =>
-  playFailover(9_000_346, "laws"));
-
 test("Freeze survives a restart at which gossip has returned, but not the path", () =>
   playFailover(22, "isolation"));
 
 test("a restarted daemon does not declare a peer unreachable while their session opens", () =>
   playFailover(39, "isolation"));
-
-test("each law applies to some of the histories", async () => {
-  const laws = new Set<string>();
-  for (const seed of LAW_SEEDS) for (const law of (await checkLaws(seed)).keys()) laws.add(law);
-  assert.equal(laws.size, 7);
-});
 
 test("sim:failover prints its usage for --help, and after the error for an unknown option", () => {
   const run = (option: string) =>
