@@ -18,7 +18,7 @@ const MAX_LAG_MS = 30_000;
 /** A failed handshake is reported only for this time. Peers retry sooner, so a lasting problem stays visible. */
 const HANDSHAKE_REPEAT_MS = 60_000;
 const SEEMS_REFUSED =
-  "Its daemon closes the connection right after the TLS handshake, probably because this cluster's CA is not trusted there: its status has the reason. If the CA was renewed, run causeway join; if it has changed, add --replace";
+  "Its daemon closes the connection right after the TLS handshake, probably because this cluster's CA is not trusted there: its status has the reason. If the CA was renewed, run causeway join --contexts HERE,PEER; if it has changed, add --replace";
 
 export function memberProblems(
   member: MemberView,

@@ -30,7 +30,7 @@ export function primarySteps(
     standbys.length === 0
       ? { advice: `${stays}, and no standby is ready` }
       : {
-          advice: `${stays}. To fail over, first ${stopWritesText(cluster)}, because its pods may still run. Then make ${copy} writable, and run`,
+          advice: `${stays}. To fail over, first ${stopWritesText(cluster)}, because its pods may still run. If you cannot reach them, power their machines off, and keep that copy read-only when it returns. Then make ${copy} writable, and run`,
           command: { words: ["promote", service, "--to", to], cluster: to },
         };
   if (loss === undefined) return [failover];

@@ -258,7 +258,7 @@ spec:
           labels: { severity: warning }
           annotations:
             summary: This cluster's CA {{ if gt $value 0.0 }}expires in {{ $value | humanizeDuration }}{{ else }}has expired{{ end }}
-            description: Other clusters refuse the certificates of an expired CA. Each of them must accept the new CA by `kubectl causeway join`, also if it keeps its key.
+            description: Other clusters refuse the certificates of an expired CA. Each of them must accept the new CA by `kubectl causeway join --contexts HERE,PEER`, also if it keeps its key.
             runbook_url: deploy/runbooks/certificates/CausewayCaExpires.md
         - alert: CausewayTrustBundleExpires
           expr: max by (cluster) (causeway_problems{code="TrustBundleExpires"}) > 0
@@ -266,7 +266,7 @@ spec:
           labels: { severity: warning }
           annotations:
             summary: "Members whose trusted CA expires soon, or has expired: {{ $value }}"
-            description: After the expiry, this cluster refuses them. `kubectl causeway status` names them. Once they have renewed their CAs, run `kubectl causeway join` again.
+            description: After the expiry, this cluster refuses them. `kubectl causeway status` names them. Once they have renewed their CAs, run `kubectl causeway join --contexts HERE,PEER` again.
             runbook_url: deploy/runbooks/certificates/CausewayTrustBundleExpires.md
         - alert: CausewayProblem
           expr: max without (state) (causeway:state:sustained{state="critical"})

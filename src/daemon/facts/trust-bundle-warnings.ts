@@ -20,7 +20,7 @@ export function findTrustBundleWarnings(
     if (former.has(cluster) || !certificates.every((each) => isExpiring(each, nowMs))) return [];
     const endMs = Math.max(...certificates.map(({ validToDate }) => validToDate.getTime()));
     const expiry = `${endMs < nowMs ? "expired" : "expires"} ${showTime(endMs)}`;
-    const message = `The CA in spec.trustBundle of its ClusterSetMember ${expiry}; from then on, ${cluster} is refused. Once ${cluster} has renewed or replaced its CA, run causeway join again`;
+    const message = `The CA in spec.trustBundle of its ClusterSetMember ${expiry}; from then on, ${cluster} is refused. Once ${cluster} has renewed or replaced its CA, run causeway join --contexts HERE,PEER again`;
     return { reason: "TrustBundleExpires", object: cluster, message };
   });
 }

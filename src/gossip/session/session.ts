@@ -361,7 +361,7 @@ export class Session {
   #endForCertificate({ reason, message }: RefusedSigner): void {
     const remedy =
       reason === "UntrustedAuthority"
-        ? `If the CA of ${this.cluster} has changed, run causeway join --replace`
+        ? `If the CA of ${this.cluster} has changed, run causeway join --replace --contexts HERE,PEER`
         : `Renew the certificate of ${this.cluster}`;
     this.end("certificate", `${message}. ${remedy}`);
   }
