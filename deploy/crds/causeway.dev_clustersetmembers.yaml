@@ -710,7 +710,7 @@ spec:
                             type: string
                             maxLength: 127
                           cause:
-                            description: "`minReady`, `nodes`, `nodesMinReady`, `probes`, `silence` of the daemon, `cutOff` with all other members, or an outage for clients `outside`. Absent if all pods have failed."
+                            description: "`minReady`, `nodes`, `nodesMinReady`, `probes`, `silence` of the daemon, `cutOff` with all other members, `held` or `heldOutside` for a hold under `Freeze`, or an outage for clients `outside`. Absent if all pods have failed."
                             type: string
                             maxLength: 32
                           count:

@@ -12,6 +12,7 @@ import { Rollouts } from "../resolve/table/rollouts.ts";
 import { Table } from "../resolve/table/table.ts";
 import type { Clock } from "../runtime/clock.ts";
 import { SteadyClock } from "../runtime/steady-clock.ts";
+import { HeldClusters } from "./held-clusters.ts";
 
 /** A hold that ends within this time would be over before it is stored and read again. */
 const SHORT_HOLD_MS = 10_000;
@@ -25,6 +26,7 @@ export class History {
   table = Table.empty;
   readonly sizes = new SizeHistory();
   readonly #podFailures = new PodFailures();
+  readonly #held = new HeldClusters();
   readonly #rollouts = new Rollouts();
   readonly #clusters: ClusterTracker;
   readonly #clock: Clock;
@@ -41,7 +43,7 @@ export class History {
     service: ServiceName,
     self: ClusterId,
     isPaused: boolean,
-  ): Pick<FailoverInput, "flapsOf" | "sizes" | "outsideSizes" | "haveOwnPodsFailed"> {
+  ): Pick<FailoverInput, "flapsOf" | "isHeld" | "sizes" | "outsideSizes" | "haveOwnPodsFailed"> {
     const [last, nowMs, time] = [this.table.get(service), this.#clock.wall(), this.#steadyClock.read()];
     return {
       flapsOf: (cluster, sinceMs, isOutside) => {
@@ -62,6 +64,7 @@ export class History {
             : each,
         );
       },
+      isHeld: (cluster, isOutside) => this.#held.has(service, cluster, isOutside),
       sizes: this.sizes.inputOf(service, "import", last, time),
       outsideSizes: this.sizes.inputOf(service, "outside", last, time),
       haveOwnPodsFailed: this.#podFailures.isFailing(service, self, isPaused),
@@ -92,6 +95,7 @@ export class History {
   ): { readonly imported: ImportedService | undefined; readonly nextChangeMs: number | undefined } {
     const nowMs = this.#clock.now();
     this.sizes.recordImport(service, resolved);
+    this.#held.record(service, resolved, this.#clock.wall());
     const rolloutEndMs = this.#rollouts.update(service, this.table.get(service), resolved, nowMs);
     if (resolved === undefined) return { imported: undefined, nextChangeMs: undefined };
     const times = rolloutEndMs === undefined ? [] : [rolloutEndMs];
@@ -113,9 +117,10 @@ export class History {
       const delay = this.table.get(each.service!)?.failover?.rules.recoveryDelay;
       return delay && (each.isFailing || nowMs < recoveryEndMs(each, delay) + FLAP_WINDOW_MS);
     });
+    const held = this.#held.list().filter(({ service }) => this.table.get(service!) !== undefined);
     const silences = ofClusters.filter(({ cause, isFailing }) => cause === "silence" && !isFailing);
     return {
-      failures: [...ofClusters, ...listHeldFor(silences, this.table, nowMs), ...ofPods],
+      failures: [...ofClusters, ...held, ...listHeldFor(silences, this.table, nowMs), ...ofPods],
       sizes: this.sizes.list(this.table, this.#steadyClock.read()),
     };
   }
@@ -124,7 +129,9 @@ export class History {
   adopt(cluster: ClusterId, { failures, sizes }: Recovery): readonly StoredFailure[] {
     this.sizes.adopt(cluster, sizes);
     const adopted = failures.filter((each) =>
-      each.service ? this.#podFailures.adopt(each.service, each) : this.#clusters.flaps.adopt(each),
+      each.service
+        ? this.#held.adopt(each.service, each) || this.#podFailures.adopt(each.service, each)
+        : this.#clusters.flaps.adopt(each),
     );
     this.#clusters.totalOutages.restore(cluster);
     return adopted;

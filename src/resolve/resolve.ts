@@ -46,6 +46,8 @@ export interface FailoverInput {
    * @param isOutside whether to count only the failures that clients outside the clusters have noticed
    */
   readonly flapsOf: (cluster: ClusterId, sinceMs: number, isOutside: boolean) => readonly Flaps[];
+  /** Whether a hold has kept all traffic from a cluster, which has not been in normal use since. `Freeze` does not cover it. */
+  readonly isHeld?: (cluster: ClusterId, isOutside: boolean) => boolean;
   /** If absent, all pods that are present are expected to work. */
   readonly sizes?: SizeInput | undefined;
   /** The same for clients outside the clusters. */
@@ -219,18 +221,21 @@ function eligibilityRulesOf(
   const { self, nowMs, expireAfterMs, isolatedMsSince, failover, isOutside = false } = input;
   // A time in the future comes from a wrong clock, and must not switch the hold off.
   const policySinceMs = createdAtMs > nowMs ? 0 : createdAtMs;
-  const freezes = rules.onIsolation === "freeze";
+  const hasFreeze = rules.onIsolation === "freeze";
+  const freezes = (cluster: ClusterId) => hasFreeze && !failover?.isHeld?.(cluster, isOutside);
   // A frozen cluster has kept its traffic, so a hold at the end of the outage would move it.
-  const causesHold = ({ isOfTotalOutage }: Flaps) => !(freezes && isOfTotalOutage);
+  const causesHold = (cluster: ClusterId, { isOfTotalOutage }: Flaps) =>
+    !(isOfTotalOutage && freezes(cluster));
   return {
     self: self.cluster,
     nowMs,
     expireAfterMs,
     isolatedMsSince,
     recoveryDelay: rules.recoveryDelay,
-    flapsOf: (cluster) => failover?.flapsOf(cluster, policySinceMs, isOutside).filter(causesHold) ?? [],
+    flapsOf: (cluster) =>
+      failover?.flapsOf(cluster, policySinceMs, isOutside).filter((each) => causesHold(cluster, each)) ?? [],
     freezes,
-    ...(freezes && failover && { cutOff: failover.totalOutage.cutOff }),
+    ...(hasFreeze && failover && { cutOff: new Set(failover.totalOutage.cutOff.values().filter(freezes)) }),
   };
 }
 

@@ -16,8 +16,8 @@ export interface EligibilityRules {
   readonly recoveryDelay: RecoveryDelay;
   readonly flapsOf: (cluster: ClusterId) => readonly Flaps[];
   readonly health?: ServiceHealth;
-  /** Whether the policy has `onIsolation: Freeze`. */
-  readonly freezes?: boolean;
+  /** Whether the policy has `onIsolation: Freeze`, and no hold keeps the traffic from the cluster. */
+  readonly freezes?: (cluster: ClusterId) => boolean;
   /** The clusters that a total outage has cut off. Present only with `onIsolation: Freeze`, which leaves their traffic unchanged. */
   readonly cutOff?: ReadonlySet<ClusterId>;
 }
@@ -43,7 +43,8 @@ function checkReachability(facts: ClusterFacts, rules: EligibilityRules): Eligib
   const { probeResult: probed, isResponsive } = rules.health ?? {};
   const pathEvidence = isResponsive ? "responsive" : facts.pathEvidence;
   // If gossip is silent too, it is about to decide whether this cluster is isolated.
-  const isPathBroken = pathEvidence === "unresponsive" || (pathEvidence === "lost" && !rules.freezes);
+  const isPathBroken =
+    pathEvidence === "unresponsive" || (pathEvidence === "lost" && !rules.freezes?.(cluster));
   const restricted = facts.restriction && ({ isRestricted: true } as const);
   if (isSelf || isReachable(effectivePeerState(facts)))
     return probed === "unresponsive" || isPathBroken

@@ -12,7 +12,7 @@ import { EAST, makeFacts, WEST } from "../builders.ts";
 const restriction = { kind: "draining", reason: "", by: "us" } as const;
 const SILENT = { verdict: "unreachable", sinceMs: 1 } as const;
 const EXPIRING = { expireAfterMs: 99_999 };
-const FROZEN = { freezes: true, cutOff: new Set([WEST]) };
+const FROZEN = { freezes: () => true, cutOff: new Set([WEST]) };
 const flapping = (...flaps: readonly (readonly [number, number])[]) => ({
   flapsOf: () => flaps.map(([count, lastFailureMs]) => ({ count, lastFailureMs })),
 });
@@ -34,7 +34,7 @@ for (const [kind, situation, facts, rules] of [
   ["serving", "it is this cluster", { ...SILENT, cluster: EAST }, {}],
   ["unresponsive", "its path is broken", { pathEvidence: "unresponsive" }, FROZEN],
   ["unresponsive", "its path and gossip are lost", { pathEvidence: "lost" }, {}],
-  ["serving", "Freeze may be about to cover it", { pathEvidence: "lost" }, { freezes: true }],
+  ["serving", "Freeze may be about to cover it", { pathEvidence: "lost" }, { freezes: () => true }],
   [
     "serving",
     "the service responds behind a broken path",

@@ -5,7 +5,7 @@ import { playFailover } from "./play.ts";
 
 const LAW_SEEDS = [50, 64, 95, 111];
 
-test("a forecast ends the hold of a cluster that fails again under Freeze", () =>
+test("a forecast is true for a cluster that fails in its hold under Freeze", () =>
   playFailover(7_000_125, "laws"));
 
 test("a drain does not hide the hold of an outage during a pause", () => playFailover(7_000_388, "laws"));

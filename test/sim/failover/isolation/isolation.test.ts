@@ -80,6 +80,52 @@ test("Freeze leaves a dead cluster, and a suspicion of the last peer sends no tr
   await scene.run(3, assertLocal);
 });
 
+const HOLD = { recoveryDelay: { initialMs: 30_000, maxMs: 30_000 } };
+
+for (const restarts of [false, true]) {
+  const suffix = restarts ? ", across a restart" : "";
+
+  test(`Freeze leaves the traffic on local pods if an isolation begins during a hold${suffix}`, async () => {
+    await using scene = await open({ rules: HOLD });
+    const assertLocal = () => assert.deepEqual(scene.inUse, [OWN], scene.steps.join("\n"));
+    scene.brokenPaths.add(PREFERRED);
+    await scene.run(6);
+    scene.brokenPaths.clear();
+    await scene.run(12, assertLocal);
+    scene.cut();
+    await scene.run(15, assertLocal);
+    if (restarts) await scene.restart();
+    await scene.run(20, assertLocal);
+    scene.heal();
+    await scene.run(29, assertLocal);
+    await scene.run(20);
+    // The hold is over, so Freeze covers the cluster again.
+    await isolate(scene, 10);
+  });
+
+  test(`Freeze gives local pods no traffic in a repeated isolation${suffix}`, async () => {
+    await using scene = await open({ rules: HOLD });
+    await isolate(scene, 10);
+    scene.heal();
+    await scene.run(27, scene.assertFrozen);
+    if (restarts) await scene.restart();
+    await scene.run(1, scene.assertFrozen);
+    await isolate(scene, 10);
+  });
+}
+
+test("Freeze respects the hold of a cluster that was unreachable, without the health check", async () => {
+  await using scene = await open({ rules: HOLD, isChecked: false });
+  const assertLocal = () => assert.deepEqual(scene.inUse, [OWN], scene.steps.join("\n"));
+  const preferred = scene.set.cluster(PREFERRED);
+  preferred.crash(false);
+  await scene.run(15);
+  preferred.start();
+  await scene.run(10, assertLocal);
+  scene.cut();
+  await scene.run(30, assertLocal);
+});
+
 test("PathBroken stays after a restart while Freeze sends all requests over that path", async () => {
   await using scene = await open({ clusterCount: 2 });
   const assertReported = () => {
