@@ -51,9 +51,10 @@ const ALL = [...WITH_RECIPE, ...clientsOf("no deadline")];
 function lossesOf({ results, settings }: ClientPod, client: Client, sinceMs: number): readonly Result[] {
   if (settings !== "recipe" || !isStream(client)) return results.failures(client, sinceMs);
   const openedMs = results.of(client)[0]!.endMs;
-  return results
-    .failures(client)
-    .filter(({ endMs }, at) => endMs >= sinceMs && endMs - openedMs < (at + 1) * AGED_MS.earliest);
+  // Not every library names the cause. With xDS, each pod has its own connection, so two ages can end within seconds.
+  const isAged = ({ outcome, endMs }: Result, at: number): boolean =>
+    outcome.includes("max_age") || endMs - openedMs >= (at + 1) * AGED_MS.earliest;
+  return results.failures(client).filter((end, at) => end.endMs >= sinceMs && !isAged(end, at));
 }
 
 /** Rules for an outage of two whole seconds. The kernel ends it, so a busy machine does not make it longer. */
