@@ -43,6 +43,7 @@ export class Kubectl implements AsyncDisposable {
   readonly #flags: readonly string[];
   /** Set once a login has failed without the terminal. */
   #needsTerminal = false;
+  #rawPrefix: Promise<string> | undefined;
   #server: Promise<string> | undefined;
 
   /** With an empty `context`, kubectl uses the current one. */
@@ -116,12 +117,22 @@ export class Kubectl implements AsyncDisposable {
     return withTerminal(() => work(new AbortController().signal));
   }
 
-  /** `kubectl get --raw` ignores the path in the server's URL. With Rancher, it would then read the management cluster. */
   async getRaw(path: string): Promise<string> {
+    this.#rawPrefix ??= this.#findRawPrefix();
+    return this.run(["get", `--raw=${await this.#rawPrefix}${path}`]);
+  }
+
+  /**
+   * Returns the path in the server's URL if `kubectl get --raw` ignores it, as it does before 1.34
+   * (https://github.com/kubernetes/kubernetes/pull/131165). With Rancher, it would then read the management cluster.
+   */
+  async #findRawPrefix(): Promise<string> {
     const server = await this.server();
     // kubectl also accepts `HOST:PORT`, in which a URL parser would take the port for the path.
     const prefix = server.includes("://") ? (URL.parse(server)?.pathname.replace(/\/$/, "") ?? "") : "";
-    return this.run(["get", `--raw=${prefix}${path}`]);
+    if (prefix === "") return "";
+    const [, minor] = /\bv1\.(\d+)\./.exec(await this.run(["version", "--client"])) ?? [];
+    return Number(minor) < 34 ? prefix : "";
   }
 
   /** The URL of the API server; empty if the kubeconfig has none for this context. */

@@ -50,7 +50,7 @@ test("a CA that was renewed with the same key is reported before and after the p
   await expectCommand(
     `check ${BOTH} --only=peers`,
     1,
-    /TrustBundleExpires.*\n.*\n +repair: .* join --contexts/,
+    /TrustBundleExpires.*\n +Next, join .*\n.*\n +repair: .* join --contexts/,
   );
   assert.match(await west.http("/metrics"), /^causeway_problems\{code="TrustBundleExpires".* 1$/m);
   await trustEarlierCertificate(-1_000);
