@@ -34,7 +34,7 @@ test("a cluster without other members says so, and its exit status is 0", async 
 test("a missing gossip Service is a warning until install creates it again", async () => {
   await east.api.delete(`${CORE}/services/causeway-gossip`);
   await awaitCommand("status", 1, /! GossipServiceMissing/);
-  await expectCommand(CHECK, 1, /! GossipServiceMissing.*\n.*\n +repair: .* install /);
+  await expectCommand(CHECK, 1, /! GossipServiceMissing.*\n +Next, .*\n.*\n +repair: .* install /);
   await ok(INSTALL);
   await awaitCommand("status", 0);
 });
@@ -54,7 +54,11 @@ test("a configuration that waits for a restart is a warning, and the repair surv
   const settings = readFileSync(file, "utf8");
   appendFileSync(file, "zone: changed\n");
   await awaitCommand("status", 1, /! ConfigChanged .*\(zone\)/);
-  await expectCommand(CHECK, 1, /ConfigChanged.*\n.*\n +repair: .* rollout restart deployment\/causeway\n/);
+  await expectCommand(
+    CHECK,
+    1,
+    /ConfigChanged.*\n +Next, .*\n.*\n +repair: .* rollout restart deployment\/causeway\n/,
+  );
   const setFluxLabel = (name: string | null) =>
     east.api.patch(DEPLOYMENT, { metadata: { labels: { "kustomize.toolkit.fluxcd.io/name": name } } });
   await setFluxLabel("causeway");
@@ -72,7 +76,7 @@ test("a lost key of the CA is a warning until the rotation is finished", async (
   await expectCommand(
     CHECK,
     1,
-    /CaKeyLost.*\n.*certificates\/lost-ca.md\n +repair: .* rotate-ca --context east/,
+    /CaKeyLost.*\n +Next, .*\n.*certificates\/lost-ca.md\n +repair: .* rotate-ca --context east/,
   );
   await ok("rotate-ca");
   await expectCommand("rotate-ca --finish --timeout=1s", 1, /has not published/);
@@ -91,6 +95,6 @@ test("an import whose address another controller removes after each write is a w
   await expectCommand(
     CHECK,
     1,
-    /Contested.*\n.*\n +next: .* get serviceimport orders -o yaml --show-managed-fields/,
+    /Contested.*\n +Next, .*\n.*\n +next: .* get serviceimport orders -o yaml --show-managed-fields/,
   );
 });

@@ -125,9 +125,13 @@ function kubeconfigOf({ clusters }: Demo): object {
   return {
     apiVersion: "v1",
     kind: "Config",
-    clusters: gather("clusters"),
+    // The login fails first, so nothing connects to this server.
+    clusters: [...gather("clusters"), { name: "sandbox", cluster: { server: "https://127.0.0.1:0" } }],
     users: [...gather("users"), { name: "logged-out", user: { exec } }],
-    contexts: [...gather("contexts"), { name: "sandbox", context: { cluster: current, user: "logged-out" } }],
+    contexts: [
+      ...gather("contexts"),
+      { name: "sandbox", context: { cluster: "sandbox", user: "logged-out" } },
+    ],
     "current-context": current,
   };
 }
