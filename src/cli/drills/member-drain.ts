@@ -32,7 +32,11 @@ export async function readDrain(kubectl: Kubectl, cluster: string): Promise<Drai
   type Member = KubeObject & { readonly spec?: { readonly drain?: Drain } };
   const member = await kubectl.get<Member>(MEMBERS, cluster);
   if (member !== undefined) return member.spec?.drain;
-  const known = (await kubectl.list(MEMBERS)).map(({ metadata }) => metadata.name);
+  // kubectl also finds nothing if its discovery of the kind fails, so only the list proves that the member is missing.
+  const members = await kubectl.list<Member>(MEMBERS);
+  const listed = members.find(({ metadata }) => metadata.name === cluster);
+  if (listed !== undefined) return listed.spec?.drain;
+  const known = members.map(({ metadata }) => metadata.name);
   throw new DaemonError("API_REFUSED", unknownNameText("cluster", cluster, known));
 }
 
