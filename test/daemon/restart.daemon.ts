@@ -235,6 +235,11 @@ describe("a daemon", () => {
   });
 
   test("writes nothing and reports the reason when its id is another cluster's", async () => {
+    // On a busy machine, the restart in the previous test takes so long that east counts as unreachable.
+    await eventually("north uses the pods of east again", async () => {
+      const isConnected = (await verdictOf(north, "east")) === "connected";
+      return isConnected && (await answersOf(north))[2]?.split(" ").length === 4;
+    });
     const before = await answersOf(north);
     const settings = readFileSync(north.configFile, "utf8");
     const asWest = settings
