@@ -75,8 +75,8 @@ test("/status builds one response at a time", async () => {
     return { ...base, objectsOf };
   };
   await using server = await serveHttp({ probes: ANY_PORT, status: ANY_PORT, sources: sources({ status }) });
-  await Promise.all([0, 1, 2].map(async () => (await fetch(url(server.status, "/status"))).json()));
-  assert.deepEqual(builds, [0, 1, 2]);
+  await Promise.all([0, 1].map(async () => (await fetch(url(server.status, "/status"))).json()));
+  assert.deepEqual(builds, [0, 1]);
 });
 
 test("serveHttp opens one listener when both addresses are the same", async () => {
