@@ -91,12 +91,13 @@ for (const release of RELEASES_WITH_RETURNS)
         metadata: CART,
         spec: { targetRef: { name: "cart" }, hold: { returnSeconds: 36_000 } },
       };
-      east.api.storage.create("failoverpolicies.causeway.dev", policy);
       for (const cluster of [east, west]) scale(cluster, 6);
       await eventually("the daemon knows all pods", async () => {
         const cart = (await status(east)).imports.find(({ service }) => service === "shop/cart");
         return cart?.clusters.filter((each) => each.ready === 6).length === 2;
       });
+      // The policy comes last, because pods that are added under a policy are expected only after a minute.
+      east.api.storage.create("failoverpolicies.causeway.dev", policy);
       await expectInUse(east, "cart", "6 + 0");
       scale(east, 0);
       await expectInUse(east, "cart", "0 + 6");
