@@ -66,14 +66,17 @@ let xdsBootstrap: Promise<string> | undefined;
 export class ClientPod implements AsyncDisposable {
   readonly settings: Settings;
   readonly clients: readonly Client[];
-  readonly results: Results;
+  /** Those of the current pod. */
+  results: Results;
   readonly #deployment: string;
+  #pod: string;
 
   private constructor(settings: Settings, clients: readonly Client[], deployment: string, pod: string) {
     this.settings = settings;
     this.clients = clients;
     this.results = new Results(east, SHOP, pod);
     this.#deployment = deployment;
+    this.#pod = pod;
   }
 
   static async start(settings: Settings, clients: readonly Client[], waitFile = "/none"): Promise<ClientPod> {
@@ -99,8 +102,14 @@ export class ClientPod implements AsyncDisposable {
     await apply(east, [deploymentOf({ name, replicas: 0, script, variables, podSpec })]);
     if (settings === "sysctls") await shell.run(SYSCTLS_PATCH.replace("checkout", name), east);
     await east.api.merge(resourcePath("deployments", SHOP, name), { spec: { replicas: 1 } });
-    const pod = await waitFor(name, async () => (await east.pods(SHOP, `app=${name}`)).find(isReady), WAIT);
-    return new ClientPod(settings, clients, name, pod.metadata.name);
+    return new ClientPod(settings, clients, name, await untilReadyPod(name));
+  }
+
+  async restart(): Promise<void> {
+    await east.kubectl.ok(`-n ${SHOP} rollout restart deployment ${this.#deployment}`);
+    this.#pod = await untilReadyPod(this.#deployment, this.#pod);
+    this.results[Symbol.dispose]();
+    this.results = new Results(east, SHOP, this.#pod);
   }
 
   async untilAnsweredBy({ id }: TestCluster): Promise<void> {
@@ -111,4 +120,13 @@ export class ClientPod implements AsyncDisposable {
     this.results[Symbol.dispose]();
     await east.api.delete(resourcePath("deployments", SHOP, this.#deployment));
   }
+}
+
+/** @returns the name of a ready pod of the Deployment, other than `former` */
+function untilReadyPod(deployment: string, former?: string): Promise<string> {
+  const find = async (): Promise<string | undefined> => {
+    const pods = await east.pods(SHOP, `app=${deployment}`);
+    return pods.find((pod) => isReady(pod) && pod.metadata.name !== former)?.metadata.name;
+  };
+  return waitFor(deployment, find, WAIT);
 }

@@ -215,6 +215,23 @@ describe("clients that keep their connections", ON_REAL_NODES, () => {
     assertRestartWasGraceful(clients, sinceMs);
   });
 
+  test("after drain --local, pools stay until their clients restart", async () => {
+    await raiseTerm(east);
+    await using clients = await Measurement.start({ defaults: POOLS_AND_HEADLESS });
+    await clients.untilAnsweredBy(west);
+    await using undo = new AsyncDisposableStack();
+    undo.defer(async () => void (await shell.run("causeway undrain west --local --context east")));
+    await shell.run("causeway drain west --local --yes --context east");
+    await sleep(STEADY_MS);
+    const pod = clients.pod("defaults");
+    assert.equal(pod.results.of("grpc-go").at(-1)?.outcome, west.id);
+
+    const sinceMs = Date.now();
+    await pod.restart();
+    await clients.observeMove("Restart of the clients", east, sinceMs, MINUTE_MS);
+    clients.assertMoved("defaults", POOLS_AND_HEADLESS, east, sinceMs, MINUTE_MS);
+  });
+
   test("pools keep writing to an old primary that runs, and only the recipe leaves one that is read-only", async () => {
     await using clients = await Measurement.start({ defaults: ["psycopg"], recipe: ["psycopg"] });
     await clients.untilAnsweredBy(west);
