@@ -5,5 +5,5 @@ import type { ImportFacts } from "./facts.ts";
 export function unwrittenText({ refusal, drainedInUse }: ImportFacts): string | undefined {
   if (drainedInUse === undefined) return refusal;
   const cause = refusal ?? "The daemon waits for a write to the Kubernetes API";
-  return `The drained pods of ${listText(drainedInUse)} still get new connections. ${cause}`;
+  return `The drained pods of ${listText(drainedInUse)} can still get new connections. ${cause}`;
 }

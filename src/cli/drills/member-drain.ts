@@ -98,7 +98,7 @@ function stillInUseText(
   services: readonly string[],
   cause = "The daemon waits for a write to the Kubernetes API",
 ): string {
-  return `is drained, but still gets new connections for ${listText(services, 3)}. ${cause}`;
+  return `is drained, but can still get new connections for ${listText(services, 3)}. ${cause}`;
 }
 
 /** @param outdated the clusters whose version ignores the drain */

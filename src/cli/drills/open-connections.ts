@@ -15,7 +15,7 @@ const RESOLVE_WAIT_MS = 2_000;
 
 /** Names of fields are a public interface. */
 export interface OpenConnections {
-  /** The services whose pods in the drained cluster still get new connections. */
+  /** The services whose pods in the drained cluster can still get new connections. */
   readonly staying: readonly ServiceName[];
   /** Absent if the Deployments could not be read. */
   readonly restarts?: Restarts;

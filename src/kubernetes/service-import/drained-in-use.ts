@@ -11,6 +11,7 @@ import { type DerivedServices, derivedKey } from "./derived-service.ts";
 
 /**
  * Lists the drained clusters that should get no traffic of an import, but that its EndpointSlices or a selector still lead to.
+ * With a selector, one slice lists a pod as ready and another as a last resort, and each kube-proxy may read either.
  * It plans no slices, because each request of `/status` calls it for all imports.
  */
 export function findDrainedInUse(

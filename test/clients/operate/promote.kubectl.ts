@@ -262,14 +262,14 @@ test("drain, status, explain and a first promotion report a refused write that k
     await expectCommand(
       `drain east --force ${CONTEXTS}`,
       1,
-      /! east: east is drained, but still gets new connections for shop\/cart.*not now/,
+      /! east: east is drained, but can still get new connections for shop\/cart.*not now/,
       /✓ west/,
     );
     for (const command of ["status", "explain shop/cart"])
       await expectCommand(
         `${command} --context east`,
         2,
-        /drained pods of east still get new connections.*not now/s,
+        /drained pods of east can still get new connections.*not now/s,
       );
     await kubectl.ok(`--context east patch clustersetmember east --type merge -p {"spec":{"drain":null}}`);
     await expectCommand(

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { DRAIN_ANNOTATION, OWN_ENDPOINTS_LABEL } from "../../../../src/model/well-known-labels.ts";
-import type { Service } from "../../support/objects.ts";
+import type { EndpointSlice, Service } from "../../support/objects.ts";
 import { unplug } from "../../support/packets.ts";
 import { resourcePath } from "../../support/test-cluster.ts";
 import { isOf, Traffic } from "../../support/traffic.ts";
@@ -10,7 +10,7 @@ import { nodeAddress } from "./addresses.ts";
 import { until } from "./pods.ts";
 import { seconds } from "./results.ts";
 import { ACTIVE_PASSIVE } from "./services.ts";
-import { APP, PORT, type Shop } from "./shop.ts";
+import { APP, CLIENT_TIMEOUT_MS, PORT, type Shop } from "./shop.ts";
 import type { Case, Stage } from "./stage.ts";
 
 /** Four times the number of concurrent writes in one namespace. */
@@ -23,7 +23,7 @@ const REST_MS = 2_000;
 export const DEAD_WEBHOOK: Case = {
   name: "a node dies with a webhook for Services",
   async run(stage) {
-    const { set, client, server, undo } = stage;
+    const { client, undo } = stage;
     const shop = await stage.openShop("webhook", { services: [ACTIVE_PASSIVE] });
     const { namespace } = shop;
     const dying = client.facts.nodes[1]!;
@@ -31,11 +31,6 @@ export const DEAD_WEBHOOK: Case = {
       await admitServices(client, namespace, { namespace: dying.namespace, address: nodeAddress(dying) }),
     );
     await exportWaiting(stage, shop);
-    const [first] = WAITING;
-    const ip = (await client.serviceImport(namespace, first!))!.spec.ips![0];
-    const drained = undo.use(
-      new Traffic(client, { waiting: `tcp=${ip}` }, { namespace, pod: shop.clientPod.name }),
-    );
     const usualMs = await timeFailovers(shop);
     undo.use(await unplug([dying]));
     for (const name of WAITING) await setDrain(shop, "client", name, "true");
@@ -45,22 +40,57 @@ export const DEAD_WEBHOOK: Case = {
       2 * usualMs,
       `a failover took ${seconds(besideMs)} s, and usually ${seconds(usualMs)} s`,
     );
-    const drain = await set.command(client, `drain ${client.id} --service ${namespace}/${first} --force`);
-    assert.equal(drain.exitStatus, 1);
-    assert.match(drain.output, /still gets new connections for .* failed calling webhook/);
-    await stage.expectStatus(2, /drained pods of \w+ still get new connections/);
-    assert.ok(drained.stats("waiting", Date.now() - REST_MS, server).worse > 0, "the reports are true");
-    await exemptDaemon(client, namespace);
-    await until(
-      "the drained pods to lose their traffic",
-      () => {
-        const pods = drained.podsSince(Date.now() - REST_MS, "waiting");
-        assert.ok(pods.length > 10 && pods.every((pod) => pod !== undefined && isOf(server, pod)));
-      },
-      120_000,
-    );
+    await expectTrueReports(stage, shop);
   },
 };
+
+/** The commands report the drained pods while kube-proxy can use them, and the manual's exemption ends that. */
+async function expectTrueReports(stage: Stage, shop: Shop): Promise<void> {
+  const { namespace, client, server } = shop;
+  using traffic = await connectToWaiting(shop);
+  const command = `drain ${client.id} --service ${namespace}/${WAITING[0]} --force`;
+  const drain = await stage.set.command(client, command);
+  assert.equal(drain.exitStatus, 1);
+  assert.match(drain.output, /can still get new connections for .* failed calling webhook/);
+  await stage.expectStatus(2, /drained pods of \w+ can still get new connections/);
+  assert.equal(await countWithReadyLocalPods(shop), WAITING.length);
+  // Another slice lists the same pods as a last resort. Which of the two kube-proxy reads is random, so this number can be 0.
+  const reached = WAITING.filter((name) => traffic.stats(name, 0, server).worse > 0);
+  stage.notes.push(`the client reached drained pods of ${reached.length} of ${WAITING.length} services`);
+
+  await exemptDaemon(client, namespace);
+  const hasMoved = async (): Promise<void> => {
+    assert.equal(await countWithReadyLocalPods(shop), 0);
+    const requests = traffic.since(Date.now() - 2 * REST_MS);
+    assert.ok(requests.length > 10 * WAITING.length);
+    assert.ok(requests.every(({ pod }) => pod !== undefined && isOf(server, pod)));
+  };
+  await until("the drained pods to lose their traffic", hasMoved, 120_000);
+  assert.equal((await stage.set.command(client, command)).exitStatus, 0);
+}
+
+async function connectToWaiting({ namespace, client, clientPod }: Shop): Promise<Traffic> {
+  const targets: Record<string, string> = {};
+  for (const name of WAITING)
+    targets[name] = `tcp=${(await client.serviceImport(namespace, name))!.spec.ips![0]}`;
+  return new Traffic(
+    client,
+    targets,
+    { namespace, pod: clientPod.name },
+    { everyMs: 200, timeoutMs: CLIENT_TIMEOUT_MS },
+  );
+}
+
+/** Counts the derived Services for which kube-proxy has a slice with a ready pod of the client's cluster. */
+async function countWithReadyLocalPods({ namespace, client }: Shop): Promise<number> {
+  const slices = await client.api.list<EndpointSlice>(resourcePath("endpointslices", namespace));
+  const services = slices
+    .filter(({ endpoints }) =>
+      endpoints?.some(({ addresses, conditions }) => conditions?.ready && isOf(client, addresses[0]!)),
+    )
+    .map(({ metadata }) => metadata.labels?.["kubernetes.io/service-name"]);
+  return new Set(services.filter((name) => name?.startsWith("derived-"))).size;
+}
 
 /** Exports services that prefer the client's cluster, and waits until their derived Services have selectors. */
 async function exportWaiting({ undo }: Stage, { namespace, client, server }: Shop): Promise<void> {
