@@ -90,7 +90,7 @@ export class DerivedServices {
     const key = derivedKey(service);
     const observed = this.#context.informers.services.get(key);
     const missing = observed && this.families.findMissing(imported, observed);
-    const { waitMs } = this.families;
+    const waitMs = this.families.waitMs(service);
     if (missing !== undefined && waitMs > 0)
       this.#imports.add(service, { priority: "background", afterMs: waitMs });
     const addedFamily = waitMs > 0 ? undefined : missing;

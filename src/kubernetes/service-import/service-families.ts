@@ -1,4 +1,5 @@
 import type { ImportedService } from "../../model/imported-service.ts";
+import type { ServiceName } from "../../model/names.ts";
 import { familyOf } from "../../model/network/address.ts";
 import type { IpFamily } from "../../model/record.ts";
 import type { Clock } from "../../runtime/clock.ts";
@@ -18,7 +19,10 @@ export class ServiceFamilies {
   onDualStack: () => void = () => {};
   readonly #clock: Clock;
   readonly #known = new Set<IpFamily>();
-  #refusedMs = Number.NEGATIVE_INFINITY;
+  /** When the API server last had no address of the second family (monotonic). */
+  #unavailableMs = Number.NEGATIVE_INFINITY;
+  /** When a request of each service was last refused for another reason, such as a webhook of its namespace. */
+  readonly #refusedMs = new Map<ServiceName, number>();
 
   constructor({ informers: { services, serviceCidrs }, clock }: ControllerContext) {
     this.#clock = clock;
@@ -29,12 +33,21 @@ export class ServiceFamilies {
   }
 
   /** Time until a second family may be requested again; 0 if it may be requested now. */
-  get waitMs(): number {
-    return Math.max(0, this.#refusedMs + RETRY_MS - this.#clock.now());
+  waitMs(service: ServiceName): number {
+    const sinceMs = Math.max(this.#unavailableMs, this.#refusedMs.get(service) ?? Number.NEGATIVE_INFINITY);
+    return Math.max(0, sinceMs + RETRY_MS - this.#clock.now());
   }
 
-  recordRefusal(): void {
-    this.#refusedMs = this.#clock.now();
+  recordUnavailable(): void {
+    this.#unavailableMs = this.#clock.now();
+  }
+
+  recordRefusal(service: ServiceName): void {
+    this.#refusedMs.set(service, this.#clock.now());
+  }
+
+  forget(service: ServiceName): void {
+    this.#refusedMs.delete(service);
   }
 
   /** Finds a family that this cluster and an export have, and that the derived Service lacks. */

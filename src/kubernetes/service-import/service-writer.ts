@@ -101,6 +101,7 @@ export class ServiceWriter {
   }
 
   forget(service: ServiceName): void {
+    this.#families.forget(service);
     this.#defaults.delete(service);
     this.#requestedSinceMs.delete(service);
   }
@@ -168,8 +169,9 @@ export class ServiceWriter {
           return undefined;
         }
         options = { ...options, clusterIps: [] };
-      } else if (options.addedFamily !== undefined && isFamilyRefused(result)) {
-        this.#families.recordRefusal();
+      } else if (options.addedFamily !== undefined) {
+        if (isFamilyUnavailable(result)) this.#families.recordUnavailable();
+        else this.#families.recordRefusal(service);
         options = { ...options, addedFamily: undefined };
       } else return result;
     }
@@ -190,7 +192,7 @@ export class ServiceWriter {
   }
 }
 
-function isFamilyRefused(result: Extract<WriteResult, { kind: "refused" }>): boolean {
+function isFamilyUnavailable(result: Extract<WriteResult, { kind: "refused" }>): boolean {
   return namesField(result, "spec.ipFamilies") || result.message.includes("range is full");
 }
 

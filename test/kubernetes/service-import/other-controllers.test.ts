@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { fields, items } from "../../../src/text/json.ts";
 import { CART, HTTP, makeEndpoint, makeState, NORTH, WEST } from "../../resolve/builders.ts";
 import { addServiceDefaults, FINALIZER } from "../admission.ts";
-import type { MemoryApi } from "../memory-api.ts";
+import { type MemoryApi, status } from "../memory-api.ts";
 import { addressesOf, CRDS, conditionOf, DERIVED, IMPORTS, SLICES, type World } from "../world.ts";
 import { importing, ipsOf, KEY, NORTH_CART, sliceKey, WEST_CART } from "./importing.ts";
 
@@ -121,6 +121,24 @@ test("an import stays ready while its second family is refused, and keeps its fi
   assert.equal(conditionOf(world.import, "Ready").status, "True");
   assert.deepEqual(serviceWrites(world), ["create", "update", "update"]);
   world.api.families = ["IPv4", "IPv6"];
+  await world.settle(110_000);
+  assert.deepEqual(ipsOf(world), ["10.96.0.2", "fd00:96::3"]);
+});
+
+test("a Service follows its export while a webhook denies its second family", async () => {
+  await using world = await importingFamilies("IPv4", "IPv6");
+  world.api.families = ["IPv4", "IPv6"];
+  world.api.fault = ({ resource, body }) =>
+    resource === "services" && items(fields(fields(body).spec).ipFamilies).length === 2
+      ? status(403, "Forbidden", 'admission webhook "policy" denied the request')
+      : undefined;
+  SIGNS_OF_IPV6.ServiceCIDR(world.api);
+  const changed = { ipFamilies: ["IPv4", "IPv6"], ports: [{ ...HTTP, port: 81 }] } as const;
+  world.setExport(makeState(WEST, changed, [makeEndpoint("10.2.0.1"), makeEndpoint("fd00:2::1")]));
+  await world.settle(200_000);
+  assert.equal(fields(items(fields(world.derived?.spec).ports)[0]).port, 81);
+  assert.equal(conditionOf(world.import, "Ready").status, "True");
+  world.api.fault = () => undefined;
   await world.settle(110_000);
   assert.deepEqual(ipsOf(world), ["10.96.0.2", "fd00:96::3"]);
 });
