@@ -35,7 +35,7 @@ export function untilStatus(shell: Shell, cluster: TestCluster, expected: RegExp
 
 /** Waits until pods of the server's cluster answer a whole series of connections of the pod `client`. */
 export async function untilAllAnswered(server: TestCluster, client: TestCluster): Promise<void> {
-  const series = `for i in $(seq ${CONNECTIONS}); do nc -w 2 ${ORDERS} 80 < /dev/null || break; echo; done`;
+  const series = Array(CONNECTIONS).fill(`nc -w 2 ${ORDERS} 80 < /dev/null && echo`).join(" && ");
   const connect = async () => {
     const output = await client.exec("shop", "client", series);
     const answered = [...output.matchAll(/pod ip (\S+)/g)].filter(([, pod]) => isOf(server, pod!));
