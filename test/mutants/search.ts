@@ -1,14 +1,16 @@
 /** Finds a test that notices each mutant, with few runs of the slow tests. */
+import { readFileSync } from "node:fs";
 import { matchesGlob } from "node:path";
 import { groupApart, type Mutant } from "./mutants.ts";
 import type { Failure, ProjectCopy, Selection } from "./project-copy.ts";
 
 /** The code that is mutated, with the quick tests that notice most of its mutants. */
 export const NEAREST_TESTS: Readonly<Record<string, readonly string[]>> = {
-  "src/cli/install/*.ts": ["cli/install/*", "clients/install/uninstall"],
+  "src/cli/install/*.ts": ["cli/install/!(install|install-plan)", "cli/install/install{-plan,}"],
   "src/gossip/membership/*.ts": [
-    "gossip/{membership,relays,connections}/*",
-    "gossip/{core,member-policies,replicas}",
+    "gossip/membership/*",
+    "gossip/{relays,connections}/*",
+    "gossip/{core,member-policies}",
   ],
   "src/health/conclusions.ts": [
     "health/*conclusions",
@@ -16,7 +18,8 @@ export const NEAREST_TESTS: Readonly<Record<string, readonly string[]>> = {
     "health/{failures,stored-findings}",
   ],
   "src/kubernetes/endpoint-slice/*.ts": [
-    "kubernetes/{endpoint-slice,restore}/*",
+    "kubernetes/endpoint-slice/!(endpoint-moves)",
+    "kubernetes/restore/restore-records",
     "kubernetes/service-import/{copies-and-pruning,failed-writes,foreign-objects,repairs,restarts,slice-check}",
   ],
   "src/resolve/attach/*.ts": ["resolve/attach/*", "resolve/duplicate-endpoints", "daemon/return{,-advice}"],
@@ -27,7 +30,7 @@ export const NEAREST_TESTS: Readonly<Record<string, readonly string[]>> = {
     "daemon/{hold,pause,drain,return,histories,pipeline/stored-recoveries}",
   ],
   "src/resolve/terms/*.ts": ["resolve/terms/*", "resolve/selection/primary"],
-  "src/trust/*.ts": ["trust/*"],
+  "src/trust/*.ts": ["trust/!(identity)", "trust/identity"],
 };
 /** The folders of `npm test` that use this code, the quickest first. */
 const FOLDERS = [
@@ -80,12 +83,22 @@ function testEach(
   const broken = copy.test([], selection);
   if (broken) throw new Error(`A test fails without a mutant: ${failureText(broken)}`);
   return mutants.filter((mutant) => {
-    const own = mutant.file.replace(/^src(.*)ts$/, "test$1test.ts");
-    const ownFirst = files.toSorted((a, b) => Number(b === own) - Number(a === own));
-    const failure = copy.test([mutant], { ...selection, files: ownFirst });
+    const failure = copy.test([mutant], { ...selection, files: nearestFirst(files, mutant.file) });
     if (failure) onNoticed(mutant, failure);
     return !failure;
   });
+}
+
+/** Puts first the tests that are named after a source file, and then those that import it. */
+function nearestFirst(tests: readonly string[], source: string): readonly string[] {
+  const stem = source.replace(/^src(.*)\.ts$/, "test$1");
+  const groups = [
+    tests.filter((test) => test === `${stem}.test.ts`),
+    tests.filter((test) => test.startsWith(`${stem}-`)),
+    tests.filter((test) => readFileSync(test, "utf8").includes(source)),
+    tests,
+  ];
+  return [...new Set(groups.flat())];
 }
 
 /** Runs all tests once, with all mutants planted. So a mutant can survive because another one hides it. */

@@ -6,10 +6,13 @@ import { parseServiceName, type ServiceName } from "../../src/model/names.ts";
 import { AddressRanges } from "../../src/model/network/ranges.ts";
 import { Translations } from "../../src/model/network/translation.ts";
 import type { ServiceExportState } from "../../src/model/record.ts";
-import { ImportGrants } from "../../src/trust/import-grants.ts";
+import { ImportGrants, isGranted } from "../../src/trust/import-grants.ts";
 import { CART, EAST, makeEndpoint, makeState, NORTH, WEST } from "../resolve/builders.ts";
 
-const OWN_SERVICES = new AddressRanges(["10.96.0.0/16"]);
+const OWN_RANGES = {
+  Services: new AddressRanges(["10.96.0.0/16"]),
+  pods: new AddressRanges(["10.10.0.0/16"]),
+};
 
 /** Creates the grants of cluster east, and collects the refusals that they report. */
 function grantsOf(
@@ -22,7 +25,7 @@ function grantsOf(
     ownNamespace: "causeway-system",
     configured,
     memberGrantsOf: (cluster) => (cluster === WEST ? memberGrants() : undefined),
-    localOwnerOf: (endpoint) => (OWN_SERVICES.has(endpoint) ? "Services" : undefined),
+    localOwnerOf: (endpoint) => Object.entries(OWN_RANGES).find(([, ranges]) => ranges.has(endpoint))?.[0],
     refused: (cluster, reason, message) => refused.push(`${cluster} ${reason} ${message}`),
     defaultMaxServices: () => 1_000,
     isImported: () => false,
@@ -70,7 +73,7 @@ const NAMESPACES: readonly {
     when: "the ClusterSetMember lists all",
     memberGrants: { namespaces: ["*", "kube-*"] },
     granted: ["shop"],
-    denied: ["kube-system"],
+    denied: ["kube-system", "causeway-system"],
   },
   {
     when: "the ClusterSetMember lists none",
@@ -109,6 +112,17 @@ for (const { when, configured, memberGrants, granted, denied } of NAMESPACES) {
     const { grants } = grantsOf(configured, () => memberGrants);
     for (const namespace of granted) assert.ok(admits(grants, exported(`${namespace}/cart`)), namespace);
     for (const namespace of denied) assert.ok(!admits(grants, exported(`${namespace}/cart`)), namespace);
+    const all = [...granted, ...denied];
+    assert.deepEqual(
+      all.filter((namespace) => grants.isNamespaceGranted(WEST, namespace)),
+      granted,
+    );
+    const listed = memberGrants?.namespaces;
+    if (listed)
+      assert.deepEqual(
+        all.filter((namespace) => isGranted(listed, namespace, "causeway-system")),
+        granted,
+      );
   });
 }
 
@@ -242,4 +256,56 @@ test("ImportGrants admits pods and translated ranges in 240.0.0.0/4", () => {
     admitted?.endpoints.map(({ address }) => address),
     ["241.3.0.9", "242.7.0.5"],
   );
+});
+
+test("ImportGrants allows the local pod range only to this cluster, and reports an overlap first", () => {
+  const { grants } = grantsOf([{ clusters: ["*"], addresses: [] }]);
+  const why = (address: string, cluster = EAST) => grants.whyRefused(cluster, { family: "IPv4", address });
+  assert.deepEqual([why("10.10.0.1"), why("192.0.2.1")], [undefined, undefined]);
+  assert.match(why("10.96.0.1")!, /own Services/);
+  assert.match(why("10.10.0.1", WEST)!, /in a pod range of this cluster/);
+  grants.admit(CART, [exported(CART, ["10.1.0.1", "10.10.0.1", "10.10.0.2"])]);
+  assert.match(
+    JSON.stringify(grants.withheldOf(WEST)),
+    /PodRangesOverlap.*3 endpoints .* 10\.10\.0\.1: it is in/,
+  );
+  assert.deepEqual([...grants.excludedFrom(CART), ...grants.refusedServices()], []);
+});
+
+test("ImportGrants applies maxServices, and lists the exports that it refuses as a whole", () => {
+  let maxServices: number | undefined;
+  const { grants, refused } = grantsOf([{ clusters: [WEST], maxServices: 1 }], () =>
+    maxServices ? { maxServices } : {},
+  );
+  const cart = exported(CART);
+  assert.equal(grants.admit(CART, [cart])[0], cart);
+  assert.equal(grants.noticesOf(WEST).length, 1);
+  for (const service of ["shop/more", dns, "kube-system/more", CART]) admits(grants, exported(service));
+  assert.match(refused[0]!, /^west TooManyServices /);
+  assert.deepEqual(
+    Array.from(grants.refusedServices(), ({ service, reason }) => `${service} ${reason}`),
+    [
+      "kube-system/dns NamespaceNotGranted",
+      "kube-system/more NamespaceNotGranted",
+      "shop/more TooManyServices",
+    ],
+  );
+  maxServices = 2;
+  assert.deepEqual(grants.takeFreed(), []);
+  grants.changed();
+  assert.deepEqual(grants.takeFreed(), ["shop/more"]);
+});
+
+test("ImportGrants reports a refusal again for another epoch or address, but not for another exporter", () => {
+  const { grants, refused } = grantsOf();
+  const north = makeState(NORTH);
+  const restored = (address: string) => makeState(WEST, {}, [makeEndpoint(address)]);
+  const inEpoch = (epoch: bigint) => ({ ...restored("::1"), version: { epoch, seq: 1n } });
+  const counts = [restored("::"), restored("::"), restored("::1"), inEpoch(1n), inEpoch(2n)].map((state) => {
+    grants.admit(CART, [state, north]);
+    return refused.length;
+  });
+  assert.deepEqual(counts, [1, 1, 2, 3, 4]);
+  grants.admit(CART, [north]);
+  assert.deepEqual(grants.withheldOf(WEST), []);
 });

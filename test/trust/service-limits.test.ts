@@ -140,3 +140,43 @@ test("maxServicesFor returns a quarter of the addresses", () => {
   assert.equal(maxServicesFor(countServiceAddresses(["10.96.0.0/28"])), 10);
   assert.equal(maxServicesFor(countServiceAddresses(["nonsense"])), 1_000);
 });
+
+test("ServiceLimits keeps the account of a service while that cluster exports it, and then moves it even beyond a limit", () => {
+  const east = new Importer();
+  east.limit = 1;
+  const counts = () =>
+    [WEST, NORTH].map((cluster) => east.limits.noticesOf(cluster)[0]?.message.split(" ")[0]);
+  east.exports(NAMES[0]!, WEST);
+  east.exports(NAMES[0]!, NORTH, WEST);
+  assert.deepEqual(counts(), ["1", undefined]);
+  east.exports(NAMES[1]!, WEST, NORTH);
+  east.drop(NAMES[0]!);
+  assert.ok(east.exports(NAMES[0]!, NORTH));
+  assert.deepEqual(counts(), [undefined, "2"]);
+  east.exports(NAMES[0]!, NORTH, EAST);
+  east.limit = 0;
+  assert.deepEqual(counts(), [undefined, "1"]);
+});
+
+test("ServiceLimits reports a reached limit once, until no refused service is left", () => {
+  const east = new Importer();
+  for (const at of [0, 1, 2, 3, 3, 4]) east.exports(NAMES[at]!, WEST);
+  assert.deepEqual([east.reached.length, east.limits.noticesOf(WEST)], [1, []]);
+  east.exports(NAMES[3]!);
+  assert.partialDeepStrictEqual(east.limits.withheldOf(WEST), [{ reason: "TooManyServices", count: 1 }]);
+  east.exports(NAMES[4]!);
+  assert.equal(east.limits.refused.size, 0);
+});
+
+test("ServiceLimits.takeFreed frees a service that was unused at two calls, and returns the first names that fit", () => {
+  const east = new Importer();
+  for (const at of [0, 1, 2, 5, 4, 3]) east.exports(NAMES[at]!, WEST);
+  for (const service of NAMES.slice(0, 2)) east.exports(service);
+  east.imported.clear();
+  assert.deepEqual(east.limits.takeFreed(), []);
+  east.exports(NAMES[1]!, WEST);
+  east.imported.clear();
+  assert.deepEqual(east.limits.takeFreed(), [NAMES[3]]);
+  east.limit = 1;
+  assert.deepEqual(east.limits.takeFreed(), []);
+});

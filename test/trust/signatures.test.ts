@@ -3,7 +3,7 @@ import { createPublicKey, verify } from "node:crypto";
 import { test } from "node:test";
 import { parseClusterId } from "../../src/model/names.ts";
 import type { Verifier } from "../../src/trust/identity.ts";
-import { HeadVerifier, signHead } from "../../src/trust/signatures.ts";
+import { HeadVerifier, signHead, signLoss, signProbe } from "../../src/trust/signatures.ts";
 import { sha256 } from "../../src/wire/binary.ts";
 import type { Head, VerifiedHead } from "../../src/wire/heads.ts";
 import { testIdentity, testVerifier } from "../support/test-identities.ts";
@@ -114,6 +114,8 @@ for (const { name, signed, reason } of FORGERIES) {
   test(`HeadVerifier.verify refuses a head ${name}`, () => {
     const verdict = verifierOf().verify(signed, 0);
     assert.equal(verdict.kind === "refused" && verdict.reason, reason);
+    assert.ok(verdict.kind === "refused" && verdict.signer === undefined);
+    assert.match(verdict.message, /head/i);
   });
 }
 
@@ -168,10 +170,69 @@ test("HeadVerifier.verify accepts a relayed certificate that arrived before its 
         : { kind: "refused", reason: "UntrustedAuthority", message: "" },
   });
   const { signed } = signHead(testIdentity(EAST), HEAD);
-  assert.partialDeepStrictEqual(heads.verify(signed, 0), { reason: "CertificateUnknown" });
+  assert.partialDeepStrictEqual(heads.verify(signed, 0), {
+    reason: "CertificateUnknown",
+    origin: EAST,
+    signer: { cluster: EAST, reason: "UntrustedAuthority" },
+  });
   isTrusted = true;
   assert.partialDeepStrictEqual(heads.verify(signed, 0, { mayCheck: () => false }), {
     reason: "CertificateUnknown",
   });
   assert.equal(heads.verify(signed, 0).kind, "verified");
+});
+
+const QUESTION = { asker: WEST, nonce: Buffer.from("nonce") };
+const LOSS = { cluster: WEST, reporter: EAST, epoch: 1n, beacon: 2n };
+
+test("signProbe and signLoss sign the bytes that other versions verify", () => {
+  const echo = { ...testIdentity(EAST), sign: (bytes: Uint8Array) => bytes };
+  const statement = "\0west\0east\0\0\0\0\0\0\0\0\x01\0\0\0\0\0\0\0\x02";
+  assert.equal(String(signProbe(echo, QUESTION).signature), "causeway/probe/v1\0west\0nonce");
+  assert.equal(String(signLoss(echo, LOSS).signature), `causeway/loss/v1${statement}`);
+  assert.equal(String(signLoss(echo, LOSS, "failedHosts").signature), `causeway/host/v1${statement}`);
+});
+
+test("HeadVerifier accepts signatures only with a known, valid and new enough certificate of the signer", () => {
+  const heads = new HeadVerifier({ clusterset: "set", verifier: testVerifier, notBeforeMsOf: () => 2 });
+  const [valid, old] = [testIdentity(EAST, 2), testIdentity(EAST, 1)];
+  const known = [valid, old, testIdentity(WEST, 2), testIdentity(EAST, 3, { notBeforeMs: 3, notAfterMs: 4 })];
+  for (const identity of known) assert.equal(heads.learn(identity, 5), undefined);
+  for (const identity of [...known, testIdentity(EAST, 4)]) {
+    assert.equal(heads.isProbeSigned(EAST, QUESTION, signProbe(identity, QUESTION), 5), identity === valid);
+    assert.equal(heads.isLossSigned({ ...LOSS, ...signLoss(identity, LOSS) }, 5), identity === valid);
+  }
+  const verdict = heads.verify(signHead(old, HEAD).signed, 5);
+  assert.partialDeepStrictEqual(verdict, { signer: { cluster: EAST, reason: "CertificateTooOld" } });
+  assert.match(JSON.stringify(verdict), /was issued at .* spec.certificatesNotBefore/);
+});
+
+test("HeadVerifier needs the quota only for new certificates and heads", () => {
+  const heads = verifierOf();
+  const mayCheck = () => false;
+  const { signed } = signHead(testIdentity(EAST), HEAD);
+  assert.equal(heads.learn(testIdentity(EAST), 0, mayCheck), undefined);
+  assert.match(
+    JSON.stringify(heads.learn(testIdentity(EAST, 2), 0, mayCheck)),
+    /NotChecked.*many certificates/,
+  );
+  assert.match(JSON.stringify(heads.verify(signed, 0, { mayCheck })), /NotChecked.*many signatures/);
+  heads.verify(signed, 0);
+  assert.equal(heads.verify(signed, 0, { mayCheck }).kind, "verified");
+});
+
+test("HeadVerifier checks a refused chain again only if its CA was not trusted", () => {
+  for (const reason of ["UntrustedAuthority", "BadCertificate"] as const) {
+    const checked: Uint8Array[] = [];
+    const heads = verifierOf({
+      identify(_leaf, intermediates) {
+        checked.push(...intermediates);
+        return { kind: "refused", reason, message: "" };
+      },
+    });
+    const identity = { ...testIdentity(EAST), intermediates: [Uint8Array.of(7)] };
+    heads.learn(identity, 0);
+    heads.verify(signHead(identity, HEAD).signed, 0);
+    assert.equal(checked.join(), reason === "BadCertificate" ? "7" : "7,7");
+  }
 });

@@ -7,6 +7,7 @@ import { createAuthority } from "../../../src/certificates/authority.ts";
 import { readConfig } from "../../../src/config/read-config.ts";
 import { ShellCommand } from "../../support/shell.ts";
 import { expectCommand } from "../operate/expect-command.ts";
+import { MemoryCluster } from "./memory-cluster.ts";
 
 const folder = mkdtempDisposableSync(`${tmpdir()}/causeway-identity-`);
 after(() => folder.remove());
@@ -24,17 +25,56 @@ function inspect(text: string, code: number, message: RegExp): Promise<string> {
   return expectCommand(`identity -f ${FILE}`, code, message);
 }
 
+test("identity -f shows the settings that the fingerprint does not cover", async (t) => {
+  const east = new MemoryCluster(t);
+  const next = ["Next, if the fingerprint is the expected one…", `kubectl apply -f ${FILE}`];
+  writeFileSync(FILE, stringify(MEMBER).replaceAll("\n", "\r\n"));
+  await east.expect(`identity -f ${FILE}`, 0, "east  SHA256:…", ...next);
+  writeFileSync(
+    FILE,
+    JSON.stringify({ ...MEMBER, spec: { trustBundle: trustBundle.padEnd(16_384), pinned: true } }),
+  );
+  await east.expect(`identity -f ${FILE}`, 0, "east  SHA256:…", '… does not cover: {"pinned":true}', ...next);
+  assert.partialDeepStrictEqual(await east.json(`identity -f ${FILE}`, ...next), {
+    schema: "causeway.dev/cli/identity/v1",
+    settings: { pinned: true },
+  });
+});
+
+test("identity -f refuses a file in which kubectl could find something else", async () => {
+  const text = stringify(MEMBER);
+  await inspect("[]", 2, /must contain one ClusterSetMember\n/);
+  await inspect(`${text}---\n${text}`, 2, /^Identity file .* multiple documents/);
+  await inspect("a: 1\na: 2", 2, /line 2: Map keys must be unique\n/);
+  for (const lineBreak of ["\u0085", "\u2028"])
+    await inspect(`#${lineBreak}a: 1\n${text}`, 2, /unusual line break/);
+  await inspect(
+    stringify({ ...MEMBER, apiVersion: "v1" }),
+    2,
+    /apiVersion, with the value causeway.dev\/v1alpha1: got "v1"/,
+  );
+});
+
 test("identity -f ignores empty documents, and reads standard input", async () => {
   await inspect(`---\n${stringify(MEMBER)}---\n`, 0, /^east {2}SHA256:/);
   using command = new ShellCommand(`cat ${FILE} | src/cli/causeway identity -f -`);
   assert.equal(await command.ended(), 0, command.output);
   assert.match(command.output, /east {2}SHA256:/);
+  assert.match(command.output, /kubectl apply -f FILE/);
 });
 
 test("identity -f names the key that is wrong or missing", async () => {
-  await inspect(stringify({ ...MEMBER, metadata: { name: "East" } }), 2, /metadata\.name.*got "East"/);
-  await inspect(stringify({ ...MEMBER, kind: undefined }), 2, /must have kind.*it is missing/);
-  await inspect(stringify({ ...MEMBER, spec: {} }), 2, /spec\.trustBundle.*it is missing/);
+  await inspect(
+    stringify({ ...MEMBER, metadata: { name: "East" } }),
+    2,
+    /metadata\.name, with a cluster id.*got "East"/,
+  );
+  await inspect(
+    stringify({ ...MEMBER, kind: undefined }),
+    2,
+    /must have kind.*ClusterSetMember: it is missing/,
+  );
+  await inspect(stringify({ ...MEMBER, spec: {} }), 2, /spec\.trustBundle.*PEM: it is missing/);
   await inspect(stringify({ ...MEMBER, status: {} }), 2, /the key "status"/);
 });
 

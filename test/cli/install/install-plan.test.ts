@@ -7,6 +7,7 @@ import { CERTIFICATE_CRD, type Installation } from "../../../src/cli/install/ins
 import { readSettings } from "../../../src/cli/install/settings-file.ts";
 import { readManifests } from "../../../src/setup/deploy-files.ts";
 import type { ConfigMap, Deployment, KubeObject } from "../../../src/setup/object-types.ts";
+import { fields } from "../../../src/text/json.ts";
 
 const EMPTY: Installation = {
   kubernetesVersion: "v1.34.3",
@@ -100,8 +101,10 @@ test("planInstallation keeps the reverse ranges until a command replaces or remo
 });
 
 /** The objects of `kubectl apply`, which have no record of their defaults. */
-function plainObjects(): Map<string, KubeObject> {
-  return new Map(readManifests("daemon.yaml").map((each) => [`${each.kind}/${each.metadata.name}`, each]));
+function plainObjects(image?: string): Map<string, KubeObject> {
+  return new Map(
+    readManifests("daemon.yaml", image).map((each) => [`${each.kind}/${each.metadata.name}`, each]),
+  );
 }
 
 test("planInstallation allows a drain with one node or one replica, until there are more", () => {
@@ -166,4 +169,78 @@ test("planInstallation adds the permissions, grace period and node port that set
     assert.match(JSON.stringify(each.get("Service/causeway-gossip")?.spec), /"nodePort":30731/);
   }
   assert.ok(!plan({}).has("ClusterRole/causeway-istio"));
+});
+
+test("planInstallation replaces the pods exactly if the settings change", () => {
+  const checksums = (objects: Map<string, KubeObject>) =>
+    [...objects.values()].flatMap(
+      ({ spec }) =>
+        fields(fields(fields(fields(spec).template).metadata).annotations)["checksum/config"] ?? [],
+    );
+  const objects = plan({});
+  assert.equal(checksums(objects).length, 2);
+  assert.deepEqual(checksums(plan({}, { objects })), checksums(objects));
+  assert.notDeepEqual(checksums(plan({ region: "eu" }, { objects })), checksums(objects));
+});
+
+test("planInstallation changes nothing in the manifests that no option or platform needs", () => {
+  const objects = plan({ reverseRanges: [] });
+  for (const [key, { spec }] of plainObjects("causeway:1"))
+    assert.partialDeepStrictEqual(objects.get(key)?.spec, spec);
+  assert.doesNotMatch(JSON.stringify([...objects]), /imagePullSecrets|nonroot-v2|nodePort/);
+  assert.equal(objects.get("ConfigMap/causeway")?.metadata.annotations, undefined);
+  assert.throws(() => plan({ namespace: "mcs" }, { objects }), /is installed in namespace/);
+});
+
+test("planInstallation keeps the issuer that a cluster has", () => {
+  const secrets = new Set(["causeway-tls"]);
+  assert.ok(plan({}, { secrets: new Set([...secrets, "causeway-ca"]) }).has(CONTROLLER));
+  assert.ok(plan({}, { secrets, objects: plan({}) }).has(CONTROLLER));
+  assert.throws(() => plan({ issuer: "own" }, { crds, secrets }), /has another issuer/);
+  const objects = plan({ issuer: "own" }, { crds });
+  assert.partialDeepStrictEqual(
+    plan({ issuer: "own" }, { crds, secrets, objects }).get("Certificate/causeway")?.spec,
+    { issuerRef: {} },
+  );
+});
+
+test("planInstallation expects the advertised addresses of the settings, unless the pods override them", () => {
+  const objects = plainObjects();
+  const options = { clusterId: "east", namespace: "causeway-system" };
+  const advertised = () => planInstallation(options, { ...EMPTY, objects }).advertise;
+  Object.assign(objects.get("ConfigMap/causeway")!, {
+    data: { "daemon.yaml": "gossip: {advertise: 'a:30001,b:2', nonsense: 1}\ndns:" },
+  });
+  assert.deepEqual(advertised(), ["a:30001", "b:2"]);
+  assert.doesNotMatch(JSON.stringify([...plan({ serviceType: "NodePort" }, { objects })]), /nodePort/);
+  assert.match(
+    JSON.stringify(
+      plan({ advertise: ["c:3"], reverseRanges: ["10.0.0.0/8"] }, { objects }).get("ConfigMap/causeway"),
+    ),
+    /c:3.*nonsense.*reverseRanges/,
+  );
+  assert.throws(() => plan({ settings: new Map() }, { objects }), /--config is invalid/);
+  Object.assign((objects.get("Deployment/causeway") as Deployment).spec.template.spec.containers[0]!, {
+    env: [{ name: "CAUSEWAY_GOSSIP_ADVERTISE" }],
+  });
+  assert.equal(advertised(), undefined);
+});
+
+test("planInstallation keeps changes of the Services and the budget, but no annotation of kubectl", () => {
+  const objects = plan({});
+  const changes = {
+    "Service/causeway-gossip": { externalTrafficPolicy: "Cluster" },
+    "PodDisruptionBudget/causeway": { minAvailable: 2 },
+  };
+  for (const [key, spec] of Object.entries(changes)) Object.assign(objects.get(key)!.spec as object, spec);
+  const daemon = { template: { spec: { imagePullSecrets: [{ name: "login" }] } } };
+  Object.assign((objects.get(CONTROLLER) as Deployment).spec.template.spec, daemon.template.spec);
+  Object.assign(objects.get("Service/causeway-gossip")!.metadata.annotations!, {
+    "kubectl.kubernetes.io/a": "outdated",
+    "install.causeway.dev/defaults": "outdated",
+  });
+  const next = plan({}, { objects });
+  for (const [key, spec] of Object.entries({ ...changes, [CONTROLLER]: daemon }))
+    assert.partialDeepStrictEqual(next.get(key)?.spec, spec);
+  assert.doesNotMatch(JSON.stringify([...next]), /outdated/);
 });

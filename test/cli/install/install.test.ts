@@ -1,9 +1,212 @@
 import assert from "node:assert/strict";
+import { mkdtempDisposableSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { test } from "node:test";
+import { parse } from "yaml";
+import { readManifests } from "../../../src/setup/deploy-files.ts";
+import type { ConfigMap } from "../../../src/setup/object-types.ts";
 import { expectCommand } from "../operate/expect-command.ts";
 import { fakeCluster, podWith } from "../operate/fake-cluster.ts";
+import { NEW_CA, OLD_CA } from "./authorities.ts";
+import { MemoryCluster, OF_HELM } from "./memory-cluster.ts";
 
 const INSTALL = "install --image=registry.example/causeway:1 --no-dns";
+const [OWN, DAEMON, GOSSIP] = ["ClusterSetMember/east", "Deployment/causeway", "Service/causeway-gossip"];
+const IMPORT_CRD = "CustomResourceDefinition/serviceimports.multicluster.x-k8s.io";
+const VERSION = "✓ Kubernetes v1.34.3";
+const APPLIED = '✓ … applied for cluster "east": …causeway:1';
+const READY = "✓ the daemon is ready";
+const NEXT = ["Next, install the other clusters…", "causeway join --contexts east,OTHER"];
+
+test("install applies the Deployments last, and waits for the identity, the address and DNS", async (t) => {
+  const east = new MemoryCluster(t);
+  east.apply(readManifests("dns/service.yaml")[0]!);
+  east.put("Service/causeway-dns", { spec: { clusterIP: "192.0.2.53" } });
+  east.put("ConfigMap/coredns", {
+    metadata: { namespace: "kube-system" },
+    data: { Corefile: ".:53 {\n kubernetes cluster.local\n reload\n}\n" },
+  });
+  const forwarding = [{ zone: "clusterset.local", state: "verified", servers: [] }];
+  east.responses.set("/status", {
+    self: { region: "eu", location: "region eu" },
+    dns: { zones: [], forwarding },
+  });
+  east.refusals.set("get serviceimports", "The CRD does not exist yet");
+  east.whileWaiting = [
+    () =>
+      east.put(OWN, {
+        status: { trustBundle: OLD_CA.pem + NEW_CA.pem, verdict: "left", addresses: ["former:1"] },
+      }),
+    () => east.put(OWN, { status: { verdict: null } }),
+    () => east.put(GOSSIP, { status: { loadBalancer: { ingress: [{ hostname: "a" }, { hostname: "b" }] } } }),
+    () => east.put(OWN, { status: { addresses: ["b:7300", "a:7300"] } }),
+  ];
+  await east.expect(
+    "install --image=causeway:1",
+    0,
+    VERSION,
+    APPLIED,
+    "- … a public address…",
+    "- ConfigMap kube-system/coredns changed",
+    READY,
+    `✓ certificate issued by CA ${OLD_CA.hash}, ${NEW_CA.hash}`,
+    "✓ address a:7300, b:7300",
+    "✓ region eu",
+    "✓ … forwards clusterset.local…",
+    ...NEXT,
+  );
+  assert.deepEqual(east.waits, [
+    ...Array(2).fill("the daemon to publish its identity (90 s)"),
+    "the address of the load balancer (90 s)",
+    "the daemon to publish the address a:7300, b:7300 (90 s)",
+  ]);
+  assert.deepEqual(east.writes.slice(-3), [
+    `apply ${DAEMON}`,
+    `apply ${DAEMON}-certificate`,
+    "patch ConfigMap/coredns",
+  ]);
+  assert.equal(new Set(east.writes).size, east.writes.length);
+  assert.ok(east.objects.has(IMPORT_CRD) && east.objects.has("ValidatingAdmissionPolicy/causeway"));
+});
+
+test("install puts its options into the objects, and a repeated one reports what it keeps", async (t) => {
+  const east = new MemoryCluster(t);
+  east.put("CustomResourceDefinition/certificates.cert-manager.io");
+  east.put("Secret/login", { type: "kubernetes.io/dockercfg" });
+  const flags =
+    "--clusterset=prod --region=eu --network=a --advertise=a:1,b:2 --reverse-ranges=10.1.0.0/16,10.2.0.0/16 --internal --service-annotation=a.b/c=d=e --issuer=Issuer/vault --pull-secret=login";
+  assert.partialDeepStrictEqual(await east.json(`${INSTALL} --no-wait ${flags}`, VERSION, APPLIED), {
+    schema: "causeway.dev/cli/install/v1",
+    cluster: "east",
+  });
+  assert.partialDeepStrictEqual(
+    parse((east.objects.get("ConfigMap/causeway") as ConfigMap).data!["daemon.yaml"]!),
+    {
+      clusterset: "prod",
+      region: "eu",
+      network: "a",
+      gossip: { advertise: ["a:1", "b:2"] },
+      dns: { reverseRanges: ["10.1.0.0/16", "10.2.0.0/16"] },
+    },
+  );
+  assert.equal(east.objects.get(GOSSIP)?.metadata.annotations?.["a.b/c"], "d=e");
+  assert.partialDeepStrictEqual(east.objects.get("Certificate/causeway")?.spec, {
+    issuerRef: { kind: "Issuer", name: "vault" },
+  });
+  assert.match(JSON.stringify(east.objects.get(DAEMON)), /"imagePullSecrets":\[\{"name":"login"/);
+
+  east.put(DAEMON, { spec: { replicas: 3 } });
+  east.put(OWN, { spec: { leave: {} }, status: { sequencer: "one" } });
+  east.put("ClusterSetMember/former", { status: { sequencer: "one" } });
+  east.put("Node/only");
+  east.put("ServiceImport/other");
+  east.objects.delete("ValidatingAdmissionPolicyBinding/causeway");
+  await east.expect(
+    "install --no-dns --no-wait --pull-secret=none --reverse-ranges=none --issuer=vault",
+    1,
+    VERSION,
+    "! Another controller …: kubectl --context east get svcim -A '--selector=causeway.dev/managed-by!=causeway'",
+    "✓ deleted ClusterSetMember former…",
+    APPLIED,
+    "- kept your change of Deployment causeway: spec.replicas",
+    "- the admission policy … is not applied…",
+    "- with one worker node…",
+    '✗ Cluster "east" is leaving…',
+    "kubectl … patch csm east …",
+  );
+  assert.deepEqual(
+    east.writes.filter((write) => /^(patch|delete)|Validating|x-k8s/.test(write)),
+    ["delete ClusterSetMember/former", `patch ${DAEMON}`],
+  );
+  assert.doesNotMatch(
+    JSON.stringify([DAEMON, "ConfigMap/causeway"].map((key) => east.objects.get(key))),
+    /imagePullSecrets|reverseRanges/,
+  );
+  assert.partialDeepStrictEqual(east.objects.get("Certificate/causeway")?.spec, {
+    issuerRef: { kind: "ClusterIssuer" },
+  });
+});
+
+test("install --dry-run prints the objects, and warns of what the real command would do differently", async (t) => {
+  const east = new MemoryCluster(t);
+  east.put("CustomResourceDefinition/certificates.cert-manager.io");
+  assert.partialDeepStrictEqual(await east.json(`${INSTALL} --dry-run --cert-manager`), {
+    items: [{ kind: "Certificate", spec: { commonName: "east" } }],
+  });
+  east.put(IMPORT_CRD);
+  const noSecret = ["…has no Secret login…", "… create namespace …", "… create secret …"];
+  await east.json(
+    "install --image=causeway:1 --dry-run --pull-secret=login",
+    ...noSecret,
+    "! CRD serviceimports.multicluster.x-k8s.io exists…",
+    "! The output lacks … DNS server…",
+  );
+  assert.deepEqual(east.writes, []);
+  await east.expect(`${INSTALL} --pull-secret=login`, 2, ...noSecret);
+});
+
+for (const key of [DAEMON, "ClusterRoleBinding/causeway"])
+  test(`install refuses to change a ${key} of Helm`, async (t) => {
+    const east = new MemoryCluster(t);
+    east.put(key, OF_HELM);
+    await east.expect(INSTALL, 2, "…: use helm upgrade", "Nothing was changed…");
+  });
+
+test("install fails without a published identity, and only warns without an address", async (t) => {
+  const east = new MemoryCluster(t);
+  await east.expect(
+    INSTALL,
+    1,
+    "…",
+    READY,
+    "✗ The daemon has not published its identity",
+    "Next, find the cause…",
+    "causeway check --context east",
+  );
+  east.put(OWN, { status: { sequencer: "one" } });
+  east.put(GOSSIP, { status: { loadBalancer: { ingress: [] } } });
+  await east.expect(
+    `${INSTALL} --network=a`,
+    0,
+    VERSION,
+    APPLIED,
+    "…",
+    READY,
+    "! This cluster has no address yet…",
+    ...NEXT,
+  );
+  east.responses.set("/status", { self: { region: "", location: "no region" }, dns: { zones: [] } });
+  await east.expect(
+    `${INSTALL} --service-type=ClusterIP`,
+    0,
+    "…",
+    READY,
+    "- this cluster advertises no address…",
+    "- no region",
+    ...NEXT,
+  );
+});
+
+test("install asks before a change of the network that can cut off imports", async (t) => {
+  using folder = mkdtempDisposableSync(`${tmpdir()}/causeway-install-`);
+  writeFileSync(`${folder.path}/settings.yaml`, "network:");
+  const east = new MemoryCluster(t);
+  east.consents = false;
+  east.addImport("cart", "east", "west");
+  for (const flag of ["--network=a", "--network=a", "--region=eu"])
+    await east.expect(`${INSTALL} --no-wait --service-type=NodePort ${flag}`, 0, VERSION, APPLIED, ...NEXT);
+  await east.expect(
+    `${INSTALL} --config=${folder.path}/settings.yaml`,
+    2,
+    VERSION,
+    "- reset network…",
+    '! Between network "" and …',
+    "… Without west, of 1 service…",
+    "…",
+    "Nothing was changed",
+  );
+  assert.deepEqual([east.questions, east.writes], [["Change the network?"], []]);
+});
 
 test("install reports why pods do not start while it waits, as text", async () => {
   await using cluster = await fakeCluster({});
@@ -31,17 +234,4 @@ test("install reports a missing certificate only when the wait has failed", asyn
   const failure = /The daemon is not ready.*\n\s*! one: ContainerCreating, secret "causeway-tls" not found/;
   const progress = await expectCommand(`${INSTALL} --timeout=0`, 1, failure);
   assert.doesNotMatch(progress, /not found/);
-});
-
-test("install proposes a cluster id for the context names of the platforms", async () => {
-  await using _ = await fakeCluster({});
-  for (const [context, id] of Object.entries({
-    "arn:aws:eks:eu-west-1:111122223333:cluster/Shop_1": "shop-1",
-    "ada@corp.example@shop.eu-west-1.eksctl.io": "shop",
-    "gke_project_europe-west1_shop": "shop",
-    "default/api-shop-example:6443/kube:admin": "shop-example",
-    "admin@shop": "shop",
-    "kubernetes-admin@kubernetes": "east",
-  }))
-    await expectCommand(`${INSTALL} --context=${context}`, 2, new RegExp(`--cluster-id ${id}\n`));
 });

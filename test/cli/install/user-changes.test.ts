@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { keepUserChanges } from "../../../src/cli/install/user-changes.ts";
 import type { KubeObject } from "../../../src/setup/object-types.ts";
+import { fields } from "../../../src/text/json.ts";
 
 function deployment(spec: object): KubeObject {
   return { apiVersion: "apps/v1", kind: "Deployment", metadata: { name: "causeway" }, spec };
@@ -60,4 +61,43 @@ test("keepUserChanges adds the default node selector to that of the user, which 
     const removed = { ...object, spec: selecting({ pool: "system" }) };
     assert.deepEqual(keepUserChanges(next, removed).object, removed);
   }
+});
+
+/** Returns the merged value of a field and the reported paths, from its former default, its value, and its new default. */
+function merge(base: unknown, live: unknown, next: unknown, field = "x"): readonly unknown[] {
+  const installed = keepUserChanges(deployment({ [field]: base }), undefined).object;
+  const { object, kept } = keepUserChanges(deployment({ [field]: next }), {
+    ...installed,
+    spec: { [field]: live },
+  });
+  return [fields(object.spec)[field], ...kept];
+}
+
+test("keepUserChanges starts a Deployment that is scaled to zero", () => {
+  assert.deepEqual(merge(2, 0, 2, "replicas"), [2]);
+  assert.deepEqual(merge(2, 0, 2), [0, "spec.x"]);
+});
+
+test("keepUserChanges reports neither the defaults of the server nor a change that has become the default", () => {
+  assert.deepEqual(merge([{ a: 1 }], [{ a: 1, b: 1 }], [{ a: 2 }]), [[{ a: 2 }]]);
+  assert.deepEqual(merge(1, 2, 2), [2]);
+});
+
+test("keepUserChanges keeps a changed list as a whole, unless all items have names", () => {
+  for (const live of [["a", "b", "c"], ["a", "c"], undefined])
+    assert.deepEqual(merge(["a", "b"], live, ["d"]), [live, "spec.x"]);
+  const named = [{ name: "a" }];
+  assert.deepEqual(merge(named, [...named, {}], named), [[...named, {}], "spec.x"]);
+  assert.deepEqual(merge(named, [], named), [[], "spec.x[a]"]);
+});
+
+test("keepUserChanges gives the pods of a release without a record what the new version needs, and keeps the ports of its Service", () => {
+  const needed = "env metadata ports securityContext selector serviceAccountName volumeMounts volumes".split(
+    " ",
+  );
+  const [live, next] = ["old", "new"].map((value) =>
+    deployment(Object.fromEntries(needed.map((key) => [key, value]))),
+  );
+  assert.deepEqual(keepUserChanges(next!, live).object.spec, next!.spec);
+  assert.deepEqual(keepUserChanges({ ...next!, kind: "Service" }, live).object.spec, live!.spec);
 });

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Dialer } from "../../../src/gossip/membership/dialer.ts";
 import { Origin } from "../origin.ts";
 import {
   advanceAlive,
@@ -10,6 +11,7 @@ import {
   signedReply,
 } from "../scenarios.ts";
 import { EAST, TestCore, type TestPeer, WEST } from "../test-core.ts";
+import { TimedContext, WALL_MS } from "./timed-context.ts";
 
 test("Dialer dials a relayed peer, which is connected when it answers", () => {
   const { east, west, north } = connectWestAndNorth();
@@ -142,4 +144,81 @@ test("Dialer tries the addresses of a peer in turn", () => {
     failDials(east);
   }
   assert.deepEqual(dialed.slice(0, 4), [...addresses, "first:1"]);
+});
+
+/** A dialer for at most two addresses. Its links are numbered from 1. */
+function dialerOf(...addresses: readonly string[]) {
+  const context = new TimedContext({ addresses: 2 });
+  const target = { isWanted: true, dialed: [] as string[], cancelled: [] as number[] };
+  const rules = {
+    reconnectMaxMs: () => 1_000,
+    firstDelayMs: () => 50,
+    isWanted: () => target.isWanted,
+    dial: (_: unknown, address: string) => target.dialed.push(address),
+    cancelDial: (link: number) => target.cancelled.push(link),
+  };
+  const dialer = new Dialer(context, rules, target);
+  dialer.setAddresses(addresses);
+  return { context, target, dialer };
+}
+
+test("Dialer.dialAll dials each address once, and the first open link cancels the others", () => {
+  const { context, target, dialer } = dialerOf("a", "b", "c");
+  dialer.dialAll();
+  dialer.dialAll();
+  dialer.update();
+  context.advance(5_000);
+  dialer.dialAgain();
+  dialer.opened(9);
+  dialer.failed(1, "refused");
+  dialer.opened(3);
+  assert.deepEqual(
+    [target.dialed, target.cancelled],
+    [
+      ["a", "b", "a", "b"],
+      [2, 4],
+    ],
+  );
+  assert.deepEqual([dialer.isDialing, dialer.problem], [false, undefined]);
+});
+
+test("Dialer.failed keeps the last problem, and has only the second failure in a row logged", () => {
+  const { dialer } = dialerOf("a");
+  for (let count = 0; count < 4; count += 1) dialer.dialAgain();
+  assert.deepEqual(
+    [9, 1, 2, 3].map((link) => dialer.failed(link, "reset")),
+    [false, false, true, false],
+  );
+  assert.deepEqual(dialer.problem, { address: "a", message: "reset", atMs: WALL_MS });
+  dialer.failed(4, "reset", true);
+  assert.partialDeepStrictEqual(dialer.problem, { seemsRefused: true });
+});
+
+test("Dialer keeps its schedule and its turn until the addresses change", () => {
+  const { context, target, dialer } = dialerOf("a", "b");
+  context.advance(149);
+  dialer.update();
+  assert.equal(context.timers.nextMs, 150);
+  context.advance(1);
+  dialer.failed(1, "reset");
+  dialer.setAddresses(["a", "b"]);
+  assert.equal(context.timers.nextMs, 750);
+  context.advance(600);
+  assert.deepEqual(target.dialed, ["a", "b"]);
+});
+
+test("Dialer plans no dial without an address, after stop, or for a target that is not wanted", () => {
+  assert.equal(dialerOf().context.timers.nextMs, undefined);
+  for (const method of ["stop", "update", "reset"] as const) {
+    const { context, target, dialer } = dialerOf("a");
+    target.isWanted = false;
+    dialer[method]();
+    target.isWanted = true;
+    dialer.reset();
+    assert.equal(context.timers.nextMs, undefined, method);
+  }
+  const { context, target } = dialerOf("a");
+  target.isWanted = false;
+  context.advance(5_000);
+  assert.deepEqual(target.dialed, []);
 });

@@ -10,3 +10,9 @@ test("LocalHealth.multiplier grows with each problem up to 9, and falls by one e
   assert.equal(health.multiplier(90_000), 6);
   assert.equal(health.multiplier(600_000), 1);
 });
+
+test("LocalHealth does not count healthy time against a later problem", () => {
+  const health = new LocalHealth();
+  health.recordProblem(90_000);
+  assert.deepEqual([health.multiplier(119_999), health.multiplier(120_000)], [2, 1]);
+});

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { OwnMember, type Self } from "../../../src/gossip/membership/own-member.ts";
 import type { MemberRecord } from "../../../src/model/member.ts";
 import { parseServiceName } from "../../../src/model/names.ts";
 import { Origin } from "../origin.ts";
@@ -126,4 +127,46 @@ test("Peer.state stays left after a restart until the peer returns", () => {
   assert.equal(east.member(WEST).verdict, "left");
   east.accept(WEST).greet();
   assert.equal(east.member(WEST).verdict, "connected");
+});
+
+const POLICY = { pinned: false, revoked: false };
+const SELF = { cluster: EAST, region: "", zone: "" } as Self;
+const instant = (nowMs: number) => ({ nowMs, wallMs: nowMs + 50_000 });
+
+test("OwnMember.update publishes its features, and new addresses and locations once", () => {
+  const own = new OwnMember(SELF, POLICY, instant(0));
+  assert.partialDeepStrictEqual(own.record, {
+    reportsImports: true,
+    followsTerms: true,
+    reportsTerms: true,
+    followsExportDrains: true,
+  });
+  assert.deepEqual(
+    ["weight", "duty", "checkAddresses"].filter((key) => key in own.record),
+    [],
+  );
+  own.setAddresses(SELF.addresses);
+  own.setLocation(SELF);
+  assert.equal(own.update(POLICY, instant(0)), false);
+  own.setAddresses(["a:1"], ["b:2"]);
+  own.setLocation({ region: "eu", zone: "a" });
+  assert.equal(own.update(POLICY, instant(0)), true);
+  assert.partialDeepStrictEqual(own.record, {
+    addresses: ["a:1"],
+    checkAddresses: ["b:2"],
+    region: "eu",
+    zone: "a",
+  });
+});
+
+test("OwnMember ends a drain and a leave on time, even if the stored start is in the future", () => {
+  const leave = { drainSeconds: 1, isOver: false, sinceMs: 99_000 };
+  const policy = { ...POLICY, leave, duty: { kind: "draining", reason: "", endsAtMs: 51_000 } } as const;
+  const own = new OwnMember(SELF, policy, instant(0));
+  assert.deepEqual([own.update(policy, instant(999)), own.update(policy, instant(1_000))], [false, true]);
+  assert.deepEqual([own.record.state, own.record.duty, own.leavingSinceMs], ["left", undefined, 50_000]);
+  assert.equal(
+    new OwnMember(SELF, { ...POLICY, leave: { ...leave, isOver: true } }, instant(0)).leavingSinceMs,
+    undefined,
+  );
 });

@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { RefusalLog, Refusals } from "../../../src/gossip/membership/refusals.ts";
 import { withoutPast } from "../../../src/model/member.ts";
 import { restoredWest } from "../scenarios.ts";
-import { EAST, TestCore, WEST } from "../test-core.ts";
+import { EAST, NORTH, TestCore, WEST } from "../test-core.ts";
+import { PeerScene } from "./peer-scene.ts";
 
 test("RefusalLog.add records that another cluster answered at a peer's address", () => {
   const east = new TestCore({ restoredMembers: [restoredWest("connected")] });
@@ -35,3 +37,37 @@ for (const [kind, cluster, hello] of [
     assert.equal(reported(), undefined);
   });
 }
+
+test("Refusals counts a limited number of reasons, and clear keeps the counts and the newest other refusal", () => {
+  const refusals = new Refusals(3);
+  const reasons = ["WrongCluster", "BadSignature", "HeadInvalid", "BadSignature", "BadCertificate"] as const;
+  for (const [atMs, reason] of reasons.entries()) refusals.add(reason, "text", atMs, "north");
+  assert.equal(refusals.clear(new Set(["other"])), false);
+  assert.equal(refusals.last?.reason, "BadCertificate");
+  assert.equal(refusals.clear(new Set(["HeadInvalid"])), true);
+  assert.deepEqual(refusals.last, { reason: "BadSignature", message: "text", atMs: 3, origin: "north" });
+  assert.deepEqual([...refusals.counts.values()], [1, 2, 1]);
+});
+
+test("RefusalLog logs each peer and reason once a minute, and again after it was cleared", () => {
+  const { context, membership } = new PeerScene();
+  const log = new RefusalLog(context, EAST, membership);
+  const effects = () =>
+    context.outbox
+      .take()
+      .map(({ kind }) => kind)
+      .join();
+  const refuse = (afterMs: number, cluster = WEST) => {
+    context.advance(afterMs);
+    effects();
+    log.add(cluster, "BadSignature", "text");
+    return effects();
+  };
+  const logged = "refused,membersChanged";
+  assert.deepEqual([refuse(5), refuse(0, NORTH), refuse(59_999), refuse(1)], [logged, logged, "", logged]);
+  for (const cluster of [WEST, WEST, NORTH]) log.clear(cluster, new Set(["BadSignature"]));
+  assert.deepEqual([effects(), refuse(0)], ["membersChanged", logged]);
+  for (let port = 2; port <= 4_096; port += 1) log.addUnidentified(`a:${port}`, "BadSignature", "text");
+  assert.equal(log.unidentified.last?.message, "a:4096: text");
+  assert.equal(refuse(0), logged, "the table of logged refusals is limited");
+});

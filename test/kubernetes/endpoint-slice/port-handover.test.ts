@@ -1,13 +1,24 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { PortHandover, withKeptPorts } from "../../../src/kubernetes/endpoint-slice/port-handover.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
 import type { Port, ServiceExportState } from "../../../src/model/record.ts";
 import { SOURCE_CLUSTER_LABEL } from "../../../src/model/well-known-labels.ts";
 import { fields, items, text } from "../../../src/text/json.ts";
-import { CART, EAST, HTTP, makeEndpoint, makeState, NORTH, WEST } from "../../resolve/builders.ts";
+import {
+  CART,
+  EAST,
+  HTTP,
+  makeEndpoint,
+  makeRecord,
+  makeState,
+  NORTH,
+  WEST,
+} from "../../resolve/builders.ts";
 import { backendsIn } from "../cilium.ts";
 import { type MemoryFault, status } from "../memory-api.ts";
 import { DERIVED, labelsOf, SLICES, World } from "../world.ts";
+import { planOf, portsOf, sliceOf } from "./slices.ts";
 
 const DNS: Port = { name: "dns", protocol: "UDP", port: 53 };
 const WEST_IP = "10.2.0.1";
@@ -265,4 +276,34 @@ test("withFormerNames makes a new port reachable beside a renamed one, while sli
     [HTTP, DNS].flatMap(({ port }) => reached(world, port)),
     [WEST_IP, WEST_IP],
   );
+});
+
+test("PortHandover misses a port until one slice with an endpoint in use has it", () => {
+  const plans = [planOf("a pq ready1 down2"), planOf("b p ready3"), planOf("c r idle4")];
+  const handover = new PortHandover(plans, [sliceOf("b p ready3")]);
+  const former = sliceOf("d pqr ready5");
+  assert.deepEqual(
+    [handover.portsToKeep(former), handover.missingPorts(plans[0]!)],
+    [portsOf("q"), portsOf("q")],
+  );
+  assert.deepEqual(handover.portsToKeep(sliceOf("d q down5", {}, { labels: {} })), []);
+  handover.written(plans[0]!);
+  assert.deepEqual(handover.portsToKeep(former), []);
+});
+
+test("withKeptPorts adds a port to the slice and its record, and makes only those endpoints ready that were", () => {
+  const kept = { ports: portsOf("qr"), from: [sliceOf("a qr ready1 reserve2"), sliceOf("b")] };
+  const keep = (...plan: Parameters<typeof planOf>) => withKeptPorts(planOf(...plan), kept, portsOf("pqrs"));
+  const exporting = (names: string) => ({
+    record: { record: makeRecord({ ports: portsOf(names) }), countsFromMs: 1 },
+  });
+  assert.deepEqual(
+    keep("a pq idle1 ready2", exporting("pq")),
+    planOf("a pqr idle1 ready2", exporting("pqr")),
+  );
+  assert.deepEqual(
+    keep("a pq idle1 idle2 down3"),
+    planOf("a qr ready1 reserve2 down3", { originPorts: portsOf("pqr") }),
+  );
+  assert.deepEqual(keep("a p down1"), planOf("a p down1"));
 });

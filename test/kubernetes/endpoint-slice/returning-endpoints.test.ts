@@ -1,8 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Pauses } from "../../../src/kubernetes/endpoint-slice/endpoint-moves.ts";
+import { ReturningEndpoints } from "../../../src/kubernetes/endpoint-slice/returning-endpoints.ts";
+import type { ImportedService } from "../../../src/model/imported-service.ts";
 import { CART, makeEndpoint, makeState, NORTH, WEST } from "../../resolve/builders.ts";
+import { VirtualClock } from "../../support/virtual-clock.ts";
 import { OldCiliumBackends } from "../cilium.ts";
 import { addressesOf, CRDS, DERIVED, World } from "../world.ts";
+import { IGNORED, planOf, sliceOf } from "./slices.ts";
 
 const [WEST_POD, NORTH_POD] = ["10.2.0.1:8080/TCP", "10.3.0.1:8080/TCP"];
 
@@ -63,4 +68,72 @@ test("with Cilium 1.18 or later, an endpoint that is ready again stays in its sl
     await world.settle(100);
     assert.deepEqual(addressesOf(world.slicesFrom(WEST)), ["10.2.0.1"]);
   }
+});
+
+/** West is this cluster, and north is demoted. */
+function returningOn(schema = "1.30.8") {
+  const clock = new VirtualClock();
+  const crds = { get: () => ({ meta: { labels: { "io.cilium.k8s.crd.schema.version": schema } } }) };
+  const returning = new ReturningEndpoints(crds as never, new Pauses(clock, { add: () => {} }));
+  const { endpoints } = planOf("a p ready1 ready2 down3");
+  const imported = {
+    service: CART,
+    clusters: [
+      { cluster: NORTH, eligibility: {} },
+      { cluster: WEST, own: true, endpoints },
+    ],
+  } as unknown as ImportedService;
+  return { clock, returning, imported };
+}
+
+test("ReturningEndpoints leaves endpoints out until a second after the last one has gone, and keeps the others in use", async () => {
+  const { clock, returning, imported } = returningOn();
+  for (const [ms, written, planned, expected] of [
+    [0, "reserve1 ready2 ready3 reserve4", "ready1 reserve2 down3 reserve4", "ready2 down3 reserve4"],
+    [500, "ready2", "ready1 idle2", "ready2"],
+    [500, "ready2 reserve4", "ready1 idle2 ready4", "ready2"],
+    [500, "ready2", "ready1 idle2 idle4", "ready2 idle4"],
+    [999, "ready2", "ready1 idle2", "ready2"],
+    [1, "ready2", "ready1 idle2", "ready1 idle2"],
+  ] as const) {
+    await clock.advance(ms);
+    const other = planOf("b q ready5");
+    assert.deepEqual(
+      returning.leaveOut(imported, [planOf(`a p ${planned}`), other], [sliceOf(`a p ${written}`)]),
+      [planOf(`a p ${expected}`), other],
+    );
+    assert.equal(returning.isReturning(imported, []), planned !== expected);
+  }
+});
+
+test("ReturningEndpoints leaves nothing out if a port would have no endpoint in use, or Cilium has no such backend", () => {
+  for (const [written, planned, cluster] of [
+    [sliceOf("a pq reserve1"), planOf("a pq ready1 down3"), WEST],
+    [sliceOf("a p reserve1"), planOf("a p ready1"), NORTH],
+    [sliceOf("a q reserve1"), planOf("a p ready1"), WEST],
+    [sliceOf("a p reserve1", IGNORED), planOf("a p ready1"), WEST],
+    [sliceOf("a p reserve1"), planOf("a p ready1", IGNORED), WEST],
+  ] as const) {
+    const { returning, imported } = returningOn();
+    const plans = [planned, planOf("b p ready2", { cluster })];
+    assert.equal(returning.leaveOut(imported, plans, [written, sliceOf("b p ready2")]), plans);
+    assert.equal(returning.isReturning(imported, []), false);
+  }
+});
+
+test("ReturningEndpoints.isReturning finds a ready local pod that Cilium 1.17 has as terminating", () => {
+  const { returning, imported } = returningOn();
+  const slices = [sliceOf("a p ready1 reserve3"), sliceOf("b p reserve1", IGNORED), sliceOf("c p reserve2")];
+  assert.equal(returning.isReturning(imported, slices), true);
+  assert.equal(returning.isReturning(imported, slices.slice(0, 2)), false);
+  assert.equal(returning.isReturning({ ...imported, clusters: [] }, slices), false);
+  assert.equal(returningOn("1.31.11").returning.isReturning(imported, slices), false);
+});
+
+test("ReturningEndpoints leaves out an endpoint that was terminating on only one of its ports", () => {
+  const { returning, imported } = returningOn();
+  const written = [sliceOf("a pq ready2"), sliceOf("b p reserve1")];
+  assert.deepEqual(returning.leaveOut(imported, [planOf("a pq ready1 ready2")], written), [
+    planOf("a pq ready2"),
+  ]);
 });

@@ -1,0 +1,242 @@
+import assert from "node:assert/strict";
+import { mkdtempDisposableSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { type TestContext, test } from "node:test";
+import timers from "node:timers/promises";
+import { planInstallation } from "../../../src/cli/install/install-plan.ts";
+import { readInstallation } from "../../../src/cli/install/installation.ts";
+import { Kubectl } from "../../../src/cli/kubectl.ts";
+import {
+  ADMISSION_POLICY_FILE,
+  CRD_FILES,
+  INSTALL_FILES,
+  NAMESPACE,
+  readManifests,
+} from "../../../src/setup/deploy-files.ts";
+import { startEmptyApi } from "./empty-api.ts";
+import { MemoryCluster, OF_HELM } from "./memory-cluster.ts";
+
+const [OWN, DAEMON] = ["ClusterSetMember/e1", "Deployment/causeway"];
+const MANIFESTS = [
+  ...INSTALL_FILES.filter((file) => !CRD_FILES.includes(file)),
+  ADMISSION_POLICY_FILE,
+  "openshift.yaml",
+  "components/cluster-properties/cluster-properties.yaml",
+  "with/istio/rbac.yaml",
+].flatMap((file) => readManifests(file, "causeway:1"));
+const STEPS = [
+  '1. Leave the clusterset, with 60 s … "e1"',
+  "2. Remove … CoreDNS",
+  "3. Stop the daemon",
+  "4. Delete the imported …",
+  "5. Reset spec.leave …",
+  "6. Delete the certificate controller…",
+];
+const REMOVED = [
+  "✓ Causeway is removed",
+  "Next, if the cluster will not join again…",
+  "kubectl --context east delete namespace causeway-system",
+];
+
+/** A cluster with all optional parts, whose daemon leaves and stops when the command waits for that. */
+function installed(t: TestContext): MemoryCluster {
+  t.mock.method(timers, "setTimeout", async () => {});
+  const east = new MemoryCluster(t);
+  for (const object of MANIFESTS) east.apply(object);
+  for (const name of ["clustersetmembers", "failoverpolicies"])
+    east.put(`CustomResourceDefinition/${name}.causeway.dev`);
+  east.put(OWN, { status: { sequencer: "one" } });
+  east.whileWaiting = [
+    () => {
+      assert.deepEqual(east.objects.get(OWN)?.spec, { leave: { drainSeconds: 60 } });
+      east.put(OWN, { status: { verdict: "left" } });
+    },
+    () => east.objects.delete(DAEMON),
+  ];
+  return east;
+}
+
+test("uninstall --crds leaves, stops the daemon, and deletes all but the settings and the objects of others", async (t) => {
+  const east = installed(t);
+  east.addImport("cart", "west");
+  east.put("Service/derived", { metadata: { labels: { "causeway.dev/managed-by": "causeway" } }, spec: {} });
+  east.put("EndpointSlice/imported", {
+    metadata: { labels: { "endpointslice.kubernetes.io/managed-by": "causeway.dev" } },
+  });
+  const others = ["Service/other", "EndpointSlice/other", "ServiceImport/other"];
+  for (const key of others) east.put(key, { spec: {} });
+  await east.expect(
+    "uninstall --yes --crds",
+    0,
+    "! Clients in this cluster lose 1 imported service",
+    ...STEPS,
+    "7. Delete the CRDs…",
+    ...REMOVED,
+    "kubectl --context OTHER delete csm e1",
+  );
+  assert.deepEqual(east.waits, [
+    "traffic to move away; Ctrl-C undoes this step (120 s)",
+    "the daemon's pods to end (60 s)",
+  ]);
+  assert.deepEqual(
+    [...east.objects.keys()],
+    ["Namespace/causeway-system", "ConfigMap/causeway", OWN, ...others],
+  );
+  assert.deepEqual(east.objects.get(OWN)?.spec, {});
+});
+
+test("uninstall saves the gossip Service and the pull secrets for the next install", async (t) => {
+  const east = installed(t);
+  const service = {
+    metadata: { annotations: { internal: "true" } },
+    spec: { sessionAffinity: "ClientIP", loadBalancerSourceRanges: ["192.0.2.0/24"] },
+  };
+  const daemon = { spec: { template: { spec: { imagePullSecrets: [{ name: "a" }, { name: "b" }] } } } };
+  east.put("Service/causeway-gossip", service);
+  east.put("Service/causeway-gossip", {
+    spec: { clusterIP: "allocated", clusterIPs: ["allocated"], healthCheckNodePort: "allocated" },
+  });
+  east.put(DAEMON, daemon);
+  await east.expect("uninstall --yes", 0, "…");
+  const plan = async (serviceType?: string) =>
+    planInstallation(
+      { clusterId: "e1", namespace: NAMESPACE, image: "causeway:2", serviceType },
+      await readInstallation(new Kubectl("east"), NAMESPACE),
+    ).objects;
+  const objects = await plan();
+  assert.partialDeepStrictEqual(objects, [service, daemon]);
+  assert.doesNotMatch(JSON.stringify(objects), /allocated/);
+  assert.doesNotMatch(
+    JSON.stringify(await plan("NodePort")),
+    /externalTrafficPolicy|loadBalancerSourceRanges/,
+  );
+  for (const damaged of ['{"metadata":{}}', '{"spec":{"ports":[]}}']) {
+    east.put("ConfigMap/causeway", {
+      metadata: { annotations: { "install.causeway.dev/gossip-service": damaged } },
+    });
+    await assert.rejects(plan(), /is not a Service: remove it/);
+  }
+});
+
+test("uninstall changes nothing with --dry-run, or without the user's consent", async (t) => {
+  const east = installed(t);
+  await east.expect("uninstall --dry-run", 0, ...STEPS);
+  assert.deepEqual(east.writes, []);
+  east.consents = false;
+  assert.partialDeepStrictEqual(await east.json("uninstall --dry-run", ...STEPS), {
+    schema: "causeway.dev/cli/uninstall/v1",
+    cluster: "e1",
+    steps: ["Stop the daemon"],
+  });
+  await east.expect("uninstall", 2, "Nothing was changed");
+  assert.deepEqual([east.questions, east.writes], [["Remove Causeway from east?"], []]);
+  east.consents = true;
+  await east.expect("uninstall", 0, ...STEPS, "…");
+  east.consents = false;
+  await east.expect("uninstall --yes", 0, "1. Remove … CoreDNS", "…");
+});
+
+test("uninstall refuses another namespace, and needs --force if a tool manages Causeway", async (t) => {
+  const east = installed(t);
+  await east.expect(
+    "uninstall --yes -n shop",
+    2,
+    'Causeway is installed in namespace "causeway-system", not in "shop"…',
+  );
+  east.put(DAEMON, OF_HELM);
+  await east.expect(
+    "uninstall --yes",
+    2,
+    'Helm release "mcs" manages …: use helm uninstall',
+    "Nothing was changed… add --force",
+  );
+  await east.expect("uninstall --dry-run", 0, ...STEPS, "! Helm … needs --force");
+  await east.expect("uninstall --yes --force", 0, "…", "! Helm … may undo the changes of this command");
+});
+
+test("uninstall undoes an interrupted first step, and keeps an earlier leave", async (t) => {
+  const east = installed(t);
+  const interrupt = () => assert.fail("stopped");
+  for (const spec of [{}, { leave: { drainSeconds: 5 } }]) {
+    east.put(OWN, { spec });
+    east.whileWaiting = [interrupt];
+    await east.expect("uninstall --yes", 1, STEPS[0]!, "The step was undone…", "stopped");
+    assert.deepEqual(east.objects.get(OWN)?.spec, spec);
+  }
+  east.refusals.set("PATCH", "denied");
+  await east.expect("uninstall --yes", 1, STEPS[0]!, "Causeway is partly removed…", "…");
+});
+
+test("uninstall deletes no import while pods run, and says how to keep Causeway", async (t) => {
+  const east = installed(t);
+  east.whileWaiting = [];
+  await east.expect(
+    "uninstall --yes",
+    1,
+    STEPS[0]!,
+    "! The daemon did not confirm it…",
+    ...STEPS.slice(1, 3),
+    "Causeway is partly removed…",
+    "kubectl --context east patch csm e1 …",
+    "causeway install --image causeway:1 --context east",
+    "The daemon's pods have not ended within 60 s…",
+  );
+});
+
+test("uninstall only warns if it may not change DNS, save the pull secret or delete the policy", async (t) => {
+  const east = installed(t);
+  east.objects.delete("Service/causeway-gossip");
+  for (const words of ["/configmaps", "/validatingadmission"]) east.refusals.set(words, "denied");
+  await east.expect(
+    "uninstall --yes",
+    0,
+    "…",
+    "! Remove the block yourself. denied",
+    "…",
+    "! A later install … pull secret: denied",
+    "…",
+    "! The admission policy stays…: denied",
+    "…",
+  );
+});
+
+test("uninstall finishes without a daemon, and reports the progress of many deletions", async (t) => {
+  const east = new MemoryCluster(t);
+  for (let at = 0; at < 1_010; at += 1) east.addImport(`s${at}`);
+  east.refusals.set("DELETE", "denied");
+  await east.expect(
+    "uninstall --yes",
+    1,
+    "…",
+    "Causeway is partly removed…",
+    "causeway install --context east",
+    "denied",
+  );
+  east.refusals.clear();
+  await east.expect(
+    "uninstall --yes",
+    0,
+    "! … 1010 imported services",
+    "1. …",
+    "2. …",
+    "3. …",
+    ...REMOVED,
+    "… csm CLUSTER_ID",
+    "Deleted 1000 of 1010",
+  );
+  assert.equal(east.objects.size, 0);
+});
+
+test("uninstall --hook needs no kubectl, and leaves the release's other objects to Helm", async (t) => {
+  await using parts = new AsyncDisposableStack();
+  const { path } = parts.use(mkdtempDisposableSync(`${tmpdir()}/causeway-hook-`));
+  await startEmptyApi("east", path, parts);
+  const east = new MemoryCluster(t);
+  east.refusals.set("", "The image has no kubectl");
+  const hook = `uninstall --hook -n mcs --kubeconfig=${path}/east.kubeconfig`;
+  await east.expect(hook, 2, "… from this cluster. Repeat the command with --yes");
+  assert.equal(
+    (await east.json(`${hook} --yes`, "1. Remove … CoreDNS", "2. Delete the imported …")).namespace,
+    "mcs",
+  );
+});
