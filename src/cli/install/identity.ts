@@ -118,7 +118,7 @@ function readDocument(file: string): { readonly document: unknown; readonly past
   try {
     const source = decodeText(readFileAtMost(file === "-" ? 0 : file, MAX_FILE_BYTES));
     // kubectl reads these characters as line breaks and this parser does not, so they could hide fields in a comment.
-    if (/[\u0085\u2028\u2029]|\r(?!\n)/.test(source)) throw new Error("it has an unusual line break");
+    if (/[\u0085\u2028\u2029]/.test(source)) throw new Error("it has an unusual line break");
     const pasteError = findPasteError(source);
     const lineCounter = new LineCounter();
     const documents = [...parseAllDocuments(source, { prettyErrors: false, lineCounter })];

@@ -72,7 +72,7 @@ function merge(base: unknown, live: unknown, next: unknown, path: string, kept: 
   // The user has added a probe before it became a default. With the handlers of both, it would be invalid.
   if (base === undefined && live !== undefined && path.endsWith("Probe"))
     return merge(next, live, next, path, kept);
-  if (base === undefined || contains(live, base)) return next;
+  if (base === undefined) return next;
   // `install` chooses the image, and starts a Deployment that is scaled to zero.
   if (path.endsWith(".image") || (path === "spec.replicas" && live === 0)) return next;
   if (isJsonObject(base) && isJsonObject(live) && isJsonObject(next))
@@ -86,6 +86,7 @@ function merge(base: unknown, live: unknown, next: unknown, path: string, kept: 
       const [before, now] = [base, live].map((list) => list.find(({ name }) => name === item.name));
       return merge(before, now, item, `${path}[${item.name}]`, kept) ?? [];
     });
+  if (contains(live, base)) return next;
   if (!isDeepStrictEqual(live, next)) kept.push(path);
   return live;
 }

@@ -134,6 +134,9 @@ test("planInstallation adds the startup probe to an older Deployment, but no sec
   });
   containerOf(objects).startupProbe = { tcpSocket: { port: "http" }, failureThreshold: 9 };
   assert.deepEqual(containerOf(plan({}, { objects })).startupProbe, { failureThreshold: 9 });
+  const sameImage = plainObjects("causeway:1");
+  containerOf(sameImage).startupProbe = containerOf(objects).startupProbe;
+  assert.deepEqual(containerOf(plan({}, { objects: sameImage })).startupProbe, { failureThreshold: 9 });
 });
 
 function settingsOf(text: string): InstallOptions["settings"] {
