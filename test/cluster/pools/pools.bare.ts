@@ -220,7 +220,7 @@ describe("clients that keep their connections", ON_REAL_NODES, () => {
     await using clients = await Measurement.start({ defaults: POOLS_AND_HEADLESS });
     await clients.untilAnsweredBy(west);
     await using undo = new AsyncDisposableStack();
-    undo.defer(async () => void (await shell.run("causeway undrain west --local --context east")));
+    undo.defer(async () => void (await shell.run("causeway undrain west --context east")));
     await shell.run("causeway drain west --local --yes --context east");
     await sleep(STEADY_MS);
     const pod = clients.pod("defaults");
