@@ -33,6 +33,8 @@ const AGED_MS = { earliest: 27_000, latest: 44_000 };
 const LONG_LOSS_MS = 17 * MINUTE_MS;
 /** An entry of connection tracking for an unanswered handshake lasts two minutes. */
 const BUSY_MS = 150_000;
+/** After this time, CoreDNS has no older answer for a headless name. A pool that starts with one would stay with those pods. */
+const DNS_CACHE_MS = 10_000;
 
 /** The clients of a ClusterSet IP, and those of xDS. */
 const POOLS = clientsOf("requests", "stream");
@@ -177,6 +179,7 @@ describe("clients that keep their connections", ON_REAL_NODES, () => {
     using outage = new DisposableStack();
     outage.use(breakServers(west));
     await untilServedBy(east);
+    await sleep(DNS_CACHE_MS);
     await using clients = await Measurement.start({ defaults: CART_CLIENTS, recipe: CART_CLIENTS });
     await clients.untilAnsweredBy(east);
     const sinceMs = Date.now();
