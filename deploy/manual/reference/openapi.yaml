@@ -353,7 +353,7 @@ components:
         conflicts: {type: array, items: {type: object}}
         problem: {type: object}
         refusal: {type: string, description: The error with which the API server rejects one of its objects.}
-        drainedInUse: {type: array, description: Drained clusters that still get its traffic until a write succeeds., items: {type: string}}
+        drainedInUse: {type: array, description: Drained clusters that can still get its traffic until a write succeeds., items: {type: string}}
         derivedService: {type: string}
         slices: {type: array, items: {type: string}}
         conditions: {type: array, items: {$ref: "#/components/schemas/Condition"}}

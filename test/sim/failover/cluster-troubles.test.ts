@@ -67,7 +67,7 @@ test("a failover takes its usual time while 16 drained services wait for a hangi
   for (const each of facts())
     assert.match(
       importProblems(each)[0]!.message,
-      /drained pods of east still get .* failed calling webhook/,
+      /drained pods of east can still get .* failed calling webhook/,
     );
   cluster.api.fault = delay;
   await scene.passTime(60_000);
