@@ -15,7 +15,10 @@ export class ClusterSetIps {
   onChange: (service: ServiceName) => void = () => {};
   /** Derived Services that were just written, and are not in the informer's cache yet. */
   readonly #written = new Map<ServiceName, ServiceObject>();
-  /** The addresses of deleted derived Services. A tool that prunes deletes the ServiceImport too, which has the only other record. */
+  /**
+   * The addresses of derived Services that were deleted or changed to an ExternalName. A tool that prunes deletes the ServiceImport
+   * too, which has the only other record.
+   */
   readonly #released = new Map<ServiceName, readonly string[]>();
   readonly #releasedBy = new Map<string, ServiceName>();
 
@@ -38,8 +41,8 @@ export class ClusterSetIps {
   }
 
   /**
-   * Returns the ClusterSet IPs of a service, in the order of its derived Service. If the derived Service does not exist, returns
-   * the {@link former} IPs: the derived Service will be created again with these IPs.
+   * Returns the ClusterSet IPs of a service, in the order of its derived Service. If the derived Service does not exist or has
+   * no address, returns the {@link former} IPs, which its next write requests.
    */
   of(service: ServiceName): readonly string[] {
     const written = this.#written.get(service);
@@ -47,15 +50,16 @@ export class ClusterSetIps {
     const derived = this.#informers.services.get(derivedKey(service));
     const former = this.former(service);
     if (derived === undefined) return former;
-    return isOurs(derived, former) ? addressesOfAllFamilies(derived, former) : [];
+    if (!isOurs(derived, former)) return [];
+    return hasAddress(derived) ? addressesOfAllFamilies(derived, former) : former;
   }
 
-  /** Returns the IPs that clients know: those of the deleted derived Service, or else those in the ServiceImport. */
+  /** Returns the IPs that clients know: those that the derived Service has released, or else those in the ServiceImport. */
   former(service: ServiceName): readonly string[] {
     return this.#released.get(service) ?? shownIps(this.#informers.imports.get(service));
   }
 
-  /** Must be called when a service no longer needs the IPs of its deleted derived Service. */
+  /** Must be called when a service no longer needs the IPs that its derived Service has released. */
   forget(service: ServiceName): void {
     for (const ip of this.#released.get(service) ?? []) this.#releasedBy.delete(ip);
     this.#released.delete(service);
@@ -71,8 +75,8 @@ export class ClusterSetIps {
 
   #trackReleased(next: ServiceObject | undefined, previous: ServiceObject | undefined): void {
     const service = importOf(next ?? previous);
-    if (service !== undefined) this.forget(service);
-    if (service !== undefined && previous !== undefined && next === undefined) {
+    if (service !== undefined && hasAddress(next)) this.forget(service);
+    else if (service !== undefined && previous !== undefined && hasAddress(previous)) {
       const ips = addressesOfAllFamilies(previous, this.former(service));
       this.#released.set(service, ips);
       for (const ip of ips) this.#releasedBy.set(ip, service);
@@ -86,6 +90,10 @@ export class ClusterSetIps {
       this.onChange(formerHolder);
     }
   }
+}
+
+function hasAddress(service: ServiceObject | undefined): boolean {
+  return service !== undefined && service.clusterIps.length > 0;
 }
 
 function shownIps(imported: ServiceImportObject | undefined): readonly string[] {

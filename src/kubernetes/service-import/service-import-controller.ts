@@ -272,7 +272,7 @@ export class ServiceImportController {
     const { conflict, isReadyForNewPortNames } = await this.#slices.reconcile(run, parentOf(derived, wanted));
     if (isRenamed && isReadyForNewPortNames) this.derived.ensure(imported, wanted, priority);
     else if (isRenamed) this.derived.cancelWrite(service);
-    if (!isHurried && hasAddressesOf(imported, derived))
+    if (!isHurried && hasAddresses(imported, this.#clusterSetIps.of(service)))
       return { written: await this.#imports.write(run), conflict };
     this.queue.add(service, { afterMs: POSTPONE_MS });
     return { written: undefined, conflict };
@@ -346,7 +346,7 @@ function parentOf(derived: ServiceObject, { target }: DesiredService): SlicePare
 }
 
 /** Whether the table of imported services already has the addresses of the derived Service. */
-function hasAddressesOf({ ips, problem }: ImportedService, { clusterIps }: ServiceObject): boolean {
+function hasAddresses({ ips, problem }: ImportedService, clusterIps: readonly string[]): boolean {
   if (ips.length === 0) return problem?.reason !== "Pending" || clusterIps.length === 0;
   return ips.every((ip) => clusterIps.includes(ip));
 }

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fields, items } from "../../../src/text/json.ts";
 import { CART, HTTP, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
-import type { Json } from "../memory-api.ts";
+import { type Json, status } from "../memory-api.ts";
 import {
   addressesOf,
   annotationsOf,
@@ -104,14 +104,7 @@ const EDITS: readonly { readonly name: string; readonly edit: (world: World) => 
       (o) => spec(o, { type: "NodePort" }),
     ),
   },
-  {
-    name: "the type of the Service, which releases its addresses",
-    edit: editing(
-      "services",
-      () => DERIVED,
-      (o) => put(o, "spec", { type: "ExternalName", externalName: "example.org", ports: [{ port: 80 }] }),
-    ),
-  },
+  { name: "the type of the Service, which releases its addresses", edit: changeToExternalName },
   {
     name: "external addresses of the Service",
     edit: editing(
@@ -170,6 +163,16 @@ function editing(resource: string, keyOf: (world: World) => string, edit: (objec
   return (world: World) => world.api.edit(resource, keyOf(world), edit);
 }
 
+function changeToExternalName({ api }: World): void {
+  api.edit("services", DERIVED, (o) =>
+    put(o, "spec", { type: "ExternalName", externalName: "example.org", ports: [{ port: 80 }] }),
+  );
+}
+
+function failServiceWrites({ api }: World, code: number): void {
+  api.fault = ({ resource }) => (resource === "services" ? status(code, "Refused", "not now") : undefined);
+}
+
 function spec(object: Json, changed: Json): void {
   object.spec = { ...fields(object.spec), ...changed };
 }
@@ -213,7 +216,44 @@ for (const { name, edit } of EDITS) {
     await world.settle(60_000);
     assert.equal(world.api.writes.length, writes, "nothing is left to repair");
   });
+
+  test(`ServiceImportController keeps the address if it can write the Service only later: ${name}`, async () => {
+    await using world = await importing();
+    const before = snapshot(world);
+    failServiceWrites(world, 503);
+    edit(world);
+    await world.settle(3_000);
+    world.api.fault = () => undefined;
+    await world.settle(10_000);
+    assert.deepEqual(snapshot(world), before);
+  });
 }
+
+test("ServiceImportController reports a Service that has lost its address and cannot be repaired", async () => {
+  await using world = await importing();
+  const ips = ipsOf(world);
+  failServiceWrites(world, 403);
+  changeToExternalName(world);
+  await world.settle(3_000);
+  assert.equal(conditionOf(world.import, "Ready").status, "False");
+  assert.match(String(conditionOf(world.import, "Ready").message), /not now/);
+  assert.deepEqual(ipsOf(world), ips);
+});
+
+test("ServiceImportController gives up the address that an edit has released once another Service has it", async () => {
+  await using world = await importing();
+  const clusterIPs = world.kubernetes.clusterIpsOf(CART);
+  failServiceWrites(world, 503);
+  changeToExternalName(world);
+  await world.settle(1_000);
+  world.api.put("services", { metadata: { namespace: "shop", name: "other" }, spec: { clusterIPs } });
+  await world.settle(1_000);
+  assert.deepEqual(world.kubernetes.clusterIpsOf(CART), []);
+  world.api.fault = () => undefined;
+  await world.settle(10_000);
+  assert.equal(conditionOf(world.import, "Ready").status, "True");
+  assert.notDeepEqual(ipsOf(world), clusterIPs);
+});
 
 test("ServiceImportController keeps labels and annotations of other controllers", async () => {
   await using world = await importing();
