@@ -68,7 +68,7 @@ export class MemoryApi implements KubeClient {
   /** Changes the object of each request to create or replace one, as a mutating webhook does. */
   mutate: (request: MemoryRequest) => JsonObject = ({ body }) => body;
   /** The delay before a watch reports a change. */
-  watchDelay: () => Promise<void> = () => Promise.resolve();
+  watchDelay: (resource: string) => Promise<void> = () => Promise.resolve();
   readonly #clock: { wall(): number };
   /** By resource, then by key. */
   readonly #objects = new Map<string, Map<string, Json>>();
@@ -141,6 +141,11 @@ export class MemoryApi implements KubeClient {
       object.metadata = { ...fields(object.metadata), deletionTimestamp: this.#now() };
       if (resource === "namespaces") object.status = { phase: "Terminating" };
     });
+  }
+
+  /** The watches of a resource stay open, but report no further changes. */
+  stallWatches(stalled: string): void {
+    this.watchDelay = (resource) => (resource === stalled ? new Promise(() => {}) : Promise.resolve());
   }
 
   /** Starts an outage: all connections fail. */
@@ -415,7 +420,7 @@ export class MemoryApi implements KubeClient {
 
   /** Sends the event asynchronously, as a connection does. */
   #send(watch: OpenWatch, event: unknown): void {
-    void this.watchDelay().then(() => this.#watches.has(watch) && watch.tell(event));
+    void this.watchDelay(watch.resource).then(() => this.#watches.has(watch) && watch.tell(event));
   }
 
   #nextVersion(): string {
@@ -460,7 +465,7 @@ export function status(code: number, reason: string, message: string): ApiRespon
   return { status: code, body: { kind: "Status", status: "Failure", code, reason, message } };
 }
 
-function invalid(field: string, message: string): ApiResponse {
+export function invalid(field: string, message: string): ApiResponse {
   const answer = status(422, "Invalid", `${field}: Invalid value: ${message}`);
   return { ...answer, body: { ...fields(answer.body), details: { causes: [{ field }] } } };
 }

@@ -1,5 +1,6 @@
 import { isServiceName, type ServiceName } from "../../model/names.ts";
 import type { Informers } from "../informer/informers.ts";
+import { isOlder } from "../informer/object-cache.ts";
 import { SERVICES } from "../objects/resources.ts";
 import type { ServiceImportObject, ServiceObject } from "../objects/types.ts";
 import type { ObjectWriter } from "../reconcile/object-writer.ts";
@@ -41,17 +42,17 @@ export class ClusterSetIps {
   }
 
   /**
-   * Returns the ClusterSet IPs of a service, in the order of its derived Service. If the derived Service does not exist or has
-   * no address, returns the {@link former} IPs, which its next write requests.
+   * Returns the ClusterSet IPs of a service, in the order of its derived Service. If the derived Service does not exist or is an
+   * ExternalName, returns the {@link former} IPs, which its next write requests.
    */
   of(service: ServiceName): readonly string[] {
-    const written = this.#written.get(service);
+    const written = this.uncached(service);
     if (written !== undefined) return written.clusterIps;
     const derived = this.#informers.services.get(derivedKey(service));
     const former = this.former(service);
     if (derived === undefined) return former;
     if (!isOurs(derived, former)) return [];
-    return hasAddress(derived) ? addressesOfAllFamilies(derived, former) : former;
+    return derived.type === "ExternalName" ? former : addressesOfAllFamilies(derived, former);
   }
 
   /** Returns the IPs that clients know: those that the derived Service has released, or else those in the ServiceImport. */
@@ -71,6 +72,15 @@ export class ClusterSetIps {
     const isCached = this.#writer.cacheHasOwnWrites(SERVICES, key, this.#informers.services.get(key)?.meta);
     if (!isCached) this.#written.set(service, derived);
     this.onChange(service);
+  }
+
+  /** Returns the derived Service from the response to its last write, until the informer reports it. */
+  uncached(service: ServiceName): ServiceObject | undefined {
+    const written = this.#written.get(service);
+    if (written === undefined) return undefined;
+    // A new list reports no change if the write was undone while the watch was broken.
+    const cached = this.#informers.services.get(derivedKey(service));
+    return cached && isOlder(written.meta.resourceVersion, cached.meta.resourceVersion) ? undefined : written;
   }
 
   #trackReleased(next: ServiceObject | undefined, previous: ServiceObject | undefined): void {

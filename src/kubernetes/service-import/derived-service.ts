@@ -64,7 +64,7 @@ export class DerivedServices {
   /** @returns `foreign` if a Service of another controller has the name. The import is then enqueued when that Service changes */
   find(service: ServiceName): ServiceObject | "foreign" | undefined {
     const key = derivedKey(service);
-    const observed = this.#context.informers.services.get(key);
+    const observed = this.#context.informers.services.get(key) ?? this.#clusterSetIps.uncached(service);
     if (observed?.isManaged === false) this.#waiters.add(key, service);
     return observed === undefined || isOurs(observed, this.#clusterSetIps.former(service))
       ? observed
@@ -77,10 +77,13 @@ export class DerivedServices {
 
   /** Whether the Service has a selector, or gets one if a request that was already sent succeeds. */
   maySelect(service: ServiceName): boolean {
-    const observed = this.#context.informers.services.get(derivedKey(service));
+    const known = [
+      this.#context.informers.services.get(derivedKey(service)),
+      this.#clusterSetIps.uncached(service),
+    ];
     const sent = this.pendingWrite(service)?.sent;
     return (
-      (observed?.isManaged === true && hasSelector(observed)) ||
+      known.some((derived) => derived?.isManaged === true && hasSelector(derived)) ||
       (sent?.kind === "used" && sent.desired.target !== undefined)
     );
   }
@@ -95,6 +98,7 @@ export class DerivedServices {
       this.#imports.add(service, { priority: "background", afterMs: waitMs });
     const addedFamily = waitMs > 0 ? undefined : missing;
     this.#writes.request(key, service, { kind: "used", desired, addedFamily }, priority);
+    if (this.pendingWrite(service) === undefined) this.#writer.endWaitForAddresses(service);
   }
 
   /** Must be called if the Service can no longer be written, because its namespace is gone or another replica is the leader. */
@@ -117,7 +121,8 @@ export class DerivedServices {
     const key = derivedKey(service);
     const observed = informers.services.get(key);
     const sinceMs = observed && unusedSinceMs(observed, clock.wall());
-    if (observed === undefined || sinceMs === undefined || !this.#writer.isCached(key)) {
+    const mayBeOutdated = !this.#writer.isCached(key) || this.pendingWrite(service)?.sent?.kind === "used";
+    if (observed === undefined || sinceMs === undefined || mayBeOutdated) {
       this.#writes.request(key, service, { kind: "unused" });
       return;
     }

@@ -33,7 +33,7 @@ export type ServiceGoal =
   | { readonly kind: "unused" }
   | { readonly kind: "deleted"; readonly uid: string };
 
-/** Maximum time during which the former addresses of a deleted Service are requested again. */
+/** Maximum time during which the former addresses of a deleted or edited Service are requested again. */
 const REALLOCATE_MS = 5_000;
 /**
  * Delay before each of these requests. The API server releases the two addresses of a dual-stack Service one after the other. A
@@ -103,10 +103,15 @@ export class ServiceWriter {
   forget(service: ServiceName): void {
     this.#families.forget(service);
     this.#defaults.delete(service);
+    this.endWaitForAddresses(service);
+  }
+
+  /** Must be called if a Service needs no write, so that its next loss of an address gets the whole waiting time. */
+  endWaitForAddresses(service: ServiceName): void {
     this.#requestedSinceMs.delete(service);
   }
 
-  /** Creates or updates a Service. A missing one requests the addresses that clients know. */
+  /** Creates or updates a Service. If it has lost addresses that clients know, it requests them again. */
   async #save(
     key: string,
     service: ServiceName,
@@ -117,10 +122,11 @@ export class ServiceWriter {
     const { informers, clock } = this.#context;
     const observed = informers.services.get(key);
     const formerIps = this.#clusterSetIps.former(service);
-    if (observed === undefined && formerIps.length > 0 && !this.#requestedSinceMs.has(service)) {
+    const hasLostAddress = this.#clusterSetIps.of(service).some((ip) => !observed?.clusterIps.includes(ip));
+    if (hasLostAddress && !this.#requestedSinceMs.has(service)) {
       this.#requestedSinceMs.set(service, clock.now());
       outcome.retry(
-        `Waiting until the addresses of the deleted Service ${key} are released`,
+        `Waiting until the former addresses of the Service ${key} are released`,
         REALLOCATE_RETRY_MS,
       );
       return;
@@ -164,7 +170,8 @@ export class ServiceWriter {
       } else if (isRequested && namesField(result, "spec.trafficDistribution")) {
         options = { ...options, refusedDistribution: trafficDistribution };
       } else if (namesField(result, "spec.clusterIP") && (options.clusterIps?.length ?? 0) > 0) {
-        if (this.#mayBeReleased(service, clusterIps)) {
+        const lostIps = clusterIps.filter((ip) => !observed?.clusterIps.includes(ip));
+        if (lostIps.length > 0 && this.#mayBeReleased(service, lostIps)) {
           outcome.retry(`Service ${desired.name}: ${result.message}`, REALLOCATE_RETRY_MS);
           return undefined;
         }

@@ -124,3 +124,12 @@ test("ServiceImportController recovers within two minutes after an outage of a w
   await world.settle(120_000);
   assert.deepEqual(addressesOf(world.slices()), ["10.2.0.8"]);
 });
+
+test("ServiceImportController gives a new import its endpoints while the watch of Services is stalled", async () => {
+  await using world = await World.begun();
+  world.api.stallWatches("services");
+  world.setExport(WEST_CART);
+  await world.settle(10_000);
+  assert.deepEqual(ipsOf(world), fields(world.derived?.spec).clusterIPs);
+  assert.deepEqual(addressesOf(world.slices()), ["10.2.0.1", "10.2.0.2"]);
+});

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fields, items, text } from "../../../src/text/json.ts";
-import { EAST, HTTP, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
+import { CART, EAST, HTTP, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
 import { type Json, status } from "../memory-api.ts";
 import {
   addressesOf,
@@ -69,6 +69,18 @@ test("LocalSelector selects the pods of this cluster if a FailoverPolicy prefers
     ["admin", "not-here"],
   ]);
   assert.deepEqual(Object.keys(labelsOf(world.derived)), ["causeway.dev/managed-by"]);
+});
+
+test("DerivedServices knows of a selector that it has written before the watch reports it", async () => {
+  await using world = await preferring();
+  world.api.remove(POLICIES, CART);
+  await world.settle(10_000);
+  assert.equal(world.kubernetes.controllers?.imports.derived.maySelect(CART), false);
+  world.api.stallWatches("services");
+  world.api.put(POLICIES, OWN_POLICY);
+  await world.settle(2_000);
+  assert.deepEqual(fields(world.derived?.spec).selector, { app: "cart" });
+  assert.equal(world.kubernetes.controllers?.imports.derived.maySelect(CART), true);
 });
 
 test("LocalSelector says why there is no selector whenever the policy prefers this cluster", async () => {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fields, items } from "../../../src/text/json.ts";
 import { CART, HTTP, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
-import { type Json, status } from "../memory-api.ts";
+import { invalid, type Json, status } from "../memory-api.ts";
 import {
   addressesOf,
   annotationsOf,
@@ -253,6 +253,26 @@ test("ServiceImportController gives up the address that an edit has released onc
   await world.settle(10_000);
   assert.equal(conditionOf(world.import, "Ready").status, "True");
   assert.notDeepEqual(ipsOf(world), clusterIPs);
+});
+
+test("ServiceImportController waits until the API server has released the second address of an edited Service", async () => {
+  await using world = await World.begun((api) => {
+    api.families = ["IPv4", "IPv6"];
+  });
+  world.setExport(makeState(WEST, { ipFamilies: ["IPv4", "IPv6"] }, WEST_CART.endpoints));
+  await world.settle();
+  const [first = "", second = ""] = world.kubernetes.clusterIpsOf(CART);
+  world.api.fault = ({ body }) =>
+    items(fields(body.spec).clusterIPs).includes(second)
+      ? invalid("spec.clusterIPs", "already allocated")
+      : undefined;
+  world.api.edit("services", DERIVED, (o) =>
+    spec(o, { ipFamilyPolicy: "SingleStack", ipFamilies: ["IPv4"], clusterIPs: [first] }),
+  );
+  await world.settle(1_000);
+  world.api.fault = () => undefined;
+  await world.settle(5_000);
+  assert.deepEqual(fields(world.derived?.spec).clusterIPs, [first, second]);
 });
 
 test("ServiceImportController keeps labels and annotations of other controllers", async () => {
