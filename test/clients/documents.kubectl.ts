@@ -11,6 +11,7 @@ import { followPage } from "../support/samples.ts";
 import { startDemoOnFreePorts } from "../support/start-demo.ts";
 import { adaptTo, runInShell } from "./documents.ts";
 import { findKubectl } from "./kubectl.ts";
+import { untilUndisturbed } from "./operate/demo.ts";
 
 const FIRST_PORT_BASE = 13_300;
 const EXPORT_KUBECONFIG = "export KUBECONFIG=.causeway/kubeconfig\n";
@@ -76,6 +77,7 @@ for (const page of PAGES)
     const options = { folder: `${folder.path}/.causeway`, hasLinks: true };
     await using demo = await startDemoOnFreePorts(FIRST_PORT_BASE, options);
     await untilReady(demo, new AbortController().signal);
+    await untilUndisturbed(demo);
     const setup = `${EXPORT_KUBECONFIG}export PATH="${PROJECT}src/cli:$PATH"\n`;
     // The demo runs already, and `followPage` waits for each sample.
     const run = (commands: string) =>

@@ -112,6 +112,10 @@ describe("failover", () => {
       "Kubernetes writes the slices of east's own pods",
       () => builtInSlices(east) > 0 && reached(east) === "east",
     );
+    await eventually(
+      "the handover to those slices is complete",
+      () => derivedOf(east).metadata.labels?.["causeway.dev/own-endpoints"] === "kubernetes",
+    );
     process.kill(east.daemon.pid ?? assert.fail("no daemon"), "SIGSTOP");
     try {
       scale(east, 0);

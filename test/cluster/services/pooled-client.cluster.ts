@@ -35,10 +35,11 @@ async function startClient(scene: Scene, hasRecipe: boolean): Promise<Results> {
   return new Results(own, scene.namespace, (await startPod(scene, own, "client", command)).name);
 }
 
-/** Drops all packets to a pod, and takes it out of its Service, until disposal. Other tests use its node at the same time. */
+/** Drops all packets of a pod, and takes it out of its Service, until disposal. Other tests use its node at the same time. */
 async function silence(scene: Scene, { name }: Pod): Promise<AsyncDisposable> {
   const set = async (policy: string, app: string): Promise<void> => {
-    await other.kubectl.ok(`-n ${scene.namespace} exec ${name} -- iptables -w -P INPUT ${policy}`);
+    for (const chain of ["INPUT", "OUTPUT"])
+      await other.kubectl.ok(`-n ${scene.namespace} exec ${name} -- iptables -w -P ${chain} ${policy}`);
     await other.api.merge(scene.path("pods", name), { metadata: { labels: { app } } });
   };
   await set("DROP", "silent");
