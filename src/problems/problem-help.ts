@@ -225,7 +225,7 @@ export const PROBLEM_HELP: Readonly<Record<ProblemCode, Help>> = {
     "Set it to `Cluster` in the Service of the oldest export"],
   NoStandby: ["No other cluster could take over if the active one failed",
     "Export the service with ready pods from a cluster that the policy allows"],
-  ReturnToFewPods: ["A cluster gets its traffic back with under half of its expected pods",
+  ReturnToFewPods: ["A cluster gets its traffic back with under half of its former pods",
     "If they cannot carry the load, add pods. Except for the local pods of an attached Service, you can also raise `minReady`, or drain the service there"],
   SharesFarOff: ["The available addresses cannot give each cluster its intended share",
     "Add pods or change the weights. Exact shares need xDS or a gateway"],
