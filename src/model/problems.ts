@@ -282,7 +282,7 @@ export const PROBLEMS = {
   NoPortToProbe: warning("services", "A policy has no port to probe"),
   NodeLocalTraffic: warning("services", "A policy cannot move node-local traffic"),
   NoStandby: warning("services", "The standby of a policy cannot be used"),
-  ReturnToFewPods: warning("services", "Traffic fails back to under half of the expected pods"),
+  ReturnToFewPods: warning("services", "Traffic fails back to under half of the former pods"),
   SharesFarOff: warning("services", "Shares of the traffic are far from the intended ones"),
   WithoutEffect: warning("services", "A setting of a policy has no effect"),
 
