@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fields, items } from "../../../src/text/json.ts";
+import { fields, items, text } from "../../../src/text/json.ts";
 import { CART, HTTP, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
 import { invalid, type Json, status } from "../memory-api.ts";
 import {
@@ -236,7 +236,7 @@ test("ServiceImportController reports a Service that has lost its address and ca
   changeToExternalName(world);
   await world.settle(3_000);
   assert.equal(conditionOf(world.import, "Ready").status, "False");
-  assert.match(String(conditionOf(world.import, "Ready").message), /not now/);
+  assert.match(text(conditionOf(world.import, "Ready").message), /not now/);
   assert.deepEqual(ipsOf(world), ips);
 });
 
