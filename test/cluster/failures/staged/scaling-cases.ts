@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Traffic, TrafficStats } from "../../support/traffic.ts";
+import { isOf, type Request, type Traffic, type TrafficStats } from "../../support/traffic.ts";
 import { createNamespace } from "./pods.ts";
 import { seconds } from "./results.ts";
 import { CONTROL } from "./shop.ts";
@@ -14,6 +14,8 @@ import { TIMEOUT_MS, Workload, type WorkloadOptions } from "./workload.ts";
 const BETWEEN_CHANGES_MS = 75_000;
 /** Time for the daemon and kube-proxy to apply a change. */
 const APPLY_MS = 5_000;
+/** Time for which connection tracking remembers an unanswered connection. */
+const SYN_SENT_MS = 120_000;
 /** Each time that the service is awake is shorter than its return. */
 const [RETURN_MS, AWAKE_MS] = [30_000, 12_000];
 
@@ -129,8 +131,16 @@ class Pair {
   }
 
   assertNoneCrossed(when: string, sinceMs: number): void {
-    for (const { sent, lost, worse } of this.statsSince(when, sinceMs))
-      assert.ok(worse === 0 && lost < sent, this.#stage.notes.at(-1)!);
+    const { client: own, notes } = this.#stage;
+    for (const { sent, lost } of this.statsSince(when, sinceMs)) assert.ok(lost < sent, notes.at(-1)!);
+    for (const client of this.clients)
+      for (const request of client.since(sinceMs)) {
+        const { target, pod, atMs, sourcePort } = request;
+        if (pod === undefined || isOf(own, pod)) continue;
+        const crossing = `${when}, ${target} reached the standby after ${seconds(atMs - sinceMs)} s`;
+        assert.ok(reusesLostPort(client, request, sinceMs), crossing);
+        notes.push(`${crossing}: source port ${sourcePort} had lost a connection before`);
+      }
   }
 
   /** Adds the results to the notes, too. */
@@ -143,6 +153,19 @@ class Pair {
     );
     return [checked, control];
   }
+}
+
+/**
+ * Whether a request has the source port of one that was lost before `beforeMs`. An overloaded standby drops SYNs, and connection
+ * tracking then sends the next connection from that port to the same pod, whatever the EndpointSlices say.
+ */
+function reusesLostPort(client: Traffic, request: Request, beforeMs: number): boolean {
+  return client
+    .since(request.atMs - SYN_SENT_MS)
+    .some(
+      ({ pod, atMs, sourcePort }) =>
+        pod === undefined && atMs < beforeMs && sourcePort === request.sourcePort,
+    );
 }
 
 async function assertNoWarning({ set }: Stage, namespace: string): Promise<void> {
