@@ -78,6 +78,12 @@ describe("a compromised member", () => {
       async () =>
         (await verdictOf(east, "west")) === "connected" && (await verdictOf(west, "east")) === "connected",
     );
+    await eventually("the ServiceImports of cart are written", () =>
+      [east, west].every(
+        ({ api }) =>
+          api.storage.get(IMPORTS, { namespace: "shop", name: "cart" })?.status?.clusters?.length === 2,
+      ),
+    );
     unharmed = await everythingElse();
     residentBytes = await residentBytesOf(east);
   });

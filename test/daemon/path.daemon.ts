@@ -79,6 +79,7 @@ describe("three daemons", () => {
     assert.equal(await dig(north, ORDERS, "TXT"), NODATA);
     assert.equal(conditionOf("orders", "Valid", east), "True Valid");
     await eventually("the export is Ready", () => conditionOf("orders", "Ready", east) === "True Exported");
+    await eventually("orders has addresses in east", () => ipsOf("orders", east).length > 0);
     assert.notDeepEqual(
       ipsOf("orders", east),
       ipsOf("orders", north),
@@ -173,6 +174,7 @@ describe("three daemons", () => {
   });
 
   test("addresses stay when a CRD is deleted and created again", async () => {
+    await eventually("cart has addresses in west", () => ipsOf("cart", west).length > 0);
     const ips = ipsOf("cart", west);
     const { storage } = west.api;
     for (const name of ["serviceimports.multicluster.x-k8s.io", "serviceexports.multicluster.x-k8s.io"]) {

@@ -105,6 +105,7 @@ async function start(cluster: RunningCluster): Promise<void> {
 
 test("a translation applies to slices and names without a restart, only in its cluster, and keeps the ClusterSet IP", async () => {
   const clusterSetIps = () => west.api.storage.get(IMPORTS, { namespace: "shop", name: "orders" })?.spec?.ips;
+  await eventually("orders has its ClusterSet IPs", () => (clusterSetIps()?.length ?? 0) > 0);
   const ips = clusterSetIps();
   translate(west, "east", "10.201.0.0/16");
   await westUses(podsAt("10.201."));
