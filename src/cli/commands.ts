@@ -1,9 +1,9 @@
 import { suggestion } from "../config/suggest.ts";
 import { VERSION } from "../daemon/version.ts";
 import { findOption } from "./arguments.ts";
+import { COMMON_OPTIONS, type Command } from "./common/command.ts";
+import { wrapHelp } from "./common/layout.ts";
 import { EXIT_STATUS } from "./exit-status.ts";
-import { COMMON_OPTIONS, type Command } from "./operate/command.ts";
-import { wrapHelp } from "./operate/layout.ts";
 import { print, printError, screen } from "./output.ts";
 
 interface Entry {
@@ -44,14 +44,14 @@ const COMMANDS: Readonly<Record<string, Entry>> = {
   gather: { summary: "save the data for a bug report", load: () => import("./inspect/gather.ts") },
   drain: {
     summary: "move traffic away from a cluster, or from one service in it",
-    load: () => import("./drills/drain.ts"),
+    load: () => import("./move-traffic/drain.ts"),
   },
-  undrain: { summary: "end a drain", load: () => import("./drills/undrain.ts") },
-  pause: { summary: "stop the checks from moving traffic", load: () => import("./drills/pause.ts") },
-  resume: { summary: "end a pause", load: () => import("./drills/resume.ts") },
+  undrain: { summary: "end a drain", load: () => import("./move-traffic/undrain.ts") },
+  pause: { summary: "stop the checks from moving traffic", load: () => import("./move-traffic/pause.ts") },
+  resume: { summary: "end a pause", load: () => import("./move-traffic/resume.ts") },
   promote: {
     summary: "make one cluster the primary of a service",
-    load: () => import("./drills/promote.ts"),
+    load: () => import("./move-traffic/promote.ts"),
   },
   "game-day": {
     summary: "rehearse five failures, and compare them with the forecast",

@@ -12,13 +12,13 @@ import type { KubeObject } from "../setup/object-types.ts";
 import { usageError } from "../setup/usage-error.ts";
 import { fields, items, omit } from "../text/json.ts";
 import type { Values } from "./arguments.ts";
+import { COMMON_OPTIONS, type Command, defineCommand } from "./common/command.ts";
+import { parseNamespace } from "./common/flags.ts";
+import type { Health } from "./common/health.ts";
+import { whyNoNamespace } from "./common/names.ts";
+import type { Session } from "./common/session.ts";
+import { MARKS } from "./common/text.ts";
 import { type Kubectl, readApi } from "./kubectl.ts";
-import { COMMON_OPTIONS, type Command, defineCommand } from "./operate/command.ts";
-import { parseNamespace } from "./operate/flags.ts";
-import type { Health } from "./operate/health.ts";
-import { whyNoNamespace } from "./operate/names.ts";
-import type { Session } from "./operate/session.ts";
-import { MARKS } from "./operate/text.ts";
 
 const HELP = `Creates a ServiceExport for each selected Service, in each context. Existing ServiceExports stay as they are. It needs only the
 rights to list Services and ServiceExports, and to write ServiceExports.

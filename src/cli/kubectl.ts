@@ -4,9 +4,9 @@ import { delimiter } from "node:path";
 import { DaemonError, messageOf } from "../model/errors.ts";
 import { FIELD_MANAGER, ObjectApi } from "../setup/object-api.ts";
 import type { KubeObject } from "../setup/object-types.ts";
+import { unknownContextText } from "./common/context-patterns.ts";
 import { KubectlProcess } from "./kubectl-process.ts";
 import { KubectlProxy } from "./kubectl-proxy.ts";
-import { unknownContextText } from "./operate/context-patterns.ts";
 import { hasTerminal } from "./output.ts";
 
 export interface KubectlOptions {

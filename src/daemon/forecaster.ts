@@ -20,7 +20,7 @@ import {
 } from "../resolve/report/losses.ts";
 import { resolveService } from "../resolve/resolve.ts";
 import type { ClusterTracker } from "../resolve/selection/cluster-tracker.ts";
-import { nextTurn, SLICE_MS } from "../runtime/event-loop.ts";
+import { nextTurn, TURN_BUDGET_MS } from "../runtime/event-loop.ts";
 import type { History } from "./history.ts";
 import type { ResolveInputs } from "./resolve-inputs.ts";
 
@@ -102,13 +102,13 @@ export class Forecaster {
 
   /** Visits the services that have clients: those that this cluster imports, or serves to outside clients. */
   async #forEachService(signal: AbortSignal, visit: (imported: ImportedService) => void): Promise<void> {
-    let untilMs = performance.now() + SLICE_MS;
+    let untilMs = performance.now() + TURN_BUDGET_MS;
     for (const imported of this.#history.table.values()) {
       if (imported.namespaceExists || imported.outside?.exists) visit(imported);
       if (performance.now() < untilMs) continue;
       await nextTurn();
       if (signal.aborted) return;
-      untilMs = performance.now() + SLICE_MS;
+      untilMs = performance.now() + TURN_BUDGET_MS;
     }
   }
 }

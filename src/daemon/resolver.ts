@@ -10,7 +10,7 @@ import { Packer } from "../resolve/table/compact-endpoints.ts";
 import { isSameService, shareEndpoints } from "../resolve/table/compare-services.ts";
 import type { Table } from "../resolve/table/table.ts";
 import { decideTerms } from "../resolve/terms/decide-terms.ts";
-import { inSlices } from "../runtime/event-loop.ts";
+import { runInTurns } from "../runtime/event-loop.ts";
 import { Timers } from "../runtime/timers.ts";
 import { Forecaster } from "./forecaster.ts";
 import { History } from "./history.ts";
@@ -151,7 +151,7 @@ export class Resolver implements Disposable {
   }
 
   #resolveQueue(): Promise<void> {
-    return inSlices((untilMs) => {
+    return runInTurns((untilMs) => {
       if (this.#prepareBatch(untilMs)) return true;
       this.#resolveBatch(untilMs);
       const isMore = this.#queue.size > 0;

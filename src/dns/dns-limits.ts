@@ -1,5 +1,5 @@
 import { DNS_SETTINGS } from "../config/dns-settings.ts";
-import { SLICE_MS } from "../runtime/event-loop.ts";
+import { TURN_BUDGET_MS } from "../runtime/event-loop.ts";
 import type { TcpLimits } from "./sockets/tcp.ts";
 
 export const MAX_TABLE_BYTES = 512 * 1_024 * 1_024;
@@ -21,7 +21,7 @@ export interface DnsLimits extends TcpLimits {
 
 export const DNS_LIMITS: DnsLimits = {
   maxUdpBytes: DNS_SETTINGS.maxUdpAnswerBytes.fallback,
-  sliceMs: SLICE_MS,
+  sliceMs: TURN_BUDGET_MS,
   maxConnections: 1_000,
   maxConnectionsPerSource: 200,
   idleMs: 10_000,

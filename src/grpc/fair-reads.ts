@@ -1,5 +1,5 @@
 import type { Channel } from "../gossip/context/transport.ts";
-import { SLICE_MS } from "../runtime/event-loop.ts";
+import { TURN_BUDGET_MS } from "../runtime/event-loop.ts";
 
 interface Pausable {
   pause(): unknown;
@@ -13,7 +13,7 @@ const MAX_CATCH_UP_MS = 200;
  * Limits how long received frames may block the event loop. In one turn of the loop, Node reads up to 2 MB from each socket.
  * If fifty peers sent their logs at the same time, this daemon would send no heartbeat for half a minute.
  *
- * After `SLICE_MS` in one turn, streams are paused, and flow control stops their peers. All session streams resume in the next
+ * After `TURN_BUDGET_MS` in one turn, streams are paused, and flow control stops their peers. All session streams resume in the next
  * turn, because delayed heartbeats look like a failed peer. Bulk streams resume one per turn, in order.
  *
  * A session stream that was paused may then read for as long as it has waited. Otherwise, a daemon that lacks CPU time would read one
@@ -28,7 +28,7 @@ export class FairReads {
 
   beforeFrame(): void {
     if (this.#untilMs !== undefined) return;
-    this.#untilMs = performance.now() + SLICE_MS;
+    this.#untilMs = performance.now() + TURN_BUDGET_MS;
     setImmediate(() => this.#startTurn());
   }
 

@@ -3,13 +3,13 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 export { nextTurn };
 
 /** How long one task may block the event loop. Heartbeats and requests wait for all tasks that run in the same turn. */
-export const SLICE_MS = 2;
+export const TURN_BUDGET_MS = 2;
 
 /**
- * Runs a long task in slices of {@link SLICE_MS}, and lets the event loop do other work before each slice.
+ * Runs a long task in steps of {@link TURN_BUDGET_MS}, and lets the event loop do other work before each step.
  * @param work must return when `performance.now()` reaches `untilMs`. The result `true` means that there is more to do
  */
-export async function inSlices(work: (untilMs: number) => boolean): Promise<void> {
+export async function runInTurns(work: (untilMs: number) => boolean): Promise<void> {
   do await nextTurn();
-  while (work(performance.now() + SLICE_MS));
+  while (work(performance.now() + TURN_BUDGET_MS));
 }

@@ -4,7 +4,7 @@ import type { ExplainedTarget, XdsFacts } from "../model/network/xds.ts";
 import type { Priority } from "../resolve/outputs/endpoint-priorities.ts";
 import type { Table } from "../resolve/table/table.ts";
 import type { Clock } from "../runtime/clock.ts";
-import { inSlices } from "../runtime/event-loop.ts";
+import { runInTurns } from "../runtime/event-loop.ts";
 import { toPrintable } from "../text/printable.ts";
 import {
   explainLookup,
@@ -154,7 +154,7 @@ export class RequestedTargets implements Disposable {
     this.#queue.add(name);
     if (this.#isRunning) return;
     this.#isRunning = true;
-    void inSlices((untilMs) => {
+    void runInTurns((untilMs) => {
       this.#sendBatch(untilMs);
       this.#isRunning = this.#queue.size > 0;
       return this.#isRunning;

@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseArguments } from "../../src/cli/arguments.ts";
 import { loadCommand, SUMMARIES } from "../../src/cli/commands.ts";
-import { COMMON_OPTIONS } from "../../src/cli/operate/command.ts";
-import { Printer } from "../../src/cli/operate/printer.ts";
-import { Session, type SessionOptions } from "../../src/cli/operate/session.ts";
+import { COMMON_OPTIONS } from "../../src/cli/common/command.ts";
+import { Printer } from "../../src/cli/common/printer.ts";
+import { Session, type SessionOptions } from "../../src/cli/common/session.ts";
 import { parseSeconds } from "../../src/cli/options.ts";
 import { decodeReason, encodeReason } from "../../src/model/drain-reason.ts";
-import { expectCommand } from "./operate/expect-command.ts";
-import { fakeCluster } from "./operate/fake-cluster.ts";
+import { expectCommand } from "./common/expect-command.ts";
+import { fakeCluster } from "./common/fake-cluster.ts";
 
 const parse = (line: string) => ({
   ...parseArguments(line.split(" "), { ...COMMON_OPTIONS, yes: { type: "boolean" } }).values,

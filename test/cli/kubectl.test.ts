@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { Kubectl } from "../../src/cli/kubectl.ts";
-import { fakeCluster } from "./operate/fake-cluster.ts";
+import { fakeCluster } from "./common/fake-cluster.ts";
 
 test("Kubectl reports a call that the time limit has stopped, also if a wrapper ends with status 0", async () => {
   await using cluster = await fakeCluster({});

@@ -8,7 +8,7 @@ import { loadCommand, splitCommand } from "../../src/cli/commands.ts";
 import { readDemoOptions } from "../../src/demo/options.ts";
 import { messageOf } from "../../src/model/errors.ts";
 import { causeway } from "../support/run-command.ts";
-import { type FakeCluster, fakeCluster } from "./operate/fake-cluster.ts";
+import { type FakeCluster, fakeCluster } from "./common/fake-cluster.ts";
 import { commandsInCalls, commandsInMessages, commandsInPage, type Words } from "./suggested-commands.ts";
 
 /** These commands check their options further when they run, and do nothing but call kubectl. */

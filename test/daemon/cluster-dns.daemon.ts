@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { decode, encode } from "dns-packet";
 import { DEMO_HOST } from "../../src/demo/ports.ts";
-import { awaitCommand, expectCommand } from "../cli/operate/expect-command.ts";
+import { awaitCommand, expectCommand } from "../cli/common/expect-command.ts";
 import { eventually } from "../support/eventually.ts";
 import { openDemoClusters, status } from "./demo-clusters.ts";
 

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nextStepOf } from "../../src/problems/next-step.ts";
 import { problemOf } from "../../src/problems/problem.ts";
-import { expectCommand } from "../cli/operate/expect-command.ts";
-import { fakeCluster } from "../cli/operate/fake-cluster.ts";
+import { expectCommand } from "../cli/common/expect-command.ts";
+import { fakeCluster } from "../cli/common/fake-cluster.ts";
 import { facts, member } from "../http/facts.ts";
 
 test("nextStepOf suggests no change to the Corefile if the DNS Service has no pod", () => {

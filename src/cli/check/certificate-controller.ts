@@ -1,6 +1,6 @@
 import { fields } from "../../text/json.ts";
-import type { DaemonClient } from "../operate/daemon-client.ts";
-import { CERTIFICATE_SELECTOR, findCertificatePods, podStateText } from "../operate/replicas.ts";
+import type { DaemonClient } from "../common/daemon-client.ts";
+import { CERTIFICATE_SELECTOR, findCertificatePods, podStateText } from "../common/replicas.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
 import { type CheckFinding, passed } from "./finding.ts";
 

@@ -1,20 +1,20 @@
 import { GROUPS, type Group } from "../../model/problems.ts";
 import { usageError } from "../../setup/usage-error.ts";
-import { type Command, defineCommand } from "../operate/command.ts";
-import { findDisagreements, policyViewOf } from "../operate/disagreements.ts";
-import { countHealth, withSources } from "../operate/equal-results.ts";
-import { parseChoices, parsePort } from "../operate/flags.ts";
-import { type Health, worstOf } from "../operate/health.ts";
-import type { Line } from "../operate/printer.ts";
-import { withReplicaPaths } from "../operate/replica-paths.ts";
+import { type Command, defineCommand } from "../common/command.ts";
+import { findDisagreements, policyViewOf } from "../common/disagreements.ts";
+import { countHealth, withSources } from "../common/equal-results.ts";
+import { parseChoices, parsePort } from "../common/flags.ts";
+import { type Health, worstOf } from "../common/health.ts";
+import type { Line } from "../common/printer.ts";
+import { withReplicaPaths } from "../common/replica-paths.ts";
 import {
   type Answer,
   answerLines,
   describeUnhealthy,
   noAnswerLines,
   type Session,
-} from "../operate/session.ts";
-import { MARKS } from "../operate/text.ts";
+} from "../common/session.ts";
+import { MARKS } from "../common/text.ts";
 import { parseChoice } from "../options.ts";
 import { findVerifyFlags } from "../verify/granted-namespace.ts";
 import { checkCluster } from "./cluster-checks.ts";

@@ -1,11 +1,11 @@
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import type { Group } from "../../model/problems.ts";
 import type { KubeObject } from "../../setup/object-types.ts";
+import type { DaemonClient } from "../common/daemon-client.ts";
+import { DAEMON_SELECTOR, findReplicas, podStateText, type Replica } from "../common/replicas.ts";
+import { oneLine } from "../common/session.ts";
+import { countText } from "../common/text.ts";
 import { type Kubectl, MIN_KUBERNETES_MINOR, readApi } from "../kubectl.ts";
-import type { DaemonClient } from "../operate/daemon-client.ts";
-import { DAEMON_SELECTOR, findReplicas, podStateText, type Replica } from "../operate/replicas.ts";
-import { oneLine } from "../operate/session.ts";
-import { countText } from "../operate/text.ts";
 import { checkCertificateController } from "./certificate-controller.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
 import { checkCrds } from "./crds.ts";

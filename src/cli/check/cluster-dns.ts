@@ -3,8 +3,8 @@ import type { ZoneForwarding } from "../../model/network/zone-forwarding.ts";
 import { type DnsPlan, likelyCauses, outdatedText, UPDATE_STEP } from "../../setup/cluster-dns/dns-plan.ts";
 import { planClusterDns, readDaemonAddress } from "../../setup/cluster-dns/forwarding.ts";
 import { listText } from "../../text/printable.ts";
+import type { DaemonClient } from "../common/daemon-client.ts";
 import { forwardingOf, isVerified, readStatus, verifiedText, viewOf } from "../install/configure-dns.ts";
-import type { DaemonClient } from "../operate/daemon-client.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
 import { type CheckFinding, passed } from "./finding.ts";
 

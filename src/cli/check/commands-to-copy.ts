@@ -8,11 +8,11 @@ import {
   VERIFY,
 } from "../../problems/step-commands.ts";
 import type { Owner } from "../../setup/owner.ts";
+import type { DaemonClient } from "../common/daemon-client.ts";
+import { DAEMON_CONTAINER, DAEMON_SELECTOR } from "../common/replicas.ts";
+import type { Session } from "../common/session.ts";
+import { shellCommand } from "../common/text.ts";
 import { primaryLines } from "../inspect/problem-lines.ts";
-import type { DaemonClient } from "../operate/daemon-client.ts";
-import { DAEMON_CONTAINER, DAEMON_SELECTOR } from "../operate/replicas.ts";
-import type { Session } from "../operate/session.ts";
-import { shellCommand } from "../operate/text.ts";
 import type { Remedy, Repair } from "./finding.ts";
 import type { KnownClusters } from "./known-clusters.ts";
 import type { Owners } from "./owners.ts";

@@ -1,6 +1,6 @@
 import { fields } from "../../text/json.ts";
-import type { DaemonClient } from "../operate/daemon-client.ts";
-import { hasOneWorkerNode } from "../operate/worker-nodes.ts";
+import type { DaemonClient } from "../common/daemon-client.ts";
+import { hasOneWorkerNode } from "../common/worker-nodes.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
 import type { CheckFinding } from "./finding.ts";
 

@@ -5,10 +5,10 @@ import {
   type Result,
   type ResultGroup,
   sourcesText,
-} from "../operate/equal-results.ts";
-import { type Health, worstOf } from "../operate/health.ts";
-import type { Line } from "../operate/printer.ts";
-import { MARKS, shorten } from "../operate/text.ts";
+} from "../common/equal-results.ts";
+import { type Health, worstOf } from "../common/health.ts";
+import type { Line } from "../common/printer.ts";
+import { MARKS, shorten } from "../common/text.ts";
 
 /** A command to suggest to the user: `repair` fixes the problem. If no command can fix it, `next` helps to find the cause. */
 export type Remedy = Repair | { readonly next: string };

@@ -4,9 +4,9 @@ import { applyDnsChanges, planClusterDns } from "../../setup/cluster-dns/forward
 import { showConfigMap } from "../../setup/cluster-dns/platforms.ts";
 import { textOf } from "../../setup/cluster-dns/server-blocks.ts";
 import { CommandError, usageError } from "../../setup/usage-error.ts";
+import type { DaemonClient } from "../common/daemon-client.ts";
+import { oneLine, type Session } from "../common/session.ts";
 import { readStatus, viewOf, warningLines } from "../install/configure-dns.ts";
-import type { DaemonClient } from "../operate/daemon-client.ts";
-import { oneLine, type Session } from "../operate/session.ts";
 import { hasTerminal } from "../output.ts";
 
 interface FixOptions {

@@ -6,9 +6,9 @@ import { formatHostPort, type HostPort } from "../../model/network/host-port.ts"
 import { type Group, kindOf, runbookOf } from "../../model/problems.ts";
 import { httpGet } from "../../runtime/http-get.ts";
 import { NAMESPACE } from "../../setup/deploy-files.ts";
-import { bodyOf } from "../operate/daemon-client.ts";
-import { oneLine, type SessionOptions } from "../operate/session.ts";
-import { countText } from "../operate/text.ts";
+import { bodyOf } from "../common/daemon-client.ts";
+import { oneLine, type SessionOptions } from "../common/session.ts";
+import { countText } from "../common/text.ts";
 import { type CheckFinding, passed, type Remedy } from "./finding.ts";
 
 const ZONE = "clusterset.local";

@@ -1,5 +1,5 @@
 import { findOwnMember, MEMBERS, type Member } from "../../setup/members.ts";
-import type { Session } from "../operate/session.ts";
+import type { Session } from "../common/session.ts";
 
 /** The clusters for which a context is known, by their id. `addresses` are those that the cluster itself publishes. */
 export type KnownClusters = ReadonlyMap<

@@ -1,6 +1,6 @@
 import { MEMBERS } from "../../setup/members.ts";
 import { findOwner, type Owner } from "../../setup/owner.ts";
-import type { DaemonClient } from "../operate/daemon-client.ts";
+import type { DaemonClient } from "../common/daemon-client.ts";
 
 /** The deployment tools that manage the objects which the repairs of `check` change. */
 export interface Owners {

@@ -1,8 +1,8 @@
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import { nameOf, namespaceOf } from "../../model/names.ts";
+import { isMember } from "../common/clusterset.ts";
+import { countText, durationText } from "../common/text.ts";
 import { daemonTimeMs, pathOf, reachableText, restrictionText } from "../inspect/status-report.ts";
-import { isMember } from "../operate/clusterset.ts";
-import { countText, durationText } from "../operate/text.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
 import { type CheckFinding, passed } from "./finding.ts";
 import { problemFindings } from "./problem-remedies.ts";

@@ -1,9 +1,9 @@
 import { MEMBERS } from "../../setup/members.ts";
 import { findOption, type Option, type Options } from "../arguments.ts";
 import { loadCommand, SUMMARIES, splitCommand } from "../commands.ts";
+import { COMMON_OPTIONS, type Operand } from "../common/command.ts";
+import { expandContexts, isPattern } from "../common/context-patterns.ts";
 import { Kubectl, type KubectlOptions } from "../kubectl.ts";
-import { COMMON_OPTIONS, type Operand } from "../operate/command.ts";
-import { expandContexts, isPattern } from "../operate/context-patterns.ts";
 
 type Source = Option["completion"] | Operand["completion"];
 

@@ -1,4 +1,4 @@
-import { type Command, defineCommand } from "../operate/command.ts";
+import { type Command, defineCommand } from "../common/command.ts";
 import { parseChoice } from "../options.ts";
 import { print } from "../output.ts";
 

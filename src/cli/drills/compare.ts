@@ -2,9 +2,9 @@ import type { StatusDocument } from "../../http/status/status-text.ts";
 import type { Forecast } from "../../resolve/forecast/forecast.ts";
 import type { Traffic } from "../../resolve/report/traffic.ts";
 import { splitText } from "../../resolve/traffic/shares.ts";
+import { parseShares } from "../common/released-daemons.ts";
 import { isReachable } from "../inspect/status-report.ts";
-import { parseShares } from "../operate/released-daemons.ts";
-import { restrictionOf } from "./member-drain.ts";
+import { restrictionOf } from "../move-traffic/member-drain.ts";
 import type { Expectation } from "./plan.ts";
 
 /** The state of one cluster at one moment. */

@@ -6,11 +6,11 @@ import {
   type Fault,
   NO_FAULT,
 } from "../../demo/cli-annotations.ts";
-import type { Cluster } from "../operate/clusterset.ts";
-import { readNamespaceAnnotation } from "../operate/replicas.ts";
-import { shellCommand } from "../operate/text.ts";
+import type { Cluster } from "../common/clusterset.ts";
+import { readNamespaceAnnotation } from "../common/replicas.ts";
+import { shellCommand } from "../common/text.ts";
+import { writeDrain } from "../move-traffic/member-drain.ts";
 import { poll } from "../poll.ts";
-import { writeDrain } from "./member-drain.ts";
 
 /** Causes and ends one failure. `stop` is also called after a `start` that failed or was cancelled. */
 export interface Injector {

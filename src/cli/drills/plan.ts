@@ -1,5 +1,5 @@
 import type { Fault } from "../../demo/cli-annotations.ts";
-import type { Cluster } from "../operate/clusterset.ts";
+import type { Cluster } from "../common/clusterset.ts";
 
 export const DRILL_NAMES = ["drain", "zone", "cluster", "link", "certificate"] as const;
 export type DrillName = (typeof DRILL_NAMES)[number];

@@ -1,9 +1,9 @@
 import type { Forecast } from "../../resolve/forecast/forecast.ts";
+import type { Cluster } from "../common/clusterset.ts";
+import type { Health } from "../common/health.ts";
+import { oneLine, type Session } from "../common/session.ts";
+import { MARKS } from "../common/text.ts";
 import { forDrain, forecastLines, listEndangered, readForecast } from "../inspect/forecast.ts";
-import type { Cluster } from "../operate/clusterset.ts";
-import type { Health } from "../operate/health.ts";
-import { oneLine, type Session } from "../operate/session.ts";
-import { MARKS } from "../operate/text.ts";
 import {
   findDifferences,
   findHarm,

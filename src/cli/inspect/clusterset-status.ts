@@ -2,12 +2,12 @@
 
 import { byText } from "../../model/names.ts";
 import { movedText, namesText } from "../../problems/incident-text.ts";
-import { isMember, membersWithoutContext, unaskedLines } from "../operate/clusterset.ts";
-import { countHealth, linesByObject, withSources } from "../operate/equal-results.ts";
-import { worstOf } from "../operate/health.ts";
-import { fitTable } from "../operate/layout.ts";
-import { type Answer, noAnswerLines, type Session } from "../operate/session.ts";
-import { MARKS, shorten } from "../operate/text.ts";
+import { isMember, membersWithoutContext, unaskedLines } from "../common/clusterset.ts";
+import { countHealth, linesByObject, withSources } from "../common/equal-results.ts";
+import { worstOf } from "../common/health.ts";
+import { fitTable } from "../common/layout.ts";
+import { type Answer, noAnswerLines, type Session } from "../common/session.ts";
+import { MARKS, shorten } from "../common/text.ts";
 import {
   listIncidents,
   MAX_LINES_PER_KIND,

@@ -1,6 +1,6 @@
+import { type DaemonClient, DaemonDownError } from "../common/daemon-client.ts";
+import type { Answer, Session } from "../common/session.ts";
 import { isForbidden, type Kubectl } from "../kubectl.ts";
-import { type DaemonClient, DaemonDownError } from "../operate/daemon-client.ts";
-import type { Answer, Session } from "../operate/session.ts";
 import type { NamespaceReport } from "./namespace-report.ts";
 
 /**

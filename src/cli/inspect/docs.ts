@@ -7,8 +7,8 @@ import { listDocuments, readDocumentPage } from "../../runtime/documents.ts";
 import { MOVED_PAGES } from "../../runtime/moved-pages.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { CHECK_CODES } from "../check/check-codes.ts";
-import { type Command, defineCommand } from "../operate/command.ts";
-import type { Health } from "../operate/health.ts";
+import { type Command, defineCommand } from "../common/command.ts";
+import type { Health } from "../common/health.ts";
 import { print } from "../output.ts";
 
 const HELP = `Prints a page of the manual of this version. Without an argument, lists all pages.

@@ -12,11 +12,11 @@ import {
 import { HIGH_LOAD_FACTOR } from "../../resolve/forecast/load.ts";
 import { attachedObject } from "../../resolve/report/attachment-report.ts";
 import { escapeStrings } from "../../text/safe-text.ts";
-import { type DaemonClient, parseResponse } from "../operate/daemon-client.ts";
-import { linesByObject, type Result, withSources } from "../operate/equal-results.ts";
-import { type Health, worstOf } from "../operate/health.ts";
-import { type Answer, answerLines, noAnswerLines, type Session } from "../operate/session.ts";
-import { countText, MARKS, shorten } from "../operate/text.ts";
+import { type DaemonClient, parseResponse } from "../common/daemon-client.ts";
+import { linesByObject, type Result, withSources } from "../common/equal-results.ts";
+import { type Health, worstOf } from "../common/health.ts";
+import { type Answer, answerLines, noAnswerLines, type Session } from "../common/session.ts";
+import { countText, MARKS, shorten } from "../common/text.ts";
 
 export interface ForecastReport {
   readonly health: Health;

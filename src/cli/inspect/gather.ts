@@ -4,12 +4,12 @@ import { isServiceName } from "../../model/names.ts";
 import { MANAGED_BY, MANAGED_BY_LABEL, SOURCE_CLUSTER_LABEL } from "../../model/well-known-labels.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { escapeLines, toJson } from "../../text/safe-text.ts";
-import { type Command, defineCommand } from "../operate/command.ts";
-import { bodyOf, type DaemonClient } from "../operate/daemon-client.ts";
-import { type Health, worstOf } from "../operate/health.ts";
-import { DAEMON_CONTAINER, DAEMON_SELECTOR, findReplicas, type Replica } from "../operate/replicas.ts";
-import { answerLines, oneLine } from "../operate/session.ts";
-import { countText, MARKS } from "../operate/text.ts";
+import { type Command, defineCommand } from "../common/command.ts";
+import { bodyOf, type DaemonClient } from "../common/daemon-client.ts";
+import { type Health, worstOf } from "../common/health.ts";
+import { DAEMON_CONTAINER, DAEMON_SELECTOR, findReplicas, type Replica } from "../common/replicas.ts";
+import { answerLines, oneLine } from "../common/session.ts";
+import { countText, MARKS } from "../common/text.ts";
 import { parseSeconds } from "../options.ts";
 import { parseRedacted, redactText } from "./redact.ts";
 

@@ -4,9 +4,9 @@ import type { Severity } from "../../model/problems.ts";
 import { ATTACH_ANNOTATION } from "../../model/well-known-labels.ts";
 import { CLI_COMMAND } from "../../runtime/command-names.ts";
 import { fields, text } from "../../text/json.ts";
+import { zoneOf } from "../common/flags.ts";
+import type { Session } from "../common/session.ts";
 import { isForbidden, type Kubectl } from "../kubectl.ts";
-import { zoneOf } from "../operate/flags.ts";
-import type { Session } from "../operate/session.ts";
 
 /** The zone of Kubernetes' own names, unless the cluster's administrator has changed it. */
 const CLUSTER_ZONE = "cluster.local";

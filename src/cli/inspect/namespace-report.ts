@@ -1,12 +1,12 @@
 import type { Condition } from "../../kubernetes/objects/types.ts";
 import { isServiceName, namespaceOf, type ServiceName } from "../../model/names.ts";
 import { isProblemCode, kindOf, PROBLEMS, type Severity } from "../../model/problems.ts";
+import { type Health, healthOf, worstOf } from "../common/health.ts";
+import { fitTable } from "../common/layout.ts";
+import { withServiceSuggestion } from "../common/names.ts";
+import type { Session } from "../common/session.ts";
+import { countText, MARKS, markOf, shorten } from "../common/text.ts";
 import type { Kubectl } from "../kubectl.ts";
-import { type Health, healthOf, worstOf } from "../operate/health.ts";
-import { fitTable } from "../operate/layout.ts";
-import { withServiceSuggestion } from "../operate/names.ts";
-import type { Session } from "../operate/session.ts";
-import { countText, MARKS, markOf, shorten } from "../operate/text.ts";
 import {
   type AttachedView,
   conditionOf,

@@ -1,12 +1,12 @@
 import { byText } from "../../model/names.ts";
 import { PATH_TEXTS, pathProblemCode } from "../../model/path.ts";
 import { PROBLEMS } from "../../model/problems.ts";
-import { isMember } from "../operate/clusterset.ts";
-import { type Command, defineCommand } from "../operate/command.ts";
-import { type Health, healthOf, worstOf } from "../operate/health.ts";
-import { fitTable } from "../operate/layout.ts";
-import { type Answer, noAnswerLine } from "../operate/session.ts";
-import { durationText, MARKS } from "../operate/text.ts";
+import { isMember } from "../common/clusterset.ts";
+import { type Command, defineCommand } from "../common/command.ts";
+import { type Health, healthOf, worstOf } from "../common/health.ts";
+import { fitTable } from "../common/layout.ts";
+import { type Answer, noAnswerLine } from "../common/session.ts";
+import { durationText, MARKS } from "../common/text.ts";
 import { daemonTimeMs, isReachable, type Peer, pathOf, rttText, type StatusReport } from "./status-report.ts";
 
 type View = Pick<StatusReport, "health" | "self" | "peers">;

@@ -4,9 +4,9 @@ import { listEffects, namesText, objectsText } from "../../problems/incident-tex
 import { nextStepOf } from "../../problems/next-step.ts";
 import { listPrimarySteps, primaryStepText } from "../../problems/primary-steps.ts";
 import type { Problem } from "../../problems/problem.ts";
-import { describeObjects, groupProblems, sourcesText } from "../operate/equal-results.ts";
-import type { Session } from "../operate/session.ts";
-import { MARKS, shorten } from "../operate/text.ts";
+import { describeObjects, groupProblems, sourcesText } from "../common/equal-results.ts";
+import type { Session } from "../common/session.ts";
+import { MARKS, shorten } from "../common/text.ts";
 
 /** Limits the output: one failure can affect thousands of services, and their problems would push the cause off the screen. */
 export const MAX_LINES_PER_KIND = 5;

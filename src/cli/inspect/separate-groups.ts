@@ -1,6 +1,6 @@
 import { namesText } from "../../problems/incident-text.ts";
-import { groupOverlapping } from "../operate/group-overlapping.ts";
-import type { Session } from "../operate/session.ts";
+import { groupOverlapping } from "../common/group-overlapping.ts";
+import type { Session } from "../common/session.ts";
 import type { StatusReport } from "./status-report.ts";
 
 type Report = Pick<StatusReport, "self" | "peers"> & { readonly context: string };

@@ -2,8 +2,8 @@ import { cellReader, type ServiceCell, type Standby, standbyOf } from "../../htt
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import { byText } from "../../model/names.ts";
 import { isRelevantTo, type Problem } from "../../problems/problem.ts";
-import { isMember } from "../operate/clusterset.ts";
-import { type Health, healthOf, worstOf } from "../operate/health.ts";
+import { isMember } from "../common/clusterset.ts";
+import { type Health, healthOf, worstOf } from "../common/health.ts";
 
 /**
  * The states of a service, the worst first.

@@ -1,6 +1,6 @@
 import type { CellMark } from "../../http/status/service-cells.ts";
-import type { Line } from "../operate/printer.ts";
-import { MARKS } from "../operate/text.ts";
+import type { Line } from "../common/printer.ts";
+import { MARKS } from "../common/text.ts";
 import type { ServiceRow, ServiceState } from "./service-rows.ts";
 
 const SIGNS: Readonly<

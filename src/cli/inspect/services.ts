@@ -1,15 +1,15 @@
 import { byText } from "../../model/names.ts";
 import { usageError } from "../../setup/usage-error.ts";
+import { COMMON_OPTIONS, type Command, defineCommand } from "../common/command.ts";
+import { DaemonDownError } from "../common/daemon-client.ts";
+import { findDisagreements, type PolicyView, policyViewOf } from "../common/disagreements.ts";
+import { parseChoices, parseNamespace } from "../common/flags.ts";
+import { type Health, worstOf } from "../common/health.ts";
+import { whyNoNamespace } from "../common/names.ts";
+import { withReplicaPaths } from "../common/replica-paths.ts";
+import { type Answer, noAnswerLines, type Session } from "../common/session.ts";
+import { countText, MARKS } from "../common/text.ts";
 import { isForbidden } from "../kubectl.ts";
-import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.ts";
-import { DaemonDownError } from "../operate/daemon-client.ts";
-import { findDisagreements, type PolicyView, policyViewOf } from "../operate/disagreements.ts";
-import { parseChoices, parseNamespace } from "../operate/flags.ts";
-import { type Health, worstOf } from "../operate/health.ts";
-import { whyNoNamespace } from "../operate/names.ts";
-import { withReplicaPaths } from "../operate/replica-paths.ts";
-import { type Answer, noAnswerLines, type Session } from "../operate/session.ts";
-import { countText, MARKS } from "../operate/text.ts";
 import { screen } from "../output.ts";
 import {
   type ClusterServices,

@@ -8,12 +8,12 @@ import { type Load, loadText } from "../../resolve/forecast/load.ts";
 import { attachmentCells } from "../../resolve/report/attachment-report.ts";
 import { splitText } from "../../resolve/traffic/shares.ts";
 import { listText } from "../../text/printable.ts";
-import { isMember } from "../operate/clusterset.ts";
-import type { Result } from "../operate/equal-results.ts";
-import { type Health, healthOf, worstOf } from "../operate/health.ts";
-import { fitTable } from "../operate/layout.ts";
-import type { Session } from "../operate/session.ts";
-import { countText, durationText, MARKS, shorten } from "../operate/text.ts";
+import { isMember } from "../common/clusterset.ts";
+import type { Result } from "../common/equal-results.ts";
+import { type Health, healthOf, worstOf } from "../common/health.ts";
+import { fitTable } from "../common/layout.ts";
+import type { Session } from "../common/session.ts";
+import { countText, durationText, MARKS, shorten } from "../common/text.ts";
 import {
   listIncidents,
   MAX_LINES_PER_KIND,

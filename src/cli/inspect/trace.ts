@@ -1,13 +1,13 @@
 import { DaemonError } from "../../model/errors.ts";
 import { type ChangeTrace, describeStep, type ServiceTrace } from "../../tracing/service-trace.ts";
-import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.ts";
-import { parseResponse } from "../operate/daemon-client.ts";
-import { parseNamespace } from "../operate/flags.ts";
-import { type Health, worstOf } from "../operate/health.ts";
-import { fitTable } from "../operate/layout.ts";
-import { listServices, resolveService, withServiceSuggestion } from "../operate/names.ts";
-import { type Answer, noAnswerLine } from "../operate/session.ts";
-import { MARKS } from "../operate/text.ts";
+import { COMMON_OPTIONS, type Command, defineCommand } from "../common/command.ts";
+import { parseResponse } from "../common/daemon-client.ts";
+import { parseNamespace } from "../common/flags.ts";
+import { type Health, worstOf } from "../common/health.ts";
+import { fitTable } from "../common/layout.ts";
+import { listServices, resolveService, withServiceSuggestion } from "../common/names.ts";
+import { type Answer, noAnswerLine } from "../common/session.ts";
+import { MARKS } from "../common/text.ts";
 
 type ClusterChange = ChangeTrace & { readonly cluster: string };
 

@@ -2,9 +2,9 @@ import { once } from "node:events";
 import type { Upstream } from "../../http/page/views.ts";
 import { serveUi } from "../../http/ui-server.ts";
 import { CLI_COMMAND } from "../../runtime/command-names.ts";
-import { type Command, defineCommand } from "../operate/command.ts";
-import { parsePort } from "../operate/flags.ts";
-import { oneLine } from "../operate/session.ts";
+import { type Command, defineCommand } from "../common/command.ts";
+import { parsePort } from "../common/flags.ts";
+import { oneLine } from "../common/session.ts";
 
 const HELP = `Serves a read-only status page of one or more clusters on 127.0.0.1, until Ctrl-C. Then the exit status is 0.
 

@@ -1,8 +1,8 @@
 import { readLoss } from "../../resolve/report/losses.ts";
 import { usageError } from "../../setup/usage-error.ts";
-import { readUnaskedMembers } from "../operate/clusterset.ts";
-import { type Command, defineCommand } from "../operate/command.ts";
-import { worstOf } from "../operate/health.ts";
+import { readUnaskedMembers } from "../common/clusterset.ts";
+import { type Command, defineCommand } from "../common/command.ts";
+import { worstOf } from "../common/health.ts";
 import { parseList } from "../options.ts";
 import { allForecastLines, noForecastLines, readForecasts } from "./forecast.ts";
 

@@ -2,7 +2,7 @@ import { isDialAddress } from "../../config/setting-types.ts";
 import { XDS_PORT } from "../../model/network/xds.ts";
 import { NAMESPACE } from "../../setup/deploy-files.ts";
 import { usageError } from "../../setup/usage-error.ts";
-import { type Command, defineCommand } from "../operate/command.ts";
+import { type Command, defineCommand } from "../common/command.ts";
 
 const DEFAULT_NODE = "grpc-client";
 

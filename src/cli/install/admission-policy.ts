@@ -1,8 +1,8 @@
 import { messageOf } from "../../model/errors.ts";
 import type { ObjectApi } from "../../setup/object-api.ts";
 import { usageError } from "../../setup/usage-error.ts";
+import type { Printer } from "../common/printer.ts";
 import { isForbidden, isUnknownKind, type Kubectl, mayCreate } from "../kubectl.ts";
-import type { Printer } from "../operate/printer.ts";
 
 const GROUP = "admissionregistration.k8s.io";
 const POLICIES = "validatingadmissionpolicies";

@@ -10,8 +10,8 @@ import {
 import { DaemonError } from "../../model/errors.ts";
 import { METADATA_ONLY } from "../../setup/object-api.ts";
 import { usageError } from "../../setup/usage-error.ts";
-import type { DaemonClient } from "../operate/daemon-client.ts";
-import type { Session } from "../operate/session.ts";
+import type { DaemonClient } from "../common/daemon-client.ts";
+import type { Session } from "../common/session.ts";
 
 /** @throws DaemonError CONFIG_INVALID if the certificate controller does not manage the Secret */
 export async function readAnnotations(

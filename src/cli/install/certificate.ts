@@ -15,10 +15,10 @@ import { ObjectApi } from "../../setup/object-api.ts";
 import { connectInPod } from "../../setup/pod-client.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import type { Values } from "../arguments.ts";
-import { type Command, defineCommand } from "../operate/command.ts";
-import type { Health } from "../operate/health.ts";
-import type { Session } from "../operate/session.ts";
-import { nextLines } from "../operate/text.ts";
+import { type Command, defineCommand } from "../common/command.ts";
+import type { Health } from "../common/health.ts";
+import type { Session } from "../common/session.ts";
+import { nextLines } from "../common/text.ts";
 import { describeRequest, readAnnotations, sendRequest } from "./certificate-requests.ts";
 
 const HELP = `Shows or renews the certificate of a cluster's daemon. The keys are created in the cluster and stay there.

@@ -3,8 +3,8 @@ import { isClusterId } from "../../model/names.ts";
 import { parseSettings } from "../../setup/daemon-settings.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { text } from "../../text/json.ts";
-import type { DaemonClient } from "../operate/daemon-client.ts";
-import type { Session } from "../operate/session.ts";
+import type { DaemonClient } from "../common/daemon-client.ts";
+import type { Session } from "../common/session.ts";
 import { findObject, HELM_ID_CONFIG_MAP, type Installation } from "./installation.ts";
 
 /** Installers give these names to the context of every cluster. */

@@ -5,9 +5,9 @@ import type { ZoneForwarding } from "../../model/network/zone-forwarding.ts";
 import { type DnsPlan, likelyCauses, stepsOf } from "../../setup/cluster-dns/dns-plan.ts";
 import { applyDnsPlan, type DaemonView, planClusterDns } from "../../setup/cluster-dns/forwarding.ts";
 import { showConfigMap } from "../../setup/cluster-dns/platforms.ts";
-import type { DaemonClient } from "../operate/daemon-client.ts";
-import type { Line } from "../operate/printer.ts";
-import type { Session } from "../operate/session.ts";
+import type { DaemonClient } from "../common/daemon-client.ts";
+import type { Line } from "../common/printer.ts";
+import type { Session } from "../common/session.ts";
 
 /** The kubelet takes up to 90 s to update a ConfigMap's files, and CoreDNS up to 45 s to reload them. */
 const RELOAD_TIMEOUT_MS = 150_000;

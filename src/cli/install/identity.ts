@@ -10,10 +10,10 @@ import { findPasteError } from "../../text/paste-errors.ts";
 import { clip, quoteValue } from "../../text/printable.ts";
 import { decodeText, unreadable } from "../../text/text-file.ts";
 import type { Values } from "../arguments.ts";
-import { type Command, defineCommand } from "../operate/command.ts";
-import type { Health } from "../operate/health.ts";
-import type { Session } from "../operate/session.ts";
-import { nextLines, shellCommand } from "../operate/text.ts";
+import { type Command, defineCommand } from "../common/command.ts";
+import type { Health } from "../common/health.ts";
+import type { Session } from "../common/session.ts";
+import { nextLines, shellCommand } from "../common/text.ts";
 import { readIdentity } from "./published-identity.ts";
 
 const HELP = `Prints the ClusterSetMember by which other clusters accept this one. It has no secret, but must not be changed on its way: both

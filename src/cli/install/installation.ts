@@ -4,12 +4,12 @@ import { isOwnMember, MEMBERS, type Member } from "../../setup/members.ts";
 import type { ConfigMap, Deployment, KubeObject, Service } from "../../setup/object-types.ts";
 import { CommandError, usageError } from "../../setup/usage-error.ts";
 import { fields, text } from "../../text/json.ts";
+import type { DaemonClient } from "../common/daemon-client.ts";
+import { namespaceOfBinding } from "../common/daemon-namespace.ts";
+import type { Session } from "../common/session.ts";
+import { nextLines } from "../common/text.ts";
+import { hasOneWorkerNode } from "../common/worker-nodes.ts";
 import { type Kubectl, readApi } from "../kubectl.ts";
-import type { DaemonClient } from "../operate/daemon-client.ts";
-import { namespaceOfBinding } from "../operate/daemon-namespace.ts";
-import type { Session } from "../operate/session.ts";
-import { nextLines } from "../operate/text.ts";
-import { hasOneWorkerNode } from "../operate/worker-nodes.ts";
 
 /** What `install` finds in a cluster before it changes anything. */
 export interface Installation {

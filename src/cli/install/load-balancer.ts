@@ -1,8 +1,8 @@
 import { readManifests } from "../../setup/deploy-files.ts";
 import type { Service } from "../../setup/object-types.ts";
 import { fields, items, text } from "../../text/json.ts";
-import type { DaemonClient } from "../operate/daemon-client.ts";
-import type { Session } from "../operate/session.ts";
+import type { DaemonClient } from "../common/daemon-client.ts";
+import type { Session } from "../common/session.ts";
 
 /** The AWS Load Balancer Controller and EKS Auto Mode give a new Service one of these classes. */
 const AWS_CLASSES: readonly string[] = ["service.k8s.aws/nlb", "eks.amazonaws.com/nlb"];

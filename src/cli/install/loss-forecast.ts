@@ -6,9 +6,9 @@ import type { ObjectApi } from "../../setup/object-api.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { fields, items, text } from "../../text/json.ts";
 import { listText } from "../../text/printable.ts";
+import type { DaemonClient } from "../common/daemon-client.ts";
+import type { Session } from "../common/session.ts";
 import { forecastLines, healthOfForecast, readForecast, withOwnPodsRunning } from "../inspect/forecast.ts";
-import type { DaemonClient } from "../operate/daemon-client.ts";
-import type { Session } from "../operate/session.ts";
 import { isInteractive } from "../output.ts";
 
 /** A ServiceImport, with the clusters that export the service. */

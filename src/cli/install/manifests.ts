@@ -10,9 +10,9 @@ import {
 } from "../../setup/deploy-files.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import type { Values } from "../arguments.ts";
-import { type Command, defineCommand } from "../operate/command.ts";
-import type { Health } from "../operate/health.ts";
-import type { Session } from "../operate/session.ts";
+import { type Command, defineCommand } from "../common/command.ts";
+import type { Health } from "../common/health.ts";
+import type { Session } from "../common/session.ts";
 import { parseChoice } from "../options.ts";
 import { print } from "../output.ts";
 

@@ -23,10 +23,10 @@ import { METADATA_ONLY } from "../../setup/object-api.ts";
 import type { ConfigMap, KubeObject, Service } from "../../setup/object-types.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { fields, items, text } from "../../text/json.ts";
+import type { DaemonClient } from "../common/daemon-client.ts";
+import { findReplicas } from "../common/replicas.ts";
+import type { Session } from "../common/session.ts";
 import { isUnknownKind } from "../kubectl.ts";
-import type { DaemonClient } from "../operate/daemon-client.ts";
-import { findReplicas } from "../operate/replicas.ts";
-import type { Session } from "../operate/session.ts";
 import { HELM_ID_CONFIG_MAP } from "./installation.ts";
 
 /** The ClusterSetMembers of a cluster, and among them its own. */

@@ -4,8 +4,8 @@ import type { ObjectApi } from "../../setup/object-api.ts";
 import type { Deployment } from "../../setup/object-types.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { fields, items, textOrNone } from "../../text/json.ts";
-import type { DaemonClient } from "../operate/daemon-client.ts";
-import type { Session } from "../operate/session.ts";
+import type { DaemonClient } from "../common/daemon-client.ts";
+import type { Session } from "../common/session.ts";
 import { parseList } from "../options.ts";
 import { findObject, type Installation } from "./installation.ts";
 

@@ -1,7 +1,7 @@
 import type { KubeObject } from "../../setup/object-types.ts";
 import { findOwner } from "../../setup/owner.ts";
 import { usageError } from "../../setup/usage-error.ts";
-import type { Printer } from "../operate/printer.ts";
+import type { Printer } from "../common/printer.ts";
 
 /**
  * Throws if a deployment tool manages the installation, because it would undo the changes of the command. With `--force` or

@@ -1,5 +1,5 @@
 import type { Member } from "../../setup/members.ts";
-import type { Session } from "../operate/session.ts";
+import type { Session } from "../common/session.ts";
 
 /** Formats the command that makes a cluster stay in the clusterset, or join it again. */
 export function rejoinCommand(session: Session, context: string, cluster: string): string {

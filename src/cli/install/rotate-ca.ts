@@ -11,11 +11,11 @@ import { findOwnMember, type Member } from "../../setup/members.ts";
 import type { ObjectApi } from "../../setup/object-api.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import type { Values } from "../arguments.ts";
-import { isMember } from "../operate/clusterset.ts";
-import { type Command, defineCommand } from "../operate/command.ts";
-import type { Health } from "../operate/health.ts";
-import type { Session } from "../operate/session.ts";
-import { nextLines } from "../operate/text.ts";
+import { isMember } from "../common/clusterset.ts";
+import { type Command, defineCommand } from "../common/command.ts";
+import type { Health } from "../common/health.ts";
+import type { Session } from "../common/session.ts";
+import { nextLines } from "../common/text.ts";
 import { describeRequest, readAnnotations, sendRequest } from "./certificate-requests.ts";
 import { forecastLoss, listImports } from "./loss-forecast.ts";
 

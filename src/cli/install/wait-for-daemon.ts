@@ -2,10 +2,10 @@ import { TLS_SECRET } from "../../controllers/certificate/secrets.ts";
 import { messageOf } from "../../model/errors.ts";
 import { CommandError } from "../../setup/usage-error.ts";
 import { fields, items, text } from "../../text/json.ts";
-import type { DaemonClient } from "../operate/daemon-client.ts";
-import { findCertificatePods, findReplicas, podStateText } from "../operate/replicas.ts";
-import type { Session } from "../operate/session.ts";
-import { nextLines } from "../operate/text.ts";
+import type { DaemonClient } from "../common/daemon-client.ts";
+import { findCertificatePods, findReplicas, podStateText } from "../common/replicas.ts";
+import type { Session } from "../common/session.ts";
+import { nextLines } from "../common/text.ts";
 
 const FAILURES_INTERVAL_MS = 3_000;
 

@@ -1,6 +1,6 @@
 import { findMember, type JoiningCluster } from "../../setup/join-plan.ts";
+import type { Session } from "../common/session.ts";
 import { confirmLoss } from "../install/loss-forecast.ts";
-import type { Session } from "../operate/session.ts";
 import { isInteractive } from "../output.ts";
 
 /** Asks on a terminal before a new cluster is trusted that only a pattern has named: `*prod*` also matches `preprod`. */

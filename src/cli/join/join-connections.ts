@@ -1,8 +1,8 @@
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import { findMember } from "../../setup/join-plan.ts";
 import { type Identity, MEMBERS, type Member } from "../../setup/members.ts";
-import type { DaemonClient } from "../operate/daemon-client.ts";
-import { oneLine, type Session } from "../operate/session.ts";
+import type { DaemonClient } from "../common/daemon-client.ts";
+import { oneLine, type Session } from "../common/session.ts";
 
 interface Cluster {
   readonly daemon: DaemonClient;

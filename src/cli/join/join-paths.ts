@@ -4,10 +4,10 @@ import type { TranslatedRange } from "../../model/network/translation.ts";
 import { pathCausesText } from "../../problems/path-problems.ts";
 import { findMember } from "../../setup/join-plan.ts";
 import type { Member } from "../../setup/members.ts";
+import type { DaemonClient } from "../common/daemon-client.ts";
+import { findReplicas } from "../common/replicas.ts";
+import { oneLine, type Session } from "../common/session.ts";
 import { daemonTimeMs, pathOf } from "../inspect/status-report.ts";
-import type { DaemonClient } from "../operate/daemon-client.ts";
-import { findReplicas } from "../operate/replicas.ts";
-import { oneLine, type Session } from "../operate/session.ts";
 import { type Direction, directionLines } from "./direction-lines.ts";
 
 interface Cluster {

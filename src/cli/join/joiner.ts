@@ -9,9 +9,9 @@ import { ObjectApi } from "../../setup/object-api.ts";
 import { connectInPod } from "../../setup/pod-client.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import type { Values } from "../arguments.ts";
-import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.ts";
-import type { Health } from "../operate/health.ts";
-import type { Session } from "../operate/session.ts";
+import { COMMON_OPTIONS, type Command, defineCommand } from "../common/command.ts";
+import type { Health } from "../common/health.ts";
+import type { Session } from "../common/session.ts";
 import { parseSeconds } from "../options.ts";
 
 const HELP = `Joins the clusters of Cluster API as they are created, and removes deleted ones. It runs in the management cluster until it is stopped.

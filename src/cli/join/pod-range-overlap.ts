@@ -16,8 +16,8 @@ import { CLI_COMMAND } from "../../runtime/command-names.ts";
 import { findMember } from "../../setup/join-plan.ts";
 import type { Member } from "../../setup/members.ts";
 import { fields, items, text } from "../../text/json.ts";
+import type { Session } from "../common/session.ts";
 import type { Kubectl } from "../kubectl.ts";
-import type { Session } from "../operate/session.ts";
 
 /** Where the pods of a cluster have their addresses. */
 export interface PodNetwork {

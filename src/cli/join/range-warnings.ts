@@ -3,7 +3,7 @@ import type { TranslatedRange } from "../../model/network/translation.ts";
 import { isOtherNetwork } from "../../resolve/selection/cross-network.ts";
 import { CLI_COMMAND } from "../../runtime/command-names.ts";
 import { listText } from "../../text/printable.ts";
-import type { Session } from "../operate/session.ts";
+import type { Session } from "../common/session.ts";
 import {
   findCommonRange,
   overlapWarnings,

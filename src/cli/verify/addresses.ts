@@ -4,9 +4,9 @@ import { formatHostPort, type HostPort } from "../../model/network/host-port.ts"
 import { SERVICE_NAME_LABEL, SOURCE_CLUSTER_LABEL } from "../../model/well-known-labels.ts";
 import { fields, items, text } from "../../text/json.ts";
 import { listText } from "../../text/printable.ts";
+import { oneLine } from "../common/session.ts";
 import { type ImportView, readImports, SLICES } from "../inspect/namespace-objects.ts";
 import { isForbidden } from "../kubectl.ts";
-import { oneLine } from "../operate/session.ts";
 import type { RunningProbe } from "./probe.ts";
 
 const MAX_PER_CLUSTER = 16;

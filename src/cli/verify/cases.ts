@@ -1,8 +1,8 @@
 import { parseAddress } from "../../model/network/address.ts";
 import type { Explanation } from "../../resolve/report/explain.ts";
+import { parseResponse } from "../common/daemon-client.ts";
+import { oneLine, type Session } from "../common/session.ts";
 import { conditionOf, readExports, readImports } from "../inspect/namespace-objects.ts";
-import { parseResponse } from "../operate/daemon-client.ts";
-import { oneLine, type Session } from "../operate/session.ts";
 import { checkAddresses, NETWORK_CAUSES, OLD_IMAGE } from "./addresses.ts";
 import type { Probe, RunningProbe } from "./probe.ts";
 import { PAYLOAD_KIB } from "./probe-objects.ts";

@@ -3,7 +3,7 @@ import { isOwnMember, MEMBERS, type Member } from "../../setup/members.ts";
 import type { ConfigMap } from "../../setup/object-types.ts";
 import { fields, items, text } from "../../text/json.ts";
 import { isGranted } from "../../trust/import-grants.ts";
-import type { DaemonClient } from "../operate/daemon-client.ts";
+import type { DaemonClient } from "../common/daemon-client.ts";
 import { NAME_PREFIX } from "./probe-objects.ts";
 
 /**

@@ -1,7 +1,7 @@
 import { Readable } from "node:stream";
 import { isServiceName, type ServiceName } from "../../model/names.ts";
+import { oneLine, type Session } from "../common/session.ts";
 import { conditionOf, type ImportView, readImports } from "../inspect/namespace-objects.ts";
-import { oneLine, type Session } from "../operate/session.ts";
 import { checkAddresses } from "./addresses.ts";
 import {
   type CaseResult,

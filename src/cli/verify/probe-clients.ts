@@ -1,8 +1,8 @@
 import { Resolver } from "node:dns/promises";
 import { nameOf, namespaceOf, type ServiceName } from "../../model/names.ts";
 import type { HostPort } from "../../model/network/host-port.ts";
-import { bodyOf, type DaemonClient } from "../operate/daemon-client.ts";
-import type { Replica } from "../operate/replicas.ts";
+import { bodyOf, type DaemonClient } from "../common/daemon-client.ts";
+import type { Replica } from "../common/replicas.ts";
 import { CONTROL_PORT, PAYLOAD_KIB, USAGE_START } from "./probe-objects.ts";
 
 /** A test client in one cluster. It resolves a service and connects to it, as an application does. */

@@ -1,7 +1,7 @@
 import type { KubeObject } from "../../setup/object-types.ts";
 import { fields, items } from "../../text/json.ts";
+import { DAEMON_CONTAINER } from "../common/replicas.ts";
 import { EXPORTS, POLICIES } from "../inspect/namespace-objects.ts";
-import { DAEMON_CONTAINER } from "../operate/replicas.ts";
 
 export const NAME_PREFIX = "causeway-verify-";
 /** Label of every object that one run of `verify` creates. Its value is the name of the run. */

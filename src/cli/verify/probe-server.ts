@@ -6,7 +6,7 @@ import { connect, isIP } from "node:net";
 import { messageOf } from "../../model/errors.ts";
 import { parseClusterId } from "../../model/names.ts";
 import { httpGet } from "../../runtime/http-get.ts";
-import { type Command, defineCommand } from "../operate/command.ts";
+import { type Command, defineCommand } from "../common/command.ts";
 import { CONTROL_PORT, NAME_PREFIX, PAYLOAD_KIB, SERVICE_PORT, USAGE_START } from "./probe-objects.ts";
 
 const HELP = `Runs in the pods that the command verify creates. It responds with the id of its cluster, and resolves and connects to

@@ -1,9 +1,9 @@
 import { usageError } from "../../setup/usage-error.ts";
+import { identifyClusters } from "../common/clusterset.ts";
+import type { DaemonClient } from "../common/daemon-client.ts";
+import type { Session } from "../common/session.ts";
 import { EXPORTS, POLICIES } from "../inspect/namespace-objects.ts";
 import { isForbidden, type Kubectl, mayCreate } from "../kubectl.ts";
-import { identifyClusters } from "../operate/clusterset.ts";
-import type { DaemonClient } from "../operate/daemon-client.ts";
-import type { Session } from "../operate/session.ts";
 
 /** A cluster in which `verify` starts a probe. */
 export interface Site {

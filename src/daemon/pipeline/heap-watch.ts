@@ -3,7 +3,7 @@ import { getHeapStatistics } from "node:v8";
 import type { Kubernetes } from "../../kubernetes/kubernetes.ts";
 import { type ClusterId, namespaceOf } from "../../model/names.ts";
 import { SOURCE_CLUSTER_LABEL } from "../../model/well-known-labels.ts";
-import { inSlices } from "../../runtime/event-loop.ts";
+import { runInTurns } from "../../runtime/event-loop.ts";
 import { STORE_LIMITS, Store } from "../../store/store.ts";
 import { collectIncrementally } from "../idle-gc.ts";
 
@@ -60,7 +60,7 @@ export function watchHeap(store: Store): Disposable {
     isResuming = true;
     if (performance.now() - measuredAtMs > MEASURE_INTERVAL_MS) await collectIncrementally();
     const steps = store.resumePostponed();
-    await inSlices((untilMs) => {
+    await runInTurns((untilMs) => {
       while (!steps.next().done) if (performance.now() >= untilMs) return true;
       return false;
     });

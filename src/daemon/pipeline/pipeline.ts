@@ -11,7 +11,7 @@ import type { PathView } from "../../model/path.ts";
 import type { Shift } from "../../resolve/report/traffic-shift.ts";
 import { servicesWithLostEndpoints } from "../../resolve/table/lost-endpoints.ts";
 import type { Table } from "../../resolve/table/table.ts";
-import { inSlices } from "../../runtime/event-loop.ts";
+import { runInTurns } from "../../runtime/event-loop.ts";
 import { ImportReports } from "../../store/import-reports.ts";
 import type { Store } from "../../store/store.ts";
 import { ChangeRecorder } from "../../tracing/change-recorder.ts";
@@ -265,7 +265,7 @@ export class Pipeline extends EventEmitter<PipelineEvents> implements Disposable
   }
 
   async #indexBacklog(): Promise<void> {
-    await inSlices((untilMs) => this.store.indexMore(() => performance.now() >= untilMs));
+    await runInTurns((untilMs) => this.store.indexMore(() => performance.now() >= untilMs));
     this.#onMembersChanged(); // A cluster counts as synced only after the store has indexed its records.
   }
 

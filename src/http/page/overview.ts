@@ -13,7 +13,7 @@ import { listReadyStandbys } from "../../resolve/report/term-report.ts";
 import { destinationOf, hasMoved, listDemoted, trafficOf } from "../../resolve/report/traffic.ts";
 import { zonesOf } from "../../resolve/table/compact-endpoints.ts";
 import { type Split, splitText } from "../../resolve/traffic/shares.ts";
-import { mapInSlices } from "../status/map-in-slices.ts";
+import { mapInTurns } from "../status/map-in-turns.ts";
 import { cellReader, type ServiceCell } from "../status/service-cells.ts";
 import { showImport, showPeers, showSelf } from "../status/status.ts";
 import { attachedCause, attachedNote, attachedState } from "./attached-rows.ts";
@@ -102,7 +102,7 @@ export async function buildOverview(
   const wrong = new Set(
     facts.clusterWarnings?.flatMap(({ reason, object }) => (reason === "WrongEndpoints" ? object : [])),
   );
-  const summaries = await mapInSlices(facts.imports, (fact) => withChecks(summaryOf(fact), broken, wrong));
+  const summaries = await mapInTurns(facts.imports, (fact) => withChecks(summaryOf(fact), broken, wrong));
   const problems = findProblems(
     facts,
     summaries.flatMap((each) => each.problems),

@@ -3,7 +3,7 @@ import type { ImportFacts, StatusFacts } from "../../problems/facts.ts";
 import { findProblems } from "../../problems/find-problems.ts";
 import { importProblems } from "../../problems/service-problems.ts";
 import { toJson } from "../../text/safe-text.ts";
-import { mapInSlices, mapToSlices } from "./map-in-slices.ts";
+import { mapInTurns, mapToSlices } from "./map-in-turns.ts";
 import { addPods, buildStatus, showImport, showPeers } from "./status.ts";
 import { importRow, statusText } from "./status-text.ts";
 
@@ -18,9 +18,9 @@ export async function* renderStatus(
   detailsFor?: readonly string[],
 ): AsyncGenerator<string> {
   const imports = facts.imports.toSorted((a, b) => byText(a.imported.service, b.imported.service));
-  const problems = (await mapInSlices(imports, importProblems)).flat();
+  const problems = (await mapInTurns(imports, importProblems)).flat();
   const pods = new Map<string, number>();
-  await mapInSlices(imports, (fact) => addPods(pods, fact));
+  await mapInTurns(imports, (fact) => addPods(pods, fact));
   const status = {
     ...buildStatus({ ...facts, imports: [] }),
     peers: showPeers(facts, pods),
@@ -29,7 +29,7 @@ export async function* renderStatus(
   const show = (fact: ImportFacts) =>
     showImport(fact, facts, detailsFor?.includes(namespaceOf(fact.imported.service)));
   if (type === "text/plain") {
-    const rows = await mapInSlices(imports, (fact) => importRow(show(fact)));
+    const rows = await mapInTurns(imports, (fact) => importRow(show(fact)));
     yield statusText(status, rows);
     return;
   }

@@ -1,6 +1,6 @@
 import type { ServiceName } from "../../model/names.ts";
 import type { ClusterWarning } from "../../problems/facts.ts";
-import { inSlices } from "../../runtime/event-loop.ts";
+import { runInTurns } from "../../runtime/event-loop.ts";
 import type { ControllerContext } from "../reconcile/controller-context.ts";
 import type { WorkQueue } from "../reconcile/workqueue.ts";
 import type { Difference } from "./slice-differences.ts";
@@ -80,7 +80,7 @@ export class LastingDifferences implements Disposable {
   }
 
   async #tick(): Promise<void> {
-    if (!this.#isCatchingUp()) await inSlices((untilMs) => this.#compareDue(untilMs));
+    if (!this.#isCatchingUp()) await runInTurns((untilMs) => this.#compareDue(untilMs));
     this.#timer = undefined;
     this.#startTimer();
   }

@@ -6,8 +6,8 @@ import { VERSION } from "../../../src/daemon/version.ts";
 import { facts, member, NOW_MS } from "../../http/facts.ts";
 import { crd, EXPORTS, IMPORTS, MEMBERS, olderMemberCrd, POLICIES } from "../../kubernetes/world.ts";
 import { CART } from "../../resolve/builders.ts";
-import { expectCommand } from "../operate/expect-command.ts";
-import { fakeCluster, podWith } from "../operate/fake-cluster.ts";
+import { expectCommand } from "../common/expect-command.ts";
+import { fakeCluster, podWith } from "../common/fake-cluster.ts";
 
 test("check warns of a certificate and a CA that expire soon, each with its repair", async () => {
   const soonMs = NOW_MS + 3 * 86_400_000;

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Printer } from "../../../src/cli/common/printer.ts";
+import { DEFAULT_STATUS_PORT, Session } from "../../../src/cli/common/session.ts";
 import { clustersetLines } from "../../../src/cli/inspect/clusterset-status.ts";
 import { reportStatus } from "../../../src/cli/inspect/status-report.ts";
-import { Printer } from "../../../src/cli/operate/printer.ts";
-import { DEFAULT_STATUS_PORT, Session } from "../../../src/cli/operate/session.ts";
 import { buildStatus } from "../../../src/http/status/status.ts";
 import { problemOf } from "../../../src/problems/problem.ts";
 import { facts } from "../../http/facts.ts";

@@ -5,8 +5,8 @@ import type { StatusFacts } from "../../../src/problems/facts.ts";
 import { explain } from "../../../src/resolve/report/explain.ts";
 import { facts } from "../../http/facts.ts";
 import { EAST, makeEndpoint, makeState, resolve, WEST, wishes } from "../../resolve/builders.ts";
-import { expectCommand } from "../operate/expect-command.ts";
-import { type FakeCluster, fakeCluster } from "../operate/fake-cluster.ts";
+import { expectCommand } from "../common/expect-command.ts";
+import { type FakeCluster, fakeCluster } from "../common/fake-cluster.ts";
 
 const IN_WEST = makeState(WEST, {}, [makeEndpoint("10.2.0.1")]);
 const READ_SERVICE = "get services cart";

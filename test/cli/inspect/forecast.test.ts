@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { equalAnswerLines } from "../../../src/cli/common/session.ts";
 import { allForecastLines, healthOfForecast } from "../../../src/cli/inspect/forecast.ts";
-import { equalAnswerLines } from "../../../src/cli/operate/session.ts";
 import { parseServiceName } from "../../../src/model/names.ts";
 import type { Forecast } from "../../../src/resolve/forecast/forecast.ts";
 import { CART } from "../../resolve/builders.ts";

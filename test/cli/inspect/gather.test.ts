@@ -3,8 +3,8 @@ import { generateKeyPairSync } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { parseRedacted, redactText } from "../../../src/cli/inspect/redact.ts";
-import { expectCommand } from "../operate/expect-command.ts";
-import { fakeCluster } from "../operate/fake-cluster.ts";
+import { expectCommand } from "../common/expect-command.ts";
+import { fakeCluster } from "../common/fake-cluster.ts";
 
 test("gather requests no Secret, stays in its folder, and saves the log of a replica that does not answer", async () => {
   await using cluster = await fakeCluster({ leader: undefined, follower: {} });

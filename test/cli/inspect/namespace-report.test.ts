@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { expectCommand } from "../operate/expect-command.ts";
-import { type FakeCluster, fakeCluster } from "../operate/fake-cluster.ts";
+import { expectCommand } from "../common/expect-command.ts";
+import { type FakeCluster, fakeCluster } from "../common/fake-cluster.ts";
 
 const FORBIDDEN =
   'Error from server (Forbidden): pods is forbidden: User "dev" cannot list resource "pods" in the namespace "causeway-system"';

@@ -6,8 +6,8 @@ import { notChecked, type PathView } from "../../../src/model/path.ts";
 import type { Endpoint } from "../../../src/model/record.ts";
 import { facts, member } from "../../http/facts.ts";
 import { CART, makeEndpoint, makeState, resolve, WEST, wishes } from "../../resolve/builders.ts";
-import { expectCommand } from "../operate/expect-command.ts";
-import { fakeCluster, readyPod } from "../operate/fake-cluster.ts";
+import { expectCommand } from "../common/expect-command.ts";
+import { fakeCluster, readyPod } from "../common/fake-cluster.ts";
 
 const BROKEN: PathView = { state: "broken", message: "No longer reached", servicesInUse: 1, tried: [] };
 

@@ -10,8 +10,8 @@ import { facts, imported, member } from "../../http/facts.ts";
 import { largeClusterset } from "../../http/page/large-clusterset.ts";
 import { EAST, makeEndpoint, makeState, NORTH, resolve, silentFor, WEST } from "../../resolve/builders.ts";
 import { following } from "../../resolve/term-builders.ts";
-import { expectCommand } from "../operate/expect-command.ts";
-import { fakeCluster } from "../operate/fake-cluster.ts";
+import { expectCommand } from "../common/expect-command.ts";
+import { fakeCluster } from "../common/fake-cluster.ts";
 
 const CLUSTERS = [EAST, NORTH, WEST];
 const STATES = CLUSTERS.map((cluster, at) => makeState(cluster, {}, [makeEndpoint(`10.${at}.0.1`)]));

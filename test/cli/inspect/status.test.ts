@@ -19,8 +19,8 @@ import {
   WEST,
   wishes,
 } from "../../resolve/builders.ts";
-import { expectCommand } from "../operate/expect-command.ts";
-import { fakeCluster } from "../operate/fake-cluster.ts";
+import { expectCommand } from "../common/expect-command.ts";
+import { fakeCluster } from "../common/fake-cluster.ts";
 
 const SILENT_WEST = { members: [member("west", { verdict: "unreachable" })] };
 

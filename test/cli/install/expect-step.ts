@@ -1,7 +1,7 @@
 import { mock } from "node:test";
-import { defineCommand } from "../../../src/cli/operate/command.ts";
-import type { DaemonClient } from "../../../src/cli/operate/daemon-client.ts";
-import type { Session } from "../../../src/cli/operate/session.ts";
+import { defineCommand } from "../../../src/cli/common/command.ts";
+import type { DaemonClient } from "../../../src/cli/common/daemon-client.ts";
+import type { Session } from "../../../src/cli/common/session.ts";
 import { screen, terminal } from "../../../src/cli/output.ts";
 import { assertLines } from "./memory-cluster.ts";
 

@@ -6,7 +6,7 @@ import { stringify } from "yaml";
 import { createAuthority } from "../../../src/certificates/authority.ts";
 import { readConfig } from "../../../src/config/read-config.ts";
 import { ShellCommand } from "../../support/shell.ts";
-import { expectCommand } from "../operate/expect-command.ts";
+import { expectCommand } from "../common/expect-command.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
 const folder = mkdtempDisposableSync(`${tmpdir()}/causeway-identity-`);

@@ -5,8 +5,8 @@ import { test } from "node:test";
 import { parse } from "yaml";
 import { readManifests } from "../../../src/setup/deploy-files.ts";
 import type { ConfigMap } from "../../../src/setup/object-types.ts";
-import { expectCommand } from "../operate/expect-command.ts";
-import { fakeCluster, podWith } from "../operate/fake-cluster.ts";
+import { expectCommand } from "../common/expect-command.ts";
+import { fakeCluster, podWith } from "../common/fake-cluster.ts";
 import { NEW_CA, OLD_CA } from "./authorities.ts";
 import { MemoryCluster, OF_HELM } from "./memory-cluster.ts";
 

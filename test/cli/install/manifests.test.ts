@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { existsSync, mkdtempDisposableSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
-import { expectCommand } from "../operate/expect-command.ts";
+import { expectCommand } from "../common/expect-command.ts";
 
 test("manifests prints the admission policy only on request, also as JSON", async () => {
   assert.doesNotMatch(

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { DaemonClient } from "../../../src/cli/common/daemon-client.ts";
 import { readExpectedAddresses } from "../../../src/cli/install/published-identity.ts";
 import { Kubectl } from "../../../src/cli/kubectl.ts";
-import type { DaemonClient } from "../../../src/cli/operate/daemon-client.ts";
 import { STATUS_URLS_ANNOTATION } from "../../../src/demo/cli-annotations.ts";
 import { NEW_CA, OLD_CA, secretWith } from "./authorities.ts";
 import { MemoryCluster } from "./memory-cluster.ts";

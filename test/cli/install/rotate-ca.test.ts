@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { Session } from "../../../src/cli/common/session.ts";
 import { Kubectl } from "../../../src/cli/kubectl.ts";
-import { Session } from "../../../src/cli/operate/session.ts";
 import { NEW_CA, OLD_CA, secretWith } from "./authorities.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 

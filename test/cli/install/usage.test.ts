@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Command } from "../../../src/cli/operate/command.ts";
+import type { Command } from "../../../src/cli/common/command.ts";
 import { causeway } from "../../support/run-command.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 

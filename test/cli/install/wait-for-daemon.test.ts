@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { waitForDaemon } from "../../../src/cli/install/wait-for-daemon.ts";
-import { podWith } from "../operate/fake-cluster.ts";
+import { podWith } from "../common/fake-cluster.ts";
 import { expectStep } from "./expect-step.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 

@@ -7,8 +7,8 @@ import { test } from "node:test";
 import { execute } from "../../../src/cli/verify/probe-server.ts";
 import { messageOf } from "../../../src/model/errors.ts";
 import { DERIVED_SERVICE_ANNOTATION, SOURCE_CLUSTER_LABEL } from "../../../src/model/well-known-labels.ts";
-import { expectCommand } from "../operate/expect-command.ts";
-import { fakeCluster, readyPod } from "../operate/fake-cluster.ts";
+import { expectCommand } from "../common/expect-command.ts";
+import { fakeCluster, readyPod } from "../common/fake-cluster.ts";
 
 const VERIFY = "verify -n shop --only connect --image causeway";
 /** The server listens only at the first address. */

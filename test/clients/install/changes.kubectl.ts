@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import { seedExample } from "../../../src/demo/seed.ts";
+import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
 import { readSecret } from "../../cli/install/empty-api.ts";
-import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
 import { eventually } from "../../support/eventually.ts";
 import { ShellCommand } from "../../support/shell.ts";
 import { CORE, DEPLOYMENT, MEMBERS, useEmptyClusters } from "./empty-clusters.ts";

@@ -5,7 +5,7 @@ import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { before, test } from "node:test";
 import { seedExample } from "../../../src/demo/seed.ts";
 import { fields } from "../../../src/text/json.ts";
-import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
+import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
 import { eventually } from "../../support/eventually.ts";
 import { CORE, DEPLOYMENT, useEmptyClusters } from "./empty-clusters.ts";
 import { ok } from "./expect-task.ts";

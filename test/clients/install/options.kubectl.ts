@@ -5,7 +5,7 @@ import { writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { parse, stringify } from "yaml";
 import type { ConfigMap } from "../../../src/setup/object-types.ts";
-import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
+import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
 import { ShellCommand } from "../../support/shell.ts";
 import { allCommandsOf, allYamlOf } from "../documents.ts";
 import { CORE, DEPLOYMENT, useEmptyClusters } from "./empty-clusters.ts";

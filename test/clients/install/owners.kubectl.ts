@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import type { ConfigMap } from "../../../src/setup/object-types.ts";
-import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
+import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
 import { eventually } from "../../support/eventually.ts";
 import { causeway } from "../../support/run-command.ts";
 import { ShellCommand } from "../../support/shell.ts";

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { PROJECT } from "../../../deploy/release/project.ts";
 import type { RunningCluster } from "../../../src/demo/demo.ts";
-import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
+import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
 import { commandsInPage } from "../../cli/suggested-commands.ts";
 import { RUNBOOKS } from "../../deploy/runbooks.ts";
 import { causeway } from "../../support/run-command.ts";

@@ -6,7 +6,7 @@ import { Kubectl } from "../../../src/cli/kubectl.ts";
 import type { RunningCluster } from "../../../src/demo/demo.ts";
 import type { Overview } from "../../../src/http/page/overview.ts";
 import { parseServiceName } from "../../../src/model/names.ts";
-import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
+import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
 import { eventually } from "../../support/eventually.ts";
 import { useDemo } from "./demo.ts";
 

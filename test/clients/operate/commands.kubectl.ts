@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { beforeEach, test } from "node:test";
 import type { RunningCluster } from "../../../src/demo/demo.ts";
 import { NAMESPACES } from "../../../src/embedded-kubernetes/api/kinds/resources.ts";
-import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
+import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
 import { exportService, status, unexportService } from "../../daemon/demo-clusters.ts";
 import { eventually } from "../../support/eventually.ts";
 import { causeway } from "../../support/run-command.ts";

@@ -3,7 +3,7 @@ import { mkdtempDisposableSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname } from "node:path";
 import { after, test } from "node:test";
-import { shellCommand } from "../../../src/cli/operate/text.ts";
+import { shellCommand } from "../../../src/cli/common/text.ts";
 import { startEmptyApi } from "../../cli/install/empty-api.ts";
 import { causeway } from "../../support/run-command.ts";
 import { PROJECT_FOLDER, ShellCommand } from "../../support/shell.ts";

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { dirname } from "node:path";
 import { after, type TestContext, test } from "node:test";
 import type { ServiceRow } from "../../../src/cli/inspect/service-rows.ts";
-import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
+import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
 import { status } from "../../daemon/demo-clusters.ts";
 import { eventually } from "../../support/eventually.ts";
 import { causewayInColumns } from "../../support/run-command.ts";

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { beforeEach, test } from "node:test";
 import type { RunningCluster } from "../../../src/demo/demo.ts";
-import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
+import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
 import { run } from "../../cluster/commands.ts";
 import { exportService, status } from "../../daemon/demo-clusters.ts";
 import { eventually } from "../../support/eventually.ts";

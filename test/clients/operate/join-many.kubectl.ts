@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { dirname } from "node:path";
 import { test } from "node:test";
 import { untilDaemonsReady } from "../../../src/demo/ready.ts";
-import { expectCommand } from "../../cli/operate/expect-command.ts";
+import { expectCommand } from "../../cli/common/expect-command.ts";
 import { startDemoOnFreePorts } from "../../support/start-demo.ts";
 import { findKubectl } from "../kubectl.ts";
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { test } from "node:test";
 import type { RunningCluster } from "../../../src/demo/demo.ts";
-import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
+import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
 import { exportService } from "../../daemon/demo-clusters.ts";
 import { CONTEXTS, useDemo } from "./demo.ts";
 import { cutLinks, expectUsedIn, reinstall, usedBy } from "./primaries.ts";

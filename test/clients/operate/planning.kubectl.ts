@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
+import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
 import { ShellCommand } from "../../support/shell.ts";
 import { inspectPage, openPage, startBrowser, untilText } from "../monitoring/browser.ts";
 import { startUi } from "../monitoring/ui.ts";

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { after, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RunningCluster } from "../../../src/demo/demo.ts";
-import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
+import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
 import { dig, exportService, unexportService } from "../../daemon/demo-clusters.ts";
 import { CRDS, EXPORTS, MEMBERS } from "../../daemon/kinds.ts";
 import { extractRelease, whyNoRelease } from "../../released/source.ts";

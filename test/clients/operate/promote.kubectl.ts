@@ -5,7 +5,7 @@ import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { after, test } from "node:test";
 import type { RunningCluster } from "../../../src/demo/demo.ts";
-import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
+import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
 import { dig, exportService, unexportService, verdictOf } from "../../daemon/demo-clusters.ts";
 import { MEMBERS } from "../../daemon/kinds.ts";
 import { RELEASES_WITHOUT_TERMS } from "../../released/released.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
 import { type ProblemCode, runbookOf } from "../../../src/model/problems.ts";
-import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
+import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
 import { RUNBOOKS } from "../../deploy/runbooks.ts";
 import { untilText } from "../monitoring/browser.ts";
 

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import type { RunningCluster } from "../../../src/demo/demo.ts";
-import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
+import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
 import { exportService, unexportService } from "../../daemon/demo-clusters.ts";
 import { inspectPage, openPage, startBrowser, untilText } from "../monitoring/browser.ts";
 import { startUi } from "../monitoring/ui.ts";

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import type { RunningCluster } from "../../../src/demo/demo.ts";
 import { PROBLEMS, type ProblemCode } from "../../../src/model/problems.ts";
-import { expectCommand } from "../../cli/operate/expect-command.ts";
+import { expectCommand } from "../../cli/common/expect-command.ts";
 import { dig, exportService, unexportService } from "../../daemon/demo-clusters.ts";
 import { CRDS, EXPORTS, MEMBERS, SLICES } from "../../daemon/kinds.ts";
 import { openPage, startBrowser } from "../monitoring/browser.ts";

@@ -7,7 +7,7 @@ import { after, test } from "node:test";
 import { parse } from "yaml";
 import { untilDaemonsReady } from "../../../src/demo/ready.ts";
 import { seedExample } from "../../../src/demo/seed.ts";
-import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
+import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
 import { eventually } from "../../support/eventually.ts";
 import { KUBERC_HOME } from "../../support/kuberc.ts";
 import { ShellCommand } from "../../support/shell.ts";

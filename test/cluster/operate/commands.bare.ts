@@ -3,7 +3,7 @@ import { globSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { before, test } from "node:test";
 import { DRILL_NAMES } from "../../../src/cli/drills/plan.ts";
-import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
+import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
 import { startUi } from "../../clients/monitoring/ui.ts";
 import { readFacts } from "../harness/facts.ts";
 import { IMAGE } from "../harness/images.ts";

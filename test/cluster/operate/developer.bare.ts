@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { before, test } from "node:test";
 import { parse, stringify } from "yaml";
-import { awaitCommand, expectCommand } from "../../cli/operate/expect-command.ts";
+import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
 import { readFacts } from "../harness/facts.ts";
 import { IMAGE } from "../harness/images.ts";
 import { Shell, WAIT } from "../install/user.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { dirname } from "node:path";
 import { after, before, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { expectCommand } from "../../cli/operate/expect-command.ts";
+import { expectCommand } from "../../cli/common/expect-command.ts";
 import { startAlertmanager } from "../../clients/monitoring/alertmanager.ts";
 import { MANUAL_ROUTING, speedUp } from "../../clients/monitoring/routings.ts";
 import { eventually } from "../../support/eventually.ts";

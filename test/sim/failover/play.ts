@@ -1,6 +1,6 @@
 import { DATA_PLANES, type DataPlane } from "../../../src/model/data-plane.ts";
 import { messageOf } from "../../../src/model/errors.ts";
-import { SLICE_MS } from "../../../src/runtime/event-loop.ts";
+import { TURN_BUDGET_MS } from "../../../src/runtime/event-loop.ts";
 import { CLIENT_STEPS, ClientWorld } from "./client-world.ts";
 import { DAY_STEPS, DayWorld } from "./day/day-world.ts";
 import { QUIET_STEPS, QuietWorld } from "./day/quiet-world.ts";
@@ -64,14 +64,14 @@ function dataPlaneOf(seed: number): DataPlane {
 }
 
 /**
- * The daemon interrupts long work after {@link SLICE_MS} of real time, so the order of its writes would depend on the machine's
+ * The daemon interrupts long work after {@link TURN_BUDGET_MS} of real time, so the order of its writes would depend on the machine's
  * load. With this clock it interrupts at every opportunity if the seed is odd, and otherwise never.
  */
 function replaceRealTime(seed: number): Disposable {
   const now = performance.now.bind(performance);
   let nowMs = performance.now();
   performance.now = () => {
-    nowMs += (seed % 2) * SLICE_MS;
+    nowMs += (seed % 2) * TURN_BUDGET_MS;
     return nowMs;
   };
   return {

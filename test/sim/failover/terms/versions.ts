@@ -1,5 +1,5 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { planPromotion } from "../../../../src/cli/drills/promotion-plan.ts";
+import { planPromotion } from "../../../../src/cli/move-traffic/promotion-plan.ts";
 import { VERSION } from "../../../../src/daemon/version.ts";
 import type { ClusterId, ServiceName } from "../../../../src/model/names.ts";
 import type { Explanation } from "../../../../src/resolve/report/explain.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { expandContexts, unknownContextText } from "../../../src/cli/operate/context-patterns.ts";
+import { expandContexts, unknownContextText } from "../../../src/cli/common/context-patterns.ts";
 import { causeway } from "../../support/run-command.ts";
 import { expectCommand } from "./expect-command.ts";
 import { fakeCluster } from "./fake-cluster.ts";

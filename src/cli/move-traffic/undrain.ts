@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseClusterId, type ServiceName } from "../../model/names.ts";
+import { readUnaskedMembers, unaskedLines } from "../common/clusterset.ts";
+import { type Command, defineCommand } from "../common/command.ts";
+import { worstOf } from "../common/health.ts";
+import type { Answer } from "../common/session.ts";
 import { allForecastLines, readForecasts } from "../inspect/forecast.ts";
 import type { Kubectl } from "../kubectl.ts";
-import { readUnaskedMembers, unaskedLines } from "../operate/clusterset.ts";
-import { type Command, defineCommand } from "../operate/command.ts";
-import { worstOf } from "../operate/health.ts";
-import type { Answer } from "../operate/session.ts";
 import {
   drainSubject,
   hasBareService,

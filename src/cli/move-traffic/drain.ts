@@ -4,6 +4,12 @@ import { MAX_REASON_LENGTH } from "../../model/member.ts";
 import { parseClusterId, type ServiceName } from "../../model/names.ts";
 import { stopWritesText } from "../../problems/primary-steps.ts";
 import { usageError } from "../../setup/usage-error.ts";
+import { type Cluster, identifyClusters, membersWithoutContext, unaskedLines } from "../common/clusterset.ts";
+import { type Command, defineCommand } from "../common/command.ts";
+import { parseDurationMs } from "../common/flags.ts";
+import { worstOf } from "../common/health.ts";
+import type { Answer, Session } from "../common/session.ts";
+import { MARKS, shorten } from "../common/text.ts";
 import {
   allForecastLines,
   type ForecastReport,
@@ -11,17 +17,6 @@ import {
   readForecasts,
 } from "../inspect/forecast.ts";
 import { daemonTimeMs } from "../inspect/status-report.ts";
-import {
-  type Cluster,
-  identifyClusters,
-  membersWithoutContext,
-  unaskedLines,
-} from "../operate/clusterset.ts";
-import { type Command, defineCommand } from "../operate/command.ts";
-import { parseDurationMs } from "../operate/flags.ts";
-import { worstOf } from "../operate/health.ts";
-import type { Answer, Session } from "../operate/session.ts";
-import { MARKS, shorten } from "../operate/text.ts";
 import {
   drainSubject,
   findExporter,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { planPromotion, type Site } from "../../../src/cli/drills/promotion-plan.ts";
-import { judgeConfirmation, listUnknownTerms } from "../../../src/cli/drills/promotion-result.ts";
+import { planPromotion, type Site } from "../../../src/cli/move-traffic/promotion-plan.ts";
+import { judgeConfirmation, listUnknownTerms } from "../../../src/cli/move-traffic/promotion-result.ts";
 import type { ClusterId } from "../../../src/model/names.ts";
 import { MAX_SHORT_TERM, type Promotion, parseTermClaim } from "../../../src/model/term.ts";
 import { explain } from "../../../src/resolve/report/explain.ts";

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DaemonClient } from "../../../src/cli/operate/daemon-client.ts";
+import { DaemonClient } from "../../../src/cli/common/daemon-client.ts";
 import { buildStatus } from "../../../src/http/status/status.ts";
 import { facts } from "../../http/facts.ts";
-import { expectCommand } from "../operate/expect-command.ts";
-import { fakeCluster } from "../operate/fake-cluster.ts";
+import { expectCommand } from "../common/expect-command.ts";
+import { fakeCluster } from "../common/fake-cluster.ts";
 
 const READ_MEMBER = "get clustersetmembers.causeway.dev east";
 

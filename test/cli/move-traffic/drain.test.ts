@@ -5,8 +5,8 @@ import type { MemberRecord } from "../../../src/model/member.ts";
 import type { Load } from "../../../src/resolve/forecast/load.ts";
 import { facts, member } from "../../http/facts.ts";
 import { CART } from "../../resolve/builders.ts";
-import { expectCommand } from "../operate/expect-command.ts";
-import { fakeCluster } from "../operate/fake-cluster.ts";
+import { expectCommand } from "../common/expect-command.ts";
+import { fakeCluster } from "../common/fake-cluster.ts";
 
 test("drain counts --for by the daemon's clock, and says if an old daemon cannot confirm it", async () => {
   await using cluster = await fakeCluster({ leader: {} });

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { findRestarts } from "../../../src/cli/drills/restartable-deployments.ts";
 import { Kubectl } from "../../../src/cli/kubectl.ts";
+import { findRestarts } from "../../../src/cli/move-traffic/restartable-deployments.ts";
 import { serviceName } from "../../../src/model/names.ts";
-import { fakeCluster } from "../operate/fake-cluster.ts";
+import { fakeCluster } from "../common/fake-cluster.ts";
 
 function service(name: string, selector: object = { app: name }): object {
   return { metadata: { namespace: "shop", name }, spec: { selector } };

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { withProblemFields } from "../../../src/cli/operate/released-daemons.ts";
+import { withProblemFields } from "../../../src/cli/common/released-daemons.ts";
 import type { StatusDocument } from "../../../src/http/status/status-text.ts";
 
 function fieldsOf(version: string, code: string, object: string, message = ""): object {

@@ -5,19 +5,19 @@ import { stopWritesText } from "../../problems/primary-steps.ts";
 import { type PromotionForecast, promotionForecastText } from "../../resolve/forecast/promotion-forecast.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { escapeStrings } from "../../text/safe-text.ts";
-import { countAllClients, isOverloaded } from "../inspect/forecast.ts";
 import {
   type Cluster,
   checkOneClusterset,
   membersWithoutContext,
   unaskedLines,
-} from "../operate/clusterset.ts";
-import { COMMON_OPTIONS, type Command, defineCommand } from "../operate/command.ts";
-import { type DaemonClient, parseResponse } from "../operate/daemon-client.ts";
-import { type Health, worstOf } from "../operate/health.ts";
-import { listServices, resolveService, withServiceSuggestion } from "../operate/names.ts";
-import { type Answer, equalAnswerLines, oneLine } from "../operate/session.ts";
-import { MARKS } from "../operate/text.ts";
+} from "../common/clusterset.ts";
+import { COMMON_OPTIONS, type Command, defineCommand } from "../common/command.ts";
+import { type DaemonClient, parseResponse } from "../common/daemon-client.ts";
+import { type Health, worstOf } from "../common/health.ts";
+import { listServices, resolveService, withServiceSuggestion } from "../common/names.ts";
+import { type Answer, equalAnswerLines, oneLine } from "../common/session.ts";
+import { MARKS } from "../common/text.ts";
+import { countAllClients, isOverloaded } from "../inspect/forecast.ts";
 import { LOAD_HELP, LOAD_OPTIONS, parseMaxLoad, whyTooMuchLoad } from "./load-limit.ts";
 import { CLIENTS_PAGE } from "./open-connections.ts";
 import { type PromotionPlan, planPromotion, type Site } from "./promotion-plan.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseService } from "../../../src/cli/operate/flags.ts";
+import { parseService } from "../../../src/cli/common/flags.ts";
 import { expectCommand } from "./expect-command.ts";
 import { fakeCluster } from "./fake-cluster.ts";
 

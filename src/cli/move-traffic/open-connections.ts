@@ -3,9 +3,9 @@ import type { StatusDocument } from "../../http/status/status-text.ts";
 import { namespaceOf, type ServiceName } from "../../model/names.ts";
 import { namesText } from "../../problems/incident-text.ts";
 import { CLI_COMMAND } from "../../runtime/command-names.ts";
-import type { Cluster } from "../operate/clusterset.ts";
-import type { Session } from "../operate/session.ts";
-import { MARKS, nextLines } from "../operate/text.ts";
+import type { Cluster } from "../common/clusterset.ts";
+import type { Session } from "../common/session.ts";
+import { MARKS, nextLines } from "../common/text.ts";
 import { findRestarts, type Restarts } from "./restartable-deployments.ts";
 
 export const CLIENTS_PAGE = `${CLI_COMMAND} docs clients`;

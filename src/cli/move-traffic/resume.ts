@@ -1,4 +1,4 @@
-import { type Command, defineCommand } from "../operate/command.ts";
+import { type Command, defineCommand } from "../common/command.ts";
 import { setPause } from "./member-pause.ts";
 
 const HELP = `Ends the pause in each context, so that health checks, probes and node checks move traffic again.

@@ -11,7 +11,7 @@ import type { Explanation } from "../../resolve/report/explain.ts";
 import { type ExplainedTerms, isReplaced } from "../../resolve/report/term-report.ts";
 import { MAX_TERM_JUMP } from "../../resolve/terms/order.ts";
 import { usageError } from "../../setup/usage-error.ts";
-import { isMember } from "../operate/clusterset.ts";
+import { isMember } from "../common/clusterset.ts";
 
 type Member = Pick<StatusDocument["peers"][number], "cluster" | "verdict" | "version" | "followsTerms">;
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { test } from "node:test";
+import { DaemonClient } from "../../../src/cli/common/daemon-client.ts";
+import { parseStatusUrls } from "../../../src/cli/common/replicas.ts";
 import { Kubectl } from "../../../src/cli/kubectl.ts";
-import { DaemonClient } from "../../../src/cli/operate/daemon-client.ts";
-import { parseStatusUrls } from "../../../src/cli/operate/replicas.ts";
 import { HANGS_AFTER_MS, until } from "../../support/until.ts";
 import { fakeCluster, readyPod } from "./fake-cluster.ts";
 

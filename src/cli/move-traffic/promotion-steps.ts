@@ -3,9 +3,9 @@ import { nameOf, namespaceOf, type ServiceName } from "../../model/names.ts";
 import { TERM_ANNOTATION } from "../../model/well-known-labels.ts";
 import type { Explanation } from "../../resolve/report/explain.ts";
 import { fields } from "../../text/json.ts";
+import { type DaemonClient, parseResponse } from "../common/daemon-client.ts";
+import type { Session } from "../common/session.ts";
 import { EXPORTS } from "../inspect/namespace-objects.ts";
-import { type DaemonClient, parseResponse } from "../operate/daemon-client.ts";
-import type { Session } from "../operate/session.ts";
 import { isFirstTermVersion, type PromotionPlan, type Site } from "./promotion-plan.ts";
 
 export type WritableSite = Site & { readonly daemon: DaemonClient };

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SUMMARIES } from "../../../src/cli/commands.ts";
-import { fitTable, wrapLine } from "../../../src/cli/operate/layout.ts";
+import { fitTable, wrapLine } from "../../../src/cli/common/layout.ts";
 import { facts, imported, member } from "../../http/facts.ts";
 import { causeway, causewayInColumns } from "../../support/run-command.ts";
 import { fakeCluster } from "./fake-cluster.ts";

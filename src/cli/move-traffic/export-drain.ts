@@ -6,13 +6,13 @@ import { findOwnMember, MEMBERS, type Member } from "../../setup/members.ts";
 import type { KubeObject } from "../../setup/object-types.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import type { Values } from "../arguments.ts";
+import type { Cluster } from "../common/clusterset.ts";
+import { COMMON_OPTIONS } from "../common/command.ts";
+import { resolveService } from "../common/names.ts";
+import type { Answer, Session } from "../common/session.ts";
 import { EXPORTS } from "../inspect/namespace-objects.ts";
 import { listIgnoringExportDrains, restrictionText } from "../inspect/status-report.ts";
 import type { Kubectl } from "../kubectl.ts";
-import type { Cluster } from "../operate/clusterset.ts";
-import { COMMON_OPTIONS } from "../operate/command.ts";
-import { resolveService } from "../operate/names.ts";
-import type { Answer, Session } from "../operate/session.ts";
 import { type Drain, type DrainState, findUnwritten, restrictionOf } from "./member-drain.ts";
 
 export const SERVICE_OPTIONS = {

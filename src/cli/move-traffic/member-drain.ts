@@ -4,11 +4,11 @@ import { DaemonError } from "../../model/errors.ts";
 import { MEMBERS } from "../../setup/members.ts";
 import type { KubeObject } from "../../setup/object-types.ts";
 import { listText } from "../../text/printable.ts";
+import type { Health } from "../common/health.ts";
+import { type Answer, noAnswerLine, type Session } from "../common/session.ts";
+import { MARKS } from "../common/text.ts";
 import { type Restriction, restrictionText } from "../inspect/status-report.ts";
 import type { Kubectl } from "../kubectl.ts";
-import type { Health } from "../operate/health.ts";
-import { type Answer, noAnswerLine, type Session } from "../operate/session.ts";
-import { MARKS } from "../operate/text.ts";
 
 /** `spec.drain` of a ClusterSetMember. */
 export interface Drain {

@@ -6,7 +6,7 @@ import {
   type Result,
   sourcesText,
   withSources,
-} from "../../../src/cli/operate/equal-results.ts";
+} from "../../../src/cli/common/equal-results.ts";
 
 function linesOf(code: string, ...problems: readonly `${string}|${string}|${string}`[]): readonly string[] {
   const results = problems.map((problem): Result => {

@@ -1,8 +1,8 @@
 import { type Forecast, listChanges } from "../../resolve/forecast/forecast.ts";
 import { HIGH_LOAD_FACTOR, loadText } from "../../resolve/forecast/load.ts";
 import { usageError } from "../../setup/usage-error.ts";
-import type { Answer, Session } from "../operate/session.ts";
-import { MARKS, shorten } from "../operate/text.ts";
+import type { Answer, Session } from "../common/session.ts";
+import { MARKS, shorten } from "../common/text.ts";
 import { isInteractive } from "../output.ts";
 
 export const LOAD_OPTIONS = { "max-load": { type: "string" }, yes: { type: "boolean" } } as const;

@@ -1,7 +1,7 @@
 import { MAX_REASON_LENGTH } from "../../model/member.ts";
 import { usageError } from "../../setup/usage-error.ts";
-import { type Command, defineCommand } from "../operate/command.ts";
-import { parseDurationMs } from "../operate/flags.ts";
+import { type Command, defineCommand } from "../common/command.ts";
+import { parseDurationMs } from "../common/flags.ts";
 import { setPause } from "./member-pause.ts";
 
 const HELP = `Stops health checks, probes and node checks from moving the traffic of the clients in each context. They still run and

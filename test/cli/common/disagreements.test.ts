@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { findDisagreements, policyViewOf } from "../../../src/cli/operate/disagreements.ts";
+import { findDisagreements, policyViewOf } from "../../../src/cli/common/disagreements.ts";
 import { buildStatus } from "../../../src/http/status/status.ts";
 import type { FailoverRules } from "../../../src/model/failover.ts";
 import type { ClusterId } from "../../../src/model/names.ts";

@@ -1,6 +1,6 @@
 /** Judges what the daemons report after `promote` has written its term. */
 import type { Explanation } from "../../resolve/report/explain.ts";
-import type { Health } from "../operate/health.ts";
+import type { Health } from "../common/health.ts";
 import { hasContact, type PromotionPlan, type Site } from "./promotion-plan.ts";
 
 export interface Confirmation {

@@ -2,11 +2,11 @@ import type { StatusDocument } from "../../http/status/status-text.ts";
 import { type CheckEffect, effectText, type PauseForecast } from "../../resolve/forecast/pause-forecast.ts";
 import { findOwnMember, MEMBERS, type Member } from "../../setup/members.ts";
 import { fields } from "../../text/json.ts";
+import { type DaemonClient, parseResponse } from "../common/daemon-client.ts";
+import { type Health, worstOf } from "../common/health.ts";
+import { type Answer, noAnswerLine, oneLine, type Session } from "../common/session.ts";
+import { MARKS, shorten } from "../common/text.ts";
 import { daemonTimeMs } from "../inspect/status-report.ts";
-import { type DaemonClient, parseResponse } from "../operate/daemon-client.ts";
-import { type Health, worstOf } from "../operate/health.ts";
-import { type Answer, noAnswerLine, oneLine, type Session } from "../operate/session.ts";
-import { MARKS, shorten } from "../operate/text.ts";
 
 type Self = StatusDocument["self"];
 
