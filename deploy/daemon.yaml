@@ -97,7 +97,7 @@ spec:
                     app.kubernetes.io/name: causeway
       containers:
         - name: causeway
-          image: REGISTRY/causeway:0.7.0
+          image: REGISTRY/causeway:0.8.0
           args: ["--config", "/etc/causeway/daemon.yaml"]
           ports:
             - name: dns
