@@ -261,6 +261,14 @@ const SETTINGS = {
       fallback: 900,
     }),
   },
+  nodeAgent: {
+    namespace: text({
+      help: "Namespace of the node agent, in which the leader lists failed addresses. If unset, it writes no list.",
+      form: "a DNS label",
+      fallback: "",
+      isValid: isDnsLabel,
+    }),
+  },
   istio: {
     serviceEntries: oneOf({
       help: "Whether the daemon writes an Istio ServiceEntry for each imported service, with its name in the first of dns.zones. Only for an istiod that sees no other cluster. Needs deploy/with/istio/rbac.yaml.",
