@@ -28,7 +28,7 @@ export async function loadBalancerLines(
     ];
   if (isAwsSchemeUnknown(before) && isInternal(applied))
     return [
-      "- on AWS, a load balancer that was created as a public one stays public: see causeway docs install-options",
+      "- on AWS, a load balancer that was created as a public one stays public: see causeway docs platforms",
     ];
   // A webhook may have added the class.
   const stored = await daemon.kubectl.get<Service>("service", "causeway-gossip", namespace);

@@ -25,6 +25,8 @@ export interface ConnectionFindings {
 
 /** Time for a daemon to try an address again. Its first attempt can arrive before the other cluster trusts it. */
 const RETRY_ADDRESSES_MS = 10_000;
+const STILL_TRYING =
+  "- the daemons keep trying. If a load balancer is new, it can need minutes: repeat the command with --timeout 10m";
 
 /** Waits until all clusters are connected at the addresses that they have now, and prints the result. */
 export async function waitUntilConnected(session: Session, clusters: readonly Cluster[]): Promise<boolean> {
@@ -56,7 +58,7 @@ export async function waitUntilConnected(session: Session, clusters: readonly Cl
   }
   output.progress(
     ...found.failures.map((text) => `✗ ${text}`),
-    ...(found.failures.length === 0 ? [`✓ connected after ${seconds} s`] : []),
+    found.failures.length === 0 ? `✓ connected after ${seconds} s` : STILL_TRYING,
     ...found.warnings.map((text) => `! ${text}`),
     ...views.flatMap(({ identity, seeds }) =>
       typeof seeds === "string"

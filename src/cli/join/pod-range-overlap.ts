@@ -42,7 +42,7 @@ const RANGE_PATHS = {
 };
 const CALICO_POOLS = "ippools.crd.projectcalico.org";
 const AZURE_OVERLAY_SELECTOR = "kubernetes.azure.com/podnetwork-type=overlay";
-export const USE_NETWORKS = `export Services of type LoadBalancer or NodePort, and run in each cluster, with a different name: ${CLI_COMMAND} install --network NAME`;
+export const USE_NETWORKS = `export Services of type LoadBalancer or NodePort (restrict them as in ${CLI_COMMAND} docs networks), and run in each cluster, with a different name: ${CLI_COMMAND} install --network NAME`;
 
 /** @param settings the daemon's configuration, if it is known */
 export async function readPodNetwork(

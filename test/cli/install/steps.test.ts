@@ -83,7 +83,7 @@ test("loadBalancerLines says whether the address is public, and when AWS needs a
     [service(internal, {}, `internal-${classic}`), service(internal), nothing],
     [service({}, {}, classic), service(nlb), replace],
     [service(nlb, {}, network), service({ ...nlb, ...internal }), replace],
-    [service({ ...nlb, ...internal }, {}, network), service({ ...nlb, ...internal }), /stays public/],
+    [service({ ...nlb, ...internal }, {}, network), service({ ...nlb, ...internal }), /public.*platforms/],
     [service(external, {}, network), service({ ...external, ...internal }), nothing],
     [service({}, ofController, network), service({ ...nlb, ...internal }), nothing],
   ] as const) {

@@ -146,7 +146,11 @@ test("install does not confirm an address before the daemon publishes it", async
 
 test("join fails if no address answers, and warns if only one does", async () => {
   await ok(`${INSTALL} --context=west --advertise=${west.host}:7301`);
-  await expectCommand(`${JOIN} --timeout=5s`, 1, /✗ (east|west) (cannot reach|is not connected)/);
+  await expectCommand(
+    `${JOIN} --timeout=5s`,
+    1,
+    /✗ (east|west) (cannot reach|is not connected).*\n- the daemons keep trying/,
+  );
   await ok(`${INSTALL} --context=east --advertise=auto`);
   assert.match(await ok(JOIN), /✓ connected.*\n! east cannot reach west at [\d.]+:7301/);
 });
