@@ -9,8 +9,8 @@ import { findFiles } from "./support/selection.ts";
 const HEAVY = [
   "sim/failover/*",
   "sim/**/*",
-  "cli/{suggested-commands,check/check,operate/context-patterns,operate/names,verify/verify}",
-  "cli/{drills/drain,inspect/paths,inspect/status}",
+  "cli/{suggested-commands,check/check,common/context-patterns,common/names,verify/verify}",
+  "cli/{move-traffic/drain,inspect/paths,inspect/status}",
   "controllers/certificate/*",
   "daemon/{long-returns,quiet-days}",
   "demo/{broken-pipe,demo}",
