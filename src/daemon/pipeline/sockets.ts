@@ -19,6 +19,11 @@ import type { Pipeline } from "./pipeline.ts";
 
 /** How long peers wait for this daemon to restart. They stop waiting earlier if the pods of this cluster stop responding. */
 const RESTART_TIMEOUT_MS = 60_000;
+/**
+ * How long the leader keeps working after SIGTERM. A node drain evicts it together with other pods. A handover takes several writes
+ * to the API server, and would delay the removal of those pods from the imports.
+ */
+const KEEP_LEADING_MS = 3_000;
 /** Interval at which gossip receives this cluster's addresses, and the withdrawn imports that clients still request. */
 const PUBLISH_INTERVAL_MS = 5_000;
 
@@ -38,6 +43,7 @@ export class Sockets {
   readonly clusterIdClaim: ClusterIdClaim;
   readonly withdrawnImports: WithdrawnImports;
   readonly #options: SocketsOptions;
+  readonly #handover = new AbortController();
   // `start` opens these parts in this order. Events can arrive before it has finished.
   /** Stays undefined if xDS is off. */
   xds: XdsServer | undefined;
@@ -49,7 +55,7 @@ export class Sockets {
   constructor(options: SocketsOptions) {
     this.#options = options;
     const { pipeline, dns, outside } = options;
-    this.clusterIdClaim = new ClusterIdClaim(options);
+    this.clusterIdClaim = new ClusterIdClaim({ ...options, signal: this.#handover.signal });
     this.withdrawnImports = new WithdrawnImports(
       dns,
       systemClock,
@@ -109,13 +115,17 @@ export class Sockets {
     this.nodeCheck = stack.use(openNodeCheck(this.#options, controllers.exports.nodes, network.handshakes));
   }
 
-  /** Stops writing, announces a restart to the peers, and leaves DNS running for the lame-duck period. */
+  /** Hands over to another replica, announces a restart to the peers, and leaves DNS running for the lame-duck period. */
   async stop(): Promise<void> {
     const { config, pipeline, replica } = this.#options;
+    const lameduckMs = config.lameduckSeconds * 1_000;
+    const lameduck = systemClock.sleep(lameduckMs);
+    if (replica.isLeader) await systemClock.sleep(Math.min(KEEP_LEADING_MS, lameduckMs));
+    this.#handover.abort();
     // The Lease is released after the last write, so that the next leader does not write at the same time.
     const released = pipeline.stop().then(() => replica.release());
     this.gossip?.announceRestart(RESTART_TIMEOUT_MS);
-    await Promise.all([released, systemClock.sleep(config.lameduckSeconds * 1_000)]);
+    await Promise.all([released, lameduck]);
   }
 
   /** Applies the CAs and addresses in the ClusterSetMembers. The promise resolves when the CAs are in use. */
