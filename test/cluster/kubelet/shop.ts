@@ -33,15 +33,21 @@ export async function openShop(): Promise<Traffic> {
   await shell.run("causeway join --contexts east,west --timeout 3m");
   for (const cluster of [east, west]) await createNamespace(cluster, SHOP);
   await exportHello(east);
+  const traffic = await startClient(west, [TARGET]);
+  await untilAnsweredBy(traffic, 2);
+  return traffic;
+}
+
+/** Starts a pod on the first node that looks these names up, and connects to them. */
+export async function startClient(cluster: TestCluster, names: readonly string[]): Promise<Traffic> {
   const paths = [PROJECT, process.execPath].map((path, at) => ({ name: `host-${at}`, path }));
   const volumeMounts = paths.map(({ name, path }) => ({ name, mountPath: path, readOnly: true }));
-  const [client] = await startPods(west, SHOP, "client", west.facts.nodes, {
+  const [client] = await startPods(cluster, SHOP, "client", cluster.facts.nodes.slice(0, 1), {
     containers: [{ name: "client", image: "client", resources, volumeMounts }],
     volumes: paths.map(({ name, path }) => ({ name, hostPath: { path: realpathSync(path) } })),
   });
-  const traffic = new Traffic(west, { [TARGET]: `name=${TARGET}` }, { namespace: SHOP, pod: client!.name });
-  await untilAnsweredBy(traffic, 2);
-  return traffic;
+  const targets = Object.fromEntries(names.map((name) => [name, `name=${name}`]));
+  return new Traffic(cluster, targets, { namespace: SHOP, pod: client!.name });
 }
 
 /** Exports a service with two pods, on different nodes if there are several. */
@@ -53,6 +59,7 @@ export async function exportHello(cluster: TestCluster): Promise<void> {
     image: HELLO,
     resources,
     readinessProbe: { tcpSocket: { port: 42 }, periodSeconds: 2 },
+    // The server needs 2 s more to end. So the pod serves for 5 s, as with the manual's hook and a server that ends at once.
     lifecycle: { preStop: { sleep: { seconds: 3 } } },
   };
   const spread = {

@@ -63,6 +63,17 @@ export async function admitServices(
   return parts.move();
 }
 
+/** Delays every write in the cluster, until disposal. */
+export async function delayWrites(cluster: TestCluster, delayMs: number): Promise<AsyncDisposable> {
+  await using parts = new AsyncDisposableStack();
+  const host = { ...firstNodeOf(cluster), address: "127.0.0.1" };
+  const webhook = parts.use(await serve(host, { allowed: true }, delayMs));
+  const operations = ["CREATE", "UPDATE", "DELETE"];
+  const rule = { apiGroups: ["*"], apiVersions: ["*"], operations, resources: ["*/*"] };
+  parts.use(await register(cluster, undefined, "validating", webhook, rule, 10));
+  return parts.move();
+}
+
 /** Adds the exemption of the manual to the validating webhook of a namespace. */
 export async function exemptDaemon(cluster: TestCluster, namespace: string): Promise<void> {
   const page = readFileSync(new URL("../../../deploy/manual/guide/production.md", import.meta.url), "utf8");
@@ -73,15 +84,16 @@ export async function exemptDaemon(cluster: TestCluster, namespace: string): Pro
   ]);
 }
 
+/** @param namespace undefined for all namespaces */
 async function register(
   cluster: TestCluster,
-  namespace: string,
+  namespace: string | undefined,
   kind: "validating" | "mutating",
   { url, caPem }: Pick<Webhook, "url" | "caPem">,
   rule: object,
   timeoutSeconds = 2,
 ): Promise<AsyncDisposable> {
-  const name = `${namespace}.example.com`;
+  const name = `${namespace ?? "all"}.example.com`;
   const configurations = `${API}/${kind}webhookconfigurations`;
   await cluster.create<KubeObject & { readonly webhooks: readonly object[] }>(configurations, {
     metadata: { name },
@@ -93,7 +105,7 @@ async function register(
         failurePolicy: "Fail",
         timeoutSeconds,
         clientConfig: { url, caBundle: Buffer.from(caPem).toString("base64") },
-        namespaceSelector: { matchLabels: { "kubernetes.io/metadata.name": namespace } },
+        namespaceSelector: namespace && { matchLabels: { "kubernetes.io/metadata.name": namespace } },
         rules: [{ apiVersions: ["v1"], ...rule }],
       },
     ],
@@ -121,11 +133,17 @@ function firstNodeOf({ facts }: TestCluster): Host {
   return { namespace: facts.nodes[0]!.namespace, address: facts.coreDns };
 }
 
-async function serve({ address, namespace }: Host, response: object): Promise<Webhook> {
+async function serve({ address, namespace }: Host, response: object, delayMs = 0): Promise<Webhook> {
   const authority = await createAuthority("Webhooks");
   const { certificatePem, keyPem } = await authority.issueServer({ hosts: [address] });
   const server = spawn("ip", ["netns", "exec", namespace, process.execPath, PROCESS], {
-    env: { ...process.env, CERTIFICATE: certificatePem, KEY: keyPem, RESPONSE: JSON.stringify(response) },
+    env: {
+      ...process.env,
+      CERTIFICATE: certificatePem,
+      KEY: keyPem,
+      RESPONSE: JSON.stringify(response),
+      DELAY_MS: String(delayMs),
+    },
     stdio: ["ignore", "pipe", "inherit"],
   });
   const [port] = (await once(server.stdout, "data")) as [Buffer];

@@ -59,12 +59,21 @@ export class Machine {
     ].flat();
   }
 
-  /** Runs a command in the started node. @param pid the process id of its `unshare` */
+  /** Like {@link runInNode}, with the node's environment. */
   run(pid: number, command: readonly string[], options: CommandOptions = {}): Promise<string> {
-    const init = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").trim();
-    const enter = [`--target=${init}`, "--mount", "--uts", "--ipc", "--net", "--pid"];
-    return run("nsenter", [...enter, ...command], { ...options, environment: this.environment });
+    return runInNode(pid, command, { ...options, environment: this.environment });
   }
+}
+
+/** Runs a command in a started node. @param pid the process id of its `unshare` */
+export function runInNode(
+  pid: number,
+  command: readonly string[],
+  options: CommandOptions = {},
+): Promise<string> {
+  const init = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").trim();
+  const enter = [`--target=${init}`, "--mount", "--uts", "--ipc", "--net", "--pid"];
+  return run("nsenter", [...enter, ...command], options);
 }
 
 /** Starts a node with one container, as a trial. @returns why this machine cannot run real nodes, or undefined if it can */
