@@ -14,7 +14,13 @@ import {
   type GossipServiceOptions,
   setServiceDefaults,
 } from "./gossip-service.ts";
-import { CERTIFICATE_CRD, findObject, type Installation, refuseOtherNamespace } from "./installation.ts";
+import {
+  CERTIFICATE_CRD,
+  findAnyDeployment,
+  findObject,
+  type Installation,
+  refuseOtherNamespace,
+} from "./installation.ts";
 import { setPullSecrets } from "./pull-secret.ts";
 import { applySettings, checkCombination, quoted, readSetting, type Settings } from "./settings-file.ts";
 import { keepUserChanges } from "./user-changes.ts";
@@ -121,7 +127,7 @@ export function planInstallation(options: InstallOptions, found: Installation): 
 }
 
 function chooseImage(options: InstallOptions, found: Installation): string {
-  const installed = findObject(found, "Deployment", "causeway")?.spec.template.spec.containers[0]?.image;
+  const installed = findAnyDeployment(found)?.spec.template.spec.containers[0]?.image;
   const image = options.image ?? releasedImage() ?? installed;
   if (image !== undefined) return image;
   throw usageError(

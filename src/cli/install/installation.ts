@@ -115,6 +115,13 @@ export function findObject<Kind extends keyof ObjectTypes>(
   return objects.get(`${kind}/${name}`) as ObjectTypes[Kind] | undefined;
 }
 
+/** The daemon's Deployment, or else that of the certificate controller, which runs the same image. */
+export function findAnyDeployment(found: Installation): Deployment | undefined {
+  return (
+    findObject(found, "Deployment", "causeway") ?? findObject(found, "Deployment", "causeway-certificate")
+  );
+}
+
 /** Throws if Causeway is installed in another namespace: that daemon would lose its permissions and its DNS forwarding. */
 export function refuseOtherNamespace(clusterRoleBinding: KubeObject | undefined, namespace: string): void {
   const installed = namespaceOfBinding(clusterRoleBinding) ?? namespace;

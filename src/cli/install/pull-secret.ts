@@ -7,7 +7,7 @@ import { fields, items, textOrNone } from "../../text/json.ts";
 import type { DaemonClient } from "../common/daemon-client.ts";
 import type { Session } from "../common/session.ts";
 import { parseList } from "../options.ts";
-import { findObject, type Installation } from "./installation.ts";
+import { findAnyDeployment, findObject, type Installation } from "./installation.ts";
 
 const NONE = "none";
 /** `uninstall` saves the names of the daemon's pull secrets in this annotation of ConfigMap causeway, for the next `install`. */
@@ -48,13 +48,15 @@ export async function findPullSecretFault(
   ];
 }
 
-/** @param names undefined keeps those of the installed Deployment, or else those that `uninstall` has saved */
+/** @param names undefined keeps those of the installed Deployment, or of the other one, or else those that `uninstall` has saved */
 export function setPullSecrets(
   deployment: Document,
   names: readonly string[] | undefined,
   found: Installation,
 ): void {
-  const installed = findObject(found, "Deployment", String(deployment.getIn(["metadata", "name"])));
+  const installed =
+    findObject(found, "Deployment", String(deployment.getIn(["metadata", "name"]))) ??
+    findAnyDeployment(found);
   const saved = findObject(found, "ConfigMap", "causeway")?.metadata.annotations?.[SAVED_ANNOTATION];
   const present = installed ? pullSecretsOf(installed.spec.template.spec) : parseList(saved);
   const secrets = (names ?? present).map((name) => ({ name }));

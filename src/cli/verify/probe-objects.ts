@@ -33,7 +33,7 @@ export interface ProbeSpec {
   readonly image: string;
   /** Without any, the pod gets those of the namespace's default ServiceAccount. */
   readonly pullSecrets?: readonly string[];
-  /** Only for a quota that demands one: it would replace the default of a LimitRange, and could violate its rules. */
+  /** Only after a pod without one was refused: it would replace the default of a LimitRange, and could violate its rules. */
   readonly hasCpuLimit?: boolean;
   /** Makes the pod an additional client on this node, which no Service selects. */
   readonly client?: { readonly name: string; readonly node: KubeObject };

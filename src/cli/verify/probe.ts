@@ -28,7 +28,8 @@ export interface RunningProbe {
 
 const DENIED_BY_ADMISSION =
   /admission webhook .* denied the request|ValidatingAdmissionPolicy .* denied request/;
-const NEEDS_CPU_LIMIT = /failed quota: .*must specify .*limits\.cpu/;
+/** The messages of a ResourceQuota and a LimitRange. */
+const NEEDS_CPU_LIMIT = /failed quota: .*must specify .*limits\.cpu|cpu .*no limit is specified/i;
 
 export class PodNotStarted extends Error {
   /** The kubelet has rejected the pod for lack of room, with a reason such as `OutOfpods` or `OutOfmemory`. */
@@ -208,7 +209,8 @@ export class Probe {
   async #createProbe(spec: ProbeSpec): Promise<void> {
     const [pod, ...others] = probeObjects(spec);
     await this.#create([pod!]).catch((error: unknown) => {
-      if (!NEEDS_CPU_LIMIT.test(oneLine(error))) throw error;
+      // The message of a webhook or policy is free text, so any denial may be about the limit.
+      if (![NEEDS_CPU_LIMIT, DENIED_BY_ADMISSION].some((each) => each.test(oneLine(error)))) throw error;
       return this.#create(probeObjects({ ...spec, objects: "pod", hasCpuLimit: true }));
     });
     if (others.length > 0) await this.#create(others);

@@ -235,3 +235,15 @@ test("install reports a missing certificate only when the wait has failed", asyn
   const progress = await expectCommand(`${INSTALL} --timeout=0`, 1, failure);
   assert.doesNotMatch(progress, /not found/);
 });
+
+test("install gives a deleted Deployment the image and the pull secret of the other", async (t) => {
+  const east = new MemoryCluster(t);
+  east.put("Secret/login", { type: "kubernetes.io/dockercfg" });
+  await east.expect(`${INSTALL} --no-wait --pull-secret=login`, 0, "…");
+  for (const key of [`${DAEMON}-certificate`, DAEMON]) {
+    const before = east.objects.get(key)!.spec;
+    east.objects.delete(key);
+    await east.expect("install --no-dns --no-wait", 0, "…");
+    assert.deepEqual(east.objects.get(key)?.spec, before);
+  }
+});

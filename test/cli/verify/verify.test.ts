@@ -135,15 +135,19 @@ test("the probe sends requests only to other probes", async () => {
     await assert.rejects(execute(path), /Use \/resolve/);
 });
 
-test("verify gives its test pod a CPU limit if a quota demands one", async () => {
-  await using cluster = await shopWith({ addresses: [ALIVE] });
-  cluster.answer(
-    '"limits":{"memory":"128Mi"}',
-    'pods "probe" is forbidden: failed quota: team: must specify limits.cpu for: causeway',
-  );
-  await expectCommand(VERIFY, 0);
-  assert.match(cluster.inputs(), /"limits":\{[^}]*"cpu"/);
-});
+for (const [demander, refusal] of Object.entries({
+  "a quota": 'pods "probe" is forbidden: failed quota: team: must specify limits.cpu for: causeway',
+  "a LimitRange": 'pods "probe" is forbidden: maximum cpu usage per Pod is 2.  No limit is specified',
+  "a webhook": 'admission webhook "policy.example" denied the request: see rule 7 of the platform',
+  "an admission policy":
+    "ValidatingAdmissionPolicy 'sizes' with binding 'all' denied request: set all limits",
+}))
+  test(`verify gives its test pod a CPU limit if ${demander} demands one`, async () => {
+    await using cluster = await shopWith({ addresses: [ALIVE] });
+    cluster.answer('"limits":{"memory":"128Mi"}', refusal);
+    await expectCommand(VERIFY, 0);
+    assert.match(cluster.inputs(), /"limits":\{[^}]*"cpu"/);
+  });
 
 test("verify names the pull secrets of the daemon and of the ServiceAccount, and shows how to create a missing one", async () => {
   await using cluster = await shopWith({ addresses: [ALIVE] });
