@@ -50,7 +50,7 @@ export function readConfig(argv: readonly string[], environment: NodeJS.ProcessE
 
 /**
  * Merges files that have only some settings, and checks each setting by itself.
- * @returns their values by key, as they are written; null for a setting that is null or blank, or whose group is
+ * @returns their values by key, as they are written; null for a setting that is null or blank, or whose group is a written null
  */
 export function readSettingsFiles(paths: readonly string[]): {
   readonly values: ReadonlyMap<string, unknown>;
@@ -184,11 +184,13 @@ const TEXT_SETTINGS = NAMED_SETTINGS.filter(({ asText }) => asText);
 function flatten(document: YamlMap, path: string, problems: string[]): ReadonlyMap<string, unknown> {
   const found = new Map<string, unknown>();
   const walk = (node: YamlMap, prefix: string): void => {
-    for (const [name, { value, line }] of node.entries) {
+    for (const [name, { value, line, isOmitted }] of node.entries) {
       if (problems.length >= MAX_FILE_PROBLEMS) return;
       const key = prefix + name;
       const keysBelow = KEYS.filter((each) => each.startsWith(`${key}.`));
       const isGroup = keysBelow.length > 0;
+      // A group whose keys are all commented out must not reset the installed settings.
+      if (isGroup && isOmitted) continue;
       if (NAMED_SETTINGS.some((setting) => setting.key === key)) found.set(key, toPlain(value));
       else if (isGroup && value instanceof YamlMap) walk(value, `${key}.`);
       else if (isGroup && value === null)

@@ -15,9 +15,16 @@ import { pasteAdvice } from "../text/paste-errors.ts";
 import { PlainScalar } from "../text/plain-scalar.ts";
 import { quoteValue } from "../text/printable.ts";
 
+interface YamlEntry {
+  readonly value: unknown;
+  readonly line: number;
+  /** Whether nothing follows the key. The value is then null, as for a written `null` or `~`. */
+  readonly isOmitted: boolean;
+}
+
 /** A map of a YAML file, with the line of each key for error messages. */
 export class YamlMap {
-  readonly entries = new Map<string, { readonly value: unknown; readonly line: number }>();
+  readonly entries = new Map<string, YamlEntry>();
 
   /** Called by `JSON.stringify` when an error message quotes the value. */
   toJSON(): unknown {
@@ -108,7 +115,8 @@ class Converter {
       else if (isScalar(key)) {
         const name = key.source ?? String(key.value);
         if (map.entries.has(name)) throw this.#error(key, "this key occurs twice");
-        map.entries.set(name, { value: converted, line: lineOf(key, this.#lines) });
+        const isOmitted = converted === null && (value === null || (isScalar(value) && value.source === ""));
+        map.entries.set(name, { value: converted, line: lineOf(key, this.#lines), isOmitted });
       } else throw this.#error(key, "a key must be text");
     }
     for (const source of merged.flat()) {

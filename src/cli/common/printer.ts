@@ -1,4 +1,5 @@
 import { styleText } from "node:util";
+import { fields, items, text } from "../../text/json.ts";
 import { escapeText, UNSAFE_CHARACTERS } from "../../text/printable.ts";
 import { escapeLines, toJson } from "../../text/safe-text.ts";
 import { print, screen, terminal } from "../output.ts";
@@ -20,10 +21,14 @@ const COLOURS = new Map<string, "green" | "yellow" | "red" | "magenta">([
 /** A health symbol, such as ✓, at the start of a line or of a column. */
 const MARK = new RegExp(`(?<=^|  )[${Object.values(MARKS).join("")}](?= |$)`, "g");
 
+/** The fields of a result that can list an entry for each context. */
+const CONTEXT_LISTS = ["clusters", "contexts", "forecasts"] as const;
+
 /** All output of a command. Everything is escaped here, so that text from a cluster cannot control the terminal or forge a line. */
 export class Printer {
   readonly #format: Format;
   #isReserved = false;
+  #usedContexts: ReadonlyMap<string, string> = new Map();
 
   constructor(format: Format) {
     this.#format = format;
@@ -46,9 +51,18 @@ export class Printer {
    * @param kind becomes a part of the field `schema`
    */
   async result(kind: string, document: object, toLines: () => readonly Line[]): Promise<void> {
-    const versioned = { schema: `causeway.dev/cli/${kind}/v1`, ...document };
+    const versioned = {
+      schema: `causeway.dev/cli/${kind}/v1`,
+      ...document,
+      ...this.#listAllContexts(document),
+    };
     if (this.#isText) writeLines("log", toLines());
     else terminal.log(this.isJson ? toJson(versioned) : await toYaml(versioned));
+  }
+
+  /** @param used for each selected context, in their order, the context through which the command reaches that cluster */
+  setUsedContexts(used: ReadonlyMap<string, string>): void {
+    this.#usedContexts = used;
   }
 
   /** Prints objects that kubectl can apply: a List with `-o json`, and else a stream in YAML 1.1, which kubectl reads. */
@@ -71,6 +85,23 @@ export class Printer {
 
   error(...lines: readonly string[]): void {
     writeLines("error", lines);
+  }
+
+  /** Repeats a cluster's entry for each of its skipped contexts, because scripts look up an entry by its context or position. */
+  #listAllContexts(document: object): object {
+    const contexts = [...this.#usedContexts];
+    if (contexts.every(([context, used]) => context === used)) return {};
+    const lists = CONTEXT_LISTS.flatMap((key) => {
+      const entries = Map.groupBy(items(fields(document)[key]).map(fields), ({ context }) => text(context));
+      if (entries.size === 0 || entries.keys().some((context) => !this.#usedContexts.has(context))) return [];
+      const all = contexts.flatMap(([context, sameAs]) =>
+        (entries.get(sameAs) ?? []).map((entry) =>
+          context === sameAs ? entry : { ...entry, context, sameAs },
+        ),
+      );
+      return [[key, all] as const];
+    });
+    return Object.fromEntries(lists);
   }
 }
 

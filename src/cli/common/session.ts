@@ -242,11 +242,14 @@ export class Session implements AsyncDisposable {
       this.options,
     );
     this.#used = groups.map(({ context }) => context);
+    const used = new Map(opened.map(({ context }) => [context, context]));
     for (const { context, others, failure } of groups) {
+      for (const other of others) used.set(other, context);
       if (failure !== undefined) this.#failures.set(context, failure);
       if (others.length > 0)
         this.output.error(`Using context ${context}, and skipping ${namesText(others)} of the same cluster`);
     }
+    this.output.setUsedContexts(used);
     return groups;
   }
 

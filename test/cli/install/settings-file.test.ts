@@ -32,8 +32,8 @@ test("install --config refuses the settings that need more than the ConfigMap, a
   assert.throws(() => readSettings([""]), /must name a file/);
 });
 
-test("readSettings resets a blank group, except its listener", () => {
-  writeFileSync(FILE, "dns:");
+test("readSettings resets a null group, except its listener", () => {
+  writeFileSync(FILE, "dns: null");
   const settings = readSettings([FILE]);
   assert.deepEqual([settings.get("dns.ttlSeconds"), settings.has("dns.listen")], [null, false]);
 });

@@ -112,13 +112,13 @@ test("install merges several files of --config in their order", async () => {
   );
 });
 
-test("install gives a null or blank setting, or group of settings, the value of a new installation", async () => {
+test("install gives a null or blank setting, or a null group, the value of a new installation", async () => {
   for (const value of ["null", "", '""']) {
     const manifests = await ok(`${withConfig(`gossip:\n  advertise: ${value}`)} --dry-run`);
     assert.match(manifests, /advertise: \[auto\]/);
   }
   const { tls } = await readSettings();
-  const output = await ok(withConfig("failover: null\ngossip:\ntls:"));
+  const output = await ok(withConfig("failover: null\ngossip: ~\ntls: null"));
   assert.deepEqual(output.match(/(?<=^- reset )[\w.]+/gm), ["failover.default"]);
   const settings = await readSettings();
   assert.deepEqual([settings.failover, settings.gossip, settings.tls], [{}, { advertise: ["auto"] }, tls]);
