@@ -1,12 +1,10 @@
 import type { MemberView } from "../model/member.ts";
 import type { ServiceName } from "../model/names.ts";
 import { compareVersions, type Version } from "../model/record.ts";
-import type { Store } from "../store/store.ts";
 import type { Handshake } from "./connections/handshake.ts";
 import type { Replicas } from "./connections/replicas.ts";
 import type { Context } from "./context/context.ts";
-import type { OwnLog } from "./logs/own-log.ts";
-import { viewOfPeer } from "./membership/member-view.ts";
+import { type PeerViewParts, viewOfPeer } from "./membership/member-view.ts";
 import type { Membership } from "./membership/membership.ts";
 import type { OwnMember } from "./membership/own-member.ts";
 import type { RefusalLog } from "./membership/refusals.ts";
@@ -25,10 +23,8 @@ interface Acked {
   readonly connected: number;
 }
 
-interface GossipStatusParts {
+interface GossipStatusParts extends PeerViewParts {
   readonly ownMember: OwnMember;
-  readonly ownLog: OwnLog;
-  readonly store: Store;
   readonly membership: Membership;
   readonly refusals: RefusalLog;
   readonly replicas: Replicas;
@@ -49,8 +45,7 @@ export class GossipStatus {
   }
 
   members(): readonly MemberView[] {
-    const { membership, ownLog, store } = this.#parts;
-    const peers = membership.peers.map((peer) => viewOfPeer(peer, store, ownLog.flushes, this.#context.at));
+    const peers = this.#parts.membership.peers.map((peer) => viewOfPeer(peer, this.#parts, this.#context.at));
     return [this.#ownView(), ...peers];
   }
 

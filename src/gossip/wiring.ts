@@ -16,6 +16,7 @@ import { GossipStatus } from "./gossip-status.ts";
 import { OwnLog } from "./logs/own-log.ts";
 import { ReplicatedLogs } from "./logs/replicated-logs.ts";
 import { MemberPolicies } from "./member-policies.ts";
+import { ApiOutages, type OwnApiHealth } from "./membership/api-outages.ts";
 import { FailureReports } from "./membership/failure-reports.ts";
 import { HostChecks } from "./membership/host-checks.ts";
 import { LocalHealth } from "./membership/local-health.ts";
@@ -42,6 +43,8 @@ export interface CoreOptions {
   readonly replicaAddresses: readonly string[];
   /** Returns whether this replica is the leader, which numbers and signs this cluster's changes. */
   readonly isLeader: () => boolean;
+  /** Default: the API server is always available. */
+  readonly apiHealth?: OwnApiHealth;
   /** Members that were known before this daemon started. */
   readonly restoredMembers: readonly RestoredMember[];
   readonly policyOf: (cluster: ClusterId) => MemberPolicy;
@@ -67,11 +70,12 @@ export function createParts(options: CoreOptions, at: Instant) {
   const admission = new Admission(self, membership, refusals, policyOf);
   const wantedSessions = new WantedSessions(context, self, topology, membership, sessions);
   const replicas = new Replicas(context, self, store, membership, sessions);
+  const apiOutages = new ApiOutages(context, replicas, options.apiHealth);
   const dissemination = new Dissemination(context, store, sessions, wantedSessions);
   const stallBypass = new StallBypass(context, store, membership, sessions);
 
   const members = { ownMember, membership, refusals, violations, admission, policyOf };
-  const network = { sessions, wantedSessions, replicas, dissemination, stallBypass, health };
+  const network = { sessions, wantedSessions, replicas, dissemination, stallBypass, health, apiOutages };
   const base = { self, store, identity, ...members, ...network };
   const ownLog = new OwnLog(context, { ...base, isLeader });
   const logs = new ReplicatedLogs(context, { ...options, ownLog, replicas });
@@ -84,7 +88,7 @@ export function createParts(options: CoreOptions, at: Instant) {
   const timeouts = new PeerTimeouts(context, health, membership, wantedSessions);
   membership.connect({ ...base, timeouts, probes: liveness.probes, failureReports, hostChecks, links });
 
-  const status = new GossipStatus(context, { ...base, ownLog, handshake });
+  const status = new GossipStatus(context, { ...base, ownLog, logs, handshake });
   const policies = new MemberPolicies({ ...base, ownLog });
   return { ...base, context, ownLog, logs, handshake, liveness, links, status, policies };
 }

@@ -198,9 +198,12 @@ export interface MemberView {
   readonly withheld?: readonly Withheld[];
   /** Why the member does not accept this cluster's changes. Absent once it accepts them again. */
   readonly changesRefused?: string;
+  /** Whether the member reports that none of its replicas reaches its API server. */
+  readonly isApiDown?: true;
   readonly notices?: readonly Notice[];
   /** One message for each refused entry of `spec.translatedRanges`. */
   readonly translationProblems?: readonly string[];
+  /** For a connected peer: the expiry of the certificate that signed its newest accepted head. */
   readonly certificateNotAfterMs?: number;
   readonly protocol?: number;
   readonly dialProblem?: DialProblem;

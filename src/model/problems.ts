@@ -212,6 +212,10 @@ export const PROBLEMS = {
   }),
   PeerSilent: warning("peers", "Peer's daemon is silent", { runbook: "peers/CausewayPeerSilent" }),
   PeerNotConnected: warning("peers", "Peer not connected"),
+  PeerApiUnavailable: warning("peers", "A peer cannot reach its Kubernetes API", {
+    effect: "outdatedElsewhere",
+    runbook: "problems/ApiUnavailable",
+  }),
   PeerLags: warning("peers", "Peer lags", { effect: "outdatedElsewhere", runbook: "peers/CausewayPeerLags" }),
   ChangesRefused: warning("peers", "The peer refuses this cluster's changes", {
     effect: "outdatedElsewhere",

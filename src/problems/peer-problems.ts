@@ -19,6 +19,8 @@ const MAX_LAG_MS = 30_000;
 const HANDSHAKE_REPEAT_MS = 60_000;
 const SEEMS_REFUSED =
   "Its daemon closes the connection right after the TLS handshake, probably because this cluster's CA is not trusted there: its status has the reason. If the CA was renewed, run causeway join --contexts HERE,PEER; if it has changed, add --replace";
+const API_DOWN =
+  "Connected, but its daemon cannot reach its Kubernetes API. Its clients keep their old endpoints, and fail if those pods are replaced. Changes of its exports do not arrive here";
 
 export function memberProblems(
   member: MemberView,
@@ -41,6 +43,7 @@ export function memberProblems(
     const message = `Connected, but has not acknowledged this cluster's changes for ${Math.floor(member.lagMs / 1_000)} s, and routes by old data; check the status and the CPU of its daemon`;
     found.push(problemOf("PeerLags", member.cluster, message));
   }
+  if (member.isApiDown) found.push(problemOf("PeerApiUnavailable", member.cluster, API_DOWN));
   for (const { reason, message } of [...(member.withheld ?? []), ...(member.notices ?? [])])
     found.push(problemOf(reason, member.cluster, message));
   // Report each reason: a harmless refusal must not hide an earlier one that freezes the member's endpoints.

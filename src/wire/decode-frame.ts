@@ -92,8 +92,16 @@ export function decodeFrame(bytes: Uint8Array): Frame {
     case "bucketHashes":
       return decodeBucketHashes(invalid, body.value);
     case "heartbeat": {
-      const { number, echo, received, echoAgeUs, intervalMs } = body.value;
-      return { kind: "heartbeat", number, echo, received, echoAgeUs, intervalMs };
+      const { number, echo, received, echoAgeUs, intervalMs, isApiDown } = body.value;
+      return {
+        kind: "heartbeat",
+        number,
+        echo,
+        received,
+        echoAgeUs,
+        intervalMs,
+        ...(isApiDown && { isApiDown }),
+      };
     }
     case "probeRequest":
       return decodeProbeRequest(invalid, body.value);
@@ -115,11 +123,13 @@ export function decodeFrame(bytes: Uint8Array): Frame {
       const clusters = body.value.clusters.map((id) => clusterId(invalid, "clusters", id));
       const missedServices = body.value.missedServices.filter(isServiceName);
       const restarting = body.value.restarting.map((id) => clusterId(invalid, "restarting", id));
+      const apiDown = body.value.apiDown.map((id) => clusterId(invalid, "api_down", id));
       return {
         kind: "heard",
         clusters,
         ...(missedServices.length > 0 && { missedServices }),
         ...(restarting.length > 0 && { restarting }),
+        ...(apiDown.length > 0 && { apiDown }),
       };
     }
   }

@@ -110,6 +110,7 @@ function bodyOf(frame: Exclude<Frame, { kind: "unknown" }>): Body {
           clusters: [...frame.clusters],
           missedServices: [...(frame.missedServices ?? [])],
           restarting: [...(frame.restarting ?? [])],
+          apiDown: [...(frame.apiDown ?? [])],
         },
       };
     case "goAway":

@@ -234,6 +234,7 @@ export interface Heard {
   readonly clusters: readonly ClusterId[];
   readonly missedServices?: readonly ServiceName[];
   readonly restarting?: readonly ClusterId[];
+  readonly apiDown?: readonly ClusterId[];
 }
 
 export interface Heads {
@@ -259,6 +260,8 @@ export interface Heartbeat {
   readonly echoAgeUs: number;
   /** Approximate time until the next heartbeat. */
   readonly intervalMs: number;
+  /** Whether the sender reports an outage of its Kubernetes API server. */
+  readonly isApiDown?: true;
 }
 
 export interface ProbeRequest {

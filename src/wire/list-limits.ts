@@ -44,6 +44,7 @@ export const LIST_LIMITS: Readonly<Record<string, number>> = {
   "Losses.losses": 256,
   "Heard.clusters": MAX_LOGS,
   "Heard.restarting": MAX_LOGS,
+  "Heard.apiDown": MAX_LOGS,
   "Heard.missedServices": MAX_WITHDRAWN_IMPORTS,
   "MemberPayload.addresses": 8,
   "MemberPayload.mixedRegions": MAX_MIXED_REGIONS,

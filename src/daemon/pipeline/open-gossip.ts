@@ -36,6 +36,7 @@ export function openGossip(options: OpenGossipOptions, stack: AsyncDisposableSta
     seeds: config.gossip.peers,
     replicaAddresses: replicaAddresses(options),
     isLeader: () => replica.isLeader,
+    apiHealth: options.client.health,
     restoredMembers,
     claimEpoch: (atLeast) => clusterIdClaim.claimEpoch(atLeast),
     policyOf: (cluster) => kubernetes.policyOf(cluster),

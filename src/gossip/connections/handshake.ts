@@ -75,13 +75,22 @@ export class Handshake {
     return true;
   }
 
+  /** When the first of the two certificates of a link expires (wall clock). */
+  notAfterMsOf(peer: LinkPeer): number {
+    return Math.min(peer.notAfterMs, this.#identityUsedFor(peer).notAfterMs);
+  }
+
+  #identityUsedFor({ ownLeaf }: LinkPeer): OwnIdentity {
+    const used = this.#identities.find(({ leaf }) => ownLeaf !== undefined && equalBytes(leaf, ownLeaf));
+    return used ?? this.identity;
+  }
+
   /** Builds the hello for a peer. It contains the certificate that this daemon used to authenticate on the link. */
   helloFor(peer: LinkPeer): Hello {
-    const { cluster, ownLeaf } = peer;
+    const { cluster } = peer;
     const { self, ownMember, logs } = this.#parts;
     const { frameBytes, stagingBytes, creditBytes } = this.#context.limits;
-    const used = this.#identities.find(({ leaf }) => ownLeaf !== undefined && equalBytes(leaf, ownLeaf));
-    const { leaf, intermediates } = used ?? this.identity;
+    const { leaf, intermediates } = this.#identityUsedFor(peer);
     return {
       kind: "hello",
       protocolMin: PROTOCOL,
@@ -126,7 +135,8 @@ export class Handshake {
     const duplicate = duplicateToClose(self, session, hello, sessions, this.#context.nowMs);
     if (duplicate === session)
       return { goAway: "duplicateSession", message: "There is another session with this replica" };
-    if (duplicate === undefined && !isReplica && wantedSessions.isFull(session, hello.held.length === 0))
+    const isAdditional = !sessions.some((other) => other.hello?.replica === hello.replica);
+    if (isAdditional && !isReplica && wantedSessions.isFull(session, hello.held.length === 0))
       return { goAway: "busy", message: "The maximum number of sessions is reached" };
     duplicate?.end("duplicateSession", "Replaced by a newer session");
     logs.receiveHello(hello);

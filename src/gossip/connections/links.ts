@@ -24,8 +24,16 @@ type Dial =
   | { readonly kind: "seed"; readonly target: Seed; readonly address: string }
   | { readonly kind: "replica"; readonly target: ReplicaAddress; readonly address: string };
 
+/** A dialed link that is not open yet, and is to replace a session. Its failure is no evidence against the peer. */
+interface Replacement {
+  readonly kind: "replacement";
+  readonly session: Session;
+  readonly address: string;
+}
+
 type LinkUse =
   | Dial
+  | Replacement
   | { readonly kind: "session"; readonly session: Session }
   | { readonly kind: "bulk"; readonly stream: BulkStream };
 
@@ -76,6 +84,7 @@ export class Links {
   opened(link: LinkId, peer: LinkPeer): void {
     const use = this.#uses.get(link);
     if (use?.kind === "bulk") use.stream.start();
+    if (use?.kind === "replacement") this.#replacementOpened(link, peer, use);
     if (use === undefined || !isDial(use)) return;
     use.target.dialer.opened(link);
     if (use.kind === "seed") use.target.cluster = peer.cluster;
@@ -108,13 +117,30 @@ export class Links {
   dialBulk(session: Session): void {
     const { address, cluster } = session;
     if (address === undefined) return;
-    const link = this.#context.outbox.dial({
+    this.#beginBulk(this.#dialCluster(cluster, address, "bulk"), cluster, session);
+  }
+
+  dialReplacement(session: Session, address: string): void {
+    this.#uses.set(this.#dialCluster(session.cluster, address, "session"), {
+      kind: "replacement",
+      session,
       address,
-      channel: "bulk",
+    });
+  }
+
+  #dialCluster(cluster: ClusterId, address: string, channel: Channel): LinkId {
+    return this.#context.outbox.dial({
+      address,
+      channel,
       expect: cluster,
       ...this.#restriction(cluster, address),
     });
-    this.#beginBulk(link, cluster, session);
+  }
+
+  #replacementOpened(link: LinkId, peer: LinkPeer, { session, address }: Replacement): void {
+    const isRenewed = this.#parts.handshake.notAfterMsOf(peer) > session.notAfterMs;
+    if (isRenewed && session.phase === "open") this.begin(link, peer, "session", address);
+    else this.#cancelDial(link);
   }
 
   /** Returns the session or bulk stream that uses a link. */
@@ -136,6 +162,16 @@ export class Links {
     if (use === undefined) return;
     if (isDial(use)) {
       this.#dialFailed(link, use, end);
+      return;
+    }
+    if (use.kind === "replacement") {
+      const message = `Cannot replace a session before its certificate expires. ${causeOf(end)}`;
+      this.#context.outbox.add({
+        kind: "notReached",
+        address: use.address,
+        cluster: use.session.cluster,
+        message,
+      });
       return;
     }
     // Record refusals only for dialed links. For accepted links, `admit` has recorded them.

@@ -51,8 +51,8 @@ export class Replicas {
   /** The clusters that each other replica is connected to, as it last reported. */
   readonly #connectedTo = new Map<Session, ReadonlySet<ClusterId>>();
   readonly #heldBy = new Map<Session, readonly Held[]>();
-  /** The services that clients of each other replica miss, as it last reported. */
-  readonly #missedBy = new Map<Session, readonly ServiceName[]>();
+  /** The last report of each other replica. */
+  readonly #received = new Map<Session, Heard>();
   #missedHere: readonly ServiceName[] = [];
   /** For each session: what this replica last reported on it. */
   readonly #reported = new Map<Session, string>();
@@ -148,7 +148,7 @@ export class Replicas {
     this.#setConnections(session, new Set());
     this.#connectedTo.delete(session);
     this.#heldBy.delete(session);
-    this.#missedBy.delete(session);
+    this.#received.delete(session);
     this.#reported.delete(session);
     for (const { address, dialer } of this.#addresses) {
       if (address === session.address && !wasOpen) dialer.recordFailure();
@@ -163,6 +163,7 @@ export class Replicas {
       if (untilMs <= this.#context.nowMs) this.#forgottenUntilMs.delete(cluster);
     for (const clusters of this.#connectedTo.values())
       for (const cluster of clusters) this.#setConnected(cluster, true);
+    this.reportConnections(); // The heartbeats of a peer may have changed `apiDown`.
   }
 
   /** Call it after a cluster was removed from the members. */
@@ -171,18 +172,24 @@ export class Replicas {
     this.reportConnections();
   }
 
-  receiveReport(session: Session, { clusters, missedServices = [], restarting = [] }: Heard): void {
+  receiveReport(session: Session, report: Heard): void {
+    const { clusters, restarting = [] } = report;
     if (!this.sessions.includes(session)) return;
     for (const cluster of restarting)
       if (this.#connectedTo.get(session)?.has(cluster))
         this.#membership.get(cluster)?.restartAnnouncedToReplica();
     this.#setConnections(session, new Set(clusters));
-    this.#missedBy.set(session, missedServices);
+    this.#received.set(session, report);
   }
 
   /** Services that are no longer imported, and whose names clients look up at another replica. */
   get missedElsewhere(): readonly ServiceName[] {
-    return [...this.#missedBy.values()].flat();
+    return [...this.#received.values()].flatMap(({ missedServices = [] }) => missedServices);
+  }
+
+  /** Whether a cluster reports an outage of its API server to another replica. */
+  isApiDownIn(cluster: ClusterId): boolean {
+    return this.#received.values().some(({ apiDown }) => apiDown?.includes(cluster));
   }
 
   setMissedHere(services: readonly ServiceName[]): void {
@@ -228,7 +235,8 @@ export class Replicas {
 
   #report(session: Session, clusters: readonly ClusterId[]): void {
     const missedServices = this.#missedHere;
-    const text = [...clusters, ...missedServices].join();
+    const apiDown = clusters.filter((cluster) => this.#membership.get(cluster)?.sessions.isApiDown);
+    const text = [clusters, missedServices, apiDown].join(";");
     if (text === this.#reported.get(session)) return;
     this.#reported.set(session, text);
     const restarting = [...this.#membership.all].flatMap((peer) => (peer.isRestarting ? [peer.cluster] : []));
@@ -237,6 +245,7 @@ export class Replicas {
       clusters,
       ...(missedServices.length > 0 && { missedServices }),
       ...(restarting.length > 0 && { restarting }),
+      ...(apiDown.length > 0 && { apiDown }),
     });
   }
 

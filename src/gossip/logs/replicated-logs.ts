@@ -110,6 +110,17 @@ export class ReplicatedLogs {
     return result.kind === "verified" && result.head.head.cluster === cluster ? result.head : undefined;
   }
 
+  /** When the certificate expires that signed the stored head of a cluster; undefined without a trusted one. */
+  signerNotAfterMs(cluster: ClusterId): number | undefined {
+    const certificate = this.#store.logOf(cluster)?.head.certificate;
+    if (certificate === undefined) return undefined;
+    const { leaf, intermediates } = certificate;
+    const found = this.#parts.verifier.identify(leaf, intermediates, this.#context.wallMs, {
+      ignoreDates: true,
+    });
+    return found.kind === "identity" ? found.identity.notAfterMs : undefined;
+  }
+
   /** Returns the `Hello` fields that send the peer the newest stored head of its own log. */
   headFor({ cluster, leaf }: LinkPeer): Pick<Hello, "yourHead" | "yourCertificate"> {
     const head = this.newestHeadOf(cluster);

@@ -5,17 +5,26 @@ import type { Store } from "../../store/store.ts";
 import { quote, toPrintable } from "../../text/printable.ts";
 import type { Nack } from "../../wire/frames.ts";
 import type { Instant } from "../context/effects.ts";
-import type { FlushHistory } from "../logs/flush-history.ts";
+import type { OwnLog } from "../logs/own-log.ts";
+import type { ReplicatedLogs } from "../logs/replicated-logs.ts";
 import { PROTOCOL } from "../session/session.ts";
+import type { ApiOutages } from "./api-outages.ts";
 import type { Peer } from "./peer.ts";
+
+export interface PeerViewParts {
+  readonly store: Store;
+  readonly ownLog: OwnLog;
+  readonly logs: ReplicatedLogs;
+  readonly apiOutages: ApiOutages;
+}
 
 /** Describes a peer for the ClusterSetMember status, `/status` and metrics. */
 export function viewOfPeer(
   peer: Peer,
-  store: Store,
-  flushes: FlushHistory,
+  { store, ownLog, logs, apiOutages }: PeerViewParts,
   { nowMs, wallMs }: Instant,
 ): MemberView {
+  const { flushes } = ownLog;
   const session = peer.sessions.open.at(-1);
   const [head, proof] = [store.floorOf(peer.cluster), store.proofOf(peer.cluster)];
   const acked = session?.heldOf({ origin: store.self, scope: "" })?.mark;
@@ -23,6 +32,9 @@ export function viewOfPeer(
   const { lastHeardMs, record, sessionOpenedMs } = peer;
   const { problem } = peer.dialer;
   const nack = peer.sessions.open.find(({ ownLogRefusal }) => ownLogRefusal !== undefined)?.ownLogRefusal;
+  // A session keeps its certificate after a renewal. The head of a disconnected peer may be outdated too.
+  const signerNotAfterMs = peer.state === "connected" ? logs.signerNotAfterMs(peer.cluster) : undefined;
+  const certificateNotAfterMs = signerNotAfterMs ?? session?.peer.notAfterMs;
   return {
     cluster: peer.cluster,
     self: false,
@@ -48,7 +60,9 @@ export function viewOfPeer(
     withheld: store.withheldOf(peer.cluster),
     ...(nack && { changesRefused: describeNack(peer.cluster, nack) }),
     ...(sessionOpenedMs !== undefined && { sessionOpenedMs }),
-    ...(session && { certificateNotAfterMs: session.peer.notAfterMs, protocol: PROTOCOL }),
+    ...(apiOutages.isReportedBy(peer) && { isApiDown: true }),
+    ...(certificateNotAfterMs !== undefined && { certificateNotAfterMs }),
+    ...(session && { protocol: PROTOCOL }),
     ...(session === undefined && problem !== undefined && { dialProblem: problem }),
   };
 }

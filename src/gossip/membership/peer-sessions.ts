@@ -47,6 +47,12 @@ export class PeerSessions {
     return this.open.at(-1)?.rttMs ?? this.#lastRttMs;
   }
 
+  /** Whether the heartbeats of all sessions report an outage of the peer's API server; undefined without a heartbeat. */
+  get isApiDown(): boolean | undefined {
+    const reports = this.#all.flatMap(({ isApiDown }) => isApiDown ?? []);
+    return reports.length === 0 ? undefined : !reports.includes(false);
+  }
+
   add(session: Session): void {
     this.#all = [...this.#all, session];
   }

@@ -68,7 +68,7 @@ export class BulkStream {
   #receiveHello(bytes: Uint8Array): void {
     const { sessions, links, membership } = this.#parts;
     const replica = replicaIn(bytes, this.#cluster);
-    const session = sessions.with(this.#cluster).find(({ hello }) => hello && hello.replica === replica);
+    const session = sessions.with(this.#cluster).findLast(({ hello }) => hello && hello.replica === replica);
     const isOther = this.#session !== undefined && this.#session !== session;
     if (session === undefined || isOther) {
       membership.get(this.#cluster)?.sessions.bulkStreamRefused(this.#context.nowMs);

@@ -60,7 +60,9 @@ export class Heartbeats {
 
   #send(): void {
     const intervalMs = this.#intervalMs;
-    this.#session.send(this.#detector.beat(intervalMs, this.#context.nowMs));
+    const beat = this.#detector.beat(intervalMs, this.#context.nowMs);
+    const isApiDown = this.#parts.apiOutages.isReportedTo(this.#session);
+    this.#session.send(isApiDown ? { ...beat, isApiDown } : beat);
     this.#nextBeat.set(this.#context.nowMs + this.#context.jitter(intervalMs));
   }
 

@@ -2,7 +2,7 @@ import type { ClusterId } from "../../model/names.ts";
 import { quote, toPrintable } from "../../text/printable.ts";
 import type { RefusedSigner } from "../../trust/signatures.ts";
 import { type BinaryText, sha256 } from "../../wire/binary.ts";
-import type { Frame, GoAwayReason, Held, Hello, LogId, Nack } from "../../wire/frames.ts";
+import type { Frame, GoAwayReason, Heartbeat, Held, Hello, LogId, Nack } from "../../wire/frames.ts";
 import type { Handshake } from "../connections/handshake.ts";
 import type { Links } from "../connections/links.ts";
 import type { Context } from "../context/context.ts";
@@ -15,6 +15,7 @@ import { IncomingLogs, type IncomingLogsParts } from "../log-sync/incoming-logs.
 import type { LogReceiver } from "../log-sync/log-receiver.ts";
 import { LogSync } from "../log-sync/log-sync.ts";
 import { isSyncFrame, type SyncFrame } from "../log-sync/sync-stream.ts";
+import type { ApiOutages } from "../membership/api-outages.ts";
 import type { HostChecks } from "../membership/host-checks.ts";
 import type { Self } from "../membership/own-member.ts";
 import type { StallBypass } from "../overlay/stall-bypass.ts";
@@ -22,6 +23,7 @@ import type { WantedSessions } from "../overlay/wanted-sessions.ts";
 import { BulkStreamOpener } from "./bulk-stream-opener.ts";
 import { FrameReader } from "./frame-reader.ts";
 import { Heartbeats } from "./heartbeats.ts";
+import { SessionReplacer } from "./session-replacer.ts";
 import { SilenceDetector } from "./silence-detector.ts";
 
 /** The only supported version of the protocol. */
@@ -36,6 +38,7 @@ export interface SessionParts extends IncomingLogsParts {
   readonly wantedSessions: WantedSessions;
   readonly hostChecks: HostChecks;
   readonly stallBypass: StallBypass;
+  readonly apiOutages: ApiOutages;
 }
 
 const TICK_MS = 1_000;
@@ -55,6 +58,8 @@ export class Session {
   readonly peer: LinkPeer;
   /** Where the session was dialed; undefined if the peer dialed it. */
   readonly address: string | undefined;
+  /** When the first of the two certificates of its link expires (wall clock). */
+  readonly notAfterMs: number;
   readonly bulk: BulkStreamOpener;
   readonly quota: CpuQuota;
   /** SHA-256 of the certificate in this cluster's hello; undefined until the hello is sent. */
@@ -64,6 +69,7 @@ export class Session {
   readonly #reader: FrameReader;
   readonly #silence: SilenceDetector;
   readonly #heartbeats: Heartbeats;
+  readonly #replacer: SessionReplacer;
   readonly #helloTimeout: Timer;
   readonly #nextTick: Timer;
   readonly #nextSend: Timer;
@@ -72,6 +78,7 @@ export class Session {
   #hello: Omit<Hello, "held"> | undefined;
   #logSync: LogSync | undefined;
   #isWritable = true;
+  #isApiDown: boolean | undefined;
   #refusedSigner: RefusedSigner | undefined;
 
   constructor(
@@ -84,6 +91,7 @@ export class Session {
     this.link = link;
     this.peer = peer;
     this.address = address;
+    this.notAfterMs = parts.handshake.notAfterMsOf(peer);
     this.#silence = new SilenceDetector(context.limits.silenceMaxMs, context.nowMs);
     this.bulk = new BulkStreamOpener(context, this, parts.links);
     this.#context = context;
@@ -91,6 +99,7 @@ export class Session {
     this.quota = context.quotas.of(peer.cluster, context.nowMs);
     this.#reader = new FrameReader(context, this.quota);
     this.#heartbeats = new Heartbeats(context, parts, this, this.#silence);
+    this.#replacer = new SessionReplacer(context, parts, this);
     this.#helloTimeout = context.timers.create(() => this.end("other", "No hello in time"));
     this.#nextSend = context.timers.create(() => this.#sendNextFrames());
     this.#nextTick = context.timers.create(() => this.#tick());
@@ -137,6 +146,16 @@ export class Session {
 
   get isLossy(): boolean {
     return this.#silence.isLossy;
+  }
+
+  /** Whether heartbeats arrive. The peer sends them only once the session is open on its side too. */
+  get isWorking(): boolean {
+    return this.#phase === "open" && this.#silence.hasHeartbeat && this.#context.nowMs < this.silentAtMs;
+  }
+
+  /** Whether the last heartbeat reported an outage of the sender's API server; undefined before the first one. */
+  get isApiDown(): boolean | undefined {
+    return this.#isApiDown;
   }
 
   get logReceiver(): LogReceiver | undefined {
@@ -277,7 +296,7 @@ export class Session {
     if (frame.kind === "helloAck") {
       this.#open();
     } else if (frame.kind === "heartbeat") {
-      this.#heartbeats.receive(frame);
+      this.#receiveHeartbeat(frame);
     } else if (frame.kind === "want" && frame.bulk) {
       this.bulk.requested();
     } else if (frame.kind === "probeRequest" || frame.kind === "probeReply") {
@@ -290,6 +309,13 @@ export class Session {
       this.#synchronise(frame, "session", sizeBytes, logSync);
       if (frame.kind === "heads" && frame.forwardTo !== undefined) stallBypass.forward(this, frame.forwardTo);
     }
+  }
+
+  #receiveHeartbeat(beat: Heartbeat): void {
+    const isFirst = !this.#silence.hasHeartbeat;
+    this.#isApiDown = beat.isApiDown ?? false;
+    this.#heartbeats.receive(beat);
+    if (isFirst) for (const other of this.#parts.sessions.with(this.cluster)) other.#replacer.endIfReplaced();
   }
 
   #synchronise(frame: SyncFrame, channel: Channel, sizeBytes: number, logSync: LogSync): void {
@@ -355,6 +381,7 @@ export class Session {
     }
     this.#logSync?.tick();
     this.#nextTick.set(this.#context.nowMs + this.#context.jitter(TICK_MS));
+    this.#replacer.tick();
     this.#sendNextFrames();
   }
 

@@ -59,6 +59,10 @@ export class SilenceDetector {
     return this.#lastHeardMs;
   }
 
+  get hasHeartbeat(): boolean {
+    return this.#lastBeatMs !== undefined;
+  }
+
   get rttMs(): number | undefined {
     return this.#rttMs;
   }

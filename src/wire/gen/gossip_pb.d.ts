@@ -1213,6 +1213,14 @@ export declare type Heartbeat = Message<"causeway.gossip.v1.Heartbeat"> & {
    * @generated from field: uint32 interval_ms = 5;
    */
   intervalMs: number;
+
+  /**
+   * The sender has not reached its Kubernetes API server for 30 s. Towards another cluster, it is set only if the sender's other
+   * replicas report the same. It causes a warning, and moves no traffic.
+   *
+   * @generated from field: bool is_api_down = 6;
+   */
+  isApiDown: boolean;
 };
 
 /**
@@ -1416,6 +1424,13 @@ export declare type Heard = Message<"causeway.gossip.v1.Heard"> & {
    * @generated from field: repeated string restarting = 3;
    */
   restarting: string[];
+
+  /**
+   * Clusters whose heartbeats to the sender have `is_api_down`. Replaces the previous list.
+   *
+   * @generated from field: repeated string api_down = 4;
+   */
+  apiDown: string[];
 };
 
 /**

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { FlushHistory } from "../../../src/gossip/logs/flush-history.ts";
-import { viewOfPeer } from "../../../src/gossip/membership/member-view.ts";
+import { type PeerViewParts, viewOfPeer } from "../../../src/gossip/membership/member-view.ts";
 import type { MemberView } from "../../../src/model/member.ts";
 import { connectWestAndNorth } from "../scenarios.ts";
 import { EAST, WEST } from "../test-core.ts";
@@ -9,12 +8,13 @@ import { PeerScene } from "./peer-scene.ts";
 import { WALL_MS } from "./timed-context.ts";
 
 function viewOf({ west, store, context }: PeerScene, epoch?: bigint, lagMs = 0): MemberView {
-  return viewOfPeer(
-    west,
+  const parts = {
     store,
-    { newest: epoch && { epoch, seq: 9n }, lagMs: () => lagMs } as unknown as FlushHistory,
-    context.at,
-  );
+    ownLog: { flushes: { newest: epoch && { epoch, seq: 9n }, lagMs: () => lagMs } },
+    logs: { signerNotAfterMs: () => undefined },
+    apiOutages: { isReportedBy: () => false },
+  };
+  return viewOfPeer(west, parts as unknown as PeerViewParts, context.at);
 }
 
 test("viewOfPeer omits what is not known of a peer without contact", () => {
