@@ -10,7 +10,7 @@ const HEAVY = [
   "sim/failover/*",
   "sim/**/*",
   "cli/{suggested-commands,check/check,common/context-patterns,common/names,verify/verify}",
-  "cli/{move-traffic/drain,inspect/paths,inspect/status}",
+  "cli/{move-traffic/drain,inspect/explained-name,inspect/paths,inspect/status}",
   "controllers/certificate/*",
   "daemon/{long-returns,quiet-days}",
   "demo/{broken-pipe,demo}",

@@ -37,6 +37,7 @@ export async function openHttp(
       metrics: () => metrics.render(),
       status: () => gatherStatus(started),
       explain: (service) => explainService(started, service),
+      lookUpName: (service, prefix) => started.dns?.server.lookUp(service, prefix),
       whyNotImported: (service) => whyNotImported(started, service),
       trace: (service) => started.pipeline?.changes.traceOf(service),
       known: () =>

@@ -3,6 +3,7 @@ import { DNS_SETTINGS } from "../config/dns-settings.ts";
 import type { ImportedService } from "../model/imported-service.ts";
 import { nameOf, namespaceOf, type ServiceName } from "../model/names.ts";
 import { formatHostPort, type HostPort } from "../model/network/host-port.ts";
+import type { NameLookup } from "../model/network/name-lookup.ts";
 import { type Clock, systemClock } from "../runtime/clock.ts";
 import { type Histogram, HistogramCounter } from "../runtime/histogram.ts";
 import { DNS_LIMITS, MAX_ADDRESSES, MAX_TABLE_BYTES, SLOT_COUNT } from "./dns-limits.ts";
@@ -201,6 +202,10 @@ export class DnsServer implements AsyncDisposable {
       const name = wireName(`${nameOf(service)}.${namespaceOf(service)}.svc.${zone}`);
       return name === undefined ? [] : hashName(name, this.#parts.seed);
     });
+  }
+
+  lookUp(service: ServiceName, prefix: string): NameLookup {
+    return this.#parts.catalog.lookUp(service, prefix);
   }
 
   omissions(): readonly DnsOmission[] {

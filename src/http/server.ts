@@ -1,5 +1,6 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { type ClusterId, isClusterId, isServiceName, type ServiceName } from "../model/names.ts";
+import type { NameLookup } from "../model/network/name-lookup.ts";
 import type { StatusFacts } from "../problems/facts.ts";
 import type { Forecast } from "../resolve/forecast/forecast.ts";
 import { forecastText } from "../resolve/forecast/forecast-text.ts";
@@ -35,6 +36,8 @@ export interface HttpSources extends ErrorLog {
   status(): StatusFacts;
   /** Undefined for a service that is not imported. */
   explain(service: ServiceName): Explanation | undefined;
+  /** @param prefix the labels before the DNS name of the service */
+  lookUpName(service: ServiceName, prefix: string): NameLookup | undefined;
   whyNotImported(service: ServiceName): string;
   /** Undefined until the daemon has listed the Kubernetes API. */
   trace(service: ServiceName): ServiceTrace | undefined;
@@ -154,14 +157,21 @@ function addStatusDocument(server: FastifyInstance, sources: HttpSources, queue:
 }
 
 function addExplain(server: FastifyInstance, sources: HttpSources, queue: RequestQueue): void {
-  server.get<{ Params: { namespace: string; service: string } }>(
+  server.get<{ Params: { namespace: string; service: string }; Querystring: { prefix?: string | string[] } }>(
     "/explain/:namespace/:service",
     async (request, reply) => {
       const key = `${request.params.namespace}/${request.params.service}`;
       if (!isServiceName(key)) return sendError(reply, 404, `${key} is not a valid service name`);
+      const { prefix = "" } = request.query;
+      if (Array.isArray(prefix) || !/^[\w.-]{0,253}$/.test(prefix))
+        return sendError(reply, 400, "prefix must be the start of one DNS name, such as db-0.west");
       const body = await queue.runFor(request, () => {
         const explained = sources.explain(key);
-        return explained && render(request, reply, explained, explanationText);
+        const dnsName = prefix === "" ? undefined : sources.lookUpName(key, prefix.toLowerCase());
+        return (
+          explained &&
+          render(request, reply, dnsName ? { ...explained, dnsName } : explained, explanationText)
+        );
       });
       return body ?? sendError(reply, 404, await queue.runFor(request, () => sources.whyNotImported(key)));
     },

@@ -105,6 +105,7 @@ test("serveHttp answers probes while another client exceeds the limits", async (
       metrics: async () => ({ contentType: "text/plain", text: "" }),
       status: () => facts(),
       explain: () => undefined,
+      lookUpName: () => undefined,
       trace: () => undefined,
       whyNotImported: () => "",
       known: () => ({ cluster: new Set(), region: new Set(), zone: new Set() }),

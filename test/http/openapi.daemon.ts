@@ -23,6 +23,8 @@ const REQUESTS: readonly (readonly [route: string, path: string, status: number]
   ["/metrics", "/metrics", 200],
   ["/status", "/status", 200],
   ["/explain/{namespace}/{service}", "/explain/shop/cart", 200],
+  ["/explain/{namespace}/{service}", "/explain/shop/cart?prefix=_http._tcp", 200],
+  ["/explain/{namespace}/{service}", "/explain/shop/cart?prefix=a&prefix=b", 400],
   ["/explain/{namespace}/{service}", "/explain/shop/missing", 404],
   ["/whatif", "/whatif?without=west", 200],
   ["/whatif", "/whatif?without=region:eu", 200],

@@ -66,12 +66,18 @@ paths:
       parameters:
         - {name: namespace, in: path, required: true, schema: {type: string}}
         - {name: service, in: path, required: true, schema: {type: string}}
+        - {name: prefix, in: query, description: "The labels before the DNS name of the service, such as db-0.west. Adds the field dnsName.", schema: {type: string, maxLength: 253}}
       responses:
         "200":
           description: "JSON, or text for Accept: text/plain."
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Explanation"}
+            text/plain:
+              schema: {type: string}
+        "400":
+          description: The prefix is malformed.
+          content:
             text/plain:
               schema: {type: string}
         "403": {$ref: "#/components/responses/HostNotServed"}
@@ -568,6 +574,13 @@ components:
         type: {type: string}
         ips: {type: array, items: {type: string}}
         rule: {type: string, description: The policy or default that applies.}
+        dnsName:
+          type: object
+          description: What DNS answers for the name with the parameter prefix.
+          required: [records, similar]
+          properties:
+            records: {type: array, items: {type: string}, description: "Addresses, and the ports of SRV records. Empty if the name does not resolve."}
+            similar: {type: array, items: {type: string}, description: "Up to three prefixes that resolve, if this one does not."}
         terms:
           type: object
           description: Absent unless an export has a term, or this cluster has stored one.

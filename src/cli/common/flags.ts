@@ -1,6 +1,7 @@
 import { isDnsLabel, isServiceName, type ServiceName } from "../../model/names.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { parseChoice, parseSeconds } from "../options.ts";
+import { type ClientName, readingsOf, splitAddress } from "./client-name.ts";
 
 /** Parses a duration that must not be zero. */
 export function parseDurationMs(flag: string, text: string, maxSeconds?: number): number {
@@ -36,22 +37,18 @@ export function parseChoices<T extends string>(
   return choices.filter((choice) => listed.includes(choice));
 }
 
-/** `NAME.NAMESPACE`, which `.svc` and a zone may follow. */
-const DNS_NAME = /^([^./]+)\.([^./]+)(?:\.svc(?:\.(.*?)\.?)?)?$/;
-
-/** @returns undefined unless the text names a service by a DNS name. Empty for a short name, which a pod's resolver completes */
-export function zoneOf(text: string): string | undefined {
-  const match = DNS_NAME.exec(text.toLowerCase());
-  return match ? (match[3] ?? "") : undefined;
-}
-
-/** Parses `shop/cart`, `cart.shop.svc.clusterset.local`, or `cart` with a namespace. */
+/**
+ * Parses `shop/cart`, `cart.shop.svc.clusterset.local`, or `cart` with a namespace. It refuses the name of a pod, because a command
+ * such as `promote` would change the whole service.
+ */
 export function parseService(text: string, namespace: string | undefined): ServiceName {
-  const key = text.toLowerCase().replace(DNS_NAME, "$2/$1");
+  const { host } = splitAddress(text);
+  const isOwnName = ({ prefix, hasSvc, zone }: ClientName) => prefix === "" && (hasSvc || zone === "");
+  const key = readingsOf(host).find(isOwnName)?.service ?? host;
   const service = key.includes("/") || namespace === undefined ? key : `${namespace}/${key}`;
   if (!isServiceName(service))
     throw usageError(
-      `The service must be NAMESPACE/NAME, its DNS name, or NAME with --namespace: got ${JSON.stringify(text)}`,
+      `The service must be NAMESPACE/NAME, its DNS name, or NAME with --namespace: got ${JSON.stringify(/[:@]/.test(text) ? host : text)}`,
     );
   if (namespace !== undefined && !service.startsWith(`${namespace}/`))
     throw usageError(`Service ${service} is not in --namespace ${namespace}`);
@@ -60,6 +57,7 @@ export function parseService(text: string, namespace: string | undefined): Servi
 
 /** Returns the value of `-n`, or the namespace in a text that may name a service. The command itself reports an invalid one. */
 export function findServiceNamespace(text: string, flag: string | undefined): string | undefined {
-  const namespace = flag ?? /^([^/]+)\//.exec(text.toLowerCase().replace(DNS_NAME, "$2/$1"))?.[1];
+  const { host } = splitAddress(text);
+  const namespace = flag ?? /^([^/]+)\//.exec(readingsOf(host)[0]?.service ?? host)?.[1];
   return namespace !== undefined && isDnsLabel(namespace) ? namespace : undefined;
 }

@@ -5,6 +5,7 @@ import { messageOf } from "../../model/errors.ts";
 import { isDnsLabel, nameOf, namespaceOf, type ServiceName } from "../../model/names.ts";
 import type { KubeObject } from "../../setup/object-types.ts";
 import { type Kubectl, readApi } from "../kubectl.ts";
+import { splitAddress } from "./client-name.ts";
 import { parseService } from "./flags.ts";
 import type { Session } from "./session.ts";
 
@@ -14,7 +15,7 @@ export async function resolveService(
   text: string,
   namespace: string | undefined,
 ): Promise<ServiceName> {
-  if (namespace !== undefined || !isDnsLabel(text.toLowerCase())) return parseService(text, namespace);
+  if (namespace !== undefined || !isDnsLabel(splitAddress(text).host)) return parseService(text, namespace);
   return parseService(text, await session.defaultNamespace(await session.contexts()));
 }
 
@@ -23,13 +24,20 @@ export function listServices({ imports, exports, attached }: StatusDocument): re
   return [...imports, ...exports, ...(attached ?? [])].map(({ service }) => service);
 }
 
-/** Adds a suggestion to the message about a missing service: a similar name in its namespace, or its name in another namespace. */
+/** Finds `shop/cart` for `cart/shop`: a DNS name has the two parts in the other order. */
+export function findSwapped(service: ServiceName, known: readonly ServiceName[]): ServiceName | undefined {
+  return known.find((each) => each === `${nameOf(service)}/${namespaceOf(service)}`);
+}
+
+/** Adds a suggestion to the message about a missing service: its parts swapped, a similar name in its namespace, or its name in another namespace. */
 export function withServiceSuggestion(
   message: string,
   service: ServiceName,
   known: readonly ServiceName[],
 ): string {
   if (known.includes(service)) return message;
+  const swapped = findSwapped(service, known);
+  if (swapped !== undefined) return `${message}: did you mean ${swapped}?`;
   const [namespace, name] = [namespaceOf(service), nameOf(service)];
   const similar = closestName(name, known.filter((each) => namespaceOf(each) === namespace).map(nameOf));
   const others = known.filter((each) => nameOf(each) === name).map(namespaceOf);

@@ -9,24 +9,25 @@ import { explanationText } from "../../resolve/report/explain-text.ts";
 import { escapeStrings } from "../../text/safe-text.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "../common/command.ts";
 import { type DaemonClient, parseResponse } from "../common/daemon-client.ts";
-import { zoneOf } from "../common/flags.ts";
 import { type Health, healthOf, worstOf } from "../common/health.ts";
-import { listServices, resolveService, withServiceSuggestion } from "../common/names.ts";
+import { listServices, withServiceSuggestion } from "../common/names.ts";
 import { answerLines, type Session } from "../common/session.ts";
 import { MARKS, markOf } from "../common/text.ts";
 import { queryDaemonOrObjects } from "./daemon-or-objects.ts";
-import { findNameProblem, type KnownFacts, type NameProblem, suggestNextStep } from "./local-service.ts";
+import { type KnownFacts, type NameProblem, resolveOperand } from "./explained-name.ts";
+import { findNameProblem, suggestNextStep } from "./local-service.ts";
 import { type NamespaceReport, reportService, serviceLines } from "./namespace-report.ts";
 import { nextStepLine, primaryLines } from "./problem-lines.ts";
 import type { Problem } from "./status-report.ts";
 
 const HELP = `Shows where new connections to a service go, and why each endpoint is used or not. The name is that of an import or of an
-attached Service. For a DNS name, it also says if Causeway does not serve that name. If you may not query the daemon, it
-shows the conditions and EndpointSlices in the namespace of the service.
+attached Service. For a DNS name, also that of a pod or in a URL, it says whether the name works. If you may not query the
+daemon, it shows the conditions and EndpointSlices in the namespace of the service.
 
 Usage: causeway explain NAMESPACE/NAME
        causeway explain NAME [-n NAMESPACE]
        causeway explain NAME.NAMESPACE.svc.clusterset.local
+       causeway explain URL
 
   -n, --namespace NAME     default: the namespace of the context`;
 
@@ -59,17 +60,11 @@ export const command: Command = defineCommand({
   options: { namespace: COMMON_OPTIONS.namespace },
   operand: { name: "service", completion: "services" },
   async run(session, { namespace }, operand) {
-    const service = await resolveService(session, operand, namespace);
-    const zone = zoneOf(operand);
+    const { service, name } = await resolveOperand(session, operand, namespace);
     const complete = async (context: string, report: Report, known: KnownFacts): Promise<Report> => {
-      const nameProblem =
-        zone === undefined
-          ? undefined
-          : await findNameProblem(session.kubectl(context), service, zone, known);
+      const nameProblem = name && (await findNameProblem(session.kubectl(context), name, known));
       const next =
-        known.isImported || known.isLocal
-          ? undefined
-          : await suggestNextStep(session, context, service, known);
+        known.imported || known.isLocal ? undefined : await suggestNextStep(session, context, service, known);
       const health = worstOf([report.health, nameProblem ? healthOf(nameProblem) : "ok"]);
       return { ...report, health, ...(nameProblem && { nameProblem }), ...(next && { next }) };
     };
@@ -79,17 +74,20 @@ export const command: Command = defineCommand({
       async (daemon) => {
         const status = await daemon.status();
         contexts.set(status.self.cluster, daemon.context);
-        return complete(daemon.context, await readReport(daemon, status, service), {
-          isImported: status.imports.some((each) => each.service === service),
+        const report = await readReport(daemon, status, service, name?.prefix);
+        return complete(daemon.context, report, {
+          imported: status.imports.find((each) => each.service === service),
           // Older daemons do not have `attached`.
           isLocal: [...status.exports, ...(status.attached ?? [])].some((each) => each.service === service),
           zones: status.dns.zones,
+          services: listServices(status),
+          ...("explanation" in report && { explanation: report.explanation }),
         });
       },
       async (kubectl) => {
         const report = await reportService(kubectl, service);
         return complete(kubectl.context, report, {
-          isImported: report.serviceImports.length > 0,
+          imported: report.serviceImports[0],
           isLocal: report.serviceExports.length > 0 || report.attachedServices !== undefined,
         });
       },
@@ -107,8 +105,9 @@ async function readReport(
   daemon: DaemonClient,
   status: StatusDocument,
   service: ServiceName,
+  prefix = "",
 ): Promise<DaemonReport> {
-  const response = await daemon.get(`/explain/${service}`);
+  const response = await daemon.get(`/explain/${service}${prefix && `?prefix=${prefix}`}`);
   if (response.status === 404)
     return {
       health: "critical",

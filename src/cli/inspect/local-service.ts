@@ -1,43 +1,34 @@
 /** What `explain` concludes from the Service that has the name of an import in the same cluster. */
 import { nameOf, namespaceOf, type ServiceName } from "../../model/names.ts";
-import type { Severity } from "../../model/problems.ts";
 import { ATTACH_ANNOTATION } from "../../model/well-known-labels.ts";
 import { CLI_COMMAND } from "../../runtime/command-names.ts";
 import { fields, text } from "../../text/json.ts";
-import { zoneOf } from "../common/flags.ts";
+import { CLUSTER_ZONE, formatName, readingsOf } from "../common/client-name.ts";
+import { findSwapped } from "../common/names.ts";
 import type { Session } from "../common/session.ts";
 import { isForbidden, type Kubectl } from "../kubectl.ts";
-
-/** The zone of Kubernetes' own names, unless the cluster's administrator has changed it. */
-const CLUSTER_ZONE = "cluster.local";
-const DEFAULT_ZONE = "clusterset.local";
-
-/** Says that the user has given a DNS name that is not that of the import. The field names are a public interface. */
-export interface NameProblem {
-  readonly severity: Severity;
-  readonly message: string;
-}
-
-/** What Causeway knows about a service in one cluster. */
-export interface KnownFacts {
-  readonly isImported: boolean;
-  /** Whether the cluster has a ServiceExport or an attached Service of that name. */
-  readonly isLocal: boolean;
-  /** The zones of the daemon. Absent if the user may not query it. */
-  readonly zones?: readonly string[];
-}
+import {
+  checkServedName,
+  chooseZone,
+  type ExplainedName,
+  type KnownFacts,
+  type NameProblem,
+  workingNamesText,
+  zonesOf,
+} from "./explained-name.ts";
 
 /** An `alias` has the type ExternalName. */
 type LocalService =
-  | { readonly kind: "absent" | "ordinary" | "attached" | "unknown" }
+  | { readonly kind: "absent" | "ordinary" | "headless" | "attached" | "unknown" }
   | { readonly kind: "alias"; readonly target: string };
 
 async function readLocalService(kubectl: Kubectl, service: ServiceName): Promise<LocalService> {
   try {
     const found = await kubectl.get("services", nameOf(service), namespaceOf(service));
     if (found === undefined) return { kind: "absent" };
-    const { type, externalName } = fields(found.spec);
+    const { type, externalName, clusterIP } = fields(found.spec);
     if (type === "ExternalName") return { kind: "alias", target: text(externalName).replace(/\.$/, "") };
+    if (clusterIP === "None") return { kind: "headless" };
     return { kind: found.metadata.annotations?.[ATTACH_ANNOTATION] === undefined ? "ordinary" : "attached" };
   } catch (error) {
     if (isForbidden(error)) return { kind: "unknown" };
@@ -45,57 +36,95 @@ async function readLocalService(kubectl: Kubectl, service: ServiceName): Promise
   }
 }
 
-function zonesOf({ zones }: KnownFacts): readonly string[] {
-  return zones?.length ? zones : [DEFAULT_ZONE];
-}
-
-/** @param zone the end of the name after `.svc`; empty for a short name such as `cart.shop` */
 export async function findNameProblem(
   kubectl: Kubectl,
-  service: ServiceName,
-  zone: string,
+  name: ExplainedName,
   known: KnownFacts,
 ): Promise<NameProblem | undefined> {
-  const { isImported } = known;
-  const zones = zonesOf(known);
-  const nameIn = (each: string) => `${nameOf(service)}.${namespaceOf(service)}.svc.${each}`;
-  if (zones.includes(zone)) {
-    if (isImported || (await readLocalService(kubectl, service)).kind !== "attached") return undefined;
-    const message = `${nameIn(zone)} does not resolve: an attached Service has only its usual name, ${nameIn(CLUSTER_ZONE)}`;
-    return { severity: "critical", message };
-  }
-  const importName = `${isImported ? "The name of the import is" : "An import would have the name"} ${nameIn(zones.includes(DEFAULT_ZONE) ? DEFAULT_ZONE : zones[0]!)}`;
+  const { host, service, zone, hasSvc } = name;
+  const outside = known.explanation?.outside;
+  if (host === outside?.name)
+    return outside.exists
+      ? undefined
+      : {
+          severity: "critical",
+          message: `${host} does not resolve: the setting outside.namespaces lacks its namespace`,
+        };
+  if (!hasSvc && zone !== "")
+    return {
+      severity: "critical",
+      message: `Causeway does not serve ${host}. ${workingNamesText(name, known)}`,
+    };
+  const isServedZone = zonesOf(known).includes(zone);
+  if (isServedZone && known.imported) return checkServedName(name, known);
   const local = await readLocalService(kubectl, service);
-  if (zone !== "" && zone !== CLUSTER_ZONE) {
-    if (local.kind === "attached")
-      return {
-        severity: "info",
-        message: `${nameIn(zone)} reaches the attached Service only if this cluster's domain is ${zone}`,
-      };
-    return known.zones === undefined
-      ? {
-          severity: "info",
-          message: `Causeway serves ${nameIn(zone)} only if its setting dns.zones has that zone`,
-        }
-      : { severity: "warning", message: `Causeway does not serve ${nameIn(zone)}. ${importName}` };
-  }
+  if (findMeantService(service, local, known) !== undefined) return undefined;
+  if (!isServedZone)
+    return zone === "" || zone === CLUSTER_ZONE
+      ? checkLocalName(name, local, known)
+      : checkOtherZone(name, local, known);
+  if (local.kind !== "attached") return undefined;
+  const message = `${host} does not resolve: an attached Service has only its usual name, ${formatName(service, CLUSTER_ZONE)}`;
+  return { severity: "critical", message };
+}
 
-  if (local.kind === "attached") return undefined;
-  if (local.kind === "alias") {
-    const isForImport = zones.map(nameIn).includes(local.target);
-    const message = `${nameIn(CLUSTER_ZONE)} is an alias for ${local.target}: its Service has the type ExternalName`;
+function checkOtherZone(name: ExplainedName, local: LocalService, known: KnownFacts): NameProblem {
+  const { host, zone } = name;
+  if (local.kind === "attached")
+    return {
+      severity: "info",
+      message: `${host} reaches the attached Service only if this cluster's domain is ${zone}`,
+    };
+  return known.zones === undefined
+    ? { severity: "info", message: `Causeway serves ${host} only if its setting dns.zones has that zone` }
+    : { severity: "warning", message: `Causeway does not serve ${host}. ${workingNamesText(name, known)}` };
+}
+
+/** For a name in `cluster.local`, or a short one. */
+function checkLocalName(
+  name: ExplainedName,
+  local: LocalService,
+  known: KnownFacts,
+): NameProblem | undefined {
+  const { service, prefix, zone } = name;
+  if (local.kind === "attached" && (prefix === "" || prefix.startsWith("_"))) return undefined;
+  const fullName = formatName(service, CLUSTER_ZONE, prefix);
+  if (local.kind === "alias" && prefix === "") {
+    const isForImport = zonesOf(known).some((each) => formatName(service, each) === local.target);
+    const message = `${fullName} is an alias for ${local.target}: its Service has the type ExternalName`;
     return { severity: isForImport || zone === "" ? "info" : "warning", message };
   }
-  const result = {
+  const ofOwnService = `: it is ${prefix === "" ? "the" : "a"} name of this cluster's own Service, which reaches no other cluster`;
+  const results: Partial<Record<LocalService["kind"], string>> = {
     absent: `, and this cluster has no Service ${service}, so the name does not resolve`,
-    ordinary: ": it is the name of this cluster's own Service, which reaches no other cluster",
-    unknown: "",
-  }[local.kind];
-  const facts = `Causeway does not serve ${nameIn(CLUSTER_ZONE)}${result}. ${importName}. To keep the local name, attach a Service to the import: ${CLI_COMMAND} docs services`;
+    ordinary: ofOwnService,
+    headless: ofOwnService,
+  };
+  // The daemon refuses to attach a headless Service.
+  const isHeadless =
+    local.kind === "headless" || (local.kind !== "ordinary" && known.imported?.type === "Headless");
+  const sentences = [
+    ...(zone === "" ? [`Pods complete this name with ${CLUSTER_ZONE}`] : []),
+    `Causeway does not serve ${fullName}${results[local.kind] ?? ""}`,
+    workingNamesText(name, known),
+    ...(isHeadless || prefix !== ""
+      ? []
+      : [`To keep the local name, attach a Service to the import: ${CLI_COMMAND} docs services`]),
+  ];
+  const message = sentences.join(". ");
   // Users also write the short name for the service itself, without meaning a name in DNS.
-  if (zone === "")
-    return { severity: "info", message: `Pods complete this name with ${CLUSTER_ZONE}. ${facts}` };
-  return { severity: local.kind === "absent" ? "critical" : "warning", message: facts };
+  if (zone === "" && prefix === "") return { severity: "info", message };
+  return { severity: local.kind === "absent" ? "critical" : "warning", message };
+}
+
+/** The service with name and namespace swapped, if only that one exists. */
+function findMeantService(
+  service: ServiceName,
+  local: LocalService,
+  { services = [] }: KnownFacts,
+): ServiceName | undefined {
+  const isMissing = !services.includes(service) && (local.kind === "absent" || local.kind === "unknown");
+  return isMissing ? findSwapped(service, services) : undefined;
 }
 
 /** The next step for a service that this cluster neither imports nor exports. */
@@ -106,12 +135,14 @@ export async function suggestNextStep(
   known: KnownFacts,
 ): Promise<string> {
   const local = await readLocalService(session.kubectl(context), service);
+  const meant = findMeantService(service, local, known);
+  if (meant !== undefined)
+    return `Next, swap the name and the namespace: ${session.suggest(context, "explain", formatName(meant, chooseZone(known)))}`;
   const isAliasForOther =
     local.kind === "alias" &&
-    zonesOf(known).includes(zoneOf(local.target) ?? "") &&
-    !local.target.startsWith(`${nameOf(service)}.${namespaceOf(service)}.`);
+    readingsOf(local.target).some((each) => zonesOf(known).includes(each.zone) && each.service !== service);
   if (isAliasForOther) return `Next, follow the alias: ${session.suggest(context, "explain", local.target)}`;
-  return local.kind === "ordinary"
+  return local.kind === "ordinary" || local.kind === "headless"
     ? `Next, export this cluster's Service: ${session.suggest(context, "export", service)}`
     : `If it is not exported yet, name the context of a cluster that has its Service: ${session.suggest("CONTEXT", "export", service)}`;
 }

@@ -1,10 +1,12 @@
 import type { ImportedService } from "../../model/imported-service.ts";
 import { namespaceOf, parseServiceName, type ServiceName } from "../../model/names.ts";
+import type { NameLookup } from "../../model/network/name-lookup.ts";
 import { reverseName } from "../../model/network/reverse-zones.ts";
 import type { DnsOmissionFacts } from "../../problems/dns-problems.ts";
 import { wireName, type Zone } from "../message/name.ts";
 import { clustersetContent } from "./answers.ts";
 import { compileName, compileReverseName, inZone } from "./compile-answers.ts";
+import { lookUpName } from "./look-up-name.ts";
 import { isSameAnswers, type NameAnswers, type ServiceAnswers, type ZoneContent } from "./name-answers.ts";
 import { ReverseNames } from "./reverse-names.ts";
 import type { TableUsage, TableWriter } from "./table-writer.ts";
@@ -93,6 +95,11 @@ export class Catalog {
   /** Undefined for an unknown or deleted service. */
   typeOf(service: ServiceName): ImportedService["type"] | undefined {
     return this.#services.get(service)?.type;
+  }
+
+  /** @param prefix the labels before the name of the service */
+  lookUp(service: ServiceName, prefix: string): NameLookup {
+    return lookUpName(prefix, this.#answersOf(this.#services.get(service)).names);
   }
 
   /**

@@ -8,6 +8,7 @@ import type {
 } from "../../model/imported-service.ts";
 import { hasFamily } from "../../model/imported-service.ts";
 import { type ClusterId, namespaceOf } from "../../model/names.ts";
+import type { NameLookup } from "../../model/network/name-lookup.ts";
 import type { Translations } from "../../model/network/translation.ts";
 import type { ExplainedTarget } from "../../model/network/xds.ts";
 import type { OutsideName } from "../../model/outside.ts";
@@ -107,6 +108,8 @@ export interface Explanation {
   readonly clusters: readonly ExplainedCluster[];
   /** Absent unless the service has opted in to the zone for outside clients, and this daemon serves it. */
   readonly outside?: OutsideName;
+  /** Present if the request has the parameter `prefix`. */
+  readonly dnsName?: NameLookup;
   /** Clusters that export the service without permission. */
   readonly notGranted: readonly string[];
   readonly conflicts: readonly string[];

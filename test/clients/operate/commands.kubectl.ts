@@ -23,6 +23,7 @@ test("status, peers, explain, whatif and check describe a healthy clusterset", a
   await expectCommand("status --wait -n shop", 0, /^✓ east .*2 of 2 peers reachable/, /east 2\/2, west 2\/2/);
   await expectCommand("peers --contexts east,south", 3, /^east +- +✓ .* ✓ /m, /^south +\? +\? +\?$/m);
   await expectCommand("explain cart -n shop", 0, /chosen: west reports it as ready/);
+  await expectCommand("explain _http._tcp.cart.shop.svc.clusterset.local", 0, /resolves to port 80/);
   await expectCommand("explain shop/kart", 2, /No cluster exports/);
   await expectCommand(
     "whatif --without west,zone:eu-a",

@@ -1,0 +1,51 @@
+/** Parses the names by which clients know a service, as they appear in settings and logs. */
+import { isServiceName, nameOf, namespaceOf, type ServiceName } from "../../model/names.ts";
+
+/** The zone of Kubernetes' own names, unless the cluster's administrator has changed it. */
+export const CLUSTER_ZONE = "cluster.local";
+export const DEFAULT_ZONE = "clusterset.local";
+const MAX_NAME_LENGTH = 253;
+
+/** One way to read a DNS name: `[PREFIX.]NAME.NAMESPACE[.svc][.ZONE]`. */
+export interface ClientName {
+  /** The whole name, in lower case and without a final dot. */
+  readonly host: string;
+  readonly service: ServiceName;
+  /** The labels before the service, such as `db-0.west` or `_sql._tcp`. */
+  readonly prefix: string;
+  readonly hasSvc: boolean;
+  /** Empty for a short name such as `cart.shop`, which a pod's resolver completes. */
+  readonly zone: string;
+}
+
+/** Also matches `jdbc:postgresql://`, and gRPC's `dns:///`, which `URL` reads as a path. */
+const SCHEME = /^[a-z][\w+.:-]*:\/\/+/;
+
+/** Removes all parts of a URL except its host and port, so that no message repeats a password. `NAMESPACE/NAME` stays as it is. */
+export function splitAddress(text: string): { readonly host: string; readonly port: number | undefined } {
+  const lower = text.trim().toLowerCase();
+  const isAddress = /^[^/]*[.:]/.test(lower);
+  // A password can have a slash that is not escaped. A path can have an @, but follows a host and a numeric port.
+  const authority = lower.replace(SCHEME, "").replace(/^(?![^:@/?#]*(:\d+)?[/?#])[^@]*(@[^@/?#]*)*@/, "");
+  const address = isAddress ? authority.replace(/[/?#;].*/s, "") : lower;
+  const [, host = "", port] = /^(.*?)\.?(?::(\d{1,5}))?$/s.exec(address) ?? [];
+  return { host, port: port === undefined ? undefined : Number(port) };
+}
+
+/** Returns all ways to read a name. There are several if it lacks the label `svc`, or if a cluster, service or zone has that name. */
+export function readingsOf(host: string): readonly ClientName[] {
+  const labels = host.split(".");
+  if (host.length > MAX_NAME_LENGTH || !labels.every((label) => /^[\w-]+$/.test(label))) return [];
+  const all = labels.slice(1).flatMap((namespace, at) => {
+    const service = `${namespace}/${labels[at]}`;
+    const hasSvc = labels[at + 2] === "svc";
+    const prefix = labels.slice(0, at).join(".");
+    const zone = labels.slice(at + (hasSvc ? 3 : 2)).join(".");
+    return isServiceName(service) ? { host, service, prefix, hasSvc, zone } : [];
+  });
+  return all.some(({ hasSvc }) => hasSvc) ? all.filter(({ hasSvc }) => hasSvc) : all;
+}
+
+export function formatName(service: ServiceName, zone: string, prefix = ""): string {
+  return `${prefix && `${prefix}.`}${nameOf(service)}.${namespaceOf(service)}.svc.${zone}`;
+}
