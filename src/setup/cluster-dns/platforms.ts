@@ -1,5 +1,6 @@
 /** What the platforms that manage a cluster's DNS need from the user. */
 import { stringify } from "yaml";
+import { fields } from "../../text/json.ts";
 import type { ConfigMap } from "../object-types.ts";
 import { findOwner, type Owner } from "../owner.ts";
 import { argumentsOf, named, nameOf, parseCorefile, type Statement } from "./corefile.ts";
@@ -19,12 +20,20 @@ export function showConfigMap({ metadata: { name, namespace = SYSTEM_NAMESPACE }
 /** Names the settings from which a tool writes a ConfigMap. */
 export function showSource(configMap: ConfigMap): string {
   return isEks(configMap)
-    ? 'the value "corefile" of the CoreDNS add-on'
+    ? `${showConfigMap(configMap)} or, if EKS manages CoreDNS, in the value "corefile" of the CoreDNS add-on`
     : `the source of ${showConfigMap(configMap)}`;
 }
 
-export function isEks({ metadata }: ConfigMap): boolean {
+/** The managed add-on and the self-managed CoreDNS of EKS have the same label. AWS tells them apart by `aws eks describe-addon`. */
+function isEks({ metadata }: ConfigMap): boolean {
   return metadata.labels?.["eks.amazonaws.com/component"] !== undefined;
+}
+
+/** @see https://docs.aws.amazon.com/eks/latest/userguide/kubernetes-field-management.html */
+export function isWrittenByEks({ configMap, key }: ConfigFile): boolean {
+  return (configMap.metadata.managedFields ?? [])
+    .map(fields)
+    .some(({ manager, fieldsV1 }) => manager === "eks" && `f:${key}` in fields(fields(fieldsV1)["f:data"]));
 }
 
 /** Returns what the user must do, if the change would be undone at once. Helm undoes it only at its next upgrade. */
@@ -34,12 +43,17 @@ export function instructionInsteadOf(
   isForced: boolean,
 ): string | undefined {
   const { configMap, after } = change;
+  if (isForced) return undefined;
   if (isEks(configMap))
-    return `EKS: set "corefile" in the configuration of the CoreDNS add-on to this text, and keep its other values:\n${after}`;
+    return `EKS: if CoreDNS is not a managed add-on, run check --fix dns --force. If it is, ${addOnStep(after)}`;
   const owner = findRevertingOwner(change);
-  if (owner === undefined || owner.tool === "Helm" || isForced) return undefined;
+  if (owner === undefined || owner.tool === "Helm") return undefined;
   const start = `${owner.name} manages ${showConfigMap(configMap)}, and would undo a change (check --fix dns --force makes it anyway). Make the source of that ConfigMap contain this block once:`;
   return [start, ...blockLines(block)].join("\n");
+}
+
+function addOnStep(corefile: string): string {
+  return `set "corefile" in the configuration of the add-on to this text, and keep its other values:\n${corefile}`;
 }
 
 /** Only Karmada replaces a whole ConfigMap. The other tools keep a key that their source lacks. */
@@ -59,6 +73,8 @@ export function revertWarnings(
   if (key === IMPORTED_KEY && tool === undefined) return [];
   const { name, labels = {}, annotations = {} } = configMap.metadata;
   const subject = showConfigMap(configMap);
+  if (isEks(configMap) && tool === undefined)
+    return [`EKS may revert the change if CoreDNS is a managed add-on. In that case, ${addOnStep(after)}`];
   if (name === RKE2_CONFIG_MAP)
     return [
       `RKE2 rewrites ${subject} at its next upgrade. To keep the change, set this in valuesContent of HelmChartConfig kube-system/rke2-coredns, and keep its other values and any nodePort or hostPort:\n${helmValues(after, block.port)}`,

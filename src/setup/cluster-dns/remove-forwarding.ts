@@ -15,7 +15,7 @@ import {
 import { applyDnsChanges, readDaemonAddress, readDnsSettings } from "./forwarding.ts";
 import { findOwnBlocks } from "./own-blocks.ts";
 import { planRemoval } from "./plan-coredns.ts";
-import { isEks, RKE2_CONFIG_MAP, showConfigMap } from "./platforms.ts";
+import { isWrittenByEks, RKE2_CONFIG_MAP, showConfigMap } from "./platforms.ts";
 import { type ConfigFile, readConfiguration, textOf } from "./server-blocks.ts";
 
 /** The uninstall Job of the chart may read only these ConfigMaps. */
@@ -57,7 +57,7 @@ export function planFileRemoval(
   try {
     const mounts = [{ folder: "/", configMap, keys: new Map([["Corefile", key]]) }];
     const { blocks } = readConfiguration({ path: "/Corefile", mounts, defaultPort: "53" });
-    const isEditedByUser = isEks(configMap) || CACHE_NAMES.includes(configMap.metadata.name);
+    const isEditedByUser = isWrittenByEks(file) || CACHE_NAMES.includes(configMap.metadata.name);
     const own = findOwnBlocks(isEditedByUser ? [] : blocks, zones, address);
     const isLeft = blocks.some(
       (block) => !own.includes(block) && block.addresses.some(({ zone }) => zones.includes(zone)),

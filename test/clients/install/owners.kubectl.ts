@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
+import { removeForwarding } from "../../../src/setup/cluster-dns/remove-forwarding.ts";
 import type { ConfigMap } from "../../../src/setup/object-types.ts";
 import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -111,6 +112,22 @@ test("install and check --fix leave a Corefile that a tool would restore, print 
     assert.match(await readCorefile(), /clusterset.local/);
     await east.api.patch(COREDNS, { data: { Corefile: COREFILE } });
   }
+});
+
+test("on EKS, the printed step changes a self-managed Corefile, and uninstall removes the block unless the add-on has it", async () => {
+  await using _ = await mark(COREDNS, { labels: { "eks.amazonaws.com/component": "coredns" } });
+  const step = /not a managed add-on, run (.*?)\./.exec(await ok(INSTALL))![1];
+  assert.equal(await readCorefile(), COREFILE);
+  await expectCommand(`${step} --only=dns --yes --fail-on=critical`, 0, /EKS may revert the change if/);
+  const Corefile = await readCorefile();
+  assert.match(Corefile, /clusterset.local/);
+  assert.deepEqual(await removeForwarding(east.api, "causeway-system"), []);
+  assert.equal(await readCorefile(), COREFILE);
+
+  await east.api.patch(`${COREDNS}?fieldManager=eks`, { data: { Corefile } });
+  assert.match((await removeForwarding(east.api, "causeway-system")).join(), /they stay/);
+  assert.equal(await readCorefile(), Corefile);
+  await east.api.patch(COREDNS, { data: { Corefile: COREFILE } });
 });
 
 test("check mentions an outdated block with the same exit status, and check --fix and install update it", async () => {
