@@ -390,6 +390,7 @@ const small = fc.oneof(
     clusters: fc.constant([]),
     missedServices: fc.array(service, { minLength: 1, maxLength: 3 }),
     restarting: fc.array(clusterId, { minLength: 1, maxLength: 3 }),
+    apiDown: fc.array(clusterId, { minLength: 1, maxLength: 3 }),
   }),
   record({ kind: fc.constant("trust" as const), certificates: fc.array(certificate, { maxLength: 2 }) }),
 );

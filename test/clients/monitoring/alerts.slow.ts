@@ -87,9 +87,11 @@ test("one dead replica fires nothing; two are down, and absent once their pods a
   for (const { daemon } of replicasOf(north)) daemon.startAgain();
 });
 
-test("an API server that is down fires only in its own cluster", async () => {
+test("an API server that is down is critical in its own cluster, and a warning in the others", async () => {
   await north.api.faults.down();
-  await expectAlerts("north CausewayProblem ApiUnavailable", "north CausewayNoSequencer");
+  await sleep(30_000); // Peers learn of the outage only after this time.
+  const warnings = [east, west].map(({ id }) => `${id} CausewayWarning PeerApiUnavailable`);
+  await expectAlerts("north CausewayProblem ApiUnavailable", "north CausewayNoSequencer", ...warnings);
   await north.api.faults.clear();
 });
 

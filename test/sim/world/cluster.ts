@@ -71,6 +71,8 @@ export class SimCluster implements Host {
   readonly name: string;
   readonly instanceUid: string;
   readonly api: Api;
+  /** What the Kubernetes client of this replica reports to gossip. */
+  readonly apiHealth: { downSinceMs: number | undefined } = { downSinceMs: undefined };
   /** Addresses of all replicas. */
   readonly addresses: readonly string[];
   readonly clock = new LocalClock();

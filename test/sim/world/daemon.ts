@@ -50,6 +50,7 @@ export class Daemon {
         seeds,
         replicaAddresses: cluster.addresses.length > 1 ? cluster.addresses : [],
         isLeader: () => this.isLeader,
+        apiHealth: cluster.apiHealth,
         restoredMembers: cluster.api.members,
         policyOf: () => ({ pinned: false, revoked: false }),
         random,

@@ -81,8 +81,9 @@ export class Network {
     this.usual = { ...usual, isCut: false };
   }
 
-  add(host: Host): void {
-    this.#hosts.set(host.name, host);
+  /** @param name new connections to this name lead to the host */
+  add(host: Host, name = host.name): void {
+    this.#hosts.set(name, host);
   }
 
   path(from: string, to: string): Path {
@@ -121,6 +122,11 @@ export class Network {
     return stream.dialerEnd;
   }
 
+  /** For each open connection: when the first of its two certificates expires. */
+  get expiriesMs(): readonly number[] {
+    return [...this.#streams].flatMap(({ notAfterMs }) => notAfterMs ?? []);
+  }
+
   /** Resets all connections between two hosts. Both sides receive an error. */
   reset(a: string, b: string): void {
     for (const stream of this.#streams) if (stream.joins(a, b)) stream.fail("Connection reset");
@@ -152,6 +158,8 @@ interface Direction {
 }
 
 class Stream {
+  /** Undefined until the stream is open, and once a side has closed it. */
+  notAfterMs: number | undefined;
   readonly #timeline: Timeline;
   readonly #pathOf: (from: string, to: string) => Path;
   readonly #random: Random;
@@ -244,6 +252,7 @@ class Stream {
       return;
     }
     this.#isOpen = true;
+    this.notAfterMs = Math.min(found.notAfterMs, dialer.notAfterMs);
     this.#directions.push(
       newDirection(this.#from, to, this.#pathOf(this.#from.name, to.name), answer),
       newDirection(to, this.#from, this.#pathOf(to.name, this.#from.name), this.#dialer),
@@ -294,6 +303,7 @@ class Stream {
       return;
     }
     this.#deadFor.add(direction.from);
+    this.notAfterMs = undefined;
     this.#deliver(side, 0, () => {
       this.#end();
       direction.listener?.closed({ kind: "closed", reason });
