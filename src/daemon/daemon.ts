@@ -25,8 +25,8 @@ import { VERSION } from "./version.ts";
 type Progress = { -readonly [Part in keyof Started]: Started[Part] };
 
 /**
- * Runs the daemon of one cluster until the signal fires. Then the daemon announces a restart to its peers, answers DNS for
- * another `lameduckSeconds`, and closes everything in the reverse order of opening.
+ * Runs the daemon of one cluster until the signal fires. Then the daemon answers DNS for another `lameduckSeconds`, hands over
+ * and announces a restart within that time, and closes everything in the reverse order of opening.
  * @throws DaemonError if a component cannot be opened
  */
 export async function runDaemon(

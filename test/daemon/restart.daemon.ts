@@ -204,7 +204,7 @@ describe("a daemon", () => {
     await ready(north);
   });
 
-  test("gives the same answers until it closes its sockets after SIGTERM", async () => {
+  test("keeps the Lease for 3 s after SIGTERM, and gives the same answers until it closes its sockets", async () => {
     const lameduckSeconds = 3;
     const before = await answersOf(east);
     const settings = readFileSync(east.configFile, "utf8");
@@ -221,6 +221,12 @@ describe("a daemon", () => {
     );
     writeFileSync(east.configFile, settings);
     const { pid } = east.daemon;
+    const stoppedMs = performance.now();
+    let releasedAfterMs = Number.POSITIVE_INFINITY; // On a busy machine, the Lease can expire instead.
+    using _subscription = east.api.storage.subscribe(undefined, ({ object }: ObjectEvent) => {
+      const { spec } = object as { spec?: { holderIdentity?: string } };
+      if (object.kind === "Lease" && !spec?.holderIdentity) releasedAfterMs = performance.now() - stoppedMs;
+    });
     east.daemon.kill("SIGTERM");
     let count = 0;
     for (;;) {
@@ -230,6 +236,7 @@ describe("a daemon", () => {
       count += 1;
     }
     assert.ok(count > 0);
+    assert.ok(releasedAfterMs > 2_500, `released after ${releasedAfterMs} ms`);
     await replaced(east, pid);
     await ready(east);
   });

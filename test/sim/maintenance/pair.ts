@@ -28,12 +28,16 @@ export class Pair extends Simulation {
 
   /** The cluster as each replica of the other one reports it. */
   viewsOf(id: string): readonly MemberView[] {
-    return this.clusters.flatMap(({ core }) => core!.members().filter(({ cluster, self }) => cluster === id && !self));
+    return this.clusters.flatMap(({ core }) =>
+      core!.members().filter(({ cluster, self }) => cluster === id && !self),
+    );
   }
 
   /** The refusals and changes of a peer's state since the start. */
   get disturbances(): Simulation["notes"] {
-    return this.notes.filter(({ atMs, note }) => atMs > STARTED_MS && ["peerState", "refused"].includes(note.kind));
+    return this.notes.filter(
+      ({ atMs, note }) => atMs > STARTED_MS && ["peerState", "refused"].includes(note.kind),
+    );
   }
 }
 

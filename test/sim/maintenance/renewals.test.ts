@@ -33,7 +33,10 @@ function expectReplacement(pair: Pair): number {
   return fewest;
 }
 
-for (const [dialer, acceptor] of [[EAST, WEST], [WEST, EAST]] as const) {
+for (const [dialer, acceptor] of [
+  [EAST, WEST],
+  [WEST, EAST],
+] as const) {
   for (const expiring of [dialer, acceptor]) {
     const situation = `only ${dialer} can dial, and ${expiring} renews its certificate`;
     test(`a session is replaced without a gap if ${situation}`, () => {
@@ -55,7 +58,10 @@ test("all replicas report a renewed certificate at once, and replace their sessi
   const pair = start(WEST, { replicated: [EAST, WEST] });
   renew(pair, WEST);
   pair.advance(2_000);
-  assert.deepEqual(pair.viewsOf(WEST).map((view) => view.certificateNotAfterMs), [RENEWED_MS, RENEWED_MS]);
+  assert.deepEqual(
+    pair.viewsOf(WEST).map((view) => view.certificateNotAfterMs),
+    [RENEWED_MS, RENEWED_MS],
+  );
   assert.ok(!pair.network.expiriesMs.includes(RENEWED_MS));
   expectReplacement(pair);
 });
