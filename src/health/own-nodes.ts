@@ -35,7 +35,7 @@ const PROXY_RESTART_MS = 10_000;
 
 export interface NodeCheckOptions {
   readonly clock: Clock;
-  /** All nodes that may be dialed, by name. It returns the same object until a node changes. */
+  /** Nodes that may be dialed, by name: at least those in use and the references. It returns the same object until one changes. */
   readonly nodes: () => ReadonlyMap<string, CheckedNode>;
   /** Names of the nodes to which exports send traffic. It returns the same object until a name changes. */
   readonly namesInUse: () => ReadonlySet<string>;
@@ -337,7 +337,7 @@ function isMostlySilent(nodes: readonly Tracked[]): boolean {
 }
 
 /** Picks ready nodes from all zones in turn, whether they have exported endpoints or not. */
-function pickReferences(nodes: Iterable<CheckedNode>): readonly CheckedNode[] {
+export function pickReferences(nodes: Iterable<CheckedNode>): readonly CheckedNode[] {
   const zones = Map.groupBy(byHash([...nodes].filter(({ isReady }) => isReady)), ({ zone }) => zone);
   const ranked = [...zones.values()].flatMap((zone) => zone.map((node, rank) => ({ node, rank })));
   return ranked

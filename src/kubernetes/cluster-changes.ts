@@ -22,8 +22,8 @@ export type ClusterChange =
   | { readonly kind: "replicas" }
   /** The regions or zones of the nodes changed. */
   | { readonly kind: "location" }
-  /** Addresses of this cluster's Services, pods, nodes or API server changed. Without `addresses`, any of them may have changed. */
-  | { readonly kind: "ownAddresses"; readonly addresses?: Pick<ReadonlySet<string>, "has"> };
+  /** Addresses of this cluster's Services, pods, nodes or API server changed. Without `ranges`, any of them may have changed. */
+  | { readonly kind: "ownAddresses"; readonly ranges?: readonly string[] };
 
 /** Call this function at most once, before the controllers start. `onChange` then sees each change before the controllers do. */
 export function watchClusterChanges(kubernetes: Kubernetes, onChange: (change: ClusterChange) => void): void {
@@ -31,8 +31,8 @@ export function watchClusterChanges(kubernetes: Kubernetes, onChange: (change: C
   kubernetes.clusterSetIps.onChange = (service) => onChange({ kind: "clusterIps", service });
   kubernetes.terms.onChange((service) => onChange({ kind: "term", service }));
   kubernetes.location.onChange = () => onChange({ kind: "location" });
-  kubernetes.local.onAddressesChange = (addresses) =>
-    onChange({ kind: "ownAddresses", ...(addresses && { addresses }) });
+  kubernetes.local.onAddressesChange = (ranges) =>
+    onChange({ kind: "ownAddresses", ...(ranges && { ranges }) });
 
   informers.namespaces.onChange((namespace, next, previous) => {
     if (next?.terminating !== previous?.terminating) onChange({ kind: "namespace", namespace });

@@ -1,14 +1,15 @@
 import { networkInterfaces } from "node:os";
 import type { Informers } from "../../kubernetes/informer/informers.ts";
 import { isOfSelectedPods } from "../../kubernetes/informer/slice-owner.ts";
-import { isPlatformNamespace } from "../../model/names.ts";
+import type { EndpointSliceObject } from "../../kubernetes/objects/types.ts";
+import { byText, isPlatformNamespace } from "../../model/names.ts";
 import { isEndpointAddress } from "../../model/network/address.ts";
 import type { OwnPod } from "../../model/node.ts";
 import type { IpFamily } from "../../model/record.ts";
 import { SERVICE_NAME_LABEL } from "../../model/well-known-labels.ts";
 
 const MAX_PODS = 8;
-/** Maximum number of slices that are read. Those of the platform are the oldest, and so among the first. */
+/** Maximum number of slices that are read of the platform, and of the other namespaces. */
 const MAX_SLICES = 200;
 /** Egress policies nearly always allow DNS. */
 const DNS_PORT = 53;
@@ -19,16 +20,28 @@ const DNS_PORT = 53;
  * @param ownNamespace is left out, because such a policy may allow the daemon's replicas
  */
 export function pickControlPods(
-  { slices, nodes, exports }: Pick<Informers, "slices" | "nodes" | "exports">,
+  { slices, sliceIndex, nodes, exports }: Pick<Informers, "slices" | "sliceIndex" | "nodes" | "exports">,
   ownNamespace: string,
   families: readonly IpFamily[],
 ): readonly OwnPod[] {
-  const selected = Iterator.from(slices.values())
-    .filter((slice) => isOfSelectedPods(slice) && slice.meta.namespace !== ownNamespace)
-    .take(MAX_SLICES)
-    .filter(
-      ({ meta }) => !exports.get(`${meta.namespace}/${meta.labels[SERVICE_NAME_LABEL]}`)?.forbidsHandshakes,
-    );
+  const isUsable = (slice: EndpointSliceObject): boolean =>
+    isOfSelectedPods(slice) &&
+    slice.meta.namespace !== ownNamespace &&
+    slice.endpoints.some(({ ready, family }) => ready && families.includes(family));
+  // One slice of each Service is enough: those of a few DaemonSets would reach the limit. Sorting keeps the choice stable.
+  const ofPlatform = Iterator.from(sliceIndex.platformServices()).flatMap((key) =>
+    sliceIndex
+      .ofService(key)
+      .filter(isUsable)
+      .sort((a, b) => byText(a.meta.name, b.meta.name))
+      .slice(0, 1),
+  );
+  const ofTenants = Iterator.from(slices.values()).filter(
+    (slice) => !isPlatformNamespace(slice.meta.namespace) && isUsable(slice),
+  );
+  const selected = [...ofPlatform.take(MAX_SLICES), ...ofTenants.take(MAX_SLICES)].filter(
+    ({ meta }) => !exports.get(`${meta.namespace}/${meta.labels[SERVICE_NAME_LABEL]}`)?.forbidsHandshakes,
+  );
   const byPlace = new Map<string, OwnPod & { readonly rank: number }>();
   const counts = new Map<string, number>();
   for (const { meta, ports, endpoints } of selected) {

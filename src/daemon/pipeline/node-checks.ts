@@ -1,7 +1,9 @@
 import type { Logger } from "pino";
 import type { Config } from "../../config/config.ts";
 import { completeHandshake, type Handshakes } from "../../health/handshake/handshakes.ts";
-import { NodeCheck } from "../../health/own-nodes.ts";
+import { NodeCheck, pickReferences } from "../../health/own-nodes.ts";
+import type { Informer } from "../../kubernetes/informer/informer.ts";
+import { NodeSample } from "../../kubernetes/informer/node-sample.ts";
 import type { NodeObject } from "../../kubernetes/objects/types.ts";
 import type { ExportNodes } from "../../kubernetes/service-export/export-nodes.ts";
 import { isEndpointAddress, parseAddress } from "../../model/network/address.ts";
@@ -29,21 +31,25 @@ export function isNodeCheckOn(config: Config, environment: NodeJS.ProcessEnv = p
 
 /** Starts to check the nodes of this cluster's exports. Returns undefined if the check is off. */
 export function openNodeCheck(
-  { config, log, client, kubernetes, replica }: ClusterContext,
+  context: ClusterContext,
   exportNodes: ExportNodes,
   handshakes: Handshakes | undefined,
 ): NodeCheck | undefined {
-  if (!isNodeCheckOn(config)) return undefined;
-  const informer = kubernetes.informers.nodes;
-  const families = podFamilies();
-  let nodes: ReadonlyMap<string, CheckedNode> | undefined;
-  informer.onChange(() => {
-    nodes = undefined;
-  });
+  return isNodeCheckOn(context.config)
+    ? startNodeCheck(context, exportNodes, handshakes, podFamilies())
+    : undefined;
+}
+
+export function startNodeCheck(
+  { config, log, client, kubernetes, replica }: ClusterContext,
+  exportNodes: ExportNodes,
+  handshakes: Pick<Handshakes, "attempt"> | undefined,
+  families: readonly IpFamily[],
+): NodeCheck {
   let before: ReadonlySet<string> = new Set();
   return new NodeCheck({
     clock: systemClock,
-    nodes: () => (nodes ??= listCheckedNodes(informer.values(), families)),
+    nodes: followCheckedNodes(kubernetes.informers.nodes, exportNodes, families),
     namesInUse: () => exportNodes.names,
     isApiAvailable: () => !client.health.isDown,
     handshake: handshakes?.attempt ?? completeHandshake,
@@ -56,6 +62,30 @@ export function openNodeCheck(
       before = down;
     },
   });
+}
+
+/** Returns a function that lists the nodes in use and the references. Changes of other nodes leave its result the same object. */
+export function followCheckedNodes(
+  informer: Pick<Informer<NodeObject>, "get" | "values" | "onChange">,
+  exportNodes: Pick<ExportNodes, "names">,
+  families: readonly IpFamily[],
+): () => ReadonlyMap<string, CheckedNode> {
+  const references = new NodeSample(informer, (some) =>
+    pickReferences(listCheckedNodes(some, families).values()).flatMap(({ name }) => informer.get(name) ?? []),
+  );
+  let inUse: ReadonlySet<string> = new Set();
+  let nodes: ReadonlyMap<string, CheckedNode> | undefined;
+  informer.onChange((name, next) => {
+    if (references.change(name, next) || inUse.has(name)) nodes = undefined;
+  });
+  return () => {
+    if (nodes === undefined || inUse !== exportNodes.names) {
+      inUse = exportNodes.names;
+      const used = [...inUse].flatMap((name) => informer.get(name) ?? []);
+      nodes = listCheckedNodes([...used, ...references.nodes], families);
+    }
+    return nodes;
+  };
 }
 
 /**

@@ -22,6 +22,7 @@ import { logImports } from "../logging/import-log.ts";
 import { ResolutionLog } from "../logging/resolution-log.ts";
 import type { OutsideZone } from "../outside-zone.ts";
 import { type ResolvedChanges, Resolver } from "../resolver.ts";
+import { AddressChanges } from "./address-changes.ts";
 import { createGrants, withGrants } from "./grants.ts";
 import { createHealthCheck, type HealthNetwork, withFailureFacts } from "./health-checks.ts";
 import { createStore } from "./heap-watch.ts";
@@ -79,6 +80,7 @@ export class Pipeline extends EventEmitter<PipelineEvents> implements Disposable
   readonly #resolutionLog: ResolutionLog;
   readonly #importReporter: ImportReporter;
   readonly #recoveries: StoredRecoveries;
+  readonly #addressChanges: AddressChanges;
   readonly #terms: TermExchange;
   #gossip: Members | undefined;
   #membersTimer: Disposable | undefined;
@@ -102,6 +104,7 @@ export class Pipeline extends EventEmitter<PipelineEvents> implements Disposable
     this.restored = new RestoredClusters(options, store, syncedClusters, grants.translations);
     this.#terms = new TermExchange(parts);
     this.resolver = this.#createResolver();
+    this.#addressChanges = new AddressChanges(this.resolver, clock);
     this.#recoveries = new StoredRecoveries(kubernetes.retained.members, options.replica, this.resolver);
     this.#importReporter = new ImportReporter({ ...parts, resolver: this.resolver });
     this.health = createHealthCheck({
@@ -170,7 +173,8 @@ export class Pipeline extends EventEmitter<PipelineEvents> implements Disposable
 
   [Symbol.dispose](): void {
     const parts = [this.health, this.#terms, this.#importReporter, this.resolver, this.#resolutionLog];
-    for (const part of [this.#membersTimer, ...parts, this.changes]) part?.[Symbol.dispose]();
+    for (const part of [this.#membersTimer, this.#addressChanges, ...parts, this.changes])
+      part?.[Symbol.dispose]();
   }
 
   /** Lists all known clusters, this cluster first. Each entry includes the exports that this cluster refuses to import. */
@@ -209,10 +213,7 @@ export class Pipeline extends EventEmitter<PipelineEvents> implements Disposable
         this.#enqueueNamespace(change.namespace);
         break;
       case "ownAddresses":
-        // The resolver refuses imported endpoints that have an address of this cluster. These addresses have changed.
-        this.#updateTranslations();
-        if (change.addresses === undefined) this.resolver.enqueueAll();
-        else this.resolver.enqueueWithAddress(change.addresses);
+        this.#onOwnAddressesChanged(change.ranges);
         break;
       case "location":
         this.#gossip?.handle({ kind: "ownLocation", location: this.#options.kubernetes.location.current });
@@ -234,6 +235,13 @@ export class Pipeline extends EventEmitter<PipelineEvents> implements Disposable
         this.#gossip?.handle({ kind: "forget", cluster: change.cluster });
         break;
     }
+  }
+
+  /** The addresses of this cluster are refused as imported endpoints, and as targets of translations. */
+  #onOwnAddressesChanged(ranges: readonly string[] | undefined): void {
+    if (ranges === undefined || this.grants.translations.dependsOn(ranges)) this.#updateTranslations();
+    if (ranges === undefined) this.resolver.enqueueAll();
+    else this.#addressChanges.add(ranges);
   }
 
   #updateTranslations(): void {

@@ -1,4 +1,5 @@
 import type { Dispatcher } from "undici";
+import { TURN_BUDGET_MS } from "../../runtime/event-loop.ts";
 
 interface PreparedRequest {
   readonly method: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
@@ -13,12 +14,6 @@ export interface ResponseHead {
   /** Names in lower case. */
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
 }
-
-/**
- * The response pauses after this many bytes, so that the event loop can do other work. A socket may deliver two megabytes at
- * once, and parsing them would block the event loop for too long.
- */
-const YIELD_BYTES = 256 * 1024;
 
 /**
  * Sends a request, and passes the response on while it is received.
@@ -46,7 +41,8 @@ class ResponseHandler implements Dispatcher.DispatchHandler {
   #controller: Dispatcher.DispatchController | undefined;
   #onChunk: ((chunk: Buffer) => void) | undefined;
   #isDone = false;
-  #unyieldedBytes = 0;
+  /** Time spent on chunks since the last pause. */
+  #busyMs = 0;
 
   constructor(signal: AbortSignal, onHead: (head: ResponseHead) => (chunk: Buffer) => void) {
     const { promise, resolve, reject } = Promise.withResolvers<void>();
@@ -75,11 +71,13 @@ class ResponseHandler implements Dispatcher.DispatchHandler {
     });
   }
 
+  /** A socket may deliver two megabytes at once, so the response pauses to let the event loop do other work. */
   onResponseData(controller: Dispatcher.DispatchController, chunk: Buffer): void {
+    const startMs = performance.now();
     this.#catchErrors(() => this.#onChunk?.(chunk));
-    this.#unyieldedBytes += chunk.length;
-    if (this.#isDone || this.#unyieldedBytes < YIELD_BYTES) return;
-    this.#unyieldedBytes = 0;
+    this.#busyMs += performance.now() - startMs;
+    if (this.#isDone || this.#busyMs < TURN_BUDGET_MS) return;
+    this.#busyMs = 0;
     controller.pause();
     setImmediate(() => controller.resume());
   }

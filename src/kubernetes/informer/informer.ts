@@ -1,6 +1,6 @@
 import type { Logger } from "pino";
 import type { Clock } from "../../runtime/clock.ts";
-import { nextTurn } from "../../runtime/event-loop.ts";
+import { nextTurn, TURN_BUDGET_MS } from "../../runtime/event-loop.ts";
 import { LinkedAbortController } from "../../runtime/linked-abort.ts";
 import type { Random } from "../../runtime/random.ts";
 import { untilAborted } from "../../runtime/until-aborted.ts";
@@ -25,14 +25,19 @@ import { WatchRequests } from "./watch-requests.ts";
 import { WatchSession } from "./watch-session.ts";
 import { WatchStats } from "./watch-stats.ts";
 
-interface InformerOptions<T> {
+export interface KindOptions {
+  /** Requests only metadata (PartialObjectMetadata). */
+  readonly metadataOnly?: boolean;
+  /** A list reports deletions after its other changes, so that a replaced object stays until its successor is cached. */
+  readonly deletesLast?: boolean;
+}
+
+interface InformerOptions<T> extends KindOptions {
   readonly client: KubeClient;
   readonly kind: KindRef;
   /** Default: all namespaces. */
   readonly namespace?: string;
   readonly fieldSelector?: string;
-  /** Requests only metadata (PartialObjectMetadata). */
-  readonly metadataOnly?: boolean;
   /** Returns the part of an object that the cache stores. If it returns undefined, the object is not cached. */
   decode(raw: unknown): T | undefined;
   readonly clock: Clock;
@@ -52,8 +57,6 @@ export type ChangeHandler<T> = (key: string, next: T | undefined, previous: T | 
  * starting API server may send a few.
  */
 const FORBIDDEN_LISTS = 3;
-/** Maximum number of changes that a list reports in one turn of the event loop, so that other work is not blocked. */
-const CHANGES_PER_TURN = 500;
 /** An event that arrives within this time after a watch starts counts as an event that the previous watch missed. */
 const REPLAY_MS = 250;
 
@@ -105,6 +108,11 @@ export class Informer<T> implements Lister<T>, AsyncDisposable {
 
   get state(): InformerState {
     return this.#state;
+  }
+
+  /** The resource version up to which the cache is complete. Empty before the first list. */
+  get position(): string {
+    return this.#cache.position;
   }
 
   get size(): number {
@@ -280,11 +288,16 @@ export class Informer<T> implements Lister<T>, AsyncDisposable {
     this.stats.version = version;
     this.#options.client.versions.use(this.#options.kind, version);
     this.stats.repaired += draft.repaired;
+    const { clock, deletesLast } = this.#options;
     let count = 0;
-    for (const change of this.#cache.finishList(draft, resourceVersion)) {
-      this.#report(change);
-      count += 1;
-      if (count % CHANGES_PER_TURN === 0) await nextTurn();
+    let untilMs = clock.now() + TURN_BUDGET_MS;
+    for (const changes of this.#cache.finishList(draft, resourceVersion, deletesLast)) {
+      for (const change of changes) this.#report(change);
+      count += changes.length;
+      // A virtual clock stands still here, so the speed of the machine cannot change a simulation.
+      if (clock.now() < untilMs) continue;
+      await nextTurn();
+      untilMs = clock.now() + TURN_BUDGET_MS;
     }
     if (draft.repaired > 0) this.#reportFault("lost");
     if (this.#state === "synced" && this.#lastEnd) this.#log.listedAgain(this.#lastEnd, count, this.size);

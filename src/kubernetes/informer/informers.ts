@@ -45,7 +45,7 @@ import type {
   ServiceImportObject,
   ServiceObject,
 } from "../objects/types.ts";
-import { Informer } from "./informer.ts";
+import { Informer, type KindOptions } from "./informer.ts";
 import { SliceIndex } from "./slice-index.ts";
 import type { WatchLimits } from "./watch-limits.ts";
 
@@ -79,6 +79,7 @@ export class Informers implements AsyncDisposable {
   readonly policies: Informer<FailoverPolicyObject>;
   readonly crds: Informer<CrdMetadata>;
   readonly sliceIndex: SliceIndex;
+  readonly #managedServices = new Set<string>();
   readonly intern = createStringInterner();
   readonly all: AnyInformer[] = [];
   readonly #options: InformersOptions;
@@ -92,19 +93,30 @@ export class Informers implements AsyncDisposable {
     this.exports = this.start(SERVICE_EXPORTS, (raw) => share(decodeServiceExport(raw, intern)));
     this.imports = this.start(SERVICE_IMPORTS, (raw) => share(decodeServiceImport(raw, intern)));
     this.services = this.start(SERVICES, (raw) => share(decodeService(raw, intern)));
-    this.slices = this.start(ENDPOINT_SLICES, (raw) => this.#decodeSlice(raw));
+    this.slices = this.start(ENDPOINT_SLICES, (raw) => this.#decodeSlice(raw), { deletesLast: true });
     this.namespaces = this.start(NAMESPACES, (raw) => decodeNamespace(raw, intern));
     this.nodes = this.start(NODES, (raw) => decodeNode(raw, intern));
     this.serviceCidrs = this.start(SERVICE_CIDRS, (raw) => decodeServiceCidr(raw, intern));
     this.properties = this.start(CLUSTER_PROPERTIES, (raw) => decodeClusterProperty(raw, intern));
     this.members = this.start(CLUSTERSET_MEMBERS, (raw) => decodeClusterSetMember(raw, intern));
-    this.policies = this.start(FAILOVER_POLICIES, (raw) => decodeFailoverPolicy(raw, intern));
-    this.crds = this.start(CRDS, (raw) => decodeCrdMetadata(raw, intern), true);
+    this.policies = this.start(FAILOVER_POLICIES, (raw) => decodeFailoverPolicy(raw, intern), {
+      deletesLast: true,
+    });
+    this.crds = this.start(CRDS, (raw) => decodeCrdMetadata(raw, intern), { metadataOnly: true });
+    this.services.onChange((key, next) => {
+      if (next?.isManaged) this.#managedServices.add(key);
+      else this.#managedServices.delete(key);
+    });
     this.sliceIndex = new SliceIndex(this.slices);
     this.slices.onChange((key, next, previous) => {
       if (next === undefined) this.#ownSlices?.delete(key);
       this.sliceIndex.change(next, previous);
     });
+  }
+
+  /** Returns the Services that Causeway has written, without reading the others. */
+  managedServices(): Iterable<ServiceObject> {
+    return this.#managedServices.values().map((key) => this.services.get(key)!);
   }
 
   /**
@@ -127,9 +139,9 @@ export class Informers implements AsyncDisposable {
   start<T extends { readonly meta: ObjectMeta }>(
     kind: KindRef,
     decode: (raw: unknown) => T | undefined,
-    metadataOnly = false,
+    options: KindOptions = {},
   ): Informer<T> {
-    const informer = new Informer<T>({ ...this.#options, kind, decode, metadataOnly });
+    const informer = new Informer<T>({ ...this.#options, ...options, kind, decode });
     informer.onChange((key, next, previous) => {
       const meta = (next ?? previous)?.meta;
       if (meta !== undefined) this.#options.writer?.observe(kind, key, meta);

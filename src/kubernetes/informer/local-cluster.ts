@@ -1,9 +1,9 @@
+import { Counts } from "../../model/counts.ts";
 import type { Address } from "../../model/network/address.ts";
-import { AddressRanges, countServiceAddresses } from "../../model/network/ranges.ts";
+import { AddressRanges, asRange, countServiceAddresses } from "../../model/network/ranges.ts";
 import type { ReservedRanges } from "../../model/network/translation.ts";
-import type { EndpointSliceObject, NodeObject } from "../objects/types.ts";
+import type { EndpointSliceObject } from "../objects/types.ts";
 import type { Informers } from "./informers.ts";
-import type { Lister } from "./lister.ts";
 import { type DataPlaneOptions, LocalDataPlane } from "./local-data-plane.ts";
 import { type PodRangeOptions, PodRanges } from "./pod-ranges.ts";
 import { ownerOf } from "./slice-owner.ts";
@@ -17,10 +17,10 @@ type NamespaceState = "present" | "terminating" | "absent" | "unknown";
 export class LocalCluster {
   readonly dataPlane: LocalDataPlane;
   readonly #informers: Informers;
-  /** Called with the added and removed addresses. The argument is undefined if any address may have changed. */
-  onAddressesChange: (addresses?: Pick<ReadonlySet<string>, "has">) => void = () => {};
+  /** Called with the added and removed addresses, as ranges. The argument is undefined if any address may have changed. */
+  onAddressesChange: (ranges?: readonly string[]) => void = () => {};
   readonly #podRanges: PodRanges;
-  #nodeAddresses: ReadonlySet<string>;
+  readonly #nodeAddresses = new Counts<string>();
   #apiServerAddresses: ReadonlySet<string>;
   #serviceRanges: AddressRanges;
 
@@ -28,17 +28,13 @@ export class LocalCluster {
     const { nodes, serviceCidrs, slices } = informers;
     this.#informers = informers;
     this.dataPlane = new LocalDataPlane(informers, options);
-    this.#nodeAddresses = addressesOf(nodes);
     this.#apiServerAddresses = this.#readApiServerAddresses();
     this.#serviceRanges = new AddressRanges(this.#serviceCidrs);
     this.#podRanges = new PodRanges(informers, options);
-    this.#podRanges.onChange = (ranges) =>
-      this.onAddressesChange(ranges && { has: (address) => ranges.has({ address }) });
-    nodes.onChange(() => {
-      const before = this.#nodeAddresses;
-      this.#nodeAddresses = addressesOf(nodes);
-      this.#reportDifference(before, this.#nodeAddresses);
-    });
+    this.#podRanges.onChange = (ranges) => this.onAddressesChange(ranges);
+    nodes.onChange((_name, next, previous) =>
+      this.#report(this.#nodeAddresses.replace(previous?.addresses, next?.addresses)),
+    );
     serviceCidrs.onChange(() => {
       this.#serviceRanges = new AddressRanges(this.#serviceCidrs);
       this.onAddressesChange();
@@ -47,7 +43,7 @@ export class LocalCluster {
       if (![next, previous].some((slice) => slice !== undefined && isOfApiServer(slice))) return;
       const before = this.#apiServerAddresses;
       this.#apiServerAddresses = this.#readApiServerAddresses();
-      this.#reportDifference(before, this.#apiServerAddresses);
+      this.#report([...before.symmetricDifference(this.#apiServerAddresses)]);
     });
   }
 
@@ -89,7 +85,7 @@ export class LocalCluster {
   get ownRanges(): readonly ReservedRanges[] {
     return [
       { owner: "this cluster's Services", ranges: this.#serviceCidrs },
-      { owner: "this cluster's nodes", ranges: [...this.#nodeAddresses] },
+      { owner: "this cluster's nodes", ranges: [...this.#nodeAddresses.values()] },
       { owner: "this cluster's pods", ranges: this.podRanges },
     ];
   }
@@ -107,17 +103,12 @@ export class LocalCluster {
     return new Set(slices.flatMap(({ endpoints }) => endpoints.map(({ address }) => address)));
   }
 
-  #reportDifference(before: ReadonlySet<string>, after: ReadonlySet<string>): void {
-    const difference = before.symmetricDifference(after);
-    if (difference.size > 0) this.onAddressesChange(difference);
+  #report(addresses: readonly string[]): void {
+    if (addresses.length > 0) this.onAddressesChange(addresses.map(asRange));
   }
 }
 
 function isOfApiServer(slice: EndpointSliceObject): boolean {
   const owner = ownerOf(slice);
   return owner.kind === "service" && owner.key === API_SERVER;
-}
-
-function addressesOf(nodes: Lister<NodeObject>): ReadonlySet<string> {
-  return new Set([...nodes.values()].flatMap(({ addresses }) => addresses));
 }

@@ -1,3 +1,4 @@
+import { Counts } from "../../model/counts.ts";
 import type { DataPlane, DataPlaneStatus } from "../../model/data-plane.ts";
 import { OVN_PRIMARY_NETWORK_LABEL } from "../../model/well-known-labels.ts";
 import type { ClusterWarning } from "../../problems/facts.ts";
@@ -18,17 +19,13 @@ export class LocalDataPlane {
   readonly #informers: Informers;
   readonly #setting: DataPlane | "auto";
   /** The number of Nodes with each sign. */
-  readonly #signs = new Map<DataPlaneSign, number>();
+  readonly #signs = new Counts<DataPlaneSign>();
 
   constructor(informers: Informers, { dataPlane = "auto" }: DataPlaneOptions) {
     this.#informers = informers;
     this.#setting = dataPlane;
-    const count = (signs: readonly DataPlaneSign[] | undefined, step: number) => {
-      for (const sign of signs ?? []) this.#signs.set(sign, (this.#signs.get(sign) ?? 0) + step);
-    };
     informers.nodes.onChange((_name, next, previous) => {
-      count(next?.dataPlaneSigns, 1);
-      count(previous?.dataPlaneSigns, -1);
+      this.#signs.replace(previous?.dataPlaneSigns, next?.dataPlaneSigns);
     });
   }
 
@@ -38,10 +35,10 @@ export class LocalDataPlane {
 
   get status(): DataPlaneStatus {
     if (this.#setting !== "auto") return { name: this.#setting, basis: "configured" };
-    const hasOvn = this.#has("ovn");
+    const hasOvn = this.#signs.has("ovn");
     if (hasOvn !== this.#hasCilium)
       return { name: hasOvn ? "ovn-kubernetes" : "cilium", basis: "recognised" };
-    const isKnown = !hasOvn && this.#has("kubeProxyEmbedded") && !this.#has("kubeProxyDisabled");
+    const isKnown = !hasOvn && this.#signs.has("kubeProxyEmbedded") && !this.#signs.has("kubeProxyDisabled");
     return { name: "kube-proxy", basis: isKnown ? "recognised" : "assumed" };
   }
 
@@ -70,8 +67,8 @@ export class LocalDataPlane {
   #whyUnsure(isProxyPortOpen: boolean | undefined): string | undefined {
     if (this.#hasCilium) return "The cluster has objects of both Cilium and OVN-Kubernetes";
     if (isProxyPortOpen) return undefined;
-    if (this.#has("kubeRouter")) return "kube-router may run in place of kube-proxy";
-    if (this.#has("kubeProxyDisabled")) return "kube-proxy is disabled";
+    if (this.#signs.has("kubeRouter")) return "kube-router may run in place of kube-proxy";
+    if (this.#signs.has("kubeProxyDisabled")) return "kube-proxy is disabled";
     return isProxyPortOpen === false ? "No checked node listens on the health port of kube-proxy" : undefined;
   }
 
@@ -88,9 +85,5 @@ export class LocalDataPlane {
   /** A CRD can outlive Cilium. That is harmless, because the slices for Cilium work in the same way with kube-proxy. */
   get #hasCilium(): boolean {
     return this.#informers.crds.get(CILIUM_CRD_NAME) !== undefined;
-  }
-
-  #has(sign: DataPlaneSign): boolean {
-    return (this.#signs.get(sign) ?? 0) > 0;
   }
 }

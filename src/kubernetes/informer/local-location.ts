@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
+import { Counts } from "../../model/counts.ts";
 import { type Location, locationOf, MAX_MIXED_REGIONS } from "../../model/location.ts";
 import { byText, type ClusterId } from "../../model/names.ts";
 import type { Clock } from "../../runtime/clock.ts";
@@ -23,6 +24,7 @@ export class LocalLocation implements Disposable {
   readonly #informers: Informers;
   readonly #options: LocationOptions;
   readonly #zones: NodeZones;
+  readonly #labels = { region: new Counts<string>(), zone: new Counts<string>() };
   #regions: readonly string[] = [];
   /** The last region on which the nodes agreed. Undefined if they have not agreed since the daemon started. */
   #agreedRegion: string | undefined;
@@ -34,7 +36,10 @@ export class LocalLocation implements Disposable {
     this.#options = options;
     this.#zones = new NodeZones(options.clock, () => this.onChange());
     informers.nodes.onChange((_name, next, previous) => {
-      if (next?.region !== previous?.region || next?.zone !== previous?.zone) this.#update();
+      const changed = (["region", "zone"] as const).flatMap((label) =>
+        this.#labels[label].replace(previous && [previous[label]], next && [next[label]]),
+      );
+      if (changed.length > 0) this.#update();
     });
     informers.nodes.onState(() => this.#update());
     informers.members.onChange((cluster) => {
@@ -117,11 +122,11 @@ export class LocalLocation implements Disposable {
     if (this.#informers.nodes.state !== "synced") return;
     const snapshot = () => [this.#regions, this.#agreedRegion, this.#zones.withNodes, this.#zones.empty];
     const before = snapshot();
-    const nodes = [...this.#informers.nodes.values()];
     const valuesOf = (label: "region" | "zone"): readonly string[] =>
-      [...new Set(nodes.flatMap((node) => node[label] || []))].filter(isLabelValue).sort(byText);
+      [...this.#labels[label].values()].filter((value) => value !== "" && isLabelValue(value)).sort(byText);
     this.#regions = valuesOf("region");
-    if (nodes.length > 0 && this.#regions.length <= 1) this.#agreedRegion = this.#regions[0] ?? "";
+    if (this.#labels.region.size > 0 && this.#regions.length <= 1)
+      this.#agreedRegion = this.#regions[0] ?? "";
     this.#zones.observe(valuesOf("zone"));
     // A list that cannot be written must not be adopted twice: it would bring back the zones that have expired.
     if (this.#hasNewStoredZones) this.#zones.adopt(this.#stored);

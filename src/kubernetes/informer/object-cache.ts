@@ -100,15 +100,21 @@ export class ObjectCache<T> {
   /**
    * Replaces the content of the cache with a complete list, even if the list is older than the cache: the server may have been
    * restored from a backup. The cache changes while the caller iterates over the result, so the caller must iterate to the end.
+   * @returns the changes of each object, also if it has none, so that the caller can pause after any object
    */
-  *finishList(draft: ListDraft<T>, resourceVersion: string): Generator<Change<T>> {
-    for (const [key, { value }] of this.#entries) {
-      if (draft.entries.has(key)) continue;
-      this.#entries.delete(key);
-      yield { key, next: undefined, previous: value };
-    }
-    for (const [key, entry] of draft.entries) yield* this.#put(key, entry);
+  *finishList(
+    draft: ListDraft<T>,
+    resourceVersion: string,
+    deletesLast = false,
+  ): Generator<readonly Change<T>[]> {
+    if (!deletesLast) yield* this.#dropUnlisted(draft);
+    for (const [key, entry] of draft.entries) yield this.#put(key, entry);
+    if (deletesLast) yield* this.#dropUnlisted(draft);
     this.#position = resourceVersion;
+  }
+
+  *#dropUnlisted(draft: ListDraft<T>): Generator<readonly Change<T>[]> {
+    for (const key of this.#entries.keys()) yield draft.entries.has(key) ? [] : this.#drop(key);
   }
 
   /**

@@ -1,8 +1,16 @@
+import { type CountStep, Counts } from "../../model/counts.ts";
 import { isPlatformNamespace } from "../../model/names.ts";
-import type { Address } from "../../model/network/address.ts";
-import { AddressRanges, DETECTED_RANGES, familyOfRange, isAddressRange } from "../../model/network/ranges.ts";
-import type { Endpoint, IpFamily } from "../../model/record.ts";
-import { keyOf } from "../objects/resources.ts";
+import { type Address, familyOf } from "../../model/network/address.ts";
+import {
+  AddressRanges,
+  DETECTED_RANGES,
+  familyOfRange,
+  isAddressRange,
+  parseRange,
+  type Range,
+  rangeHas,
+} from "../../model/network/ranges.ts";
+import type { IpFamily } from "../../model/record.ts";
 import type { EndpointSliceObject, NodeObject } from "../objects/types.ts";
 import type { Informers } from "./informers.ts";
 import { isOfSelectedPods } from "./slice-owner.ts";
@@ -13,6 +21,22 @@ export interface PodRangeOptions {
   /** The daemon's namespace. */
   readonly namespace?: string;
 }
+
+/** A node and the addresses of its pods. A slice can arrive before the Node, and can outlast it. */
+interface NodePods {
+  /** Undefined while there is no Node. */
+  network: NodeNetwork | undefined;
+  /** The pods of system namespaces and of the daemon's namespace. */
+  readonly system: Counts<string>;
+  readonly tenant: Counts<string>;
+}
+
+interface NodeNetwork {
+  readonly addresses: readonly string[];
+  readonly podRanges: readonly { readonly family: IpFamily; readonly range: Range }[];
+}
+
+type PodKind = "system" | "tenant";
 
 /**
  * The address ranges of this cluster's pods: those that the administrator has set, and those that are detected.
@@ -28,18 +52,20 @@ export interface PodRangeOptions {
  */
 export class PodRanges {
   /** Called with the ranges that were added or removed. The argument is undefined if any range may have changed. */
-  onChange: (changed?: AddressRanges) => void = () => {};
+  onChange: (changed?: readonly string[]) => void = () => {};
   readonly #informers: Pick<Informers, "nodes" | "slices">;
   readonly #namespace: string | undefined;
   readonly #configured: readonly string[];
-  /** The slices of selected pods in system namespaces and in the daemon's namespace, by key. */
-  readonly #systemSlices = new Map<string, EndpointSliceObject>();
-  readonly #rangesByNode = new WeakMap<NodeObject, AddressRanges>();
-  /** For each confirmed IP family, the key of a slice with a pod in the range of its node. */
-  readonly #confirmed = new Map<IpFamily, string>();
-  #isContradicted = false;
-  /** Undefined after a change, until the next use. */
-  #ranges: AddressRanges | undefined;
+  readonly #configuredRanges: AddressRanges;
+  /** The ranges of all Nodes, whether they count or not. */
+  readonly #nodeRanges = new AddressRanges([]);
+  readonly #byNode = new Map<string, NodePods>();
+  /** The IP family of each pod that is in the range of its node. */
+  readonly #confirmed = new Counts<IpFamily>();
+  /** The number of system pods outside the range of their node. */
+  #contradictions = 0;
+  /** The IP families for which the ranges of the Nodes count. */
+  #families: ReadonlySet<IpFamily> = new Set();
 
   constructor(
     informers: Pick<Informers, "nodes" | "slices">,
@@ -48,18 +74,24 @@ export class PodRanges {
     this.#informers = informers;
     this.#namespace = namespace;
     this.#configured = podRanges.filter(isAddressRange);
+    this.#configuredRanges = new AddressRanges(this.#configured);
     if (!podRanges.includes(DETECTED_RANGES)) return;
     const { nodes, slices } = informers;
-    nodes.onState(() => this.#update(slices.values()));
-    nodes.onChange((_name, next, previous) =>
-      this.#nodeChanged(next?.podCidrs ?? [], previous?.podCidrs ?? []),
-    );
-    slices.onChange((key, next) => this.#sliceChanged(key, next));
+    nodes.onState(() => this.#updateFamilies());
+    nodes.onChange((name, next, previous) => this.#nodeChanged(name, next, previous));
+    slices.onChange((_key, next, previous) => {
+      // In this order, the pods that both versions have are not evaluated again.
+      this.#countSlice(next, 1);
+      this.#countSlice(previous, -1);
+      this.#updateFamilies();
+    });
   }
 
-  has(address: Pick<Address, "address">): boolean {
-    this.#ranges ??= new AddressRanges(this.list());
-    return this.#ranges.has(address);
+  has(address: Address): boolean {
+    return (
+      this.#configuredRanges.has(address) ||
+      (this.#families.has(address.family) && this.#nodeRanges.has(address))
+    );
   }
 
   /** Returns the ranges that count, the configured ones first. */
@@ -74,67 +106,67 @@ export class PodRanges {
     return all.filter((range) => families.has(familyOfRange(range)));
   }
 
-  /** The IP families for which the ranges of the Nodes count. */
-  get #families(): ReadonlySet<IpFamily> {
-    return new Set(this.#isContradicted ? [] : this.#confirmed.keys());
+  #nodeChanged(name: string, next: NodeObject | undefined, previous: NodeObject | undefined): void {
+    const [after, before] = [next?.podCidrs ?? [], previous?.podCidrs ?? []];
+    const hasSameRanges = after.join() === before.join();
+    if (hasSameRanges && next?.addresses.join() === previous?.addresses.join()) return;
+    const node = this.#byNode.getOrInsertComputed(name, withoutPods);
+    this.#countNode(node, -1);
+    node.network = next && networkOf(next);
+    this.#countNode(node, 1);
+    if (isUnused(node)) this.#byNode.delete(name);
+    this.#nodeRanges.count(after, 1);
+    this.#nodeRanges.count(before, -1);
+    this.#updateFamilies();
+    if (!hasSameRanges && this.#families.size > 0) this.onChange([...after, ...before]);
   }
 
-  #nodeChanged(next: readonly string[], previous: readonly string[]): void {
-    if (next.join() === previous.join() || this.#informers.nodes.state !== "synced") return;
-    // The node may have pods in slices that arrived before it.
-    const isUndecided =
-      !this.#isContradicted && next.some((range) => !this.#confirmed.has(familyOfRange(range)));
-    this.#update(isUndecided ? this.#informers.slices.values() : []);
-    if (this.#families.size === 0) return;
-    this.#ranges = undefined;
-    this.onChange(new AddressRanges([...next, ...previous]));
+  #countNode(node: NodePods, step: CountStep): void {
+    for (const kind of ["system", "tenant"] as const)
+      for (const address of node[kind].values()) this.#countPod(node, kind, address, step);
   }
 
-  #sliceChanged(key: string, slice: EndpointSliceObject | undefined): void {
-    const wasSystem = this.#systemSlices.delete(key);
-    const isSystem = slice !== undefined && isOfSelectedPods(slice) && this.#isSystem(slice.meta.namespace);
-    if (isSystem) this.#systemSlices.set(key, slice);
-    if (this.#informers.nodes.state === "synced") this.#update(slice ? [slice] : [], wasSystem || isSystem);
-  }
-
-  #isSystem(namespace: string): boolean {
-    return isPlatformNamespace(namespace) || namespace === this.#namespace;
-  }
-
-  /** @param slices slices that may confirm the ranges */
-  #update(slices: Iterable<EndpointSliceObject>, isSystemChanged = true): void {
-    const before = this.#families;
-    if (isSystemChanged) {
-      const pods = [...this.#systemSlices.values()].flatMap(({ endpoints }) => endpoints);
-      this.#isContradicted = pods.some((pod) => this.#isInRangeOfNode(pod) === false);
+  #countSlice(slice: EndpointSliceObject | undefined, step: CountStep): void {
+    if (slice === undefined || !isOfSelectedPods(slice)) return;
+    const { namespace } = slice.meta;
+    const kind = isPlatformNamespace(namespace) || namespace === this.#namespace ? "system" : "tenant";
+    for (const { node: name, address } of slice.endpoints) {
+      if (name === undefined) continue;
+      const node = this.#byNode.getOrInsertComputed(name, withoutPods);
+      if (node[kind].count(address, step)) this.#countPod(node, kind, address, step);
+      if (isUnused(node)) this.#byNode.delete(name);
     }
-    const all = this.#informers.slices;
-    const lost = [...this.#confirmed].filter(([, key]) => !this.#confirms(all.get(key)));
-    for (const [family] of lost) this.#confirmed.delete(family);
-    for (const slice of lost.length > 0 ? all.values() : slices) {
-      const { addressType: family, meta } = slice;
-      if (family !== "other" && !this.#confirmed.has(family) && this.#confirms(slice))
-        this.#confirmed.set(family, keyOf(meta));
-    }
-    if (before.symmetricDifference(this.#families).size === 0) return;
-    this.#ranges = undefined;
+  }
+
+  /** A pod is no evidence if it uses the network of its node, or if the node has no range of its IP family. */
+  #countPod({ network }: NodePods, kind: PodKind, address: string, step: CountStep): void {
+    if (network === undefined || network.addresses.includes(address)) return;
+    const family = familyOf(address);
+    const ranges = network.podRanges.filter((each) => each.family === family);
+    if (ranges.some(({ range }) => rangeHas(range, address))) this.#confirmed.count(family, step);
+    else if (ranges.length > 0 && kind === "system") this.#contradictions += step;
+  }
+
+  #updateFamilies(): void {
+    if (this.#informers.nodes.state !== "synced") return;
+    const families = new Set(this.#contradictions > 0 ? [] : this.#confirmed.values());
+    if (families.symmetricDifference(this.#families).size === 0) return;
+    this.#families = families;
     this.onChange();
   }
+}
 
-  #confirms(slice: EndpointSliceObject | undefined): boolean {
-    return (
-      slice !== undefined &&
-      isOfSelectedPods(slice) &&
-      slice.endpoints.some((pod) => this.#isInRangeOfNode(pod))
-    );
-  }
+function networkOf({ addresses, podCidrs = [] }: NodeObject): NodeNetwork {
+  return {
+    addresses,
+    podRanges: podCidrs.map((text) => ({ family: familyOfRange(text), range: parseRange(text)! })),
+  };
+}
 
-  /** @returns undefined if the pod is no evidence: it uses the network of its node, or the node has no range of its IP family */
-  #isInRangeOfNode(pod: Endpoint): boolean | undefined {
-    const node = this.#informers.nodes.get(pod.node ?? "");
-    if (node === undefined || node.addresses.includes(pod.address)) return undefined;
-    const { podCidrs = [] } = node;
-    if (!podCidrs.some((range) => familyOfRange(range) === pod.family)) return undefined;
-    return this.#rangesByNode.getOrInsertComputed(node, () => new AddressRanges(podCidrs)).has(pod);
-  }
+function withoutPods(): NodePods {
+  return { network: undefined, system: new Counts(), tenant: new Counts() };
+}
+
+function isUnused({ network, system, tenant }: NodePods): boolean {
+  return network === undefined && system.size === 0 && tenant.size === 0;
 }

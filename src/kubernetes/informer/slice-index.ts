@@ -1,13 +1,16 @@
+import { Counts } from "../../model/counts.ts";
+import { isPlatformNamespace } from "../../model/names.ts";
 import { keyOf } from "../objects/resources.ts";
 import type { EndpointSliceObject } from "../objects/types.ts";
 import { KeyIndex } from "./key-index.ts";
 import type { Lister } from "./lister.ts";
-import { ownerOf } from "./slice-owner.ts";
+import { isOfSelectedPods, ownerOf } from "./slice-owner.ts";
 
 /** Finds EndpointSlices by their Service or ServiceImport. Stores only keys, because the cache has the slices. */
 export class SliceIndex {
   readonly #slices: Lister<EndpointSliceObject>;
   readonly #keysByOwner = { service: new KeyIndex(), import: new KeyIndex(), attached: new KeyIndex() };
+  readonly #platformServices = new Counts<string>();
 
   constructor(slices: Lister<EndpointSliceObject>) {
     this.#slices = slices;
@@ -17,6 +20,7 @@ export class SliceIndex {
   change(next: EndpointSliceObject | undefined, previous: EndpointSliceObject | undefined): void {
     if (previous !== undefined) this.#update("delete", previous);
     if (next !== undefined) this.#update("add", next);
+    this.#platformServices.replace(previous && platformServiceOf(previous), next && platformServiceOf(next));
   }
 
   /** The slices that Kubernetes maintains for a Service. */
@@ -44,6 +48,11 @@ export class SliceIndex {
     return this.#keysByOwner.attached.values();
   }
 
+  /** Keys of the Services that select pods in the namespaces of the platform. */
+  platformServices(): IterableIterator<string> {
+    return this.#platformServices.values();
+  }
+
   #update(action: "add" | "delete", slice: EndpointSliceObject): void {
     const owner = ownerOf(slice);
     if (owner.kind !== "neither") this.#keysByOwner[owner.kind][action](owner.key, keyOf(slice.meta));
@@ -57,4 +66,10 @@ export class SliceIndex {
     }
     return slices;
   }
+}
+
+function platformServiceOf(slice: EndpointSliceObject): readonly string[] {
+  if (!isPlatformNamespace(slice.meta.namespace) || !isOfSelectedPods(slice)) return [];
+  const owner = ownerOf(slice);
+  return owner.kind === "service" ? [owner.key] : [];
 }

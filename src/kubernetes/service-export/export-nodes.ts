@@ -40,7 +40,7 @@ export class ExportNodes {
       for (const { ready, node } of state.endpoints) if (ready && node !== undefined) names.add(node);
       for (const { address } of nodePortsOf(state)?.addresses ?? []) addresses.add(address);
     }
-    for (const { meta, nodePortAddresses } of this.#informers.nodes.values())
+    for (const { meta, nodePortAddresses } of addresses.size > 0 ? this.#informers.nodes.values() : [])
       if (nodePortAddresses.some((address) => addresses.has(address))) names.add(meta.name);
     if (names.symmetricDifference(this.#names).size > 0) this.#names = names;
     return this.#names;

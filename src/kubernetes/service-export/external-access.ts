@@ -4,6 +4,7 @@ import type { ServiceExportState } from "../../model/record.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import type { Informer } from "../informer/informer.ts";
 import type { Lister } from "../informer/lister.ts";
+import { NodeSample } from "../informer/node-sample.ts";
 import type { NodeObject, ServiceExposure, ServiceObject } from "../objects/types.ts";
 import type { ExportInput } from "./decide-export.ts";
 import { findExternalAddresses, someNodes } from "./external-addresses.ts";
@@ -26,13 +27,17 @@ interface ExternalAccessOptions {
 export class ExternalAccess implements Disposable {
   readonly #options: ExternalAccessOptions;
   readonly #loadBalancers: LoadBalancerLookup;
-  #nodes: readonly NodeObject[];
+  readonly #sample: NodeSample;
+  /** For each export that uses node ports with `externalTrafficPolicy: Local`, the nodes of its pods. */
+  readonly #localNodes = new Map<string, Set<string>>();
 
   /** @param restored exports from before a restart. Their load balancer addresses are used until the host names are resolved */
   constructor(options: ExternalAccessOptions, restored: readonly ServiceExportState[]) {
     const { nodes, services, clock, log, lookUp } = options;
     this.#options = options;
-    this.#nodes = this.#selectNodes();
+    this.#sample = new NodeSample(nodes, (some) =>
+      someNodes(some.flatMap((node) => this.#withChosenAddresses(node) ?? [])),
+    );
     this.#loadBalancers = new LoadBalancerLookup({
       clock,
       log,
@@ -47,27 +52,32 @@ export class ExternalAccess implements Disposable {
       const addresses = record.externalAddresses.addresses.map(({ address }) => address);
       this.#loadBalancers.restore(host, addresses);
     }
-    nodes.onChange((_name, next, previous) => this.#nodeChanged(next, previous));
+    nodes.onChange((name, next, previous) => this.#nodeChanged(name, next, previous));
   }
 
-  readonly findExternalAddresses: ExportInput["findExternalAddresses"] = (exposure, ports, endpoints) =>
-    findExternalAddresses({
-      exposure,
-      ports,
-      endpoints,
-      nodes: this.#nodes,
-      nodeOf: (name) => this.#withChosenAddresses(this.#options.nodes.get(name)),
-      addressesOf: (host) => this.#loadBalancers.addressesOf(host),
-    });
+  /** Returns the function that finds the addresses of one export, and records the nodes on which they depend. */
+  finderFor(key: string): ExportInput["findExternalAddresses"] {
+    this.forget(key);
+    return (exposure, ports, endpoints) =>
+      findExternalAddresses({
+        exposure,
+        ports,
+        endpoints,
+        nodes: this.#sample.nodes,
+        nodeOf: (name) => {
+          this.#localNodes.getOrInsertComputed(key, () => new Set()).add(name);
+          return this.#withChosenAddresses(this.#options.nodes.get(name));
+        },
+        addressesOf: (host) => this.#loadBalancers.addressesOf(host),
+      });
+  }
+
+  forget(key: string): void {
+    this.#localNodes.delete(key);
+  }
 
   [Symbol.dispose](): void {
     this.#loadBalancers[Symbol.dispose]();
-  }
-
-  #selectNodes(): readonly NodeObject[] {
-    return someNodes(
-      [...this.#options.nodes.values()].flatMap((node) => this.#withChosenAddresses(node) ?? []),
-    );
   }
 
   #withChosenAddresses(node: NodeObject | undefined): NodeObject | undefined {
@@ -77,13 +87,16 @@ export class ExternalAccess implements Disposable {
     return { ...node, nodePortAddresses: Array.from(byFamily.values(), ([first]) => first!) };
   }
 
-  #nodeChanged(next: NodeObject | undefined, previous: NodeObject | undefined): void {
+  #nodeChanged(name: string, next: NodeObject | undefined, previous: NodeObject | undefined): void {
     const [after, before] = [next, previous].map((node) =>
       this.#withChosenAddresses(node)?.nodePortAddresses.join(),
     );
     if (after === before && next?.isToBeDeleted === previous?.isToBeDeleted) return;
-    this.#nodes = this.#selectNodes();
-    this.#report(({ nodePorts }) => Object.keys(nodePorts).length > 0);
+    if (this.#sample.change(name, next))
+      this.#report(({ nodePorts, localOnly }) => !localOnly && Object.keys(nodePorts).length > 0);
+    // `onChange` can evaluate an export at once, which changes the map.
+    const affected = [...this.#localNodes].filter(([, names]) => names.has(name));
+    for (const [key] of affected) this.#options.onChange(key);
   }
 
   #report(isAffected: (exposure: ServiceExposure) => boolean): void {

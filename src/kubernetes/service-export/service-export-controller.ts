@@ -202,6 +202,7 @@ export class ServiceExportController implements Disposable {
       return DONE;
     }
     this.#decisions.delete(key);
+    this.#access.forget(key);
     this.#portsAheadSinceMs.delete(key);
     const last = isServiceName(key) ? this.#published.get(key) : undefined;
     return isServiceName(key) && last !== undefined ? this.#withdraw(key, last) : DONE;
@@ -244,7 +245,7 @@ export class ServiceExportController implements Disposable {
       export: this.#withoutExpiredDrain(exported, key),
       service: informers.services.get(key),
       slices: informers.sliceIndex.ofService(key),
-      findExternalAddresses: this.#access.findExternalAddresses,
+      findExternalAddresses: this.#access.finderFor(key),
       allowedRanges: this.#allowedRanges,
       before: last?.record,
       // An export that was deleted with its CRD stays superseded, also if the stored terms were lost with theirs.

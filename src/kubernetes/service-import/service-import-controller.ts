@@ -87,11 +87,11 @@ export class ServiceImportController {
 
   /** Enqueues the services that are imported or have objects here. */
   enqueueAll(isAffected: (service: ServiceName) => boolean = () => true): void {
-    const { imports, services, sliceIndex } = this.#context.informers;
+    const { imports, sliceIndex } = this.#context.informers;
     const keys = new Set<string>(sliceIndex.imports());
     for (const { service } of this.#context.resolver.table.values()) keys.add(service);
     for (const { meta, isManaged } of imports.values()) if (isManaged) keys.add(keyOf(meta));
-    for (const service of services.values())
+    for (const service of this.#context.informers.managedServices())
       keys.add(isCopiedService(service) ? keyOf(service.meta) : (importOf(service) ?? ""));
     for (const key of keys)
       if (isServiceName(key) && isAffected(key)) this.queue.add(key, { priority: "background" });

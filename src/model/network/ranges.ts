@@ -1,4 +1,5 @@
 import ipaddr from "ipaddr.js";
+import { type CountStep, Counts } from "../counts.ts";
 import type { IpFamily } from "../record.ts";
 import { type Address, readIpv4, readIpv6 } from "./address.ts";
 
@@ -14,12 +15,17 @@ export const DETECTED_RANGES = "auto";
 /** A set of address ranges such as `10.20.0.0/16` and `fd00:20::/64`. A lookup costs the same for one range per node as for one. */
 export class AddressRanges {
   /** The prefixes (see {@link prefixOf}) by their length. */
-  readonly #prefixes = new Map<number, Set<string>>();
+  readonly #prefixes = new Map<number, Counts<string>>();
 
   /** @param texts invalid ranges are ignored */
   constructor(texts: readonly string[]) {
+    this.count(texts, 1);
+  }
+
+  /** Adds or removes ranges. */
+  count(texts: readonly string[], step: CountStep): void {
     for (const { groups, bits } of texts.flatMap((text) => parseRange(text) ?? []))
-      this.#prefixes.getOrInsertComputed(bits, () => new Set()).add(prefixOf(groups, bits));
+      this.#prefixes.getOrInsertComputed(bits, () => new Counts()).count(prefixOf(groups, bits), step);
   }
 
   has({ address }: Pick<Address, "address">): boolean {

@@ -50,6 +50,8 @@ export class Translations {
   readonly #accepted: ReadonlyMap<string, readonly Entry[]>;
   readonly #refused = new Map<string, RefusedEntry[]>();
   readonly #targets: AddressRanges;
+  /** The valid entries, including those that an overlap has refused. */
+  readonly #valid: readonly Entry[];
 
   /** @param members the entries of each other cluster, by its id */
   constructor(members: ReadonlyMap<string, readonly TranslatedRange[]>, reserved: readonly ReservedRanges[]) {
@@ -59,9 +61,10 @@ export class Translations {
         return range ? { name: `${text} of ${owner}`, range } : [];
       }),
     );
-    const candidates = [...members]
-      .flatMap(([cluster, texts]) => this.#parse(cluster, texts))
-      .filter((entry) => this.#check(entry, taken.find(({ range }) => overlaps(range, entry.to))?.name));
+    this.#valid = [...members].flatMap(([cluster, texts]) => this.#parse(cluster, texts));
+    const candidates = this.#valid.filter((entry) =>
+      this.#check(entry, taken.find(({ range }) => overlaps(range, entry.to))?.name),
+    );
     // Only the routes show which of two members is behind a range, so both entries are refused.
     const accepted = candidates.filter((entry) => {
       const other = candidates.find((each) => each !== entry && overlaps(each.to, entry.to));
@@ -69,6 +72,12 @@ export class Translations {
     });
     this.#accepted = Map.groupBy(accepted, ({ cluster }) => cluster);
     this.#targets = new AddressRanges(accepted.map(({ text }) => text.to));
+  }
+
+  /** Whether an entry can be accepted or refused because these ranges become reserved, or stop being reserved. */
+  dependsOn(texts: readonly string[]): boolean {
+    const ranges = texts.flatMap((text) => parseRange(text) ?? []);
+    return this.#valid.some(({ to }) => ranges.some((range) => overlaps(range, to)));
   }
 
   /** Whether the member has an accepted entry. */

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Dispatcher } from "undici";
 import { sendRequest } from "../../../src/kubernetes/client/http-request.ts";
+import { TURN_BUDGET_MS } from "../../../src/runtime/event-loop.ts";
 
 /** A connection whose responses the test controls. */
 class FakeConnection extends Dispatcher {
@@ -38,22 +39,23 @@ class FakeConnection extends Dispatcher {
 const request = { method: "GET", path: "/x", headers: {} } as const;
 const never = new AbortController().signal;
 
-test("sendRequest yields to the event loop after every 256 kB", async () => {
+test("sendRequest yields to the event loop once its chunks have taken a turn", async (t) => {
   const connection = new FakeConnection();
   let bytes = 0;
+  t.mock.method(performance, "now", () => (bytes / 256) * TURN_BUDGET_MS);
   const exchanged = sendRequest(connection, { ...request, signal: never }, () => (chunk) => {
     bytes += chunk.length;
   });
   connection.begin();
-  for (let n = 0; n < 3; n += 1) connection.data(64 * 1_024);
+  for (let n = 0; n < 3; n += 1) connection.data(64);
   assert.deepEqual(connection.calls, []);
-  connection.data(64 * 1_024);
+  connection.data(64);
   assert.deepEqual(connection.calls, ["pause"]);
   await new Promise((resolve) => setImmediate(resolve));
   assert.deepEqual(connection.calls, ["pause", "resume"]);
   connection.end();
   await exchanged;
-  assert.equal(bytes, 256 * 1_024);
+  assert.equal(bytes, 256);
 });
 
 test("sendRequest throws errors of callbacks, and aborts the request", async () => {

@@ -759,3 +759,19 @@ for (const { title, fault, advanceMs } of CLOSE_AT) {
     assert.equal(clock.sleeperCount, 0);
   });
 }
+
+test("Informer lets other work run during a short list if its handlers are slow", async (t) => {
+  await withInformer({}, async ({ api, clock, informer }) => {
+    const order: string[] = [];
+    const now = clock.now.bind(clock);
+    t.mock.method(clock, "now", () => now() + 10 * order.length);
+    informer.onChange((key) => {
+      order.push(key);
+      setImmediate(() => order.push("other work"));
+    });
+    api.errorWatches(410);
+    for (const name of ["a", "b"]) api.put(name, 1);
+    await clock.advance(2_000);
+    assert.deepEqual(order.slice(0, 3), ["shop/a", "other work", "shop/b"]);
+  });
+});

@@ -71,13 +71,8 @@ test("LocalCluster.ownerOf finds the addresses of this cluster's Services, nodes
   world.api.put("nodes", { ...node("b", "eu-a"), status });
   await world.settle(10);
   assert.deepEqual(owners().at(-1), "nodes");
-  const changed = () => {
-    const last = world.changes.findLast((change) => change.kind === "ownAddresses");
-    return ["10.9.0.1", "10.9.0.2", "192.0.2.1", "192.0.2.2"].filter((address) =>
-      last?.addresses?.has(address),
-    );
-  };
-  assert.deepEqual(changed(), ["10.9.0.2"]);
+  const changed = () => world.changes.findLast((change) => change.kind === "ownAddresses")?.ranges;
+  assert.deepEqual(changed(), ["10.9.0.2/32"]);
   world.api.put("endpointslices.discovery.k8s.io", {
     metadata: {
       namespace: "default",
@@ -90,7 +85,11 @@ test("LocalCluster.ownerOf finds the addresses of this cluster's Services, nodes
   });
   await world.settle(10);
   assert.deepEqual(owners()[2], undefined, "the API server has moved");
-  assert.deepEqual(changed(), ["192.0.2.1", "192.0.2.2"], "services with these addresses are resolved again");
+  assert.deepEqual(
+    changed(),
+    ["192.0.2.1/32", "192.0.2.2/32"],
+    "services with these addresses are resolved again",
+  );
 });
 
 test("Kubernetes.namespaceExists returns true until the namespaces were listed", async () => {

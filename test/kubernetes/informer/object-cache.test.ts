@@ -21,7 +21,7 @@ function createCache() {
 function list(cache: ObjectCache<Thing>, version: number, ...things: unknown[]): Change<Thing>[] {
   const draft = cache.beginList(true);
   for (const one of things) draft.add(one);
-  return [...cache.finishList(draft, String(version))];
+  return [...cache.finishList(draft, String(version))].flat();
 }
 
 test("ObjectCache returns only the differences between two lists", () => {
@@ -114,7 +114,7 @@ test("ObjectCache stores the newer state of an object without a relevant change"
   }));
   const draft = cache.beginList(true);
   draft.add(thing("cart", 1, 1));
-  assert.equal([...cache.finishList(draft, "1")].length, 1);
+  assert.equal([...cache.finishList(draft, "1")].flat().length, 1);
   assert.deepEqual(cache.apply("MODIFIED", thing("cart", 2, 2)), []);
   assert.deepEqual(cache.get("shop/cart"), { meta: { resourceVersion: "2" } });
 });
@@ -133,7 +133,7 @@ test("ObjectCache keeps the cached state of an object that cannot be decoded", (
   assert.throws(() => cache.apply("MODIFIED", thing("cart", 2, -1)));
   const draft = cache.beginList(true);
   assert.throws(() => draft.add(thing("cart", 3, -1)));
-  assert.deepEqual([...cache.finishList(draft, "3")], []);
+  assert.deepEqual([...cache.finishList(draft, "3")].flat(), []);
   assert.deepEqual(cache.get("shop/cart"), { value: 1 });
 });
 
@@ -142,7 +142,7 @@ test("ObjectCache decodes unchanged objects again after a change of the API vers
   list(cache, 1, thing("cart", 1, 1));
   const draft = cache.beginList(false);
   draft.add(thing("cart", 1, 2));
-  assert.equal([...cache.finishList(draft, "1")].length, 1);
+  assert.equal([...cache.finishList(draft, "1")].flat().length, 1);
 });
 
 test("ListDraft.repaired counts changes that the watch has missed", () => {
@@ -158,7 +158,7 @@ test("ObjectCache accepts a list of 150,000 objects", () => {
   const draft = cache.beginList(true);
   for (let n = 1; n <= 150_000; n += 1) draft.add(thing(`s${n}`, n, 1));
   let count = 0;
-  for (const _change of cache.finishList(draft, "150000")) count += 1;
+  for (const changes of cache.finishList(draft, "150000")) count += changes.length;
   assert.equal(count, 150_000);
   assert.equal(cache.size, 150_000);
 });
@@ -175,3 +175,14 @@ const AGES = [
 for (const { a, b, older } of AGES) {
   test(`isOlder("${a}", "${b}") is ${older}`, () => assert.equal(isOlder(a, b), older));
 }
+
+test("ObjectCache.finishList can keep a replaced object until its successor is cached", () => {
+  const cache = new ObjectCache((raw) => raw);
+  cache.apply("ADDED", { metadata: { name: "old", resourceVersion: "1" } });
+  const draft = cache.beginList(true);
+  draft.add({ metadata: { name: "new", resourceVersion: "2" } });
+  assert.deepEqual(
+    [...cache.finishList(draft, "3", true)].flat().map(({ key }) => key),
+    ["new", "old"],
+  );
+});

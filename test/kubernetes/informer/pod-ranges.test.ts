@@ -107,10 +107,7 @@ test("PodRanges follows nodes and pods, and reports which addresses are affected
   world.api.put("nodes", node("c", "10.244.2.0/24"));
   await world.settle();
   assert.deepEqual(ownedIn(world), ["10.244.1.7", "10.244.2.7"]);
-  assert.deepEqual(
-    ownedIn(world).map((address) => lastChange()?.addresses?.has(address)),
-    [false, true],
-  );
+  assert.deepEqual(lastChange()?.ranges, ["10.244.2.0/24"]);
   world.changes.length = 0;
   world.api.put(SLICES, pod("kube-system", "10.244.0.3"));
   await world.settle();
@@ -142,4 +139,21 @@ test("PodRanges takes the ranges of OVN-Kubernetes from the annotation of a Node
   world.api.put(SLICES, pod("openshift-dns", "172.16.0.2"));
   await world.opened();
   assert.deepEqual(ownedIn(world), ["172.16.0.7"]);
+});
+
+test("PodRanges evaluates the pods of a node again when the node leaves, returns or gets their address", async () => {
+  await using world = await start([pod("shop", "10.244.0.2"), pod("kube-system", NODE_ADDRESS)]);
+  const complete = node("a", "10.244.0.0/24");
+  for (const [next, expected] of [
+    [undefined, []],
+    [{ ...complete, status: {} }, []],
+    [complete, ["10.244.1.7"]],
+    [node("a", "10.244.1.0/24"), []],
+    [complete, ["10.244.1.7"]],
+  ] as const) {
+    if (next === undefined) world.api.remove("nodes", "a");
+    else world.api.put("nodes", next);
+    await world.settle();
+    assert.deepEqual(ownedIn(world), expected);
+  }
 });

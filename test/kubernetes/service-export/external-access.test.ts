@@ -5,7 +5,7 @@ import { decodeNode, decodeService } from "../../../src/kubernetes/objects/decod
 import { createStringInterner } from "../../../src/kubernetes/objects/interners.ts";
 import type { NodeObject, ServiceObject } from "../../../src/kubernetes/objects/types.ts";
 import { ExternalAccess } from "../../../src/kubernetes/service-export/external-access.ts";
-import { HTTP } from "../../resolve/builders.ts";
+import { HTTP, makeEndpoint } from "../../resolve/builders.ts";
 import { silentLog } from "../../support/silent-log.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
@@ -67,7 +67,7 @@ test("ExternalAccess resolves the host name of a load balancer as long as its se
   const caches = new Caches();
   using access = caches.access(SERVICE, ["192.0.2.1"]);
   const externalAddresses = () =>
-    access.findExternalAddresses(SERVICE.exposure!, [HTTP], [])?.addresses.length ?? 0;
+    access.finderFor(CART)(SERVICE.exposure!, [HTTP], [])?.addresses.length ?? 0;
   externalAddresses();
   await caches.clock.advance(0);
   assert.deepEqual([externalAddresses(), caches.changed], [1, [CART]]);
@@ -86,10 +86,13 @@ test("ExternalAccess replaces a node that the cluster autoscaler is about to del
   const caches = new Caches();
   for (const node of [nodeOf("one", 1, []), nodeOf("two", 2, [])]) caches.putNode(node);
   using access = caches.access(service, []);
+  assert.equal(access.finderFor(CART)(service.exposure!, [HTTP], [])?.addresses.length, 2);
   caches.putNode(nodeOf("one", 1, [{ key: "ToBeDeletedByClusterAutoscaler", effect: "NoSchedule" }]));
   assert.deepEqual(caches.changed, [CART]);
   assert.deepEqual(
-    access.findExternalAddresses(service.exposure!, [HTTP], [])?.addresses.map(({ address }) => address),
+    access
+      .finderFor(CART)(service.exposure!, [HTTP], [])
+      ?.addresses.map(({ address }) => address),
     ["172.18.0.2"],
   );
 });
@@ -111,10 +114,26 @@ test("ExternalAccess can publish only internal addresses of nodes, and follows t
   caches.putNode(nodeOf("172.18.0.1"));
   using access = caches.access(service, [], true);
   const published = () =>
-    access.findExternalAddresses(service.exposure!, [HTTP], [])?.addresses.map(({ address }) => address);
+    access
+      .finderFor(CART)(service.exposure!, [HTTP], [])
+      ?.addresses.map(({ address }) => address);
   assert.deepEqual(published(), ["172.18.0.1"]);
   caches.putNode(nodeOf("172.18.0.2"));
   assert.deepEqual([published(), caches.changed], [["172.18.0.2"], [CART]]);
   caches.putNode(nodeOf("172.18.0.2", "False"));
   assert.equal(published(), undefined);
+});
+
+test("ExternalAccess follows only the nodes of the pods if externalTrafficPolicy is Local", () => {
+  const intern = createStringInterner();
+  const spec = { type: "NodePort", externalTrafficPolicy: "Local", ports: [{ port: 80, nodePort: 30_080 }] };
+  const service = decodeService({ metadata: { namespace: "shop", name: "cart" }, spec }, intern)!;
+  const status = { addresses: [{ type: "InternalIP", address: "172.18.0.1" }] };
+  const caches = new Caches();
+  using access = caches.access(service, []);
+  access.finderFor(CART)(service.exposure!, [HTTP], [{ ...makeEndpoint("10.1.0.1"), node: "used" }]);
+  caches.putNode(decodeNode({ metadata: { name: "other" }, status }, intern)!);
+  assert.equal(caches.changed.length, 0);
+  caches.putNode(decodeNode({ metadata: { name: "used" }, status }, intern)!);
+  assert.deepEqual(caches.changed, [CART]);
 });
