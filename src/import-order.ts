@@ -4,7 +4,7 @@ import base from "../.oxlintrc.json" with { type: "json" };
 /** Everything in `src`, highest first. Each folder imports only from the rows below its own. */
 const FOLDERS = [
   ["cli"],
-  ["controllers"],
+  ["controllers", "node-agent"],
   ["setup", "demo"],
   ["main.ts", "embedded-kubernetes", "certificates"],
   ["daemon"],
@@ -160,6 +160,7 @@ export default defineConfig({
     restrictImports("resolve/forecast/**", forbiddenImports("resolve")),
     forbidDemo("cli/{install,join}/**", "cli"),
     forbidDemo("controllers/**", "controllers"),
+    forbidDemo("node-agent/**", "node-agent"),
     forbidDemo("setup/**", "setup"),
     {
       files: PURE_FOLDERS.map((folder) => `${folder}/**`),

@@ -1,0 +1,100 @@
+/** The agent's commands for `nft`. D57 in ../DECISIONS.md has the reasons for the rule. */
+import { familyOf } from "../model/network/address.ts";
+
+/** How long a segment must be unacknowledged, and its server silent, before a reset. */
+const WAIT_SECONDS = 5;
+/** The kernel forgets a listed address after this time, so the rules do nothing once the agent has stopped renewing it. */
+export const LISTED_SECONDS = 9;
+/** Linux repeats a segment within 120 s. */
+const SENT_SECONDS = 130;
+/** IP and TCP headers with all options. A longer packet has data. */
+const MAX_HEADER_BYTES = 100;
+const MAX_SET_SIZE = 65_535;
+
+const TABLE = "inet causeway";
+const FAMILIES = [
+  { family: "IPv4", ip: "ip", type: "ipv4_addr", ttl: "ttl" },
+  { family: "IPv6", ip: "ip6", type: "ipv6_addr", ttl: "hoplimit" },
+] as const;
+
+type Family = (typeof FAMILIES)[number];
+
+function inEachFamily(commandsOf: (family: Family) => string): string {
+  return FAMILIES.map(commandsOf).join("\n");
+}
+
+function expiringAfter(seconds: number): string {
+  return `flags dynamic, timeout; timeout ${seconds}s; size ${MAX_SET_SIZE};`;
+}
+
+function rulesOf({ ip, type, ttl }: Family): string {
+  const connection = `${ip} saddr . tcp sport . ${ip} daddr`;
+  const toListed = `ct reply ${ip} saddr @listed_${ip} ct direction original`;
+  // From a pod's kind of device, not yet routed, and not to a node port.
+  const fromLocalPod = `meta iifkind { "veth", "bridge" } ${ip} ${ttl} { 64, 127, 255 } fib daddr . iif type != local`;
+  return `
+  # Ports of listed addresses that have sent something.
+  set active_${ip} { type ${type} . inet_service; ${expiringAfter(WAIT_SECONDS)} }
+  # Connections whose last sample is too recent to compare.
+  set waiting_${ip} { type ${type} . inet_service . ${type}; ${expiringAfter(WAIT_SECONDS)} }
+
+  chain sample_${ip} {
+    ${connection} @waiting_${ip} return
+    tcp sport . tcp sequence @sent update @resets { meta nfproto counter } reject with tcp reset
+    add @waiting_${ip} { ${connection} } add @sent { tcp sport . tcp sequence }
+  }
+  chain request_${ip} {
+    meta l4proto tcp ct reply ${ip} saddr . ct reply proto-src @active_${ip} return
+    # Only handshakes and data count: a healthy client also repeats empty segments.
+    tcp flags & (syn | psh) != 0 goto sample_${ip}
+    meta l4proto tcp meta length > ${MAX_HEADER_BYTES} goto sample_${ip}
+  }
+  # After connection tracking, but before DNAT: behind a bridge, Linux would not translate the source of a reset back.
+  chain prerouting_${ip} {
+    type filter hook prerouting priority -140;
+    # A server that is short of memory responds to a segment without accepting it, so a response also deletes the sample.
+    ${ip} saddr @listed_${ip} iif != lo update @active_${ip} { ${ip} saddr . tcp sport } delete @sent { ct original proto-src . tcp ackseq }
+    ${toListed} ${fromLocalPod} goto request_${ip}
+  }
+  chain output_${ip} {
+    type filter hook output priority -140;
+    ${toListed} goto request_${ip}
+  }`;
+}
+
+/** Each batch declares these sets, because {@link LIST_RESETS} keeps `nft` from reading them from the kernel. */
+const DECLARE_SETS = `table ${TABLE} {
+  set resets { type nf_proto; flags dynamic; size ${FAMILIES.length}; }
+  ${inEachFamily(({ ip, type }) => `set listed_${ip} { type ${type}; flags timeout; timeout ${LISTED_SECONDS}s; }`)}
+}`;
+
+export const DELETE_TABLE = `add table ${TABLE}\ndelete table ${TABLE}`;
+
+/** Leaves a table without hooks. */
+export const REMOVE_RULES = `${DELETE_TABLE}\n${DECLARE_SETS}`;
+
+export const ADD_RULES = `${REMOVE_RULES}
+table ${TABLE} {
+  # Sampled segments. With "ct id" in this key, nft 0.9.8 could not list the node's rules.
+  set sent { typeof tcp sport . tcp sequence; ${expiringAfter(SENT_SECONDS)} }
+  chain present {}
+  ${inEachFamily(rulesOf)}
+}`;
+
+/** Fails if another program has deleted the table. */
+export const KEEP_RULES = `${DECLARE_SETS}\nflush chain ${TABLE} present`;
+
+/**
+ * Prints the counters. As the last command of a batch, it also makes nft 1.0.6 read only this set: the sets of newer versions
+ * can crash it (kubernetes/kubernetes#136786).
+ */
+export const LIST_RESETS = `list set ${TABLE} resets`;
+
+/** @param addresses must have been parsed */
+export function replaceListed(addresses: readonly string[]): string {
+  return inEachFamily(({ family, ip }) => {
+    const set = `${TABLE} listed_${ip}`;
+    const elements = addresses.filter((address) => familyOf(address) === family).join();
+    return `flush set ${set}\n${elements && `add element ${set} { ${elements} }`}`;
+  });
+}

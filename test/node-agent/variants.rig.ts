@@ -1,0 +1,19 @@
+import { describe, test } from "node:test";
+import type { Variant } from "./rig/network.ts";
+import { play } from "./rig/play.ts";
+import { DEAD, stoppedBy, WRONG } from "./rig/scenes.ts";
+
+const VARIANTS: Readonly<Record<string, Variant>> = {
+  "behind a bridge": { hasBridge: true },
+  "with masquerading": { masquerades: true },
+  "with the retransmissions of a round trip of 100 ms": { rtoMs: 300 },
+};
+
+describe("node agent", { concurrency: 4 }, () => {
+  for (const [name, variant] of Object.entries(VARIANTS)) {
+    test(`dead, ${name}`, (t) => play(t, DEAD, variant));
+    test(`wrong, ${name}`, (t) => play(t, WRONG, variant));
+  }
+  for (const signal of ["SIGKILL", "SIGSTOP"] as const)
+    test(`resets nothing 10 s after ${signal}`, (t) => play(t, stoppedBy(signal)));
+});
