@@ -63,6 +63,11 @@ const BENCHES: readonly {
     isLong: true,
   },
   {
+    name: "node-agent",
+    about: "memory and CPU time of the node agent; needs nft and conntrack",
+    isLong: true,
+  },
+  {
     name: "spread",
     about:
       "time until 10 and 50 clusters have a change, compared with models of memberlist, chitchat, Corrosion",

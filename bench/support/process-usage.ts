@@ -9,8 +9,18 @@ const AT_REST_CORES = 0.25;
 const TICKS_PER_SECOND = 100;
 
 export function cpuSecondsOf(pid: number): number {
-  const [user, system] = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1]!.split(" ").slice(11, 13);
-  return (Number(user) + Number(system)) / TICKS_PER_SECOND;
+  return sumCpuSeconds(pid, 2);
+}
+
+/** Includes the child processes that have ended. */
+export function cpuSecondsWithChildrenOf(pid: number): number {
+  return sumCpuSeconds(pid, 4);
+}
+
+/** Adds the first fields of `utime`, `stime`, `cutime` and `cstime`. */
+function sumCpuSeconds(pid: number, fieldCount: number): number {
+  const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1]!.split(" ");
+  return fields.slice(11, 11 + fieldCount).reduce((sum, each) => sum + Number(each), 0) / TICKS_PER_SECOND;
 }
 
 /** @param field `VmHWM` is the peak of the resident memory. `RssAnon` is the resident memory without files, which can be evicted */

@@ -21,7 +21,7 @@ import { Inventory } from "./inventory.ts";
 import { podGapMs, updatePeer } from "./peers.ts";
 import { Probes, type ProbesOptions } from "./probes/probes.ts";
 import { coverageOf, pathStateOf, type ReportFacts, viewOf } from "./reports.ts";
-import { findInterruption, findResponsiveServices } from "./responsive-services.ts";
+import { findInterruption, findResponsiveServices, isResponding } from "./responsive-services.ts";
 import { TICK_MS } from "./sampler.ts";
 import { NEVER, type Peer, UNKNOWN_ADDRESSES } from "./scopes.ts";
 
@@ -132,6 +132,21 @@ export class HealthCheck implements Disposable {
       isResponsive: this.#movesTraffic && responsive?.has(service) === true,
       findingsOf: this.findingsOf(cluster).forService(service),
     };
+  }
+
+  /** The peers whose pods do not respond. */
+  brokenPaths(): ReadonlySet<ClusterId> {
+    const peers = this.#members.flatMap(({ cluster, self }) => (self ? [] : cluster));
+    return new Set(peers.filter((each) => (this.evidenceOf(each) ?? "responsive") !== "responsive"));
+  }
+
+  /** The addresses of a service that accept or refuse handshakes, even if they get no traffic. */
+  respondingAddressesOf(service: ServiceName): ReadonlySet<string> {
+    const groups = this.#inventory.services.get(service)?.groups ?? [];
+    const responding = groups.flatMap(({ targets, peer }) =>
+      targets.filter((each) => isResponding(each, peer)),
+    );
+    return new Set(responding.map(({ host }) => host));
   }
 
   viewOf(cluster: ClusterId): PathView {

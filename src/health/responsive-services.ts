@@ -1,7 +1,7 @@
 import type { ServiceName } from "../model/names.ts";
 import type { Clock } from "../runtime/clock.ts";
 import { CONFIRM_MS, isConfirmed, MAX_OUTAGE_MS, outlivesDaemon } from "./conclusions.ts";
-import type { Group, Peer } from "./scopes.ts";
+import type { Group, Peer, Target } from "./scopes.ts";
 
 /**
  * Finds the services that keep their traffic in a failing peer, because their own endpoints respond. While the peer is unreachable,
@@ -32,6 +32,16 @@ export function findInterruption(peer: Peer, before: number | undefined, clock: 
   const { pods } = peer;
   if (before !== undefined || !pods.hasResponded || !isConfirmed(pods, peer)) return before;
   return Math.round(clock.wall() - (clock.now() - pods.streak!.firstMs));
+}
+
+/** Whether an address has responded, and neither it nor a wider scope has failed since. In an outage, only new responses count. */
+export function isResponding(target: Target, peer: Peer): boolean {
+  const { streak, okMs, pool, node } = target;
+  const sinceMs = peer.contactLostMs ?? 0;
+  if (peer.isProxied) return false;
+  if (streak?.result === "refused") return streak.refusedMs >= sinceMs;
+  const scopes = node === undefined ? [target, pool] : [target, pool, node, peer.pods];
+  return okMs >= sinceMs && !scopes.some((scope) => isConfirmed(scope, peer));
 }
 
 function servicesOf(groups: ReadonlySet<Group>, isWanted: (group: Group) => boolean): Set<ServiceName> {

@@ -18,6 +18,7 @@ import { ChangeRecorder } from "../../tracing/change-recorder.ts";
 import type { SpanSender } from "../../tracing/span-sender.ts";
 import type { ImportGrants } from "../../trust/import-grants.ts";
 import type { PipelineContext } from "../context.ts";
+import { ListWriter } from "../failed-addresses/list-writer.ts";
 import { logImports } from "../logging/import-log.ts";
 import { ResolutionLog } from "../logging/resolution-log.ts";
 import type { OutsideZone } from "../outside-zone.ts";
@@ -83,6 +84,7 @@ export class Pipeline extends EventEmitter<PipelineEvents> implements Disposable
   readonly #addressChanges: AddressChanges;
   readonly #terms: TermExchange;
   #gossip: Members | undefined;
+  #listWriter: ListWriter | undefined;
   #membersTimer: Disposable | undefined;
   #isStopping = false;
 
@@ -154,6 +156,14 @@ export class Pipeline extends EventEmitter<PipelineEvents> implements Disposable
       onExportsComplete: () => this.#onExportsComplete(),
     });
     this.#updateMemberObjects();
+    if (this.#options.config.nodeAgent.namespace !== "") {
+      const sources = {
+        resolver: this.resolver,
+        health: this.health,
+        attached: controllers.attached.services,
+      };
+      this.#listWriter = new ListWriter({ ...this.#options, ...sources });
+    }
     return controllers;
   }
 
@@ -168,12 +178,13 @@ export class Pipeline extends EventEmitter<PipelineEvents> implements Disposable
   /** Ignores the states of peers from now on. The promise resolves after the last write to the Kubernetes API. */
   async stop(): Promise<void> {
     this.#isStopping = true;
+    this.#listWriter?.[Symbol.dispose]();
     await this.#controllers?.[Symbol.asyncDispose]();
   }
 
   [Symbol.dispose](): void {
     const parts = [this.health, this.#terms, this.#importReporter, this.resolver, this.#resolutionLog];
-    for (const part of [this.#membersTimer, this.#addressChanges, ...parts, this.changes])
+    for (const part of [this.#membersTimer, this.#listWriter, this.#addressChanges, ...parts, this.changes])
       part?.[Symbol.dispose]();
   }
 
@@ -289,6 +300,7 @@ export class Pipeline extends EventEmitter<PipelineEvents> implements Disposable
     this.#controllers?.servicesResolved([...changes.keys()], new Map(priorities));
     this.#resolutionLog.record(changes, before);
     this.#importReporter.servicesChanged(changes.keys());
+    this.#listWriter?.servicesChanged(changes.keys());
     // Before gossip starts, the changes are services restored from the API, not new imports.
     if (this.#gossip !== undefined) logImports(kubernetes.groupedLog, changes, before);
   }

@@ -33,6 +33,8 @@ export interface DaemonOptions {
   /** Whether the daemon writes ServiceEntries. */
   readonly hasIstio?: boolean;
   readonly dataPlane?: DataPlane;
+  /** The setting `nodeAgent.namespace`. */
+  readonly agentNamespace?: string;
   /** Default: true. */
   readonly isLeader?: boolean;
   /** The model on which the health check runs. Without it, the check is off. */
@@ -84,12 +86,12 @@ export class SimulatedDaemon implements AsyncDisposable {
   }
 
   private constructor(
-    { member, client, clock, random, network }: DaemonOptions,
+    { member, client, clock, random, network, agentNamespace = "" }: DaemonOptions,
     kubernetes: Kubernetes,
     role: Role,
   ) {
     this.#role = role;
-    const config = { ...CONFIG, network: member.network };
+    const config = { ...CONFIG, network: member.network, nodeAgent: { namespace: agentNamespace } };
     this.#clock = clock;
     this.kubernetes = kubernetes;
     this.pipeline = new Pipeline({

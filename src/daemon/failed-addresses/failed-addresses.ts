@@ -1,0 +1,131 @@
+import type { HealthCheck } from "../../health/health-check.ts";
+import type { AttachedServices } from "../../kubernetes/attached-service/attached-services.ts";
+import type { ClusterId, ServiceName } from "../../model/names.ts";
+import { MAX_FAILED_ADDRESSES } from "../../model/node-agent.ts";
+import { runInTurns } from "../../runtime/event-loop.ts";
+import type { Resolver } from "../resolver.ts";
+import { findNeededAddresses, findReadyAddresses, findSilentAddresses } from "./service-addresses.ts";
+
+/** How long an address stays listed once its endpoint is deleted or not ready. Idle pools still have connections to it. */
+const WITHDRAWN_MS = 20 * 60_000;
+
+/** The listed addresses. One whose endpoint has been withdrawn has the time at which it leaves (wall clock). */
+export type Listed = ReadonlyMap<string, number | undefined>;
+
+export interface AddressSources {
+  readonly resolver: Pick<Resolver, "table" | "pause">;
+  readonly health: Pick<HealthCheck, "brokenPaths" | "respondingAddressesOf">;
+  readonly attached: Pick<AttachedServices, "keysOf" | "attachmentOf">;
+}
+
+/** Decides which addresses the node agents receive. It spends time only on services that have changed, or have silent endpoints. */
+export class FailedAddresses {
+  readonly #sources: AddressSources;
+  readonly #silent = new Map<ServiceName, readonly string[]>();
+  readonly #needed = new AddressUnion();
+  /** The ready endpoints that a service does not need. */
+  readonly #spare = new AddressUnion();
+  readonly #changed = new Set<ServiceName>();
+  #brokenPaths: ReadonlySet<ClusterId> = new Set();
+  #listed: Listed;
+
+  /** @param stored the list of the previous leader */
+  constructor(sources: AddressSources, stored: Listed) {
+    this.#sources = sources;
+    this.#listed = stored;
+    for (const { service } of sources.resolver.table.values()) this.enqueue(service);
+  }
+
+  enqueue(service: ServiceName): void {
+    this.#changed.add(service);
+  }
+
+  async update(wallMs: number): Promise<Listed> {
+    this.#updatePaths();
+    await forEachInTurns([...this.#changed], (service) => this.#updateService(service));
+    const listed = new Map<string, number | undefined>();
+    if (this.#sources.resolver.pause === undefined) {
+      await forEachInTurns([...this.#silent.keys()], (service) => this.#addSilent(service, listed));
+      this.#addWithdrawn(listed, wallMs);
+    }
+    this.#listed = listed;
+    return listed;
+  }
+
+  /** The import does not change when the path to a cluster breaks that is already out of use, such as a former primary. */
+  #updatePaths(): void {
+    const { health, resolver } = this.#sources;
+    const before = this.#brokenPaths;
+    this.#brokenPaths = health.brokenPaths();
+    const changed = before.symmetricDifference(this.#brokenPaths);
+    if (changed.size === 0) return;
+    for (const { service, clusters } of resolver.table.values())
+      if (clusters.some(({ cluster }) => changed.has(cluster))) this.enqueue(service);
+  }
+
+  #updateService(service: ServiceName): void {
+    const { resolver, attached } = this.#sources;
+    this.#changed.delete(service);
+    const imported = resolver.table.get(service);
+    const imports = imported?.namespaceExists ? [imported] : [];
+    const views = attached.keysOf(service).flatMap((key) => attached.attachmentOf(key)?.view ?? []);
+    const needed = new Set([...imports, ...views].flatMap(findNeededAddresses));
+    const isSpare = (address: string) => !needed.has(address);
+    this.#needed.set(service, [...needed]);
+    this.#spare.set(service, imports.flatMap(findReadyAddresses).filter(isSpare));
+    const silent = imports.flatMap((each) => findSilentAddresses(each, this.#brokenPaths)).filter(isSpare);
+    if (silent.length > 0) this.#silent.set(service, silent);
+    else this.#silent.delete(service);
+  }
+
+  #addSilent(service: ServiceName, listed: Map<string, number | undefined>): void {
+    if (listed.size === MAX_FAILED_ADDRESSES) return;
+    const responding = this.#sources.health.respondingAddressesOf(service);
+    for (const address of this.#silent.get(service)!)
+      if (this.#mayAdd(address, listed) && !responding.has(address)) listed.set(address, undefined);
+  }
+
+  #addWithdrawn(listed: Map<string, number | undefined>, wallMs: number): void {
+    const latestMs = wallMs + WITHDRAWN_MS;
+    for (const [address, untilMs = latestMs] of this.#listed)
+      if (untilMs > wallMs && this.#mayAdd(address, listed) && !this.#spare.has(address))
+        listed.set(address, Math.min(untilMs, latestMs));
+  }
+
+  #mayAdd(address: string, listed: Listed): boolean {
+    return listed.size < MAX_FAILED_ADDRESSES && !this.#needed.has(address);
+  }
+}
+
+/** The addresses that at least one service has. */
+class AddressUnion {
+  readonly #byService = new Map<ServiceName, readonly string[]>();
+  readonly #counts = new Map<string, number>();
+
+  has(address: string): boolean {
+    return this.#counts.has(address);
+  }
+
+  set(service: ServiceName, addresses: readonly string[]): void {
+    for (const address of this.#byService.get(service) ?? []) this.#count(address, -1);
+    for (const address of addresses) this.#count(address, 1);
+    if (addresses.length > 0) this.#byService.set(service, addresses);
+    else this.#byService.delete(service);
+  }
+
+  #count(address: string, change: number): void {
+    const count = (this.#counts.get(address) ?? 0) + change;
+    if (count > 0) this.#counts.set(address, count);
+    else this.#counts.delete(address);
+  }
+}
+
+async function forEachInTurns<T>(items: readonly T[], visit: (item: T) => void): Promise<void> {
+  if (items.length === 0) return;
+  let at = 0;
+  await runInTurns((untilMs) => {
+    do visit(items[at++]!);
+    while (at < items.length && performance.now() < untilMs);
+    return at < items.length;
+  });
+}
