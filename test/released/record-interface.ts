@@ -36,7 +36,8 @@ const metrics = [...metricsText.matchAll(/^# TYPE (causeway_\w+) (\w+)$/gm)].map
 const documents: Record<string, Record<string, string>> = {};
 for (const [name, path] of Object.entries(DOCUMENT_PATHS)) {
   const types = typesByPath({ all: (await getAll(path)).map((text): unknown => JSON.parse(text)) });
-  const fields = [...types].filter(([field]) => field.startsWith("all[]."));
+  // The counter of SERVFAIL exists only if a query has come before the daemon was ready.
+  const fields = [...types].filter(([field]) => field.startsWith("all[].") && !field.endsWith(".SERVFAIL"));
   documents[name] = Object.fromEntries(
     fields.map(([field, found]) => [field.slice(6), [...found].join("|")]),
   );

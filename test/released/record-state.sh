@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Creates the objects that are recorded in the folder of a release. Run it in a checkout of that release, with `npm start -- --keep-state` running:
 #   KUBECONFIG=.causeway/kubeconfig bash record-state.sh
-# Then end the demo with Ctrl-C; .causeway/CLUSTER/state.json contains the objects of each API server.
+# Then end the demo with Ctrl-C; .causeway/CLUSTER/state.json contains the objects of each API server. Continue with record-isolation.sh.
 set -euo pipefail
 
 for name in orders db; do kubectl --context east apply -f "deploy/examples/$name-export.yaml"; done
@@ -94,6 +94,10 @@ printf '%s\n' 'apiVersion: v1' 'kind: Node' \
 restart_with east outside \
   "{listen: '127.0.0.1:0', zone: global.example.com, nameServers: [ns.example.com], namespaces: [shop], allow: [127.0.0.0/8]}"
 kubectl --context north delete node north-2
+
+# The nodes of west are in two regions.
+printf '%s\n' 'apiVersion: v1' 'kind: Node' 'metadata: {name: west-far, labels: {topology.kubernetes.io/region: ap}}' |
+  kubectl --context west apply -f -
 
 # In east: a return of search with one of six pods, and the hold of stock after a failure. West drains drafts, and pauses its checks.
 pods() { # CLUSTER NAME NETWORK READY…

@@ -12,6 +12,7 @@ export const RELEASES = [
   "b3ef8c02",
   "a03ecbfd",
   "5a8007ad",
+  "76f3d8ab",
 ] as const;
 export type Release = (typeof RELEASES)[number];
 
@@ -30,7 +31,10 @@ export const RELEASES_WITH_RETURNS: readonly Release[] = RELEASES.slice(5);
 /** The stored state of these releases has a size for outside clients, and a zone without nodes. */
 export const RELEASES_WITH_ZONES: readonly Release[] = RELEASES.slice(6);
 
-/** The settings `outside` with which those releases were recorded. */
+/** In the stored state of these releases, west has nodes in two regions. They also have the state `east-isolated`. */
+export const RELEASES_WITH_ISOLATIONS: readonly Release[] = RELEASES.slice(7);
+
+/** The settings `outside` with which {@link RELEASES_WITH_ZONES} were recorded. */
 export const RECORDED_OUTSIDE = {
   listen: "127.0.0.1:0",
   zone: "global.example.com",

@@ -1,3 +1,4 @@
+import assert from "node:assert/strict";
 import { isIPv4 } from "node:net";
 import type { RunningCluster } from "../../../src/demo/demo.ts";
 import type { KubeObject, ResourceName } from "../../../src/embedded-kubernetes/api/objects.ts";
@@ -48,4 +49,26 @@ export async function allConnected(clusters: DemoClusters): Promise<void> {
           `${id} is connected to ${peer}`,
           async () => (await verdictOf(clusters.of(id), peer)) === "connected",
         );
+}
+
+/** The ready addresses of an import in east and in west, such as `1 + 5`. */
+function inUse({ api }: RunningCluster, name: string): string {
+  const slices = api.storage.list(SLICES, { namespace: "shop" });
+  const imported = slices.find(
+    ({ metadata }) =>
+      metadata.labels?.["multicluster.kubernetes.io/service-name"] === name &&
+      metadata.labels["kubernetes.io/service-name"]?.startsWith("derived-"),
+  );
+  const derived = imported?.metadata.labels?.["kubernetes.io/service-name"];
+  const addresses = slices
+    .filter(({ metadata }) => metadata.labels?.["kubernetes.io/service-name"] === derived)
+    .flatMap(({ endpoints }) => endpoints ?? [])
+    .flatMap(({ addresses, conditions }) => (conditions?.ready && isIPv4(addresses[0]!) ? addresses : []));
+  return ["10.10.", "10.20."]
+    .map((prefix) => addresses.filter((each) => each.startsWith(prefix)).length)
+    .join(" + ");
+}
+
+export function expectInUse(cluster: RunningCluster, name: string, expected: string): Promise<void> {
+  return eventually(async () => assert.equal(inUse(cluster, name), expected, name));
 }

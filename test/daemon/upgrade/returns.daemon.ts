@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { mkdtempDisposableSync } from "node:fs";
-import { isIPv4 } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, test } from "node:test";
@@ -11,32 +10,10 @@ import { extractRelease, whyNoRelease } from "../../released/source.ts";
 import { eventually } from "../../support/eventually.ts";
 import { openDemoClusters, ready, status, verdictOf } from "../demo-clusters.ts";
 import { MEMBERS, SLICES } from "../kinds.ts";
-import { CART } from "./observe.ts";
+import { CART, expectInUse } from "./observe.ts";
 
 /** A daemon that starts slowly must not count as a failed cluster, which would begin a hold of its own. */
 const PATIENT = { gossip: { unknownSeconds: 120 } };
-
-/** The ready addresses of an import in east and in west, such as `1 + 5`. */
-function inUse({ api }: RunningCluster, name: string): string {
-  const slices = api.storage.list(SLICES, { namespace: "shop" });
-  const imported = slices.find(
-    ({ metadata }) =>
-      metadata.labels?.["multicluster.kubernetes.io/service-name"] === name &&
-      metadata.labels["kubernetes.io/service-name"]?.startsWith("derived-"),
-  );
-  const derived = imported?.metadata.labels?.["kubernetes.io/service-name"];
-  const addresses = slices
-    .filter(({ metadata }) => metadata.labels?.["kubernetes.io/service-name"] === derived)
-    .flatMap(({ endpoints }) => endpoints ?? [])
-    .flatMap(({ addresses, conditions }) => (conditions?.ready && isIPv4(addresses[0]!) ? addresses : []));
-  return ["10.10.", "10.20."]
-    .map((prefix) => addresses.filter((each) => each.startsWith(prefix)).length)
-    .join(" + ");
-}
-
-function expectInUse(cluster: RunningCluster, name: string, expected: string): Promise<void> {
-  return eventually(async () => assert.equal(inUse(cluster, name), expected, name));
-}
 
 for (const release of RELEASES_WITH_RETURNS)
   describe(`returns of ${release}`, () => {
