@@ -38,13 +38,12 @@ jobs:
           - test:dns
           - sim -- --seeds 2000 --first-seed $((GITHUB_RUN_NUMBER * 2000))
           - sim:failover -- --seeds 2000 --first-seed $((GITHUB_RUN_NUMBER * 2000))
-          # The benchmarks whose limits are counts, ratios or virtual times.
+          # The benchmarks whose limits are counts, ratios or virtual times. The limit of real-failover does not hold in a container: see bench/README.md.
           - bench -- health spread links verdicts quiet pair abuse
           - bench -- ageing scale rest-memory idle idle-gc cold-start scrape
           - bench -- churn
           - bench -- failover xds floor
           - bench -- failover --clusters 16 --services 500,5000 --deaths 1
-          - bench -- real-failover
           - bench -- dns dns-latency dns-load
     runs-on: ubuntu-24.04
     timeout-minutes: 360
@@ -63,6 +62,8 @@ jobs:
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with:
           go-version: "1.26"
+          # Karmada and Fleet need a newer patch release than a runner may have cached.
+          check-latest: true
           cache: false
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with:
@@ -77,6 +78,17 @@ jobs:
             prometheus-alertmanager python3-venv qemu-user-static runc skopeo socat umoci
           npm ci --no-audit --no-fund
       - run: test/cluster/harness/real-nodes/delegate.sh npm run ${{ matrix.suite }}
+
+  # .ci/run plays only a few seeds beside each older release.
+  releases:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - run: SEEDS_BESIDE_OLDER=100 .ci/run install simulation
 
   # The README's two commands and the package, on the machines that users have. .ci/run has Node.js 20 with npm 10.
   # npm 12 does not support Node.js 20.
