@@ -4,6 +4,9 @@ import { clusterNames, type SimulationOptions } from "../../test/sim/simulation.
 import { percentile } from "../support/demo.ts";
 import { checkFigure } from "../support/goal.ts";
 
+/** The times of "Slower cases" in the manual's rules, and that of a full mesh. */
+const MAX_SECONDS = { mesh: 5, hubs: 20, overlay: 22 };
+
 /** Lets each region fail in a new set, and prints when the last survivor has found each of its clusters unreachable. */
 export function measureLostRegion(
   count: number,
@@ -17,7 +20,8 @@ export function measureLostRegion(
   const seconds = results.flatMap(({ tookMs }) => tookMs).map((ms) => ms / 1_000);
   const [p50, p90] = [0.5, 0.9].map((rank) => percentile(seconds, rank).toFixed(1));
   const what = `lost region, ${count} clusters${hubs ? `, ${hubCount} hubs` : ""} (p50 ${p50} s, p90 ${p90} s), last`;
-  checkFigure(what, Math.max(...seconds), " s", { atMost: hubs || count > GOSSIP_LIMITS.meshMax ? 20 : 5 });
+  const topology = hubs ? "hubs" : count > GOSSIP_LIMITS.meshMax ? "overlay" : "mesh";
+  checkFigure(what, Math.max(...seconds), " s", { atMost: MAX_SECONDS[topology] });
   const mistakes = results.reduce((sum, { falseDemotions }) => sum + falseDemotions, 0);
   checkFigure("  demotions among the survivors", mistakes, "", { atMost: 0 });
 }

@@ -2,7 +2,7 @@ import { parseArgs } from "node:util";
 import { unplug } from "../../test/cluster/support/packets.ts";
 import { Scene } from "../../test/cluster/support/scene.ts";
 import type { TestCluster } from "../../test/cluster/support/test-cluster.ts";
-import { isOf, type Request } from "../../test/cluster/support/traffic.ts";
+import { isOf, type Request, SYN_SENT_MS } from "../../test/cluster/support/traffic.ts";
 import { waitFor } from "../../test/cluster/wait.ts";
 import { integer } from "../../test/sim/options.ts";
 import { ClusterPair } from "../bulk-import/cluster-pair.ts";
@@ -23,6 +23,7 @@ import { prepareReplay } from "./replay.ts";
 const CHANGES_AT_REST = 20;
 /** The clients have moved once they lose no connection for this time, which is above their timeout and kube-proxy's interval. */
 const MOVED_MS = 4_000;
+/** It assumes that each program gets an equal share of the CPU: see bench/README.md. */
 const MAX_TIME_RATIO = 1.3;
 
 /** The start times of the lost connections to one service: wall clock, ms. */
@@ -48,8 +49,8 @@ interface Failover {
 interface Bench {
   readonly imports: ManyImports;
   readonly ordinary: OrdinaryService;
-  /** The target and source port of each connection that was lost so far. */
-  readonly lostPorts: Set<string>;
+  /** For each target and source port whose last connection was lost: when that began. */
+  readonly lostPorts: Map<string, number>;
 }
 
 /** The programs of the cluster also stop, so that they leave the cores to the other one. */
@@ -62,16 +63,18 @@ async function powerOff({ facts, daemon, apiServer }: TestCluster): Promise<Asyn
 
 /**
  * A lost connection leaves an entry in the connection tracking for two minutes, which sends a later one with the same source port
- * to the lost cluster too. No write changes that, so such a connection is reported separately.
+ * to the lost cluster too. No write changes that, so such a connection is reported separately. A response shows that the entry is gone.
  */
-function findLosses(requests: readonly Request[], lostPorts: Set<string>): Losses {
+function findLosses(requests: readonly Request[], lostPorts: Map<string, number>): Losses {
   const counted: number[] = [];
   const excused: number[] = [];
   for (const { atMs, target, pod, sourcePort } of requests.toSorted((a, b) => a.atMs - b.atMs)) {
-    if (pod !== undefined) continue;
     const port = `${target} ${sourcePort}`;
-    (lostPorts.has(port) ? excused : counted).push(atMs);
-    lostPorts.add(port);
+    const lostMs = lostPorts.get(port);
+    lostPorts.delete(port);
+    if (pod !== undefined) continue;
+    (lostMs !== undefined && atMs - lostMs <= SYN_SENT_MS ? excused : counted).push(atMs);
+    lostPorts.set(port, atMs);
   }
   return { counted, excused };
 }
@@ -171,7 +174,7 @@ await imports.export();
 await imports.untilServedBy(imports.east);
 const withImports = await ordinary.changeTimes(CHANGES_AT_REST);
 const slicesAtRest = await imports.listSlices();
-const bench = { imports, ordinary, lostPorts: new Set<string>() };
+const bench = { imports, ordinary, lostPorts: new Map<string, number>() };
 
 const ofDaemon: Failover[] = [];
 while (ofDaemon.length < runCount - 1) {

@@ -6,6 +6,9 @@ import type { TestCluster } from "./test-cluster.ts";
 
 const PROGRAM = fileURLToPath(new URL("traffic-process.ts", import.meta.url));
 
+/** Time for which connection tracking remembers an unanswered connection. */
+export const SYN_SENT_MS = 120_000;
+
 export interface Request {
   readonly atMs: number;
   readonly target: string;
