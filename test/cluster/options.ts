@@ -45,7 +45,7 @@ export interface Options {
   readonly files: readonly string[];
   /** The names of the tests to run, and of those that have run in all rounds. */
   readonly selection: TestSelection;
-  /** Whether the suites `failures` and `sites` check only where traffic ends, and not when. */
+  /** Whether the suites `failures` and `sites` leave out their time limits. */
   readonly isUntimed: boolean;
   readonly programs: ProgramOptions;
   /** Whether to install the programs into the cache without starting anything. */
@@ -89,7 +89,7 @@ Usage: npm run test:cluster -- [options] [test files]   runs the tests against t
   --situations     test what status, page, alerts and logs show during outages, with three clusters; needs chromium and prometheus
   --failures       apply each kind of failure under client load, and print lost connections and times
   --sites          like --bare, but with the same ranges and NAT between the clusters; the tests connect them by WireGuard
-  --untimed        with --failures or --sites, check only where traffic ends, and not when; for busy machines
+  --untimed        with --failures or --sites, leave out the time limits, but no other check; for busy machines
   --api            start only one API server, and run the tests of the embedded API server and of the Kubernetes
                    controllers against it
   --all            run the tests in all combinations: 2 and 3 clusters, each family, both orders

@@ -68,8 +68,22 @@ after(async () => {
   console.log(`\n${formatTable([...results.values()].flat())}\n`);
 });
 
+/** A failed case is repeated once if the machine was too slow even for a plain Service. */
 async function runCase(t: TestContext, each: Case): Promise<void> {
   const stage = new Stage(set, each.name, isTimed);
+  try {
+    await playAndReport(t, each, stage);
+  } catch (error) {
+    if (stage.plainLossCount === 0) throw error;
+    const text = `${each.name}: a plain Service lost ${stage.plainLossCount} connections too, so the case is repeated once`;
+    log(text);
+    t.diagnostic(text);
+    await stage.deleteNamespaces();
+    await playAndReport(t, each, new Stage(set, `${each.name} (repeated)`, isTimed));
+  }
+}
+
+async function playAndReport(t: TestContext, each: Case, stage: Stage): Promise<void> {
   try {
     await stage.play(each);
   } catch (error) {

@@ -9,12 +9,16 @@ import { statusOf } from "../with/pages.ts";
 const SETTLED_REQUESTS = 40;
 
 /** Waits until exactly these pods answer, and no request is lost. */
-export function untilAnsweredBy(traffic: Traffic, pods: readonly string[]): Promise<void> {
+export function untilAnsweredBy(
+  traffic: Traffic,
+  pods: readonly string[],
+  targets = traffic.targets,
+): Promise<void> {
   const sinceMs = Date.now();
   return until(`answers from ${pods.join(", ")}`, () => {
     // A lost request is recorded a second later than the others.
     const finished = traffic.since(sinceMs).filter(({ atMs }) => atMs < Date.now() - 1_500);
-    for (const target of traffic.targets) {
+    for (const target of targets) {
       const last = finished
         .filter((each) => each.target === target)
         .sort((a, b) => a.atMs - b.atMs)

@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { after, before, type TestContext, test } from "node:test";
 import { run } from "../commands.ts";
-import { createNamespace, isReady, startPods, until } from "../failures/staged/pods.ts";
+import { PROMISED_SECONDS } from "../failures/promised-times.ts";
+import { createNamespace, isReady, SHOP_POD, startPods, until } from "../failures/staged/pods.ts";
 import { INTERNET_LINK, OPEN_PORTS } from "../harness/sites.ts";
 import { Shell } from "../install/user.ts";
 import { UNTIMED_VARIABLE } from "../options.ts";
@@ -14,9 +15,8 @@ import { expectOutput, untilAnsweredBy, untilProblems } from "./expectations.ts"
 import { addRoutes, inRouter, install, startTunnel, stepOf, type TunnelNode } from "./two-sites.ts";
 
 const SHOP = "shop";
-/** The limits of deploy/manual/reference/rules.md. */
-const DEAD_POD_MS = 10_000;
-const BROKEN_PATH_MS = 6_000;
+const DEAD_POD_MS = PROMISED_SECONDS.pod * 1_000;
+const BROKEN_PATH_MS = PROMISED_SECONDS.path * 1_000;
 
 const { clusters } = openClusters();
 const [east, west] = [clusters[0]!, clusters[1]!];
@@ -71,7 +71,7 @@ async function startShop(cluster: TestCluster, clientsPerNode: number): Promise<
   const affinity = { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [apart] } };
   const template = {
     metadata: { labels: selector },
-    spec: { affinity, containers: [{ name: HELLO, image: HELLO }] },
+    spec: { affinity, ...SHOP_POD },
   };
   await cluster.create(resourcePath("statefulsets", SHOP), {
     ...workload,
@@ -228,23 +228,38 @@ test("traffic leaves a site whose tunnel is cut, and returns when the tunnel sta
   await everywhere();
 });
 
-test("a restart of both replicas changes no address, and loses no request", async () => {
+/** Restarts the daemons of west, while one client there connects to an import from east and to a plain Service. */
+async function countLossesInRestart(): Promise<Readonly<Record<"imported" | "plain", number>>> {
+  const targets = {
+    imported: `tcp=${(await west.serviceImport(SHOP, "only-east"))!.spec.ips![0]}`,
+    plain: `tcp=${(await west.service(SHOP, "only-west"))!.spec.clusterIP}`,
+  };
+  using traffic = new Traffic(west, targets, { namespace: SHOP, pod: clients.get(west)![1]! });
+  await untilAnsweredBy(traffic, servers.get(east)!, ["imported"]);
+  const sinceMs = Date.now();
+  const rollout = "kubectl -n causeway-system rollout";
+  await shell.run(`${rollout} restart deployment causeway; ${rollout} status deployment causeway`, west);
+  await untilAnsweredBy(traffic, servers.get(east)!, ["imported"]);
+  return { imported: traffic.stats("imported", sinceMs).lost, plain: traffic.stats("plain", sinceMs).lost };
+}
+
+test("a restart of both replicas changes no address, and loses no request", async (t) => {
   const addresses = async () => ({
     ips: (await west.serviceImport(SHOP, "only-east"))?.spec.ips,
     endpoints: endpointsOf(await west.importedSlices(SHOP, "only-east")).flatMap((each) => each.addresses),
   });
-  using traffic = await startTraffic(west, "only-east");
-  await untilAnsweredBy(traffic, servers.get(east)!);
-  const [first, sinceMs] = [await addresses(), Date.now()];
+  const first = await addresses();
   assert.deepEqual(
     new Set(first.endpoints),
     new Set(servers.get(east)!.map((each) => each.replace("10.42.", "10.201."))),
   );
-  const rollout = "kubectl -n causeway-system rollout";
-  await shell.run(`${rollout} restart deployment causeway; ${rollout} status deployment causeway`, west);
-  await untilAnsweredBy(traffic, servers.get(east)!);
+  let lost = await countLossesInRestart();
+  if (lost.imported > 0 && lost.plain > 0) {
+    t.diagnostic(`a plain Service lost ${lost.plain} connections too, so the restart is repeated once`);
+    lost = await countLossesInRestart();
+  }
   assert.deepEqual(await addresses(), first);
-  if (process.env[UNTIMED_VARIABLE] === undefined) assert.equal(traffic.stats("tcp", sinceMs).lost, 0);
+  assert.equal(lost.imported, 0);
 });
 
 test("only WireGuard and gossip have crossed the link, also while the tunnel was down", async () => {

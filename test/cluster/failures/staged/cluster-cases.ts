@@ -3,9 +3,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { unplug } from "../../support/packets.ts";
 import type { TestCluster } from "../../support/test-cluster.ts";
 import { addRule, rollOut } from "../../truth/faults.ts";
+import { PROMISED_SECONDS } from "../promised-times.ts";
 import { allAddresses, loadBalancerRange, nodeAddress } from "./addresses.ts";
 import { daemonPods, SYSTEM, stopDaemons } from "./daemon-pods.ts";
-import { createNamespace, DRAIN_MS, isReady, until } from "./pods.ts";
+import { DRAIN_MS, isReady, until } from "./pods.ts";
 import { exportPods, FIRST_CHECKS_MS } from "./service-cases.ts";
 import { NO_STANDBY } from "./services.ts";
 import type { Case, Stage } from "./stage.ts";
@@ -19,7 +20,12 @@ export const CLUSTER_CASES: readonly Case[] = [
   // This case is first, because gossip turns its fast detection off for a peer with several outages in the last minutes.
   {
     name: "a cluster fails in a set of two",
-    run: (stage) => stage.expectFailover({ limitSeconds: 4, apply: () => cutOff(stage), cause: SILENCE }),
+    run: (stage) =>
+      stage.expectFailover({
+        limitSeconds: PROMISED_SECONDS.cluster,
+        apply: () => cutOff(stage),
+        cause: SILENCE,
+      }),
   },
   {
     name: "a cluster is shut down in order: its daemon, then its pods",
@@ -27,7 +33,7 @@ export const CLUSTER_CASES: readonly Case[] = [
       await stopDaemons(stage.server, stage.undo);
       stage.undo.defer(async () => void (await stage.shop.addPods()));
       await stage.expectFailover({
-        limitSeconds: 6,
+        limitSeconds: PROMISED_SECONDS.afterShutdown,
         delayMs: DRAIN_MS,
         apply: () => stage.shop.removePods(),
       });
@@ -37,7 +43,10 @@ export const CLUSTER_CASES: readonly Case[] = [
     name: "a cluster is shut down in order: its daemon, then its network",
     async run(stage) {
       await stopDaemons(stage.server, stage.undo);
-      await stage.expectFailover({ limitSeconds: 6, apply: () => cutOff(stage) });
+      await stage.expectFailover({
+        limitSeconds: PROMISED_SECONDS.afterShutdown,
+        apply: () => cutOff(stage),
+      });
     },
   },
   {
@@ -47,28 +56,41 @@ export const CLUSTER_CASES: readonly Case[] = [
       await sleep(FIRST_CHECKS_MS);
       await stopDaemons(stage.server, stage.undo);
       stage.undo.defer(async () => void (await shop.addPods()));
-      await stage.expectFailover({ shop, limitSeconds: 10, apply: () => shop.removePods() });
+      await stage.expectFailover({
+        shop,
+        limitSeconds: PROMISED_SECONDS.pod,
+        apply: () => shop.removePods(),
+      });
       stage.shop.assertInUse();
     },
   },
   {
     name: "all pods and daemons of a cluster are cut off, while another tenant's database there responds",
     async run(stage) {
-      const { server, client, undo } = stage;
+      const { server, undo } = stage;
       const { nodes } = server.facts;
-      await Promise.all([server, client].map((cluster) => createNamespace(cluster, "database")));
+      await stage.createNamespace("database");
       await exportPods(stage, "database", "database", nodes, { hostNetwork: true });
       await sleep(FIRST_CHECKS_MS);
-      await stage.expectFailover({ limitSeconds: 6, apply: () => addRule(nodes, "FORWARD -j DROP", undo) });
+      await stage.expectFailover({
+        limitSeconds: PROMISED_SECONDS.path,
+        apply: () => addRule(nodes, "FORWARD -j DROP", undo),
+      });
     },
   },
   {
     name: "the path between pods drops packets",
-    run: (stage) => stage.expectFailover({ limitSeconds: 6, apply: () => breakPath(stage), cause: SILENCE }),
+    run: (stage) =>
+      stage.expectFailover({
+        limitSeconds: PROMISED_SECONDS.path,
+        apply: () => breakPath(stage),
+        cause: SILENCE,
+      }),
   },
   {
     name: "the path between pods rejects connections",
-    run: (stage) => stage.expectFailover({ limitSeconds: 6, apply: () => breakPath(stage, "REJECT") }),
+    run: (stage) =>
+      stage.expectFailover({ limitSeconds: PROMISED_SECONDS.path, apply: () => breakPath(stage, "REJECT") }),
   },
   {
     name: "the path between pods breaks while the pods are replaced",
@@ -80,7 +102,7 @@ export const CLUSTER_CASES: readonly Case[] = [
         await breakPath(stage);
         await addPods(stage);
       };
-      await stage.expectFailover({ limitSeconds: 6, apply, isTimedFromEnd: true });
+      await stage.expectFailover({ limitSeconds: PROMISED_SECONDS.path, apply, isTimedFromEnd: true });
     },
   },
   {
@@ -88,7 +110,11 @@ export const CLUSTER_CASES: readonly Case[] = [
     async run(stage) {
       await stage.shop.removePods();
       await breakPath(stage);
-      await stage.expectFailover({ limitSeconds: 6, apply: () => addPods(stage), isTimedFromEnd: true });
+      await stage.expectFailover({
+        limitSeconds: PROMISED_SECONDS.path,
+        apply: () => addPods(stage),
+        isTimedFromEnd: true,
+      });
     },
   },
   {
@@ -103,7 +129,7 @@ export const CLUSTER_CASES: readonly Case[] = [
         }
         await until("a ready daemon", async () => assert.ok((await daemonPods(client)).some(isReady)));
       };
-      await stage.expectFailover({ limitSeconds: 6, apply, isTimedFromEnd: true });
+      await stage.expectFailover({ limitSeconds: PROMISED_SECONDS.path, apply, isTimedFromEnd: true });
       await stage.expectNoReturn({
         name: "no return in a rollout",
         apply: () => rollOut(client, SYSTEM, "causeway").then(() => sleep(AFTER_RESTART_MS)),
@@ -117,14 +143,18 @@ export const THIRD_CLUSTER_CASES: readonly Case[] = [
   {
     name: "a cluster fails in a set of three",
     needsThird: true,
-    run: (stage) => stage.expectFailover({ limitSeconds: 4, apply: () => cutOff(stage) }),
+    run: (stage) =>
+      stage.expectFailover({ limitSeconds: PROMISED_SECONDS.cluster, apply: () => cutOff(stage) }),
   },
   {
     name: "a cluster fails that is reached only through a relay",
     needsThird: true,
     async run(stage) {
       await blockDirectGossip(stage);
-      await stage.expectFailover({ limitSeconds: 8, apply: () => cutOff(stage) });
+      await stage.expectFailover({
+        limitSeconds: PROMISED_SECONDS.relayedCluster,
+        apply: () => cutOff(stage),
+      });
     },
   },
   {
@@ -135,7 +165,12 @@ export const THIRD_CLUSTER_CASES: readonly Case[] = [
       const shop = await stage.openShop("balanced", { server, serviceSpec: { type: "LoadBalancer" } });
       const rule = `PREROUTING -t raw -d ${loadBalancerRange(server)} -p tcp ! --dport 7300 -j DROP`;
       const apply = () => addRule(server.facts.nodes, rule, stage.undo);
-      await stage.expectFailover({ shop, limitSeconds: 15, apply, cause: SILENCE });
+      await stage.expectFailover({
+        shop,
+        limitSeconds: PROMISED_SECONDS.externalAddress,
+        apply,
+        cause: SILENCE,
+      });
     },
   },
   {
@@ -148,7 +183,7 @@ export const THIRD_CLUSTER_CASES: readonly Case[] = [
       const rule = `PREROUTING -t raw -d ${nodeAddress(node)} -p tcp --syn --dport 30000:32767 -j DROP`;
       const apply = () => addRule([node], rule, stage.undo);
       const isFailed = (address: string) => address === nodeAddress(node);
-      await stage.expectFailover({ shop, limitSeconds: 15, apply, isFailed });
+      await stage.expectFailover({ shop, limitSeconds: PROMISED_SECONDS.externalAddress, apply, isFailed });
     },
   },
 ];

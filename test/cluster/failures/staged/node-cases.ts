@@ -2,6 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeFacts } from "../../harness/facts.ts";
 import { unplug } from "../../support/packets.ts";
 import { addRule, loseRoute } from "../../truth/faults.ts";
+import { PROMISED_SECONDS } from "../promised-times.ts";
 import { isOnNodes, podRange } from "./addresses.ts";
 import { AFTER_RESTART_MS } from "./cluster-cases.ts";
 import { placeDaemons, stopDaemons } from "./daemon-pods.ts";
@@ -32,7 +33,7 @@ export const NODE_CASES: readonly Case[] = [
       const dead = [shop.pods[2]!.address, shop.pods[3]!.address];
       await stage.expectFailover({
         name: "some pods die",
-        limitSeconds: 10,
+        limitSeconds: PROMISED_SECONDS.pod,
         apply: () => addRule(server.facts.nodes.slice(2), `FORWARD -d ${dead.join()} -j DROP`, undo),
         isFailed: (address) => dead.includes(address),
       });
@@ -55,7 +56,7 @@ export const DAEMON_OUTAGE: Case = {
         await stage.expectFailover({
           name: "some pods die",
           shop: other,
-          limitSeconds: 10,
+          limitSeconds: PROMISED_SECONDS.pod,
           apply: () => other.removePods(dead),
           isFailed: (address) => dead.some((pod) => pod.address === address),
         });
@@ -72,7 +73,7 @@ function expectNodeToBeLeft(stage: Stage, dead: readonly string[]): Promise<void
   const nodes = stage.server.facts.nodes.slice(3);
   return stage.expectFailover({
     name: "a node dies",
-    limitSeconds: 10,
+    limitSeconds: PROMISED_SECONDS.unreportedNode,
     apply: () => cutOff(stage, nodes),
     isFailed: (address) => dead.includes(address) || isOnNodes(nodes)(address),
   });
@@ -84,7 +85,7 @@ function nodeFailure(name: string, fail: Fail, indexes: readonly number[], leade
     const failed = indexes.map((at) => nodes[at]!);
     if (await placeDaemons(stage.server, nodes[leader]!, nodes[3 - leader]!)) await stage.set.untilHealthy();
     await stage.expectFailover({
-      limitSeconds: 6,
+      limitSeconds: PROMISED_SECONDS.node,
       apply: () => fail(stage, failed),
       isFailed: isOnNodes(failed),
       mayLeaveCluster: indexes.length > 1 && indexes.includes(leader),

@@ -72,6 +72,13 @@ export async function createNamespace(cluster: TestCluster, name: string): Promi
   );
 }
 
+/** Deletes a namespace, and waits until it is gone. */
+export async function deleteNamespace(cluster: TestCluster, name: string): Promise<void> {
+  const path = `/api/v1/namespaces/${name}`;
+  await cluster.api.delete(path);
+  await until(`the end of namespace ${name}`, async () => assert.ok(!(await cluster.api.find(path))));
+}
+
 /**
  * Starts a pod for each entry of `nodes`, and waits until all are ready.
  * @param spec replaces fields of the default, which is a pod that answers at port 42

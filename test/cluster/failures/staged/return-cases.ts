@@ -4,15 +4,7 @@ import { resourcePath, type TestCluster } from "../../support/test-cluster.ts";
 import { isOf, Traffic } from "../../support/traffic.ts";
 import { rollOut } from "../../truth/faults.ts";
 import { SYSTEM } from "./daemon-pods.ts";
-import {
-  createNamespace,
-  deletePods,
-  LIMITED_POD,
-  type Pod,
-  startPods,
-  until,
-  untilRulesExist,
-} from "./pods.ts";
+import { deletePods, LIMITED_POD, type Pod, startPods, until, untilRulesExist } from "./pods.ts";
 import { CONTROL, listUnusedAddresses, PORT } from "./shop.ts";
 import type { Case, Stage } from "./stage.ts";
 
@@ -66,7 +58,7 @@ async function compareReturn(stage: Stage, { namespace, unready, everyMs }: Scen
     const places = Array.from({ length: count }, (_, at) => nodes[at % nodes.length]!);
     return (await Promise.all(apps.map((app) => startPods(cluster, namespace, app, places, spec)))).flat();
   };
-  await Promise.all([server, client].map((cluster) => createNamespace(cluster, namespace)));
+  await stage.createNamespace(namespace);
   const [lost, standby, [clientPod]] = await Promise.all([
     start(server, PODS, {}),
     start(client, PODS, LIMITED_POD),

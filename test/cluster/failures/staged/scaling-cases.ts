@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { isOf, type Request, type Traffic, type TrafficStats } from "../../support/traffic.ts";
-import { createNamespace } from "./pods.ts";
+import { isOf, type Request, SYN_SENT_MS, type Traffic, type TrafficStats } from "../../support/traffic.ts";
 import { seconds } from "./results.ts";
 import { CONTROL } from "./shop.ts";
 import { type Group, OBSERVED_MS, type Stage } from "./stage.ts";
@@ -14,8 +13,6 @@ import { TIMEOUT_MS, Workload, type WorkloadOptions } from "./workload.ts";
 const BETWEEN_CHANGES_MS = 75_000;
 /** Time for the daemon and kube-proxy to apply a change. */
 const APPLY_MS = 5_000;
-/** Time for which connection tracking remembers an unanswered connection. */
-const SYN_SENT_MS = 120_000;
 /** Each time that the service is awake is shorter than its return. */
 const [RETURN_MS, AWAKE_MS] = [30_000, 12_000];
 
@@ -104,7 +101,7 @@ class Pair {
     options: Omit<WorkloadOptions, "namespace" | "name" | "own" | "standby">,
   ): Promise<Pair> {
     const { client: own, server: standby, undo } = stage;
-    await Promise.all([own, standby].map((cluster) => createNamespace(cluster, namespace)));
+    await stage.createNamespace(namespace);
     const shared = { namespace, own, standby, ...options };
     const workloads = await Promise.all([
       Workload.open({ ...shared, name: CHECKED }, undo),

@@ -3,7 +3,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeFacts } from "../../harness/facts.ts";
 import { resourcePath } from "../../support/test-cluster.ts";
 import { addRule } from "../../truth/faults.ts";
-import { createNamespace, deletePods, type Pod, SLOWLY_ENDING, startPods, until } from "./pods.ts";
+import { PROMISED_SECONDS } from "../promised-times.ts";
+import { deletePods, type Pod, SLOWLY_ENDING, startPods, until } from "./pods.ts";
 import { ACTIVE_PASSIVE, NO_POLICY } from "./services.ts";
 import { APP, listUnusedAddresses, PORT, type Shop, type ShopOptions } from "./shop.ts";
 import { type Case, type Group, OBSERVED_MS, type Stage } from "./stage.ts";
@@ -25,7 +26,7 @@ export const SERVICE_FAILURES: readonly Case[] = [
       };
       undo.defer(() => setTargetPort(PORT.port));
       const apply = () => setTargetPort(PORT.port + 1);
-      await stage.expectFailover({ limitSeconds: 10, apply, cause: /refus/ });
+      await stage.expectFailover({ limitSeconds: PROMISED_SECONDS.port, apply, cause: /refus/ });
     },
   },
   { name: "one ready pod refuses", run: (stage) => expectPodToBeLeft(stage, stage.shop.pods[0]!, RESET) },
@@ -129,9 +130,9 @@ export const SERVICE_CHANGES: Group = {
     {
       name: "another tenant exports dead addresses, and its pods stop listening",
       async run(stage) {
-        const { server, client, undo } = stage;
+        const { server, undo } = stage;
         const namespace = "tenant";
-        await Promise.all([server, client].map((cluster) => createNamespace(cluster, namespace)));
+        await stage.createNamespace(namespace);
         const apply = async () => {
           const pods = await exportPods(stage, namespace, "careless", server.facts.nodes);
           await listUnusedAddresses(server, namespace, "careless", 100, { ready: true });
@@ -169,7 +170,7 @@ export const SERVICE_CHANGES: Group = {
 function expectPodToBeLeft(stage: Stage, pod: Pod, action: string, shop = stage.shop): Promise<void> {
   return stage.expectFailover({
     shop,
-    limitSeconds: 10,
+    limitSeconds: PROMISED_SECONDS.pod,
     apply: () => addRule([pod.node], `FORWARD -d ${pod.address} -p tcp -j ${action}`, stage.undo),
     isFailed: (address) => address === pod.address,
   });
@@ -235,6 +236,7 @@ export async function exportPods(
   undo.defer(() => deletePods(server, namespace, pods));
   const spec = { selector: { app: name }, ports: [PORT] };
   await server.create(resourcePath("services", namespace), { metadata: { name }, spec });
+  undo.defer(() => server.api.delete(resourcePath("services", namespace, name)));
   await server.export(namespace, name);
   undo.defer(() => server.unexport(namespace, name));
   return pods;

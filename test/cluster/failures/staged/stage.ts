@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { TestCluster } from "../../support/test-cluster.ts";
 import type { TrafficStats } from "../../support/traffic.ts";
 import type { Clusterset } from "./clusterset.ts";
-import { until } from "./pods.ts";
+import { createNamespace, deleteNamespace, until } from "./pods.ts";
 import { causedByCauseway, lastLostMs, type Result, seconds } from "./results.ts";
 import { timesAway } from "./routes.ts";
 import { NO_STANDBY, type ServiceKind } from "./services.ts";
@@ -73,11 +73,14 @@ export class Stage {
   readonly #name: string;
   readonly #isTimed: boolean;
   readonly #shops = new AsyncDisposableStack();
+  readonly #namespaces: { readonly cluster: TestCluster; readonly name: string }[] = [];
+  /** The shops in use, each with the time at which it was first healthy in this case. */
+  readonly #healthySinceMs = new Map<Shop, number>();
   readonly #failedShops = new Set<Shop>();
   /** Exceeded limits. They fail the case at its end, so that its later steps still run. */
   readonly #misses: string[] = [];
 
-  /** @param isTimed whether limits and lost connections count, which both depend on the load of the machine */
+  /** @param isTimed whether time limits apply, which a busy machine can exceed. All other checks always apply */
   constructor(set: Clusterset, name: string, isTimed: boolean) {
     this.set = set;
     this.server = set.server;
@@ -90,9 +93,17 @@ export class Stage {
     return this.set.shop;
   }
 
+  /** Connections that plain Services have lost during the case. No case affects them, so the machine has stalled. */
+  get plainLossCount(): number {
+    return this.#healthySinceMs
+      .entries()
+      .reduce((sum, [shop, sinceMs]) => sum + shop.traffic.stats(CONTROL, sinceMs).lost, 0);
+  }
+
   /** Runs a case and repairs its failures. Traffic must then return. */
   async play({ run, needsThird }: Case): Promise<void> {
     await this.set.untilHealthy(needsThird);
+    this.#healthySinceMs.set(this.shop, Date.now());
     await using _shops = this.#shops;
     await using undo = this.undo;
     await run(this);
@@ -104,11 +115,27 @@ export class Stage {
   }
 
   /** Opens a shop for this case alone. */
-  openShop(namespace: string, options: Partial<ShopOptions> = {}): Promise<Shop> {
-    return this.set.openShop(this.#shops, namespace, options);
+  async openShop(name: string, options: Partial<ShopOptions> = {}): Promise<Shop> {
+    for (const cluster of [options.server ?? this.server, this.client])
+      this.#namespaces.push({ cluster, name });
+    const shop = await this.set.openShop(this.#shops, name, options);
+    this.#healthySinceMs.set(shop, Date.now());
+    return shop;
   }
 
-  /** Applies a failure. All services must leave the failed endpoints in time, unless they have no others. */
+  /** Creates a namespace in the clusters of the server and the client. */
+  async createNamespace(name: string): Promise<void> {
+    const clusters = [this.server, this.client];
+    for (const cluster of clusters) this.#namespaces.push({ cluster, name });
+    await Promise.all(clusters.map((cluster) => createNamespace(cluster, name)));
+  }
+
+  /** Deletes the namespaces of the case, so that it can be repeated. */
+  async deleteNamespaces(): Promise<void> {
+    await Promise.all(this.#namespaces.map(({ cluster, name }) => deleteNamespace(cluster, name)));
+  }
+
+  /** Applies a failure. All services must leave the failed endpoints in time, and stop losing connections, unless they have no others. */
   async expectFailover(failure: Failure): Promise<void> {
     const { shop = this.shop, limitSeconds, isFailed, isTimedFromEnd, cause } = failure;
     await shop.rememberEntries();
@@ -153,6 +180,7 @@ export class Stage {
       assert.ok(lastLostMs(result, services[0]) !== undefined, "the failure had no effect");
       assertKeepsEndpoints(shop, sinceMs);
     }
+    if (!this.#isTimed) return;
     const late = causedByCauseway(result.losses).filter(({ atMs }) => atMs - sinceMs > limitSeconds * 1_000);
     await this.#expectNoLosses(late, shop, result);
   }
@@ -201,7 +229,7 @@ export class Stage {
     const text = `lost ${checked.lost} of ${checked.sent} connections, and the control ${control.lost} of ${control.sent}`;
     this.notes.push(text);
     assert.ok(checked.sent > 0 && control.lost < control.sent, text);
-    if (this.#isTimed && checked.lost > control.lost + 0.02 * checked.sent) this.#misses.push(text);
+    if (checked.lost > control.lost + 0.02 * checked.sent) this.#misses.push(text);
   }
 
   /** Compares a measured time with its limit. @param text describes both */
@@ -263,7 +291,7 @@ export class Stage {
 
   async #expectNoLosses(losses: readonly Loss[], shop: Shop, result: Result): Promise<void> {
     const last = losses.at(-1);
-    if (last === undefined || !this.#isTimed) return;
+    if (last === undefined) return;
     const limit = result.limitSeconds === undefined ? "" : ` after the limit of ${result.limitSeconds} s`;
     this.#misses.push(
       `${result.name}: lost ${losses.length} connections${limit}, expected none; for example, at ` +

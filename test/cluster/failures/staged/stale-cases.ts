@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { TrafficStats } from "../../support/traffic.ts";
 import { addRule, rollOut } from "../../truth/faults.ts";
+import { PROMISED_SECONDS } from "../promised-times.ts";
 import { AFTER_RESTART_MS, blockGossip } from "./cluster-cases.ts";
 import { SYSTEM, turnCheckOff } from "./daemon-pods.ts";
 import { type Pod, until } from "./pods.ts";
@@ -24,7 +25,7 @@ export const STALE_CASES: readonly Case[] = [
       await loseContact(stage, outage);
       await stage.expectFailover({
         shop,
-        limitSeconds: 10,
+        limitSeconds: PROMISED_SECONDS.pod,
         apply: () => shop.removePods([deleted]),
         isFailed,
       });

@@ -3,15 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeFacts } from "../../harness/facts.ts";
 import { resourcePath, type TestCluster } from "../../support/test-cluster.ts";
 import { type Pace, Traffic, type TrafficStats } from "../../support/traffic.ts";
-import {
-  createNamespace,
-  deletePods,
-  type Pod,
-  SHOP_POD,
-  startPods,
-  until,
-  untilRulesExist,
-} from "./pods.ts";
+import { deletePods, type Pod, SHOP_POD, startPods, until, untilRulesExist } from "./pods.ts";
 import { FIRST_CHECKS_MS } from "./service-cases.ts";
 import { ACTIVE_PASSIVE } from "./services.ts";
 import { CONTROL, PORT } from "./shop.ts";
@@ -76,7 +68,7 @@ export class Trial {
     const { server, client, undo } = this.#stage;
     const { namespace, nodes, podSpec = SHOP_POD, pace, standbySpec, prepare } = this.#options;
     const node = client.facts.nodes[0]!;
-    await Promise.all([server, client].map((cluster) => createNamespace(cluster, namespace)));
+    await this.#stage.createNamespace(namespace);
     const [checked, control, [clientPod]] = await Promise.all([
       this.#startPods(server, CHECKED, nodes, podSpec),
       this.#startPods(server, CONTROL, nodes, podSpec),
