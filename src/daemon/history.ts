@@ -139,8 +139,12 @@ export class History {
 }
 
 /**
- * Whether a service has left a cluster because that was unreachable, or still waits for its hold. During a pause, a drain,
- * maintenance or another primary count too, so that they do not hide the hold of an outage.
+ * Whether a service has left a cluster because that was unreachable, or still waits for its hold.
+ *
+ * A cluster has only one eligibility, so a drain can hide a hold. Say that `west` has been unreachable, and waits for its hold in
+ * `east`. An operator pauses the checks in `east`, and drains `west`, which is now `draining` and no longer `recovering`. The pause
+ * ignores recorded outages, so only the silence can continue the hold when the drain ends. During a pause, a drained cluster
+ * therefore counts as left. The same applies in maintenance, and while another cluster is the primary.
  */
 function isAwayFrom(imported: ImportedService | undefined, cluster: ClusterId, isPaused: boolean): boolean {
   const kind = imported?.clusters.find((each) => each.cluster === cluster)?.eligibility?.kind;
@@ -148,7 +152,10 @@ function isAwayFrom(imported: ImportedService | undefined, cluster: ClusterId, i
   return kind === "unreachable" || kind === "expired" || kind === "recovering";
 }
 
-/** The silence of a daemon holds only the services that have left its cluster, and a new process cannot tell which did. */
+/**
+ * Lists a silence once for each service that it holds. Say that the daemon of `west` was silent: `cart` left `west`, and `orders`
+ * stayed because its pods responded. Only `cart` has a hold. A restarted daemon in `east` could not tell that from the silence alone.
+ */
 function listHeldFor(
   silences: readonly StoredFailure[],
   table: Table,

@@ -91,8 +91,11 @@ function explainEndpoint(target: Target, group: Group, before: Finding | undefin
 }
 
 /**
- * A full backlog causes timeouts, and never an ICMP error. An unreachable cluster cannot withdraw its dead pods, so a timeout there
- * is taken for a dead pod, and has no limit.
+ * Whether silent pods may only be overloaded. Say that `east` gets no response from three of four pods in `west`:
+ * - If the handshakes time out, the pods' backlogs may be full. Leaving all three out would overload the fourth, so the resolver
+ *   limits how many it leaves out.
+ * - If they get an ICMP error, which a full backlog never causes, all three are left out.
+ * - If `west` is unreachable, it cannot withdraw pods that have died. So all three are left out, as they are on a broken path.
  */
 function canBeOverload({ streak }: Scope, { state, isPathBroken }: Peer): boolean {
   return !streak!.wasRejected && state !== "unreachable" && !isPathBroken;

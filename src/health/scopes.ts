@@ -308,7 +308,11 @@ export class Peer {
   lossRatio = 0;
   /** Whether a daemon of the peer has ever proved its identity at its pod address. */
   hasWorked = false;
-  /** `StoredHealth.hasControl`, as an earlier process has stored it. */
+  /**
+   * Whether the control pods, which are pods of this cluster, had responded before this daemon restarted. Say that an egress policy
+   * in `east` blocks the daemon, which then restarts. The new process gets no response from `west`, and has never had one from the
+   * control pods. This field shows that those did respond once, so the fault is in `east`, and traffic stays in `west`.
+   */
   hadControl = false;
   evidence: PathEvidence | undefined;
 

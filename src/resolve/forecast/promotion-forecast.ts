@@ -16,7 +16,11 @@ export interface PromotionForecast extends Forecast {
   readonly to?: ClusterId;
   /** Whether clients in this cluster could use a ready endpoint afterwards. */
   readonly hasReadyEndpoint: boolean;
-  /** A primary whose namespace was created again, and whose endpoints would get traffic. */
+  /**
+   * The cluster whose withheld endpoints would get traffic. Say that `west` is the primary, and its namespace is deleted and created
+   * again. Its database may now be empty, so `west` exports no endpoints. Promoting `west` again, or clearing the term, would send
+   * the clients in `east` to that database. This field is then `west`, so that the forecast can warn.
+   */
   readonly released?: ClusterId;
   /** Attached Services whose own pods would keep their traffic, although they are not in the primary. */
   readonly keepingOwnPods: readonly ServiceName[];

@@ -68,7 +68,13 @@ function findConsent(
   return isFirst || wasMissed ? oldest : (known ?? oldest);
 }
 
-/** A new promotion gets the present time and installation. `via` is removed once the primary's own export shows the claim. */
+/**
+ * Adds the time and the primary's installation to a promotion that lacks them, and removes `via` when it is no longer needed.
+ *
+ * Say that `east` has no contact with `west`, and learns from `north` that `west` is the primary. `east` records `via: [north]`,
+ * because that report is in doubt if `north` is revoked. Later, `east` receives the export of `west` with the same term. The
+ * promotion then no longer depends on `north`.
+ */
 function complete(promotion: Promotion, view: TermView): Promotion {
   const { nowMs, members } = view.input;
   const { via, sinceMs = nowMs, instanceUid = members.instanceOf(promotion.cluster), ...rest } = promotion;
