@@ -53,7 +53,7 @@ export async function collectIncrementally(): Promise<void> {
  * glibc returns free memory between used blocks to the system only on request: malloc_trim(3).
  * @returns undefined if this Node has no `node:ffi`, or the C library is not glibc
  */
-function loadMallocTrim(): (() => void) | undefined {
+export function loadMallocTrim(): (() => void) | undefined {
   try {
     const { dlopen } = process.getBuiltinModule("node:ffi");
     const { functions } = dlopen(null, { malloc_trim: { arguments: ["u64"], return: "i32" } });
