@@ -15,3 +15,6 @@ export function decodeReason(reason: string): string {
   );
   return escapeText(decoded);
 }
+
+/** A cluster that leaves is treated as drained with this reason. `undrain` does not end that. */
+export const LEAVING_REASON = "It leaves the clusterset";

@@ -148,12 +148,20 @@ export interface Withheld {
   readonly count: number;
   /** Names one of the exports that are not imported, and explains how to import it. */
   readonly message: string;
+  readonly grant?: MissingGrant;
 }
+
+/** What a field of {@link Grants} lacks. `inEffect` includes the daemon's settings and the default. */
+export type MissingGrant =
+  | { readonly field: "namespaces"; readonly inEffect: readonly string[]; readonly missing: string }
+  | { readonly field: "addresses"; readonly inEffect: readonly string[] }
+  | { readonly field: "maxServices"; readonly sufficient: number };
 
 /** A warning that a cluster will soon reach a limit. */
 export interface Notice {
   readonly reason: ProblemCode;
   readonly message: string;
+  readonly grant?: MissingGrant;
 }
 
 export interface DialProblem {

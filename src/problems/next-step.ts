@@ -1,13 +1,24 @@
 import { isProblemCode, type ProblemCode } from "../model/problems.ts";
 import type { Problem } from "./problem.ts";
-import { FROZEN_HELP, PROBLEM_HELP } from "./problem-help.ts";
+import { DRAINED_HELP, FROZEN_HELP, PROBLEM_HELP } from "./problem-help.ts";
 import {
   DESCRIBE_DNS_SERVICE,
+  DESCRIBE_POLICY,
   EDIT_POLICY,
   EDIT_SETTINGS,
   EXPLAIN,
+  grantCommand,
   type StepCommand,
+  undrainCommand,
 } from "./step-commands.ts";
+
+/** A policy reports these problems, but their repair is in other objects. */
+const REPAIRED_ELSEWHERE: ReadonlySet<string> = new Set<ProblemCode>([
+  "NodeLocalTraffic",
+  "NoStandby",
+  "RegionMissing",
+  "ReturnToFewPods",
+]);
 
 /** The next step as `status` and the page show it. */
 export interface NextStep {
@@ -30,8 +41,10 @@ export function nextStepOf(problem: Problem): NextStep {
 
 /** @returns undefined if neither the code nor the object of the problem has a command */
 export function commandOf(problem: Problem): StepCommand | undefined {
-  const { object, service, policy, lacksDnsPod } = problem;
-  if (policy !== undefined) return EDIT_POLICY;
+  const { code, object, service, policy, lacksDnsPod, grant, drain } = problem;
+  if (grant) return grantCommand(grant);
+  if (drain) return undrainCommand(drain);
+  if (policy !== undefined) return REPAIRED_ELSEWHERE.has(code) ? DESCRIBE_POLICY : EDIT_POLICY;
   if (object === "failover.default") return EDIT_SETTINGS;
   if (lacksDnsPod) return DESCRIBE_DNS_SERVICE;
   const [, , command] = helpOf(problem) ?? [];
@@ -44,11 +57,13 @@ export function commandOf(problem: Problem): StepCommand | undefined {
 /** @param others values for the words that the problem does not determine */
 export function wordsOf(
   { line }: StepCommand,
-  { service, policy }: Problem,
+  { service, policy, drain }: Problem,
   others: Readonly<Record<string, string>> = {},
 ): readonly string[] {
   const [NAMESPACE, NAME] = (policy ?? service)?.split("/") ?? [];
-  const values = new Map(Object.entries({ ...others, NAMESPACE, NAME, SERVICE: service }));
+  const values = new Map(
+    Object.entries({ CLUSTER: drain?.cluster, ...others, NAMESPACE, NAME, SERVICE: service }),
+  );
   return line.split(" ").map((word) => values.get(word) ?? word);
 }
 
@@ -63,7 +78,8 @@ export function nextStepText(code: ProblemCode): string {
 }
 
 /** A list of conflicts has the step of the first. The code of a newer daemon has none. */
-function helpOf({ code, effect }: Problem): (typeof PROBLEM_HELP)[ProblemCode] | undefined {
+function helpOf({ code, effect, drain }: Problem): (typeof PROBLEM_HELP)[ProblemCode] | undefined {
+  if (drain) return DRAINED_HELP;
   if (effect === "frozen") return FROZEN_HELP;
   const [first = ""] = code.split(",", 1);
   return isProblemCode(first) ? PROBLEM_HELP[first] : undefined;

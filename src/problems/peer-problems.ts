@@ -44,8 +44,8 @@ export function memberProblems(
     found.push(problemOf("PeerLags", member.cluster, message));
   }
   if (member.isApiDown) found.push(problemOf("PeerApiUnavailable", member.cluster, API_DOWN));
-  for (const { reason, message } of [...(member.withheld ?? []), ...(member.notices ?? [])])
-    found.push(problemOf(reason, member.cluster, message));
+  for (const { reason, message, grant } of [...(member.withheld ?? []), ...(member.notices ?? [])])
+    found.push(problemOf(reason, member.cluster, message, grant && { grant }));
   // Report each reason: a harmless refusal must not hide an earlier one that freezes the member's endpoints.
   for (const refusal of [member.lastRefusal, ...(member.latestRefusals?.values() ?? [])]) {
     const isReported = found.some(({ code }) => code === refusal?.reason);

@@ -4,6 +4,7 @@ import {
   CHECK_BOTH,
   CHECK_THERE,
   DESCRIBE_MEMBER,
+  EDIT_EXPORT,
   EDIT_MEMBER,
   EDIT_SERVICE,
   EXPLAIN,
@@ -36,15 +37,18 @@ const FORGERY =
 const PROXY = "Check that the address leads to a daemon, and that no proxy terminates TLS";
 const PROTOCOL =
   "If it recurs, run the same version in both clusters, and report a bug with the output of `causeway gather`";
-const MAX_SERVICES = "Raise `grants.maxServices` of its ClusterSetMember, or export fewer services";
+const MAX_SERVICES =
+  "If this cluster has enough addresses for Services, raise `grants.maxServices` of the peer's ClusterSetMember. Otherwise export fewer services";
 const STRANGER =
   "If the address is a member, run `causeway check` there. Otherwise restrict the sources of Service `causeway-gossip`";
 const CONFLICT =
   "Make them equal in all clusters. The condition `Conflict` of each ServiceExport names the difference";
 const THERE = "Look for the cause in the peer's cluster";
 const RENEWAL_THERE = "Renew it in the peer's cluster, or with its issuer";
-const ONE_WRITER = `Choose one copy, ${stopWritesText("all others")}`;
-const PROMOTE_ONE = `first ${stopWritesText("all copies but one")}. Then promote that one with the contexts of all clusters`;
+const ONE_WRITER = stopWritesText("all others");
+const PROMOTE_ONE = `(1) ${stopWritesText("all copies but one")}; (2) promote that one with the contexts of all clusters`;
+const IF_SHARED =
+  "If other services share these rules, first give this one its own policy (see `causeway docs incident`)";
 
 type Help = readonly [meaning: string, advice: string, command?: StepCommand];
 
@@ -70,10 +74,10 @@ export const PROBLEM_HELP: Readonly<Record<ProblemCode, Help>> = {
   PodRangesOverlap: ["Endpoints of a peer are left out, because their addresses are in this cluster's pod range",
     "Translate the ranges, or give the clusters different networks (see `causeway docs networks`)"],
   SecondPrimary: ["Some clients reach another copy of a promoted service than its primary",
-    `${ONE_WRITER}. If the clusters still disagree, promote that copy with the contexts of all clusters`],
+    `Keep only the copy that you promoted last, which has the highest term: ${ONE_WRITER}`],
   TermForgotten: ["This cluster knows that its export was a standby, but not which one is the primary",
     `Restore the contact with another member, after a reinstallation by \`causeway join --contexts HERE,PEER\`. If that does not end it, ${PROMOTE_ONE}`],
-  TermTied: ["Two exports have the same highest term", `${ONE_WRITER}. Then promote that copy with the contexts of all clusters`],
+  TermTied: ["Two exports have the same highest term", `Keep only one copy: ${ONE_WRITER}`],
   ImportRefused: ["The API server refuses an object of an import, so its endpoints may be outdated",
     "Correct the quota, webhook or permission that the message names", next("kubectl -n NAMESPACE get resourcequotas,events")],
   OutsideNoAddress: ["A name in the zone for outside clients has no usable address",
@@ -105,7 +109,7 @@ export const PROBLEM_HELP: Readonly<Record<ProblemCode, Help>> = {
   Starting: ["DNS answers SERVFAIL until the daemon has read its objects",
     "Wait until the daemon is ready", next("causeway status --wait")],
   LastResort: ["A service uses endpoints that should get no traffic, such as drained ones",
-    "End the drain, or add pods elsewhere", EXPLAIN],
+    "Add pods elsewhere, or remove the cause in the message, such as a drain or a weight of 0", EXPLAIN],
   OnlyTerminating: ["All remaining pods of a service are shutting down", "Find out why no new pod is ready"],
   EndpointsMissing: ["Some planned endpoints are not in the EndpointSlices, so the others get their traffic", WRITER],
   OutsideDnsDown: ["This replica does not answer for the zone for outside clients",
@@ -190,11 +194,11 @@ export const PROBLEM_HELP: Readonly<Record<ProblemCode, Help>> = {
   InvalidServiceType: ["The Service is an ExternalName, or was created for an import",
     "Delete the ServiceExport", repair("kubectl -n NAMESPACE delete serviceexport NAME")],
   InvalidExport: ["A ServiceExport cannot be published as it is",
-    "Correct what its condition `Valid` names", repair("kubectl -n NAMESPACE edit serviceexport NAME")],
+    "Correct what its condition `Valid` names", EDIT_EXPORT],
   AnnotationIgnored: ["An annotation is misspelt, on the wrong object, or has an invalid value",
     "Correct it as the message says (see `causeway docs annotations`)"],
   DrainIgnored: ["An export is drained, but the clients in clusters with version 0.4.0 or older still use it",
-    "Upgrade those clusters, or give this cluster weight 0 in their FailoverPolicy for the service"],
+    "Upgrade those clusters, or give this cluster weight 0 there for only this service (see `causeway docs incident`)"],
   ExportLimitExceeded: ["This cluster exports too much, so an export is imported nowhere",
     "Delete exports that you do not need (see `causeway docs limits`)", next("kubectl -n NAMESPACE get serviceexports")],
   TermLowered: ["The primary's annotation was lowered or removed. It stays the primary",
@@ -202,7 +206,8 @@ export const PROBLEM_HELP: Readonly<Record<ProblemCode, Help>> = {
   TermIgnored: ["An export's term lacks consent, or is far too high",
     `Remove its annotation \`causeway.dev/term\`. If it should be the primary, ${PROMOTE_ONE}`],
   NotConsented: ["Another cluster was promoted, so this export gets no traffic, although it has no term annotation",
-    'If it is a standby, set its annotation `causeway.dev/term` to "0". Otherwise read the conditions of its ServiceExport'],
+    "Read the conditions of its ServiceExport. If it is meant to be a standby, give its consent",
+    repair("kubectl -n NAMESPACE annotate serviceexport NAME causeway.dev/term=0")],
   TermNotStored: ["A term is in use but not stored, so a restart could return to a former primary",
     "Apply the current CRDs, or stay within the limit that the message names"],
   NotAttached: ["The annotation `causeway.dev/attach` has no effect, so the Service does not fail over", ATTACH],
@@ -211,26 +216,26 @@ export const PROBLEM_HELP: Readonly<Record<ProblemCode, Help>> = {
     "Stop those pods, or let clients use the name in `clusterset.local`"],
   Invalid: ["A FailoverPolicy is invalid, and has no effect", "Correct the fields that its condition `Accepted` names"],
   PoliciesDisagree: ["Clients of different clusters use different active clusters",
-    "Apply the same FailoverPolicy in every cluster", next("kubectl -n NAMESPACE get failoverpolicies -o yaml")],
+    `Give the service the same rules in every cluster. ${IF_SHARED}`, next("kubectl -n NAMESPACE get failoverpolicies -o yaml")],
   UnknownCluster: ["A policy names a cluster that is no member", "Compare its spelling with `kubectl get clustersetmembers`"],
   UnknownRegion: ["A policy names a region that no member has",
     "Compare its spelling with `kubectl get clustersetmembers -o wide`"],
   RegionMissing: ["The order of clusters depends on a region or zone that is unknown or ambiguous",
     "Correct that cluster's node labels or its setting `region`, as the message says (see `causeway docs rules`)"],
   BoundaryBypassed: ["A Service's `trafficDistribution` overrides `after: Nothing` of `failover.default`",
-    "Remove that field, or give the service a FailoverPolicy"],
+    "Remove that field from the Service in each exporting cluster, or give the service a FailoverPolicy with the same `tiers` and `after`"],
   NoMemberSelected: ["The selector of a tier matches no ClusterSetMember",
     "Label the ClusterSetMembers in this cluster, or correct the selector"],
   TierNeverUsed: ["Earlier tiers match all clusters of a tier", "Move the tier before them, or remove it"],
-  NoPortToProbe: ["The service has no TCP port that fits the policy's probe", "Correct `probe.port`, or remove the probe"],
+  NoPortToProbe: ["The service has no TCP port that fits the policy's probe", `Correct \`probe.port\`, or remove the probe. ${IF_SHARED}`],
   NodeLocalTraffic: ["With `internalTrafficPolicy: Local`, no other cluster can take over",
     "Set it to `Cluster` in the Service of the oldest export"],
   NoStandby: ["No other cluster could take over if the active one failed",
     "Export the service with ready pods from a cluster that the policy allows"],
   ReturnToFewPods: ["A cluster gets its traffic back with under half of its former pods",
-    "If they cannot carry the load, add pods. Except for the local pods of an attached Service, you can also raise `minReady`, or drain the service there"],
+    "If they cannot carry the load, add pods. Except for the local pods of an attached Service, you can also raise `minReady` in a policy for only this service, or drain the service there"],
   SharesFarOff: ["The available addresses cannot give each cluster its intended share",
-    "Add pods or change the weights. Exact shares need xDS or a gateway"],
+    `Add pods or change the weights. ${IF_SHARED}. Exact shares need xDS or a gateway`],
   WithoutEffect: ["A field of a policy changes nothing", "Correct or remove the field that the message names"],
   BadCertificate: ["A peer's certificate does not have the required form",
     "Issue it again as `causeway docs certificates` describes"],
@@ -246,7 +251,7 @@ export const PROBLEM_HELP: Readonly<Record<ProblemCode, Help>> = {
   Equivocation: ["A cluster's key has signed two different states with the same version. The second is refused",
     "Check whether a copy of that cluster runs. If not, treat its key as stolen (see `causeway docs lost-ca`)"],
   Revoked: ["A cluster that you have revoked still tries to connect",
-    "Stop its daemon, or remove `revoked` from its ClusterSetMember"],
+    "Stop its daemon. Only if you trust that cluster again, remove `revoked` from its ClusterSetMember"],
   Rollback: ["A peer sends an older state than this cluster has accepted, usually after a restore",
     "If it stays, raise its epoch (see `causeway docs restore-from-backup`)"],
   ShutOut: ["A peer has broken the protocol repeatedly, and is refused for up to half an hour", FORGERY],
@@ -268,16 +273,16 @@ export const PROBLEM_HELP: Readonly<Record<ProblemCode, Help>> = {
   TooManyFrames: ["A peer exceeds the allowed rate of messages", PROTOCOL],
   TooManyHeads: ["A peer publishes more versions per second than allowed, so its changes arrive a little later", PROTOCOL],
   TooManyMembers: ["The maximum number of clusters is reached",
-    "Delete the ClusterSetMembers of former clusters, or set `pinned` for this one"],
+    "Delete the ClusterSetMembers of former clusters, except revoked ones, or set `pinned` for this one"],
   TooManyPieces: ["A peer split a message into too many pieces", PROTOCOL],
   TooManyServices: ["A peer exports more services than it may add here, so some are not imported", MAX_SERVICES, EDIT_MEMBER],
   TooManySignatures: ["A peer sends more signatures per second than the daemon verifies", PROTOCOL],
   TooManyStreams: ["A peer opened too many streams on one connection", PROTOCOL],
   NearServiceLimit: ["A peer uses 80 % of the services that it may add here", MAX_SERVICES, EDIT_MEMBER],
   AddressNotGranted: ["Endpoints of a peer are left out, because it may not export their addresses",
-    "Correct its exports, or `grants.addresses` of its ClusterSetMember (see `causeway docs security`)", EDIT_MEMBER],
+    "Correct its exports. If the address is right but outside the granted ranges, add its RANGE to those in effect (see `causeway docs security`)", DESCRIBE_MEMBER],
   NamespaceNotGranted: ["A peer exports into a namespace that this cluster does not grant it",
-    "Add the namespace to `grants.namespaces` of its ClusterSetMember, or delete the export", EDIT_MEMBER],
+    "If the peer should export there, add the namespace to its `grants.namespaces`, and keep the entries in effect (by default `*`). Otherwise delete the export", EDIT_MEMBER],
   CompressedFrames: ["A peer uses gRPC compression, which the protocol forbids", PROTOCOL],
   FrameInvalid: ["A message of a peer cannot be decoded", PROTOCOL],
   HandshakeFailed: ["A connection to the gossip port did not complete TLS", STRANGER],
@@ -314,14 +319,20 @@ export const PROBLEM_HELP: Readonly<Record<ProblemCode, Help>> = {
   TypeConflict: ["The exports of a service differ in whether they are headless", CONFLICT, EDIT_SERVICE],
   SessionAffinityConflict: ["The exports of a service differ in `sessionAffinity`", CONFLICT, EDIT_SERVICE],
   SessionAffinityConfigConflict: ["The exports of a service differ in `sessionAffinityConfig`", CONFLICT, EDIT_SERVICE],
-  LabelsConflict: ["The exports of a service differ in `exportedLabels`", CONFLICT, EDIT_SERVICE],
-  AnnotationsConflict: ["The exports of a service differ in `exportedAnnotations`", CONFLICT, EDIT_SERVICE],
+  LabelsConflict: ["The exports of a service differ in `exportedLabels`", CONFLICT, EDIT_EXPORT],
+  AnnotationsConflict: ["The exports of a service differ in `exportedAnnotations`", CONFLICT, EDIT_EXPORT],
   InternalTrafficPolicyConflict: ["The exports of a service differ in `internalTrafficPolicy`", CONFLICT, EDIT_SERVICE],
   TrafficDistributionConflict: ["The exports of a service differ in `trafficDistribution`", CONFLICT, EDIT_SERVICE],
   IPFamilyConflict: ["The exports of a service differ in `ipFamilies`", CONFLICT, EDIT_SERVICE],
 };
 
-/** Replaces the help of `LastResort` if its cause is an isolation, and not a drain. */
+/** Replaces the help of `LastResort` if its cause is a drain, which another team may still need. */
+export const DRAINED_HELP: Help = [
+  "A service has only drained endpoints",
+  "Add pods elsewhere. Or, if its reason has passed, end the drain, which brings back all traffic that it has moved",
+];
+
+/** Replaces the help of `LastResort` if its cause is an isolation. */
 export const FROZEN_HELP: Help = [
   "A policy with `onIsolation: Freeze` keeps the traffic in an unreachable cluster",
   "Check this cluster's network, and whether the other clusters are running",

@@ -1,3 +1,5 @@
+import type { LocalRestriction } from "../model/imported-service.ts";
+import type { MissingGrant } from "../model/member.ts";
 import { isServiceName, type ServiceName } from "../model/names.ts";
 import { type Effect, kindOf, type ProblemCodes, type Severity } from "../model/problems.ts";
 import type { FailedPrimary } from "../resolve/report/term-report.ts";
@@ -24,8 +26,23 @@ export interface Problem {
   readonly effect?: Effect;
   /** For a service whose clients cannot use its primary. */
   readonly failedPrimary?: FailedPrimary;
+  /** For a service on whose primary the contexts of a command disagree. Absent if no promotion is clearly the newest. */
+  readonly newestPromotion?: NewestPromotion;
+  /** For a service whose last resort is drained: the drained cluster, and where the drain is set. */
+  readonly drain?: { readonly cluster: string; readonly by: LocalRestriction["by"] };
+  /** For a peer: the grant that would admit the export in the message. */
+  readonly grant?: MissingGrant;
   /** The daemon's DNS Service has no ready pod, so no change to the cluster's DNS helps. */
   readonly lacksDnsPod?: boolean;
+}
+
+export interface NewestPromotion {
+  readonly cluster: string;
+  readonly term: number;
+  /** The other primaries that clients use. Empty if some clients use all exports. */
+  readonly formerPrimaries: readonly string[];
+  /** The clusters that have missed the promotion, and have no contact with its primary. */
+  readonly cutOff: readonly string[];
 }
 
 export type ProblemFields = Omit<Problem, "severity" | "code" | "object" | "message">;

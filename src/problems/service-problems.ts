@@ -1,3 +1,4 @@
+import { LEAVING_REASON } from "../model/drain-reason.ts";
 import type { MemberView } from "../model/member.ts";
 import { findShortage } from "../resolve/report/endpoints-condition.ts";
 import { findFailedInUse, usesOnlyFailedEndpoints } from "../resolve/report/failed-in-use.ts";
@@ -6,7 +7,7 @@ import { publicAddressWarning } from "../resolve/report/public-address.ts";
 import { returnWarning } from "../resolve/report/return-warning.ts";
 import { shareWarning } from "../resolve/report/share-warning.ts";
 import { describeFailedPrimary, termProblems } from "../resolve/report/term-report.ts";
-import { partsOf, routesOf } from "../resolve/traffic/routes.ts";
+import { partOf, partsOf, routesOf } from "../resolve/traffic/routes.ts";
 import { showTime } from "../runtime/format-time.ts";
 import { listText } from "../text/printable.ts";
 import type { ExportFacts, ImportFacts, WithdrawnImport } from "./facts.ts";
@@ -60,10 +61,19 @@ function inClusterProblems(facts: ImportFacts): readonly Problem[] {
   const found = findFailedInUse(imported) ?? shortage;
   if (found === undefined) return shareProblems(imported);
   const effect = "effect" in found && { effect: found.effect };
-  const fields = { ...effect, ...(found.reason === "NothingReady" && ofOutage) };
+  const drain = found.reason === "LastResort" && findUsedDrain(imported);
+  const fields = { ...effect, ...(drain && { drain }), ...(found.reason === "NothingReady" && ofOutage) };
   return [
     problemOf(found.reason, object, found.message, { clusters: listCausingClusters(imported), ...fields }),
   ];
+}
+
+function findUsedDrain(imported: ImportFacts["imported"]): Problem["drain"] {
+  for (const { cluster, eligibility } of imported.clusters) {
+    const isDrained = eligibility?.kind === "draining" && eligibility.reason !== LEAVING_REASON;
+    if (isDrained && partOf(routesOf(imported), cluster)?.chosen) return { cluster, by: eligibility.by };
+  }
+  return undefined;
 }
 
 function listCausingClusters(imported: ImportFacts["imported"]): readonly string[] {

@@ -1,7 +1,10 @@
+import type { MissingGrant } from "../model/member.ts";
+import type { Problem } from "./problem.ts";
+
 /**
  * A command that repairs a problem, or helps to find its cause. These words in `line` are replaced:
  * - `NAMESPACE` and `NAME`: those of the problem's service or policy. `SERVICE` is both, with a slash;
- * - `CLUSTER`: the peer that the problem is about, or else this cluster;
+ * - `CLUSTER`: the drained cluster or the peer that the problem is about, or else this cluster;
  * - `causeway-system`: the daemon's namespace.
  */
 export interface StepCommand {
@@ -51,9 +54,27 @@ export const REVOKE: StepCommand = {
   changes: "member",
 };
 export const EDIT_SERVICE = repair("kubectl -n NAMESPACE edit service NAME");
+export const EDIT_EXPORT = repair("kubectl -n NAMESPACE edit serviceexport NAME");
+export const DESCRIBE_POLICY = next("kubectl -n NAMESPACE describe failoverpolicy NAME");
 export const EDIT_POLICY = repair("kubectl -n NAMESPACE edit failoverpolicy NAME");
 export const EDIT_SETTINGS = repair("kubectl -n causeway-system edit configmap causeway");
 export const RAISE_MEMORY = repair(
   "kubectl -n causeway-system set resources deployment/causeway --limits=memory=HIGHER_LIMIT",
 );
 export const RESTART = repair("kubectl -n causeway-system rollout restart deployment/causeway");
+
+/** A list in a ClusterSetMember replaces the default and the daemon's settings, so the patch repeats the entries in effect. */
+export function grantCommand(grant: MissingGrant): StepCommand {
+  const value =
+    grant.field === "maxServices"
+      ? grant.sufficient
+      : [...grant.inEffect, grant.field === "namespaces" ? grant.missing : "RANGE"];
+  const patch = JSON.stringify({ spec: { grants: { [grant.field]: value } } });
+  return { ...repair(`kubectl patch csm CLUSTER --type merge -p ${patch}`), changes: "member" };
+}
+
+/** `undrain` needs the context in which the drain is set. */
+export function undrainCommand({ by }: NonNullable<Problem["drain"]>): StepCommand {
+  const command = repair(`causeway undrain CLUSTER${by === "export" ? " --service SERVICE" : ""}`);
+  return by === "us" ? command : { ...command, contexts: "both" };
+}

@@ -1,5 +1,5 @@
 import type { GrantEntry } from "../config/setting-types.ts";
-import type { Grants, Notice, Withheld } from "../model/member.ts";
+import type { Grants, MissingGrant, Notice, Withheld } from "../model/member.ts";
 import { type ClusterId, isPlatformNamespace, namespaceOf, type ServiceName } from "../model/names.ts";
 import { type Address, isEndpointAddress, sortEndpoints } from "../model/network/address.ts";
 import { AddressRanges } from "../model/network/ranges.ts";
@@ -12,6 +12,7 @@ type GrantRefusal = (typeof GRANT_REFUSALS)[number];
 
 const IN_POD_RANGE =
   "it is in a pod range of this cluster, so a connection would not reach the other cluster; translate the range behind a tunnel (causeway join --contexts HERE,PEER --translate CLUSTER:FROM=TO), use load balancers (causeway install --network NAME), or correct the setting podRanges";
+const OUTSIDE_RANGES = "it is outside the granted ranges";
 
 interface ImportGrantsOptions {
   /** This cluster. Its own exports need no grant. */
@@ -41,6 +42,7 @@ interface RefusedPart {
 interface Rules {
   readonly names: ReadonlySet<string>;
   readonly prefixes: readonly string[];
+  readonly addresses: readonly string[] | undefined;
   readonly ranges: AddressRanges | undefined;
   readonly maxServices: number | undefined;
 }
@@ -93,13 +95,14 @@ export class ImportGrants {
   }
 
   withheldOf(cluster: ClusterId): readonly Withheld[] {
-    const all = [...(this.#refused.get(cluster)?.values() ?? [])];
+    const all = [...(this.#refused.get(cluster) ?? [])];
     const notGranted = GRANT_REFUSALS.flatMap((reason) => {
-      const found = all.filter((part) => part.reason === reason);
-      const count = found.reduce((sum, part) => sum + part.count, 0);
-      return found.length === 0
-        ? []
-        : [{ reason, count, message: describe(reason, count, found[0]!.example) }];
+      const found = all.filter(([, part]) => part.reason === reason);
+      if (found.length === 0) return [];
+      const count = found.reduce((sum, [, part]) => sum + part.count, 0);
+      const [service, first] = found[0]!;
+      const grant = missingGrant(service, first, this.#rulesOf(cluster));
+      return { reason, count, message: describe(reason, count, first.example), ...(grant && { grant }) };
     });
     return [...notGranted, ...this.#limits.withheldOf(cluster)];
   }
@@ -213,7 +216,7 @@ export class ImportGrants {
     const owner = this.#options.localOwnerOf(endpoint);
     if (owner === "pods") return IN_POD_RANGE;
     if (owner !== undefined) return `it belongs to this cluster's own ${owner}`;
-    if (ranges?.has(endpoint) === false) return "it is outside the granted ranges";
+    if (ranges?.has(endpoint) === false) return OUTSIDE_RANGES;
     return undefined;
   }
 
@@ -233,6 +236,7 @@ export class ImportGrants {
     const rules = {
       names: new Set(namespaces),
       prefixes: namespaces.filter((text) => text.endsWith("*")).map((text) => text.slice(0, -1)),
+      addresses,
       ranges: addresses && new AddressRanges(addresses),
       maxServices,
     };
@@ -253,6 +257,19 @@ export class ImportGrants {
     const isNew = before?.example !== part.example || !isSameVersion(before.version, part.version);
     if (isNew) this.#options.refused(cluster, part.reason, describe(part.reason, part.count, part.example));
   }
+}
+
+/** @returns undefined if no grant would help, as for the address of one of this cluster's nodes */
+function missingGrant(
+  service: ServiceName,
+  { reason, example }: RefusedPart,
+  { names, addresses }: Rules,
+): MissingGrant | undefined {
+  if (reason === "NamespaceNotGranted")
+    return { field: "namespaces", inEffect: [...names], missing: namespaceOf(service) };
+  return addresses && example.endsWith(OUTSIDE_RANGES)
+    ? { field: "addresses", inEffect: addresses }
+    : undefined;
 }
 
 function isSameVersion(a: Version | undefined, b: Version | undefined): boolean {

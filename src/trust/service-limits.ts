@@ -1,4 +1,4 @@
-import type { Notice, Withheld } from "../model/member.ts";
+import type { MissingGrant, Notice, Withheld } from "../model/member.ts";
 import { byText, type ClusterId, type ServiceName } from "../model/names.ts";
 import type { ServiceExportState } from "../model/record.ts";
 
@@ -29,6 +29,8 @@ export function maxServicesFor(addressCount: number | undefined): number {
 
 /** `NearServiceLimit` is reported when this share of the limit is used. */
 const WARNING_RATIO = 0.8;
+/** The maximum of `grants.maxServices` in the CRD. */
+const HIGHEST_LIMIT = 10_000;
 
 /**
  * Limits how many services each cluster can add to this one. Every import uses an address of this cluster's Service range.
@@ -96,7 +98,7 @@ export class ServiceLimits {
     if (refused === undefined) return [];
     const [example] = refused;
     const message = `${refused.size} services are not imported, such as ${example}: ${this.#limitText(cluster)}`;
-    return [{ reason: "TooManyServices", count: refused.size, message }];
+    return [{ reason: "TooManyServices", count: refused.size, message, grant: this.#missingGrant(cluster) }];
   }
 
   noticesOf(cluster: ClusterId): readonly Notice[] {
@@ -104,13 +106,22 @@ export class ServiceLimits {
     if (count === 0 || this.#refused.has(cluster) || count < WARNING_RATIO * this.#options.limitOf(cluster))
       return [];
     const message = `${count} services are imported from this cluster: ${this.#limitText(cluster)}`;
-    return [{ reason: "NearServiceLimit", message }];
+    return [{ reason: "NearServiceLimit", message, grant: this.#missingGrant(cluster) }];
   }
 
   excludedFrom(service: ServiceName): readonly { readonly cluster: ClusterId; readonly because: string }[] {
     return [...this.#refused].flatMap(([cluster, services]) =>
       services.has(service) ? [{ cluster, because: this.#limitText(cluster) }] : [],
     );
+  }
+
+  /** The lowest limit that admits all services of a cluster without a warning. */
+  #missingGrant(cluster: ClusterId): MissingGrant {
+    const wanted = (this.#counts.get(cluster) ?? 0) + (this.#refused.get(cluster)?.size ?? 0);
+    return {
+      field: "maxServices",
+      sufficient: Math.min(Math.floor(wanted / WARNING_RATIO) + 1, HIGHEST_LIMIT),
+    };
   }
 
   #limitText(cluster: ClusterId): string {

@@ -207,6 +207,20 @@ components:
             cluster: {type: string}
             standbys: {type: array, items: {type: string}, description: Up to five clusters that are ready to be promoted.}
             loss: {type: string, enum: [revoked, rebuilt, recreated, noExport], description: Why its export does not count.}
+        drain:
+          type: object
+          description: The drain of the cluster that is the last resort of the service.
+          properties:
+            cluster: {type: string}
+            by: {type: string, enum: [itself, us, export], description: "Where it is set: in that cluster, only in this one, or on the ServiceExport."}
+        grant:
+          type: object
+          description: The grant that would admit the export in the message.
+          properties:
+            field: {type: string, enum: [namespaces, addresses, maxServices]}
+            inEffect: {type: array, items: {type: string}, description: "The present list, also if it comes from the settings or is the default."}
+            missing: {type: string, description: The namespace that the list lacks.}
+            sufficient: {type: integer, description: The lowest limit that causes no warning.}
         lacksDnsPod: {type: boolean, description: The daemon's DNS Service has no ready pod.}
         clusters: {type: array, items: {type: string}, description: "For a service: up to five of its clusters that have failed, or whose exports are refused here."}
     Self:
@@ -676,6 +690,7 @@ components:
               refused: {type: string}
         outside: {$ref: "#/components/schemas/OutsideName"}
         xds: {type: array, description: Absent if xDS is off., items: {$ref: "#/components/schemas/XdsTarget"}}
+        ownPolicy: {type: object, description: "A FailoverPolicy for only this import, with the rules in effect."}
         notGranted: {type: array, description: Clusters that export the service without permission., items: {type: string}}
         conflicts: {type: array, items: {type: string}}
         problems: {type: array, items: {type: string}}

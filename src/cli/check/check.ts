@@ -1,10 +1,12 @@
 import { GROUPS, type Group } from "../../model/problems.ts";
+import type { Problem } from "../../problems/problem.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { type Command, defineCommand } from "../common/command.ts";
 import { findDisagreements, policyViewOf } from "../common/disagreements.ts";
 import { countHealth, withSources } from "../common/equal-results.ts";
 import { parseChoices, parsePort } from "../common/flags.ts";
 import { type Health, worstOf } from "../common/health.ts";
+import { findPrimaryLines } from "../common/primary-lines.ts";
 import type { Line } from "../common/printer.ts";
 import { withReplicaPaths } from "../common/replica-paths.ts";
 import {
@@ -132,19 +134,41 @@ async function checkAll(
     ]);
     return { commands, status, findings };
   });
-  const statuses = answers.flatMap((each) => (each.error === undefined ? (each.status ?? []) : []));
+  const answered = answers.flatMap((each) =>
+    each.error === undefined && each.status ? { context: each.context, status: each.status } : [],
+  );
+  const statuses = answered.map(({ status }) => status);
   const views = statuses.map(policyViewOf);
+  const added = new Map(answered.map(({ context }, at) => [context, findDisagreements(views[at]!, views)]));
+  const reporters = answered.map(({ context, status }) => ({
+    ...status,
+    context,
+    problems: [...status.problems, ...added.get(context)!],
+  }));
   return answers.map((each) => {
     if (each.error !== undefined) return each;
     const { context, commands, status, findings } = each;
     const compared =
       status && groups.includes("dns") ? compareOutsideAnswers(status, statuses, commands) : [];
-    const problems = status ? findDisagreements(policyViewOf(status), views) : [];
+    const problems = added.get(context) ?? [];
     const disagreements = (status ? problemFindings({ ...status, problems }, commands) : []).filter(
       ({ group }) => groups.includes(group),
     );
     const cluster = status?.self.cluster;
-    return { context, cluster, ...reportOf([...findings, ...compared, ...disagreements]) };
+    const members = reporters.filter(({ self }) => self.clusterset === status?.self.clusterset);
+    const all = withSteps([...findings, ...compared, ...disagreements], findPrimaryLines(members, session));
+    return { context, cluster, ...reportOf(all) };
+  });
+}
+
+function withSteps(
+  findings: readonly CheckFinding[],
+  steps: ReadonlyMap<Problem, readonly string[]>,
+): readonly CheckFinding[] {
+  const byName = new Map(Array.from(steps, ([{ code, object }, lines]) => [`${code} ${object}`, lines]));
+  return findings.map((finding) => {
+    const lines = byName.get(`${finding.code} ${finding.object}`);
+    return lines ? { ...finding, advice: [...(finding.advice ?? []), ...lines] } : finding;
   });
 }
 

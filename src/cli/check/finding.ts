@@ -107,13 +107,17 @@ function linesOf(group: ResultGroup<Reported>, sourceCount: number): readonly Li
   const repairs = group.flatMap(({ finding: each }) =>
     "repair" in each ? [...(each.owner ? [`owner:   ${each.owner}`] : []), `repair:  ${each.repair}`] : [],
   );
-  const advice = new Set(group.flatMap((each) => each.finding.advice ?? []));
+  // The lines after the first are a sequence of steps, which must stay whole.
+  const blocks = group.flatMap(({ finding: { advice = [] } }) => [advice.slice(0, 1), advice.slice(1)]);
+  const advice = new Map(blocks.filter(({ length }) => length > 0).map((lines) => [lines.join(), lines]));
   const remedies = "next" in finding ? [`next:    ${finding.next}`] : [...new Set(repairs)];
   return [
     `${finding.result === "info" ? "-" : MARKS[finding.result]} ${code}: ${message}${sources}`,
     // The details of `ClusterDns` contain settings to copy.
     ...details.map((line) => (code === "ClusterDns" ? { verbatim: `    ${line}` } : `    ${line}`)),
-    ...shorten([...advice], false, MAX_FINDINGS_PER_CODE).map((line) => `    ${line}`),
+    ...shorten([...advice.values()], false, MAX_FINDINGS_PER_CODE)
+      .flat()
+      .map((line) => `    ${line}`),
     ...(runbook === undefined ? [] : [`    runbook: causeway docs ${runbook}`]),
     ...shorten(remedies, false, Math.max(MAX_FINDINGS_PER_CODE, sourceCount + 1)).map(
       (line) => `    ${line}`,

@@ -3,7 +3,14 @@ import { kindOf, runbookOf } from "../../model/problems.ts";
 import { findRoots } from "../../problems/causes.ts";
 import { causeText } from "../../problems/incident-text.ts";
 import { commandOf, nextStepOf } from "../../problems/next-step.ts";
-import { CHECK_BOTH, DESCRIBE_MEMBER, JOIN, LOGS, type StepCommand } from "../../problems/step-commands.ts";
+import {
+  CHECK_BOTH,
+  DESCRIBE_MEMBER,
+  JOIN,
+  LOGS,
+  repair,
+  type StepCommand,
+} from "../../problems/step-commands.ts";
 import type { Peer, Problem } from "../inspect/status-report.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
 import type { CheckFinding } from "./finding.ts";
@@ -17,13 +24,10 @@ export function problemFindings(
   const rootOf = findRoots(problems, self.cluster);
   return problems.map((problem) => {
     const { severity, code, object, message } = problem;
-    const peer = peersById.get(object);
+    const peer = peersById.get(problem.drain?.cluster ?? object);
     const command = peer ? commandForPeer(problem, peer, commands) : commandWithoutPeer(problem);
     const cause = rootOf(problem);
-    const advice = [
-      cause === problem ? `Next, ${nextStepOf(problem).advice}.` : causeText(cause),
-      ...commands.primaryLines(problem),
-    ];
+    const advice = [cause === problem ? `Next, ${nextStepOf(problem).advice}.` : causeText(cause)];
     return {
       group: kindOf(code).group,
       code,
@@ -50,5 +54,7 @@ function commandForPeer(
 /** A refusal can be about a cluster that has not been identified. The log then has its address. */
 function commandWithoutPeer(problem: Problem): StepCommand {
   const command = commandOf(problem);
+  // The drain of this cluster itself needs no second context.
+  if (command && problem.drain) return repair(command.line);
   return command === undefined || command.contexts || command.changes === "member" ? LOGS : command;
 }

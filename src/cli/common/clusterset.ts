@@ -57,6 +57,11 @@ export function isMember({ verdict }: { readonly verdict: string }): boolean {
   return verdict !== "left" && verdict !== "revoked";
 }
 
+/** Whether the changes of a peer do not arrive. A daemon that restarts is expected back in a moment. */
+export function isOutOfContact({ verdict }: { readonly verdict: string }): boolean {
+  return verdict === "unknown" || verdict === "suspect" || verdict === "unreachable";
+}
+
 export function membersWithoutContext(clusters: readonly Pick<Cluster, "id" | "peers">[]): readonly string[] {
   const members = new Set(
     clusters.flatMap(({ peers }) => peers.filter(isMember).map(({ cluster }) => cluster)),

@@ -4,10 +4,10 @@
  */
 
 import type { StatusDocument } from "../../http/status/status-text.ts";
-import { type Problem, problemOf } from "../../problems/problem.ts";
+import { type NewestPromotion, type Problem, problemOf } from "../../problems/problem.ts";
 import type { PolicyChoice } from "../../resolve/report/policy-choice.ts";
 import { listText } from "../../text/printable.ts";
-import { isMember } from "./clusterset.ts";
+import { isMember, isOutOfContact } from "./clusterset.ts";
 
 const MAX_NAMED = 5;
 
@@ -17,6 +17,7 @@ export interface PolicyView {
   /** This cluster and its peers. */
   readonly members: ReadonlySet<string>;
   readonly revoked: ReadonlySet<string>;
+  readonly outOfContact: ReadonlySet<string>;
   /** The peers that are not revoked, and have not left. */
   readonly accepted: readonly string[];
   /** By service. Services whose policy prefers the nearest clusters are absent: they differ on purpose. */
@@ -38,6 +39,7 @@ export function policyViewOf({ self, peers, imports, problems }: StatusDocument)
     cluster: self.cluster,
     members: new Set([self, ...peers].map(({ cluster }) => cluster)),
     revoked: new Set(peers.flatMap(({ cluster, verdict }) => (verdict === "revoked" ? cluster : []))),
+    outOfContact: new Set(peers.filter(isOutOfContact).map(({ cluster }) => cluster)),
     accepted: peers.filter(isMember).map(({ cluster }) => cluster),
     choices: new Map(choices),
     primaries: new Map(
@@ -80,8 +82,34 @@ function comparePrimaries(own: PolicyView, views: readonly PolicyView[]): readon
       const term = Math.max(...same.map(({ primaries }) => primaries.get(service)!.term ?? 0));
       return `clients in ${listClusters(same)} use ${used}${term > 0 ? ` with term ${term}` : ""}`;
     });
-    return problemOf("SecondPrimary", service, `The clusters disagree on its primary: ${parts.join("; ")}`);
+    const message = `The clusters disagree on its primary: ${parts.join("; ")}`;
+    const newestPromotion = findNewestPromotion(service, importers);
+    return problemOf("SecondPrimary", service, message, newestPromotion && { newestPromotion });
   });
+}
+
+/** @returns undefined if the highest term is tied or cleared, or if a revoked cluster could have invented it */
+function findNewestPromotion(service: string, views: readonly PolicyView[]): NewestPromotion | undefined {
+  const all = views.map((view) => ({ ...view, ...view.primaries.get(service)! }));
+  const term = Math.max(...all.map((each) => each.term ?? 0));
+  const followers = all.filter((each) => each.term === term);
+  const cluster = followers[0]?.primary;
+  if (cluster === undefined || followers.some(({ primary }) => primary !== cluster)) return undefined;
+  const isRevoked = (id: string) => views.some(({ revoked }) => revoked.has(id));
+  if (isRevoked(cluster) || followers.every((each) => isRevoked(each.cluster))) return undefined;
+  const behind = all.filter(({ primary }) => primary !== cluster);
+  const former = [...new Set(behind.map(({ primary }) => primary))];
+  // A cluster that has just returned may not have noticed the loss of contact yet.
+  const cutOff = behind.filter(
+    (each) =>
+      each.outOfContact.has(cluster) || followers.every(({ outOfContact }) => outOfContact.has(each.cluster)),
+  );
+  return {
+    cluster,
+    term,
+    formerPrimaries: former.every((id) => id !== undefined) ? former : [],
+    cutOff: cutOff.map((each) => each.cluster),
+  };
 }
 
 function listClusters(views: readonly Pick<PolicyView, "cluster">[]): string {

@@ -4,8 +4,8 @@ import { screen } from "../output.ts";
 
 /** A narrower column of text is harder to read than a further table. */
 const MIN_TEXT_WIDTH = 24;
-/** The indentation of a line, with its mark. */
-const MARGIN = /^ *([✓!✗?-] )?/;
+/** The indentation of a line, with its mark or its number. */
+const MARGIN = /^ *([✓!✗?-] |\d\. )?/;
 /** A command at the end of a line. A line break would keep it from being pasted into a shell. */
 const COMMAND = /(?<=^ *|: +)(kubectl|(src\/cli\/)?causeway) (?!.*[:.] ).*$/;
 

@@ -1,6 +1,7 @@
 /** Older daemons have some facts only in their messages. This is the only file that reads a message. */
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import { isServiceName } from "../../model/names.ts";
+import type { ProblemCode } from "../../model/problems.ts";
 import type { Problem } from "../../problems/problem.ts";
 import type { Split } from "../../resolve/traffic/shares.ts";
 
@@ -43,4 +44,17 @@ export function parseShares(text: string): Split["shares"] {
     const [cluster = "", percent = "100"] = part.split(" ");
     return { cluster, percent: Number(percent) };
   });
+}
+
+/** Reads the answer of `/explain` for a service that is not imported, which is text in all versions. */
+export function parseRefusedExports(
+  text: string,
+): readonly { readonly cluster: string; readonly code: ProblemCode }[] {
+  return Array.from(
+    text.matchAll(/^(\S+) exports it, but is not allowed to .*/gm),
+    ([line, cluster = ""]) => ({
+      cluster,
+      code: line.includes("spec.grants.maxServices") ? "TooManyServices" : "NamespaceNotGranted",
+    }),
+  );
 }

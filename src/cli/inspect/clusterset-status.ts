@@ -9,9 +9,9 @@ import { fitTable } from "../common/layout.ts";
 import { type Answer, noAnswerLines, type Session } from "../common/session.ts";
 import { MARKS, shorten } from "../common/text.ts";
 import {
+  allPrimaryLines,
   listIncidents,
   MAX_LINES_PER_KIND,
-  primaryLines,
   problemLines,
   worstEffect,
 } from "./problem-lines.ts";
@@ -58,7 +58,6 @@ export function clustersetLines(
 ): readonly string[] {
   const reports = nameReports(unnamed);
   const limit = (lines: readonly string[]) => shorten([...new Set(lines)], false, MAX_LINES_PER_KIND);
-  const contexts = new Map(reports.map(({ self, context }) => [self.cluster, context]));
   // A context without an answer has its own line, and its cluster is not known.
   const unasked =
     reports.length < answers.length
@@ -72,13 +71,7 @@ export function clustersetLines(
     ...problemLines(listIncidents(reports), answers.length, session),
     ...[
       ...revocationLines(reports, session),
-      ...limit(
-        primaryLines(
-          reports.flatMap(({ problems }) => problems),
-          contexts,
-          session,
-        ),
-      ),
+      ...allPrimaryLines(reports, session),
       ...[...Map.groupBy(notes, ({ kind }) => kind).values()].flatMap((same) =>
         limit(linesByObject(same, answers.length)),
       ),

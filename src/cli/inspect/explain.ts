@@ -6,23 +6,28 @@ import { findRoots } from "../../problems/causes.ts";
 import { causeText } from "../../problems/incident-text.ts";
 import type { Explanation } from "../../resolve/report/explain.ts";
 import { explanationText } from "../../resolve/report/explain-text.ts";
+import { listText } from "../../text/printable.ts";
 import { escapeStrings } from "../../text/safe-text.ts";
 import { COMMON_OPTIONS, type Command, defineCommand } from "../common/command.ts";
 import { type DaemonClient, parseResponse } from "../common/daemon-client.ts";
+import { findDisagreements, policyViewOf } from "../common/disagreements.ts";
 import { type Health, healthOf, worstOf } from "../common/health.ts";
 import { listServices, withServiceSuggestion } from "../common/names.ts";
-import { answerLines, type Session } from "../common/session.ts";
+import type { Line } from "../common/printer.ts";
+import { type Answer, answerLines, type Session } from "../common/session.ts";
 import { MARKS, markOf } from "../common/text.ts";
 import { queryDaemonOrObjects } from "./daemon-or-objects.ts";
+import { grantLine, isCutOff, listRefusals, listSilentStandbys } from "./explain-members.ts";
 import { type KnownFacts, type NameProblem, resolveOperand } from "./explained-name.ts";
 import { findNameProblem, suggestNextStep } from "./local-service.ts";
 import { type NamespaceReport, reportService, serviceLines } from "./namespace-report.ts";
-import { nextStepLine, primaryLines } from "./problem-lines.ts";
+import { allPrimaryLines, nextStepLine } from "./problem-lines.ts";
 import type { Problem } from "./status-report.ts";
 
 const HELP = `Shows where new connections to a service go, and why each endpoint is used or not. The name is that of an import or of an
 attached Service. For a DNS name, also that of a pod or in a URL, it says whether the name works. If you may not query the
 daemon, it shows the conditions and EndpointSlices in the namespace of the service.
+With several contexts, it compares their primaries. -o wide adds the rules in effect, as a policy for only this service.
 
 Usage: causeway explain NAMESPACE/NAME
        causeway explain NAME [-n NAMESPACE]
@@ -38,6 +43,8 @@ type DaemonReport = {
   readonly causes: readonly Problem[];
   /** Which clusters import the service, if this cluster exports it. */
   readonly imported?: string;
+  /** Members that may have been promoted: this cluster has no contact with them, and the command has not asked them. */
+  readonly silentStandbys?: readonly string[];
 } & ({ readonly explanation: Explanation } | { readonly notImported: string });
 
 type Report = (DaemonReport | NamespaceReport) & {
@@ -64,21 +71,27 @@ export const command: Command = defineCommand({
     const complete = async (context: string, report: Report, known: KnownFacts): Promise<Report> => {
       const nameProblem = name && (await findNameProblem(session.kubectl(context), name, known));
       const next =
-        known.imported || known.isLocal ? undefined : await suggestNextStep(session, context, service, known);
+        known.imported || known.isLocal || known.isRefused
+          ? undefined
+          : await suggestNextStep(session, context, service, known);
       const health = worstOf([report.health, nameProblem ? healthOf(nameProblem) : "ok"]);
       return { ...report, health, ...(nameProblem && { nameProblem }), ...(next && { next }) };
     };
-    const contexts = new Map<string, string>();
-    const clusters = await queryDaemonOrObjects(
+    const statuses = new Map<string, StatusDocument>();
+    const answers = await queryDaemonOrObjects(
       session,
       async (daemon) => {
         const status = await daemon.status();
-        contexts.set(status.self.cluster, daemon.context);
+        statuses.set(daemon.context, {
+          ...status,
+          imports: status.imports.filter((each) => each.service === service),
+        });
         const report = await readReport(daemon, status, service, name?.prefix);
         return complete(daemon.context, report, {
           imported: status.imports.find((each) => each.service === service),
           // Older daemons do not have `attached`.
           isLocal: [...status.exports, ...(status.attached ?? [])].some((each) => each.service === service),
+          isRefused: "notImported" in report && listRefusals(status, service, report.notImported).length > 0,
           zones: status.dns.zones,
           services: listServices(status),
           ...("explanation" in report && { explanation: report.explanation }),
@@ -92,10 +105,18 @@ export const command: Command = defineCommand({
         });
       },
     );
-    const health = worstOf(clusters.map((cluster) => cluster.health));
-    await session.output.result("explain", { health, service, clusters }, () =>
-      answerLines(clusters, (report) => reportLines(report, service, contexts, session)),
+    const clusters = answers.map((answer) => withOtherPrimaries(answer, statuses));
+    const reporters = clusters.flatMap((each) =>
+      "causes" in each
+        ? { ...statuses.get(each.context)!, context: each.context, problems: each.problems }
+        : [],
     );
+    const health = worstOf(clusters.map((cluster) => cluster.health));
+    const steps = allPrimaryLines(reporters, session);
+    await session.output.result("explain", { health, service, clusters }, () => [
+      ...answerLines(clusters, (report) => reportLines(report, service, session)),
+      ...(steps.length > 0 ? ["", ...steps] : []),
+    ]);
     return health;
   },
 });
@@ -108,12 +129,14 @@ async function readReport(
   prefix = "",
 ): Promise<DaemonReport> {
   const response = await daemon.get(`/explain/${service}${prefix && `?prefix=${prefix}`}`);
-  if (response.status === 404)
-    return {
-      health: "critical",
-      ...withCauses(listProblems(status, service, []), status),
-      notImported: withServiceSuggestion(response.body.trim(), service, listServices(status)),
-    };
+  if (response.status === 404) {
+    const reason = response.body.trim();
+    const refusals = listRefusals(status, service, reason);
+    const { problems, causes } = withCauses(listProblems(status, service, []), status);
+    if (refusals.length > 0) return { health: "critical", problems, causes: refusals, notImported: reason };
+    const notImported = withServiceSuggestion(reason, service, listServices(status));
+    return { health: "critical", problems, causes, notImported };
+  }
   const explanation = parseResponse(response) as Explanation;
   const problems = listProblems(status, service, explanation.clusters);
   const health = worstOf([...problems.map(healthOf), explanation.problems.length > 0 ? "warning" : "ok"]);
@@ -123,6 +146,29 @@ async function readReport(
     ...withCauses(problems, status),
     explanation,
     ...(imported !== undefined && { imported }),
+  };
+}
+
+/** Adds what one daemon cannot know: whether a cluster without contact has another primary. @param statuses by context */
+function withOtherPrimaries(
+  report: Answer<Report>,
+  statuses: ReadonlyMap<string, StatusDocument>,
+): Answer<Report> {
+  if (!("explanation" in report)) return report;
+  const status = statuses.get(report.context)!;
+  const views = Array.from(statuses.values(), policyViewOf);
+  const added = findDisagreements(policyViewOf(status), views).filter(({ code }) => code === "SecondPrimary");
+  const silentStandbys = listSilentStandbys(status, report.explanation).filter(
+    (id) => !views.some(({ cluster }) => cluster === id),
+  );
+  // After an ordinary failover, the former primary is silent too. So only the smaller side of a partition gets a warning.
+  const isInDoubt = silentStandbys.length > 0 && isCutOff(status);
+  return {
+    ...report,
+    health: worstOf([report.health, ...added.map(healthOf), isInDoubt ? "warning" : "ok"]),
+    problems: [...added, ...report.problems],
+    causes: [...added, ...report.causes],
+    ...(silentStandbys.length > 0 && { silentStandbys }),
   };
 }
 
@@ -161,33 +207,39 @@ function listProblems(
 function reportLines(
   report: Report & { readonly context: string },
   service: ServiceName,
-  contexts: ReadonlyMap<string, string>,
   session: Session,
-): readonly string[] {
+): readonly Line[] {
   const { nameProblem, next } = report;
+  const ownPolicy = session.output.isWide && "explanation" in report && report.explanation.ownPolicy;
   const [first = "", ...rest] =
     "source" in report
       ? serviceLines(report, service, session)
-      : daemonLines(report, stepLines(report, service, contexts, session));
+      : daemonLines(report, stepLines(report, service, session));
   return [
     first,
     ...(nameProblem ? [`  ${markOf(nameProblem)} ${nameProblem.message}`] : []),
     ...(next ? [`  ${next}`] : []),
     ...rest,
+    ...(ownPolicy ? ["", { verbatim: `  own policy: ${JSON.stringify(ownPolicy)}` }] : []),
   ];
 }
 
 function stepLines(
-  { problems, causes, context }: DaemonReport & { readonly context: string },
+  { problems, causes, context, silentStandbys }: DaemonReport & { readonly context: string },
   service: ServiceName,
-  contexts: ReadonlyMap<string, string>,
   session: Session,
 ): readonly string[] {
   const lines = causes.flatMap((cause) => [
     ...(problems.includes(cause) ? [] : [causeText(cause)]),
-    nextStepLine(cause, context, session, `explain ${service}`),
+    cause.grant
+      ? grantLine(cause, cause.grant, context, session)
+      : nextStepLine(cause, [context], session, `explain ${service}`),
   ]);
-  return [...new Set(lines), ...primaryLines(problems, contexts, session)];
+  const doubts = silentStandbys && [
+    `${MARKS.warning} A standby that is out of contact may have been promoted: ${listText(silentStandbys)}`,
+    `  Before you rely on this primary, compare: ${session.suggest([context, ...silentStandbys], "explain", service)}`,
+  ];
+  return [...Array.from(new Set(lines), (line) => `  ${line}`), ...(doubts ?? [])];
 }
 
 function daemonLines(
@@ -197,15 +249,18 @@ function daemonLines(
   const problems = report.problems.filter(
     ({ severity, code }) => severity !== "info" || code === "NoServiceImport",
   );
-  const [first, ...rest] =
+  const [summary = "", ...rest] =
     "explanation" in report ? explanationLines(report.explanation, problems) : [report.notImported];
+  // Each refused export has a line.
+  const [first, ...reasons] = summary.split("\n");
   return [
     `${MARKS[report.health]} ${report.context}: ${first}`,
+    ...reasons.map((line) => `  ${line}`),
     ...problems.map(
       (problem) =>
         `  ${markOf(problem)} ${problem.code}${problem.service ? "" : ` ${problem.object}`}: ${problem.message}`,
     ),
-    ...steps.map((line) => `    ${line}`),
+    ...steps.map((line) => `  ${line}`),
     ...(report.imported === undefined ? [] : [`  ${report.imported}`]),
     ...rest.map((line) => `  ${line}`.trimEnd()),
   ];

@@ -29,6 +29,8 @@ export interface KnownFacts {
     | undefined;
   /** Whether the cluster has a ServiceExport or an attached Service of that name. */
   readonly isLocal: boolean;
+  /** Whether another cluster exports it without a grant. */
+  readonly isRefused?: boolean;
   readonly zones?: readonly string[];
   readonly services?: readonly ServiceName[];
   readonly explanation?: Explanation;

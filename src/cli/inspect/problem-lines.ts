@@ -1,10 +1,12 @@
+import { isDeepStrictEqual } from "node:util";
 import { SEVERITIES } from "../../model/problems.ts";
 import { foldProblems, type Incident, UNVERIFIED_CLUSTER } from "../../problems/causes.ts";
 import { listEffects, namesText, objectsText } from "../../problems/incident-text.ts";
 import { nextStepOf } from "../../problems/next-step.ts";
-import { listPrimarySteps, primaryStepText } from "../../problems/primary-steps.ts";
+import { primaryStepsOf } from "../../problems/primary-steps.ts";
 import type { Problem } from "../../problems/problem.ts";
 import { describeObjects, groupProblems, sourcesText } from "../common/equal-results.ts";
+import { findPrimaryLines, primaryStepLines, type Reporter } from "../common/primary-lines.ts";
 import type { Session } from "../common/session.ts";
 import { MARKS, shorten } from "../common/text.ts";
 
@@ -18,13 +20,13 @@ export interface ReportedIncident extends Incident {
   readonly context: string;
 }
 
-interface Reporter extends Pick<ReportedIncident, "source" | "context"> {
+interface NamedReporter extends Pick<ReportedIncident, "source" | "context"> {
   readonly self: { readonly cluster: string };
   readonly problems: readonly Problem[];
 }
 
 /** @returns the worst first */
-export function listIncidents(reporters: readonly Reporter[]): readonly ReportedIncident[] {
+export function listIncidents(reporters: readonly NamedReporter[]): readonly ReportedIncident[] {
   return reporters
     .flatMap(({ source, context, self, problems }) =>
       foldProblems(problems, self.cluster).map((incident) => ({ ...incident, source, context })),
@@ -84,6 +86,11 @@ function linesOfCode(
     MAX_LINES_PER_KIND,
   );
   const { problem, context } = groups[0]![0];
+  // A local drain must end in each cluster in which it is set.
+  const drained = causes.filter(
+    (each) => problem.drain && isDeepStrictEqual(each.problem.drain, problem.drain),
+  );
+  const contexts = [...new Set([context, ...drained.map((each) => each.context)])];
   const consequences = incidents.flatMap((incident) => incident.consequences);
   const folded = Array.from(
     Map.groupBy(consequences, (each) => each.code),
@@ -97,28 +104,41 @@ function linesOfCode(
       : [`${folded.join("; ")} (-o wide has details)`];
   return [
     `  ${first}`,
-    ...(severity === "info" ? [] : [`    ${nextStepLine(problem, context, session)}`]),
+    ...(severity === "info" ? [] : [`    ${nextStepLine(problem, contexts, session)}`]),
     ...others.map((line) => `  ${line}`),
     ...results.map((text) => `    As a result: ${text}`),
   ];
 }
 
-/** @param running the arguments of the running command, which the line does not suggest again */
-export function nextStepLine(problem: Problem, context: string, session: Session, running = ""): string {
+/**
+ * @param reporting the contexts to which the step applies
+ * @param running the arguments of the running command, which the line does not suggest again
+ */
+export function nextStepLine(
+  problem: Problem,
+  reporting: readonly string[],
+  session: Session,
+  running = "",
+): string {
   const { advice, words } = nextStepOf(problem);
   if (words.join(" ") === running) return `Next, ${advice}.`;
-  // `check` repairs all clusters at once, and finds some problems only by comparing them.
-  const contexts = session.options.contexts.filter((each) => each !== undefined);
-  return `Next, ${advice}: ${session.suggest(words[0] === "check" && contexts.length > 1 ? contexts : context, ...words)}`;
+  const all = session.options.contexts.filter((each) => each !== undefined);
+  // `check` repairs all clusters at once. One context alone would show only its side of a disagreement.
+  const needsAll = words[0] === "check" || problem.code === "SecondPrimary";
+  const contexts = needsAll && all.length > 1 ? all : reporting;
+  return `Next, ${advice}: ${session.suggest(contexts.length === 1 ? contexts[0]! : contexts, ...words)}`;
 }
 
-/** @param contexts by cluster. For another cluster, its id is the best guess for the name of its context. */
+/** The steps for the first services that have a problem with their primary. */
+export function allPrimaryLines(reporters: readonly Reporter[], session: Session): readonly string[] {
+  const lists = [...findPrimaryLines(reporters, session).values()];
+  return shorten(lists, session.output.isWide, MAX_LINES_PER_KIND).flat();
+}
+
 export function primaryLines(
   problems: readonly Problem[],
   contexts: ReadonlyMap<string, string>,
   session: Session,
 ): readonly string[] {
-  return listPrimarySteps(problems).map((step) =>
-    primaryStepText(step, (cluster, words) => session.suggest(contexts.get(cluster) ?? cluster, ...words)),
-  );
+  return primaryStepLines(problems.flatMap(primaryStepsOf), contexts, session);
 }

@@ -15,9 +15,9 @@ import { fitTable } from "../common/layout.ts";
 import type { Session } from "../common/session.ts";
 import { countText, durationText, MARKS, shorten } from "../common/text.ts";
 import {
+  allPrimaryLines,
   listIncidents,
   MAX_LINES_PER_KIND,
-  primaryLines,
   problemLines,
   worstEffect,
 } from "./problem-lines.ts";
@@ -163,9 +163,7 @@ export function statusLines(
       : [
           `${MARKS[health]} ${self.cluster}: ${headline || "No effect on clients is known"}`,
           ...problems,
-          ...limit(primaryLines(report.problems, new Map([[self.cluster, context]]), session)).map(
-            (line) => `  ${line}`,
-          ),
+          ...allPrimaryLines([report], session).map((line) => `  ${line}`),
           "",
           `  ${self.cluster} (${origin}): ${counts}`,
         ]),

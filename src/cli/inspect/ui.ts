@@ -18,10 +18,13 @@ export const command: Command = defineCommand({
   async run(session, values) {
     const { output, signal } = session;
     const port = values.port === undefined ? 0 : parsePort("--port", values.port);
+    const flagsFor = (contexts: string | readonly string[]) =>
+      session.suggest(contexts).slice(CLI_COMMAND.length + 1);
     const upstreams = (await session.contexts()).map(
       (context): Upstream => ({
         context,
-        flags: session.suggest(context).slice(CLI_COMMAND.length + 1),
+        flags: flagsFor(context),
+        flagsFor,
         get: async (path, accept) => (await session.daemon(context)).get(path, { headers: { accept } }),
       }),
     );

@@ -2,12 +2,13 @@ import { unknownNameText } from "../../config/suggest.ts";
 import { encodeReason } from "../../model/drain-reason.ts";
 import { MAX_REASON_LENGTH } from "../../model/member.ts";
 import { parseClusterId, type ServiceName } from "../../model/names.ts";
-import { stopWritesText } from "../../problems/primary-steps.ts";
+import { switchoverSteps } from "../../problems/primary-steps.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { type Cluster, identifyClusters, membersWithoutContext, unaskedLines } from "../common/clusterset.ts";
 import { type Command, defineCommand } from "../common/command.ts";
 import { parseDurationMs } from "../common/flags.ts";
 import { worstOf } from "../common/health.ts";
+import { primaryStepLines } from "../common/primary-lines.ts";
 import type { Answer, Session } from "../common/session.ts";
 import { MARKS, shorten } from "../common/text.ts";
 import {
@@ -16,6 +17,7 @@ import {
   noForecastLines,
   readForecasts,
 } from "../inspect/forecast.ts";
+import { MAX_LINES_PER_KIND } from "../inspect/problem-lines.ts";
 import { daemonTimeMs } from "../inspect/status-report.ts";
 import {
   drainSubject,
@@ -117,7 +119,7 @@ export const command: Command = defineCommand({
         : "it is not certain that all traffic can move. --force drains it anyway";
       const health = worstOf([predicted, overload === undefined && outdated.length === 0 ? "ok" : "warning"]);
       await output.result("drain", { health, ...named, changed: [], forecasts }, () => [
-        ...shorten(promotionLines(session, forecasts, cluster), output.isWide),
+        ...promotionLines(session, forecasts, cluster, all),
         `${subject} was not drained: ${overload ?? why}.`,
       ]);
       return health;
@@ -218,15 +220,16 @@ function promotionLines(
   session: Session,
   forecasts: readonly Answer<ForecastReport>[],
   cluster: string,
+  all: readonly Cluster[],
 ): readonly string[] {
   const services = forecasts
     .flatMap((each) =>
       each.error === undefined ? [...each.forecast.nothing, ...each.forecast.lastResort] : [],
     )
     .flatMap(({ service, hasPrimary }) => (hasPrimary ? service : []));
-  return Array.from(
-    new Set(services),
-    (service) =>
-      `A drain does not move a primary. First ${stopWritesText(cluster)}. Then make another copy writable, and run: ${session.suggest("CLUSTER", "promote", service, "--to", "CLUSTER")}`,
+  const contexts = new Map(all.map(({ id, daemon }) => [id, daemon.context]));
+  const lists = Array.from(new Set(services), (service) =>
+    primaryStepLines(switchoverSteps(service, cluster), contexts, session),
   );
+  return shorten(lists, session.output.isWide, MAX_LINES_PER_KIND).flat();
 }

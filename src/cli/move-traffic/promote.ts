@@ -1,7 +1,7 @@
 import { DaemonError } from "../../model/errors.ts";
 import { parseClusterId, type ServiceName } from "../../model/names.ts";
 import { namesText } from "../../problems/incident-text.ts";
-import { stopWritesText } from "../../problems/primary-steps.ts";
+import { keepStoppedText, stopWritesText } from "../../problems/primary-steps.ts";
 import { type PromotionForecast, promotionForecastText } from "../../resolve/forecast/promotion-forecast.ts";
 import { usageError } from "../../setup/usage-error.ts";
 import { escapeStrings } from "../../text/safe-text.ts";
@@ -77,7 +77,8 @@ export const command: Command = defineCommand({
       // A promotion that is refused must not tell the user to stop a primary.
       if (replaced !== "" && (plan.obstacles.length === 0 || values.force))
         output.progress(
-          `First ${stopWritesText(replaced)}: Causeway does not fence. Then make the copy in ${to} writable.`,
+          `1. First ${stopWritesText(replaced)}: Causeway does not fence.`,
+          `2. Make the copy in ${to} writable.`,
           ...(values["dry-run"] ? [] : ["This command does not wait for these steps."]),
           "",
         );
@@ -140,7 +141,8 @@ export const command: Command = defineCommand({
     );
     if (replaced !== "")
       remarks.push(
-        `Open connections to ${replaced} stay. If the copy there still runs, close them now, and keep it from accepting writes: ${CLIENTS_PAGE}`,
+        `Open connections to ${replaced} stay. If the copy there still runs, close them now: ${CLIENTS_PAGE}`,
+        `${keepStoppedText(replaced, plan.holder.id)}.`,
       );
     const warnings = [...obstacles, ...listUnknownTerms(plan, sites)];
     // Unknown terms leave the exit status as it is: every failover has a cluster out of contact, and scripts repeat the command.

@@ -28,7 +28,10 @@ export function judgeConfirmation(
       return { health: "ok", message: "has no primary: clients use all exports" };
     const peer = explanation?.clusters.find(({ cluster }) => cluster === holder.id);
     if (peer?.verdict === "unreachable")
-      return { health: "warning", message: `not confirmed: it has no contact with ${holder.id}` };
+      return {
+        health: "warning",
+        message: `not confirmed: it has no contact with ${holder.id}. Its clients do not move until you restore that contact`,
+      };
     return pending(`it follows term ${terms?.term ?? 0}`);
   }
   const effect =

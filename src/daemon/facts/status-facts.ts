@@ -6,7 +6,7 @@ import { countPolicies } from "../../kubernetes/kubernetes-status.ts";
 import { KUBE_PROXY_HEALTH_PORT } from "../../model/data-plane.ts";
 import { locationOf, regionOf } from "../../model/location.ts";
 import type { MemberView, Refusal } from "../../model/member.ts";
-import type { ServiceName } from "../../model/names.ts";
+import { namespaceOf, type ServiceName } from "../../model/names.ts";
 import { formatHostPort } from "../../model/network/host-port.ts";
 import type { ZoneForwarding } from "../../model/network/zone-forwarding.ts";
 import type {
@@ -35,6 +35,7 @@ import { systemClock } from "../../runtime/clock.ts";
 import { VERSION } from "../version.ts";
 import { findCaExpiry } from "./ca-expiry.ts";
 import { findInstallationWarnings } from "./installation-warnings.ts";
+import { ownPolicyOf } from "./own-policy.ts";
 import type { Started } from "./started.ts";
 import { findTrafficWarnings } from "./traffic-warnings.ts";
 import { findTrustBundleWarnings } from "./trust-bundle-warnings.ts";
@@ -186,7 +187,11 @@ export function explainService(started: Started, service: ServiceName): Explanat
   };
   if (imported === undefined) return attached?.explain(service, network);
   const refusal = started.kubernetes && unwrittenText(started.kubernetes.importFacts(imported));
-  return explain(imported, {
+  const source = imported.failover?.source;
+  const policies = started.kubernetes?.informers.policies;
+  const policy =
+    source?.kind === "policy" ? policies?.get(`${namespaceOf(service)}/${source.name}`) : undefined;
+  const explanation = explain(imported, {
     attached: attached?.reportsAbout(service) ?? [],
     termProgress: imported.terms && started.kubernetes?.termProgress(imported),
     apiErrors: refusal === undefined ? [] : [refusal],
@@ -204,6 +209,7 @@ export function explainService(started: Started, service: ServiceName): Explanat
       result.state === "broken" ? [result.zone] : [],
     ),
   });
+  return { ...explanation, ownPolicy: ownPolicyOf(imported, policy) };
 }
 
 export function whyNotImported(started: Started, service: ServiceName): string {
@@ -219,6 +225,7 @@ export function whyNotImported(started: Started, service: ServiceName): string {
   return `No cluster exports a service ${service}${because ?? ""}`;
 }
 
+/** The commands read these lines: see `parseRefusedExports`. */
 function explainMissingGrants({ pipeline }: Started, service: ServiceName): readonly string[] {
   const excluded = pipeline?.grants.excludedFrom(service) ?? [];
   return excluded.map(

@@ -2,7 +2,7 @@ import { byText } from "../../model/names.ts";
 import { kindOf, runbookOf } from "../../model/problems.ts";
 import type { Incident } from "../../problems/causes.ts";
 import { nextStepOf } from "../../problems/next-step.ts";
-import { listPrimarySteps, type PrimaryStep } from "../../problems/primary-steps.ts";
+import { type PrimaryStep, primaryStepsOf, selectPrimaryProblems } from "../../problems/primary-steps.ts";
 import type { Problem } from "../../problems/problem.ts";
 
 /** All problems with the same code. One failure can cause thousands of them. */
@@ -15,7 +15,7 @@ export interface ProblemGroup extends Pick<Problem, "code" | "severity"> {
   /** The command that shows the details. It contains no text that a shell would interpret. */
   readonly command: string;
   readonly runbook: string;
-  /** For the first services whose primary has failed. Absent if there are none. */
+  /** For the first services whose primary has failed or is disputed. Absent if there are none. */
   readonly primarySteps?: readonly PrimaryStep[];
   readonly consequences?: readonly ProblemGroup[];
 }
@@ -24,11 +24,11 @@ const MAX_EXAMPLES = 3;
 
 export function groupIncident({ severity, causes, consequences }: Incident): ProblemGroup {
   const byCode = Map.groupBy(consequences, ({ code }) => code);
-  const failed = [...causes, ...consequences].filter(({ failedPrimary }) => failedPrimary);
+  const failed = selectPrimaryProblems([...causes, ...consequences]);
   const primarySteps = [
-    ...listPrimarySteps(failed.slice(0, MAX_EXAMPLES)),
+    ...failed.slice(0, MAX_EXAMPLES).flatMap(primaryStepsOf),
     ...(failed.length > MAX_EXAMPLES
-      ? [{ advice: `${failed.length} primaries have failed. The command status -o wide lists all` }]
+      ? [{ advice: `${failed.length} services need such steps. The command status -o wide lists all` }]
       : []),
   ];
   return {

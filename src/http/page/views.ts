@@ -11,6 +11,8 @@ export interface Upstream {
   readonly context: string;
   /** Options that direct a command to this daemon, quoted for a shell. */
   readonly flags: string;
+  /** The same for several contexts. */
+  flagsFor?(contexts: readonly string[]): string;
   /** Rejects if the daemon does not answer. */
   get(path: string, accept: string): Promise<{ readonly status: number; readonly body: string }>;
 }
@@ -23,6 +25,8 @@ export interface View extends Pick<Upstream, "context" | "flags">, Pick<Headline
   readonly lastCluster?: string | undefined;
   readonly missingNamespaces?: Overview["missingNamespaces"];
   readonly peers: readonly Pick<Overview["peers"][number], "cluster" | "verdict" | "rttMs" | "path">[];
+  /** Like `flags`, for this cluster and all its peers whose daemons answer. */
+  readonly memberFlags?: string | undefined;
   /** Why this cluster does not reach some peers, as all views together show it. */
   readonly conclusion?: string | undefined;
 }
@@ -53,7 +57,12 @@ export class Views {
     );
     await Promise.race([Promise.all(requests), sleep(this.#maxWaitMs)]);
     const views = Array.from(this.#views, ([upstream, view]) => this.#unlessOld(upstream, view));
-    return views.map((view) => ({ ...view, conclusion: concludeFor(view, views) }));
+    const [upstream] = this.#views.keys();
+    return views.map((view) => ({
+      ...view,
+      conclusion: concludeFor(view, views),
+      memberFlags: view.cluster && upstream?.flagsFor?.(listMemberContexts(view, views)),
+    }));
   }
 
   /** Requests the forecast of one daemon. Its loads also count the clients of the other members that answer. */
@@ -88,6 +97,13 @@ export class Views {
     if (view.cluster === undefined || ageMs <= MAX_AGE_MS) return view;
     return withoutAnswer(view, `The last answer is ${Math.round(ageMs / 1_000)} s old`);
   }
+}
+
+function listMemberContexts(own: View, views: readonly View[]): readonly string[] {
+  const peers = new Set<string | undefined>(
+    own.peers.flatMap(({ cluster, verdict }) => (verdict === "left" || verdict === "revoked" ? [] : cluster)),
+  );
+  return views.flatMap((view) => (view === own || peers.has(view.cluster) ? view.context : []));
 }
 
 /** @returns the overview in JSON */

@@ -99,6 +99,8 @@ export interface Explanation {
   readonly type: string;
   readonly ips: readonly string[];
   readonly rule: string;
+  /** A FailoverPolicy for only this import, with the rules in effect. Absent for daemons up to 0.7.0. */
+  readonly ownPolicy?: object;
   /** Absent unless an export has a term, or this cluster has stored one. */
   readonly terms?: ExplainedTerms;
   readonly passedOver: readonly string[];

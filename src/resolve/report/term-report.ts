@@ -72,7 +72,7 @@ export function explainTerms({ terms }: ImportedService, progress: TermProgress)
 
 const STATE_TEXTS: Readonly<Record<JudgedClaim["state"], string>> = {
   consent: "it consents to promotions",
-  current: "it is the highest",
+  current: "it is the highest that this cluster knows",
   superseded: "it is superseded",
   lowered: "it was lowered, which changes nothing",
   tied: "another export has the same",

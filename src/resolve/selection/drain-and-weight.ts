@@ -1,3 +1,4 @@
+import { LEAVING_REASON } from "../../model/drain-reason.ts";
 import { DEFAULT_WEIGHT } from "../../model/failover.ts";
 import type { LocalRestriction } from "../../model/imported-service.ts";
 import type { MemberPolicy, MemberView } from "../../model/member.ts";
@@ -17,7 +18,7 @@ export function trafficRestrictionOf(
   if (local !== undefined && !(local.kind === "draining" && reported?.kind === "maintenance"))
     return { ...local, by: "us" };
   if (reported === undefined && record?.state === "leaving" && !self)
-    return { kind: "draining", reason: "It leaves the clusterset", by: "itself" };
+    return { kind: "draining", reason: LEAVING_REASON, by: "itself" };
   return reported && { ...reported, by: "itself" };
 }
 

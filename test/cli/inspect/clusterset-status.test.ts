@@ -6,12 +6,17 @@ import { clustersetLines } from "../../../src/cli/inspect/clusterset-status.ts";
 import { reportStatus } from "../../../src/cli/inspect/status-report.ts";
 import { buildStatus } from "../../../src/http/status/status.ts";
 import { problemOf } from "../../../src/problems/problem.ts";
-import { facts } from "../../http/facts.ts";
+import { facts, member } from "../../http/facts.ts";
 import { EAST, NORTH, WEST } from "../../resolve/builders.ts";
 
-test("clustersetLines suggests a promotion once, with the context of the standby", async () => {
+test("clustersetLines suggests a promotion once, with the contexts of all members", async () => {
   const reports = [NORTH, WEST].map((cluster) => ({
-    ...reportStatus(buildStatus(facts({ self: { ...facts().self, cluster } })), { listsServices: false }),
+    ...reportStatus(
+      buildStatus(
+        facts({ self: { ...facts().self, cluster }, members: [member(cluster === WEST ? NORTH : WEST)] }),
+      ),
+      { listsServices: false },
+    ),
     problems: [
       problemOf("NothingReady", "shop/db", "", { failedPrimary: { cluster: EAST, standbys: [WEST] } }),
     ],
@@ -31,5 +36,5 @@ test("clustersetLines suggests a promotion once, with the context of the standby
     new Printer("table"),
   );
   const text = clustersetLines(reports, reports, session).join("\n");
-  assert.deepEqual(text.match(/promote .*/g), ["promote shop/db --to west --context prod-west"]);
+  assert.deepEqual(text.match(/promote .*/g), ["promote shop/db --to west --contexts prod-north,prod-west"]);
 });

@@ -8,7 +8,7 @@ import { awaitCommand, expectCommand } from "../../cli/common/expect-command.ts"
 import { commandsInPage } from "../../cli/suggested-commands.ts";
 import { RUNBOOKS } from "../../deploy/runbooks.ts";
 import { causeway } from "../../support/run-command.ts";
-import { commandsOf, runInShell } from "../documents.ts";
+import { blocksOf, partOf, runInShell } from "../documents.ts";
 import { findKubectl } from "../kubectl.ts";
 import { CONTEXTS, untilUndisturbed, useDemo } from "./demo.ts";
 
@@ -115,13 +115,12 @@ test("status and explain warn while unchecked endpoints get traffic in a cluster
 test("the policy to which drain refers takes one service out of a cluster without a daemon", async () => {
   await expectCommand(`drain west --service shop/cart ${CONTEXTS}`, 3, /give west weight 0 .* docs incident/);
   const page = readFileSync(`${PROJECT}deploy/manual/guide/incident.md`, "utf8");
-  const commands = commandsOf(page, "## Take a service out of a cluster without a daemon");
-  const [apply = "", remove = ""] = commands.split(/^kubectl causeway .*\n/m);
-  const run = async (lines: string) =>
-    runInShell(folder, await findKubectl(), `export KUBECONFIG=${demo.kubeconfig}\n${lines}`);
-  await run(apply);
+  const [copy, weight, , restore = ""] = blocksOf(partOf(page, "## Change the rules of one service"), "sh");
+  const setup = `export KUBECONFIG=${demo.kubeconfig} PATH="${PROJECT}src/cli:$PATH"\n`;
+  const run = async (lines: string) => runInShell(folder, await findKubectl(), setup + lines);
+  await run(`${copy}${weight?.replace(/^kubectl causeway .*/m, "")}`);
   await awaitCommand("explain shop/cart --context north", 0, /goes to east/, /^ {2}west: .*weight 0/m);
-  await run(remove);
+  await run(restore);
 });
 
 test("drain gives the command that takes a whole cluster out without its daemon", async () => {

@@ -49,7 +49,7 @@ test("a primary in a new namespace gets no clients until it is promoted, which n
       `status --context ${cluster.id}`,
       2,
       /namespace was created again/,
-      /promote shop\/cart --to east --context east/,
+      /promote shop\/cart --to east --contexts? \S*east/,
     );
     assert.doesNotMatch(printed, /--to west|--clear/);
   }
@@ -62,7 +62,7 @@ test("status shows the standby of a primary that is cut off, and the command tha
   await expectCommand(`promote shop/cart --to east ${CONTEXTS}`, 0);
   {
     using _cut = cutOffEast();
-    const advice = /and run: .*(promote shop\/cart --to west .*)/;
+    const advice = /Promote it: .*(promote shop\/cart --to west .*)/;
     const printed = await awaitCommand("status --context west", 2, advice);
     await expectCommand("status --services --context west", 2, /west \(by promote\)/);
     await expectCommand(advice.exec(printed)![1]!, 0);

@@ -204,7 +204,7 @@ test("status with several contexts compares the primaries of clusters without co
     await expectCommand(
       "promote shop/split --to west --contexts west,north",
       0,
-      /^First stop the writes in east, and close the connections there: Causeway does not fence/,
+      /^1\. First stop the writes in east, and close the connections there: Causeway does not fence/,
       /Open connections to east stay/,
     );
     await awaitCommand(

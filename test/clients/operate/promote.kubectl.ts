@@ -119,7 +119,7 @@ test("drain says to promote another cluster than the primary first, and that ope
     `drain east ${CONTEXTS}`,
     2,
     /LAST RESORT +shop\/cart: east -> east, but east is draining/,
-    /First stop the writes in east.* promote shop\/cart --to/,
+    /First stop the writes in east.* promote shop\/cart --to CLUSTER --contexts east,west,north/s,
   );
   const forced = await expectCommand(
     `drain east --force ${CONTEXTS}`,

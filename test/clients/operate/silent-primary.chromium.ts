@@ -45,7 +45,7 @@ test("whatif gives the load that remains after the lost cluster has expired", as
 test("the forecast for a cluster that is already drained lists what has stayed there", async () => {
   exportService(west, "db");
   await expectUsedIn(demo.clusters, "db", "west");
-  await expectCommand(`promote shop/cart --to west ${CONTEXTS}`, 0, /^First stop the writes in east/);
+  await expectCommand(`promote shop/cart --to west ${CONTEXTS}`, 0, /^1\. First stop the writes in east/);
   await expectCommand(`drain west --local --force ${OTHERS}`, 1);
   await expectCommand(
     `drain west --local --dry-run ${OTHERS}`,
@@ -70,10 +70,10 @@ test("all reports put the same precaution before a promotion, and none says that
   await expectSameStep(
     "NoReachableEndpoint",
     reports,
-    /(To fail over, first stop the writes in west.* in east writable)/,
+    /1\. (First stop the writes in west.*)\n +2\. Make the copy in east writable/,
   );
   await expectSameStep("PeerSilent", reports);
-  await untilText(page, "#problems", "promote shop/cart --to east --context east");
+  await untilText(page, '#problems ol[start="3"]', "promote shop/cart --to east --contexts east,north");
   assert.doesNotMatch(await untilText(page, "#banner", "The pods there may still run"), /down/);
   await page.getByRole("checkbox", { name: "north" }).check();
   await untilText(page, "#what-if", /2 services would have no endpoints.*shop\/db already so/);
@@ -89,9 +89,9 @@ test("drain counts what already fails as whatif does, and does not refuse becaus
 });
 
 test("the suggested promotion works, and a forecast gives no pods to clients without endpoints", async () => {
-  const step = /and run: \S+ (promote .*)/;
+  const step = /Promote it: \S+ (promote .*)/;
   const printed = await expectCommand(`explain shop/cart ${OTHERS}`, 2, step);
-  await expectCommand(step.exec(printed)![1]!, 0, /^First stop the writes in west/);
+  await expectCommand(step.exec(printed)![1]!, 0, /^1\. First stop the writes in west/);
   await expectUsedIn([east, north], "cart", "east");
   await expectCommand(`promote shop/cart --clear ${OTHERS}`, 0);
   await expectCommand(

@@ -46,7 +46,11 @@ function problemRow(group, flags, views) {
       messages(group, ({ message, brief }) => brief ?? message),
       advice && severity !== "info" && h("p", null, `Next, ${advice}:`),
       h("footer", null, h(Command, { command, flags }), runbookLink(runbook, "Runbook")),
-      group.primarySteps?.map((step) => primaryStep(step, views)),
+      group.primarySteps?.map((step) =>
+        step.number === undefined
+          ? primaryStep(step, views)
+          : h("ol", { start: step.number }, h("li", null, primaryStep(step, views))),
+      ),
       (hasAddresses || results !== "") &&
         h(
           "details",
@@ -92,12 +96,14 @@ function runbookLink(runbook, text) {
 /**
  * Without a view of the cluster that the command needs, its id is the best guess for the name of its context.
  * @param {PrimaryStep} step
- * @param {readonly View[]} views
+ * @param {readonly View[]} views the shown one first
  */
 function primaryStep({ advice, command }, views) {
   if (command === undefined) return h("p", null, `${advice}.`);
   const { words, cluster } = command;
-  const flags = views.find((view) => view.cluster === cluster)?.flags ?? `--context ${cluster}`;
+  // The user replaces CLUSTER by one of the members.
+  const view = cluster === "CLUSTER" ? views[0] : views.find((each) => each.cluster === cluster);
+  const flags = view?.memberFlags ?? `--context ${cluster}`;
   return [
     h("p", null, `${advice}:`),
     h("footer", null, h(Command, { command: `kubectl causeway ${words.join(" ")}`, flags })),
