@@ -2,6 +2,7 @@ import { fields } from "../../text/json.ts";
 import type { DaemonClient } from "../common/daemon-client.ts";
 import { CERTIFICATE_SELECTOR, findCertificatePods, podStateText } from "../common/replicas.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
+import { creationFailuresOf, creationRemedy } from "./creation-failures.ts";
 import { type CheckFinding, passed } from "./finding.ts";
 
 const NAME = "causeway-certificate";
@@ -24,21 +25,21 @@ export async function checkCertificateController(
       ...commands.changeInstallation("scale", `deployment/${NAME}`, "--replicas=1"),
     };
   const pods = await findCertificatePods(kubectl, namespace);
-  const details = pods.filter(({ notReady }) => notReady).map(podStateText);
+  const notRunning = pods.filter(({ notReady }) => notReady).map(podStateText);
+  const details = [...notRunning, ...creationFailuresOf(deployment)];
   if (pods.length > 0 && details.length === 0)
     return passed("daemon", SUBJECT.code, "the certificate controller runs");
   return {
     ...SUBJECT,
     result: "warning",
     message:
-      details.length < pods.length
+      notRunning.length < pods.length
         ? `a pod of Deployment ${NAME} does not run`
         : `no pod of Deployment ${NAME} runs, ${EFFECT}`,
     details,
-    next:
-      pods.length === 0
-        ? commands.inDaemonNamespace("get", "events", "--field-selector=reason=FailedCreate")
-        : commands.inDaemonNamespace("describe", "pods", "-l", CERTIFICATE_SELECTOR),
+    ...(notRunning.length === 0
+      ? creationRemedy(commands)
+      : { next: commands.inDaemonNamespace("describe", "pods", "-l", CERTIFICATE_SELECTOR) }),
   };
 }
 

@@ -1,6 +1,7 @@
 import type { StatusDocument } from "../../http/status/status-text.ts";
 import type { Group } from "../../model/problems.ts";
 import type { KubeObject } from "../../setup/object-types.ts";
+import { fields } from "../../text/json.ts";
 import type { DaemonClient } from "../common/daemon-client.ts";
 import { DAEMON_SELECTOR, findReplicas, podStateText, type Replica } from "../common/replicas.ts";
 import { oneLine } from "../common/session.ts";
@@ -9,6 +10,7 @@ import { type Kubectl, MIN_KUBERNETES_MINOR, readApi } from "../kubectl.ts";
 import { checkCertificateController } from "./certificate-controller.ts";
 import type { CommandsToCopy } from "./commands-to-copy.ts";
 import { checkCrds } from "./crds.ts";
+import { creationFailuresOf, creationRemedy } from "./creation-failures.ts";
 import { checkDisruptionBudget } from "./disruption-budget.ts";
 import { type CheckFinding, passed, type Remedy } from "./finding.ts";
 import { checkStatus } from "./status-checks.ts";
@@ -102,24 +104,41 @@ async function checkReplicas(
   commands: CommandsToCopy,
 ): Promise<CheckFinding> {
   const subject = { group: "daemon", code: "Replicas" } as const;
-  if (replicas.length === 0)
+  if (replicas.length === 0) {
+    const deployment = await readDeployment(daemon);
     return {
       ...subject,
       result: "critical",
       message: `no daemon runs in namespace ${daemon.namespace}`,
-      ...(await startRemedy(daemon, commands)),
+      details: creationFailuresOf(deployment),
+      ...(await startRemedy(daemon, deployment, commands)),
     };
-  const details = (await Promise.all(replicas.map((replica) => whyNotReady(daemon, replica)))).filter(
+  }
+  // A daemon of the demo has no Deployment. A user who may not read it still gets the state of the pods.
+  const deployment = replicas[0]?.origin ? undefined : await readDeployment(daemon).catch(ignoreForbidden);
+  const notReady = (await Promise.all(replicas.map((replica) => whyNotReady(daemon, replica)))).filter(
     (why) => why !== undefined,
   );
-  const ready = replicas.length - details.length;
-  const message = `${ready} of ${countText(replicas.length, "replica")} ready`;
+  const details = [...notReady, ...creationFailuresOf(deployment)];
+  const ready = replicas.length - notReady.length;
+  const wanted = Math.max(replicas.length, Number(fields(deployment?.spec).replicas ?? 0));
+  const message = `${ready} of ${countText(wanted, "replica")} ready`;
   const killed = replicas.filter(({ exceededLimit }) => exceededLimit);
   const remedy = podRemedy(killed[0]?.exceededLimit, commands);
-  if (details.length > 0)
+  if (notReady.length > 0)
     return { ...subject, result: ready === 0 ? "critical" : "warning", message, details, ...remedy };
+  if (details.length > 0 || ready < wanted)
+    return { ...subject, result: "warning", message, details, ...creationRemedy(commands) };
   if (killed.length === 0) return { ...subject, result: "ok", message };
   return { ...subject, result: "info", message, details: killed.map(podStateText), ...remedy };
+}
+
+function readDeployment({ kubectl, namespace }: DaemonClient): Promise<KubeObject | undefined> {
+  return kubectl.get("deployment", "causeway", namespace);
+}
+
+function ignoreForbidden(error: unknown): undefined {
+  if (!/forbidden/i.test(oneLine(error))) throw error;
 }
 
 /** Doubles a memory limit that was too low, and raises one in megabytes to at least the default. */
@@ -131,19 +150,17 @@ function podRemedy(exceededLimit: string | undefined, commands: CommandsToCopy):
   return commands.raiseMemoryLimit(limit);
 }
 
-async function startRemedy(daemon: DaemonClient, commands: CommandsToCopy): Promise<Remedy> {
-  const { kubectl, namespace } = daemon;
+async function startRemedy(
+  daemon: DaemonClient,
+  deployment: KubeObject | undefined,
+  commands: CommandsToCopy,
+): Promise<Remedy> {
   const other = await daemon.findOtherNamespace();
   if (other !== undefined) return { next: commands.kubectl("-n", other, "get", "pods") };
-  const deployment = await kubectl.get<KubeObject & { readonly spec: { readonly replicas?: number } }>(
-    "deployment",
-    "causeway",
-    namespace,
-  );
   if (deployment === undefined) return commands.reinstall;
-  return deployment.spec.replicas === 0
+  return fields(deployment.spec).replicas === 0
     ? commands.changeInstallation("scale", "deployment/causeway", "--replicas=2")
-    : { next: commands.inDaemonNamespace("get", "events", "--field-selector=reason=FailedCreate") };
+    : creationRemedy(commands);
 }
 
 /** Reads the readiness from the pod's status. A daemon of the demo has no pod, so its `/readyz` is requested instead. */

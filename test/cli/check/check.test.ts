@@ -9,6 +9,20 @@ import { CART } from "../../resolve/builders.ts";
 import { expectCommand } from "../common/expect-command.ts";
 import { fakeCluster, podWith } from "../common/fake-cluster.ts";
 
+const REFUSED_ROLLOUT = {
+  spec: { replicas: 1 },
+  status: {
+    conditions: [
+      {
+        type: "ReplicaFailure",
+        status: "True",
+        reason: "FailedCreate",
+        message: "maximum cpu usage per Container is 100m",
+      },
+    ],
+  },
+};
+
 test("check warns of a certificate and a CA that expire soon, each with its repair", async () => {
   const soonMs = NOW_MS + 3 * 86_400_000;
   const self = { ...facts().self, certificateNotAfterMs: soonMs, caNotAfterMs: soonMs };
@@ -80,6 +94,22 @@ test("check warns if the certificate controller is scaled to 0, crashes or was d
   await check(1, /is not renewed\n +one: CrashLoopBackOff, 3 restarts/);
   setPod({ ready: true });
   await check(0, /✓ the certificate controller runs/);
+  cluster.answer("get deployment causeway-certificate", REFUSED_ROLLOUT);
+  await check(1, /! CertificateController: .*\n +new pods cannot be created/);
+});
+
+test("check reports pods of the daemon that are missing or cannot be created", async () => {
+  await using cluster = await fakeCluster({ leader: { status: () => facts() } });
+  const check = (deployment: object | string, code: number, ...patterns: readonly RegExp[]) => {
+    cluster.answer("get deployment causeway --", deployment);
+    return expectCommand("check --only daemon", code, ...patterns);
+  };
+  const cause = /new pods cannot be created: .*is 100m\n +next: .*reason=FailedCreate/;
+  await check(REFUSED_ROLLOUT, 1, /! Replicas: 1 of 1 replica ready/, cause);
+  await check({ spec: { replicas: 2 } }, 1, /! Replicas: 1 of 2 replicas ready/);
+  await check("Error from server (Forbidden)", 0, /✓ 1 of 1 replica ready/);
+  cluster.answer("/namespaces/causeway-system", { metadata: {}, items: [] });
+  await check(REFUSED_ROLLOUT, 2, /no daemon runs/, cause);
 });
 
 test("check does not count an acknowledged export as imported", async () => {
@@ -161,7 +191,8 @@ test("check raises the memory limit of a Helm release by its value, and not with
 });
 
 test("check reports a budget that blocks every drain, or protects no replica", async () => {
-  await using cluster = await fakeCluster({ leader: { status: () => facts() } });
+  const replica = { status: () => facts() };
+  await using cluster = await fakeCluster({ leader: replica, second: replica });
   const controlPlane = { spec: { taints: [{ key: "node-role.kubernetes.io/control-plane" }] } };
   const check = (items: readonly object[], replicas: number, minAvailable: number, tolerated = "spot") => {
     const template = {
