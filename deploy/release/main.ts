@@ -12,7 +12,13 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { VERSION } from "../../src/daemon/version.ts";
-import { ARCHITECTURES, type Architecture, writeBaseLayer } from "./base-layer.ts";
+import {
+  ARCHITECTURES,
+  type Architecture,
+  canRunNodeAgent,
+  NFT_VERSION,
+  writeBaseLayer,
+} from "./base-layer.ts";
 import { writeCodeLayer, writeImage } from "./image.ts";
 import {
   compareNode,
@@ -167,6 +173,10 @@ async function addImage({ image, out, architectures, source }: Release, scratch:
   console.log(`✓ ${image}@${digest}`);
   for (const [architecture, bytes] of compressedBytes)
     console.log(`  ${architecture}: ${(bytes / 1e6).toFixed(1)} MB compressed`);
+  if (!bases.every(({ root }) => canRunNodeAgent(root)))
+    console.log(
+      `! The image cannot run the node agent: this machine's package sources lack nftables ${NFT_VERSION}. Build on Debian 12`,
+    );
   const sbom = await createSbom(bases);
   writeFileSync(join(out, FILES.sbom), `${JSON.stringify(sbom, undefined, 2)}\n`);
   console.log(`✓ SBOM with ${sbom.components.length} components`);

@@ -4,7 +4,7 @@ import { PROJECT } from "./project.ts";
 
 /** kubectl, Docker, Helm and Flux cannot read package.json, so these files have copies of the version. Each pattern matches a copy. */
 const COPIES: Readonly<Record<string, RegExp>> = {
-  "deploy/{*,with/*/*}.yaml": /(?<=\bREGISTRY\/causeway:)\S+/g,
+  "deploy/{*,components/*/*,with/*/*}.yaml": /(?<=\bREGISTRY\/causeway:)\S+/g,
   "deploy/Dockerfile": /(?<=image\.version=)\S+/g,
   "deploy/charts/*/Chart.yaml": /(?<=^(?:version|appVersion): )\S+/gm,
   "deploy/with/cluster-api/helm-chart-proxy.yaml": /(?<=^ {2}version: )\S+/gm,

@@ -108,6 +108,8 @@ for (const [architecture, emulator] of [
       runTool("chroot", [`--userspec=${config.User}`, root, ...emulation, ...command]);
     assert.equal(await start(...config.Entrypoint, "--version"), `${VERSION}\n`);
     assert.match(await start(...config.Entrypoint, "certificate", "--help"), /Usage: causeway certificate/);
+    assert.match(await start("/usr/local/bin/nft", "--version"), /^nftables v1\.0\.6 /);
+    assert.match(await start("/usr/local/bin/conntrack", "--version"), /^conntrack v/);
 
     const { components } = JSON.parse(read(FILES.sbom)) as Sbom;
     const listed = new Set(components.map(({ name, version }) => `${name}@${version}`));
@@ -118,7 +120,8 @@ for (const [architecture, emulator] of [
       const { name, version } = JSON.parse(readFileSync(file, "utf8")) as { name: string; version: string };
       assert.ok(listed.has(`${name}@${version}`), file);
     }
-    assert.match(read(FILES.sbom), new RegExp(`pkg:deb/debian/libc6@\\S+arch=${architecture}`));
+    for (const name of ["libc6", "nftables", "conntrack"])
+      assert.match(read(FILES.sbom), new RegExp(`pkg:deb/debian/${name}@\\S+arch=${architecture}`));
   });
 }
 
