@@ -74,6 +74,8 @@ spec:
         app.kubernetes.io/name: causeway-certificate
         sidecar.istio.io/inject: "false"
         istio.io/dataplane-mode: none
+      annotations:
+        linkerd.io/inject: disabled
     spec:
       serviceAccountName: causeway-certificate
       nodeSelector:

@@ -64,6 +64,8 @@ spec:
         app.kubernetes.io/name: causeway
         sidecar.istio.io/inject: "false"
         istio.io/dataplane-mode: none
+      annotations:
+        linkerd.io/inject: disabled
     spec:
       serviceAccountName: causeway
       nodeSelector:

@@ -18,7 +18,7 @@ gossip:
   peers: []
 
 # The settings of `causeway daemon --help` can go here, and take precedence over the values above. The chart refuses clusterId,
-# clusterset, and `listen` of gossip, dns, http, checks, outside and xds.
+# clusterset, nodeAgent.namespace, and `listen` of gossip, dns, http, checks, outside and xds.
 config: {}
 
 certificate:
@@ -66,7 +66,7 @@ admissionPolicy:
 # Other clusters connect to this Service, causeway-gossip.
 service:
   type: LoadBalancer
-  # An internal load balancer on AWS, Azure and Google Cloud. On AWS, a change needs a new Service: see `causeway docs install-options`.
+  # An internal load balancer on AWS, Azure and Google Cloud. On AWS, a change needs a new Service: see `causeway docs platforms`.
   internal: false
   port: 7300
   # With 0, Kubernetes chooses the node port.
@@ -117,6 +117,23 @@ xds:
   # Address ranges of the clients, such as 10.20.0.0/16. An empty list allows all.
   allow: []
 
+# An experimental DaemonSet that resets dead connections on the clients' nodes: see `causeway docs clients`. It runs in namespace
+# causeway-node-agent, which needs its own copy of each Secret in imagePullSecrets. It tolerates all taints, and has the
+# annotations of auxiliaryPods.
+nodeAgent:
+  enabled: false
+  # Set false if you create the namespace, with the label pod-security.kubernetes.io/enforce=privileged.
+  createNamespace: true
+  nodeSelector:
+    kubernetes.io/os: linux
+  priorityClassName: ""
+  resources:
+    requests:
+      cpu: 50m
+      memory: 80Mi
+    limits:
+      memory: 192Mi
+
 # Set no CPU limit: DNS queries would wait for it.
 resources:
   requests:
@@ -126,7 +143,8 @@ resources:
     memory: 1Gi
 
 # These values apply to the daemon's pods.
-podAnnotations: {}
+podAnnotations:
+  linkerd.io/inject: disabled
 # system-cluster-critical protects them from eviction. Some platforms permit it only with a ResourceQuota.
 priorityClassName: ""
 affinity: {}
@@ -135,7 +153,8 @@ topologySpreadConstraints: []
 
 # The same values for the other pods: the certificate controller, the Job of `helm uninstall` and the pod of `helm test`.
 auxiliaryPods:
-  podAnnotations: {}
+  podAnnotations:
+    linkerd.io/inject: disabled
   priorityClassName: ""
   affinity: {}
   resources:
@@ -145,7 +164,7 @@ auxiliaryPods:
     limits:
       memory: 256Mi
 
-# These values apply to all pods of the chart.
+# These values apply to all pods of the chart. The node agent gets only the labels.
 podLabels:
   sidecar.istio.io/inject: "false"
   istio.io/dataplane-mode: none

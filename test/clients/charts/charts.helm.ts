@@ -64,6 +64,8 @@ test("the overlay of the manual, with all components, has the same optional obje
     admissionPolicy: { enabled: true },
     certificate: { mode: "certManager" },
     config: { clusterProperties: "keep" },
+    nodeAgent: { enabled: true },
+    image: { repository: "registry.example/causeway" },
     podMonitor: { enabled: true },
     prometheusRule: { enabled: true },
     dashboards: { enabled: true },
@@ -78,6 +80,31 @@ test("the overlay of the manual, with all components, has the same optional obje
   const container = fieldOf(objectOf(built, "Deployment/causeway"), "spec.template.spec.containers.0");
   assert.match(String(fieldOf(container, "image")), /^registry\.example\/causeway:/);
   assert.equal(fieldOf(container, "args.2"), "--cluster-properties=keep");
+  assert.equal(fieldOf(container, "args.3"), "--node-agent-namespace=causeway-node-agent");
+});
+
+test("the node agent keeps its namespace and its user, and gets the pull secrets but not the daemon's nodes", async () => {
+  const imagePullSecrets = [{ name: "registry" }];
+  const values = {
+    nodeAgent: { enabled: true, createNamespace: false, nodeSelector: { clients: "yes" } },
+    imagePullSecrets,
+    nodeSelector: { pool: "system" },
+    securityContext: { runAsUser: 1_000 },
+    serviceAccount: { name: "mine" },
+  };
+  const objects = await render(helm3, values, { namespace: "other" });
+  const agent = objectOf(objects, "DaemonSet/causeway-node-agent");
+  assert.partialDeepStrictEqual(agent, {
+    metadata: { namespace: "causeway-node-agent" },
+    spec: { template: { spec: { imagePullSecrets, nodeSelector: { clients: "yes" } } } },
+  });
+  assert.doesNotMatch(JSON.stringify(agent), /"pool"|1000/);
+  assert.deepEqual(objectOf(objects, "RoleBinding/causeway-list-writer").subjects, [
+    { kind: "ServiceAccount", name: "mine", namespace: "other" },
+  ]);
+  assert.match(JSON.stringify(objectOf(objects, "ConfigMap/causeway")), /namespace: causeway-node-agent/);
+  assert.ok(objects.every(({ kind }) => kind !== "Namespace"));
+  await assert.rejects(render(helm, { config: { nodeAgent: { namespace: "a" } } }), /set nodeAgent\.enabled/);
 });
 
 test("the packaged charts pass the linter, and render with Helm 3 as the source charts do with Helm 4", async () => {

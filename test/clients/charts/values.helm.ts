@@ -21,7 +21,8 @@ const PODS = [
   "Pod/causeway-test",
 ];
 /** For these values, null removes the default, as in other charts. */
-const REMOVABLE = /^(resources|podLabels|gossip\.advertise|dashboards\.labels|auxiliaryPods\.resources)$/;
+const REMOVABLE =
+  /^(resources|podLabels|gossip\.advertise|dashboards\.labels|(auxiliaryPods|nodeAgent)\.resources)$/;
 
 function podOf(objects: readonly Manifest[], id: string): unknown {
   const object = objectOf(objects, id);

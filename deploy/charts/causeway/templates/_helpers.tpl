@@ -48,6 +48,9 @@ labels:
 {{- if .Values.xds.enabled }}
   {{- $_ := set $config "xds" (dict "listen" ":7302" "allow" .Values.xds.allow) }}
 {{- end }}
+{{- if .Values.nodeAgent.enabled }}
+  {{- $_ := set $config "nodeAgent" (dict "namespace" "causeway-node-agent") }}
+{{- end }}
 {{- mergeOverwrite $config (deepCopy .Values.config) | toYaml }}
 {{- end }}
 
@@ -120,11 +123,11 @@ The arguments are the root context and a name in files/. In a clone, those files
     {{- fail (printf "%s is not a manifest: use the packaged chart, or a complete clone with symbolic links" $path) }}
   {{- end }}
   {{- $_ := merge $object.metadata (dict "labels" (include "causeway.labels" $root | fromYaml)) }}
-  {{- if $object.metadata.namespace }}
+  {{- if eq (get $object.metadata "namespace") "causeway-system" }}
     {{- $_ := set $object.metadata "namespace" $root.Release.Namespace }}
   {{- end }}
   {{- range $object.subjects }}
-    {{- $_ := set . "namespace" $root.Release.Namespace }}
+    {{- if eq .namespace "causeway-system" }}{{ $_ := set . "namespace" $root.Release.Namespace }}{{ end }}
     {{- if eq .name "causeway" }}{{ $_ := set . "name" (include "causeway.serviceAccountName" $root) }}{{ end }}
   {{- end }}
   {{- $objects = append $objects $object }}

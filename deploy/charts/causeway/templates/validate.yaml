@@ -22,6 +22,12 @@
 {{- if dig "xds" "listen" "" .Values.config }}
   {{- fail "config.xds.listen is not allowed: set xds.enabled, which also creates the Service" }}
 {{- end }}
+{{- if or (dig "nodeAgent" "namespace" "" .Values.config) (get .Values.config "nodeAgent.namespace") }}
+  {{- fail "config.nodeAgent.namespace is not allowed: set nodeAgent.enabled, which also creates the DaemonSet" }}
+{{- end }}
+{{- if and .Values.nodeAgent.enabled (eq .Release.Namespace "causeway-node-agent") }}
+  {{- fail "The node agent needs namespace causeway-node-agent for itself: install the chart in another one" }}
+{{- end }}
 {{- if and (ne .Values.service.type "LoadBalancer") (has "auto" (toStrings $config.gossip.advertise)) }}
   {{- fail (printf "gossip.advertise must list host:port, or be empty, with service.type %s: auto needs a load balancer" .Values.service.type) }}
 {{- end }}

@@ -1,0 +1,1 @@
+../../../components/node-agent/node-agent.yaml

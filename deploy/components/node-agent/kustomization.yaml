@@ -1,0 +1,11 @@
+# Resets dead connections on the clients' nodes: see manual/guide/clients.md.
+apiVersion: kustomize.config.k8s.io/v1alpha1
+kind: Component
+resources:
+  - node-agent.yaml
+patches:
+  - target: {kind: Deployment, name: causeway}
+    patch: |
+      - op: add
+        path: /spec/template/spec/containers/0/args/-
+        value: --node-agent-namespace=causeway-node-agent
