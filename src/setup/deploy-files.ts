@@ -27,6 +27,8 @@ export const INSTALL_FILES: readonly string[] = [
 /** Not part of {@link INSTALL_FILES}, because it needs Kubernetes 1.30, and an upgrade must not add it. */
 export const ADMISSION_POLICY_FILE = "components/admission-policy/admission-policy.yaml";
 
+export const NODE_AGENT_FILE = "components/node-agent/node-agent.yaml";
+
 /**
  * @param image replaces the image of all containers
  * @param namespace replaces the daemon's default namespace

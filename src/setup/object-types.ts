@@ -5,6 +5,7 @@ export interface KubeObject {
     readonly name: string;
     readonly namespace?: string;
     readonly resourceVersion?: string;
+    readonly generation?: number;
     readonly deletionTimestamp?: string;
     readonly labels?: Readonly<Record<string, string>>;
     readonly annotations?: Readonly<Record<string, string>>;
@@ -28,6 +29,16 @@ export interface Service extends KubeObject {
       readonly targetPort?: number | string;
       readonly nodePort?: number;
     }[];
+  };
+}
+
+export interface DaemonSet extends KubeObject {
+  readonly spec: Pick<Deployment["spec"], "template">;
+  readonly status?: {
+    readonly observedGeneration?: number;
+    readonly desiredNumberScheduled?: number;
+    readonly updatedNumberScheduled?: number;
+    readonly numberAvailable?: number;
   };
 }
 

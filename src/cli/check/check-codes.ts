@@ -21,6 +21,7 @@ export const CHECK_CODES: ReadonlyMap<string, string> = new Map([
   ["KubernetesVersion", "This version of Kubernetes is too old"],
   ["MemberNotAccepted", "A ClusterSetMember has a setting that the daemon does not apply"],
   ["MemberNotJoined", "No cluster with the name of a ClusterSetMember has joined"],
+  ["NodeAgent", "The node agent is not ready on all nodes, or cannot work with this data plane or kernel"],
   ["NoStatus", "The daemon's status could not be read"],
   ["NotChecked", "A check could not run, for example because you lack a permission"],
   ["NotImportedEverywhere", "Some clusters do not report that they import this service"],

@@ -58,12 +58,18 @@ export async function checkCluster(
     }
   };
   const daemonVersion = answer.then(({ self }) => self.version).catch(() => undefined);
+  const dataPlane = answer.then((status) => status.dataPlane?.name).catch(() => undefined);
   const found = await Promise.all([
     run("cluster", () => checkVersion(kubectl, commands)),
     run("cluster", () => checkCrds(kubectl, daemonVersion, commands)),
     run("daemon", () => checkReplicas(daemon, replicas, commands)),
     run("daemon", () => checkCertificateController(daemon, commands)),
     hasPods ? run("daemon", () => checkDisruptionBudget(daemon, commands)) : [],
+    hasPods
+      ? run("daemon", async () =>
+          (await import("./node-agent.ts")).checkNodeAgent(daemon, dataPlane, commands),
+        )
+      : [],
     answer.then(
       (status) => checkStatus(status, commands).filter(({ group }) => groups.includes(group)),
       (error: unknown): CheckFinding => ({

@@ -119,6 +119,10 @@ export class CommandsToCopy {
     return withOwner(this.operate("install"), this.#owners.installation);
   }
 
+  setNodeAgent(state: "on" | "off"): Repair {
+    return withOwner(this.operate("install", "--node-agent", state), this.#owners.installation);
+  }
+
   /** @param owner the tool that manages the CRDs. With Helm, they have their own release */
   updateCrds(owner: Owner | undefined): Repair {
     if (owner?.release === undefined) return withOwner(this.operate("install"), owner);

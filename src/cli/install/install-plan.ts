@@ -1,6 +1,7 @@
 import { hash } from "node:crypto";
 import { Document, isMap } from "yaml";
 import { CA_SECRET, TLS_SECRET } from "../../controllers/certificate/secrets.ts";
+import { NODE_AGENT_NAME } from "../../model/node-agent.ts";
 import { clustersetUri, parseSettings } from "../../setup/daemon-settings.ts";
 import { CRD_FILES, INSTALL_FILES, readManifests, releasedImage } from "../../setup/deploy-files.ts";
 import type { ConfigMap, KubeObject } from "../../setup/object-types.ts";
@@ -21,7 +22,7 @@ import {
   type Installation,
   refuseOtherNamespace,
 } from "./installation.ts";
-import { setPullSecrets } from "./pull-secret.ts";
+import { findPullSecrets, setPullSecrets } from "./pull-secret.ts";
 import { applySettings, checkCombination, quoted, readSetting, type Settings } from "./settings-file.ts";
 import { keepUserChanges } from "./user-changes.ts";
 
@@ -37,6 +38,7 @@ export interface InstallOptions extends GossipServiceOptions {
   /** The options above take precedence over these. */
   readonly settings?: Settings | undefined;
   readonly pullSecrets?: readonly string[] | undefined;
+  readonly nodeAgent?: "on" | "off" | undefined;
   /** With `own`, cert-manager creates a CA for the cluster. */
   readonly issuer?: "own" | { readonly kind: string; readonly name: string } | undefined;
 }
@@ -44,13 +46,16 @@ export interface InstallOptions extends GossipServiceOptions {
 export interface InstallPlan {
   readonly clusterId: string;
   readonly image: string;
+  /** The pull secrets of the daemon. */
+  readonly pullSecrets: readonly string[];
+  readonly hasNodeAgent: boolean;
   /** The setting `gossip.advertise`; undefined if a flag or a variable of the pods overrides it. */
   readonly advertise: readonly string[] | undefined;
   /** The fields in which the user's value replaces the default, such as `Deployment causeway: spec.replicas`. */
   readonly kept: readonly string[];
   /** The keys of the settings that `--config` resets to their defaults. */
   readonly reset: readonly string[];
-  /** All objects to apply, except the CRDs. */
+  /** All objects to apply, except the CRDs and those of the node agent. */
   readonly objects: readonly KubeObject[];
 }
 
@@ -108,9 +113,10 @@ export function planInstallation(options: InstallOptions, found: Installation): 
     { ...options, advertise: hasAdvertise ? readAdvertise(settings) : undefined },
     found,
   );
+  const secretsFor = (name: string) => options.pullSecrets ?? findPullSecrets(name, found);
   for (const deployment of documents.filter((each) => each.get("kind") === "Deployment")) {
     setChecksum(deployment, settingsText);
-    setPullSecrets(deployment, options.pullSecrets, found);
+    setPullSecrets(deployment, secretsFor(String(deployment.getIn(["metadata", "name"]))));
   }
   find("Certificate", CA_SECRET)?.setIn(["spec", "commonName"], clusterId);
   const certificate = find("Certificate", "causeway");
@@ -123,7 +129,17 @@ export function planInstallation(options: InstallOptions, found: Installation): 
     readSetting(settings, key) === value ? readManifests(file, undefined, options.namespace) : [],
   );
   const objects = [...documents.map((each) => each.toJS() as KubeObject), ...roles];
-  return { clusterId, image, advertise, kept, reset, objects };
+  const hasNodeAgent = readSetting(settings, "nodeAgent.namespace") === NODE_AGENT_NAME;
+  return {
+    clusterId,
+    image,
+    pullSecrets: secretsFor("causeway"),
+    hasNodeAgent,
+    advertise,
+    kept,
+    reset,
+    objects,
+  };
 }
 
 function chooseImage(options: InstallOptions, found: Installation): string {
@@ -186,6 +202,9 @@ function updateSettings(
     if (values.length > 0) settings.setIn([section, key], values.map(quoted));
     else if (settings.has(section)) settings.deleteIn([section, key]);
   }
+  if (options.nodeAgent !== undefined)
+    for (const key of ["nodeAgent", "nodeAgent.namespace"]) settings.delete(key);
+  if (options.nodeAgent === "on") settings.setIn(["nodeAgent", "namespace"], NODE_AGENT_NAME);
   if (found.objects.has("Deployment/causeway") && clustersetUri(settings) !== before)
     throw usageError(
       `This cluster belongs to ${before}: uninstall Causeway before you change the clusterset`,

@@ -24,6 +24,13 @@ import { type InstallOptions, type InstallPlan, planInstallation } from "./insta
 import { findObject, type Installation, readAfterDeletions, readInstallation } from "./installation.ts";
 import { internalAnnotations, loadBalancerLines } from "./load-balancer.ts";
 import { confirmLoss, forecastLoss, listImports } from "./loss-forecast.ts";
+import {
+  hasAgentNamespace,
+  planNodeAgent,
+  removeNodeAgent,
+  waitForAgentDeletion,
+  waitForNodeAgent,
+} from "./node-agent.ts";
 import { readExpectedAddresses, readPublished } from "./published-identity.ts";
 import { findPullSecretFault, parsePullSecret, removePullSecrets } from "./pull-secret.ts";
 import { refuseOwned } from "./refuse-owned.ts";
@@ -55,12 +62,15 @@ Usage: causeway install [OPTION …]
   --reverse-ranges CIDR,…   pod ranges of other clusters, whose reverse names the cluster's DNS forwards to the daemon;
                             "none" removes them
   --admission-policy        add the policy that limits the daemon's token; a new installation gets it anyway
+  --node-agent on|off       run the experimental agent that resets dead connections on each node, or remove it; see
+                            causeway docs clients
   --no-dns                  leave the configuration of the cluster's DNS server as it is
   --no-wait                 do not wait until the daemon is ready and the cluster's DNS forwards to it
   --yes                     do not ask before a change of --network that can cut off imported services
   --force                   proceed although another tool, such as Helm or Karmada, manages Causeway or the Corefile
   --dry-run                 print the manifests, which contain no keys, and change nothing`;
 const SERVICE_TYPES = ["LoadBalancer", "NodePort", "ClusterIP"] as const;
+const SWITCH = ["on", "off"] as const;
 const OPTIONS = {
   image: { type: "string" },
   "pull-secret": { type: "string", isSingle: true },
@@ -77,6 +87,7 @@ const OPTIONS = {
   issuer: { type: "string" },
   "reverse-ranges": { type: "list" },
   "admission-policy": { type: "boolean", default: false },
+  "node-agent": { type: "string", completion: SWITCH },
   "no-dns": { type: "boolean" },
   "no-wait": { type: "boolean" },
   yes: { type: "boolean", default: false },
@@ -108,6 +119,8 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
   refuseOwned(output, installed, "changeStep", values);
   const clusterId = chooseClusterId(session, daemon, options.clusterId, found);
   const plan = planInstallation({ ...options, clusterId, namespace }, found);
+  if (plan.hasNodeAgent && !values["dry-run"]) await waitForAgentDeletion(session, daemon);
+  const agent = await planNodeAgent(session, daemon, plan);
   const policy = choosePolicy(await readPolicyState(kubectl), {
     isNew: !found.objects.has("Deployment/causeway"),
     isRequested: values["admission-policy"],
@@ -115,11 +128,15 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
   const objects = [
     ...CRD_FILES.flatMap((file) => readManifests(file)),
     ...plan.objects,
+    ...agent.objects,
     ...(policy.isApplied ? readManifests(ADMISSION_POLICY_FILE, undefined, namespace) : []),
   ];
   const sharedCrds = await findSharedCrds(kubectl, objects, found.crds);
   const [pullSecret] = options.pullSecrets ?? [];
-  const [fault, ...steps] = pullSecret ? await findPullSecretFault(session, daemon, pullSecret) : [];
+  const [fault, ...steps] = [
+    ...(pullSecret ? await findPullSecretFault(session, daemon, pullSecret) : []),
+    ...agent.pullFault,
+  ];
   const resetLines = plan.reset.map((key) => `- reset ${key}, which is null or blank in --config`);
   if (values["dry-run"]) {
     await output.objects(objects);
@@ -149,7 +166,14 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
   );
   if (options.pullSecrets?.length === 0) await removePullSecrets(daemon, found);
   output.progress(`✓ CRDs, permissions and daemon applied for cluster "${plan.clusterId}": ${plan.image}`);
-  output.progress(...plan.kept.map((field) => `- kept your change of ${field}`), ...policy.lines);
+  if (options.nodeAgent === "off" && (await hasAgentNamespace(kubectl.api))) {
+    await removeNodeAgent(kubectl.api);
+    output.progress("✓ node agent deleted, with its namespace");
+  }
+  output.progress(
+    ...[...plan.kept, ...agent.kept].map((field) => `- kept your change of ${field}`),
+    ...policy.lines,
+  );
   const gossip = plan.objects.find(({ metadata }) => metadata.name === "causeway-gossip") as Service;
   output.progress(
     ...(await loadBalancerLines(session, daemon, findObject(found, "Service", "causeway-gossip"), gossip)),
@@ -168,6 +192,7 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
     await reportIdentity(session, daemon, plan);
     const self = (await readStatus(daemon))?.self;
     if (self?.location) output.progress(`${self.region === "" ? "-" : "✓"} ${self.location}`);
+    if (plan.hasNodeAgent) await waitForNodeAgent(session, daemon);
     if (dnsPlan !== undefined) await verifyDns(session, daemon, dnsPlan, values.force);
   }
   const left = leftLines(
@@ -190,7 +215,7 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
 function readOptions(
   values: Values<typeof OPTIONS>,
 ): Omit<InstallOptions, "clusterId" | "namespace"> & { readonly clusterId: string | undefined } {
-  const type = values["service-type"];
+  const { "service-type": type, "node-agent": agent } = values;
   checkSetting("--advertise", "gossip.advertise", values.advertise?.join(","));
   const reverseRanges = values["reverse-ranges"]?.filter((range) => range !== "none");
   checkSetting("--reverse-ranges", "dns.reverseRanges", reverseRanges?.join(","));
@@ -209,6 +234,7 @@ function readOptions(
       ...(values.internal && internalAnnotations()),
       ...Object.fromEntries((values["service-annotation"] ?? []).map(parseAnnotation)),
     },
+    nodeAgent: agent === undefined ? undefined : parseChoice("--node-agent", agent, SWITCH),
     issuer: parseIssuer(values),
   };
 }

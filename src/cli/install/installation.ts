@@ -73,19 +73,25 @@ export async function readInstallation(kubectl: Kubectl, namespace: string): Pro
  * Reads the installation once none of its objects is being deleted. The server accepts changes of such an object, and then deletes
  * it all the same. A load balancer's finalizer can keep its Service for minutes after `uninstall`.
  */
-export async function readAfterDeletions(
-  session: Session,
-  { kubectl, context, namespace }: DaemonClient,
-): Promise<Installation> {
+export async function readAfterDeletions(session: Session, daemon: DaemonClient): Promise<Installation> {
   const findDeleted = ({ objects }: Installation) =>
     objects.entries().find(([, { metadata }]) => metadata.deletionTimestamp !== undefined)?.[0];
   const found = await session.waitFor(
-    () => readInstallation(kubectl, namespace),
+    () => readInstallation(daemon.kubectl, daemon.namespace),
     (state) => findDeleted(state) && `the deletion of ${findDeleted(state)}`,
   );
   const deleted = findDeleted(found);
   if (deleted === undefined) return found;
-  throw new CommandError(
+  throw deletionError(session, daemon, deleted);
+}
+
+/** @param deleted `Kind/name` of an object whose deletion has not ended in time */
+export function deletionError(
+  session: Session,
+  { context, namespace }: DaemonClient,
+  deleted: string,
+): CommandError {
+  return new CommandError(
     "API_UNAVAILABLE",
     `✗ ${deleted} is still being deleted, so nothing was changed`,
     nextLines(

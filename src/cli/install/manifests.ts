@@ -5,6 +5,7 @@ import {
   ADMISSION_POLICY_FILE,
   DEPLOY_FOLDER,
   INSTALL_FILES,
+  NODE_AGENT_FILE,
   readDeployFile,
   readManifests,
 } from "../../setup/deploy-files.ts";
@@ -58,7 +59,8 @@ async function run(
     (file) => only === undefined || file.startsWith("crds/") === (only === "crds"),
   );
   const texts = new Map(files.map((file) => [file, readDeployFile(file, values.image, namespace)]));
-  if (folder !== "") writeFolder(folder, texts);
+  if (folder !== "")
+    writeFolder(folder, texts.set(NODE_AGENT_FILE, readDeployFile(NODE_AGENT_FILE, values.image)));
   else if (output.isJson)
     await output.objects(files.flatMap((file) => readManifests(file, values.image, namespace)));
   else print([...texts.values()].join("---\n").trimEnd());

@@ -28,7 +28,7 @@ export function parsePullSecret(name: string | undefined): readonly string[] | u
  */
 export async function findPullSecretFault(
   session: Session,
-  { kubectl, context, namespace }: DaemonClient,
+  { kubectl, context, namespace }: Pick<DaemonClient, "kubectl" | "context" | "namespace">,
   name: string,
 ): Promise<readonly string[]> {
   const flags = ["--ignore-not-found", "--no-headers"];
@@ -48,19 +48,16 @@ export async function findPullSecretFault(
   ];
 }
 
-/** @param names undefined keeps those of the installed Deployment, or of the other one, or else those that `uninstall` has saved */
-export function setPullSecrets(
-  deployment: Document,
-  names: readonly string[] | undefined,
-  found: Installation,
-): void {
-  const installed =
-    findObject(found, "Deployment", String(deployment.getIn(["metadata", "name"]))) ??
-    findAnyDeployment(found);
+/** Returns the pull secrets of an installed Deployment, or of the other one, or else those that `uninstall` has saved. */
+export function findPullSecrets(deployment: string, found: Installation): readonly string[] {
+  const installed = findObject(found, "Deployment", deployment) ?? findAnyDeployment(found);
   const saved = findObject(found, "ConfigMap", "causeway")?.metadata.annotations?.[SAVED_ANNOTATION];
-  const present = installed ? pullSecretsOf(installed.spec.template.spec) : parseList(saved);
-  const secrets = (names ?? present).map((name) => ({ name }));
-  if (secrets.length > 0) deployment.setIn(["spec", "template", "spec", "imagePullSecrets"], secrets);
+  return installed ? pullSecretsOf(installed.spec.template.spec) : parseList(saved);
+}
+
+export function setPullSecrets(workload: Document, names: readonly string[]): void {
+  const secrets = names.map((name) => ({ name }));
+  if (secrets.length > 0) workload.setIn(["spec", "template", "spec", "imagePullSecrets"], secrets);
 }
 
 /** Removes the pull secrets that were added by other means than `install`, which server-side apply keeps. */

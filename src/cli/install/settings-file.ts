@@ -15,6 +15,7 @@ const REFUSED_KEYS: ReadonlyMap<string, string> = new Map([
   ["clusterId", "use --cluster-id"],
   ["clusterset", "use --clusterset"],
   ...["gossip", "dns", "http", "checks"].map((group) => [`${group}.listen`, DEFAULT_PORT] as const),
+  ["nodeAgent.namespace", "use --node-agent"],
   ["outside.listen", "it also needs a Service (see causeway docs outside)"],
   ["xds.listen", "it also needs a Service (see causeway docs xds)"],
 ]);

@@ -37,13 +37,14 @@ import { isInteractive } from "../output.ts";
 import { removePolicy } from "./admission-policy.ts";
 import { refuseOtherNamespace, SAVED_SERVICE_ANNOTATION } from "./installation.ts";
 import { attachedLossLines, confirmLoss, forecastLoss, listImports } from "./loss-forecast.ts";
+import { hasAgentNamespace, removeNodeAgent } from "./node-agent.ts";
 import { savePullSecrets } from "./pull-secret.ts";
 import { refuseOwned } from "./refuse-owned.ts";
 import { rejoinCommand } from "./rejoin.ts";
 
 const HELP = `Removes Causeway from a cluster. Traffic moves away from its exports, and the other clusters withdraw them. Then the block in
-CoreDNS, the daemon and all imported services are deleted. The keys, settings and ClusterSetMembers stay, so that a later install
-joins again. The command first predicts which services would lose their endpoints.
+CoreDNS, the daemon, the node agent and all imported services are deleted. The keys, settings and ClusterSetMembers stay, so that a
+later install joins again. The command first predicts which services would lose their endpoints.
 
 Usage: causeway uninstall [OPTION …]
 
@@ -83,6 +84,7 @@ interface UninstallOptions {
   readonly namespace: string;
   readonly isHook: boolean;
   readonly withCrds: boolean;
+  readonly withNodeAgent: boolean;
 }
 
 type Step = readonly [description: string, perform: () => Promise<unknown>];
@@ -125,6 +127,7 @@ async function run(session: Session, values: Values<typeof OPTIONS>): Promise<He
       namespace,
       isHook,
       withCrds: values.crds,
+      withNodeAgent: !isHook && (await hasAgentNamespace(api)),
     },
   );
   const imports = await listImports(api);
@@ -222,6 +225,8 @@ function planSteps(
     "Delete the imported Services, EndpointSlices and ServiceImports",
     () => deleteImports(session, api),
   ]);
+  if (options.withNodeAgent)
+    steps.push(["Delete the node agent, with its namespace", () => removeNodeAgent(api)]);
   if (own) steps.push(["Reset spec.leave for a later installation", () => setLeave(api, own, null)]);
   if (!isHook)
     steps.push([

@@ -34,6 +34,7 @@ case "$*" in
     exec sleep 1000 ;;
   *"get clustersetmembers"*) cat "\${1#--context=}.members" 2>/dev/null || echo '{"items":[]}' ;;
   *labelSelector*) cat pods.json ;;
+  */daemonsets/*) echo "Error from server (NotFound)" >&2; exit 1 ;;
   */leases/*) echo '{"spec":{"holderIdentity":"leader_1f"}}' ;;
   *" logs "*) printf 'sent Bearer swordfish \\033[2J\\n' ;;
   *"--ignore-not-found --output=json") ;;

@@ -7,7 +7,7 @@ const KINDS_BY_VERSION = {
   "about.k8s.io/v1beta1": ["ClusterProperty"],
   "admissionregistration.k8s.io/v1": ["ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding"],
   "apiextensions.k8s.io/v1": ["CustomResourceDefinition"],
-  "apps/v1": ["Deployment"],
+  "apps/v1": ["DaemonSet", "Deployment"],
   "causeway.dev/v1alpha1": ["ClusterSetMember"],
   "cert-manager.io/v1": ["Certificate"],
   "discovery.k8s.io/v1": ["EndpointSlice"],
@@ -55,6 +55,9 @@ export class MemoryObjects {
     const object = this.#at(path);
     if (object === undefined) return;
     this.writes.push(`delete ${keyOf(object)}`);
+    if (object.kind === "Namespace")
+      for (const [key, { metadata }] of this.objects)
+        if (metadata.namespace === object.metadata.name) this.objects.delete(key);
     if (!isForeground) this.objects.delete(keyOf(object));
   }
 

@@ -1,0 +1,128 @@
+import { parseDocument } from "yaml";
+import type { DataPlane } from "../../model/data-plane.ts";
+import { NODE_AGENT_NAME } from "../../model/node-agent.ts";
+import type { ConfigMap, DaemonSet, Deployment, KubeObject } from "../../setup/object-types.ts";
+import { fields } from "../../text/json.ts";
+import { AGENT_PATH, agentReadiness } from "../common/agent-readiness.ts";
+import type { DaemonClient } from "../common/daemon-client.ts";
+import { type Pod, podStateText, type Replica, replicaOf } from "../common/replicas.ts";
+import { countText } from "../common/text.ts";
+import { readSetting } from "../install/settings-file.ts";
+import { type Kubectl, readApi, readOptionalApi } from "../kubectl.ts";
+import type { CommandsToCopy } from "./commands-to-copy.ts";
+import { type CheckFinding, passed } from "./finding.ts";
+
+const WARNING = { group: "daemon", code: "NodeAgent", result: "warning" } as const;
+const PODS_PATH = `/api/v1/namespaces/${NODE_AGENT_NAME}/pods?labelSelector=app.kubernetes.io/name=${NODE_AGENT_NAME}`;
+/** kube-proxy requires the same version for nftables. */
+const MIN_KERNEL = "5.13";
+const KERNEL_LINES = String.raw`{range .items[*]}{.metadata.name}: {.status.nodeInfo.kernelVersion}{"\n"}{end}`;
+const MAX_DETAILS = 5;
+
+/** Has no finding for an installation without the agent. */
+export async function checkNodeAgent(
+  daemon: DaemonClient,
+  dataPlane: Promise<DataPlane | undefined>,
+  commands: CommandsToCopy,
+): Promise<readonly CheckFinding[]> {
+  const { kubectl } = daemon;
+  const isConfigured = await hasSetting(daemon);
+  const agent = await (isConfigured
+    ? kubectl.get<DaemonSet>("daemonset", NODE_AGENT_NAME, NODE_AGENT_NAME)
+    : readOptionalApi<DaemonSet>(kubectl, AGENT_PATH));
+  const incomplete = (message: string) => [{ ...WARNING, message, ...commands.setNodeAgent("on") }];
+  if (agent === undefined) return isConfigured ? incomplete(`DaemonSet ${NODE_AGENT_NAME} is missing`) : [];
+  if (isConfigured === false && !(await hasFlag(daemon)))
+    return incomplete(
+      "the node agent has no effect, because the daemon lacks the setting nodeAgent.namespace",
+    );
+  const pods = (await readApi<{ readonly items: readonly Pod[] }>(kubectl, PODS_PATH)).items.map((pod) =>
+    replicaOf(pod, "node-agent"),
+  );
+  return [
+    checkReadiness(agent, pods, commands),
+    ...(await checkDataPlane(kubectl, await dataPlane, commands)),
+    ...(await checkKernels(kubectl, pods, commands)),
+  ];
+}
+
+/** @returns undefined if the daemon's ConfigMap cannot be read */
+async function hasSetting({ kubectl, namespace }: DaemonClient): Promise<boolean | undefined> {
+  const configMap = await readOptionalApi<ConfigMap>(
+    kubectl,
+    `/api/v1/namespaces/${namespace}/configmaps/causeway`,
+  );
+  const settings = parseDocument(configMap?.data?.["daemon.yaml"] ?? "");
+  return configMap && readSetting(settings, "nodeAgent.namespace") === NODE_AGENT_NAME;
+}
+
+/** The kustomize component passes the setting as a flag. */
+async function hasFlag({ kubectl, namespace }: DaemonClient): Promise<boolean> {
+  const deployment = await kubectl.get<Deployment>("deployment", "causeway", namespace);
+  return /node[-_]agent[-_]namespace/i.test(JSON.stringify(deployment?.spec.template ?? {}));
+}
+
+function checkReadiness(agent: DaemonSet, pods: readonly Replica[], commands: CommandsToCopy): CheckFinding {
+  const { isReady, message } = agentReadiness(agent);
+  if (isReady) return passed(WARNING.group, WARNING.code, message);
+  const failed = pods.filter(({ notReady }) => notReady);
+  const details = failed.map((pod) => podStateText({ ...pod, name: pod.node ?? pod.name }).trim());
+  return {
+    ...WARNING,
+    message,
+    details: details.slice(0, MAX_DETAILS),
+    next: commands.kubectl(
+      "-n",
+      NODE_AGENT_NAME,
+      "describe",
+      failed[0] ? `pod/${failed[0].name}` : "daemonset",
+    ),
+  };
+}
+
+async function checkDataPlane(
+  kubectl: Kubectl,
+  dataPlane: DataPlane | undefined,
+  commands: CommandsToCopy,
+): Promise<readonly CheckFinding[]> {
+  const name = await findBypass(kubectl, dataPlane);
+  if (name === undefined) return [];
+  const message = `expect no effect of the node agent: ${name} translates Service addresses outside of netfilter`;
+  return [{ ...WARNING, message, ...commands.setNodeAgent("off") }];
+}
+
+/** @returns the name of the data plane, if the agent's rules cannot see its connections */
+async function findBypass(kubectl: Kubectl, dataPlane: DataPlane | undefined): Promise<string | undefined> {
+  if (dataPlane === "cilium") return "Cilium";
+  if (dataPlane === "ovn-kubernetes") return "OVN-Kubernetes";
+  const readSpec = async (kind: string) =>
+    fields((await readOptionalApi<KubeObject>(kubectl, `/apis/${kind}/default`))?.spec);
+  const [felix, operator] = await Promise.all([
+    readSpec("crd.projectcalico.org/v1/felixconfigurations"),
+    readSpec("operator.tigera.io/v1/installations"),
+  ]);
+  const hasBpf = felix.bpfEnabled === true || fields(operator.calicoNetwork).linuxDataplane === "BPF";
+  return hasBpf ? "Calico with eBPF" : undefined;
+}
+
+async function checkKernels(
+  kubectl: Kubectl,
+  pods: readonly Replica[],
+  commands: CommandsToCopy,
+): Promise<readonly CheckFinding[]> {
+  const used = new Set(pods.map(({ node }) => node));
+  const lines = await kubectl.run(["get", "nodes", `--output=jsonpath=${KERNEL_LINES}`]);
+  const old = [...lines.matchAll(/([\w.-]+): ([\d.]+)/g)].filter(
+    ([, name, kernel = ""]) =>
+      used.has(name) && kernel.localeCompare(MIN_KERNEL, "en", { numeric: true }) < 0,
+  );
+  if (old.length === 0) return [];
+  return [
+    {
+      ...WARNING,
+      message: `the node agent needs Linux ${MIN_KERNEL} or newer, and may have no effect on ${countText(old.length, "node")}`,
+      details: old.slice(0, MAX_DETAILS).map(([line]) => line),
+      next: commands.kubectl("get", "nodes", "-o", "wide"),
+    },
+  ];
+}

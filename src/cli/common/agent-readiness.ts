@@ -1,0 +1,20 @@
+import { NODE_AGENT_NAME } from "../../model/node-agent.ts";
+import type { DaemonSet } from "../../setup/object-types.ts";
+import { countText } from "./text.ts";
+
+export const AGENT_PATH = `/apis/apps/v1/namespaces/${NODE_AGENT_NAME}/daemonsets/${NODE_AGENT_NAME}`;
+
+interface Readiness {
+  /** Whether the agent is ready on all of its nodes, and has at least one. */
+  readonly isReady: boolean;
+  readonly message: string;
+}
+
+/** Counts available pods and not ready ones: without a probe, an agent that exits at its start is ready for a moment. */
+export function agentReadiness({ status = {} }: DaemonSet): Readiness {
+  const { numberAvailable = 0, desiredNumberScheduled = 0 } = status;
+  return {
+    isReady: numberAvailable > 0 && numberAvailable >= desiredNumberScheduled,
+    message: `the node agent is ready on ${numberAvailable} of ${countText(desiredNumberScheduled, "node")}`,
+  };
+}

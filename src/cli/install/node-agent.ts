@@ -1,0 +1,100 @@
+/** Adds and removes the node agent. The daemon's setting `nodeAgent.namespace` records whether it is on. */
+import { Document } from "yaml";
+import { NODE_AGENT_NAME } from "../../model/node-agent.ts";
+import { NODE_AGENT_FILE, readManifests } from "../../setup/deploy-files.ts";
+import { ApiRefusal, type ObjectApi } from "../../setup/object-api.ts";
+import type { DaemonSet, KubeObject } from "../../setup/object-types.ts";
+import { usageError } from "../../setup/usage-error.ts";
+import { AGENT_PATH, agentReadiness } from "../common/agent-readiness.ts";
+import type { DaemonClient } from "../common/daemon-client.ts";
+import type { Session } from "../common/session.ts";
+import { readApi } from "../kubectl.ts";
+import type { InstallPlan } from "./install-plan.ts";
+import { deletionError } from "./installation.ts";
+import { findPullSecretFault, pullSecretsOf, setPullSecrets } from "./pull-secret.ts";
+import { keepUserChanges } from "./user-changes.ts";
+
+const NAMESPACE_PATH = `/api/v1/namespaces/${NODE_AGENT_NAME}`;
+/** One dead node keeps the DaemonSet incomplete, so the wait is short, and its end is no error. */
+const READY_TIMEOUT_MS = 90_000;
+
+interface AgentPlan extends Pick<InstallPlan, "objects" | "kept"> {
+  /** Lines that say why the nodes could not pull the image, and what to do. */
+  readonly pullFault: readonly string[];
+}
+
+/** Gives the agent the image and the pull secrets of the daemon. Reads nothing if the agent is off. */
+export async function planNodeAgent(
+  session: Session,
+  { kubectl, context, namespace }: DaemonClient,
+  { hasNodeAgent, image, pullSecrets }: InstallPlan,
+): Promise<AgentPlan> {
+  if (!hasNodeAgent) return { objects: [], kept: [], pullFault: [] };
+  if (namespace === NODE_AGENT_NAME)
+    throw usageError(
+      `The node agent needs namespace ${namespace} for itself: install the daemon in another one`,
+    );
+  const manifests = readManifests(NODE_AGENT_FILE, image, namespace);
+  const defaults = manifests.find(({ kind }) => kind === "DaemonSet")!;
+  const live = await kubectl.get<DaemonSet>("daemonset", NODE_AGENT_NAME, NODE_AGENT_NAME);
+  const { object, kept } = keepUserChanges(defaults, live);
+  const daemonSet = new Document(object);
+  setPullSecrets(daemonSet, pullSecrets);
+  const added = pullSecrets.filter((name) => !pullSecretsOf(live?.spec.template.spec).includes(name));
+  const faults = await Promise.all(
+    added.map((name) => findPullSecretFault(session, { kubectl, context, namespace: NODE_AGENT_NAME }, name)),
+  );
+  return {
+    objects: manifests.map((each) => (each === defaults ? (daemonSet.toJS() as KubeObject) : each)),
+    kept: kept.map((path) => `DaemonSet ${NODE_AGENT_NAME}: ${path}`),
+    pullFault: faults.flat(),
+  };
+}
+
+/** The server creates nothing in the namespace of an earlier agent while it is being deleted. */
+export async function waitForAgentDeletion(session: Session, daemon: DaemonClient): Promise<void> {
+  const key = `Namespace/${NODE_AGENT_NAME}`;
+  const deletionTime = await session.waitFor(
+    async () => (await daemon.kubectl.get("namespace", NODE_AGENT_NAME))?.metadata.deletionTimestamp,
+    (time) => time && `the deletion of ${key}`,
+  );
+  if (deletionTime !== undefined) throw deletionError(session, daemon, key);
+}
+
+export async function waitForNodeAgent(session: Session, { kubectl, context }: DaemonClient): Promise<void> {
+  const agent = await session.waitFor(
+    () => readApi<DaemonSet>(kubectl, AGENT_PATH),
+    (state) => (isRolledOut(state) ? undefined : "the node agent"),
+    Math.min(session.options.waitTimeoutMs, READY_TIMEOUT_MS),
+  );
+  const { message } = agentReadiness(agent);
+  session.output.progress(
+    isRolledOut(agent)
+      ? `✓ ${message}`
+      : `! ${message}, and its rollout has not finished: ${session.suggest(context, "check")}`,
+  );
+}
+
+function isRolledOut(agent: DaemonSet): boolean {
+  const { metadata, status = {} } = agent;
+  return (
+    status.observedGeneration === metadata.generation &&
+    status.updatedNumberScheduled === status.desiredNumberScheduled &&
+    agentReadiness(agent).isReady
+  );
+}
+
+/** Whether the agent's namespace exists with the label of the manifest. False if the user may not read it. */
+export async function hasAgentNamespace(api: ObjectApi): Promise<boolean> {
+  try {
+    return (await api.get(NAMESPACE_PATH))?.metadata.labels?.["causeway.dev/component"] === "node-agent";
+  } catch (error) {
+    if (error instanceof ApiRefusal && error.status === 403) return false;
+    throw error;
+  }
+}
+
+/** The namespace has all objects of the agent. Each agent deletes its rules when its pod ends. */
+export function removeNodeAgent(api: ObjectApi): Promise<void> {
+  return api.delete(NAMESPACE_PATH);
+}

@@ -1,0 +1,60 @@
+import { test } from "node:test";
+import type { DataPlane } from "../../../src/model/data-plane.ts";
+import { facts } from "../../http/facts.ts";
+import { expectCommand } from "../common/expect-command.ts";
+import { type FakeCluster, fakeCluster, podWith } from "../common/fake-cluster.ts";
+
+const READY = { status: { desiredNumberScheduled: 2, numberAvailable: 2 } };
+const SETTINGS = { data: { "daemon.yaml": "nodeAgent: {namespace: causeway-node-agent}" } };
+
+function check(code: number, ...patterns: readonly RegExp[]): Promise<string> {
+  return expectCommand("check --only daemon", code, ...patterns);
+}
+
+function clusterWith(name: DataPlane): Promise<FakeCluster> {
+  return fakeCluster({ leader: { status: () => facts({ dataPlane: { name, basis: "recognised" } }) } });
+}
+
+test("check counts the nodes of the agent, and warns if the DaemonSet or the daemon's setting is missing", async () => {
+  await using cluster = await clusterWith("kube-proxy");
+  cluster.answer("/daemonsets/", READY);
+  await check(1, /! NodeAgent: .* lacks the setting.*\n +repair: .* install --node-agent on/);
+  const containers = [{ args: ["--node-agent-namespace=causeway-node-agent"] }];
+  cluster.answer("get deployment causeway ", { spec: { template: { spec: { containers } } } });
+  await check(0, /✓ the node agent is ready on 2 of 2 nodes/);
+  cluster.answer("/configmaps/causeway", SETTINGS);
+  await check(1, /! NodeAgent: DaemonSet causeway-node-agent is missing/);
+});
+
+test("check names the nodes on which the agent fails or has an old kernel", async () => {
+  await using cluster = await clusterWith("kube-proxy");
+  const pod = podWith(
+    { state: { terminated: { reason: "Error", exitCode: 3, message: "nft failed" } } },
+    "node-agent",
+  );
+  cluster.answer("/configmaps/causeway", SETTINGS);
+  cluster.answer("get daemonset", { status: { desiredNumberScheduled: 2 } });
+  cluster.answer("name=causeway-node-agent", {
+    items: ["a", "b"].map((nodeName) => ({ ...pod, spec: { nodeName, containers: [] } })),
+  });
+  cluster.answer("kernelVersion", ["a: 5.4.0-200", "b: 5.13.0", "without-agent: 4.19.0"]);
+  await check(
+    1,
+    /ready on 0 of 2 nodes\n +a: .*nft failed/,
+    /needs Linux 5\.13 .* on 1 node\n +a: 5\.4\.0\n +next:/,
+  );
+});
+
+test("check warns of a data plane that bypasses the agent", async () => {
+  for (const [dataPlane, name] of [
+    ["cilium", "Cilium"],
+    ["ovn-kubernetes", "OVN"],
+    ["kube-proxy", "Calico"],
+  ] as const) {
+    await using cluster = await clusterWith(dataPlane);
+    cluster.answer("/configmaps/causeway", SETTINGS);
+    cluster.answer("get daemonset", READY);
+    cluster.answer("felixconfigurations", { spec: { bpfEnabled: true } });
+    await check(1, new RegExp(`no effect of the node agent: ${name}.*\n +repair: .* --node-agent off`));
+  }
+});
