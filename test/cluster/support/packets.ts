@@ -1,3 +1,5 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { run } from "../commands.ts";
 import type { NodeFacts } from "../harness/facts.ts";
 import { API_PORT } from "../harness/site.ts";
@@ -38,6 +40,31 @@ export async function blackholeApiConnections(cluster: TestCluster): Promise<Asy
   return losePackets(
     cluster,
     ports.map((port) => `INPUT -p tcp --sport ${API_PORT} --dport ${port}`),
+  );
+}
+
+/** Delays the packets that a rule on the node sends to the target NFQUEUE, until disposal. */
+export async function startDelayQueue({ namespace }: NodeFacts, delayMs: number): Promise<Disposable> {
+  const program = [
+    process.execPath,
+    "--no-warnings",
+    `${import.meta.dirname}/delay-process.ts`,
+    String(delayMs),
+  ];
+  const child = spawn("setpriv", ["--pdeathsig", "KILL", "ip", "netns", "exec", namespace, ...program], {
+    stdio: ["ignore", "pipe", "inherit"],
+  });
+  await once(child.stdout, "data");
+  return child;
+}
+
+/** Rules for an outage of whole seconds. The kernel ends it, so a busy machine does not make it longer. */
+export function outageRules(startMs: number, seconds: number): readonly string[] {
+  const [first, last] = [startMs, startMs + (seconds - 1) * 1_000].map((ms) =>
+    new Date(ms).toISOString().slice(0, 19),
+  );
+  return ["PREROUTING -i", "POSTROUTING -o"].map(
+    (chain) => `${chain} eth0 -t mangle -m time --datestart ${first} --datestop ${last}`,
   );
 }
 

@@ -4,14 +4,23 @@ import { run } from "../commands.ts";
 import type { TestCluster } from "./test-cluster.ts";
 
 /** The ids of the daemon's processes in all its pods. */
-export async function daemonPids({ facts }: TestCluster): Promise<readonly number[]> {
+export function daemonPids(cluster: TestCluster): Promise<readonly number[]> {
+  return podPids(cluster, "image-main.js", "--config");
+}
+
+/** The ids of the processes in a cluster's pods whose command line has these successive words. */
+export async function podPids(
+  { facts }: TestCluster,
+  ...words: readonly string[]
+): Promise<readonly number[]> {
+  const matches = (pid: number) => readIfRunning(`/proc/${pid}/cmdline`).includes(words.join("\0"));
   const lists = await Promise.all(
     facts.nodes.map(({ namespace }) => run("ip", ["netns", "pids", namespace])),
   );
   // A pod's processes descend from the node program, which runs in the node's network namespace.
-  const daemons = new Set(lists.flatMap(parsePids).flatMap(descendantsOf).filter(isDaemon));
-  assert.ok(daemons.size > 0, `no daemon runs in ${facts.id}`);
-  return [...daemons];
+  const pids = new Set(lists.flatMap(parsePids).flatMap(descendantsOf).filter(matches));
+  assert.ok(pids.size > 0, `${words.join(" ")} does not run in ${facts.id}`);
+  return [...pids];
 }
 
 /** Pauses processes until disposal. Their connections stay open. */
@@ -45,10 +54,6 @@ export function stallMainThread(pid: number): Disposable {
 function descendantsOf(pid: number): readonly number[] {
   const children = globSync(`/proc/${pid}/task/*/children`).flatMap((file) => parsePids(readIfRunning(file)));
   return [...children, ...children.flatMap(descendantsOf)];
-}
-
-function isDaemon(pid: number): boolean {
-  return readIfRunning(`/proc/${pid}/cmdline`).includes("image-main.js\0--config");
 }
 
 function parsePids(text: string): readonly number[] {

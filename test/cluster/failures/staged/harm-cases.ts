@@ -1,8 +1,6 @@
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
-import { unplug } from "../../support/packets.ts";
+import { startDelayQueue, unplug } from "../../support/packets.ts";
 import type { TrafficStats } from "../../support/traffic.ts";
 import { addRule, rollOut } from "../../truth/faults.ts";
 import { fromDaemons } from "./daemon-cases.ts";
@@ -141,20 +139,6 @@ function addSynRule({ undo }: Stage, { node, address }: Pod, rule: string): Prom
 /** Delays all packets from the client's cluster to the server's pods. */
 async function delayPackets({ server, client, undo }: Stage, delayMs: number): Promise<void> {
   const [node] = client.facts.nodes;
-  const program = [
-    process.execPath,
-    "--no-warnings",
-    `${import.meta.dirname}/delay-process.ts`,
-    String(delayMs),
-  ];
-  const child = spawn(
-    "setpriv",
-    ["--pdeathsig", "KILL", "ip", "netns", "exec", node!.namespace, ...program],
-    {
-      stdio: ["ignore", "pipe", "inherit"],
-    },
-  );
-  undo.defer(() => void child.kill("SIGKILL"));
-  await once(child.stdout, "data");
+  undo.use(await startDelayQueue(node!, delayMs));
   await addRule([node!], `POSTROUTING -t mangle -d ${server.facts.podCidrs[0]} -j NFQUEUE`, undo);
 }
