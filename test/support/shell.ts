@@ -36,6 +36,11 @@ export class ShellCommand implements Disposable {
     this.#child.stdin?.write(text);
   }
 
+  /** Closes the pseudo-terminal, as closing its window does. `script` would pass a milder signal on to the command. */
+  closeTerminal(): void {
+    this.#child.kill("SIGKILL");
+  }
+
   /** @returns the exit status */
   async ended(): Promise<unknown> {
     return (await this.#closed)[0];

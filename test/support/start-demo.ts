@@ -1,4 +1,6 @@
+import { demoClusters } from "../../src/demo/clusters.ts";
 import { type Demo, type DemoOptions, startDemo } from "../../src/demo/demo.ts";
+import { requireFreePorts } from "../../src/demo/ports.ts";
 import { DaemonError } from "../../src/model/errors.ts";
 
 const PORT_BASES = 90;
@@ -22,5 +24,16 @@ export async function startDemoOnFreePorts(
       if (!(error instanceof DaemonError && error.code === "PORT_TAKEN") || attempt === PORT_BASES)
         throw error;
     }
+  }
+}
+
+/** Finds a `--port-base` for a demo that runs as a process of its own. */
+export async function findPortBase(portBase: number, attempts = 15): Promise<number> {
+  try {
+    await requireFreePorts(demoClusters(portBase), () => 1, true);
+    return portBase;
+  } catch (error) {
+    if (attempts === 1) throw error;
+    return findPortBase(portBase + PORTS_EACH, attempts - 1);
   }
 }
