@@ -21,8 +21,9 @@ import { Links } from "./links.ts";
 import { DEMO_HOST, requireFreePorts } from "./ports.ts";
 import { Power } from "./power.ts";
 import { Client } from "./requests/client.ts";
-import { serveClient } from "./requests/client-server.ts";
+import { CART_NAME, serveClient } from "./requests/client-server.ts";
 import { annotateNamespace, seedCrds, seedExample, seedRbac } from "./seed.ts";
+import { shownPath } from "./walkthrough.ts";
 
 export interface DemoOptions {
   readonly portBase: number;
@@ -106,8 +107,7 @@ export async function startDemo(options: DemoOptions): Promise<Demo> {
   const power = parts.use(
     new Power(`${folder}/power`, new Map(running.map((each) => [each.id, daemonsOf(each)]))),
   );
-  for (const cluster of running)
-    parts.use(await serveClient(new Client(cluster, running, power), cluster.ports.client));
+  for (const cluster of running) parts.use(await openClient(cluster, running, power, folder));
   parts.use(serveCommands(running, power, folder));
   const opened = parts.move();
   const claimed = claims.move();
@@ -121,6 +121,21 @@ export async function startDemo(options: DemoOptions): Promise<Demo> {
       await claimed.disposeAsync();
     },
   };
+}
+
+function openClient(
+  cluster: RunningCluster,
+  running: readonly RunningCluster[],
+  power: Power,
+  folder: string,
+): Promise<Disposable> {
+  return serveClient(new Client(cluster, running, power), cluster.ports.client, {
+    cluster: cluster.id,
+    clusters: running.map(({ id }) => id),
+    name: CART_NAME,
+    powerFolder: shownPath(`${folder}/power`),
+    statusUrl: `http://${DEMO_HOST}:${cluster.ports.http}/`,
+  });
 }
 
 /** Makes the daemons reachable for commands such as `causeway status`, and lets `causeway game-day` request failures. */

@@ -3,7 +3,7 @@ import { CLI_COMMAND } from "../runtime/command-names.ts";
 import { table } from "../text/safe-text.ts";
 import type { Demo, RunningCluster } from "./demo.ts";
 import { DEMO_HOST } from "./ports.ts";
-import { CART_PATH } from "./requests/client-server.ts";
+import { CART_NAME } from "./requests/client-server.ts";
 import { exampleFolder } from "./seed.ts";
 
 /** Text that the demo prints when it is ready, if it was started with `--separate`. */
@@ -24,14 +24,16 @@ Ctrl-C stops the demo.`;
 export function walkthrough({ clusters, kubeconfig }: Demo, seconds: number): string {
   const folder = shownPath(dirname(kubeconfig));
   const request = requestFromNorth(clusters);
-  return `Ready after ${seconds.toFixed(1)} s. east and west export the service cart. In another terminal,
-send a request as a client in north (a browser works too):
+  return `Ready after ${seconds.toFixed(1)} s. east and west export the service cart.
+Watch the requests of a client in north in a browser: ${clientOfNorth(clusters)}
+Or send one from another terminal:
   ${request}
 
 Cut the power of east. Some requests fail for seconds, then west answers all:
   rm ${folder}/power/east
   for i in $(seq 12); do
-    ${request}; sleep 1
+    ${request}
+    sleep 1
   done
   touch ${folder}/power/east
 
@@ -44,9 +46,14 @@ For kubectl: ${folder}/kubeconfig, and the files in ${shownPath(exampleFolder(di
 Next: ${CLI_COMMAND} docs tutorial. Ctrl-C stops the demo.`;
 }
 
+/** Without `--noproxy`, curl sends even requests for 127.0.0.1 to the proxy in `http_proxy`. */
 function requestFromNorth(clusters: readonly RunningCluster[]): string {
+  return `curl --noproxy '*' ${clientOfNorth(clusters)}${CART_NAME}`;
+}
+
+function clientOfNorth(clusters: readonly RunningCluster[]): string {
   const north = clusters.find(({ id }) => id === "north");
-  return `curl http://${DEMO_HOST}:${north?.ports.client}${CART_PATH}`;
+  return `http://${DEMO_HOST}:${north?.ports.client}/`;
 }
 
 /** The relative or the absolute path, whichever is shorter. */

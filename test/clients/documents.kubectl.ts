@@ -15,6 +15,8 @@ import { untilUndisturbed } from "./operate/demo.ts";
 
 const FIRST_PORT_BASE = 13_300;
 const EXPORT_KUBECONFIG = "export KUBECONFIG=.causeway/kubeconfig\n";
+/** A curl that does not bypass this proxy fails at its unknown scheme, before it connects. */
+const EXPORT_PROXY = "export http_proxy=unusable://127.0.0.1\n";
 
 /** Returns the commands that the demo prints. They are the indented lines of its output. */
 function printedCommands(demo: Demo): readonly string[] {
@@ -49,14 +51,20 @@ for (const replicas of [1, 2])
       assert.match(await response.text(), /^<!doctype html>/i);
     });
 
+    test("the link for a browser leads to the page of the client", async () => {
+      const url = /(?<=in a browser: )\S+/.exec(walkthrough(demo, 1))![0];
+      const response = await fetch(url, { headers: { accept: "text/html" } });
+      assert.match(await response.text(), /<title>Causeway demo/);
+    });
+
     test("the commands that the demo prints show answers of east, and only those of west while east has no power", async () => {
       const [request, ...outage] = printedCommands(demo);
       const repair = outage.pop()!;
-      const run = (commands: string) => runInShell(folder, kubectl, commands);
+      const run = (commands: string) => runInShell(folder, kubectl, EXPORT_PROXY + commands);
       const expectAnswers = (expected: RegExp) =>
         eventually(async () => assert.match(await run(`${request}\n`.repeat(4)), expected));
       await expectAnswers(/^Hello from east/m);
-      assert.match(await run(outage.join("\n").replace("; sleep 1", "")), /east, which has no power/);
+      assert.match(await run(outage.join("\n").replace("sleep 1", "")), /east, which has no power/);
       await expectAnswers(/^(Hello from west.*\n){4}$/);
       await run(repair);
       await expectAnswers(/^Hello from east/m);
@@ -78,7 +86,7 @@ for (const page of PAGES)
     await using demo = await startDemoOnFreePorts(FIRST_PORT_BASE, options);
     await untilReady(demo, new AbortController().signal);
     await untilUndisturbed(demo);
-    const setup = `${EXPORT_KUBECONFIG}export PATH="${PROJECT}src/cli:$PATH"\n`;
+    const setup = `${EXPORT_KUBECONFIG}${EXPORT_PROXY}export PATH="${PROJECT}src/cli:$PATH"\n`;
     // The demo runs already, and `followPage` waits for each sample.
     const run = (commands: string) =>
       runInShell(folder.path, kubectl, setup + adaptTo(demo, commands.replace(/^npm .*|; sleep \d+$/gm, "")));

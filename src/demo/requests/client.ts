@@ -8,11 +8,12 @@ import { KubeProxy } from "./kube-proxy.ts";
 const DNS_TIMEOUT_MS = 2_000;
 
 export interface Outcome {
-  readonly isAnswered: boolean;
+  /** The cluster whose pod has answered. Absent if the request failed. */
+  readonly answeredBy?: string;
   readonly text: string;
 }
 
-const failure = (reason: string): Outcome => ({ isAnswered: false, text: `The request failed: ${reason}` });
+const failure = (reason: string): Outcome => ({ text: `The request failed: ${reason}` });
 
 /**
  * Simulates a client pod on the first node of a cluster. It queries the real DNS server, and follows the real EndpointSlices.
@@ -62,7 +63,7 @@ export class Client {
       const node = api.storage.get(NODES, { name: pod.spec.nodeName ?? "" });
       if (!node?.status?.conditions?.some(({ type, status }) => type === "Ready" && status === "True"))
         return failure(`it went to ${address} in ${id}, whose node is down`);
-      return { isAnswered: true, text: `Hello from ${id}: pod ${pod.metadata.name} at ${address}` };
+      return { answeredBy: id, text: `Hello from ${id}: pod ${pod.metadata.name} at ${address}` };
     }
     return failure(`it went to ${address}, and no pod has that address`);
   }

@@ -17,19 +17,19 @@ const CONTENT_TYPES: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** @returns undefined if the page has no file of this name */
-export async function readPageFile(name: string): Promise<PageFile | undefined> {
+export async function readPageFile(name: string, folder = FOLDER): Promise<PageFile | undefined> {
   const type = CONTENT_TYPES.get(extname(name));
-  const url = await locate(name);
+  const url = await locate(name, folder);
   if (type === undefined || url === undefined) return undefined;
   const body = await readFile(url, "utf8");
   const policy = type === "text/html" && { "content-security-policy": securityPolicyOf(body) };
   return { body, headers: { "content-type": `${type}; charset=utf-8`, ...policy } };
 }
 
-async function locate(name: string): Promise<URL | undefined> {
+async function locate(name: string, folder: URL): Promise<URL | undefined> {
   if (name === "preact.js") return new URL(import.meta.resolve("preact"));
   if (name === "preact-hooks.js") return new URL(import.meta.resolve("preact/hooks"));
-  return (await readdir(FOLDER)).includes(name) ? new URL(name, FOLDER) : undefined;
+  return (await readdir(folder)).includes(name) ? new URL(name, folder) : undefined;
 }
 
 /** Builds the Content-Security-Policy. The import map is the only inline script, and no script may parse strings as HTML. */

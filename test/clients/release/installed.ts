@@ -6,8 +6,8 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { after } from "node:test";
 import { demoClusters } from "../../../src/demo/clusters.ts";
-import { requireFreePorts } from "../../../src/demo/ports.ts";
 import { eventually } from "../../support/eventually.ts";
+import { findPortBase } from "../../support/start-demo.ts";
 
 export const NPM_INSTALL = ["install", "--prefer-offline", "--no-audit", "--no-fund"];
 
@@ -24,7 +24,7 @@ export async function expectWorkingDemo(
   program: string,
   ...args: readonly string[]
 ): Promise<void> {
-  const portBase = await findPortBase();
+  const portBase = await findPortBase(28_000);
   const { ports } = demoClusters(portBase).at(-1)!;
   using demo = spawn(program, [...args, `--port-base=${portBase}`], {
     cwd: folder,
@@ -35,7 +35,7 @@ export async function expectWorkingDemo(
   assert.equal(pids.length, 3);
   assert.ok(existsSync(`${folder}/${/the files in (.*)/.exec(text)?.[1]}/orders-export.yaml`), text);
   await eventually(async () =>
-    assert.match(await (await fetch(/http:\S+/.exec(text)![0])).text(), /^Hello from /),
+    assert.match(await (await fetch(/http:\S+local/.exec(text)![0])).text(), /^Hello from /),
   );
   const resolver = new Resolver();
   resolver.setServers([`127.0.0.1:${ports.dns}`]);
@@ -45,6 +45,7 @@ export async function expectWorkingDemo(
     async () => (await resolver.resolve4("cart.shop.svc.clusterset.local")).length === 1,
   );
   await expectStatusPage(ports.http);
+  assert.equal((await fetch(`http://127.0.0.1:${ports.client}/demo/page/browser/main.js`)).status, 200);
   const exited = once(demo, "exit");
   demo.kill("SIGTERM");
   assert.deepEqual(await exited, [0, null]);
@@ -55,16 +56,6 @@ export async function expectStatusPage(port: number): Promise<void> {
   for (const path of ["/", "/page/main.js", "/page/preact.js"]) {
     const response = await fetch(`http://127.0.0.1:${port}${path}`);
     assert.equal(response.status, 200, `${path}: ${await response.text()}`);
-  }
-}
-
-async function findPortBase(portBase = 28_000): Promise<number> {
-  try {
-    await requireFreePorts(demoClusters(portBase), () => 1, true);
-    return portBase;
-  } catch (error) {
-    if (portBase > 28_400) throw error;
-    return findPortBase(portBase + 30);
   }
 }
 

@@ -48,6 +48,12 @@ test("a request fails for a wrong port, and is refused for any other host", asyn
     assert.match(await get(path), /^404 The path must be/);
 });
 
+test("the client's port serves only the files of the page", async () => {
+  assert.match(await get("demo/page/browser/main.js"), /^200 /);
+  for (const name of ["tsconfig.json", "missing.js", "..%2Fclient-page.ts"])
+    assert.match(await get(`demo/page/browser/${name}`), /^404 /);
+});
+
 test("another cluster answers after a scale-down, and after a drain", async () => {
   const drainWest = (drain: { reason: string } | null) =>
     clusters.of("north").api.storage.patch(MEMBERS, { name: "west" }, { spec: { drain } });

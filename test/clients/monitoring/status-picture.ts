@@ -2,7 +2,7 @@ import { fileURLToPath } from "node:url";
 import { openPage, startBrowser, untilText } from "./browser.ts";
 import { openShop } from "./shop.ts";
 
-/** Renews the README's picture of the status page: `npm run generate:picture`. */
+/** Renews the manual's picture of the status page: `npm run generate:picture`. */
 
 const PICTURE = fileURLToPath(new URL("../../../deploy/manual/pictures/status-page.png", import.meta.url));
 
