@@ -7,7 +7,7 @@ import { equalBytes } from "../../../src/wire/binary.ts";
 import { testIdentity, testVerifier } from "../../support/test-identities.ts";
 import { Origin } from "../origin.ts";
 import { advanceAlive, connectWestAndNorth, timeUntil } from "../scenarios.ts";
-import { NORTH, TestCore, TestPeer, WEST } from "../test-core.ts";
+import { EAST, NORTH, TestCore, TestPeer, WEST } from "../test-core.ts";
 
 const UNTRUSTED = testIdentity(WEST, 9);
 const EXPIRED = testIdentity(WEST, 2, { notBeforeMs: 0, notAfterMs: 1 });
@@ -59,6 +59,17 @@ test("a relayed head with a refused certificate ends no session", () => {
     assert.equal(east.closed.size, 0);
     assert.deepEqual(codesOf(east, NORTH), []);
   }
+});
+
+test("a refused head of this cluster does not end the session between its replicas", () => {
+  const east = new TestCore({ isLeader: false, isReady: false });
+  const leader = east.accept(EAST, "r2").greet({ instanceUid: "uid-1" });
+  const identity = testIdentity(EAST, 2, { notBeforeMs: 0, notAfterMs: 1 });
+  east.advance(10);
+  leader.send({ kind: "trust", certificates: [identity] }, new Origin(EAST, { identity }).flush().snapshot());
+  advanceAlive(east, [leader], 1_500);
+  assert.equal(east.store.logOf(EAST), undefined);
+  assert.deepEqual([leader.receivedOf("goAway"), east.closed.size], [[], 0]);
 });
 
 test("a renewal ends no session, and is reported if it is too early for this cluster's clock", () => {

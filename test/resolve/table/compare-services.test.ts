@@ -8,6 +8,7 @@ import {
   clusterFacts,
   EAST,
   exportStates,
+  HTTP,
   MINUTE_MS,
   makeEndpoint,
   makeFacts,
@@ -55,6 +56,10 @@ const DIFFERENCES: readonly {
   {
     title: "a port",
     states: [makeState(EAST), makeState(WEST, {}, [{ ...endpoints[0]!, ports: [] }, endpoints[1]!])],
+  },
+  {
+    title: "the number of a Service's port",
+    states: base.map((state) => ({ ...state, record: { ...state.record, ports: [{ ...HTTP, port: 81 }] } })),
   },
   {
     title: "a hostname",
