@@ -28,6 +28,9 @@ function record<T>(model: { [Key in keyof T]: fc.Arbitrary<T[Key]> }): fc.Arbitr
   return fc.record(model, { noNullPrototype: true }) as fc.Arbitrary<T>;
 }
 
+/** Makes the compiler require an arbitrary for each field, also for the optional ones. */
+type EveryField<T> = Record<keyof T, unknown>;
+
 const label = fc.stringMatching(/^[a-z0-9]([-a-z0-9]{0,10}[a-z0-9])?$/);
 const qualifiedName = fc.stringMatching(
   /^([a-z0-9]{1,8}\.[a-z]{2,3}\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,8}[A-Za-z0-9])?$/,
@@ -78,14 +81,14 @@ const externalAddresses: fc.Arbitrary<ExternalAddresses> = record({
   ports: fc.array(port, { maxLength: 3 }),
 });
 
-const cleared = fc.constantFrom(undefined, true as const);
+const flag = fc.constantFrom(undefined, true as const);
 const claim = record({
   term: fc.oneof(fc.nat(3), fc.integer({ min: 0, max: MAX_TERM })),
-  isCleared: cleared,
+  isCleared: flag,
 }).map(defined);
 const promotion = record({
   term: fc.oneof(fc.constant(2), fc.integer({ min: 1, max: MAX_TERM })),
-  isCleared: cleared,
+  isCleared: flag,
   cluster: clusterId,
   instanceUid: fc.option(fc.uuid(), { nil: undefined }),
   sinceMs: fc.option(fc.maxSafeNat(), { nil: undefined }),
@@ -97,9 +100,8 @@ export const serviceRecord: fc.Arbitrary<ServiceRecord> = record({
   type: fc.constantFrom("ClusterSetIP" as const, "Headless" as const),
   exportedAtMs: fc.integer({ min: 0, max: 8_640_000_000_000_000 }),
   ports: servicePorts,
-  affinity: fc.option(fc.option(fc.integer({ min: 1, max: 86_400 }), { nil: undefined }), {
-    nil: "None" as const,
-  }),
+  sessionAffinity: fc.constantFrom("None", "ClientIP"),
+  sessionAffinityTimeoutSeconds: fc.option(fc.integer({ min: 1, max: 86_400 }), { nil: undefined }),
   internalTrafficPolicy: fc.constantFrom("Cluster" as const, "Local" as const),
   trafficDistribution: fc.option(fc.constantFrom("PreferClose", "PreferSameZone", "word!"), {
     nil: undefined,
@@ -114,13 +116,16 @@ export const serviceRecord: fc.Arbitrary<ServiceRecord> = record({
   ),
   claim: fc.option(claim, { nil: undefined }),
   followed: fc.option(promotion, { nil: undefined }),
-  hasForgottenTerms: fc.constantFrom(undefined, true),
+  isOutsidePodNetwork: flag,
+  publishesNotReady: flag,
+  forbidsHandshakes: flag,
+  hasForgottenTerms: flag,
   withheldEndpoints: fc.constantFrom(undefined, 0, 3),
-}).map(({ affinity, ...record }) =>
+} satisfies EveryField<ServiceRecord>).map((record) =>
   defined({
     ...record,
-    sessionAffinity: affinity === "None" ? "None" : "ClientIP",
-    sessionAffinityTimeoutSeconds: affinity === "None" ? undefined : affinity,
+    ...(record.sessionAffinity === "None" && { sessionAffinityTimeoutSeconds: undefined }),
+    ...(record.forbidsHandshakes && { publishesNotReady: undefined }),
   }),
 ) as fc.Arbitrary<ServiceRecord>;
 
@@ -145,6 +150,7 @@ export const memberRecord: fc.Arbitrary<MemberRecord> = record({
   followsTerms: optional(fc.constant(true)),
   followsExportDrains: optional(fc.constant(true)),
   reportsTerms: optional(fc.constant(true)),
+  reportsImports: optional(fc.constant(true)),
   weight: optional(fc.integer({ min: 0, max: 1_000 })),
   duty: optional(
     record({
@@ -153,7 +159,7 @@ export const memberRecord: fc.Arbitrary<MemberRecord> = record({
       reason: fc.string({ maxLength: 20 }),
     }).map(defined),
   ),
-}).map(defined) as fc.Arbitrary<MemberRecord>;
+} satisfies EveryField<MemberRecord>).map(defined) as fc.Arbitrary<MemberRecord>;
 
 const endpointPorts: fc.Arbitrary<readonly EndpointPort[]> = fc
   .uniqueArray(port, { maxLength: 3, selector: ({ name }) => name })

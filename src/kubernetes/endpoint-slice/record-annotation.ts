@@ -5,6 +5,7 @@ import { parseAddress } from "../../model/network/address.ts";
 import {
   type ExternalAddresses,
   type PodCount,
+  type Port,
   type RefusedEndpoints,
   type ServiceRecord,
   UNKNOWN_AGE_MS,
@@ -40,22 +41,45 @@ export function recordText({
   refused,
   supersededBy,
 }: PersistedRecord): string {
-  // Terms are left out: tenants can edit a slice, so a term must not be restored from it. `supersededBy` only takes traffic away.
-  const { service: _, claim, followed, labels, annotations, externalAddresses: entrances, ...rest } = record;
+  const { externalAddresses: external, drain, claim, followed } = record;
+  // Released versions read these keys, so each is named here: renaming a field must not change them. Undefined values are left out.
   return JSON.stringify({
     v: 1,
-    ...rest,
-    ...(entrances && { entrances }),
-    labels: Object.fromEntries(labels),
-    annotations: Object.fromEntries(annotations),
-    ...(countsFromMs === undefined ? {} : { countsFromMs }),
-    ...(backingPods === undefined ? {} : { behind: backingPods }),
-    ...(refused === undefined ? {} : { refused }),
-    ...(supersededBy && { supersededBy }),
+    type: record.type,
+    exportedAtMs: record.exportedAtMs,
+    ports: record.ports.map(storedPort),
+    sessionAffinity: record.sessionAffinity,
+    internalTrafficPolicy: record.internalTrafficPolicy,
+    ipFamilies: record.ipFamilies,
+    sessionAffinityTimeoutSeconds: record.sessionAffinityTimeoutSeconds,
+    trafficDistribution: record.trafficDistribution,
+    isOutsidePodNetwork: record.isOutsidePodNetwork,
+    publishesNotReady: record.publishesNotReady,
+    forbidsHandshakes: record.forbidsHandshakes,
+    drain: drain && { kind: drain.kind, endsAtMs: drain.endsAtMs, reason: drain.reason },
+    hasForgottenTerms: record.hasForgottenTerms,
+    withheldEndpoints: record.withheldEndpoints,
+    entrances: external && {
+      kind: external.kind,
+      addresses: external.addresses.map(({ family, address }) => ({ family, address })),
+      ports: external.ports.map(storedPort),
+    },
+    labels: Object.fromEntries(record.labels),
+    annotations: Object.fromEntries(record.annotations),
+    countsFromMs,
+    behind: backingPods && { ready: backingPods.ready, total: backingPods.total },
+    refused: refused && { count: refused.count, example: refused.example },
+    // Terms are left out: tenants can edit a slice, so a term must not be restored from it. `supersededBy` only takes traffic away.
+    supersededBy: supersededBy && { cluster: supersededBy.cluster, term: supersededBy.term },
     // A forged consent gives a tenant no new power: an edited `exportedAtMs` can already make its own export the oldest.
-    ...(claim?.term === 0 && primaryOf(followed) === undefined && { consents: true }),
-    ...(version === undefined ? {} : { epoch: String(version.epoch), seq: String(version.seq) }),
+    consents: (claim?.term === 0 && primaryOf(followed) === undefined) || undefined,
+    epoch: version?.epoch.toString(),
+    seq: version?.seq.toString(),
   });
+}
+
+function storedPort({ name, protocol, port, appProtocol }: Port): object {
+  return { name, protocol, port, appProtocol };
 }
 
 /** Whether an annotation has the planned record. Versions are not compared. */

@@ -1,7 +1,7 @@
 import { DaemonError } from "../../model/errors.ts";
-import { isServiceName, nameOf, namespaceOf, type ServiceName } from "../../model/names.ts";
+import { isServiceName, namespaceOf, type ServiceName } from "../../model/names.ts";
 import { AddressRanges } from "../../model/network/ranges.ts";
-import type { ServiceExportState, ServiceRecord } from "../../model/record.ts";
+import type { ServiceExportState } from "../../model/record.ts";
 import { markUnusable } from "../../resolve/terms/own-export.ts";
 import type { FollowedTerms } from "../clusterset-member/followed-terms.ts";
 import { RemovalGuard, type RemovalResult, type Retained } from "../crd-removal/removal-guard.ts";
@@ -14,6 +14,7 @@ import { DONE, type ReconcileResult } from "../reconcile/reconcile-result.ts";
 import { WorkQueue } from "../reconcile/workqueue.ts";
 import { decideExport, type ExportDecision } from "./decide-export.ts";
 import { ExportNodes } from "./export-nodes.ts";
+import { exportOfRecord } from "./export-of-record.ts";
 import { isAheadOfSlices } from "./exported-ports.ts";
 import { ExternalAccess } from "./external-access.ts";
 import { lookUpHost } from "./load-balancer-lookup.ts";
@@ -32,6 +33,18 @@ const DRAIN_CHECK_MS = 60_000;
 /**
  * Publishes a record for each ServiceExport. This controller writes nothing to the API server. Its queue has its own concurrency
  * limit, so that services are published even while the API server accepts no writes.
+ *
+ * Say that `east` exports `cart` to `west`. The service passes through the controller's collections as follows:
+ * 1. The ServiceExport is applied. `#decisions` gets the result for its status, and `#published` gets the object, if it is valid.
+ * 2. A port is renamed. `cart` is in `#portsAheadSinceMs` until its EndpointSlices have the new name. For up to a second, `west`
+ *    keeps the old one.
+ * 3. The CRD is deleted, and the ServiceExport with it. `cart` moves from `#decisions` to `#retained`. The object in `#published`
+ *    takes the place of the deleted one, so `west` still receives changes of the pods.
+ * 4. The daemon restarts. `#restored` has the export from the slices in `east`, until it is published again. The ServiceExport is
+ *    missing, so `#published` gets a rebuilt one. `cart` is in `#unsettled` until the API server shows whether the object or its CRD
+ *    was deleted. Until then the exports of `east` are not complete, so `west` deletes nothing. Here, `cart` returns to `#retained`.
+ * 5. The CRD is installed again. If the ServiceExport is applied within the grace period, `cart` is back at step 1. Otherwise it
+ *    leaves all collections, and `west` removes its endpoints, as after an ordinary deletion.
  */
 export class ServiceExportController implements Disposable {
   readonly queue: WorkQueue;
@@ -155,7 +168,8 @@ export class ServiceExportController implements Disposable {
     for (const { record } of restored) {
       if (this.#find(record.service) !== undefined) continue;
       this.#unsettled.add(record.service);
-      this.#published.set(record.service, exportOfRecord(record));
+      const service = this.#context.informers.services.get(record.service);
+      this.#published.set(record.service, exportOfRecord(record, service));
       this.queue.add(record.service);
     }
     if (this.#context.informers.exports.state === "synced") this.#evaluateAll();
@@ -383,29 +397,4 @@ export class ServiceExportController implements Disposable {
 interface Unknown {
   readonly kind: "unknown";
   readonly reason: string;
-}
-
-/** Rebuilds the ServiceExport of a record. Fields that the record does not contain are empty. */
-function exportOfRecord(record: ServiceRecord): ServiceExportObject {
-  const { service, exportedAtMs, labels, annotations, drain, forbidsHandshakes } = record;
-  return {
-    meta: {
-      uid: "",
-      resourceVersion: "",
-      generation: 0,
-      deleting: false,
-      owners: [],
-      namespace: namespaceOf(service),
-      name: nameOf(service),
-      createdAtMs: exportedAtMs,
-      labels: {},
-      annotations: {},
-    },
-    exportedLabels: Object.fromEntries(labels),
-    exportedAnnotations: Object.fromEntries(annotations),
-    ...(drain && { drain }),
-    ...(forbidsHandshakes && { forbidsHandshakes }),
-    malformed: [],
-    conditions: [],
-  };
 }
