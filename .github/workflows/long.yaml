@@ -36,12 +36,14 @@ jobs:
           - test:conformance -- --bare --nodes real --families dual
           - test:slow
           - test:dns
+          - test:node-agent
           - sim -- --seeds 2000 --first-seed $((GITHUB_RUN_NUMBER * 2000))
           - sim:failover -- --seeds 2000 --first-seed $((GITHUB_RUN_NUMBER * 2000))
           # The benchmarks whose limits are counts, ratios or virtual times. The limit of real-failover does not hold in a container: see bench/README.md.
           - bench -- health spread links verdicts quiet pair abuse
           - bench -- ageing scale rest-memory idle idle-gc cold-start scrape
           - bench -- churn
+          - bench -- node-agent
           - bench -- failover xds floor
           - bench -- failover --clusters 16 --services 500,5000 --deaths 1
           - bench -- dns dns-latency dns-load
@@ -73,8 +75,8 @@ jobs:
           git config --system --add safe.directory '*'
           apt-get update -qq
           DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends \
-            bind9-dnsutils binutils-aarch64-linux-gnu binutils-x86-64-linux-gnu chromium curl default-jdk-headless dnsperf gcc \
-            golang-github-containers-common iproute2 iptables musl-tools netcat-openbsd postgresql procps prometheus \
+            bind9-dnsutils binutils-aarch64-linux-gnu binutils-x86-64-linux-gnu chromium conntrack curl default-jdk-headless dnsperf gcc \
+            golang-github-containers-common iproute2 iptables musl-tools netcat-openbsd nftables postgresql procps prometheus \
             prometheus-alertmanager python3-venv qemu-user-static runc skopeo socat umoci
           npm ci --no-audit --no-fund
       - run: test/cluster/harness/real-nodes/delegate.sh npm run ${{ matrix.suite }}
