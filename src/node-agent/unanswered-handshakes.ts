@@ -8,6 +8,8 @@ import { cpuMsOfPrograms, runProgram } from "./programs.ts";
 const FILTER = ["--proto", "tcp", "--state", "SYN_SENT", "--status", "UNREPLIED", "--dst-nat"];
 /** To delete the entries of one address, `conntrack` reads all entries of the node, even in a batch. So its CPU time has a limit. */
 const CPU_BUDGET = { msPerSecond: 90, burstMs: 4_000 } as const;
+/** A round ends after this time, so that it neither uses an outdated list nor delays the exit. */
+const MAX_ROUND_MS = 3_000;
 
 /**
  * The entries of connection tracking for translated handshakes without a response. For two minutes, such an entry leads each
@@ -35,11 +37,12 @@ export class UnansweredHandshakes {
   async delete(listed: readonly string[]): Promise<void> {
     if (listed.length === 0 || !this.#hasBudget()) return;
     const wanted = new Set(listed);
+    const untilMs = this.#clock.now() + MAX_ROUND_MS;
     let count = 0;
     for (const address of await this.findAddresses()) {
       if (!wanted.has(address)) continue;
       count += await deleteEntriesOf(address);
-      if (!this.#hasBudget()) break;
+      if (!this.#hasBudget() || this.#clock.now() >= untilMs) break;
     }
     this.#total += count;
     if (count > 0) log("info", { count, total: this.#total }, "unanswered handshakes deleted");

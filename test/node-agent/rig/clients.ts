@@ -54,7 +54,6 @@ export type Client = (connection: Connection, time: Timeline) => Promise<void>;
 
 function repeating(step: (connection: Connection) => unknown): Client {
   return async (connection, time) => {
-    await connection.request();
     // If a server fails between its acknowledgement and its response, the client has nothing to repeat.
     await time.until(0);
     while (!time.isOver) await Promise.all([step(connection), sleep(PAUSE_MS)]);

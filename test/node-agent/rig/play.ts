@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import { once } from "node:events";
 import { createServer, type Socket } from "node:net";
 import type { TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -84,7 +83,7 @@ class Stage implements Disposable {
   async perform({ seconds, steps }: Scene, runs: readonly Run[], agent: AgentPod): Promise<void> {
     const startClients = (second?: number) =>
       runs.filter(({ connectsAt }) => connectsAt === second).map((run) => this.#start(run));
-    await Promise.all(startClients().map((socket) => once(socket, "connect")));
+    await Promise.all(startClients());
     await sleep(1_000);
     for (let second = 0; second < seconds; second += 1) {
       await steps[second]?.(this.network, agent);
@@ -94,7 +93,7 @@ class Stage implements Disposable {
         await agent.list(listed);
         await agent.untilListed(listed.length);
       }
-      startClients(second);
+      void Promise.all(startClients(second));
       this.#time.second = second;
       this.#time.emit("second");
       await sleep(1_000);
@@ -107,7 +106,8 @@ class Stage implements Disposable {
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  #start(run: Run): Socket {
+  /** Resolves after a first response, which shows that the server has accepted the connection. */
+  async #start(run: Run): Promise<void> {
     const { family, server, isDirect, isNeighbour, from, port = PORT, client } = run;
     const host =
       port === NODE_PORT
@@ -120,11 +120,11 @@ class Stage implements Disposable {
     const fail = ({ code, message }: NodeJS.ErrnoException) => {
       run.outcome = code === "ECONNRESET" || code === "ECONNREFUSED" ? "is reset" : message;
     };
-    socket.on("error", fail).on("connect", () => {
+    socket.on("error", fail);
+    await connection.request().then(() => {
       client(connection, this.#time).then(() => {
         run.outcome = "works";
       }, fail);
-    });
-    return socket;
+    }, fail);
   }
 }
