@@ -128,5 +128,6 @@ export class ControllerManager implements AsyncDisposable {
     this.imports.sliceCheck[Symbol.dispose]();
     this.attached.sliceCheck[Symbol.dispose]();
     await Promise.all(Object.values(this.queues).map((queue) => queue[Symbol.asyncDispose]()));
+    this.imports.derived[Symbol.dispose]();
   }
 }

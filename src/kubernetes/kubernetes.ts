@@ -41,6 +41,7 @@ import type { QueueLimits } from "./reconcile/queue-limits.ts";
 import { ServiceEvents } from "./reconcile/service-events.ts";
 import { type RestoredRecords, restoreAllRecords } from "./restore/restore-records.ts";
 import { readRestoredMember } from "./restore/restored-member.ts";
+import { maySelect } from "./service-import/service-view.ts";
 import { ClusterSetIps } from "./service-import/clusterset-ip-lookup.ts";
 import { derivedKey } from "./service-import/derived-service.ts";
 import { findDrainedInUse } from "./service-import/drained-in-use.ts";
@@ -140,7 +141,7 @@ export class Kubernetes implements AsyncDisposable {
     this.terms = new FollowedTerms(this.cluster, this.retained.members, clock);
     this.local = new LocalCluster(informers, options);
     this.location = new LocalLocation(informers, options);
-    this.clusterSetIps = new ClusterSetIps(informers, writer);
+    this.clusterSetIps = new ClusterSetIps(informers, clock);
     this.#otherControllers = new OtherControllers(informers);
     this.events = new ServiceEvents(client, informers, this.#recorder);
     const { local, events } = this;
@@ -288,8 +289,10 @@ export class Kubernetes implements AsyncDisposable {
       this.informers.sliceIndex,
       this.controllers?.imports.derived,
     );
+    const waitingPrimary = this.controllers?.imports.waitingPrimaryOf(imported);
     return {
       imported,
+      ...(waitingPrimary && { waitingPrimary }),
       ...(refusal !== undefined && { refusal }),
       ...(drainedInUse.length > 0 && { drainedInUse }),
     };
@@ -301,10 +304,11 @@ export class Kubernetes implements AsyncDisposable {
     const isStandby = imported.clusters.some(
       ({ own, eligibility }) => own && eligibility?.kind === "notPrimary",
     );
-    const selectsStandby = isStandby && imports?.derived.maySelect(service) === true;
+    const selectsStandby = isStandby && imports !== undefined && maySelect(imports.derived.viewOf(service));
     const refusal = imports?.errors.messageOf(service);
     return {
       ...(refusal !== undefined && { refusal }),
+      ...(imports?.waitingPrimaryOf(imported) && { waitsForLocalPods: true }),
       stored: terms?.followed !== undefined && this.terms.isStored(service, terms.followed),
       applied:
         !selectsStandby &&

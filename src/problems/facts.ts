@@ -147,6 +147,8 @@ export interface ImportFacts {
   readonly refusal?: string;
   /** Drained clusters that still get its traffic, because a write has not succeeded yet. Absent if there are none. */
   readonly drainedInUse?: readonly string[];
+  /** The promoted cluster, while it is only the reserve because clients still reach the local pods. */
+  readonly waitingPrimary?: string;
 }
 
 export interface WithdrawnImport {

@@ -1,21 +1,18 @@
 import { isServiceName, type ServiceName } from "../../model/names.ts";
 import type { Informers } from "../informer/informers.ts";
-import { isOlder } from "../informer/object-cache.ts";
-import { SERVICES } from "../objects/resources.ts";
 import type { ServiceImportObject, ServiceObject } from "../objects/types.ts";
-import type { ObjectWriter } from "../reconcile/object-writer.ts";
+import type { Clock } from "../../runtime/clock.ts";
+import { ServiceRecords } from "./service-records.ts";
 import { addressesOfAllFamilies, isOurs } from "./derived-object.ts";
 import { derivedKey, importOf } from "./derived-service.ts";
 import { ipsOfImport } from "./import-object.ts";
 
 /** Looks up ClusterSet IPs. They are the ClusterIPs of the derived Service, which the daemon creates for each ServiceImport. */
 export class ClusterSetIps {
+  readonly records: ServiceRecords;
   readonly #informers: Informers;
-  readonly #writer: ObjectWriter;
   /** Called when the ClusterSet IPs of a service may have changed. */
   onChange: (service: ServiceName) => void = () => {};
-  /** Derived Services that were just written, and are not in the informer's cache yet. */
-  readonly #written = new Map<ServiceName, ServiceObject>();
   /**
    * The addresses of derived Services that were deleted or changed to an ExternalName. A tool that prunes deletes the ServiceImport
    * too, which has the only other record.
@@ -23,17 +20,14 @@ export class ClusterSetIps {
   readonly #released = new Map<ServiceName, readonly string[]>();
   readonly #releasedBy = new Map<string, ServiceName>();
 
-  constructor(informers: Informers, writer: ObjectWriter) {
+  constructor(informers: Informers, clock: Clock) {
     this.#informers = informers;
-    this.#writer = writer;
+    this.records = new ServiceRecords(informers.services, clock);
     informers.services.onChange((_key, next, previous) => {
       this.#trackReleased(next, previous);
       const isSame = next?.clusterIps.join() === previous?.clusterIps.join();
-      for (const service of new Set([importOf(next), importOf(previous)])) {
-        if (service === undefined) continue;
-        this.#written.delete(service);
-        if (!isSame) this.onChange(service);
-      }
+      for (const service of new Set([importOf(next), importOf(previous)]))
+        if (service !== undefined && !isSame) this.onChange(service);
     });
     informers.imports.onChange((key, next, previous) => {
       const isSame = shownIps(next).join() === shownIps(previous).join();
@@ -46,9 +40,7 @@ export class ClusterSetIps {
    * ExternalName, returns the {@link former} IPs, which its next write requests.
    */
   of(service: ServiceName): readonly string[] {
-    const written = this.uncached(service);
-    if (written !== undefined) return written.clusterIps;
-    const derived = this.#informers.services.get(derivedKey(service));
+    const derived = this.records.viewOf(derivedKey(service)).confirmed;
     const former = this.former(service);
     if (derived === undefined) return former;
     if (!isOurs(derived, former)) return [];
@@ -64,23 +56,6 @@ export class ClusterSetIps {
   forget(service: ServiceName): void {
     for (const ip of this.#released.get(service) ?? []) this.#releasedBy.delete(ip);
     this.#released.delete(service);
-  }
-
-  /** Records the addresses from the API server's response to a write, because the informer reports them only later. */
-  wrote(service: ServiceName, derived: ServiceObject): void {
-    const key = derivedKey(service);
-    const isCached = this.#writer.cacheHasOwnWrites(SERVICES, key, this.#informers.services.get(key)?.meta);
-    if (!isCached) this.#written.set(service, derived);
-    this.onChange(service);
-  }
-
-  /** Returns the derived Service from the response to its last write, until the informer reports it. */
-  uncached(service: ServiceName): ServiceObject | undefined {
-    const written = this.#written.get(service);
-    if (written === undefined) return undefined;
-    // A new list reports no change if the write was undone while the watch was broken.
-    const cached = this.#informers.services.get(derivedKey(service));
-    return cached && isOlder(written.meta.resourceVersion, cached.meta.resourceVersion) ? undefined : written;
   }
 
   #trackReleased(next: ServiceObject | undefined, previous: ServiceObject | undefined): void {

@@ -99,11 +99,6 @@ export function hasSelector({ spec, target }: ServiceObject): boolean {
   return target !== undefined || Object.keys(fields(spec?.selector)).length > 0;
 }
 
-/** Whether a derived Service already selects the local pods in `target`. The API server may have refused the selector. */
-export function isSelecting({ spec }: ServiceObject, target: LocalTarget | undefined): boolean {
-  return target !== undefined && isSameJson(spec?.selector, target.selector);
-}
-
 /** Reads from the annotation which value of `trafficDistribution` the API server refused. */
 export function refusedDistributionOf(observed: ServiceObject | undefined): string | undefined {
   const leftOut = observed?.meta.annotations[LEFT_OUT_ANNOTATION];

@@ -11,8 +11,9 @@ import type { ControllerContext } from "../reconcile/controller-context.ts";
 import { NameWaiters } from "../reconcile/name-waiters.ts";
 import type { WorkQueue } from "../reconcile/workqueue.ts";
 import type { ClusterSetIps } from "./clusterset-ip-lookup.ts";
-import { hasSelector, isOurs, unusedSinceMs } from "./derived-object.ts";
+import { isOurs, unusedSinceMs } from "./derived-object.ts";
 import { ServiceFamilies } from "./service-families.ts";
+import type { ServiceView } from "./service-view.ts";
 import { type PendingWrite, ServiceWriteQueue } from "./service-write-queue.ts";
 import { ServiceWriter } from "./service-writer.ts";
 
@@ -38,7 +39,7 @@ export function importOf(derived: ServiceObject | undefined): ServiceName | unde
  * Maintains the derived Services. Each import of type ClusterSetIP has one: its ClusterIPs are the addresses of the import. No
  * method waits for a write: see {@link ServiceWriteQueue}.
  */
-export class DerivedServices {
+export class DerivedServices implements Disposable {
   readonly families: ServiceFamilies;
   readonly #context: ControllerContext;
   readonly #clusterSetIps: ClusterSetIps;
@@ -54,18 +55,21 @@ export class DerivedServices {
     this.#waiters = new NameWaiters(context.informers.services, imports);
     this.families = new ServiceFamilies(context);
     this.#writer = new ServiceWriter(context, clusterSetIps, this.families);
-    this.#writes = new ServiceWriteQueue(context, this.#writer, imports);
+    this.#writes = new ServiceWriteQueue(context, clusterSetIps.records, this.#writer, imports);
   }
 
   get queue(): WorkQueue {
     return this.#writes.queue;
   }
 
+  viewOf(service: ServiceName): ServiceView {
+    return this.#clusterSetIps.records.viewOf(derivedKey(service));
+  }
+
   /** @returns `foreign` if a Service of another controller has the name. The import is then enqueued when that Service changes */
   find(service: ServiceName): ServiceObject | "foreign" | undefined {
-    const key = derivedKey(service);
-    const observed = this.#context.informers.services.get(key) ?? this.#clusterSetIps.uncached(service);
-    if (observed?.isManaged === false) this.#waiters.add(key, service);
+    const observed = this.viewOf(service).confirmed;
+    if (observed?.isManaged === false) this.#waiters.add(derivedKey(service), service);
     return observed === undefined || isOurs(observed, this.#clusterSetIps.former(service))
       ? observed
       : "foreign";
@@ -75,23 +79,10 @@ export class DerivedServices {
     return this.#writes.pending(derivedKey(service));
   }
 
-  /** Whether the Service has a selector, or gets one if a request that was already sent succeeds. */
-  maySelect(service: ServiceName): boolean {
-    const known = [
-      this.#context.informers.services.get(derivedKey(service)),
-      this.#clusterSetIps.uncached(service),
-    ];
-    const sent = this.pendingWrite(service)?.sent;
-    return (
-      known.some((derived) => derived?.isManaged === true && hasSelector(derived)) ||
-      (sent?.kind === "used" && sent.desired.target !== undefined)
-    );
-  }
-
   ensure(imported: ImportedService, desired: DesiredService, priority: Priority): void {
     const { service } = imported;
     const key = derivedKey(service);
-    const observed = this.#context.informers.services.get(key);
+    const observed = this.viewOf(service).confirmed;
     const missing = observed && this.families.findMissing(imported, observed);
     const waitMs = this.families.waitMs(service);
     if (missing !== undefined && waitMs > 0)
@@ -117,12 +108,11 @@ export class DerivedServices {
    */
   retire(service: ServiceName, keepsAddress: boolean): void {
     this.#writer.forget(service);
-    const { informers, clock } = this.#context;
+    const { clock } = this.#context;
     const key = derivedKey(service);
-    const observed = informers.services.get(key);
+    const { confirmed: observed, inFlight } = this.viewOf(service);
     const sinceMs = observed && unusedSinceMs(observed, clock.wall());
-    const mayBeOutdated = !this.#writer.isCached(key) || this.pendingWrite(service)?.sent?.kind === "used";
-    if (observed === undefined || sinceMs === undefined || mayBeOutdated) {
+    if (observed === undefined || sinceMs === undefined || inFlight.some(({ kind }) => kind === "used")) {
       this.#writes.request(key, service, { kind: "unused" });
       return;
     }
@@ -137,5 +127,9 @@ export class DerivedServices {
   removeCopy(key: ServiceName): void {
     const found = this.#context.informers.services.get(key);
     if (isCopiedService(found)) this.#writes.request(key, key, { kind: "deleted", uid: found.meta.uid });
+  }
+
+  [Symbol.dispose](): void {
+    this.#writes[Symbol.dispose]();
   }
 }

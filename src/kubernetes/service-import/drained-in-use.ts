@@ -8,6 +8,7 @@ import { isBuiltIn } from "../informer/slice-owner.ts";
 import { reachedIn } from "../objects/reached-endpoints.ts";
 import type { EndpointSliceObject } from "../objects/types.ts";
 import { type DerivedServices, derivedKey } from "./derived-service.ts";
+import { maySelect } from "./service-view.ts";
 
 /**
  * Lists the drained clusters that should get no traffic of an import, but that its EndpointSlices or a selector still lead to.
@@ -26,7 +27,7 @@ export function findDrainedInUse(
       .flatMap(partsOf)
       .some((part) => part.cluster === cluster && part.chosen > 0);
     if (isLastResort) return [];
-    if (own && derived?.maySelect(service)) return cluster;
+    if (own && derived !== undefined && maySelect(derived.viewOf(service))) return cluster;
     const slices = [
       ...index.ofImport(service).filter((slice) => sourceOf(slice) === cluster),
       ...(own ? index.ofService(derivedKey(service)).filter(isBuiltIn) : []),

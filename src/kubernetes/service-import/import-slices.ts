@@ -1,7 +1,6 @@
 import type { ServiceName } from "../../model/names.ts";
 import type { LocalTarget } from "../../resolve/outputs/desired-import-and-service.ts";
-import { planSlices } from "../../resolve/outputs/plan-slices.ts";
-import { isIgnored, MovedSlices, Pauses } from "../endpoint-slice/endpoint-moves.ts";
+import { MovedSlices, Pauses } from "../endpoint-slice/endpoint-moves.ts";
 import { FinalWrites } from "../endpoint-slice/final-writes.ts";
 import { RelabelledSlices } from "../endpoint-slice/relabelled-slices.ts";
 import type { ReturningEndpoints } from "../endpoint-slice/returning-endpoints.ts";
@@ -12,15 +11,15 @@ import {
   type SliceOwner,
   writeSlices,
 } from "../endpoint-slice/write-slices.ts";
-import { AlteredContents, withoutNodeHints } from "../objects/slice-content.ts";
-import type { ServicePort } from "../objects/types.ts";
+import { AlteredContents } from "../objects/slice-content.ts";
 import type { ControllerContext } from "../reconcile/controller-context.ts";
 import { NameWaiters } from "../reconcile/name-waiters.ts";
 import type { ReconcileOutcome } from "../reconcile/reconcile-result.ts";
 import type { WorkQueue } from "../reconcile/workqueue.ts";
 import { type ImportError, nameConflict } from "./import-errors.ts";
-import type { LocalSelector } from "./local-selector.ts";
-import { formerNames, withFormerNames } from "./renamed-ports.ts";
+import type { DerivedServices } from "./derived-service.ts";
+import { readLocalSlices, removeBuiltInSlices } from "./local-slices.ts";
+import { planImportSlices } from "./plan-import-slices.ts";
 import type { ImportRun } from "./service-import-writer.ts";
 
 /** The owner of the EndpointSlices: the derived Service, which holds the ClusterSet IP, or a headless ServiceImport. */
@@ -28,12 +27,6 @@ export interface SliceParent {
   readonly owner: SliceOwner;
   /** The pods of this cluster that the derived Service shall select. */
   readonly target?: LocalTarget | undefined;
-  /** Whether the derived Service already has the selector of `target`. */
-  readonly isSelecting?: boolean;
-  /** Whether the API server accepts `forNodes` in hints. */
-  readonly acceptsNodeHints?: boolean;
-  /** The ports of the derived Service as the API server has them. */
-  readonly ports?: readonly ServicePort[];
 }
 
 export interface SliceResult {
@@ -47,19 +40,19 @@ export class ImportSlices {
   readonly finalWrites = new FinalWrites();
   readonly #context: ControllerContext;
   readonly #slices: SliceContext;
-  readonly #selector: LocalSelector;
+  readonly #derived: DerivedServices;
   readonly #returning: ReturningEndpoints;
   readonly #relabelled = new RelabelledSlices();
 
   constructor(
     context: ControllerContext,
-    selector: LocalSelector,
+    derived: DerivedServices,
     returning: ReturningEndpoints,
     queue: WorkQueue,
   ) {
     const { cluster, informers, writer, syncedClusters, clock } = context;
     this.#context = context;
-    this.#selector = selector;
+    this.#derived = derived;
     this.#returning = returning;
     const moved = new MovedSlices(new Pauses(clock, queue));
     const waiters = new NameWaiters(informers.slices, queue);
@@ -77,38 +70,24 @@ export class ImportSlices {
 
   async reconcile({ imported, outcome, signal }: ImportRun, parent: SliceParent): Promise<SliceResult> {
     const { service, ports } = imported;
-    const { target, isSelecting = false, acceptsNodeHints = true } = parent;
-    const { local, informers } = this.#context;
-    const observed = informers.sliceIndex.ofImport(service);
+    const { target } = parent;
+    const observed = this.#context.informers.sliceIndex.ofImport(service);
     this.finalWrites.forget(observed);
-    const leftBehind = target === undefined ? this.#selector.builtInSlices(service) : [];
-    const isMaintained = isSelecting && this.#selector.hasBuiltInSlices(imported);
-    const names = formerNames(parent.ports ?? [], ports);
-    const dataPlane = local.dataPlane.name;
-    const existing = new Set(observed.map(({ meta }) => meta.name));
-    const wanted = planSlices(imported, {
-      existing,
-      ignored: new Set(observed.filter(({ meta }) => isIgnored(meta.labels)).map(({ meta }) => meta.name)),
-      hasSelector: isMaintained,
-      dataPlane,
-    });
-    const present = this.#returning.leaveOut(imported, wanted, currentSlices(service, this.#slices));
-    const plans = this.#relabelled
-      .addEmptySlices(imported, present, observed)
-      .map((plan) => withFormerNames(acceptsNodeHints ? plan : withoutNodeHints(plan), names));
-    const isChangingSelector =
-      leftBehind.length > 0 || (imported.failover?.keepsOwn === true && !isMaintained);
-    const isFinal =
-      !isChangingSelector &&
-      plans.length === observed.length &&
-      plans.every((plan, at) => plan === wanted[at] && existing.has(plan.name));
+    const view = this.#derived.viewOf(service);
+    const local = readLocalSlices(this.#context, service, view);
+    const dataPlane = this.#context.local.dataPlane.name;
+    const wanted = planImportSlices({ imported, view, target, observed, local, dataPlane });
+    const { leftBehind, renamedPorts } = wanted;
+    const present = this.#returning.leaveOut(imported, wanted.plans, currentSlices(service, this.#slices));
+    const plans = this.#relabelled.addEmptySlices(imported, present, observed);
+    const isFinal = wanted.isFinal && plans.every((plan, at) => plan === wanted.plans[at]);
     const planned = { ports, plans, leftBehind, dataPlane, isFinal };
     const written = await writeSlices(service, planned, parent.owner, this.#slices, outcome, signal);
     const isOwnWritten = imported.clusters.every(
       (each) => !each.own || !written.incomplete.has(each.cluster),
     );
     if (isOwnWritten && leftBehind.length > 0)
-      await this.#selector.removeBuiltInSlices(service, outcome, signal);
+      await removeBuiltInSlices(this.#context, this.#derived.viewOf(service), outcome, signal);
     await repeatMoved(service, planned, written, this.#slices, outcome, signal);
     const [foreign] = written.foreign;
     return {
@@ -116,7 +95,7 @@ export class ImportSlices {
         foreign === undefined
           ? undefined
           : nameConflict(`EndpointSlice ${foreign} belongs to another controller: delete it, or rename it`),
-      isReadyForNewPortNames: written.isSettled && written.missingPorts.isDisjointFrom(names),
+      isReadyForNewPortNames: written.isSettled && written.missingPorts.isDisjointFrom(renamedPorts),
     };
   }
 

@@ -4,18 +4,13 @@ import type { ServiceName } from "../../model/names.ts";
 import { primaryOf } from "../../model/term.ts";
 import { NO_SELECTOR_ANNOTATION, OWN_ENDPOINTS_LABEL } from "../../model/well-known-labels.ts";
 import type { DesiredService } from "../../resolve/outputs/desired-import-and-service.ts";
-import { isIgnored, isRead, Pauses } from "../endpoint-slice/endpoint-moves.ts";
-import { removeSlice } from "../endpoint-slice/remove-slice.ts";
+import { Pauses } from "../endpoint-slice/endpoint-moves.ts";
 import type { ReturningEndpoints } from "../endpoint-slice/returning-endpoints.ts";
-import { sourceOf } from "../endpoint-slice/write-slices.ts";
-import { isBuiltIn } from "../informer/slice-owner.ts";
-import { ENDPOINT_SLICES, ENDPOINTS, keyOf } from "../objects/resources.ts";
-import type { EndpointSliceObject } from "../objects/types.ts";
 import type { ControllerContext } from "../reconcile/controller-context.ts";
-import type { ReconcileOutcome } from "../reconcile/reconcile-result.ts";
 import type { WorkQueue } from "../reconcile/workqueue.ts";
 import { hasSelector } from "./derived-object.ts";
-import { derivedKey } from "./derived-service.ts";
+import type { DerivedServices } from "./derived-service.ts";
+import { type LocalSlices, readLocalSlices, stateOfImported } from "./local-slices.ts";
 import { compareWithExport, exportsSelectedPods, whyNoSelector } from "./selected-pods.ts";
 
 /**
@@ -23,9 +18,10 @@ import { compareWithExport, exportsSelectedPods, whyNoSelector } from "./selecte
  * Service and of the derived Service one after the other, so each change of a pod causes a short difference.
  */
 const DIFFERENCE_MS = 10_000;
-/** After a longer difference, the derived Service has no selector for this time. */
+/** After a longer difference or a refused handover, the derived Service has no selector for this time. */
 const SUSPENDED_MS = 300_000;
-const SUSPENDED_REASON = "The EndpointSlices that Kubernetes wrote for the selector differed from the export";
+const REFUSED_REASON = "The API server refused the write that hands the local pods over to Kubernetes";
+const DIFFERED_REASON = "The EndpointSlices that Kubernetes wrote for the selector differed from the export";
 const NO_SELECTOR_REASON = "The exported Service has no selector";
 const POLICY_REASON =
   "The policy does not always use all ready pods of this cluster, for example because of minReady, a weight, a drain or a hold";
@@ -43,14 +39,16 @@ const USES_ALL_REASON =
  */
 export class LocalSelector {
   readonly #context: ControllerContext;
+  readonly #derived: DerivedServices;
   readonly #queue: WorkQueue;
   readonly #returning: ReturningEndpoints;
   readonly #pauses: Pauses;
   /** Since when each endpoint differs between the export and the built-in slices (monotonic). */
   readonly #differingSinceMs = new Map<ServiceName, ReadonlyMap<string, number>>();
-  readonly #suspendedUntilMs = new Map<ServiceName, number>();
+  readonly #suspensions = new Map<ServiceName, { readonly untilMs: number; readonly reason: string }>();
 
-  constructor(context: ControllerContext, returning: ReturningEndpoints, queue: WorkQueue) {
+  constructor(context: ControllerContext, derived: DerivedServices, returning: ReturningEndpoints, queue: WorkQueue) {
+    this.#derived = derived;
     this.#context = context;
     this.#queue = queue;
     this.#returning = returning;
@@ -69,10 +67,14 @@ export class LocalSelector {
       if (primaryOf(imported.terms?.followed) !== undefined) return withReason(desired, PRIMARY_REASON);
       return withReason(desired, exported.target === undefined ? NO_SELECTOR_REASON : POLICY_REASON);
     }
-    const derived = services.get(derivedKey(service));
+    const view = this.#derived.viewOf(service);
+    const derived = view.confirmed;
+    const local = readLocalSlices(this.#context, service, view);
+    const handover = derived?.meta.labels[OWN_ENDPOINTS_LABEL];
     const isInUse = derived !== undefined && hasSelector(derived);
-    if (isInUse) this.#trackDifferences(imported);
+    if (isInUse) this.#trackDifferences(imported, local);
     else this.#differingSinceMs.delete(service);
+    if (isInUse && handover === undefined) this.#suspendIfRefused(service);
     const slices = sliceIndex.ofService(service);
     const usesAll =
       target.publishNotReadyAddresses && this.#context.local.dataPlane.name === "ovn-kubernetes";
@@ -80,79 +82,28 @@ export class LocalSelector {
       (usesAll ? USES_ALL_REASON : undefined) ??
       (derived?.meta.deleting ? DELETED_REASON : undefined) ??
       whyNoSelector(imported, slices) ??
-      (this.#isSuspended(service) ? SUSPENDED_REASON : undefined);
+      this.#whySuspended(service);
     if (reason !== undefined) return withReason(desired, reason);
-    if (!isInUse && !this.#mayBegin(imported, slices)) return desired;
-    const label = this.#labelOf(service);
+    // Built-in slices would list a returning endpoint while it has to be absent from all slices.
+    const mayBegin = (): boolean => !this.#returning.isReturning(imported, local.imported) && exportsSelectedPods(imported, slices);
+    if (!isInUse && !mayBegin()) return desired;
+    const label = this.#nextHandoverStep(service, handover, local);
     const labels = label === undefined ? desired.labels : { ...desired.labels, [OWN_ENDPOINTS_LABEL]: label };
     return { ...desired, labels, target };
-  }
-
-  /**
-   * Whether the slices that Kubernetes maintains for the derived Service have this cluster's endpoints. If so, kube-proxy can
-   * ignore the slices that Causeway writes for the same endpoints.
-   */
-  hasBuiltInSlices(imported: ImportedService): boolean {
-    const builtIn = this.builtInSlices(imported.service);
-    if (builtIn.length === 0) return false;
-    // A short difference changes nothing, and after a longer one `apply` removes the selector.
-    return (
-      this.#areImportedIgnored(imported.service) || compareWithExport(imported, builtIn).missing.size === 0
-    );
-  }
-
-  /**
-   * Returns the slices that Kubernetes wrote for the derived Service. Empty if the Service belongs to another controller: its
-   * endpoints may have been written by hand.
-   */
-  builtInSlices(service: ServiceName): readonly EndpointSliceObject[] {
-    const { services, sliceIndex } = this.#context.informers;
-    const key = derivedKey(service);
-    return services.get(key)?.isManaged === true ? sliceIndex.ofService(key).filter(isBuiltIn) : [];
-  }
-
-  /**
-   * Deletes the Endpoints and EndpointSlices that Kubernetes wrote while the derived Service had a selector. Kubernetes keeps
-   * these objects when the selector is removed, and part of the traffic would go to outdated endpoints.
-   */
-  async removeBuiltInSlices(
-    service: ServiceName,
-    outcome: ReconcileOutcome,
-    signal: AbortSignal,
-  ): Promise<void> {
-    const { informers, writer } = this.#context;
-    const key = derivedKey(service);
-    const derived = informers.services.get(key);
-    // While the Service has a selector, Kubernetes would write the slices again. Removing the selector triggers a new reconcile.
-    if (derived === undefined || hasSelector(derived)) return;
-    const left = this.builtInSlices(service).filter(({ meta }) =>
-      writer.cacheHasOwnWrites(ENDPOINT_SLICES, keyOf(meta), meta),
-    );
-    if (left.length === 0) return;
-    // Delete the Endpoints object first: the built-in controller would create new slices from it.
-    outcome.addUnlessGone(`Endpoints ${key}`, await writer.remove(ENDPOINTS, key, undefined, signal));
-    for (const slice of left) await removeSlice(slice, writer, outcome, signal);
   }
 
   forget(service: ServiceName): void {
     this.#pauses.forget(service);
     this.#differingSinceMs.delete(service);
-    this.#suspendedUntilMs.delete(service);
-  }
-
-  /** @param slices the EndpointSlices of the exported Service */
-  #mayBegin(imported: ImportedService, slices: readonly EndpointSliceObject[]): boolean {
-    // Built-in slices would list a returning endpoint while it has to be absent from all slices.
-    const isReturning = this.#returning.isReturning(imported, this.#importedSlices(imported.service));
-    return !isReturning && exportsSelectedPods(imported, slices);
+    this.#suspensions.delete(service);
   }
 
   /** Suspends the selector if kube-proxy has read a wrong endpoint, or lacked an exported one, for {@link DIFFERENCE_MS}. */
-  #trackDifferences(imported: ImportedService): void {
+  #trackDifferences(imported: ImportedService, local: LocalSlices): void {
     const { service } = imported;
     const nowMs = this.#context.clock.now();
-    const { missing, extra } = compareWithExport(imported, this.builtInSlices(service));
-    const wrong = this.#areImportedIgnored(service) ? extra.union(missing) : extra;
+    const { missing, extra } = compareWithExport(imported, local.builtIn);
+    const wrong = stateOfImported(local) === "ignored" ? extra.union(missing) : extra;
     const before = this.#differingSinceMs.get(service);
     this.#differingSinceMs.delete(service);
     if (wrong.size === 0) return;
@@ -160,40 +111,36 @@ export class LocalSelector {
     this.#differingSinceMs.set(service, sinceMs);
     const leftMs = sinceMs.values().reduce((a, b) => Math.min(a, b)) + DIFFERENCE_MS - nowMs;
     if (leftMs > 0) this.#queue.add(service, { afterMs: leftMs });
-    else this.#suspendedUntilMs.set(service, nowMs + SUSPENDED_MS);
+    else this.#suspend(service, DIFFERED_REASON);
   }
 
-  /** Whether the selector is suspended. If so, requeues the service for when that ends. */
-  #isSuspended(service: ServiceName): boolean {
+  /** Cilium lacks the local pods until the label of a handover is written. If that is refused, the imported slices return. */
+  #suspendIfRefused(service: ServiceName): void {
+    const isRefused = this.#derived.pendingWrite(service)?.refusal !== undefined;
+    if (isRefused && this.#context.local.dataPlane.name === "cilium") this.#suspend(service, REFUSED_REASON);
+  }
+
+  #suspend(service: ServiceName, reason: string): void {
+    this.#suspensions.set(service, { untilMs: this.#context.clock.now() + SUSPENDED_MS, reason });
+  }
+
+  /** If the selector is suspended, requeues the service for when that ends. */
+  #whySuspended(service: ServiceName): string | undefined {
     const nowMs = this.#context.clock.now();
-    const leftMs = (this.#suspendedUntilMs.get(service) ?? nowMs) - nowMs;
+    const leftMs = (this.#suspensions.get(service)?.untilMs ?? nowMs) - nowMs;
     if (leftMs > 0) this.#queue.add(service, { afterMs: leftMs });
-    else this.#suspendedUntilMs.delete(service);
-    return leftMs > 0;
+    else this.#suspensions.delete(service);
+    return this.#suspensions.get(service)?.reason;
   }
 
-  /** Value of {@link OWN_ENDPOINTS_LABEL} on the derived Service; undefined while kube-proxy reads the imported slices. */
-  #labelOf(service: ServiceName): string | undefined {
-    const isAnyRead = this.#importedSlices(service).some(({ meta }) => isRead(meta.labels));
-    if (isAnyRead || this.builtInSlices(service).length === 0) return undefined;
-    const before = this.#context.informers.services.get(derivedKey(service))?.meta.labels[
-      OWN_ENDPOINTS_LABEL
-    ];
-    if (before === "kubernetes") return before;
-    if (before === undefined) this.#pauses.forget(service);
-    return before === "moving" && this.#pauses.isOver(service) ? "kubernetes" : "moving";
-  }
-
-  /** Whether kube-proxy reads this cluster's endpoints only from the built-in slices. */
-  #areImportedIgnored(service: ServiceName): boolean {
-    const own = this.#importedSlices(service);
-    return own.length > 0 && own.every(({ meta }) => isIgnored(meta.labels));
-  }
-
-  /** The imported slices that hold the endpoints of this cluster. */
-  #importedSlices(service: ServiceName): readonly EndpointSliceObject[] {
-    const { cluster, informers } = this.#context;
-    return informers.sliceIndex.ofImport(service).filter((slice) => sourceOf(slice) === cluster);
+  /** Returns the next value of {@link OWN_ENDPOINTS_LABEL}; undefined while kube-proxy reads the imported slices. */
+  #nextHandoverStep(service: ServiceName, confirmed: string | undefined, local: LocalSlices): string | undefined {
+    if (confirmed !== "moving") this.#pauses.forget(service);
+    const own = stateOfImported(local);
+    if (own === "read" || local.builtIn.length === 0) return undefined;
+    if (own === "missing") return "moving";
+    const isMoved = confirmed === "kubernetes" || (confirmed === "moving" && this.#pauses.isOver(service));
+    return isMoved ? "kubernetes" : "moving";
   }
 }
 

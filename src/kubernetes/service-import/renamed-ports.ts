@@ -1,26 +1,25 @@
 import type { Port } from "../../model/record.ts";
 import type { SlicePlan } from "../../resolve/outputs/plan-slices.ts";
-import type { ServicePort } from "../objects/types.ts";
+import type { ServiceState } from "./service-view.ts";
 
-/** The old name of each renamed port, by protocol and new name: `TCP/web` → `http`. */
-type FormerNames = ReadonlyMap<string, string>;
+/** The other names that a port has or can get in the derived Service, by protocol and wanted name: `TCP/web` → `http`. */
+export type OtherNames = ReadonlyMap<string, ReadonlySet<string>>;
 
-export function formerNames(ports: readonly ServicePort[], wanted: readonly Port[]): FormerNames {
-  const names = new Map<string, string>();
-  for (const { name, protocol, port } of wanted) {
-    const found = ports.find((other) => other.protocol === protocol && other.port === port);
-    if (found !== undefined && found.name !== name) names.set(`${protocol}/${name}`, found.name);
-  }
+export function otherNames(ports: ServiceState["ports"], wanted: readonly Port[]): OtherNames {
+  const names = new Map<string, Set<string>>();
+  for (const { name, protocol, port } of wanted)
+    for (const other of ports)
+      if (other.protocol === protocol && other.port === port && other.name !== name)
+        names.getOrInsert(`${protocol}/${name}`, new Set()).add(other.name);
   return names;
 }
 
-/** Lists each renamed port in a planned EndpointSlice under both names, because kube-proxy finds endpoints by port name. */
-export function withFormerNames(plan: SlicePlan, names: FormerNames): SlicePlan {
-  const taken = new Set(plan.ports.map(({ name }) => name));
-  const more = plan.ports.flatMap((port) => {
-    const name = names.get(`${port.protocol}/${port.name}`);
-    return name === undefined || taken.has(name) ? [] : [{ ...port, name }];
-  });
-  if (more.length === 0) return plan;
-  return { ...plan, ports: [...plan.ports, ...more], originPorts: plan.originPorts ?? plan.ports };
+/** Lists each renamed port in a planned EndpointSlice under all its names, because kube-proxy finds endpoints by port name. */
+export function withOtherNames(plan: SlicePlan, names: OtherNames): SlicePlan {
+  if (names.size === 0) return plan;
+  const byName = new Map(plan.ports.map((port) => [port.name, port]));
+  for (const port of plan.ports)
+    for (const name of names.get(`${port.protocol}/${port.name}`) ?? []) byName.getOrInsert(name, { ...port, name });
+  if (byName.size === plan.ports.length) return plan;
+  return { ...plan, ports: [...byName.values()], originPorts: plan.originPorts ?? plan.ports };
 }

@@ -26,14 +26,16 @@ import type { ControllerContext } from "../reconcile/controller-context.ts";
 import { DONE, ReconcileOutcome, type ReconcileResult } from "../reconcile/reconcile-result.ts";
 import { WorkQueue } from "../reconcile/workqueue.ts";
 import type { ClusterSetIps } from "./clusterset-ip-lookup.ts";
-import { isSelecting, refusedDistributionOf } from "./derived-object.ts";
+import { OWN_ENDPOINTS_LABEL } from "../../model/well-known-labels.ts";
+import { readLocalSlices, removeBuiltInSlices } from "./local-slices.ts";
+import { findWaitingPrimary } from "./waiting-primary.ts";
 import { DerivedServices, importOf, isDerivedName } from "./derived-service.ts";
 import { ForeignDeletions } from "./foreign-deletions.ts";
 import { type ImportError, ImportErrors, nameConflict, refusedWrite } from "./import-errors.ts";
 import { ipsOfImport } from "./import-object.ts";
 import { ImportSlices, type SliceParent } from "./import-slices.ts";
 import { LocalSelector } from "./local-selector.ts";
-import { formerNames } from "./renamed-ports.ts";
+import { otherNames } from "./renamed-ports.ts";
 import { type ImportRun, ServiceImportWriter } from "./service-import-writer.ts";
 import { SliceCheck } from "./slice-check.ts";
 
@@ -79,8 +81,8 @@ export class ServiceImportController {
     this.#imports = new ServiceImportWriter(context, this.queue);
     this.derived = new DerivedServices(context, clusterSetIps, this.queue);
     const returning = new ReturningEndpoints(context.informers.crds, new Pauses(context.clock, this.queue));
-    this.#selector = new LocalSelector(context, returning, this.queue);
-    this.#slices = new ImportSlices(context, this.#selector, returning, this.queue);
+    this.#selector = new LocalSelector(context, this.derived, returning, this.queue);
+    this.#slices = new ImportSlices(context, this.derived, returning, this.queue);
     this.#watch();
     this.enqueueAll();
   }
@@ -111,6 +113,14 @@ export class ServiceImportController {
     if (this.#context.informers.imports.get(service) !== undefined) return false;
     const pending = this.derived.pendingWrite(service);
     return pending === undefined ? this.queue.isAwaitingTurn(service) : !pending.hasFailed;
+  }
+
+  /** The primary of a service, while it is only the reserve because clients still reach the local pods. */
+  waitingPrimaryOf(imported: ImportedService): ClusterId | undefined {
+    const { service, terms } = imported;
+    if (terms === undefined) return undefined;
+    const view = this.derived.viewOf(service);
+    return findWaitingPrimary(imported, view, readLocalSlices(this.#context, service, view))?.primary;
   }
 
   #watch(): void {
@@ -150,8 +160,8 @@ export class ServiceImportController {
     const parent = ownerOf(slice);
     if (parent.kind === "import") this.#enqueue(parent.key, isDeleted);
     if (parent.kind === "service" && isDerivedName(parent.key)) {
-      const service = importOf(this.#context.informers.services.get(parent.key));
-      if (service !== undefined) this.#enqueue(service);
+      const service = importOf(this.#clusterSetIps.records.viewOf(parent.key).confirmed);
+      if (service !== undefined) this.#enqueue(service, isDeleted);
     }
     // A slice that another controller writes for the exported Service decides whether the derived Service may have a selector.
     if (parent.kind === "service" && !isOfSelectedPods(slice) && isServiceName(parent.key)) {
@@ -267,8 +277,10 @@ export class ServiceImportController {
     // The ServiceImport moves no traffic, so it is written later if other services wait for urgent writes.
     const isHurried = URGENT_PRIORITIES.includes(priority) && this.#context.limiter.hasUrgentKeys;
     // kube-proxy finds endpoints by port name, so the slices get both names of a renamed port before the Service changes.
-    const isRenamed = formerNames(derived.ports, imported.ports).size > 0;
-    if (!isRenamed) this.derived.ensure(imported, wanted, priority);
+    const isRenamed = otherNames(derived.ports, imported.ports).size > 0;
+    // Cilium lacks the local pods until the first label of a handover is written.
+    const isHandingOver = wanted.labels[OWN_ENDPOINTS_LABEL] === "moving";
+    if (!isRenamed) this.derived.ensure(imported, wanted, isHandingOver ? "urgent" : priority);
     const { conflict, isReadyForNewPortNames } = await this.#slices.reconcile(run, parentOf(derived, wanted));
     if (isRenamed && isReadyForNewPortNames) this.derived.ensure(imported, wanted, priority);
     else if (isRenamed) this.derived.cancelWrite(service);
@@ -284,7 +296,7 @@ export class ServiceImportController {
     // The ServiceImport owns the slices: without an owner, nothing would delete them.
     const slices = written && (await this.#slices.reconcile(run, this.#parentOf(written)));
     this.derived.retire(imported.service, false);
-    await this.#selector.removeBuiltInSlices(imported.service, outcome, signal);
+    await removeBuiltInSlices(this.#context, this.derived.viewOf(imported.service), outcome, signal);
     return { written, conflict: slices?.conflict };
   }
 
@@ -306,7 +318,7 @@ export class ServiceImportController {
     // a ClusterSetMember) was removed by mistake.
     const isExported = this.#context.store.statesOf(service).length > 0;
     this.derived.retire(service, isExported);
-    await this.#selector.removeBuiltInSlices(service, outcome, signal);
+    await removeBuiltInSlices(this.#context, this.derived.viewOf(service), outcome, signal);
     return outcome.toResult();
   }
 
@@ -335,14 +347,7 @@ function foreignImport(service: ServiceName): ImportError {
 
 function parentOf(derived: ServiceObject, { target }: DesiredService): SliceParent {
   const { name, uid } = derived.meta;
-  return {
-    owner: { apiVersion: "v1", kind: "Service", name, uid },
-    target,
-    isSelecting: isSelecting(derived, target),
-    // Kubernetes introduced `forNodes` together with the value `PreferSameNode` of `trafficDistribution`.
-    acceptsNodeHints: refusedDistributionOf(derived) !== "PreferSameNode",
-    ports: derived.ports,
-  };
+  return { owner: { apiVersion: "v1", kind: "Service", name, uid }, target };
 }
 
 /** Whether the table of imported services already has the addresses of the derived Service. */

@@ -1,6 +1,4 @@
 import type { ServiceName } from "../../model/names.ts";
-import type { IpFamily } from "../../model/record.ts";
-import type { DesiredService } from "../../resolve/outputs/desired-import-and-service.ts";
 import { decodeService } from "../objects/decode.ts";
 import { SERVICES } from "../objects/resources.ts";
 import type { ServiceObject } from "../objects/types.ts";
@@ -20,18 +18,17 @@ import {
   unusedSinceMs,
 } from "./derived-object.ts";
 import type { ServiceFamilies } from "./service-families.ts";
+import type { ServiceRecords } from "./service-records.ts";
+import type { ServiceGoal, UsedGoal } from "./service-view.ts";
 
-interface UsedGoal {
-  readonly kind: "used";
-  readonly desired: DesiredService;
-  readonly addedFamily: IpFamily | undefined;
+/** One attempt to reach a goal. */
+interface Attempt<Goal = ServiceGoal> {
+  readonly key: string;
+  readonly service: ServiceName;
+  readonly goal: Goal;
+  readonly outcome: ReconcileOutcome;
+  readonly signal: AbortSignal;
 }
-
-/** The state that a derived Service shall have. */
-export type ServiceGoal =
-  | UsedGoal
-  | { readonly kind: "unused" }
-  | { readonly kind: "deleted"; readonly uid: string };
 
 /** Maximum time during which the former addresses of a deleted or edited Service are requested again. */
 const REALLOCATE_MS = 5_000;
@@ -42,9 +39,10 @@ const REALLOCATE_MS = 5_000;
  */
 const REALLOCATE_RETRY_MS = 250;
 
-/** Sends the requests that take a derived Service from its cached state to a {@link ServiceGoal}. */
+/** Sends the requests that take a derived Service from its confirmed state to a {@link ServiceGoal}. */
 export class ServiceWriter {
   readonly #context: ControllerContext;
+  readonly #records: ServiceRecords;
   readonly #clusterSetIps: ClusterSetIps;
   readonly #families: ServiceFamilies;
   readonly #defaults = new Map<ServiceName, AdmissionDefaults>();
@@ -53,20 +51,14 @@ export class ServiceWriter {
 
   constructor(context: ControllerContext, clusterSetIps: ClusterSetIps, families: ServiceFamilies) {
     this.#families = families;
+    this.#records = clusterSetIps.records;
     this.#context = context;
     this.#clusterSetIps = clusterSetIps;
   }
 
-  /** Whether the cache includes the last write of a Service. */
-  isCached(key: string): boolean {
-    const { informers, writer } = this.#context;
-    return writer.cacheHasOwnWrites(SERVICES, key, informers.services.get(key)?.meta);
-  }
-
   /** False if the goal is reached, or if the Service belongs to another controller. */
-  needsWrite(key: string, service: ServiceName, goal: ServiceGoal): boolean {
-    const { informers, writer, clock } = this.#context;
-    const observed = informers.services.get(key);
+  needsWrite(observed: ServiceObject | undefined, service: ServiceName, goal: ServiceGoal): boolean {
+    const { writer, clock } = this.#context;
     if (observed === undefined) return goal.kind === "used";
     const { meta, isManaged } = observed;
     if (goal.kind === "deleted") return isManaged && meta.uid === goal.uid && !meta.deleting;
@@ -82,22 +74,17 @@ export class ServiceWriter {
     return !isDerivedAsDesired(observed, goal.desired, options) || !writer.generated.isAppliedTo(meta);
   }
 
-  async write(
-    key: string,
-    service: ServiceName,
-    goal: ServiceGoal,
-    outcome: ReconcileOutcome,
-    signal: AbortSignal,
-  ): Promise<void> {
-    if (!this.needsWrite(key, service, goal)) return;
-    if (goal.kind === "used") return this.#save(key, service, goal, outcome, signal);
-    const { informers, writer, clock } = this.#context;
-    const observed = informers.services.get(key)!;
+  async write(attempt: Attempt, observed: ServiceObject | undefined): Promise<void> {
+    const { key, service, goal, outcome, signal } = attempt;
+    if (!this.needsWrite(observed, service, goal)) return;
+    if (goal.kind === "used") return this.#save({ ...attempt, goal }, observed);
+    const { writer, clock } = this.#context;
     const now = new Date(clock.wall()).toISOString();
-    const result = await (goal.kind === "deleted"
-      ? writer.remove(SERVICES, key, observed.meta, signal)
-      : writer.replace(SERVICES, unusedObject(observed, now), observed.meta, signal));
-    outcome.addUnlessGone(`Service ${key}`, result);
+    const request =
+      goal.kind === "deleted"
+        ? writer.remove(SERVICES, key, observed!.meta, signal)
+        : writer.replace(SERVICES, unusedObject(observed!, now), observed!.meta, signal);
+    outcome.addUnlessGone(`Service ${key}`, await this.#track(attempt, observed, request));
   }
 
   forget(service: ServiceName): void {
@@ -111,16 +98,26 @@ export class ServiceWriter {
     this.#requestedSinceMs.delete(service);
   }
 
+  /** Records a request as in flight, and then its result. */
+  async #track({ key, goal }: Attempt, replaced: ServiceObject | undefined, request: Promise<WriteResult>): Promise<WriteResult> {
+    this.#records.setSent(key, goal);
+    try {
+      const result = await request;
+      if (result.kind === "unavailable") this.#records.recordUnanswered(key, goal, replaced?.meta.resourceVersion);
+      if (result.kind !== "written") return result;
+      const stored = this.#decode(result.object);
+      if (stored !== undefined) this.#records.recordStored(key, stored);
+      else if (goal.kind === "deleted") this.#records.recordDeleted(key, goal.uid);
+      return result;
+    } finally {
+      this.#records.setSent(key, undefined);
+    }
+  }
+
   /** Creates or updates a Service. If it has lost addresses that clients know, it requests them again. */
-  async #save(
-    key: string,
-    service: ServiceName,
-    goal: UsedGoal,
-    outcome: ReconcileOutcome,
-    signal: AbortSignal,
-  ): Promise<void> {
-    const { informers, clock } = this.#context;
-    const observed = informers.services.get(key);
+  async #save(attempt: Attempt<UsedGoal>, observed: ServiceObject | undefined): Promise<void> {
+    const { key, service, goal, outcome } = attempt;
+    const { clock } = this.#context;
     const formerIps = this.#clusterSetIps.former(service);
     const hasLostAddress = this.#clusterSetIps.of(service).some((ip) => !observed?.clusterIps.includes(ip));
     if (hasLostAddress && !this.#requestedSinceMs.has(service)) {
@@ -131,7 +128,7 @@ export class ServiceWriter {
       );
       return;
     }
-    const result = await this.#writeAccepted(service, goal, observed, formerIps, outcome, signal);
+    const result = await this.#writeAccepted(attempt, observed, formerIps);
     const written = result && this.#decode(outcome.add(`Service ${key}`, result));
     if (written === undefined) return;
     const wanted = derivedSpec(goal.desired, written, {
@@ -140,24 +137,20 @@ export class ServiceWriter {
     const defaults = findDefaults(wanted, written.spec ?? {});
     if (defaults === undefined) this.#defaults.delete(service);
     else this.#defaults.set(service, defaults);
-    this.#clusterSetIps.wrote(service, written);
+    this.#clusterSetIps.onChange(service);
   }
 
   /** Writes a Service. Fields that the API server refuses are left out if the Service works without them. */
-  async #writeAccepted(
-    service: ServiceName,
-    { desired, addedFamily }: UsedGoal,
-    observed: ServiceObject | undefined,
-    clusterIps: readonly string[],
-    outcome: ReconcileOutcome,
-    signal: AbortSignal,
-  ): Promise<WriteResult | undefined> {
+  async #writeAccepted(attempt: Attempt<UsedGoal>, observed: ServiceObject | undefined, clusterIps: readonly string[]): Promise<WriteResult | undefined> {
+    const { service, goal, outcome, signal } = attempt;
+    const { desired, addedFamily } = goal;
     const { trafficDistribution } = desired;
     let options: DerivedOptions = { clusterIps, addedFamily, defaults: this.#defaults.get(service) };
     let before = observed;
     for (;;) {
       const object = derivedObject(desired, before, options);
-      const result = await this.#context.writer.save(SERVICES, object, before?.meta, signal);
+      const request = this.#context.writer.save(SERVICES, object, before?.meta, signal);
+      const result = await this.#track(attempt, before, request);
       const isRequested = trafficDistribution !== undefined && options.refusedDistribution === undefined;
       if (result.kind !== "refused") {
         this.#requestedSinceMs.delete(service);

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { maySelect } from "../../../src/kubernetes/service-import/service-view.ts";
 import { fields, items, text } from "../../../src/text/json.ts";
 import { CART, EAST, HTTP, makeEndpoint, makeState, WEST } from "../../resolve/builders.ts";
 import { type Json, status } from "../memory-api.ts";
@@ -75,12 +76,12 @@ test("DerivedServices knows of a selector that it has written before the watch r
   await using world = await preferring();
   world.api.remove(POLICIES, CART);
   await world.settle(10_000);
-  assert.equal(world.kubernetes.controllers?.imports.derived.maySelect(CART), false);
+  assert.equal(maySelect(world.kubernetes.controllers!.imports.derived.viewOf(CART)), false);
   world.api.stallWatches("services");
   world.api.put(POLICIES, OWN_POLICY);
   await world.settle(2_000);
   assert.deepEqual(fields(world.derived?.spec).selector, { app: "cart" });
-  assert.equal(world.kubernetes.controllers?.imports.derived.maySelect(CART), true);
+  assert.equal(maySelect(world.kubernetes.controllers!.imports.derived.viewOf(CART)), true);
 });
 
 test("LocalSelector says why there is no selector whenever the policy prefers this cluster", async () => {

@@ -242,7 +242,7 @@ export class FailoverCluster {
   /** Whether the daemon waits before it tries the selector again. A restart ends that wait. */
   isSelectorSuspended(service: ServiceName): boolean {
     const { annotations } = fields(this.derivedOf(service)?.metadata);
-    return text(fields(annotations)[NO_SELECTOR_ANNOTATION]).includes("differed from the export");
+    return /differed from the export|refused the write/.test(text(fields(annotations)[NO_SELECTOR_ANNOTATION]));
   }
 
   /** The ready backends in the slices that a data plane reads, as `<address>:<port>/<protocol>`. */
@@ -289,6 +289,14 @@ export class FailoverCluster {
         const isUsable = ready !== false || (serving !== false && terminating === true);
         return isUsable ? [{ address: text(items(addresses)[0]), ready: ready !== false }] : [];
       });
+  }
+
+  /** The backends of the slices that Cilium lacks now. */
+  missingInCilium(service: ServiceName): readonly string[] {
+    const derived = text(fields(this.derivedOf(service)?.metadata).name);
+    return [...backendsIn(this.api, derived)].filter((backend) =>
+      this.#ciliums.some((cilium) => !cilium.backendsOf(derived).has(backend)),
+    );
   }
 
   /** Checks that Cilium has exactly the endpoints of the slices. */

@@ -70,7 +70,7 @@ function exportedBackends({ clusters }: ImportedService): ReadonlySet<string> {
   );
 }
 
-function chosenIn(imported: ImportedService): ReadonlySet<string> {
+export function chosenIn(imported: ImportedService): ReadonlySet<string> {
   const endpoints = explain(imported).clusters.flatMap((cluster) => cluster.endpoints);
   return new Set(endpoints.flatMap(({ address, decision }) => (decision === "chosen" ? address : [])));
 }

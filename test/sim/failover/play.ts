@@ -8,6 +8,7 @@ import { playIsolation } from "./isolation/isolation-world.ts";
 import { checkLaws } from "./laws/laws.ts";
 import { compareLosses } from "./load-world.ts";
 import { PathWorld } from "./path-world.ts";
+import { SLOW_STEPS, SlowWorld } from "./slow-writes/slow-world.ts";
 import { TERM_STEPS, TermWorld } from "./terms/term-world.ts";
 import { playTwoNetworks } from "./two-networks.ts";
 import { FailoverWorld } from "./world.ts";
@@ -25,7 +26,10 @@ interface World extends AsyncDisposable {
 
 /** Each seed plays all of these. */
 export const WORLDS = {
-  writes: (seed, dataPlane) => play(seed, new FailoverWorld(`failover ${seed}`, dataPlane), STEPS),
+  writes: async (seed, dataPlane) => {
+    await play(seed, new FailoverWorld(`failover ${seed}`, dataPlane), STEPS);
+    await play(seed, new SlowWorld(`slow ${seed}`, dataPlane), SLOW_STEPS);
+  },
   clients: (seed, dataPlane) => play(seed, new ClientWorld(`clients ${seed}`, dataPlane), CLIENT_STEPS),
   paths: (seed) => play(seed, new PathWorld(`paths ${seed}`), PATH_STEPS),
   probes: (seed) => play(seed, new PathWorld(`probes ${seed}`, true), PATH_STEPS),

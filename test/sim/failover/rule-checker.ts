@@ -2,9 +2,11 @@ import assert from "node:assert/strict";
 import type { ImportedService } from "../../../src/model/imported-service.ts";
 import type { ClusterId, ServiceName } from "../../../src/model/names.ts";
 import type { Endpoint } from "../../../src/model/record.ts";
+import { fields } from "../../../src/text/json.ts";
+import { ipv6Twin } from "./cluster.ts";
 import type { AttachedServices } from "./attached.ts";
 import type { SimulatedDaemon } from "./daemon.ts";
-import { checkApproachesChosen, checkReadsChosen } from "./data-plane.ts";
+import { checkApproachesChosen, checkReadsChosen, chosenIn } from "./data-plane.ts";
 import { checkDownNodesAvoided, checkOwnMarks } from "./dead-nodes.ts";
 import { DnsClient } from "./dns-client.ts";
 import {
@@ -101,14 +103,17 @@ export class RuleChecker {
     return true;
   }
 
-  /** Checks that the endpoints of other clusters do not wait for a write of the Service. */
+  /** Checks that no endpoint waits for a write of the Service, except the removal of ready pods that its selector finds. */
   async #checkBesideWebhook(daemon: SimulatedDaemon): Promise<void> {
     const { hasHangingWebhook, isApiDown, clock, disturbedMs, cluster } = this.#scene;
     if (!hasHangingWebhook || isApiDown || clock.now() < disturbedMs + SETTLE_MS) return;
     const cart = daemon.table.get(CART)!;
     await clock.advance(WRITTEN_MS);
     if (daemon.table.get(CART) !== cart) return;
-    checkReadsChosen(cart, cluster.readyBackends(CART), (address) => !/^(10\.1\.|fd00::1)/.test(address));
+    const pods = fields(cluster.derivedOf(CART)?.spec).selector ? cluster.podsOf(CART) : [];
+    const selected = pods.flatMap((pod) => (pod.ready ? [pod.address, ipv6Twin(pod).address] : []));
+    const excused = new Set(selected).difference(chosenIn(cart));
+    checkReadsChosen(cart, cluster.readyBackends(CART), (address) => !excused.has(address));
   }
 
   /**

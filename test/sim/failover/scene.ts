@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import type { KubeClient } from "../../../src/kubernetes/client/client.ts";
 import type { DataPlane } from "../../../src/model/data-plane.ts";
 import type { FailoverRules } from "../../../src/model/failover.ts";
 import type { MemberPolicy, MemberView, PeerState } from "../../../src/model/member.ts";
@@ -69,6 +70,8 @@ export class Scene implements AsyncDisposable {
   readonly clock = new VirtualClock();
   readonly cluster: FailoverCluster;
   readonly dataPlane: DataPlane;
+  /** The client that the next daemon gets. */
+  client: KubeClient;
   /** Description of each step, for error messages. */
   readonly steps: string[] = [];
   daemon: SimulatedDaemon | undefined;
@@ -112,6 +115,7 @@ export class Scene implements AsyncDisposable {
     this.#hasIstio = options.hasIstio ?? false;
     this.#daemonRandom = seededRandom(`${seed} daemon`);
     this.cluster = new FailoverCluster(this.clock, ports);
+    this.client = this.cluster.client;
     this.cluster.setMember(EAST, {});
   }
 
@@ -278,7 +282,7 @@ export class Scene implements AsyncDisposable {
     this.#probeResults.clear();
     const options = {
       member: memberRecord(EAST, placeOf(EAST)),
-      client: this.cluster.client,
+      client: this.client,
       clock: this.clock,
       random: this.#daemonRandom,
       hasIstio: this.#hasIstio,
